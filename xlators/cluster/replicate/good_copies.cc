@@ -144,13 +144,23 @@ bool GoodCopies::is_gone(const Call& caller, const InodePtr& inode) {
   return false;
 }
 
+Result<SeenByAll> GoodCopies::look_at_quorum(const Call& caller, const InodePtr& inode) {
+  constexpr int looks_max = 2;
+  const InodePtr keep = inode;
+  for (int i = 0; i < looks_max; ++i) {
+    TRY(SeenByAll seen, look(caller, keep));
+    if (group_.quorum().is_met(answered(seen))) return seen;
+    if (is_gone(caller, keep)) return group_.raise(Errno::stale);
+    if (group_.up() != group_.all()) break;
+  }
+  return group_.raise(Errno::notconn);
+}
+
 Result<Readable> GoodCopies::readable(const Call& caller, const InodePtr& inode) {
   if (!group_.quorum().is_met(group_.up())) return group_.raise(Errno::notconn);
   const InodeState& known = state(*inode);
   if (is_known(known)) return known.readable;
-  TRY(const SeenByAll seen, look(caller, inode));
-  if (!group_.quorum().is_met(answered(seen)))
-    return group_.raise(is_gone(caller, inode) ? Errno::stale : Errno::notconn);
+  TRY(const SeenByAll seen, look_at_quorum(caller, inode));
   if (group_.arbiters().contains(answered(seen)))
     return group_.raise(Errno::notconn, "only the arbiter is there, which has no data");
   return assess(seen, group_.arbiters());

@@ -55,6 +55,9 @@ class GoodCopies {
   /// Grows with each forget() and each coming and going: what was asked before is old then.
   std::uint64_t epoch() const { return forgotten_ + group_.generation(); }
 
+  /// As look(), with a quorum among those that have it. cost  1 round trip; more while another client makes or removes it.
+  /// Suspends. errors  notconn: too few have it · stale: it is gone
+  Result<SeenByAll> look_at_quorum(const Call& caller, const InodePtr& inode);
   /// Who is good for reading; asks the children when it is not known.
   /// cost  0, or 1 round trip after a child came, went or failed. Suspends.
   /// errors  io: split brain · notconn: too few children, or only the arbiter is good · stale: it is gone

@@ -168,8 +168,7 @@ Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
     const ChildSet having = succeeded(answers);
     had_gfids = same_object(answers, having.front()) != having;
     heal_name_if_possible(call, op, answers);
-    TRY(const SeenByAll parent, copies_.look(call, op.loc.parent));
-    if (!group_.quorum().is_met(answered(parent))) return raise(Errno::notconn);
+    TRY(const SeenByAll parent, copies_.look_at_quorum(call, op.loc.parent));
     good_before = assess(parent, {}).data;
     asked_at = copies_.epoch();
     answers = look_up(call, op);
@@ -203,8 +202,7 @@ Result<ChildSet> Replicate::believe(Call& call, const Lookup& op, const Answers<
                                     ChildSet good_before) {
   ChildSet having = succeeded(answers);
   // Another client may have blamed somebody lately.
-  TRY(const SeenByAll parent, copies_.look(call, op.loc.parent));
-  if (!group_.quorum().is_met(answered(parent))) return raise(Errno::notconn);
+  TRY(const SeenByAll parent, copies_.look_at_quorum(call, op.loc.parent));
   const ChildSet believed = assess(parent, {}).data & good_before;
   if (believed.empty())
     return raise(Errno::io, "no brick with a good copy of the directory is there");

@@ -271,13 +271,16 @@ class Transaction {
   }
 
   /// Whether a directory is empty, a child does not know whose copy of it is behind.
-  /// cost  0, or 1 round trip where somebody is away: others may have been blamed meanwhile
+  /// cost  0, or 1 round trip where somebody is away or seems behind: others may have been blamed meanwhile
   /// errors  notconn: too few are left
   Result<Void> leave_out_who_cannot_tell() {
     for (const auto& share : shares_) {
       if (share.has_marks) continue;
       const InodePtr victim = share.tenure->inode();
-      if (members() != group_.all()) copies_.forget(*victim);
+      // Who lacked it while another client was making it is not behind.
+      const InodeState* known = copies_.find_state(*victim);
+      const bool seems_whole = !known || (known->readable.data | group_.arbiters()) == group_.all();
+      if (members() != group_.all() || !seems_whole) copies_.forget(*victim);
       const auto good = copies_.good_now(ChangeType::entry, call_, victim);
       if (!good) continue;  // no copy is better than another
       const ChildSet behind = members() - *good - group_.arbiters();
