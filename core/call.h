@@ -87,6 +87,9 @@ struct Call {
   Nanos deadline = never;        ///< Lane time.
   Priority priority = Priority::normal;
   std::uint64_t id = 0;  ///< For traces and statedumps.
+  /// Lane time from which the caller relies on locks at bricks. They go with their connection, so over one that is younger
+  /// the request is not sent, and fails with notconn.
+  Nanos locks_since = never;
 
   bool is_internal() const { return pid < 0; }
 };

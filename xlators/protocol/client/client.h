@@ -131,7 +131,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   std::uint64_t near_reads_ = 0;
   std::uint64_t setvolume_count_ = 0;
   std::uint64_t connection_count_ = 0;
-  Nanos lost_at_{0};
+  Nanos connected_at_{0}, lost_at_{0};
   std::string why_lost_ = "the first attempt is under way";
   bool is_redundant_ = false;  ///< Replicate or disperse stand above.
   bool was_ever_up_ = false;

@@ -211,6 +211,7 @@ Result<Void> ProtocolClient::greet(Connection& connection) {
   TRY_VOID(set_volume(connection));
   ++connection_count_;
   session_ = ConnectionPtr(&connection);
+  connected_at_ = lane().now();
   reopen_all(session_);
   return Void{};
 }

@@ -100,6 +100,8 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
     if (!may_have_locks(*op.fd)) return Flush::Reply{};  // all that a brick does is to end them
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
     TRY(const ConnectionPtr connection, usable(call));
+    if (connected_at_ > call.locks_since)
+      return raise(Errno::notconn, "the caller's locks went with an earlier connection");
     if constexpr (LookedAtFirst<F>) {
       // Whether it may go out again depends on the brick that is there now.
       if (attempt > 0 && !may_replay(op)) return raise(Errno::notconn);
