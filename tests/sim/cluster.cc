@@ -215,8 +215,8 @@ Cluster::Processes Cluster::renew() {
   return old;
 }
 
-std::shared_ptr<Process> Cluster::start_mover() {
-  return start_process("mover", Volume::User::mover);
+std::shared_ptr<Process> Cluster::start_mover(Volume::User user) {
+  return start_process(user == Volume::User::mover ? "mover" : "share", user);
 }
 
 // --- The net ------------------------------------------------------------------------------------

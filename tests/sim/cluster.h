@@ -98,7 +98,7 @@ class Cluster {
   void end(const Processes& processes);
 
   /// Begins to move files. Ended by its caller.
-  std::shared_ptr<Process> start_mover();
+  std::shared_ptr<Process> start_mover(Volume::User user = Volume::User::mover);
   /// From now on it changes nothing any more, anywhere. Does not suspend.
   void kill(Process& process);
 

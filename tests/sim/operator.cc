@@ -32,6 +32,10 @@ struct Status {
   bool is_complete() const { return word == 3 && failures == 0; }
 };
 
+bool is_at_work(Process& mover) {
+  return mover.graph && !mover.is_killed && Status(ask(mover)).is_running();
+}
+
 }  // namespace
 
 void Operator::work() {
@@ -98,6 +102,31 @@ void Operator::renew() {
 /// True: nothing is left to move.
 bool Operator::rebalance() {
   if (cluster_.volume().groups().size() == 1) return true;  // glusterd refuses
+  const Cluster::Processes shares =
+      cluster_.shape().has_shares ? move_shares() : Cluster::Processes{};
+  const bool is_done = crawl_whole();
+  for (const auto& share : shares)
+    while (is_at_work(*share)) this_fiber::sleep_for(20ms);
+  cluster_.end(shares);
+  return is_done;
+}
+
+/// Some die, and some work on when this returns, as on a node that glusterd does not reach.
+Cluster::Processes Operator::move_shares() {
+  using enum Volume::User;
+  Cluster::Processes shares;
+  for (const Volume::User user : {first_share, other_share, other_share}) {
+    shares.push_back(cluster_.start_mover(user));
+    say("{} moves files", shares.back()->name);
+    if (!is_over_ && draw(4) == 0) plan_death(shares.back());
+  }
+  for (const auto& share : shares)
+    if (share == shares.front() || draw(2) == 0)
+      while (is_at_work(*share)) this_fiber::sleep_for(20ms);
+  return shares;
+}
+
+bool Operator::crawl_whole() {
   constexpr int lives_max = 8;
   for (int life = 0; life < lives_max; ++life) {
     const std::shared_ptr<Process> mover = cluster_.start_mover();

@@ -31,6 +31,8 @@ class Operator {
   void shrink();
   void take_out();
   bool rebalance();
+  Cluster::Processes move_shares();
+  bool crawl_whole();
   void plan_death(const std::shared_ptr<Process>& mover);
   void renew();
   std::uint64_t draw(std::uint64_t bound) { return cluster_.lane().random() % bound; }

@@ -17,6 +17,7 @@ struct Shape {
   bool is_sharded = false;
   bool has_bad_disks = false;  ///< And clocks.
   bool has_links = false;      ///< Files of replicas get further names.
+  bool has_shares = false;     ///< Several processes move files at once.
 
   bool is_dispersed() const { return redundancy > 0; }
   bool is_arbiter(std::size_t brick) const { return has_arbiter && brick % replica == replica - 1; }

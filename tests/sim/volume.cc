@@ -27,7 +27,13 @@ const std::vector<Shape>& shapes() {
       {.name = "replica3-disks", .replica = 3, .has_bad_disks = true},
       {.name = "disperse3-disks", .replica = 3, .redundancy = 1, .has_bad_disks = true},
       {.name = "2x3-links", .groups = 2, .replica = 3, .has_links = true},
-      {.name = "disperse3-links", .replica = 3, .redundancy = 1, .has_links = true}};
+      {.name = "disperse3-links", .replica = 3, .redundancy = 1, .has_links = true},
+      {.name = "rebalance-shares", .groups = 2, .grows = true, .has_shares = true},
+      {.name = "rebalance2x3-shares",
+       .groups = 2,
+       .replica = 3,
+       .grows = true,
+       .has_shares = true}};
   return all;
 }
 
@@ -133,10 +139,16 @@ XlatorSpec Volume::group_spec(std::size_t place, User user) const {
 OptionMap Volume::distribute_options(User user, const std::vector<std::string>& subvolumes) {
   OptionMap options = {{"min-free-disk", "0"}};
   if (leaving_) options["decommissioned-bricks"] = subvolumes[place_of(*leaving_)];
-  if (user != User::mover) return options;
+  if (user == User::client) return options;
   constexpr int start = 1, start_force = 5;
   options["rebalance-cmd"] = std::to_string(leaving_ ? start_force : start);
-  options["commit-hash"] = std::to_string(++commit_hash_);
+  if (user != User::other_share) ++commit_hash_;
+  options["commit-hash"] = std::to_string(commit_hash_);
+  if (user != User::mover) {
+    options["rebalance-share"] = user == User::first_share ? "first" : "other";
+    options["node-uuid"] =
+        node_uuid;  // all want the same files, as where they see different bricks
+  }
   options["rebal-throttle"] = either("lazy", "normal");
   for (const auto& [name, value] : {std::pair("use-readdirp", "no"),
                                     {"lookup-unhashed", "yes"},
@@ -171,7 +183,7 @@ GraphSpec Volume::graph_for(User user, const std::string& process) {
   }
   if (groups_.size() > 1 || shape_.grows)
     spec.push_back({"vol-dht", "cluster/distribute", distribute_options(user, tops), tops});
-  if (user == User::mover) return spec;
+  if (user != User::client) return spec;
   if (shape_.is_sharded)
     spec.push_back({"vol-shard",
                     "features/shard",

@@ -13,7 +13,7 @@ namespace ashlar::sim {
 /// What glusterd knows of a volume, and the graphs that it makes for who uses it. Options are drawn.
 class Volume {
  public:
-  enum class User { client, healer, mover };
+  enum class User { client, healer, mover, first_share, other_share };
 
   Volume(SimLane& lane, const Shape& shape);
 
@@ -36,7 +36,7 @@ class Volume {
   std::optional<std::size_t> leaving() const { return leaving_; }
 
   GraphSpec brick_graph(std::size_t brick, const std::string& directory) const;
-  /// Each mover has a commit hash of its own, as it has a time.
+  /// Each mover has a commit hash of its own, as it has a time; shares have that of the first one.
   GraphSpec graph_for(User user, const std::string& process);
 
   static std::string host(std::size_t brick) { return "host" + std::to_string(brick); }

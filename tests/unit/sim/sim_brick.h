@@ -27,8 +27,10 @@ class SimBrick {
   const std::string& path() const { return directory_.path(); }
 
   void start() {
-    const OptionMap storage = {
-        {"directory", path()}, {"health-check-interval", "0"}, {"hostname", "simulated"}};
+    const OptionMap storage = {{"directory", path()},
+                               {"health-check-interval", "0"},
+                               {"hostname", "simulated"},
+                               {"glusterd-uuid", host_}};
     const OptionMap server = {{"transport-type", "sim"},
                               {"transport.sim.name", host_},
                               {std::string("auth.addr.") + name + ".allow", "*"}};

@@ -35,6 +35,7 @@ void Distribute::later(const Call& caller, std::vector<Child> needed,
                        std::function<Result<Void>(Call&)> work) {
   nursery_.spawn([this, call = as_root(caller), needed = std::move(needed),
                   work = std::move(work)]() mutable {
+    call.locks_since = never;
     constexpr Nanos pause_max = std::chrono::seconds(5);
     for (Nanos pause = std::chrono::milliseconds(1); this_fiber::sleep_for(pause) != Wake::canceled;
          pause = std::min(2 * pause, pause_max)) {

@@ -100,6 +100,12 @@ class Distribute final : public EveryFopXlator<Distribute> {
   InodeState& state_of(Inode& inode) { return inode.slots().get_or_make<InodeState>(index()); }
   void note_file(const Iatt& stat, Child cached);
 
+  // subdirectories.cc
+  Result<Void> complete_subdirectories(const Call& caller, const InodePtr& parent);
+  Result<Void> complete_directories(const Call& caller, const InodePtr& parent,
+                                    const std::set<std::string>& wanted);
+  void prepare_listing(const Call& call, const InodePtr& directory);
+
   // lookup.cc: what is under a name
   Dict with_own_keys(const Dict& xdata, bool is_root = false) const;
   std::optional<Child> linkto_of(const Iatt& stat, const Dict& xdata) const;

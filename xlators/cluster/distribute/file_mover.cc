@@ -70,15 +70,24 @@ Result<FileMover::Outcome> FileMover::move(const Loc& name) {
 }
 
 Result<FileMover::Outcome> FileMover::move_from(const Loc& name, Child source, const Iatt& stat) {
-  Call call = call_;
-  Job job{.name = name, .copy_lock = LockSet(dht_, call_), .lock_call = call_};
+  const Call any_time = call_;
+  // Without its locks, another process may have moved the file, and clients may have changed it at its new place.
+  call_.locks_since = dht_.lane().now();
+  Job job{.name = name, .copy_lock = LockSet(dht_, call_), .lock_call = any_time};
   job.inode = dht_.inodes().intern(stat);
   job.source = source;
   job.stat = stat;
+  Result<Outcome> outcome = lock_and_move(job);
+  call_ = any_time;
+  return outcome;
+}
+
+Result<FileMover::Outcome> FileMover::lock_and_move(Job& job) {
+  Call call = call_;
   TRY(job.names, names_of(job));
   const bool may_have_copies = !job.stat.is_regular();
   const bool stays = job.names.size() > 1 && !rules_.with_hard_links && !may_have_copies;
-  if (stays && !is_migrating(stat)) return stay(job);
+  if (stays && !is_migrating(job.stat)) return stay(job);
   LockSet file(dht_, call_);
   if (Result<Void> locked =
           file.lock_inode(job.source, job.inode, words::migrate_domain, Flock::write);
@@ -225,6 +234,9 @@ Result<Void> FileMover::begin(Job& job) {
         "moves; take one of them away");
   for (const Loc& name : job.names)
     TRY_VOID(dht_.make_linkto(call, name, job.target, job.source, job.stat));
+  // For as long as this process can write to the target, a lock there keeps other movers away.
+  if (std::ranges::count(job.hashed, job.target) == 0)
+    TRY_VOID(job.file_lock->lock_inode(job.target, job.inode, words::turn_domain, Flock::write));
   TRY_VOID(check_target(job, job.names.size()));
   Open open{.loc = Loc::of(job.inode), .flags = O_RDWR};
   TRY(const Open::Reply source, dht_.at(job.source, call, open));

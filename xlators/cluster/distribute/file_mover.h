@@ -36,11 +36,15 @@ class FileMover {
   Result<Outcome> move(const Loc& name);
   /// The same for a file that a listing has just shown on subvolume `source`, not on its move.
   Result<Outcome> move_from(const Loc& name, Child source, const Iatt& stat);
+  /// The names that the subvolume has of a file, while nobody can rename it. None: its data is not there.
+  /// errors  noent, stale: nothing of it is · nodata: its bricks note no names. Suspends; cost 3 round trips
+  Result<std::vector<Loc>> find_names(Child child, const Gfid& gfid);
 
  private:
   struct Job;
   static bool stays_behind(std::string_view xattr);
   static bool is_acl(std::string_view xattr);
+  Result<Outcome> lock_and_move(Job& job);
   Result<Outcome> stay(const Job& job);
   Result<Void> end_dead_move(Job& job);
   Result<Outcome> move_locked(Job& job);
@@ -80,7 +84,7 @@ class FileMover {
   std::optional<std::string> objection(Job& job, const Iatt& stat, Child target) const;
 
   Distribute& dht_;
-  const Call call_;
+  Call call_;
   const Rules rules_;
   bool doubts_count_ = false;  ///< The file has more names than were counted.
 };

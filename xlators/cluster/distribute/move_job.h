@@ -18,8 +18,8 @@ struct FileMover::Job {
   Iatt stat;
   Copying copying;
   LockSet copy_lock;
-  const LockSet* file_lock = nullptr;
-  Call lock_call;
+  LockSet* file_lock = nullptr;
+  Call lock_call;              ///< For the posix lock, which a new connection takes again.
   bool is_locked_out = false;  ///< Applications get no locks at the source.
   bool has_begun = false;
 };

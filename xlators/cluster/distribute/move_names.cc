@@ -25,6 +25,24 @@ Result<std::vector<Loc>> FileMover::names_on(Job& job, Child child, const std::v
   return those_there(job, child, noted_names(reply.xdata, known));
 }
 
+Result<std::vector<Loc>> FileMover::find_names(Child child, const Gfid& gfid) {
+  Call call = call_;
+  Job job{.inode = dht_.inodes().intern(gfid), .copy_lock = LockSet(dht_, call_)};
+  LockSet file(dht_, call_);
+  TRY_VOID(file.lock_inode(child, job.inode, words::migrate_domain, Flock::write));
+  Lookup look{.loc = Loc::of(job.inode), .xdata = dht_.with_own_keys({})};
+  look.xdata.set_int(lookup_keys::all_name_notes, static_cast<std::int64_t>(0));
+  const Result<Lookup::Reply> found = dht_.at(child, call, look);
+  if (!found) return std::unexpected(found.error());
+  if (dht_.is_linkto(found) || found->stat.nlink == 0) return std::vector<Loc>{};
+  const std::vector<Loc> noted = noted_names(found->xdata, {});
+  if (noted.empty())
+    return dht_.raise(Errno::nodata,
+                      "no directory shows it, and its bricks note no name; 'find "
+                      "BRICK -samefile' with its handle in .glusterfs tells where it is");
+  return those_there(job, child, noted);
+}
+
 /// Those that bricks note with the file, but for the `known` ones. Some may be gone.
 std::vector<Loc> FileMover::noted_names(const Dict& notes, const std::vector<Loc>& known) const {
   std::vector<Loc> names;

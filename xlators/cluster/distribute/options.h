@@ -33,6 +33,7 @@ struct Options {
   std::uint32_t commit_hash = 0;
   std::string node_uuid;
   int rebalance_cmd = 0;
+  std::string rebalance_share = "off";
   bool ensure_durability = true;
   std::string rebalance_filter;
   Seconds du_refresh_interval{60};
@@ -76,6 +77,10 @@ struct Options {
       key("commit-hash", &Options::commit_hash, "Commit hash that a rebalance writes"),
       key("node-uuid", &Options::node_uuid, "The host that a rebalance runs on"),
       key("rebalance-cmd", &Options::rebalance_cmd, "What a rebalance process shall do"),
+      key("rebalance-share", &Options::rebalance_share,
+          "It moves only the files of its host; the first share writes the commit hash, others "
+          "wait for it")
+          .one_of("off|first|other"),
       key("ensure-durability", &Options::ensure_durability,
           "Migrated files are synced before they replace their source"),
       key("rebalance-filter", &Options::rebalance_filter, "Which files migrate"),

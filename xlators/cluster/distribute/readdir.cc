@@ -88,6 +88,7 @@ Result<Readdirp::Reply> Distribute::read_directory(Call& call, Readdirp& op) {
   FdState& state = fd->slots().get_or_make<FdState>(index());
   ReadAhead& ahead = state.ahead;
   if (op.offset == 0) {
+    prepare_listing(call, inode);
     read_ahead(call, op, ahead);
     state.missed.reset();
     state.was_up = is_up_;

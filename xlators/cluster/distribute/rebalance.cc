@@ -11,8 +11,8 @@
 
 #include <algorithm>
 #include <set>
-#include <span>
 
+#include "rpc/census_keys.h"
 #include "xlators/cluster/distribute/distribute.h"
 
 namespace ashlar::distribute {
@@ -35,19 +35,24 @@ std::vector<std::string> words_of(std::string_view text) {
 struct Rebalance::Directory {
   InodePtr inode;
   LayoutPtr layout;
-  std::set<std::string, std::less<>> subdirectories;
+  std::set<std::string> subdirectories;
   bool is_settled = true;  ///< Every name is where it hashes to, or has a linkto file there.
 };
 
 Rebalance::Rebalance(Distribute& owner, Command command)
-    : dht_(owner), command_(command), call_{.pid = pids::rebalance} {}
+    : dht_(owner),
+      command_(command),
+      is_share_(owner.options_.rebalance_share != "off"),
+      call_{.pid = pids::rebalance} {}
 
 Rebalance::Counters Rebalance::counters() const {
   Counters now = counters_;
   if (status_ == Status::not_started) return now;
   now.run_time = (status_ == Status::in_progress ? dht_.lane().now() : ended_at_) - began_at_;
   if (status_ == Status::in_progress && now.scanned > 0 && files_expected_ > now.scanned)
-    now.time_left = now.run_time * (files_expected_ - now.scanned) / now.scanned;
+    now.time_left = std::chrono::duration_cast<Nanos>(
+        now.run_time *
+        (static_cast<double>(files_expected_ - now.scanned) / static_cast<double>(now.scanned)));
   return now;
 }
 
@@ -60,8 +65,8 @@ void Rebalance::run() {
   began_at_ = dht_.lane().now();
   dht_.log_.info("rebalance begins");
   Result<Void> done = prepare();
-  if (done) done = crawl();
-  if (done && removes_bricks_) done = crawl_again();
+  if (done) done = crawl(dht_.inodes().root());
+  if (done && removes_bricks_ && !is_share()) done = crawl_again();
   if (!done && failure_.empty()) failure_ = describe(done.error());
   ended_at_ = dht_.lane().now();
   status_ = !failure_.empty() ? Status::failed : is_stopping_ ? Status::stopped : Status::completed;
@@ -77,38 +82,52 @@ Result<Void> Rebalance::prepare() {
   Call call = call_;
   const InodePtr root = dht_.inodes().root();
   removes_bricks_ = std::ranges::count(dht_.is_decommissioned_, true) > 0;
-  if (dht_.options_.commit_hash != 0) {
+  if (dht_.options_.rebalance_share == "other") {
+    TRY_VOID(await_first_share());
+  } else if (dht_.options_.commit_hash != 0) {
     Setxattr hash{.loc = Loc::of(root)};
     hash.dict.set_text(DictKey(dht_.xattrs_.commit), std::to_string(dht_.options_.commit_hash));
     for (const auto& answer : dht_.at_all(call, hash))
       if (!answer) return std::unexpected(answer.error());
   }
   dht_.refresh_space(call, root);
-  Statfs ask{.loc = Loc::of(root)};
-  for (const auto& answer : dht_.at_all(call, ask))
-    if (answer && answer->statfs.files > answer->statfs.ffree)
-      files_expected_ += answer->statfs.files - answer->statfs.ffree;
-  nodes_.resize(dht_.all_.size());
-  constexpr std::string_view name = "trusted.glusterfs.list-node-uuids";
-  Getxattr who{.loc = Loc::of(root), .name_ = std::string(name)};
-  const Answers<Getxattr> answers = dht_.at_all(call, who);
-  for (const Child child : dht_.all_)
-    if (answers[child])
-      nodes_[child] = words_of(answers[child]->dict.get_text(name).value_or(std::string_view()));
-  // A brick that is away tells no node: its share is for the others.
-  for (std::vector<std::string>& nodes : nodes_) std::erase(nodes, Gfid::null().text());
+  if (is_share()) TRY_VOID(find_nodes());
+  if (command_ != Command::fix_layout)
+    for (const auto& files : parallel(dht_.all_, [&](Child child) { return files_to_scan(child); }))
+      files_expected_ += files.value_or(0);  // nothing but the time that is left depends on it
   return Void{};
 }
 
-/// Of several nodes that have bricks of a subvolume each takes its share of the files.
-bool Rebalance::is_mine(Child child, const Gfid& gfid) const {
-  const std::vector<std::string>& nodes = nodes_[child];
-  if (nodes.empty() || dht_.options_.node_uuid.empty()) return true;
-  return nodes[dht_.rules_.hash(gfid.text()) % nodes.size()] == dht_.options_.node_uuid;
+/// The words of what the subvolume's bricks say to a question for their root; none where they do not know it.
+/// Suspends; cost 1 round trip
+Result<std::vector<std::string>> Rebalance::ask_bricks(Child child, std::string_view question) {
+  Call call = call_;
+  Getxattr ask{.loc = Loc::of(dht_.inodes().root()), .name_ = std::string(question)};
+  const Result<Getxattr::Reply> reply = dht_.at(child, call, ask);
+  if (reply) return words_of(reply->dict.get_text(question).value_or(std::string_view()));
+  if (reply.error() == Errno::nodata || reply.error() == Errno::opnotsupp)
+    return std::vector<std::string>{};
+  return std::unexpected(reply.error());
 }
 
-Result<Void> Rebalance::crawl() {
-  std::vector<Loc> ahead = {Loc::of(dht_.inodes().root())};
+/// An estimate. Bricks of GlusterFS tell only how many inodes their whole disk has in use. Suspends
+Result<std::uint64_t> Rebalance::files_to_scan(Child child) {
+  if (part_of(child) == 0) return 0;
+  TRY(const std::vector<std::string> counts, ask_bricks(child, census_keys::count));
+  double files = 0;
+  for (const std::string& count : counts)
+    files = std::max(files, static_cast<double>(option_text::parse_int(count).value_or(0)));
+  if (counts.empty()) {
+    Call call = call_;
+    Statfs ask{.loc = Loc::of(dht_.inodes().root())};
+    TRY(const Statfs::Reply disk, dht_.at(child, call, ask));
+    files = static_cast<double>(disk.statfs.files - std::min(disk.statfs.files, disk.statfs.ffree));
+  }
+  return static_cast<std::uint64_t>(files * part_of(child));
+}
+
+Result<Void> Rebalance::crawl(const InodePtr& top) {
+  std::vector<Loc> ahead = {Loc::of(top)};
   while (!ahead.empty() && !is_ending()) {
     const Loc name = std::move(ahead.back());
     ahead.pop_back();
@@ -117,38 +136,6 @@ Result<Void> Rebalance::crawl() {
     if (visited.error() == Errno::notconn) return visited;
     ++counters_.failures;
     dht_.log_.error("{}: not rebalanced: {}", describe(name), describe(visited.error()));
-  }
-  return Void{};
-}
-
-/// A client that renames a file from a directory ahead of the crawl to one behind it takes it out
-/// of the crawl's sight. Such a file is found later, wherever its data is; but bricks that leave must
-/// have none. So they are read until nothing is found there twice in a row, or nothing of it can be moved. A file that was
-/// found and neither moved nor failed got another name just then: it is there still.
-Result<Void> Rebalance::crawl_again() {
-  constexpr int idle_max = 10, empty_wanted = 2;
-  int empty = found_on_leaving_ == 0 ? 1 : 0;
-  for (int idle = 0; empty < empty_wanted && !is_ending();) {
-    const std::uint64_t moved_before = counters_.files;
-    if (found_on_leaving_ > 0) counters_.failures = counters_.skipped = 0;  // they are found again
-    found_on_leaving_ = 0;
-    is_again_ = true;
-    TRY_VOID(crawl());
-    empty = found_on_leaving_ == 0 ? empty + 1 : 0;
-    if (empty > 0) continue;
-    if (counters_.files != moved_before) {
-      idle = 0;
-      continue;
-    }
-    if (counters_.failures > 0 || counters_.skipped > 0) break;
-    if (++idle == idle_max) {
-      counters_.failures = found_on_leaving_;
-      dht_.log_.error(
-          "{} files stay on bricks that are to leave, as clients rename them again and again",
-          found_on_leaving_);
-      break;
-    }
-    this_fiber::sleep_for(std::chrono::milliseconds(1 << idle));
   }
   return Void{};
 }
@@ -165,21 +152,26 @@ Result<Void> Rebalance::visit(const Loc& name, std::vector<Loc>& found) {
     Lookup look{.loc = name};
     TRY_VOID(dht_.fop(call, look));
   }
-  TRY(const bool is_new, fix_layout(directory.inode));
+  dht_.refresh_space(call, directory.inode);
+  TRY(const bool is_new,
+      is_share() ? fix_layout_in_turn(directory.inode) : fix_layout(directory.inode));
   TRY_VOID(dht_.refresh_layout(call, directory.inode));
   TRY(directory.layout, dht_.layout_of(call, directory.inode));
-  TRY_VOID(keep_attributes(name, directory.inode));
+  if (!is_share()) TRY_VOID(keep_attributes(name, directory.inode));
   // The crawl before this one may have left files where no lookup that believes the commit hash would find them.
-  const bool reads_all = !is_again_ || is_new || !is_committed(*directory.layout);
+  const std::uint32_t hash = dht_.options_.commit_hash;
+  const bool reads_all = !is_again_ || is_new || (hash != 0 && directory.layout->commit() != hash);
   std::vector<Child> places;
   for (const Child child : dht_.all_)
-    if (reads_all || dht_.is_decommissioned_[child]) places.push_back(child);
+    if (part_of(child) > 0 && (reads_all || dht_.is_decommissioned_[child]))
+      places.push_back(child);
   const auto outcomes = parallel(places, [&](Child child) { return read(child, directory); });
   movers_.join();
   for (const auto& outcome : outcomes)
     if (!outcome) return std::unexpected(outcome.error());
-  if (command_ != Command::fix_layout && directory.is_settled && !is_ending() &&
-      complete_subdirectories(directory))
+  // With the commit hash a miss where a name hashes to is believed, so directories must be there, too.
+  if (command_ != Command::fix_layout && !is_share() && directory.is_settled && !is_ending() &&
+      dht_.complete_directories(call, directory.inode, directory.subdirectories))
     settle_commit(directory.inode);
   for (auto subdirectory = directory.subdirectories.rbegin();
        subdirectory != directory.subdirectories.rend(); ++subdirectory)
@@ -187,69 +179,17 @@ Result<Void> Rebalance::visit(const Loc& name, std::vector<Loc>& found) {
   return Void{};
 }
 
-/// Should the subvolume leave whose copy of a directory has the attributes that count, another one's take its place. Until
-/// then a copy that was out of reach when they changed could be taken for the right one later.
-/// errors  again: clients change them all the time. Suspends; cost 0, or about 10 round trips
-Result<Void> Rebalance::keep_attributes(const Loc& name, const InodePtr& inode) {
-  constexpr int attempts_max = 8;
-  for (int attempt = 0; attempt < attempts_max; ++attempt) {
-    Call call = call_;
-    TRY(const std::optional<Child> mds, dht_.mds_of(call, inode));
-    if (!mds || !dht_.is_decommissioned_[*mds] || !name.is_named()) return Void{};
-    if (attempt > 0) this_fiber::sleep_for(std::chrono::milliseconds(1 << attempt));
-    {
-      // Nobody heals the directory while its name is locked.
-      TRY(const NamespaceLock lock, dht_.lock_names(call, {Loc::of(name.parent, name.name)}));
-      const Child heir = lock.hashed[0];
-      // As if a change were under way: so heal copies all xattrs, which who made a copy may not have come to.
-      TRY_VOID(dht_.count(call, inode, *mds, -1));
-      TRY(const DirectoryView view, dht_.heal_locked(call, name, inode->gfid()));
-      const bool is_quiet = !view.attributes_differ && view.mds == mds && view.mds_value == 0;
-      if (is_quiet && !dht_.is_decommissioned_[heir]) {
-        Setxattr mark{.loc = Loc::of(inode)};
-        mark.dict.set_bytes(DictKey(dht_.xattrs_.mds), std::string(4, '\0'));
-        mark.xdata.set_text(keys::internal_fop, "yes");
-        TRY_VOID(dht_.at(heir, call, mark));
-        Removexattr unmark{.loc = Loc::of(inode), .name_ = dht_.xattrs_.mds};
-        TRY_VOID(dht_.at(*mds, call, unmark));
-      }
-    }
-    TRY_VOID(dht_.refresh_layout(call, inode));
-  }
-  return dht_.raise(Errno::again, "clients change the directory's attributes all the time");
-}
-
-/// With the commit hash a miss where a name hashes to is believed, so its directories must be there too, also on
-/// subvolumes that are new. Looking for them makes them. Suspends; cost 2 round trips each, 16 at a time
-bool Rebalance::complete_subdirectories(const Directory& directory) {
-  constexpr std::size_t at_once = 16;
-  const std::vector<std::string> names(directory.subdirectories.begin(),
-                                       directory.subdirectories.end());
-  bool are_complete = true;
-  for (std::size_t first = 0; first < names.size() && are_complete; first += at_once) {
-    const std::span some = std::span(names).subspan(first, std::min(at_once, names.size() - first));
-    for (const auto& found : parallel(some, [&](const std::string& name) -> Result<bool> {
-           Call call = call_;
-           TRY(const Place place, dht_.find(call, Loc::of(directory.inode, name), {}));
-           if (!place.is_dir()) return true;
-           TRY(const LayoutPtr layout, dht_.layout_of(call, dht_.inodes().intern(place.stat)));
-           return !layout->has(Presence::missing);
-         }))
-      are_complete &= found.value_or(false);
-  }
-  return are_complete;
-}
-
-/// Ranges for all subvolumes that shall have some, as near to the old ones as can be; written when
-/// they are to change, which is told. Under write locks on all subvolumes, in the order of their names.
-Result<bool> Rebalance::fix_layout(const InodePtr& inode) {
-  Call call = call_;
-  dht_.refresh_space(call, inode);
-  LockSet locks(dht_, call);
+/// In this order subvolumes are locked.
+std::vector<Child> Rebalance::by_name() const {
   std::vector<Child> order = dht_.all_;
   std::ranges::sort(order, {}, [&](Child child) { return dht_.child_name(child); });
-  for (const Child child : order)
-    TRY_VOID(locks.lock_inode(child, inode, words::layout_domain, Flock::write));
+  return order;
+}
+
+/// Ranges for all subvolumes that shall have some, as near to the old ones as can be. Nothing: the directory has them.
+/// Suspends; cost 1 round trip
+Result<std::optional<Layout>> Rebalance::plan_layout(const InodePtr& inode) {
+  Call call = call_;
   const Answers<Lookup> answers = dht_.ask_all(call, Loc::of(inode), dht_.with_own_keys({}));
   const DirectoryView view = dht_.merge(inode->gfid(), answers);
   const Anomalies anomalies = view.layout.anomalies();
@@ -259,20 +199,44 @@ Result<bool> Rebalance::fix_layout(const InodePtr& inode) {
   if (anomalies.failed > 0 || anomalies.missing > 0)
     return dht_.raise(Errno::io, "a subvolume does not have the directory, or something else");
   for (const Child child : dht_.all_)
-    if (view.layout[child].range.type != 0) return false;  // the operator's
+    if (view.layout[child].range.type != 0) return std::nullopt;  // the operator's
   Layout fresh = view.layout;
   fresh.drop_ranges();
   dht_.mark_usable(fresh);
   assign_ranges(fresh, dht_.assignment_for(inode->gfid(), Range::no_commit));
   const bool are_equal = std::ranges::all_of(
       dht_.space_, [&](const Space& space) { return space.weight == dht_.space_.front().weight; });
-  if (!dht_.options_.weighted_rebalance || are_equal) keep_in_place(fresh, view.layout, order);
+  if (!dht_.options_.weighted_rebalance || are_equal) keep_in_place(fresh, view.layout, by_name());
   const auto same = [&](Child child) {
     const Range &a = fresh[child].range, &b = view.layout[child].range;
     return view.layout[child].presence == Presence::present && a.start == b.start &&
            a.stop == b.stop;
   };
-  if (std::ranges::all_of(dht_.all_, same)) return false;
+  if (std::ranges::all_of(dht_.all_, same)) return std::nullopt;
+  return fresh;
+}
+
+/// Writes the ranges that a directory shall have, under write locks on all subvolumes. False: nothing has changed. Suspends
+Result<bool> Rebalance::fix_layout(const InodePtr& inode) {
+  Call call = call_;
+  // Without the locks a directory that is just being made looks broken.
+  const auto first_look = plan_layout(inode);
+  if (!first_look || *first_look) {
+    // A sub-directory that is broken counts as a failure when the crawl comes to it.
+    const Result<Void> complete = dht_.complete_subdirectories(call, inode);
+    if (!complete && complete.error() == Errno::notconn) return std::unexpected(complete.error());
+  } else if (is_share()) {
+    return false;
+  }
+  if (is_share()) call.locks_since = dht_.lane().now();
+  LockSet locks(dht_, call);
+  for (const Child child : by_name())
+    TRY_VOID(locks.lock_inode(child, inode, words::layout_domain, Flock::write));
+  TRY(const std::optional<Layout> planned, plan_layout(inode));
+  if (!planned) return false;
+  if (is_share()) TRY_VOID(stop_if_superseded());
+  if (is_stopping_) return false;
+  const Layout& fresh = *planned;
   const Answers<Setxattr> written = dht_.at_some<Setxattr>(
       dht_.all_, call, [&](Child child) { return dht_.range_write(inode, fresh[child].range); });
   for (const auto& answer : written)
@@ -348,7 +312,7 @@ void Rebalance::consider(Child child, Directory& directory, const DirEntry& entr
 
 /// Clients that change the file can break a move off; each new attempt leaves them more time to finish.
 void Rebalance::move(Directory& directory, const Loc& name, Child child, const Iatt& stat) {
-  constexpr int attempts_max = 10;
+  constexpr int attempts_max = 10, attempts_after_loss = 3;
   // Elsewhere each name would take the file to where it hashes to, in turn.
   const bool must_leave = dht_.is_decommissioned_[child];
   // Of a removal it is told whether anything stays on the bricks that leave.
@@ -372,7 +336,8 @@ void Rebalance::move(Directory& directory, const Loc& name, Child child, const I
     }
     if (is_absent(outcome.error().code)) return;
     const bool is_busy = outcome.error() == Errno::again;
-    if (is_busy && attempt < attempts_max && !is_ending()) {
+    const bool may_be_back = outcome.error() == Errno::notconn && attempt < attempts_after_loss;
+    if ((is_busy || may_be_back) && attempt < attempts_max && !is_ending()) {
       this_fiber::sleep_for(std::chrono::milliseconds(1 << attempt));
       continue;
     }
@@ -389,37 +354,22 @@ void Rebalance::move(Directory& directory, const Loc& name, Child child, const I
   }
 }
 
-/// One of the nodes that have bricks of a subvolume writes the commit hash there.
-bool Rebalance::commits(Child child) const {
-  return nodes_[child].empty() || dht_.options_.node_uuid.empty() ||
-         nodes_[child].front() == dht_.options_.node_uuid;
-}
-
-/// This node is done with the directory.
-bool Rebalance::is_committed(const Layout& layout) const {
-  return dht_.options_.commit_hash == 0 || std::ranges::all_of(dht_.all_, [&](Child child) {
-           return !commits(child) || layout[child].range.commit == dht_.options_.commit_hash;
-         });
-}
-
 /// The directory is as its layout says.
 void Rebalance::settle_commit(const InodePtr& inode) {
   if (dht_.options_.commit_hash == 0) return;
   Call call = call_;
   LockSet locks(dht_, call);
-  std::vector<Child> order = dht_.all_;
-  std::ranges::sort(order, {}, [&](Child child) { return dht_.child_name(child); });
+  const std::vector<Child> order = by_name();
   for (const Child child : order)
     if (!locks.lock_inode(child, inode, words::layout_domain, Flock::write)) return;
   const DirectoryView view =
       dht_.merge(inode->gfid(), dht_.ask_all(call, Loc::of(inode), dht_.with_own_keys({})));
-  std::vector<Child> mine;
+  std::vector<Child> behind;
   for (const Child child : order) {
     if (view.layout[child].presence != Presence::present) return;
-    if (commits(child) && view.layout[child].range.commit != dht_.options_.commit_hash)
-      mine.push_back(child);
+    if (view.layout[child].range.commit != dht_.options_.commit_hash) behind.push_back(child);
   }
-  const Answers<Setxattr> written = dht_.at_some<Setxattr>(mine, call, [&](Child child) {
+  const Answers<Setxattr> written = dht_.at_some<Setxattr>(behind, call, [&](Child child) {
     Range range = view.layout[child].range;
     range.commit = dht_.options_.commit_hash;
     return dht_.range_write(inode, range);

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -37,32 +39,47 @@ class Rebalance {
  private:
   struct Directory;
   Result<Void> prepare();
-  Result<Void> crawl();
-  Result<Void> crawl_again();
+  Result<std::vector<std::string>> ask_bricks(Child child, std::string_view question);
+  Result<std::uint64_t> files_to_scan(Child child);
+  Result<Void> crawl(const InodePtr& top);
   Result<Void> visit(const Loc& name, std::vector<Loc>& found);
+  std::vector<Child> by_name() const;
+  Result<std::optional<Layout>> plan_layout(const InodePtr& directory);
   Result<bool> fix_layout(const InodePtr& directory);
   Result<Void> read(Child child, Directory& directory);
   bool look_at(Child child, Directory& directory, DirEntry& entry);
   void consider(Child child, Directory& directory, const DirEntry& entry);
   void move(Directory& directory, const Loc& name, Child child, const Iatt& stat);
-  Result<Void> keep_attributes(const Loc& name, const InodePtr& inode);
-  bool complete_subdirectories(const Directory& directory);
   void settle_commit(const InodePtr& directory);
-  bool commits(Child child) const;
-  bool is_committed(const Layout& layout) const;
-  bool is_mine(Child child, const Gfid& gfid) const;
   bool is_ending() const;
   std::size_t width() const;
 
+  // rebalance_leaving.cc
+  Result<Void> crawl_again();
+  Result<Void> crawl_by_handles();
+  std::set<Gfid> directories_of(Child child, const std::vector<std::string>& gfids);
+  Result<Void> keep_attributes(const Loc& name, const InodePtr& inode);
+
+  // rebalance_share.cc
+  bool is_share() const { return is_share_; }
+  Result<Void> find_nodes();
+  double part_of(Child child) const;
+  bool is_mine(Child child, const Gfid& gfid) const;
+  Result<bool> is_current();
+  Result<Void> await_first_share();
+  Result<Void> stop_if_superseded();
+  Result<bool> fix_layout_in_turn(const InodePtr& directory);
+
   Distribute& dht_;
   const Command command_;
+  const bool is_share_;
   const Call call_;
   Status status_ = Status::not_started;
   std::string failure_;
   Counters counters_;
   Nanos began_at_{0}, ended_at_{0};
   std::uint64_t files_expected_ = 0;
-  std::vector<std::vector<std::string>> nodes_;  ///< Who has bricks of a child; empty: unknown.
+  std::vector<std::vector<std::string>> nodes_;  ///< Of a share: who has bricks of a child.
   bool removes_bricks_ = false;
   bool is_again_ = false;  ///< Where the crawl before was done, only bricks that leave are read.
   std::uint64_t found_on_leaving_ = 0;  ///< Files that this crawl saw there.

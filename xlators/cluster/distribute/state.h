@@ -20,9 +20,10 @@ struct InodeState final : Slot {
   /// Directories: the volume's commit hash was read after this layout. One that is older may belong
   /// to the time before a rebalance that wrote the layout, and then says nothing of it.
   bool has_later_commit = false;
+  bool has_all_subdirectories = false;  ///< On all subvolumes, since it has these ranges.
 
   void learn(const Layout& seen) {
-    has_later_commit &= layout && layout->same_ranges(seen);
+    if (!layout || !layout->same_ranges(seen)) has_later_commit = has_all_subdirectories = false;
     layout = std::make_shared<const Layout>(seen);
     has_holes_ = seen.anomalies().needs_ranges();
   }

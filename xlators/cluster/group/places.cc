@@ -3,6 +3,7 @@
 #include <limits.h>
 #include <unistd.h>
 
+#include "rpc/census_keys.h"
 #include "rpc/xdr.h"
 #include "xlators/cluster/group/group_keys.h"
 
@@ -47,14 +48,17 @@ DictReply joined_lock_info(const Answers<F>& answers) {
 
 bool asks_for_places(std::string_view name) {
   return is_pathinfo(name) || name == list_node_uuids || name == group_keys::node_uuid.text ||
-         name == lock_info || name.starts_with(clear_locks_prefix);
+         name == lock_info || name.starts_with(clear_locks_prefix) ||
+         name.starts_with(census_keys::prefix);
 }
 
 template <class F>
 Result<DictReply> gather_places(ChildGroup& group, Call& call, const F& op,
                                 std::string_view label) {
   const std::string& wanted = op.name_;
-  Answers<F> answers = group.wind_all(group.up(), call, op);
+  F question = op;
+  if (wanted == list_node_uuids) question.name_ = group_keys::node_uuid.text;
+  Answers<F> answers = group.wind_all(group.up(), call, question);
   const ChildSet known = succeeded(answers);
   if (known.empty()) return std::unexpected(telling_error(answers));
   if (wanted == group_keys::node_uuid.text) return std::move(**answers[known.front()]);
@@ -63,7 +67,7 @@ Result<DictReply> gather_places(ChildGroup& group, Call& call, const F& op,
   for (std::size_t child = 0; child < group.size(); ++child) {
     std::string text(wanted == list_node_uuids ? null_uuid : "");
     if (known.contains(child))
-      text = std::string((*answers[child])->dict.get_text(wanted).value_or(text));
+      text = std::string((*answers[child])->dict.get_text(question.name_).value_or(text));
     if (text.empty()) continue;
     if (!all.empty()) all += wanted.starts_with(clear_locks_prefix) ? '\n' : ' ';
     all += text;

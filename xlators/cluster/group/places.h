@@ -5,7 +5,7 @@
 // Xattrs that tell where things are, of all children together.
 namespace ashlar::cluster {
 
-/// pathinfo, node uuids, the command that clears locks, and the locks of a descriptor that moves.
+/// pathinfo, node uuids, a census, the command that clears locks, and the locks of a descriptor that moves.
 bool asks_for_places(std::string_view name);
 
 /// Texts of all children as one; the node's uuid of the first that tells. `label`: in pathinfo.

@@ -5,8 +5,10 @@
 
 #include "core/near_file.h"
 #include "core/process.h"
+#include "rpc/census_keys.h"
 #include "xlators/storage/posix/acl_text.h"
 #include "xlators/storage/posix/back_refs.h"
+#include "xlators/storage/posix/census.h"
 #include "xlators/storage/posix/posix.h"
 #include "xlators/storage/posix/xattrs.h"
 
@@ -152,6 +154,13 @@ Result<DictReply> Posix::get_xattrs(Call& call, F& op, Target& target) {
 
 /// cost  2 syscalls; a listing 2 and 1 for each xattr; get_real_filename reads the directory
 Result<Getxattr::Reply> Posix::fop(Call& call, Getxattr& op) {
+  if (call.pid == pids::rebalance && op.name_.starts_with(census_keys::prefix)) {
+    Result<std::string> told = offload([&] { return take_census(*brick_, op.name_); });
+    if (!told) return raise(told.error().code);
+    Getxattr::Reply reply;
+    reply.dict.set_text(DictKey(op.name_), *std::move(told));
+    return reply;
+  }
   TRY(InodePtr inode, inode_of(call, op.loc));
   Target target(*this, std::move(inode));
   return get_xattrs(call, op, target);

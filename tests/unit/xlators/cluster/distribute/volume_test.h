@@ -180,6 +180,7 @@ class VolumeTest : public testing::TestWithParam<int> {
     for (const std::size_t i : which) {
       names.push_back("vol-client-" + std::to_string(i));
       spec.push_back(bricks[i]->leaf(names.back(), leaf_options));
+      spec.back().options["remote-host"] += link_suffix;
     }
     if (replicas > 1) {
       std::vector<std::string> groups;
@@ -187,8 +188,8 @@ class VolumeTest : public testing::TestWithParam<int> {
         const auto begin = names.begin() + static_cast<std::ptrdiff_t>(first);
         groups.push_back("vol-replicate-" + std::to_string(first / replicas));
         spec.push_back({groups.back(),
-                        "cluster/replicate",
-                        {},
+                        group_type,
+                        group_options,
                         {begin, begin + static_cast<std::ptrdiff_t>(replicas)}});
       }
       names = groups;
@@ -254,8 +255,10 @@ class VolumeTest : public testing::TestWithParam<int> {
   std::vector<std::unique_ptr<SimBrick>> bricks;
   std::vector<std::unique_ptr<Graph>> graphs;
   std::size_t replicas = 1;  ///< So many bricks in a row are one subvolume.
-  OptionMap dht_options;
+  std::string group_type = "cluster/replicate";
+  OptionMap group_options, dht_options;
   OptionMap leaf_options = {{"ashlar.reconnect-wait", "0"}};
+  std::string link_suffix;  ///< "@who": the network tells the next clients apart from others.
   std::uint64_t owners = 0;
 };
 

@@ -1,0 +1,217 @@
+// What a task as a whole promises: shares of several nodes, and bricks that are empty when they leave.
+#include "tests/unit/xlators/cluster/distribute/move_test.h"
+#include "xlators/cluster/distribute/rebalance.h"
+
+namespace ashlar::distribute {
+namespace {
+
+class WholeTask : public MoveTest {
+ public:
+  static constexpr int files = 120;
+  static constexpr std::uint32_t hash_of_shares = 4247;
+
+  /// With a graph of its own. The node of brick N is "hostN".
+  std::unique_ptr<Rebalance> process(OptionMap options) {
+    client();
+    auto& distribute = static_cast<Distribute&>(*graph_of_last_client().find(dht));
+    options.insert({{"rebalance-cmd", "5"}, {"commit-hash", "4242"}});
+    options.insert(dht_options.begin(), dht_options.end());
+    EXPECT_TRUE(distribute.reconfigure(options));
+    return std::make_unique<Rebalance>(distribute, Rebalance::Command::start_force);
+  }
+  std::unique_ptr<Rebalance> share(int node) {
+    return process({{"rebalance-share", node == 0 ? "first" : "other"},
+                    {"node-uuid", "host" + std::to_string(node)},
+                    {"commit-hash", std::to_string(hash_of_shares)}});
+  }
+  static std::string file(int i) { return "d" + std::to_string(i % 4) + "/f" + std::to_string(i); }
+  void fill(PathClient user) {
+    for (int i = 0; i < 4; ++i) ASSERT_TRUE(user.mkdir("d" + std::to_string(i)));
+    for (int i = 0; i < files; ++i) ASSERT_TRUE(user.make_file(file(i), file(i)));
+  }
+  /// In "p"; sorted.
+  static std::vector<std::string> make_directories(PathClient user) {
+    EXPECT_TRUE(user.mkdir("p"));
+    std::vector<std::string> names;
+    for (int i = 10; i < 40; ++i)
+      EXPECT_TRUE(user.mkdir("p/" + names.emplace_back(std::to_string(i))));
+    return names;
+  }
+  void expect_all_files() {
+    PathClient reader = client();
+    for (int i = 0; i < files; ++i) EXPECT_EQ(reader.content(file(i)).value_or(""), file(i));
+  }
+  void expect_shares_to_move_all(const std::vector<std::size_t>& old_bricks) {
+    fill(client(old_bricks));
+    std::vector<std::unique_ptr<Rebalance>> shares;
+    for (const std::size_t node : old_bricks) shares.push_back(share(static_cast<int>(node)));
+    Nursery nursery;
+    for (const auto& one : shares) nursery.spawn([&one] { one->run(); });
+    nursery.join();
+    for (const auto& one : shares) {
+      EXPECT_EQ(one->status(), Rebalance::Status::completed) << one->failure();
+      EXPECT_GT(one->counters().files, 0u);
+      EXPECT_LT(one->counters().scanned, files * 3u / 4);
+    }
+    EXPECT_EQ(range_on(0, "d0")->commit, Range::no_commit) << "no share knows that all are done";
+    expect_all_files();
+    const auto whole = process({});
+    whole->run();
+    EXPECT_EQ(whole->counters().files, 0u);
+    EXPECT_EQ(range_on(0, "d0")->commit, 4242u);
+  }
+  /// Brick 2 leaves while a client renames `from` to `to` and back all the time. True: the removal may be committed.
+  bool is_drained_during_renames(PathClient user, std::string from, std::string to) {
+    const auto task = process({{"decommissioned-bricks", "vol-client-2"}});
+    bool is_done = false;
+    Nursery nursery;
+    nursery.spawn([&] {
+      while (!is_done) {
+        ASSERT_TRUE(user.rename(from, to));
+        std::swap(from, to);
+        this_fiber::sleep_for(std::chrono::microseconds(user.draw(3000)));
+      }
+    });
+    task->run();
+    is_done = true;
+    nursery.join();
+    EXPECT_EQ(task->status(), Rebalance::Status::completed) << task->failure();
+    return task->counters().failures + task->counters().skipped == 0;
+  }
+};
+
+TEST_F(WholeTask, EachNodeMovesTheFilesOfItsBricks) {
+  with(3, [&] { expect_shares_to_move_all({0, 1}); });
+}
+
+TEST_F(WholeTask, NodesOfAReplicaDivideItsFiles) {
+  replicas = 3;
+  with(6, [&] { expect_shares_to_move_all({0, 1, 2}); });
+}
+
+TEST_F(WholeTask, TheLastCrawlMovesTheShareOfANodeThatIsGone) {
+  with(3, [&] {
+    fill(client({0, 1}));
+    share(0)->run();
+    expect_all_files();
+    const auto whole = process({});
+    whole->run();
+    EXPECT_GT(whole->counters().files, 0u);
+    for (int i = 0; i < files; ++i)
+      EXPECT_TRUE(is_data_on(hashed(file(i).substr(0, 2), file(i).substr(3)), file(i)));
+  });
+}
+
+TEST_F(WholeTask, AShareOfAnEarlierTaskBringsNothingBackToABrickThatLeaves) {
+  with(3, [&] {
+    fill(client({0, 1}));
+    const auto late = share(1);
+    share(0)->run();
+    process({{"decommissioned-bricks", "vol-client-2"}})->run();
+    late->run();
+    EXPECT_EQ(late->status(), Rebalance::Status::stopped);
+    EXPECT_FALSE(range_on(2, "")->takes_part());
+    for (int i = 0; i < files; ++i) EXPECT_FALSE(is_data_on(2, file(i)));
+  });
+}
+
+TEST_F(WholeTask, TheTimeThatIsLeftGoesByTheFilesOfTheVolume) {
+  with(3, [&] {
+    fill(client({0, 1}));
+    const auto task = process({{"rebal-throttle", "lazy"}});
+    Rebalance::Counters half_way;
+    Nursery nursery;
+    nursery.spawn([&] { task->run(); });
+    while ((half_way = task->counters()).scanned < files / 2)
+      this_fiber::sleep_for(std::chrono::microseconds(100));
+    nursery.join();
+    const Nanos took = task->counters().run_time - half_way.run_time;
+    EXPECT_GT(half_way.time_left, took / 3);
+    EXPECT_LT(half_way.time_left, took * 3);
+  });
+}
+
+/// A directory is listed by the subvolume that its name hashes to.
+TEST_F(WholeTask, AllDirectoriesAreListedFromTheMomentThatANewBrickHasARange) {
+  with(3, [&] {
+    const std::vector<std::string> names = make_directories(client({0, 1}));
+    const auto task = process({});
+    Nursery nursery;
+    nursery.spawn([&] { task->run(); });
+    while (!range_on(2, "p").value_or(Range{}).takes_part())
+      this_fiber::sleep_for(std::chrono::microseconds(50));
+    task->stop();
+    nursery.join();
+    EXPECT_EQ(client().list("p").value(), names);
+  });
+}
+
+TEST_F(WholeTask, AllDirectoriesAreListedWhenANewBrickGetsTheRangeOfOneThatWasTakenByForce) {
+  with(3, [&] {
+    const std::vector<std::string> names = make_directories(client({0, 1}));
+    EXPECT_EQ(client({0, 2}).list("p").value(), names);
+  });
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, WholeTask, testing::Range(1, 25));
+
+/// Its requests wait for the bricks, while another process ends the move, and a client writes.
+TEST_P(WholeTask, AMoverThatWasCutOffChangesNothingWhenItIsBack) {
+  with(2, [&] {
+    PathClient user = client();
+    const std::string old_name = name_on(0, "", "old"), name = name_on(1, "", "new");
+    ASSERT_TRUE(user.make_file(old_name, "old"));
+    ASSERT_TRUE(user.rename(old_name, name));
+    const auto other = process({});
+    leaf_options.clear();
+    link_suffix = "@far";
+    const auto far = process({});
+    const auto part = [&](bool is_parted) {
+      for (const char* link : {"host0@far", "host1@far"}) {
+        network->refuse(link, is_parted);
+        network->cut(link);
+      }
+    };
+    Nursery nursery;
+    nursery.spawn([&] { far->run(); });
+    while (xattr_on(0, name, "trusted.glusterfs.dht.move").empty())
+      this_fiber::sleep_for(std::chrono::microseconds(20));
+    this_fiber::sleep_for(std::chrono::microseconds(120 * GetParam()));
+    part(true);
+    other->run();
+    const InodePtr file = user.inode(user.stat(name).value());
+    EXPECT_TRUE(user.write(Fd::anonymous(file, O_RDWR), 0, "acknowledged"));
+    part(false);
+    nursery.join();
+    EXPECT_EQ(client().content(name).value_or(""), "acknowledged");
+    EXPECT_EQ(std::filesystem::status(on_brick(1, name)).permissions(),
+              std::filesystem::perms(0644));
+  });
+}
+
+TEST_P(WholeTask, AFileThatIsRenamedPastTheCrawlDoesNotGoWithItsBrick) {
+  const auto body = [&] {
+    PathClient user = client();
+    for (const char* directory : {"a", "m", "z"}) ASSERT_TRUE(user.mkdir(directory));
+    const std::string name = "z/" + name_on(2, "z", "f");
+    ASSERT_TRUE(user.make_file(name, "content"));
+    if (!is_drained_during_renames(user, name, "a/f")) return;
+    EXPECT_FALSE(is_data_on(2, name) || is_data_on(2, "a/f"));
+  };
+  with(3, body, static_cast<std::uint64_t>(GetParam()));
+}
+
+TEST_P(WholeTask, ATreeThatIsRenamedPastTheCrawlMovesAllTheSame) {
+  const auto body = [&] {
+    PathClient user = client();
+    for (const char* directory : {"a", "m", "z", "z/tree"}) ASSERT_TRUE(user.mkdir(directory));
+    const std::string name = "/tree/" + name_on(2, "z/tree", "f");
+    ASSERT_TRUE(user.make_file("z" + name, "content"));
+    EXPECT_TRUE(is_drained_during_renames(user, "z/tree", "a/tree"));
+    EXPECT_FALSE(is_data_on(2, "a" + name) || is_data_on(2, "z" + name));
+  };
+  with(3, body, static_cast<std::uint64_t>(GetParam()));
+}
+
+}  // namespace
+}  // namespace ashlar::distribute

@@ -1,0 +1,85 @@
+// A share of a rebalance: the process of one node moves the files that lie there, while those of other nodes move theirs.
+//
+// Nothing depends on a share being complete. It writes no commit hash on directories, and a crawl of the whole volume comes
+// after all of them. That crawl, as any later task, gives the volume another commit hash, by which a share that nobody could
+// stop learns that its idea of the volume is old.
+#include <algorithm>
+
+#include "xlators/cluster/distribute/distribute.h"
+#include "xlators/cluster/distribute/rebalance.h"
+
+namespace ashlar::distribute {
+
+/// Suspends; cost 1 round trip for each group of bricks, 2 for each plain brick
+Result<Void> Rebalance::find_nodes() {
+  for (const Child child : dht_.all_) {
+    TRY(std::vector<std::string> nodes, ask_bricks(child, "trusted.glusterfs.list-node-uuids"));
+    if (nodes.empty()) {
+      TRY(nodes, ask_bricks(child, "trusted.glusterfs.node-uuid"));
+    }
+    // A brick that is away tells no node: its files are for the others.
+    std::erase(nodes, Gfid::null().text());
+    nodes_.push_back(std::move(nodes));
+  }
+  return Void{};
+}
+
+/// Of the subvolume's files, from 0 to 1.
+double Rebalance::part_of(Child child) const {
+  if (!is_share()) return 1;
+  const std::vector<std::string>& nodes = nodes_[child];
+  const auto mine = std::ranges::count(nodes, dht_.options_.node_uuid);
+  return mine == 0 ? 0 : static_cast<double>(mine) / static_cast<double>(nodes.size());
+}
+
+/// Each brick of a subvolume stands for an equal part of its files.
+bool Rebalance::is_mine(Child child, const Gfid& gfid) const {
+  if (!is_share()) return true;
+  const std::vector<std::string>& nodes = nodes_[child];
+  return nodes[dht_.rules_.hash(gfid.text()) % nodes.size()] == dht_.options_.node_uuid;
+}
+
+/// The volume's commit hash is that of this task's shares. Suspends; cost 1 round trip
+Result<bool> Rebalance::is_current() {
+  Call call = call_;
+  Dict wanted;
+  wanted.set_int(DictKey(dht_.xattrs_.commit), static_cast<std::int64_t>(4));
+  bool is_ours = true;
+  for (const auto& answer : dht_.ask_all(call, Loc::of(dht_.inodes().root()), wanted)) {
+    if (!answer) return std::unexpected(answer.error());
+    is_ours &= answer->xdata.get_int(dht_.xattrs_.commit) == dht_.options_.commit_hash;
+  }
+  return is_ours;
+}
+
+/// Suspends, for half a minute at most.
+Result<Void> Rebalance::await_first_share() {
+  const Nanos deadline = dht_.lane().now() + std::chrono::seconds(30);
+  while (!is_ending() && dht_.lane().now() < deadline) {
+    TRY(const bool has_begun, is_current());
+    if (has_begun) return Void{};
+    this_fiber::sleep_for(std::chrono::milliseconds(100));
+  }
+  return stop_if_superseded();
+}
+
+/// Suspends; cost 1 round trip
+Result<Void> Rebalance::stop_if_superseded() {
+  TRY(const bool goes_on, is_current());
+  if (goes_on || is_stopping_) return Void{};
+  dht_.log_.info("the volume has the commit hash of another rebalance: this share ends");
+  stop();
+  return Void{};
+}
+
+/// As fix_layout, whose locks only the first one to come needs. Later ones would wait for their write locks until the files of
+/// that one have moved, and clients would wait behind them. Suspends; cost 2 round trips more
+Result<bool> Rebalance::fix_layout_in_turn(const InodePtr& inode) {
+  TRY_VOID(stop_if_superseded());
+  if (is_stopping_) return false;
+  LockSet turn(dht_, call_);
+  TRY_VOID(turn.lock_inode(by_name().front(), inode, words::turn_domain, Flock::write));
+  return fix_layout(inode);
+}
+
+}  // namespace ashlar::distribute
