@@ -52,6 +52,7 @@ struct Exchange {
   const Request& request;
   const Reply& reply;
   bool xml = false;
+  bool is_for_terminal = false;
   bool failed() const { return reply.op_ret != 0; }
   /// As the shell sees op_ret of a failure.
   int exit_code() const { return -reply.op_ret & 0xff; }

@@ -27,6 +27,8 @@ std::optional<std::string> read_plain_line() {
 
 StandardConsole::StandardConsole() : is_terminal_(isatty(STDIN_FILENO) == 1) {}
 
+bool StandardConsole::shows_on_terminal() const { return isatty(STDOUT_FILENO) == 1; }
+
 void StandardConsole::out(std::string_view text) {
   std::fwrite(text.data(), 1, text.size(), stdout);
   std::fflush(stdout);

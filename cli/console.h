@@ -16,6 +16,8 @@ class Console {
   /// Shows `prompt` on standard output and reads one line without its newline.
   /// Nothing at the end of input.
   virtual std::optional<std::string> ask(std::string_view prompt) = 0;
+  /// A person reads standard output.
+  virtual bool shows_on_terminal() const { return false; }
 };
 
 /// The process's own streams; questions are read with line editing when input is a terminal.
@@ -25,6 +27,7 @@ class StandardConsole final : public Console {
   void out(std::string_view text) override;
   void err(std::string_view text) override;
   std::optional<std::string> ask(std::string_view prompt) override;
+  bool shows_on_terminal() const override;
   bool is_terminal() const { return is_terminal_; }
 
  private:

@@ -52,19 +52,39 @@ std::string data_table(const Json& data) {
   return lines;
 }
 
-std::string estimate(const Json& data) {
-  constexpr double known_after_s = 600;
+/// Of the node that takes longest, in seconds.
+struct TaskTimes {
+  double run = 0, left = 0;  // 0: not known yet
+
+  explicit TaskTimes(const Json& nodes) {
+    for (const Json& node : nodes) {
+      run = std::max(run, real(node, "runtime"));
+      left = std::max(left, real(node, "time_left"));
+    }
+  }
+};
+
+std::string progress_bar(const TaskTimes& times) {
+  constexpr std::size_t width = 50;
+  const double done = times.run / (times.run + times.left);
+  const std::string filled(static_cast<std::size_t>(done * width), '#');
+  return fmt::format("[{:.<{}}] {:.0f}%\n", filled, width, std::floor(done * 100));
+}
+
+std::string progress_lines(const Json& data, bool is_for_terminal) {
   const Json& nodes = list(data, "nodes");
   if (std::ranges::none_of(nodes, is_running)) return "";
-  double run_time = 0, time_left = 0;
-  for (const Json& node : nodes) {
-    run_time = std::max(run_time, real(node, "runtime"));
-    time_left = std::max(time_left, real(node, "time_left"));
-  }
-  if (run_time < known_after_s || time_left == 0)
-    return "The estimated time for rebalance to complete will be unavailable for the first 10 "
-           "minutes.\n";
-  return fmt::format("Estimated time left for rebalance to complete : {}\n", clock(time_left));
+  const TaskTimes times(nodes);
+  std::string lines =
+      times.left == 0
+          ? "The estimated time for rebalance to complete will be unavailable for the first 10 "
+            "minutes.\n"
+          : fmt::format("Estimated time left for rebalance to complete : {}\n", clock(times.left));
+  if (const Json& rate = field(data, "rate"); rate.is_object())
+    lines += fmt::format("Rate : {:.1f} files/s, {}/s\n", real(rate, "files"),
+                         human_size(real(rate, "bytes")));
+  if (is_for_terminal && times.left > 0) lines += progress_bar(times);
+  return lines;
 }
 
 void add_numbers(XmlDocument& xml, const Json& node) {
@@ -96,8 +116,9 @@ Json aggregate_of(const Json& nodes) {
 
 }  // namespace
 
-std::string render_text_rebalance(const Json& data) {
-  return (flag(data, "fix_layout") ? fix_layout_table(data) : data_table(data)) + estimate(data);
+std::string render_text_rebalance(const Json& data, bool is_for_terminal) {
+  return (flag(data, "fix_layout") ? fix_layout_table(data) : data_table(data)) +
+         progress_lines(data, is_for_terminal);
 }
 
 void render_xml_rebalance(XmlDocument& xml, const Json& data) {
@@ -112,6 +133,12 @@ void render_xml_rebalance(XmlDocument& xml, const Json& data) {
   }
   xml.begin("aggregate");
   add_numbers(xml, aggregate_of(nodes));
+  if (const Json& rate = field(data, "rate"); rate.is_object()) {
+    xml.element("filesPerSecond", fmt::format("{:.2f}", real(rate, "files")));
+    xml.element("bytesPerSecond", fmt::format("{:.0f}", real(rate, "bytes")));
+    const double left = TaskTimes(nodes).left;
+    xml.element("timeLeft", left > 0 ? fmt::format("{:.0f}", left) : "N/A");
+  }
   xml.end();
 }
 

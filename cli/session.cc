@@ -68,7 +68,8 @@ int Session::carry_out(const Command& command, Args args, const Words& words) {
   const Result<Reply> reply = call(*request);
   if (!reply) return tell_no_answer(command, reply.error());
   try {
-    Output shown = command.show({*request, *reply, options_.xml || options_.json});
+    Output shown = command.show(
+        {*request, *reply, options_.xml || options_.json, console_.shows_on_terminal()});
     return print(options_.json ? as_json(*reply, std::move(shown)) : shown);
   } catch (const BadReply& bad) {
     log_.error("reply to {}: {}", request->op, bad.what());

@@ -167,7 +167,8 @@ Output show_remove_brick(const Exchange& exchange) {
       fmt::format("volume remove-brick {}", action == "force" ? "commit force" : action);
   if (exchange.failed()) return failure(exchange, failed_line(prefix, exchange.reply));
   if (action == "status" || action == "stop")
-    return success(render_text_rebalance(exchange.reply.data) + remove_advice(action));
+    return success(render_text_rebalance(exchange.reply.data, exchange.is_for_terminal) +
+                   remove_advice(action));
   std::string lines = prefix + ": success\n";
   if (action == "start") lines += fmt::format("ID: {}\n", text(exchange.reply.data, "task_id"));
   return success(lines + remove_advice(action));
@@ -270,9 +271,10 @@ Output show_rebalance(const Exchange& exchange) {
       fmt::format("volume rebalance: {}", text(exchange.request.args, "volname"));
   if (exchange.failed()) return failure(exchange, failed_line(prefix, exchange.reply));
   const Json& data = exchange.reply.data;
-  if (action == "status") return success(render_text_rebalance(data) + prefix + ": success\n");
+  if (action == "status")
+    return success(render_text_rebalance(data, exchange.is_for_terminal) + prefix + ": success\n");
   if (action == "stop")
-    return success(render_text_rebalance(data) + prefix +
+    return success(render_text_rebalance(data, exchange.is_for_terminal) + prefix +
                    ": success: rebalance process may be in the middle of a file migration.\nThe "
                    "process will be fully stopped once the migration of the file is complete.\n"
                    "Please check rebalance process for completion before doing any further brick "

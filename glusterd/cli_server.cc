@@ -95,6 +95,7 @@ Reply CliServer::answer(const Request& request, bool is_remote) {
   } else {
     reply = carry_out(*operation, request);
   }
+  name_rebalancing_nodes(services_, request, reply);
   if (operation->is_recorded) history_.record(recorded_words(request), reply);
   return reply;
 }
@@ -132,6 +133,10 @@ Reply CliServer::answer_node(const Request& request) {
   const Shield shield;
   if (request.op == pool_op::bricks) return do_errand(services_, request);
   if (request.op == pool_op::reach) return answer_reach(services_, request);
+  if (request.op == pool_op::share) {
+    Outcome<RebalanceProgress> progress = services_.rebalances.attend_share(request.args);
+    return progress ? success(progress_json(*progress)) : refusal(std::move(progress).error());
+  }
   if (request.op == pool_op::hooks) {
     const Fields fields(request.args);
     const std::string phase = text_in(request.args, "phase"),

@@ -61,7 +61,7 @@ Outcome<std::string> check_target(std::string given, const std::string& working_
 Outcome<Void> check_no_rebalance(Services& services, const ClusterState& state) {
   for (const auto& [name, record] : state.volumes) {
     services.rebalances.refresh(name);
-    if (!services.rebalances.is_running(name)) continue;
+    if (!services.rebalances.is_running(name) && !services.rebalances.find_share(name)) continue;
     return refuse(fmt::format("volume {0} is being rebalanced, which GlusterFS cannot go on with; "
                               "wait for its end, or run 'gluster volume rebalance {0} stop'",
                               name),

@@ -135,16 +135,28 @@ void add_counts(StateText& out, const Services& services, const ClusterState& st
   out.value("quorum_status", quorum_text(services, volume));
 }
 
-// Besides the self-heal daemon, daemons and tasks that this release does not run.
+/// What this node has done of it.
+void add_rebalance(StateText& out, const Services& services, const Volume& volume) {
+  constexpr const char* words[] = {"not_started", "started", "stopped", "completed", "failed"};
+  const RebalanceTask task =
+      services.rebalances.find_share(volume.name)
+          .value_or(services.rebalances.find(volume.name).value_or(RebalanceTask{}));
+  const RebalanceCounts counts = task.by_node(services.cluster.state().node).back().progress.counts;
+  out.value("rebalance.id", task.id.text());
+  out.value("rebalance.status", words[static_cast<int>(task.status)]);
+  out.value("rebalance.failures", counts.failures);
+  out.value("rebalance.skipped", counts.skipped);
+  out.value("rebalance.lookedup", counts.scanned);
+  out.value("rebalance.files", counts.files);
+  out.value("rebalance.data", fmt::format("{}Bytes", counts.bytes));
+  out.value("time_left", counts.time_left_s);
+}
+
+// Snapshots and geo-replication have daemons that this release does not run.
 void add_daemons(StateText& out, const Services& services, const Volume& volume) {
   out.value("snapd_svc.online_status", "Offline");
   out.value("snapd_svc.inited", "False");
-  out.value("rebalance.id", Gfid::null().text());
-  out.value("rebalance.status", "not_started");
-  for (const char* count : {"failures", "skipped", "lookedup", "files"})
-    out.value(fmt::format("rebalance.{}", count), 0);
-  out.value("rebalance.data", "0Bytes");
-  out.value("time_left", 0);
+  add_rebalance(out, services, volume);
   const bool heals = services.self_heal.facts_of(volume.name).is_online;
   out.value("shd_svc.online_status", heals ? "Online" : "Offline");
   out.value("shd_svc.inited", heals ? "True" : "False");

@@ -37,7 +37,7 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
       second_look_(cluster_, pool_, bricks_, journal_),
       quorum_(lane, cluster_, pool_, bricks_),
       self_heal_(lane, settings, cluster_),
-      rebalances_(lane, settings, cluster_, disk_),
+      rebalances_(lane, settings, cluster_, pool_, disk_),
       monitor_(lane, settings, cluster_, pool_, bricks_, self_heal_, rebalances_, quorum_),
       hooks_(settings.working_directory + "/hooks/1"),
       graph_check_(lane, settings),

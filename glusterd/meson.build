@@ -39,6 +39,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'monitor/node_facts.cc',
   'doctor/check_bricks.cc', 'doctor/check_certificates.cc', 'doctor/check_names.cc', 'doctor/check_peers.cc',
   'doctor/check_ports.cc', 'doctor/check_space.cc', 'doctor/doctor.cc',
+  'rebalance_process.cc', 'rebalance_shares.cc', 'rebalance_task.cc',
   override_options: unhurried,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),

@@ -2,20 +2,56 @@
 #include <fmt/format.h>
 
 #include "glusterd/key_values.h"
-#include "glusterd/rebalance.h"
+#include "glusterd/rebalance_task.h"
 
 namespace ashlar::glusterd {
+namespace {
 
-int RebalanceTask::shown_status() const {
-  const bool is_layout = command == RebalanceCommand::fix_layout;
-  return static_cast<int>(status) + (is_layout && status != RebalanceStatus::not_started ? 4 : 0);
+void add_counts(KeyValues& pairs, const std::string& prefix, const RebalanceCounts& counts) {
+  pairs.emplace_back(prefix + "rebalanced-files", std::to_string(counts.files));
+  pairs.emplace_back(prefix + "size", std::to_string(counts.bytes));
+  pairs.emplace_back(prefix + "scanned", std::to_string(counts.scanned));
+  pairs.emplace_back(prefix + "failures", std::to_string(counts.failures));
+  pairs.emplace_back(prefix + "skipped", std::to_string(counts.skipped));
+  pairs.emplace_back(prefix + "run-time", fmt::format("{:.6f}", counts.run_time_s));
 }
 
-std::string RebalanceTask::shown_text() const {
-  constexpr const char* words[] = {"not started", "in progress", "stopped", "completed", "failed"};
-  const bool is_layout = shown_status() > 4;
-  return std::string(is_layout ? "fix-layout " : "") + words[static_cast<int>(status)];
+Result<RebalanceCounts> read_counts(const KeyValues& pairs, const std::string& prefix,
+                                    const std::string& file) {
+  const std::uint64_t none = 0;
+  const auto number = [&](const char* key) {
+    return number_value(pairs, prefix + key, file, UINT64_MAX, &none);
+  };
+  RebalanceCounts counts;
+  TRY(counts.files, number("rebalanced-files"));
+  TRY(counts.bytes, number("size"));
+  TRY(counts.scanned, number("scanned"));
+  TRY(counts.failures, number("failures"));
+  TRY(counts.skipped, number("skipped"));
+  if (const std::string* run_time = find_value(pairs, prefix + "run-time"))
+    counts.run_time_s = std::strtod(run_time->c_str(), nullptr);
+  return counts;
 }
+
+/// Of the keys that GlusterFS does not have.
+std::string share_prefix(std::size_t index) { return fmt::format("share{}.", index + 1); }
+
+Result<std::vector<RebalanceShare>> read_shares(const KeyValues& pairs, const std::string& file) {
+  std::vector<RebalanceShare> shares;
+  for (;;) {
+    const std::string prefix = share_prefix(shares.size());
+    const std::string* node = find_value(pairs, prefix + "node");
+    if (node == nullptr) return shares;
+    const auto uuid = Gfid::parse(*node);
+    if (!uuid)
+      return fail(Errno::inval, "glusterd", fmt::format("{}: {}node is no UUID", file, prefix));
+    TRY(const std::uint64_t status, number_value(pairs, prefix + "status", file, 4));
+    TRY(const RebalanceCounts counts, read_counts(pairs, prefix, file));
+    shares.push_back({*uuid, {static_cast<RebalanceStatus>(status), counts}});
+  }
+}
+
+}  // namespace
 
 std::string print_node_state(const RebalanceTask& task) {
   KeyValues pairs;
@@ -29,12 +65,13 @@ std::string print_node_state(const RebalanceTask& task) {
   for (std::size_t i = 0; i < task.bricks.size(); ++i)
     pairs.emplace_back(fmt::format("brick{}", i + 1), task.bricks[i]);
   if (!task.bricks.empty()) add("count", task.bricks.size());
-  add("rebalanced-files", task.files);
-  add("size", task.bytes);
-  add("scanned", task.scanned);
-  add("failures", task.failures);
-  add("skipped", task.skipped);
-  pairs.emplace_back("run-time", fmt::format("{:.6f}", task.run_time_s));
+  add_counts(pairs, "", task.counts);
+  for (std::size_t i = 0; i < task.shares.size(); ++i) {
+    const RebalanceShare& share = task.shares[i];
+    pairs.emplace_back(share_prefix(i) + "node", share.node.text());
+    add(share_prefix(i) + "status", static_cast<std::uint64_t>(share.progress.status));
+    add_counts(pairs, share_prefix(i), share.progress.counts);
+  }
   return print_key_values(pairs);
 }
 
@@ -59,13 +96,8 @@ Result<RebalanceTask> parse_node_state(const std::string& text, const std::strin
   for (std::uint64_t i = 1; i <= bricks; ++i)
     if (const std::string* brick = find_value(pairs, fmt::format("brick{}", i)))
       task.bricks.push_back(*brick);
-  TRY(task.files, number_value(pairs, "rebalanced-files", file, UINT64_MAX, &none));
-  TRY(task.bytes, number_value(pairs, "size", file, UINT64_MAX, &none));
-  TRY(task.scanned, number_value(pairs, "scanned", file, UINT64_MAX, &none));
-  TRY(task.failures, number_value(pairs, "failures", file, UINT64_MAX, &none));
-  TRY(task.skipped, number_value(pairs, "skipped", file, UINT64_MAX, &none));
-  if (const std::string* run_time = find_value(pairs, "run-time"))
-    task.run_time_s = std::strtod(run_time->c_str(), nullptr);
+  TRY(task.counts, read_counts(pairs, "", file));
+  TRY(task.shares, read_shares(pairs, file));
   return task;
 }
 

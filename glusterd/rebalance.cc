@@ -5,65 +5,21 @@
 #include <algorithm>
 #include <mutex>
 
-#include "glusterd/cli_protocol.h"
+#include "glusterd/json_text.h"
 
 namespace ashlar::glusterd {
 namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-using Json = nlohmann::json;
 
 constexpr Nanos poll_interval = seconds(1);
-// Between two starts of a process that dies.
-constexpr Nanos retry_interval = seconds(3);
+constexpr Nanos share_answer_wait = seconds(5);
+// For a node that says nothing of its share, when all others are done.
+constexpr Nanos share_patience = seconds(10);
 constexpr Nanos stop_wait = seconds(60);
 
-ServiceNames names_of_rebalance(const Settings& settings, const std::string& volume,
-                                const Gfid& node) {
-  const std::string pid_file =
-      fmt::format("{}/vols/{}/rebalance/{}.pid", settings.working_directory, volume, node.text());
-  return {.label = fmt::format("the rebalance of volume {}", volume),
-          .name = "rebalance",
-          .pid_file = pid_file,
-          .socket = service_socket(settings.run_directory, pid_file),
-          .log_file = fmt::format("{}/{}-rebalance.log", settings.log_directory, volume),
-          .identity = {{"--volfile-id", "rebalance/" + volume}, {"--process-name", "rebalance"}}};
-}
-
-/// source  `spec/cluster.md` §2.6
-std::uint32_t commit_hash_at(FileTime now) {
-  const auto seconds_now = static_cast<std::uint32_t>(now.sec);
-  return (seconds_now << 3) | (1u << ((static_cast<std::uint32_t>(now.nsec) / 1000 >> 10) % 3));
-}
-
 }  // namespace
-
-std::vector<std::string> rebalance_command_line(const Settings& settings,
-                                                const ServiceNames& service,
-                                                const std::string& volume, RebalanceCommand command,
-                                                std::uint32_t commit_hash) {
-  std::vector<std::string> words = {
-      settings.client_program, "-s",
-      settings.bind_address.empty() ? "localhost" : settings.bind_address, "--volfile-id",
-      "rebalance/" + volume};
-  const auto option = [&](std::string text) {
-    words.push_back("--xlator-option");
-    words.push_back("*dht." + std::move(text));
-  };
-  for (const char* text : {"use-readdirp=no", "lookup-unhashed=yes", "assert-no-child-down=yes",
-                           "readdir-optimize=on"})
-    option(text);
-  words.insert(words.end(), {"--process-name", "rebalance"});
-  option(fmt::format("rebalance-cmd={}", static_cast<int>(command)));
-  // No node-uuid: it would leave the files of other nodes to processes there, and one process moves them all.
-  option(fmt::format("commit-hash={}", commit_hash));
-  words.insert(words.end(), {"--socket-file", service.socket, "--pid-file", service.pid_file, "-l",
-                             service.log_file});
-  if (settings.listen_port != cli_protocol::management_port)
-    words.push_back(fmt::format("--volfile-server-port={}", settings.listen_port));
-  return words;
-}
 
 // --- What is known ------------------------------------------------------------------------------
 
@@ -101,119 +57,177 @@ void Rebalances::save(const std::string& volume, const RebalanceTask& task) {
   if (!saved) log_.error("cannot note the rebalance of {}: {}", volume, describe(saved.error()));
 }
 
-// --- Processes ----------------------------------------------------------------------------------
+// --- Shares -------------------------------------------------------------------------------------
 
-std::shared_ptr<ServiceProcess> Rebalances::process_of(const std::string& volume) {
-  Entry& entry = entries_[volume];
-  if (!entry.process)
-    entry.process = std::make_shared<ServiceProcess>(
-        lane_, names_of_rebalance(settings_, volume, cluster_.state().node));
-  return entry.process;
+/// None where this node is the only one in reach that has bricks.
+std::vector<RebalanceShare> Rebalances::share_out(const std::string& volume) const {
+  const VolumeRecord* record = cluster_.state().find(volume);
+  if (record == nullptr) return {};
+  std::vector<RebalanceShare> shares;
+  for (const Pool::Node& node : pool_.others())
+    if (node.is_connected &&
+        std::ranges::count(record->volume.bricks, node.contact.uuid, &Brick::node) > 0)
+      shares.push_back({.node = node.contact.uuid});
+  if (!shares.empty()) shares.push_back({.node = cluster_.state().node});
+  return shares;
 }
 
-Result<Void> Rebalances::run(const std::string& volume) {
-  const std::shared_ptr<ServiceProcess> process = process_of(volume);
-  entries_[volume].tried = lane_.now();
-  return process->run(rebalance_command_line(settings_, process->service(), volume,
-                                             entries_[volume].task.command,
-                                             commit_hash_at(lane_.wall_time())));
+Outcome<RebalanceProgress> Rebalances::attend_share(const nlohmann::json& args) {
+  if (is_running(text_in(args, "volname")))
+    return refuse("this node has a rebalance of its own for the volume");
+  return shares_.attend(args);
+}
+
+Outcome<RebalanceProgress> Rebalances::ask_node(const Gfid& node,
+                                                const cli_protocol::Request& request) {
+  if (node == cluster_.state().node) return shares_.attend(request.args);
+  const std::optional<Pool::Node> other = pool_.find(node);
+  if (!other || !other->is_connected) return refuse("it is not connected");
+  TRY(const cli_protocol::Reply reply, or_refuse(pool_.ask(*other, request, share_answer_wait)));
+  if (reply.op_ret != 0) return refuse(reply.op_errstr);
+  return or_refuse(read_progress(reply.data));
+}
+
+/// A node that is silent can come back to its share for as long as others work on theirs.
+void Rebalances::ask_shares(const std::string& volume, ShareAction action) {
+  Entry& entry = entries_.at(volume);
+  const VolumeRecord* record = cluster_.state().find(volume);
+  const cli_protocol::Request request =
+      share_request(record == nullptr ? Volume{.name = volume} : record->volume, entry.task,
+                    cluster_.state().node, action);
+  std::vector<RebalanceShare*> asked;
+  for (RebalanceShare& share : entry.task.shares)
+    if (share.progress.is_running()) asked.push_back(&share);
+  const auto answers =
+      parallel(asked, [&](const RebalanceShare* share) { return ask_node(share->node, request); });
+  bool is_any_awaited = false, has_any_ended = false;
+  for (std::size_t i = 0; i < asked.size(); ++i) {
+    RebalanceShare& share = *asked[i];
+    if (answers[i]) {
+      entry.silent_since.erase(share.node);
+      share.progress = *answers[i];
+      (share.progress.is_running() ? is_any_awaited : has_any_ended) = true;
+      continue;
+    }
+    const auto [since, is_new] = entry.silent_since.emplace(share.node, lane_.now());
+    if (is_new)
+      log_.warning("the rebalance of {} on node {}: {}", volume, share.node.text(),
+                   answers[i].error().text);
+    is_any_awaited |= action == ShareAction::work && lane_.now() - since->second < share_patience;
+  }
+  if (!is_any_awaited) {
+    // Before that is on disk, lest the next glusterd takes the process for that of the whole volume.
+    shares_.end(volume);
+    for (RebalanceShare* share : asked)
+      if (share->progress.is_running()) share->progress.status = RebalanceStatus::stopped;
+  }
+  if (has_any_ended || !is_any_awaited) save(volume, entry.task);
+}
+
+// --- Tasks --------------------------------------------------------------------------------------
+
+RebalanceProcess& Rebalances::process_of(const std::string& volume) {
+  Entry& entry = entries_.at(volume);
+  if (!entry.process)
+    entry.process =
+        std::make_unique<RebalanceProcess>(lane_, settings_,
+                                           RebalanceOrder{.volume = volume,
+                                                          .node = cluster_.state().node,
+                                                          .task = entry.task.id,
+                                                          .command = entry.task.command});
+  return *entry.process;
 }
 
 Outcome<Void> Rebalances::start(const std::string& volume, RebalanceTask task) {
   const std::lock_guard lock(changing_);
-  end_process(volume);
+  end_processes(volume);
   task.status = RebalanceStatus::in_progress;
-  entries_[volume].task = task;
-  save(volume, task);
-  if (Result<Void> started = run(volume); !started) {
-    entries_[volume].task.status = RebalanceStatus::failed;
-    save(volume, entries_[volume].task);
+  if (task.command != RebalanceCommand::fix_layout) task.shares = share_out(volume);
+  Entry& entry = entries_[volume] = {.task = std::move(task)};
+  save(volume, entry.task);
+  if (entry.task.has_shares_at_work()) {
+    ask_shares(volume, ShareAction::work);
+  } else if (Result<Void> started = process_of(volume).start(); !started) {
+    entry.task.status = RebalanceStatus::failed;
+    save(volume, entry.task);
     return refuse(started.error());
   }
-  woken_.notify_all();
   return Void{};
 }
 
-/// "STATUS FILES BYTES SCANNED FAILURES SKIPPED RUN-TIME TIME-LEFT WHY", as client/rebalance_ops.h.
-void Rebalances::ask(const std::string& volume, const char* what) {
-  const std::shared_ptr<ServiceProcess> process = process_of(volume);
-  if (!process->is_online()) return;
-  const Result<Json> answer = process->ask(msg::xlator_op, {{"action", "rebalance"}, {"op", what}});
-  const auto found = entries_.find(volume);
-  if (!answer || found == entries_.end()) return;
-  RebalanceTask& task = found->second.task;
-  const RebalanceStatus before = task.status;
-  try {
-    task.status = static_cast<RebalanceStatus>(answer->at("status").get<int>());
-    if (task.status == RebalanceStatus::not_started) task.status = RebalanceStatus::in_progress;
-    task.files = answer->at("files");
-    task.bytes = answer->at("size");
-    task.scanned = answer->at("lookups");
-    task.failures = answer->at("failures");
-    task.skipped = answer->at("skipped");
-    task.run_time_s = answer->at("runtime");
-    task.time_left_s = answer->at("time_left");
-  } catch (const Json::exception& error) {
-    log_.error("the rebalance process of {} answers wrongly: {}", volume, error.what());
-    return;
+/// False: no process is there to answer.
+bool Rebalances::ask(const std::string& volume, bool stops) {
+  RebalanceTask& task = entries_.at(volume).task;
+  if (task.has_shares_at_work()) {
+    ask_shares(volume, stops ? ShareAction::stop : ShareAction::work);
+    return task.has_shares_at_work();
   }
-  if (task.status == before) return;
-  const RebalanceTask now = task;
-  save(volume, now);
+  RebalanceProcess& process = process_of(volume);
+  if (!process.ask(stops)) return false;
+  task.status = process.progress().status;
+  task.counts = process.progress().counts;
+  if (task.is_running()) return true;
+  save(volume, task);
   // A process that stays would begin anew with the next graph.
-  if (!now.is_running()) end_process(volume);
+  process.end();
+  return true;
 }
 
-void Rebalances::end_process(const std::string& volume) {
-  const std::shared_ptr<ServiceProcess> process = process_of(volume);
-  process->stop();
+void Rebalances::end_processes(const std::string& volume) {
+  if (const auto found = entries_.find(volume); found != entries_.end()) {
+    if (found->second.task.has_shares_at_work()) ask_shares(volume, ShareAction::end);
+    if (found->second.process) found->second.process->end();
+  }
+  shares_.end(volume);
 }
 
 void Rebalances::refresh(const std::string& volume) {
   const std::lock_guard lock(changing_);
-  if (is_running(volume)) ask(volume, "status");
+  if (is_running(volume)) ask(volume, false);
 }
 
 void Rebalances::stop(const std::string& volume) {
   const std::lock_guard lock(changing_);
   if (!is_running(volume)) return;
-  ask(volume, "stop");
-  for (const Nanos deadline = lane_.now() + stop_wait;
-       is_running(volume) && lane_.now() < deadline && process_of(volume)->is_online();) {
+  const Nanos deadline = lane_.now() + stop_wait;
+  while (ask(volume, true) && is_running(volume) && lane_.now() < deadline)
     this_fiber::sleep_for(milliseconds(100));
-    ask(volume, "status");
-  }
-  if (is_running(volume)) entries_[volume].task.status = RebalanceStatus::stopped;
-  save(volume, entries_[volume].task);
-  end_process(volume);
+  end_processes(volume);
+  RebalanceTask& task = entries_.at(volume).task;
+  if (task.is_running()) task.status = RebalanceStatus::stopped;
+  save(volume, task);
 }
 
 void Rebalances::forget(const std::string& volume) {
   const std::lock_guard lock(changing_);
   if (!entries_.contains(volume)) return;
-  end_process(volume);
+  end_processes(volume);
   entries_.erase(volume);
   if (cluster_.state().find(volume) != nullptr) save(volume, {});
 }
 
+/// Shares that a glusterd left that was killed.
+void Rebalances::end_strays() {
+  const std::lock_guard lock(changing_);
+  std::vector<std::string> volumes;
+  for (const auto& [volume, record] : cluster_.state().volumes)
+    if (!is_running(volume)) volumes.push_back(volume);
+  for (const std::string& volume : volumes) shares_.end_unknown(volume);
+}
+
 void Rebalances::supervise() {
+  end_strays();
   while (!is_closing_) {
     std::vector<std::string> volumes;
     for (const auto& [volume, entry] : entries_)
       if (entry.task.is_running()) volumes.push_back(volume);
     for (const std::string& volume : volumes) {
       const std::lock_guard lock(changing_);
-      if (is_closing_ || !is_running(volume)) continue;
-      const std::shared_ptr<ServiceProcess> process = process_of(volume);
-      const bool is_due = lane_.now() - entries_[volume].tried > retry_interval;
-      if (!process->is_online() && !process->adopt() && is_due) {
-        log_.info("{} is in progress, but its process is gone; starting it again",
-                  process->service().label);
-        if (const Result<Void> started = run(volume); !started)
-          log_.error("{}; trying again", started.error().detail);
-      }
-      ask(volume, "status");
+      if (is_closing_ || !is_running(volume) || ask(volume, false)) continue;
+      process_of(volume).revive();
+      ask(volume, false);
     }
+    shares_.end_forsaken();
     woken_.wait_until([this] { return is_closing_; }, lane_.now() + poll_interval);
   }
 }
@@ -222,6 +236,7 @@ void Rebalances::close() {
   is_closing_ = true;
   woken_.notify_all();
   const std::lock_guard lock(changing_);
+  shares_.close();
   for (auto& [volume, entry] : entries_)
     if (entry.process) entry.process->disconnect();
 }

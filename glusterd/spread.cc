@@ -148,6 +148,21 @@ std::optional<Reply> forward(Services& services, const Request& request) {
   return std::nullopt;
 }
 
+void name_rebalancing_nodes(const Services& services, const Request& request, Reply& reply) {
+  if (!is_for_rebalancer(request) || !reply.data.contains("nodes")) return;
+  const std::string self = services.cluster.state().node.text();
+  std::vector<Json> nodes = list_in(reply.data, "nodes");
+  std::erase_if(nodes, [](const Json& node) { return !node.is_object(); });
+  for (Json& node : nodes) {
+    const std::string id = text_in(node, "id");
+    const auto other = services.pool.find(Gfid::parse(id).value_or(Gfid::null()));
+    node["name"] = id == self ? "localhost" : other ? other->name() : id;
+  }
+  std::ranges::stable_partition(nodes,
+                                [&](const Json& node) { return text_in(node, "id") != self; });
+  reply.data["nodes"] = std::move(nodes);
+}
+
 void add_others(Services& services, const Request& request, Reply& reply) {
   const bool is_status = request.op == op::volume_status;
   const bool is_about_crawls = asks_for_crawls(request);

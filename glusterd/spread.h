@@ -13,6 +13,10 @@ namespace ashlar::glusterd {
 std::optional<cli_protocol::Reply> forward(Services& services,
                                            const cli_protocol::Request& request);
 
+/// Gives the nodes in a report of a rebalance the names that they have here: "localhost" comes last.
+void name_rebalancing_nodes(const Services& services, const cli_protocol::Request& request,
+                            cli_protocol::Reply& reply);
+
 /// Adds what the other nodes that can be reached say to the same request. Suspends.
 void add_others(Services& services, const cli_protocol::Request& request,
                 cli_protocol::Reply& reply);

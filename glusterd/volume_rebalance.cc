@@ -11,24 +11,25 @@ namespace {
 
 using Json = nlohmann::json;
 
-Json node_json(const Services& services, const RebalanceTask& task) {
-  return {{"name", "localhost"},
-          {"id", services.cluster.state().node.text()},
-          {"files", task.files},
-          {"size", task.bytes},
-          {"lookups", task.scanned},
-          {"failures", task.failures},
-          {"skipped", task.skipped},
-          {"status", task.shown_status()},
-          {"status_str", task.shown_text()},
-          {"runtime", task.run_time_s},
-          {"time_left", task.time_left_s}};
-}
-
+/// The node that the operator has asked gives the nodes their names.
 Json report(const Services& services, const RebalanceTask& task) {
-  return {{"task_id", task.id.text()},
-          {"fix_layout", task.command == RebalanceCommand::fix_layout},
-          {"nodes", Json::array({node_json(services, task)})}};
+  Json nodes = Json::array();
+  for (const RebalanceShare& share : task.by_node(services.cluster.state().node)) {
+    Json node = progress_json(share.progress);
+    node.update({{"name", share.node.text()},
+                 {"id", share.node.text()},
+                 {"status", task.shown_status()},
+                 {"status_str", task.shown_text()}});
+    nodes.push_back(std::move(node));
+  }
+  const bool moves_files = task.command != RebalanceCommand::fix_layout;
+  Json all = {
+      {"task_id", task.id.text()}, {"fix_layout", !moves_files}, {"nodes", std::move(nodes)}};
+  if (const RebalanceCounts total = task.total();
+      task.is_running() && moves_files && total.run_time_s > 0)
+    all["rate"] = {{"files", static_cast<double>(total.files) / total.run_time_s},
+                   {"bytes", static_cast<double>(total.bytes) / total.run_time_s}};
+  return all;
 }
 
 /// The task as it stands now, if it is of that kind. Suspends.
@@ -182,7 +183,7 @@ Outcome<Json> commit_removal(Services& services, const Volume& volume,
   if (!task || task->status == RebalanceStatus::failed || task->status == RebalanceStatus::stopped)
     return refuse("use 'force' option as migration has failed");
   if (task->is_running()) return refuse("use 'force' option as migration is in progress");
-  if (task->failures > 0 || task->skipped > 0)
+  if (task->counts.failures > 0 || task->counts.skipped > 0)
     return refuse(
         "use 'force' option as migration of some files might have been skipped or has failed");
   TRY_VOID(take_out(services, command));

@@ -115,9 +115,9 @@ void Monitor::look_at_volumes(NodeFacts& facts) {
                                                               .bricks = volume.bricks.size()});
     if (const std::optional<RebalanceTask> task = rebalances_.find(volume.name))
       one.rebalance = VolumeFacts::Rebalance{.is_running = task->is_running(),
-                                             .files = task->files,
-                                             .bytes = task->bytes,
-                                             .failures = task->failures};
+                                             .files = task->total().files,
+                                             .bytes = task->total().bytes,
+                                             .failures = task->total().failures};
     if (!is_started || here.empty()) continue;
     for (const Brick& brick : here) {
       const BrickProcess* process = bricks_.find(volume.name, brick);

@@ -30,6 +30,7 @@ inline constexpr std::string_view here = "pool-here";
 inline constexpr std::string_view bricks = "pool-bricks";
 inline constexpr std::string_view hooks = "pool-hooks";
 inline constexpr std::string_view reach = "pool-reach";
+inline constexpr std::string_view share = "pool-share";
 }  // namespace pool_op
 
 /// What nodes name in their first message of TLS, so that a listener knows them from clients.

@@ -51,6 +51,23 @@ TEST(VolumeRebalance, AsksForPatienceUntilItKnowsHowLongItTakes) {
       << status.out;
 }
 
+TEST(VolumeRebalance, TellsRateAndTimeLeftInEveryForm) {
+  Json working = node("localhost", one, 46, 401, 502, 1, "in progress", 4);
+  working["time_left"] = 61;
+  const Answer answer = success({{"task_id", "t"},
+                                 {"fix_layout", false},
+                                 {"nodes", Json::array({working})},
+                                 {"rate", {{"files", 11.5}, {"bytes", 2048}}}});
+  for (const auto& [form, wanted] :
+       {std::pair("--mode=script", "0:01:01\nRate : 11.5 files/s, 2.0KB/s\nvolume"),
+        {"--xml", "<bytesPerSecond>2048</bytesPerSecond>"},
+        {"--xml", "<timeLeft>61</timeLeft>"},
+        {"--json", "\"filesPerSecond\": 11.5"}}) {
+    const Ran status = run({form, "volume", "rebalance", "grow", "status"}, {answer});
+    EXPECT_NE(status.out.find(wanted), std::string::npos) << status.out;
+  }
+}
+
 TEST(VolumeRebalance, ShowsTheStatesOfFixLayout) {
   const std::string words = "fix-layout completed";
   const std::vector<Json> done = {node("node2", two, 0, 0, 0, 7, words, 0),

@@ -39,7 +39,7 @@ struct Parts {
         second_look(cluster, pool, bricks, journal),
         quorum(lane, cluster, pool, bricks),
         self_heal(lane, settings, cluster),
-        rebalances(lane, settings, cluster, disk),
+        rebalances(lane, settings, cluster, pool, disk),
         monitor(lane, settings, cluster, pool, bricks, self_heal, rebalances, quorum),
         hooks(settings.working_directory + "/hooks/1"),
         graph_check(lane, settings),

@@ -9,17 +9,14 @@ namespace ashlar::glusterd {
 namespace {
 
 RebalanceTask removal() {
-  return {.op = RebalanceOp::remove_brick,
-          .command = RebalanceCommand::start_force,
-          .status = RebalanceStatus::in_progress,
-          .id = *Gfid::parse("79af2bb7-3a08-4ca5-86f3-6c9a30184545"),
-          .bricks = {"h:/b3", "h:/b4"},
-          .files = 5,
-          .bytes = 6,
-          .scanned = 7,
-          .failures = 8,
-          .skipped = 9,
-          .run_time_s = 1.5};
+  return {
+      .op = RebalanceOp::remove_brick,
+      .command = RebalanceCommand::start_force,
+      .status = RebalanceStatus::in_progress,
+      .id = *Gfid::parse("79af2bb7-3a08-4ca5-86f3-6c9a30184545"),
+      .bricks = {"h:/b3", "h:/b4"},
+      .counts = {
+          .files = 5, .bytes = 6, .scanned = 7, .failures = 8, .skipped = 9, .run_time_s = 1.5}};
 }
 
 TEST(NodeState, IsReadAsItWasWritten) {
@@ -59,6 +56,38 @@ TEST(NodeState, DamageIsTold) {
   EXPECT_NE(describe(task.error()).find("/v/node_state.info"), std::string::npos);
 }
 
+const Gfid lead_node = *Gfid::parse("8751a1df-5dd7-4c9c-9691-2a7669e4ef3b");
+const Gfid second_node = *Gfid::parse("cedf4d33-c9b6-4efa-adf4-2f99300ed4cd");
+
+RebalanceTask removal_in_shares(RebalanceStatus of_second) {
+  RebalanceTask task = removal();
+  task.shares = {
+      {second_node, {of_second, {.files = 10, .scanned = 30, .failures = 2, .run_time_s = 4}}},
+      {lead_node, {RebalanceStatus::completed, {.files = 20, .scanned = 50, .run_time_s = 3}}}};
+  return task;
+}
+
+TEST(NodeState, KeepsTheShares) {
+  const std::string text = print_node_state(removal_in_shares(RebalanceStatus::in_progress));
+  const auto task = parse_node_state(text, "f");
+  ASSERT_TRUE(task);
+  EXPECT_EQ(print_node_state(*task), text);
+  EXPECT_TRUE(task->has_shares_at_work());
+  EXPECT_FALSE(parse_node_state("rebalance_op=9\nshare1.node=somewhere\n", "f"));
+}
+
+TEST(RebalanceReport, CountsEachFileOnceAndNoNodeIsDoneBeforeTheTask) {
+  RebalanceTask task = removal_in_shares(RebalanceStatus::completed);
+  task.counts = {.files = 1, .scanned = 85, .failures = 1, .run_time_s = 2};
+  const std::vector<RebalanceShare> nodes = task.by_node(lead_node);
+  ASSERT_EQ(nodes.size(), 2u);
+  EXPECT_TRUE(nodes[0].progress.is_running());
+  const RebalanceCounts &second = nodes[0].progress.counts, &lead = nodes[1].progress.counts;
+  EXPECT_EQ(std::tuple(second.files, second.scanned, second.failures), std::tuple(10u, 30u, 0u));
+  EXPECT_EQ(std::tuple(lead.files, lead.scanned, lead.failures), std::tuple(21u, 55u, 1u));
+  EXPECT_EQ(lead.run_time_s, 6);
+}
+
 class RebalanceTasks : public Operations {};
 
 TEST_F(RebalanceTasks, OneThatWasInProgressForbidsChangesAfterARestart) {
@@ -87,12 +116,25 @@ TEST_F(RebalanceTasks, OneThatWasInProgressForbidsChangesAfterARestart) {
   });
 }
 
+TEST_F(RebalanceTasks, NoShareBeginsWithAnOldConfiguration) {
+  with_daemon([&] {
+    data(op::volume_create, create_args("v", {brick("b1"), brick("b2")}));
+    Volume later = parts_->cluster.state().find("v")->volume;
+    ++later.version;
+    const auto request = share_request(later, removal(), lead_node, ShareAction::work);
+    const auto told = parts_->rebalances.attend_share(request.args);
+    ASSERT_FALSE(told);
+    EXPECT_EQ(told.error().text, "the last change of volume v has not come here yet");
+  });
+}
+
 TEST(RebalanceProcess, IsStartedAsGlusterFSDoes) {
   Settings settings;
   settings.client_program = "/usr/sbin/glusterfs";
   const ServiceNames names{
       .label = "", .name = "", .pid_file = "/p", .socket = "/s", .log_file = "/l", .identity = {}};
-  const auto words = rebalance_command_line(settings, names, "v", RebalanceCommand::fix_layout, 77);
+  const auto words = rebalance_command_line(
+      settings, names, {.volume = "v", .command = RebalanceCommand::fix_layout}, 77);
   std::string line;
   for (const std::string& word : words) line += word + " ";
   EXPECT_EQ(
