@@ -103,14 +103,17 @@ bool is_taken_back(Group& group, Call& call, const F& op, const Answers<F>& answ
 
 template <EntryWrite F>
 Answers<F> Disperse::send(ChildSet targets, Call& call, F& op) {
-  if constexpr (std::same_as<F, Unlink>)
+  const auto to_all = [&] { return group_.wind_all(targets, call, op); };
+  if constexpr (AnyOf<F, Unlink, Rename>)
     if (group_.up() != group_.all() || !is_calm()) {
-      const Lookup look{.loc = Loc::of(op.loc.parent, op.loc.name)};
-      ChildSet poor = cluster::with_no_other_name(look_up(call, look));
-      if (!group_.is_quorum(targets - poor)) poor = {};
-      return cluster::unlink_one_of_several(group_, targets, poor, call, op);
+      const Answers<Lookup> found = look_up(call, cluster::lookup_of_victim(op));
+      if constexpr (std::same_as<F, Unlink>)
+        if (const ChildSet poor = cluster::with_no_other_name(found);
+            group_.is_quorum(targets - poor))
+          return cluster::unlink_one_of_several(group_, targets, poor, call, op);
+      return cluster::send_keeping_file<F>(group_, targets, found, to_all);
     }
-  return group_.wind_all(targets, call, op);
+  return to_all();
 }
 
 /// A new file comes with the lock and the mark that its first write needs.

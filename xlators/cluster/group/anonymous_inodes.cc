@@ -110,6 +110,22 @@ Result<Void> AnonymousInodes::set_aside(Call& call, std::size_t child, const Loc
   return Void{};
 }
 
+Result<Void> AnonymousInodes::keep_during(ChildSet children, const InodePtr& file,
+                                          const std::function<void()>& remove) {
+  Call call{.pid = pids::self_heal};
+  // Cleaning would take the new name for one too many.
+  return alone_with(call, children, file, [&]() -> Result<Void> {
+    for (const std::size_t child : children) {
+      TRY(const InodePtr home, find_or_make(call, child));
+      const auto linked = group_.wind(
+          child, call, Link{.from = Loc::of(file), .to = Loc::of(home, file->gfid().text())});
+      if (!linked && linked.error() != Errno::exist) return std::unexpected(linked.error());
+    }
+    remove();
+    return Void{};
+  });
+}
+
 /// False: it must be removed, as another directory of the child has its gfid.
 /// cost  3 round trips. Suspends. errors  the children's
 Result<bool> AnonymousInodes::keep_directory(Call& call, std::size_t child, const Loc& place,

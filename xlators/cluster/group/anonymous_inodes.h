@@ -1,5 +1,7 @@
 #pragma once
 
+#include <functional>
+
 #include "xlators/cluster/group/listing.h"
 
 namespace ashlar::cluster {
@@ -19,6 +21,10 @@ class AnonymousInodes {
   /// unless nobody else has it. A directory that goes takes all that is in it along, into the
   /// brick's landfill. cost  1 to 8 round trips. Suspends. errors  the children's
   Result<Void> remove(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
+  /// Gives the file the name of an anonymous inode on the children, beside the one that `remove` then takes away.
+  /// cost  2 round trips, and 2 to 4 for each child. Suspends. errors  the children's; `remove` was not called
+  Result<Void> keep_during(ChildSet children, const InodePtr& file,
+                           const std::function<void()>& remove);
   /// Gives an anonymous inode of the child the name `place`; a directory also from elsewhere.
   /// False: it is none, or the child does not tell where the directory is. cost  2 round trips, for a directory 5.
   /// Suspends. errors  the child's

@@ -25,6 +25,16 @@ bool has_entry_lock(const Answers<Lookup>& answers) {
   return false;
 }
 
+/// Different objects under a locked name are taken for a change that is under way, and one of them is told. But when they are the
+/// same after heal had the name, they wait for a brick, and the lock may be the caller's own, who would act on a guess.
+void forget_locks_if_unchanged(const Answers<Lookup>& before, Answers<Lookup>& now) {
+  const ChildSet having = succeeded(now);
+  if (having != succeeded(before)) return;
+  for (const std::size_t child : having)
+    if ((*now[child])->stat.gfid != (*before[child])->stat.gfid) return;
+  for (const std::size_t child : having) (*now[child])->xdata.erase(keys::parent_entrylk);
+}
+
 /// The children do not count the same number of names: one is behind with another name of the file.
 bool have_odd_names(const Lookup& op, const Answers<Lookup>& answers) {
   const ChildSet having = succeeded(answers);
@@ -171,7 +181,8 @@ Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
     TRY(const SeenByAll parent, copies_.look_at_quorum(call, op.loc.parent));
     good_before = assess(parent, {}).data;
     asked_at = copies_.epoch();
-    answers = look_up(call, op);
+    const Answers<Lookup> before = std::exchange(answers, look_up(call, op));
+    if (had_gfids && group_.up() != group_.all()) forget_locks_if_unchanged(before, answers);
   } else if (have_odd_names(op, answers)) {
     heal_other_names(call, answers);
     TRY(const SeenByAll parent, copies_.look(call, op.loc.parent));

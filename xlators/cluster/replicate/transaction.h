@@ -154,17 +154,27 @@ class Transaction {
   }
 
   Answers<F> send(F& op, ChildSet targets) {
-    if constexpr (std::same_as<F, Unlink>)
-      if (op.xdata.contains(only_linkto) ||
-          (has_condition(op.xdata) && (targets != group_.all() || has_old_attributes(op.loc))))
-        return send_by_the_good(op, targets);
-    if constexpr (std::same_as<F, Unlink>)
-      if (!owing_.empty() || targets != group_.all()) {
-        const Lookup look{.loc = Loc::of(op.loc.parent, op.loc.name)};
-        const ChildSet poor = cluster::with_no_other_name(group_.wind_all(targets, call_, look));
-        if (!poor.empty() && is_quorum(targets - poor))
-          return cluster::unlink_one_of_several(group_, targets, poor, call_, op);
+    if constexpr (AnyOf<F, Unlink, Rename>)
+      if ((!owing_.empty() || targets != group_.all()) && !op.xdata.contains(only_linkto)) {
+        const Answers<Lookup> found =
+            group_.wind_all(targets, call_, cluster::lookup_of_victim(op));
+        if constexpr (std::same_as<F, Unlink>) {
+          const ChildSet poor = cluster::with_no_other_name(found);
+          if (!poor.empty() && is_quorum(targets - poor) && !asks_the_good(op, targets))
+            return cluster::unlink_one_of_several(group_, targets, poor, call_, op);
+        }
+        return cluster::send_keeping_file<F>(group_, targets, found,
+                                             [&] { return send_in_order(op, targets); });
       }
+    return send_in_order(op, targets);
+  }
+  bool asks_the_good(const Unlink& op, ChildSet targets) const {
+    return op.xdata.contains(only_linkto) ||
+           (has_condition(op.xdata) && (targets != group_.all() || has_old_attributes(op.loc)));
+  }
+  Answers<F> send_in_order(F& op, ChildSet targets) {
+    if constexpr (std::same_as<F, Unlink>)
+      if (asks_the_good(op, targets)) return send_by_the_good(op, targets);
     if constexpr (AnyOf<F, Unlink, Rename>) {
       const Result<ChildSet> behind = with_old_copies(targets);
       if (!behind) return refused_by(targets, behind.error());

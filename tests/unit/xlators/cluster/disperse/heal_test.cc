@@ -1,6 +1,7 @@
 // How small files are healed: what it costs, and that a brick has the old state or the new one.
 #include "rpc/heal.h"
 
+#include <fcntl.h>
 #include <sys/stat.h>
 
 #include "tests/unit/xlators/cluster/group/group_test.h"
@@ -377,6 +378,56 @@ TEST_F(HealTest, ASmallFileIsLeftToWhoHealsItAlready) {
     EXPECT_EQ(heal(client, file), "Good: 111111, Bad: 000000");
     graph->stop();
   }));
+}
+
+/// Brick 1 misses the file's second name, brick 0 its last write; then the first name goes from bricks 1 and 2.
+void take_the_only_name_that_a_brick_has(SimGroup& group, bool by_rename) {
+  auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  this_fiber::sleep_for(1s);
+  const InodePtr directory = client.inode(client.mkdir(client.root(), "d").value().stat);
+  make_file(client, "first", "old");
+  make_file(client, "other", "other");
+  const Loc file = find(client, client.root(), "first"),
+            other = find(client, client.root(), "other");
+  this_fiber::sleep_for(5s);
+  group.stop(1);
+  this_fiber::sleep_for(1s);
+  EXPECT_TRUE(client.send(Link{.from = file, .to = Loc::of(directory, "second")}));
+  this_fiber::sleep_for(5s);
+  group.stop(0);
+  group.start(1);
+  this_fiber::sleep_for(5s);
+  EXPECT_TRUE(client.write(Fd::anonymous(file.inode, O_RDWR), 0, "acknowledged"));
+  const Loc first = Loc::of(client.root(), "first", file.inode);
+  EXPECT_TRUE(
+      by_rename
+          ? client.send(Rename{.from = Loc::of(client.root(), "other", other.inode), .to = first})
+                .has_value()
+          : client.send(Unlink{.loc = first}).has_value());
+  this_fiber::sleep_for(5s);
+  group.start(0);
+  this_fiber::sleep_for(5s);
+  if (group.is_dispersed())
+    heal(client, Loc::of(directory));
+  else
+    heal_all(group);
+  EXPECT_EQ(client.content(directory, "second").value_or("lost"), "acknowledged") << by_rename;
+  graph->stop();
+}
+
+TEST_F(HealTest, AFragmentThatIsNeededOutlivesItsLastName) {
+  for (const bool by_rename : {false, true})
+    REQUIRE_BRICKS(
+        simulate(1, {.redundancy = 1, .options = {{"background-heals", "0"}}},
+                 [&](SimGroup& group) { take_the_only_name_that_a_brick_has(group, by_rename); }));
+}
+
+TEST_F(HealTest, TheOnlyGoodCopyBesideAnArbiterOutlivesItsLastName) {
+  for (const bool by_rename : {false, true})
+    REQUIRE_BRICKS(simulate(1, {.has_arbiter = true}, [&](SimGroup& group) {
+      take_the_only_name_that_a_brick_has(group, by_rename);
+    }));
 }
 
 }  // namespace
