@@ -263,6 +263,24 @@ def test_an_image_on_copies_is_right_whatever_happens(box):
         wait_for("the heal", is_healed, timeout_s=120)
 
 
+@timeout(400)
+def test_an_image_moves_to_and_fro_without_a_standstill(box):
+    """Were mover and client to wait for each other, a brick would end that after a minute."""
+    volume, mount = box.mounted_volume("acl", OPTIONS, form=("replica", "3"), bricks=3)
+    only_ashlar(volume, "loses track of files that move while they are used")
+    fio = Fio(mount.path, box.scratch)
+    wait_for("the whole image", lambda: fio.passes > 0, timeout_s=200)
+    add_brick(volume, 3)
+    volume.kill_brick(index=1)
+    tasks = [("rebalance", volume.name), ("remove-brick", volume.name, *map(volume.brick_name, (3, 4, 5)))]
+    for words in tasks * 20:
+        volume.node.gluster("volume", *words, "start")
+        done = wait_until_done(volume, *words)
+        assert done["statusStr"] == "completed" and done["failures"] == "0" and float(done["runtime"]) < 55, done
+        volume.node.gluster("volume", *words, "stop")
+    fio.finish()
+
+
 @timeout(200)
 def test_an_image_grows_while_its_only_brick_starts_again(box):
     volume, mount = box.mounted_volume("acl", OPTIONS)

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "core/inode.h"
+#include "rpc/unlink_keys.h"
 #include "xlators/features/locks/lock_domain.h"
 #include "xlators/features/locks/posix_locks.h"
 
@@ -70,6 +71,7 @@ struct InodeLocks final : Slot {
   /// True when a client other than this one has range locks, internal callers' not counted.
   bool has_other_range_holder(const ClientPtr& client) const {
     return std::ranges::any_of(range_domains, [&](const RangeDomain& domain) {
+      if (domain.name == unlink_keys::copy_domain) return false;
       return std::ranges::any_of(domain.granted, [&](const RangeDomain::Lock& lock) {
         return lock.holder.pid >= 0 && !is_same_client(lock.holder.client, client);
       });

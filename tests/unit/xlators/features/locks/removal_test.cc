@@ -84,6 +84,14 @@ TEST_F(RemovalTest, AlsoOfDirectoriesAndOfTheTargetOfARename) {
   });
 }
 
+TEST_F(RemovalTest, DoesNotWaitForWhoFollowsAFileThatMoves) {
+  with_tree([&] {
+    ASSERT_EQ(inodelk(call_of(bob), Flock::write, {}, LockCmd::setlk, "ashlar.file.copy"),
+              Errno::ok);
+    EXPECT_EQ(start_unlink(alice)->outcome, Errno::ok);
+  });
+}
+
 TEST_F(RemovalTest, DoesNotWaitForInternalHoldersOrForOtherInodes) {
   with_tree([&] {
     Call heal = call_of(bob);
