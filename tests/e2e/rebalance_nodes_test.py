@@ -5,7 +5,6 @@ import os
 import pty
 import re
 import signal
-from pathlib import Path
 
 from lib.case import only_ashlar, quick, timeout
 from lib.clients import Worker
@@ -72,7 +71,7 @@ def test_each_host_moves_its_files(box):
     assert not any(map(mover, grown.nodes))
     assert second.gluster("volume", "status", "vol", "tasks").stdout.count("Rebalance") == 1
     first.gluster("get-state", "glusterd", "odir", str(box.scratch), "file", "state")
-    state = Path(box.scratch / "state").read_text()
+    state = (box.scratch / "state").read_text()
     assert "rebalance.status: completed" in state and f"rebalance.files: {moved[first.address]}\n" in state, state
 
 
@@ -129,6 +128,29 @@ def test_a_share_goes_on_whatever_dies(box):
     grown.expect_done(*REBALANCE)
     worker.finish()
     check_bricks(grown.volume)
+    assert not any(map(mover, grown.nodes))
+
+
+@timeout(300)
+def test_a_host_whose_glusterd_hangs_holds_nothing_up(box):
+    """Its share runs on meanwhile, and it finds old requests when it wakes."""
+    grown = Grown(box, 3000)
+    first, second, _ = grown.nodes
+    worker = Worker(grown.mount / "work", 1)
+    grown.start()
+    wait_for("its first files", lambda: status(second)["node"][-1]["files"] > 0)
+    os.kill(second.glusterd_pid(), signal.SIGSTOP)
+    try:
+        # A new process cannot learn the port of that host's brick: the last crawl says so.
+        assert wait_until_done(grown.volume, *REBALANCE)["statusStr"] == "failed"
+    finally:
+        os.kill(second.glusterd_pid(), signal.SIGCONT)
+    wait_for("the pool", lambda: all(connected(one) == 2 for one in grown.nodes))
+    leaves = ("remove-brick", "vol", *grown.added)
+    first.gluster("volume", *leaves, "start")
+    grown.expect_done(*leaves)
+    worker.finish()
+    assert not data_files(grown.volume.bricks[2])
     assert not any(map(mover, grown.nodes))
 
 

@@ -248,6 +248,14 @@ def test_a_rebalance_outlives_glusterd(box):
     assert not volume.node.pids("glusterfs") or rebalance_pid(volume) is None
 
 
+def test_a_rebalance_without_bricks_fails(box):
+    volume = Volume.create(box.node(), bricks=2)
+    for index in range(2):
+        volume.kill_brick(index=index)
+    volume.node.gluster("volume", "rebalance", volume.name, "start")
+    wait_for("its failure", lambda: report(volume, "rebalance", volume.name)["statusStr"] == "failed")
+
+
 def test_tasks_exclude_each_other_and_end(box):
     volume = Volume.create(box.node(), bricks=3)
     node, name = volume.node, volume.name

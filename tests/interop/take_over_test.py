@@ -131,6 +131,9 @@ def test_a_stopped_pool_is_taken_over_and_handed_back(box):
     wait_for("our pool", lambda: all_connected(nodes))
     serve(nodes, volumes)
     expected = check_files(nodes[1], volumes, expected, "ours")
+    # It leaves lines in node_state.info that GlusterFS does not write.
+    nodes[1].gluster("volume", "rebalance", "spread", "start")
+    wait_for("the rebalance", lambda: "completed" in nodes[1].gluster("volume", "rebalance", "spread", "status").stdout)
     nodes[2].gluster("volume", "set", "spread", "network.ping-timeout", "25")
     nodes[2].gluster("volume", "set", "spread", "client.near-reads", "off")
     wait_for("one configuration", lambda: len({definitions(node) for node in nodes}) == 1)

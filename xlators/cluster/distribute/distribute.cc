@@ -135,6 +135,8 @@ void Distribute::notify(Xlator& from, const Event& event) {
     if (is_single() || !std::holds_alternative<ChildConnecting>(event)) notify_parents(event);
     return;
   }
+  const bool all_reported = std::ranges::count(has_reported_, false) == 0;
+  if (all_reported) start_rebalance();
   if (is_down) {
     log_.warning("subvolume {} is down", child_name(child));
     if (options_.assert_no_child_down) {
@@ -143,10 +145,8 @@ void Distribute::notify(Xlator& from, const Event& event) {
     }
   }
   const bool any_up = std::ranges::count(is_up_, true) > 0;
-  const bool all_reported = std::ranges::count(has_reported_, false) == 0;
   if (any_up && all_reported && !told_up_) {
     told_up_ = true;
-    start_rebalance();
     notify_parents(ChildUp{});
   } else if (!any_up && all_reported) {
     told_up_ = false;
