@@ -1,10 +1,11 @@
 """Dispersed volumes between the products: clients of both on one volume, and each product healing what
 clients of the other one left behind."""
 
+import os
 import time
 
 from interop import pairs
-from interop.replicate_test import fill, seen, work_while_a_brick_dies
+from interop.replicate_test import TIMELESS, fill, seen, work_while_a_brick_dies
 from lib import fragments, trees
 from lib.case import timeout
 
@@ -52,6 +53,13 @@ def test_clients_on_their_six_bricks(box):
     check_clients(box, box.theirs, SIX)
 
 
+def remove_half_made(brick):
+    """What a brick of GlusterFS was making when it was killed has no gfid. Its daemon never heals that directory."""
+    for path in brick.glob(f"{TIMELESS}*/d*/f*"):
+        if "trusted.gfid" not in os.listxattr(path):
+            path.unlink()
+
+
 def check_deaths(box, server, client, form, indices):
     """The server's daemon heals what a client of the other product wrote while bricks were dead."""
     pair = pairs.Pair(box, server, **form)
@@ -73,6 +81,8 @@ def check_deaths(box, server, client, form, indices):
     for index in indices:
         expected = work_while_a_brick_dies(pair.volume, worker, index, f"dead{index}")
         compare(expected)
+        if server is box.theirs:
+            remove_half_made(pair.volume.bricks[index])
         pair.volume.start("force")
         heal(pair, form)
         compare(expected)

@@ -1,9 +1,12 @@
 """Replicated volumes between the products: clients of both on one volume, and each product healing what
 clients of the other one left behind."""
 
+import itertools
 import os
+import signal
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from interop import pairs
 from interop.handover_test import bring_up, change, shut_down
@@ -200,6 +203,35 @@ def check_deaths(box, server, client, form, indices=(0, 2), granular=True):
 @timeout(300)
 def test_they_heal_what_our_client_left(box):
     check_deaths(box, box.theirs, box.ours, REPLICA)
+
+
+@timeout(300)
+def test_they_heal_the_names_that_were_on_their_way_when_a_brick_died(box):
+    pair = pairs.Pair(box, box.theirs, **REPLICA)
+    is_dead = threading.Event()
+
+    def make_names(folder):
+        folder.mkdir()
+        for number in itertools.takewhile(lambda _: not is_dead.is_set(), itertools.count()):
+            os.mknod(folder / f"f{number}")
+
+    with ThreadPoolExecutor(12) as pool:
+        makers = [pool.submit(make_names, pair.ours / f"{TIMELESS}{n}") for n in range(12)]
+        try:
+            wait_for("the first names", (pair.volume.bricks[2] / f"{TIMELESS}11" / "f20").exists, timeout_s=60)
+            pid = pair.volume.brick_pid(2)
+            os.kill(pid, signal.SIGSTOP)
+            time.sleep(0.3)
+            os.kill(pid, signal.SIGKILL)
+        finally:
+            is_dead.set()
+    for maker in makers:
+        maker.result()
+    wait_for("the brick's end", lambda: not pair.volume.is_brick_up(2))
+    pair.volume.start("force")
+    heal(pair.volume)
+    first, _, last = ({path.relative_to(brick) for path in brick.glob(f"{TIMELESS}*/*")} for brick in pair.volume.bricks)
+    assert first == last, first ^ last
 
 
 @timeout(300)

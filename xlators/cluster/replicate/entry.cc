@@ -1,6 +1,8 @@
 // What changes of names need beside the transaction.
 #include "xlators/cluster/replicate/entry.h"
 
+#include "rpc/index_keys.h"
+
 namespace ashlar::replicate {
 
 Counter counter_for_new(const Group& group, std::uint32_t type) {
@@ -12,6 +14,11 @@ Counter counter_for_new(const Group& group, std::uint32_t type) {
     if (group.options().granular_entry_heal) counter[ChangeType::data] = 1;
   }
   return counter;
+}
+
+Dict keeping_notes(const Inode& object, Dict xdata) {
+  if (object.is_dir() && xdata.empty()) xdata.set_int(index_keys::purge, 0);
+  return xdata;
 }
 
 ChildSet blame_for_new(Group& group, const Iatt& made, ChildSet having, ChildSet lacking) {

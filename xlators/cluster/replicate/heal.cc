@@ -146,7 +146,7 @@ HealWork::Policy Healer::heal_policy() const {
 }
 
 Xattrop Healer::zeros(const InodePtr& inode) const {
-  return {.loc = Loc::of(inode), .dict = group_.names().zeros()};
+  return {.loc = Loc::of(inode), .dict = group_.names().zeros(), .xdata = keeping_notes(*inode)};
 }
 
 Result<Healed> Healer::heal_object(const Call& call, const InodePtr& inode) {
@@ -238,7 +238,10 @@ Result<ChildSet> Healer::undo(Call& call, const InodePtr& inode, Words words,
     for (const std::size_t other : healed)
       group_.names().set_pending(counters, other, negated(before[child]->pending[other]));
     if (healed.contains(child)) group_.names().set_dirty(counters, negated(before[child]->dirty));
-    if (!last) return group_.wind(child, call, Xattrop{.loc = Loc::of(inode), .dict = counters});
+    if (!last)
+      return group_.wind(
+          child, call,
+          Xattrop{.loc = Loc::of(inode), .dict = counters, .xdata = keeping_notes(*inode)});
     Result<DictReply> counted = count(group_, child, *last, counters, {}, true);
     if (is_unlocked(counted)) unlocked.add(child);
     return counted;

@@ -2,6 +2,7 @@
 #include "xlators/cluster/replicate/tenure.h"
 
 #include "rpc/joined_keys.h"
+#include "xlators/cluster/replicate/entry.h"
 #include "xlators/cluster/replicate/keys.h"
 
 namespace ashlar::replicate {
@@ -102,7 +103,7 @@ bool Tenure::marks_names() const {
 Answers<Xattrop> Tenure::count(ChildSet targets, const Dict& counters, const Dict& xdata,
                                bool is_last) {
   return group_.ask_all<Xattrop>(targets, [&](std::size_t child) {
-    return cluster::count(group_, child, lock_, counters, xdata, is_last);
+    return cluster::count(group_, child, lock_, counters, keeping_notes(*inode(), xdata), is_last);
   });
 }
 
