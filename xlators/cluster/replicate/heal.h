@@ -161,6 +161,8 @@ class Healer final : public HealWork {
   static ChildSet in_doubt(const Inspection& found, const Inspection& directory);
   ChildSet carried_out_by_most(Call& call, const Inspection& found, const Inspection& directory,
                                ChildSet sources);
+  ChildSet keep_directory(Call& call, const Inspection& found, const Inspection& directory,
+                          ChildSet authorities);
   ChildSet decisive(const Inspection& found, const Inspection& directory) const;
   ChildSet first_present(Call& call, const Inspection& found, const Inspection& directory);
   bool may_be_carried_out(Call& call, const Loc& place, const Inspection& found,
@@ -184,9 +186,10 @@ class Healer final : public HealWork {
   std::optional<std::size_t> choose_object(const Inspection& found, ChildSet having,
                                            const HealRequest& request) const;
   Result<Void> recreate(Call& call, std::size_t child, const Loc& place, std::size_t source,
-                        const Iatt& stat, ChildSet having);
+                        const Inspection& found, ChildSet having);
+  Dict first_counters(std::size_t child, const Inspection& found, ChildSet having) const;
   Result<Void> make(Call& call, std::size_t child, const Loc& place, std::size_t source,
-                    const Iatt& stat, bool is_there);
+                    const Iatt& stat, bool is_there, Dict xdata);
   Result<Void> add_linkto(Call& call, std::size_t source, const Iatt& stat, Dict& xdata);
 
   Group& group_;

@@ -55,6 +55,24 @@ ChildSet Healer::carried_out_by_most(Call& call, const Inspection& found,
   return most;
 }
 
+/// Those that have a directory which `authorities` may have lost by a change in doubt only: with those that are away they
+/// are so many that no removal was answered, and clients may have filled it since. Empty: there is no such directory.
+/// cost  none, or 3 round trips for each authority. Suspends.
+ChildSet Healer::keep_directory(Call& call, const Inspection& found, const Inspection& directory,
+                                ChildSet authorities) {
+  const ChildSet having = succeeded(found.answers);
+  if (having.empty() || !(having & authorities).empty()) return {};
+  if (!in_doubt(found, directory).contains(authorities)) return {};
+  const ChildSet alike =
+      most_alike(having, [&](std::size_t child) { return object_on(found.seen, child); });
+  const Iatt& stat = found.seen[alike.front()]->stat;
+  const ChildSet away = group_.all() - directory.present;
+  if (!stat.is_dir() || stat.gfid.is_null() || !group_.quorum().may_heal(alike | away)) return {};
+  for (const std::size_t child : authorities)
+    if (anonymous_.has_name(call, child, group_.inodes().intern(stat))) return {};
+  return alike;
+}
+
 /// Children that are alike, and without which nothing is answered: of two, the first. Where nobody is blamed they have
 /// every answered change, and decide for both names of a rename alike. Empty: there are none.
 ChildSet Healer::decisive(const Inspection& found, const Inspection& directory) const {

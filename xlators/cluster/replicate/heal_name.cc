@@ -50,6 +50,11 @@ Result<Healed> Healer::settle_name(Call& call, const Loc& place, const Inspectio
   ChildSet authorities = direction->sources.empty() ? present : direction->sources;
   const ChildSet most = carried_out_by_most(call, found, directory, authorities);
   if (!most.empty()) authorities = most;
+  if (const ChildSet keepers = keep_directory(call, found, directory, authorities);
+      !keepers.empty()) {
+    if (!group_.quorum().may_heal(keepers)) return Healed::undone;
+    authorities = keepers;
+  }
   if (present != group_.all()) {
     const ChildSet right = authorities & having;
     if (!may_settle(found, right) || has_lost_copy(call, found, directory, right) ||
@@ -92,7 +97,7 @@ Result<Healed> Healer::settle_name(Call& call, const Loc& place, const Inspectio
   for (const std::size_t child : present - with_object) {
     if (having.contains(child) && found.seen[child]->stat.gfid != stat.gfid)
       TRY_VOID(anonymous_.remove(call, child, place, found.seen[child]->stat));
-    TRY_VOID(recreate(call, child, place, *source, stat, with_object));
+    TRY_VOID(recreate(call, child, place, *source, found, with_object));
   }
   return with_object == present ? Healed::clean : Healed::healed;
 }
@@ -219,7 +224,8 @@ std::optional<std::size_t> Healer::choose_object(const Inspection& found, ChildS
 
 /// cost  3 round trips, as many for what was set aside, 4 or 5 for what has another name. Suspends.
 Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, std::size_t source,
-                              const Iatt& stat, ChildSet having) {
+                              const Inspection& found, ChildSet having) {
+  const Iatt& stat = found.seen[source]->stat;
   const InodePtr inode = group_.inodes().intern(stat);
   Result<Lookup::Reply> there = group_.wind(child, call, Lookup{.loc = Loc::of(inode)});
   if (there && there->stat.type() != stat.type()) {
@@ -234,22 +240,38 @@ Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, s
     if (is_moved) return Void{};
   }
   // What is made is empty, whatever the brick has under another name of a directory.
+  Dict counters;
   if (!is_there || stat.is_dir()) {
+    counters = first_counters(child, found, having);
     const ChildSet told = blame_for_new(group_, stat, having, ChildSet::of(child));
     if (told != having) return group_.raise(Errno::notconn);
   }
   copies_.forget(*inode);
-  return make(call, child, place, source, stat, is_there);
+  return make(call, child, place, source, stat, is_there, std::move(counters));
+}
+
+/// A new copy blames itself from its first moment: who asked the others before they blamed it, and asks it now, must not take
+/// it for a good copy that is empty. And it blames whom good copies blame: the one that the child had before may have said so,
+/// and a quorum must go on knowing it.
+Dict Healer::first_counters(std::size_t child, const Inspection& found, ChildSet having) const {
+  Dict counters;
+  const std::uint32_t type = found.seen[having.front()]->stat.type();
+  group_.names().set_pending(counters, child, counter_for_new(group_, type));
+  Witnesses witnesses(group_.size());
+  for (const std::size_t one : having) witnesses[one] = found.witnesses[one];
+  for (const std::size_t other : having) {
+    Counter blame;
+    for (const ChangeType word : all_types)
+      for (const std::size_t good : having - accused(witnesses, word))
+        if (witnesses[good]->pending[other][word] != 0) blame[word] = 1;
+    if (!blame.is_zero()) group_.names().set_pending(counters, other, blame);
+  }
+  return counters;
 }
 
 Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::size_t source,
-                          const Iatt& stat, bool is_there) {
-  Dict xdata;
+                          const Iatt& stat, bool is_there, Dict xdata) {
   xdata.set_gfid(keys::gfid_req, stat.gfid);
-  // It blames itself from its first moment: who asked the others before they blamed it, and asks it
-  // now, must not take it for a good copy that is empty.
-  if (!is_there || stat.is_dir())
-    group_.names().set_pending(xdata, child, counter_for_new(group_, stat.type()));
   if (stat.is_dir()) {
     TRY_VOID(
         group_.wind(child, call, Mkdir{.loc = place, .mode = stat.mode & 07777, .xdata = xdata}));

@@ -158,6 +158,9 @@ class Transaction {
       if ((!owing_.empty() || targets != group_.all()) && !op.xdata.contains(only_linkto)) {
         const Answers<Lookup> found =
             group_.wind_all(targets, call_, cluster::lookup_of_victim(op));
+        // What too few carry out is left in doubt.
+        is_sent_ = is_quorum(members());
+        if (!is_sent_) return refused_by(targets, group_.raise(Errno::notconn).error());
         if constexpr (std::same_as<F, Unlink>) {
           const ChildSet poor = cluster::with_no_other_name(found);
           if (!poor.empty() && is_quorum(targets - poor) && !asks_the_good(op, targets))
@@ -178,8 +181,14 @@ class Transaction {
     if constexpr (AnyOf<F, Unlink, Rename>) {
       const Result<ChildSet> behind = with_old_copies(targets);
       if (!behind) return refused_by(targets, behind.error());
-      if (!behind->empty()) return send_to_good_last(op, targets - *behind, op, *behind);
+      if (!behind->empty()) return send_in_two_steps(op, *behind, op, targets - *behind);
     }
+    // Where the directory's good copies keep the name, heal brings the file back out of theirs. So the others must not lose
+    // it before these if they are a quorum: they may have answered changes of it.
+    if constexpr (std::same_as<F, Unlink>)
+      if (const ChildSet first = (good() - behind_) & targets;
+          !first.empty() && is_quorum(targets - first))
+        return send_in_two_steps(op, first, op, targets - first);
     return cluster::wind_to_all_alike(group_, targets, good() - behind_, call_, op);
   }
   /// As if all of `targets` had answered so: none is asked.
@@ -188,19 +197,16 @@ class Transaction {
     for (const std::size_t child : targets) refused[child] = std::unexpected(why);
     return refused;
   }
-  /// The good ones are asked only if those that are behind were in reach. Arbiters are told first, and what the good ones are.
-  Answers<F> send_to_good_last(F& op, ChildSet good, F& op_of_behind, ChildSet first) {
+  /// `last` are asked only if `first` were in reach. Arbiters get `op` in either step.
+  Answers<F> send_in_two_steps(F& op_of_first, ChildSet first, F& op, ChildSet last) {
     Answers<F> answers = group_.template ask_all<F>(first, [&](std::size_t child) {
-      F own = group_.arbiters().contains(child) ? op : op_of_behind;
+      F own = group_.arbiters().contains(child) ? op : op_of_first;
       return group_.wind(child, call_, own);
     });
-    const bool may_go_on = failed_with(answers, Errno::notconn).empty();
-    Answers<F> last(group_.size());
-    if (may_go_on) last = group_.wind_all(good, call_, op);
-    for (const std::size_t child : good) {
-      if (!may_go_on) last[child] = group_.raise(Errno::notconn);
-      answers[child] = std::move(last[child]);
-    }
+    Answers<F> rest = failed_with(answers, Errno::notconn).empty()
+                          ? group_.wind_all(last, call_, op)
+                          : refused_by(last, group_.raise(Errno::notconn).error());
+    for (const std::size_t child : last) answers[child] = std::move(rest[child]);
     return answers;
   }
   /// Some child is known to be behind with the attributes of the file: distribute's marks are among them. Does not suspend.
@@ -254,7 +260,7 @@ class Transaction {
     const bool is_linkto = may_go;
     if (!is_linkto && !whole.empty()) {
       const ChildSet old = targets - whole;
-      return send_to_good_last(op, targets - old, any, old);
+      return send_in_two_steps(any, old, op, targets - old);
     }
     Answers<F> answers, others;
     if (op.xdata.contains(only_linkto)) {
@@ -292,7 +298,10 @@ class Transaction {
       const bool seems_whole = !known || (known->readable.data | group_.arbiters()) == group_.all();
       if (members() != group_.all() || !seems_whole) copies_.forget(*victim);
       const auto good = copies_.good_now(ChangeType::entry, call_, victim);
-      if (!good) continue;  // no copy is better than another
+      if (!good) {
+        TRY_VOID(check_alike_empty(victim));
+        continue;
+      }
       const ChildSet behind = members() - *good - group_.arbiters();
       if (behind.empty()) continue;
       for (const auto& other : shares_) other.tenure->exclude(behind);
@@ -302,6 +311,21 @@ class Transaction {
         if (other.has_marks) TRY_VOID(other.tenure->fail(behind));
     }
     return Void{};
+  }
+
+  /// No copy of the directory is better than another: those that are empty must not go while others have something.
+  /// cost  2 round trips for each child. errors  notconn: they differ · a child's
+  Result<Void> check_alike_empty(const InodePtr& victim) {
+    Call own{.pid = call_.pid};
+    ChildSet empty, filled;
+    for (const std::size_t child : members()) {
+      const auto names = names_on(group_, own, victim, child);
+      if (!names && names.error() != Errno::noent && names.error() != Errno::stale)
+        return std::unexpected(names.error());
+      (names && !names->empty() ? filled : empty).add(child);
+    }
+    if (empty.empty() || filled.empty()) return Void{};
+    return group_.raise(Errno::notconn, "no brick that is there knows whether it is empty");
   }
 
   /// Where too few children are known to be good, others may lack the name: then none may remove

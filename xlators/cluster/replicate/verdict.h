@@ -26,6 +26,9 @@ std::unexpected<Error> uncertain(const Group& group, const Answers<F>& answers, 
     return std::unexpected(std::move(otherwise));
   if (std::ranges::find(errors_of_state, error.code) != errors_of_state.end())
     return group.raise(Errno::io, "the bricks disagree: " + describe_answers(group, answers));
+  // Who hears that the layout has changed looks for the name, and would take what too few have made for done.
+  const bool is_left = !succeeded(answers).empty() && !failed_with(answers, Errno::notconn).empty();
+  if (is_left && error.xdata.contains(keys::preop_check_failed)) return group.raise(Errno::notconn);
   return std::unexpected(std::move(error));
 }
 

@@ -1,7 +1,6 @@
 // Heal of names: what was made, moved and removed while a brick was away, or only half carried out.
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <sys/sysmacros.h>
 #include <sys/xattr.h>
 
 #include <filesystem>
@@ -14,36 +13,6 @@ namespace {
 
 namespace fs = std::filesystem;
 using namespace std::chrono_literals;
-
-void change_names(GroupClient& c) {
-  make_file(c, c.root(), "new", "new content");
-  const auto directory = c.mkdir(c.root(), "dir");
-  ASSERT_TRUE(directory) << describe(directory.error());
-  make_file(c, c.inode(directory->stat), "inner", "inner content");
-  const auto deeper = c.mkdir(c.inode(directory->stat), "deeper");
-  ASSERT_TRUE(deeper);
-  make_file(c, c.inode(deeper->stat), "innermost", "");
-  ASSERT_TRUE(c.send(Unlink{.loc = Loc::of(c.root(), "gone")}));
-  ASSERT_TRUE(
-      c.send(Rmdir{.loc = Loc::of(c.root(), "gonedir", c.inode(c.lookup("gonedir")->stat))}));
-  ASSERT_TRUE(c.send(Rename{.from = Loc::of(c.root(), "from", c.inode(c.lookup("from")->stat)),
-                            .to = Loc::of(c.root(), "to")}));
-  Symlink link{.loc = Loc::of(c.root(), "symlink"), .linkname = "somewhere"};
-  link.xdata.set_gfid(keys::gfid_req, c.graph().lane().new_gfid());
-  ASSERT_TRUE(c.send(link));
-  Mknod device{
-      .loc = Loc::of(c.root(), "device"), .dev = ::makedev(8, 300), .mode = S_IFBLK | 0600};
-  device.xdata.set_gfid(keys::gfid_req, c.graph().lane().new_gfid());
-  ASSERT_TRUE(c.send(device));
-  ASSERT_TRUE(c.send(
-      Link{.from = Loc::of(c.inode(c.lookup("to")->stat)), .to = Loc::of(c.root(), "hardlink")}));
-}
-
-void make_names(GroupClient& c) {
-  make_file(c, c.root(), "gone", "x");
-  make_file(c, c.root(), "from", "moved content");
-  ASSERT_TRUE(c.mkdir(c.root(), "gonedir"));
-}
 
 TEST_F(HealTest, MakesAndRemovesNames) { heals(make_names, change_names); }
 

@@ -2,6 +2,6 @@ test('replicate-changelog', executable('replicate_changelog_test', 'changelog_te
   link_whole: replicate_lib,
   dependencies: [rpc_dep, gtest_main_dep]))
 # On simulated bricks; `meson test` builds their modules first.
-test('replicate', executable('replicate_test', 'basic_test.cc', 'chaos_test.cc', 'fault_test.cc', 'few_messages_test.cc', 'heal_daemon_test.cc', 'heal_names_test.cc', 'heal_rename_test.cc', 'heal_sources_test.cc', 'heal_test.cc',
+test('replicate', executable('replicate_test', 'basic_test.cc', 'chaos_test.cc', 'fault_test.cc', 'few_messages_test.cc', 'heal_daemon_test.cc', 'heal_names_test.cc', 'heal_removal_test.cc', 'heal_rename_test.cc', 'heal_sources_test.cc', 'heal_test.cc',
   'heal_while_away_test.cc',
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 900)

@@ -1,0 +1,98 @@
+// Removals that were cut short while bricks are behind: nothing that was answered goes with them.
+#include "tests/unit/xlators/cluster/group/loss_scenarios.h"
+#include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
+
+namespace ashlar {
+namespace {
+
+class HealRemovalTest : public GroupTest {
+ public:
+  void with_three_bricks(const std::function<void(GroupClient&)>& body) {
+    REQUIRE_BRICKS(simulate(1, {}, [&](SimGroup& simulated) {
+      group = &simulated;
+      graph = simulated.start_client();
+      GroupClient client(*graph, 1);
+      this_fiber::sleep_for(1s);
+      body(client);
+      std::exchange(graph, {})->stop();
+    }));
+  }
+  void while_away(std::size_t brick, const std::function<void()>& work) {
+    this_fiber::sleep_for(3s);
+    group->stop(brick);
+    work();
+    this_fiber::sleep_for(3s);
+    group->start(brick);
+    settle();
+  }
+  /// The request is lost on its way to these bricks.
+  template <class F>
+  void cut_short(GroupClient& client, const F& op, std::initializer_list<std::size_t> lost) {
+    for (const std::size_t brick : lost)
+      SimGroup::gate(*graph, brick).before = [](std::string_view fop) {
+        return fop == F::name ? Errno::notconn : Errno::ok;
+      };
+    EXPECT_FALSE(client.send(op));
+    for (const std::size_t brick : lost) SimGroup::gate(*graph, brick).before = {};
+  }
+
+  SimGroup* group = nullptr;
+  std::unique_ptr<Graph> graph;
+};
+
+TEST_F(HealRemovalTest, AFileThatStaysHasAllWrites) {
+  with_three_bricks([&](GroupClient& client) {
+    make_file(client, "f", "old");
+    while_away(1, [&] { ASSERT_TRUE(client.write(open_file(client, "f"), 0, "new")); });
+    while_away(0, [&] { make_file(client, "missed-by-0", ""); });
+    while_away(2, [&] { make_file(client, "missed-by-2", ""); });
+    cut_short(client, Unlink{.loc = named(client, "f")}, {1});
+    heal_all(*group);
+    expect_content(client, "f", "new", absent, false);
+  });
+}
+
+TEST_F(HealRemovalTest, AnEmptyCopyThatIsBehindDoesNotTakeADirectoryAlong) {
+  with_three_bricks([&](GroupClient& client) {
+    const InodePtr directory = make_directory(client, client.root(), "d");
+    make_file(client, directory, "old", "");
+    while_away(2, [&] {
+      make_file(client, "missed-by-2", "");
+      ASSERT_TRUE(client.send(Unlink{.loc = Loc::of(directory, "old")}));
+    });
+    while_away(0, [&] { make_file(client, directory, "new", "text"); });
+    while_away(1, [&] {
+      EXPECT_FALSE(client.send(Rmdir{.loc = Loc::of(client.root(), "d", directory)}));
+      EXPECT_TRUE(client.lookup("d"));
+    });
+    heal_all(*group);
+    EXPECT_EQ(outcome_of(client.content(directory, "new")), "text");
+  });
+}
+
+TEST_F(HealRemovalTest, ADirectoryThatMostHaveStaysWithWhatCameSince) {
+  with_three_bricks([&](GroupClient& client) {
+    const InodePtr directory = make_directory(client, client.root(), "d");
+    while_away(1, [&] { cut_short(client, Rmdir{.loc = named(client, "d")}, {2}); });
+    while_away(0, [&] { make_file(client, directory, "new", "text"); });
+    while_away(2, [&] { make_file(client, "missed-by-2", ""); });
+    heal_all(*group);
+    EXPECT_TRUE(client.lookup("d"));
+    EXPECT_EQ(outcome_of(client.content(directory, "new")), "text");
+  });
+}
+
+TEST_F(HealRemovalTest, ACopyThatIsMadeAgainKnowsWhoIsBehind) {
+  with_three_bricks([&](GroupClient& client) {
+    make_file(client, "f", "old");
+    while_away(1, [&] { ASSERT_TRUE(client.write(open_file(client, "f"), 0, "new")); });
+    cut_short(client, Unlink{.loc = named(client, "f")}, {1, 2});
+    ASSERT_TRUE(client.lookup("f"));
+    while_away(2, [&] { EXPECT_NE(outcome_of(client.content("f")), "old"); });
+    heal_all(*group);
+    EXPECT_EQ(outcome_of(client.content("f")), "new");
+  });
+}
+
+}  // namespace
+}  // namespace ashlar
