@@ -106,7 +106,7 @@ class Healer final : public HealWork {
                                              const Inspection& found, std::size_t most);
   Holders find_holders(Call& call, const Tenure& tenure, const InodePtr& object,
                        const Answers<Lookup>& answers, ChildSet same);
-  bool is_whole(const Call& call, const InodePtr& file, const Holders& holders);
+  std::optional<bool> is_whole(const Call& call, const InodePtr& file, const Holders& holders);
   Result<Void> remove_unmade(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
   Result<Void> make(Call& call, std::size_t child, const Loc& place, std::size_t source,
                     const Lookup::Reply& right, ChildSet having);

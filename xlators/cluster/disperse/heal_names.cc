@@ -163,14 +163,16 @@ Healer::Holders Healer::find_holders(Call& call, const Tenure& tenure, const Ino
   return found;
 }
 
-/// Enough fragments fit together, or nobody knows, as not all that have it tell. Bricks that have an old one only do not
+/// Enough fragments fit together. Empty: nobody knows, as not all that have it tell. Bricks that have an old one only do not
 /// make the file. cost  0, or 2 round trips where a change is under way, or was cut short. Suspends.
-bool Healer::is_whole(const Call& call, const InodePtr& file, const Holders& holders) {
+std::optional<bool> Healer::is_whole(const Call& call, const InodePtr& file,
+                                     const Holders& holders) {
   if (group_.is_enough(most_that_fit(holders.told, holders.marks))) return true;
   Tenure tenure(group_, file, {}, call);
   const Result<Void> begun = tenure.begin(false);
   if (begun) tenure.end();
-  return begun || !tenure.told().contains(holders.all);
+  if (!begun && !tenure.told().contains(holders.all)) return std::nullopt;
+  return begun.has_value();
 }
 
 /// Under the lock of the directory. Its members are believed: what none of them has is to go. Where
@@ -210,7 +212,11 @@ Result<Healed> Healer::settle_name(Call& call, const Tenure& tenure, const Loc& 
     is_kept = may_exist || (object->is_dir() && !may_be_gone);
     // A removal that was cut short may have left too few fragments, but for those that are away.
     const bool may_be_broken = stat(same.front()).is_regular() && holders.all != group_.all();
-    if (is_kept && may_be_broken && !is_whole(call, object, holders)) {
+    if (!is_kept || !may_be_broken) continue;
+    const std::optional<bool> is_readable = is_whole(call, object, holders);
+    // No other file loses the name to one that may be lost.
+    if (!is_readable && !candidates.empty()) return Healed::undone;
+    if (is_readable == false) {
       if (!away.empty()) return Healed::undone;
       is_kept = false;
       group_.log().error(

@@ -14,7 +14,7 @@ namespace ashlar::disperse {
 TenurePtr Disperse::tenure_of_name(const Loc& loc) {
   if (!loc.is_named()) return {};
   TenurePtr tenure = tenures_.present(*loc.parent);
-  if (!tenure || !tenure->is_complete()) return {};
+  if (!tenure || !tenure->is_complete() || tenure->has_doubt()) return {};
   const LocalOrder& names = tenures_.state(*loc.parent).names;
   return names.has_rival(Extent::of_names({loc.name})) ? TenurePtr() : tenure;
 }

@@ -67,6 +67,11 @@ class Tenure {
   /// Those that heal fills just now: they get data, and do not count.
   ChildSet healing() const { return group_.same_session(healing_ - failed_, sessions_); }
   bool is_complete() const { return members() == group_.all(); }
+  /// A change of names was cut short, now or before: members may differ though their versions do not.
+  bool has_doubt() const {
+    return is_in_doubt_ ||
+           std::ranges::any_of(seen_, [](const Marks& one) { return one.dirty.data != 0; });
+  }
   /// Some missed a change.
   bool has_lost_members() const { return members() != members_; }
   /// Those that hold the lock, whatever they have, and what each of them had when it began.

@@ -99,6 +99,27 @@ TEST_F(FewMessagesTest, OneBrickTellsThatANameIsAbsentInALockedDirectory) {
   }));
 }
 
+TEST_F(FewMessagesTest, NoBrickTellsAloneThatANameIsAbsentAfterAChangeInDoubt) {
+  for (const std::size_t done_by : {0u, 1u, 2u})
+    REQUIRE_BRICKS(simulate(
+        4, {.redundancy = 1, .options = {{"background-heals", "0"}}}, [&](SimGroup& group) {
+          auto graph = group.start_client();
+          GroupClient client(*graph, 1);
+          this_fiber::sleep_for(1s);
+          make_file(client, "f", "hello");
+          for (std::size_t brick = 0; brick < group.size(); ++brick)
+            SimGroup::gate(*graph, brick).before = [=](std::string_view fop) {
+              return fop == "rename" && brick != done_by ? Errno::notconn : Errno::ok;
+            };
+          EXPECT_FALSE(client.send(
+              Rename{.from = Loc::of(client.root(), "f"), .to = Loc::of(client.root(), "g")}));
+          make_file(client, "other", "");
+          EXPECT_FALSE(client.lookup("absent"));
+          EXPECT_TRUE(client.lookup("f")) << done_by;
+          graph->stop();
+        }));
+}
+
 TEST_F(FewMessagesTest, OneBrickTellsWhoBelievesItForASecond) {
   REQUIRE_BRICKS(simulate(4, any_four_of_six, [](SimGroup& group) {
     auto graph = group.start_client();
