@@ -13,6 +13,8 @@ void Worker::open() {
   const auto opened = session_->open(*place, O_RDWR | (appends ? O_APPEND : 0));
   said("open " + path, opened ? nullptr : &opened.error());
   if (opened) opened_.push_back({opened->fd, place->stat->gfid, path});
+  // A removal in doubt may have been decided in between. The kernel looks the name up again then.
+  if (!opened && opened.error() == Errno::stale && may_be_nameless(place->stat->gfid)) return;
   if (!opened && !is_uncertain(opened.error().code))
     cluster_.trace().wrong("{} cannot open {}, which it has just found: {}", user_, path,
                            describe(opened.error()));

@@ -41,7 +41,7 @@ void Distribute::later(const Call& caller, std::vector<Child> needed,
          pause = std::min(2 * pause, pause_max)) {
       if (!std::ranges::all_of(needed, [&](Child child) { return bool(is_up_[child]); })) continue;
       const Result<Void> done = work(call);
-      if (done || (done.error() != Errno::notconn && done.error() != Errno::io)) return;
+      if (done || !may_pass(done.error().code)) return;
     }
   });
 }

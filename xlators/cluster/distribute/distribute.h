@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -142,6 +143,7 @@ class Distribute final : public EveryFopXlator<Distribute> {
                      const Answers<Lookup>& answers);
   Result<Iatt> make_linkto(Call& call, const Loc& loc, Child child, Child target, const Iatt& file);
   Result<Void> remove_linkto(Call& call, const Loc& loc, Child child, bool even_open = false);
+  Result<Void> remove_last_trace(Call& call, const Loc& loc, Child hashed);
   void drop_linkto(Call& call, const Loc& loc, Child child);
   Result<Void> drop_linkto_unless_needed(Call& call, const Loc& loc, Child child);
 
@@ -376,6 +378,8 @@ class Distribute final : public EveryFopXlator<Distribute> {
   /// Of the volume (`spec/cluster.md` §2.6); new directories get it.
   std::uint32_t commit_hash_ = 0;
   NameHints hints_;
+  /// By directory and name: where a rename has left a link that is yet to be dropped.
+  std::multiset<std::pair<Gfid, std::string>> left_links_;
   std::unique_ptr<Rebalance> rebalance_;  ///< In a rebalance process, once all subvolumes answered.
   std::uint64_t leaf_count_ = 0;
   std::vector<std::optional<Child>> child_of_leaf_;

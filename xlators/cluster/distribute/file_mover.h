@@ -57,6 +57,7 @@ class FileMover {
   Result<Outcome> move_regular(Job& job);
   Result<Outcome> move_special(Job& job);
   Result<Void> make_special(Job& job);
+  Result<Void> clear_name(Job& job, std::size_t index, Child child);
   Result<Void> add_name(Job& job, const Loc& name, Child child);
   Result<bool> drop_copies(Job& job);
   Result<Void> begin(Job& job);

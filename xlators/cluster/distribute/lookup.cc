@@ -305,7 +305,13 @@ Result<Place> Distribute::find(Call& call, const Loc& loc, const Dict& xdata) {
   TRY(const LayoutPtr layout, whole_layout(call, loc.parent));
   const std::optional<Child> hashed = layout->child_at(rules_.hash(loc.name));
   Result<Place> place = raise(Errno::io);
-  if (hashed) {
+  if (hashed && !left_links_.empty() && left_links_.contains({loc.pargfid(), loc.name})) {
+    // Were the name made anew beside that link, two files would have it.
+    place = look(call, loc, *hashed, std::nullopt, xdata);
+    if (place && place->is_partial)
+      return raise(Errno::notconn, "a rename to this name was cut short, and a subvolume is down");
+    if (place && !place->exists()) place->is_settled = false;
+  } else if (hashed) {
     std::optional<Range> range;
     if (!must_look_everywhere(*layout)) range = (*layout)[*hashed].range;
     place = look(call, loc, *hashed, range, xdata);

@@ -81,6 +81,8 @@ bool is_counted_name(std::string_view name);
 inline bool is_stale_layout(const Error& error) {
   return error.xdata.contains(keys::preop_check_failed);
 }
+/// A brick that comes back, or heal, may end it.
+inline bool may_pass(Errno code) { return code == Errno::notconn || code == Errno::io; }
 /// True for what a subvolume answers that does not have the object.
 inline bool is_absent(Errno code) { return code == Errno::noent || code == Errno::stale; }
 

@@ -9,7 +9,7 @@ namespace ashlar::distribute {
 /// both have it, both have the mark of a linkto file: so who removes a name removes both.
 Result<FileMover::Outcome> FileMover::move_special(Job& job) {
   Call call = call_;
-  for (const Loc& name : job.names) TRY_VOID(dht_.remove_linkto(call, name, job.target, true));
+  for (std::size_t i = 0; i < job.names.size(); ++i) TRY_VOID(clear_name(job, i, job.target));
   TRY_VOID(check_target(job, 0));
   Setxattr mark{.loc = Loc::of(job.inode)};
   mark.dict.set_text(DictKey(dht_.xattrs_.linkto), dht_.child_name(job.target));
@@ -45,6 +45,25 @@ Result<FileMover::Outcome> FileMover::move_special(Job& job) {
       TRY_VOID(dht_.settle_locked(call, job.names[i], job.hashed[i], {}));
   dht_.note_file(job.stat, job.target);
   return Outcome{.verdict = Verdict::moved};
+}
+
+/// The linkto file of one of the names makes room. For a moment, or until the next rebalance should this process die, nothing
+/// is where the name hashes to: so the directory loses its commit hash first, by which clients would believe that. The lock of
+/// the name keeps its range as it is. Suspends; cost 2 round trips, 3 for the first one of a directory that was done
+Result<Void> FileMover::clear_name(Job& job, std::size_t index, Child child) {
+  Call call = call_;
+  const Loc& name = job.names[index];
+  if (job.hashed[index] == child) {
+    Lookup look{.loc = Loc::of(name.parent), .xdata = dht_.with_own_keys({})};
+    TRY(const Lookup::Reply directory, dht_.at(child, call, look));
+    auto range = Range::parse(directory.xdata.get_bytes(dht_.xattrs_.layout).value_or(""));
+    if (range && range->commit != Range::no_commit && range->commit != Range::changed) {
+      range->commit = Range::changed;
+      Setxattr write = dht_.range_write(name.parent, *range);
+      TRY_VOID(dht_.at(child, call, write));
+    }
+  }
+  return dht_.remove_linkto(call, name, child, true);
 }
 
 /// The copy at `child` gets another name, under which nothing is there. Suspends; cost 1 round trip
@@ -89,10 +108,10 @@ Result<bool> FileMover::drop_copies(Job& job) {
       TRY_VOID(remove(spare, child));
       continue;
     }
-    for (const Loc& name : job.names) {
-      if (has(names, name)) continue;
-      TRY_VOID(dht_.remove_linkto(call, name, child, true));
-      TRY_VOID(add_name(job, name, child));
+    for (std::size_t i = 0; i < job.names.size(); ++i) {
+      if (has(names, job.names[i])) continue;
+      TRY_VOID(clear_name(job, i, child));
+      TRY_VOID(add_name(job, job.names[i], child));
     }
     TRY_VOID(remove(job.names, job.source));
     TRY_VOID(dht_.drop_marks(call, job.inode, child));

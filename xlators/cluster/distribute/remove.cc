@@ -126,10 +126,7 @@ Result<Unlink::Reply> Distribute::unlink_file(Call& call, Unlink& op, const Plac
   Result<Unlink::Reply> reply = at(*place.cached, call, data);
   if (!reply && !is_absent(reply.error().code)) return reply;
   hints_.forget(op.loc);
-  if (place.cached != place.hashed)
-    if (Result<Void> removed = remove_linkto(call, op.loc, place.hashed, true); !removed)
-      log_.warning("{}: cannot remove its linkto file: {}; the next lookup does", describe(op.loc),
-                   describe(removed.error()));
+  if (place.cached != place.hashed) TRY_VOID(remove_last_trace(call, op.loc, place.hashed));
   if (!reply) return reply;
   normalise(reply->preparent);
   normalise(reply->postparent);

@@ -273,9 +273,8 @@ Result<Void> Distribute::drop_name(Call& call, const Move& move, const Loc& name
   for (Nanos pause = std::chrono::milliseconds(1);; pause = std::min(2 * pause, pause_max)) {
     const Result<Unlink::Reply> removed = at(child, call, op);
     if (removed || is_absent(removed.error().code)) return Void{};
-    const bool may_pass = removed.error() == Errno::notconn || removed.error() == Errno::io;
-    if (!may_pass || lane().now() >= end || this_fiber::sleep_for(pause) == Wake::canceled ||
-        move.locks.is_lost())
+    if (!may_pass(removed.error().code) || lane().now() >= end ||
+        this_fiber::sleep_for(pause) == Wake::canceled || move.locks.is_lost())
       return std::unexpected(removed.error());
   }
 }
@@ -283,8 +282,11 @@ Result<Void> Distribute::drop_name(Call& call, const Move& move, const Loc& name
 /// Under the new name `child` has, or may have, a file that the name does not lead to, and does not let go of it yet. Should
 /// what has the name be removed before, that file would take its place.
 void Distribute::drop_later(const Call& caller, const Move& move, Child child, const Gfid& gfid) {
-  later(caller, {move.hashed, child}, [this, name = move.new_name, child, gfid](Call& call) {
-    return drop_link(call, name, child, gfid);
+  const auto noted = left_links_.emplace(move.new_name.pargfid(), move.new_name.name);
+  later(caller, {move.hashed, child}, [this, name = move.new_name, child, gfid, noted](Call& call) {
+    const Result<Void> dropped = drop_link(call, name, child, gfid);
+    if (dropped || !may_pass(dropped.error().code)) left_links_.erase(noted);
+    return dropped;
   });
 }
 
@@ -333,14 +335,12 @@ Result<Void> Distribute::drop_old_link(Call& call, const Loc& name, Child child,
 ///         not find it there. Others are logged
 Result<Void> Distribute::clean_up(Call& call, const Move& move) {
   Call root = as_root(call);
-  auto check = [&](const Loc& loc, Child child, const Result<Void>& outcome) {
+  auto remove_data = [&](const Loc& loc, Child child) {
+    const Result<Void> outcome = drop_name(root, move, loc, child);
     if (!outcome)
       log_.error("{}: what the rename left on {} cannot be removed: {}", describe(loc),
                  child_name(child), describe(outcome.error()));
     return outcome;
-  };
-  auto remove_data = [&](const Loc& loc, Child child) {
-    return check(loc, child, drop_name(root, move, loc, child));
   };
   // The new name leads to the file already, whatever becomes of the one that it replaced.
   if (move.replaces_elsewhere() && move.victim() != move.hashed)
@@ -356,10 +356,8 @@ Result<Void> Distribute::clean_up(Call& call, const Move& move) {
                 Call& own) { return drop_old_link(own, name, child, gfid); });
     TRY_VOID(removed);
   }
-  // A linkto file to nothing is no name.
   if (move.source_hashed != move.source && move.source_hashed != move.hashed)
-    (void)check(move.old_name, move.source_hashed,
-                remove_linkto(call, move.old_name, move.source_hashed, true));
+    TRY_VOID(remove_last_trace(call, move.old_name, move.source_hashed));
   // Other names keep the one that was replaced, and nothing more will replace it.
   if (move.replaces_elsewhere() && move.to.stat.nlink > 1)
     if (const Result<Void> dropped = drop_marks(call, move.victim_inode, move.victim()); !dropped)

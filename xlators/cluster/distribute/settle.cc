@@ -189,6 +189,19 @@ Result<Void> Distribute::remove_linkto(Call& call, const Loc& loc, Child child, 
   return Void{};
 }
 
+/// Removes the linkto file of a name whose data has gone. One that stays is no name; but replicas that disagree about it may
+/// have a file there, which a rename in doubt was to replace. errors  io: so the name may come back. Suspends; cost 1 round trip
+Result<Void> Distribute::remove_last_trace(Call& call, const Loc& loc, Child hashed) {
+  const Result<Void> removed = remove_linkto(call, loc, hashed, true);
+  if (removed) return Void{};
+  if (removed.error() == Errno::busy || removed.error() == Errno::io)
+    return raise(Errno::io, fmt::format("{}: {} does not let go of the name; try again after heal",
+                                        describe(loc), child_name(hashed)));
+  log_.warning("{}: cannot remove its linkto file: {}; the next lookup does", describe(loc),
+               describe(removed.error()));
+  return Void{};
+}
+
 /// Removes a linkto file from where the name does not hash to, now or when the subvolume lets go of it: no lookup would find it,
 /// and who makes the name again would have two files of it. The namespace lock is held. Suspends; cost 1 round trip
 void Distribute::drop_linkto(Call& call, const Loc& loc, Child child) {

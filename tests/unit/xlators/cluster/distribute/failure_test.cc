@@ -154,6 +154,35 @@ TEST_F(DistributeFailure, ARenameThatFailsLeavesNoLinktoFile) {
   });
 }
 
+TEST_F(DistributeFailure, ANameIsNotMadeBesideTheLinkThatAFailedRenameLeft) {
+  constexpr int moments = 40;
+  with(2, [&] {
+    PathClient user = client();
+    ASSERT_TRUE(user.mkdir("d"));
+    int left = 0;
+    for (int moment = 0; moment < moments; ++moment) {
+      const std::string from = "d/" + name_on(0, "d", "from" + std::to_string(moment) + "-");
+      const std::string to = "d/" + name_on(1, "d", "to" + std::to_string(moment) + "-");
+      ASSERT_TRUE(user.make_file(from, "x"));
+      Nursery nursery;
+      nursery.spawn([&] {
+        this_fiber::sleep_for(2ms + moment * 100us);
+        network->refuse("host0", true);
+        network->cut("host0");
+      });
+      const bool is_done = user.rename(from, to).has_value();
+      nursery.join();
+      if (!is_done && is_on(0, to) && !is_on(1, to)) {
+        ++left;
+        EXPECT_EQ(user.stat(to).error().code, Errno::notconn) << moment;
+      }
+      network->refuse("host0", false);
+      this_fiber::sleep_for(20s);
+    }
+    EXPECT_GT(left, 0);
+  });
+}
+
 /// The copy where the name hashes to goes last.
 TEST_F(DistributeFailure, ADirectoryTakesThePlaceOfOneThatWasHalfRemoved) {
   with(2, [&] {

@@ -213,5 +213,25 @@ TEST_P(WholeTask, ATreeThatIsRenamedPastTheCrawlMovesAllTheSame) {
   with(3, body, static_cast<std::uint64_t>(GetParam()));
 }
 
+TEST_F(WholeTask, ASymbolicLinkIsFoundWhileItMovesInADirectoryThatWasDone) {
+  with(2, [&] {
+    process({})->run();
+    PathClient user = client();
+    const std::string first = name_on(0, "", "old"), name = name_on(1, "", "new");
+    ASSERT_TRUE(user.symlink(first, "somewhere"));
+    ASSERT_TRUE(user.rename(first, name));
+    PathClient other = client();
+    const auto task = process({});
+    Nursery nursery;
+    nursery.spawn([&] { task->run(); });
+    while (is_on(1, name) && task->status() != Rebalance::Status::completed)
+      this_fiber::sleep_for(std::chrono::microseconds(10));
+    EXPECT_TRUE(other.stat(name));
+    nursery.join();
+    EXPECT_EQ(task->counters().files, 1u);
+    EXPECT_EQ(range_on(1, "")->commit, 4242u);
+  });
+}
+
 }  // namespace
 }  // namespace ashlar::distribute
