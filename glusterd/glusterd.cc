@@ -113,6 +113,7 @@ Result<Void> Glusterd::bring_up() {
   if (settings_.upgrades_only) return cluster_.rewrite_volfiles();
   rebalances_.load();
   cluster_.on_change([this](const Change& change) {
+    portmap_program_.expect_new_bricks();
     handshake_.announce_change();
     self_heal_.wake();
     quorum_.wake();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 
 #include "glusterd/portmap.h"
 #include "glusterd/this_node.h"
@@ -26,6 +27,9 @@ class PortmapProgram final : public Program {
   bool is_unprivileged(std::uint32_t procedure) const override {
     return procedure == msg::port_by_brick;
   }
+  /// Clients hear of new bricks before these listen, and those of GlusterFS ask again only after three seconds, by which time
+  /// files may have moved there. So for a moment from now on, who asks for a brick that was never here waits for it.
+  void expect_new_bricks();
 
  private:
   void port_by_brick(IncomingCall& call);
@@ -36,6 +40,9 @@ class PortmapProgram final : public Program {
   Portmap& portmap_;
   const ThisNode& node_;
   const SignedIn signed_in_;
+  std::set<std::string> ever_here_;
+  Nanos expects_until_{0};
+  Condition arrived_;
 };
 
 }  // namespace ashlar::glusterd

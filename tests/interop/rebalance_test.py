@@ -1,14 +1,15 @@
-"""Clients of the other product work while a volume is rebalanced.
+"""Each product moves files that the other one has put on bricks, and while clients of the other one work.
 
-Only our client is judged, and on writes only: while GlusterFS 10.3 rebalances, its own client fails renames,
+Those clients are judged on writes only: while GlusterFS 10.3 rebalances, its own client fails renames,
 and reads back other bytes than it wrote. A file that any client shortens as its move begins gets zeros for
 what was cut off (docs/rebalance.md).
 """
 
+from interop.handover_test import bring_up, shut_down
 from lib.case import timeout
 from lib.clients import Worker
-from lib.rebalance import add_brick, wait_until_theirs_is_done
-from lib.trees import assert_same, make_tree, manifest
+from lib.rebalance import add_brick, data_files, wait_until_theirs_is_done
+from lib.trees import assert_same, make_mixed_tree, make_tree, manifest
 from lib.volume import Volume
 
 
@@ -31,3 +32,52 @@ def _rebalance_under(box, server, client):
 @timeout(300)
 def test_our_client_works_while_they_rebalance(box):
     _rebalance_under(box, box.theirs, box.ours)
+
+
+@timeout(300)
+def test_their_client_works_while_we_rebalance(box):
+    _rebalance_under(box, box.ours, box.theirs)
+
+
+def _run_task(volume, words, *flags):
+    volume.node.gluster("volume", *words, "start", *flags)
+    done = wait_until_theirs_is_done(volume, *words)
+    assert done["statusStr"] == "completed" and done["failures"] == "0" and int(done["files"]) > 0, done
+
+
+def _files(mount):
+    """GlusterFS gives a directory the time at which a new brick got its copy."""
+    found = manifest(mount / "many")
+    for name, entry in found.items():
+        if (mount / "many" / name).is_dir():
+            entry.pop("mtime_ns", None)
+    return found
+
+
+def _move_on_bricks_of(box, writer, mover):
+    """`mover` grows and shrinks a volume that `writer` has filled, and gives it back."""
+    volume, mount = box.mounted_volume("acl", server=writer, bricks=2)
+    (mount / "many").mkdir()
+    make_mixed_tree(mount / "many", 600)
+    expected = _files(mount)
+    shut_down(volume, mount)
+    mount = bring_up(volume, mover)
+    add_brick(volume)
+    _run_task(volume, ("rebalance", volume.name), "force")
+    assert_same(expected, _files(mount))
+    removal = ("remove-brick", volume.name, volume.brick_name(1))
+    _run_task(volume, removal)
+    assert not data_files(volume.bricks.pop(1))
+    volume.node.gluster("volume", *removal, "commit")
+    shut_down(volume, mount)
+    assert_same(expected, _files(bring_up(volume, writer)))
+
+
+@timeout(300)
+def test_we_move_files_on_their_bricks(box):
+    _move_on_bricks_of(box, box.theirs, box.ours)
+
+
+@timeout(300)
+def test_they_move_files_on_our_bricks(box):
+    _move_on_bricks_of(box, box.ours, box.theirs)
