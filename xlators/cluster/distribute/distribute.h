@@ -181,6 +181,8 @@ class Distribute final : public EveryFopXlator<Distribute> {
   Result<Void> share_xattrs(Call& call, const InodePtr& inode);
   Result<Dict> user_xattrs(Call& call, const InodePtr& inode, Child child);
   Result<std::vector<std::string>> path_on(Call& call, Child child, const InodePtr& inode);
+  Result<std::optional<Loc>> name_of_all_others(Call& call, const InodePtr& inode, Child lone,
+                                                const Answers<Lookup>& answers);
   Result<std::optional<Loc>> other_name(Call& call, Child child, const InodePtr& inode);
   static std::uint32_t common_commit(const DirectoryView& view);
   Setxattr range_write(const InodePtr& inode, const Range& range) const;

@@ -126,15 +126,39 @@ Result<std::optional<Loc>> Distribute::name_after(Call& call, const Loc& loc, co
     if (!found && !is_absent(found.error().code)) return std::unexpected(found.error());
     return found && found->stat.gfid == inode->gfid();
   };
-  TRY(const bool is_still_there, has(hashed, loc));
-  if (is_still_there) return std::nullopt;
-  TRY(std::optional<Loc> other, other_name(call, hashed, inode));
+  const Answers<Lookup> answers = ask_all(call, loc, {});
+  if (!answers[hashed] && !is_absent(answers[hashed].error().code))
+    return std::unexpected(answers[hashed].error());
+  const bool is_still_there = answers[hashed] && answers[hashed]->stat.gfid == inode->gfid();
+  TRY(std::optional<Loc> other, is_still_there ? name_of_all_others(call, inode, hashed, answers)
+                                               : other_name(call, hashed, inode));
   if (!other) return std::nullopt;
   TRY(const LayoutPtr layout, whole_layout(call, other->parent));
   TRY(const Child home, hashed_child(*layout, other->name));
-  if (home == hashed) return other;
+  if (home == hashed && !is_still_there) return other;
   TRY(const bool is_there, has(home, *other));
   return is_there ? std::move(other) : std::nullopt;
+}
+
+/// `lone` has the directory under the name that `answers` are of. If no other subvolume has, and several have it under another
+/// one, a rename was cut short when `lone` was lost: clients have gone on with that other name. Suspends; cost 0, or 3 and more
+Result<std::optional<Loc>> Distribute::name_of_all_others(Call& call, const InodePtr& inode,
+                                                          Child lone,
+                                                          const Answers<Lookup>& answers) {
+  const auto lacks = [](const auto& answer) { return !answer && is_absent(answer.error().code); };
+  const std::vector<Child> others = others_than(lone);
+  if (others.size() < 2 ||
+      !std::ranges::all_of(others, [&](Child child) { return lacks(answers[child]); }))
+    return std::nullopt;
+  for (const Child child : others) {
+    TRY(std::optional<Loc> name, other_name(call, child, inode));
+    if (!name) continue;
+    const Answers<Lookup> there = ask_all(call, *name, {});
+    const auto copies = std::ranges::count_if(
+        there, [&](const auto& one) { return one && one->stat.gfid == inode->gfid(); });
+    return copies > 1 && lacks(there[lone]) ? std::move(name) : std::nullopt;
+  }
+  return std::nullopt;
 }
 
 /// Nobody makes the root of a new brick as that of the volume is. A copy without a range is such a one: it

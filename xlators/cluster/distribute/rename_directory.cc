@@ -8,7 +8,7 @@
 // renamed back. Not so when that of the old name does not answer: it may have followed, and has the
 // last word once it is there again. A client that dies half way leaves copies under both names; the
 // next lookup of either finishes the rename (Distribute::make_copy): towards the name that it looks
-// for, unless the subvolume where that hashes to has the other one (Distribute::name_after).
+// for, unless the subvolume where that hashes to has the other one, or is alone with this one (Distribute::name_after).
 #include "xlators/cluster/distribute/distribute.h"
 
 namespace ashlar::distribute {

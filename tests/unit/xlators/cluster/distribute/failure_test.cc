@@ -98,6 +98,18 @@ TEST_F(DistributeFailure, ADirectoryWhoseRenameIsInDoubtHasOneNameInTheEnd) {
   });
 }
 
+TEST_F(DistributeFailure, OneBrickThatHasRenamedADirectoryFollowsTheOthers) {
+  with(3, [&] {
+    PathClient user = client();
+    const std::string from = name_on(0, "", "from"), to = name_on(2, "", "to");
+    ASSERT_TRUE(user.mkdir(from));
+    PathClient beside = client({2});
+    ASSERT_TRUE(beside.rename(from, to));
+    EXPECT_FALSE(user.stat(to));
+    for (std::size_t brick = 0; brick < 3; ++brick) EXPECT_TRUE(is_on(brick, from)) << brick;
+  });
+}
+
 TEST_F(DistributeFailure, ALinktoFileIsInNobodysWayOnTheLastSubvolume) {
   with(2, [&] {
     PathClient last = client({0});
