@@ -3,11 +3,11 @@
 #include "core/reply_attributes.h"
 #include "rpc/counter_keys.h"
 #include "rpc/victim_keys.h"
-#include "xlators/cluster/group/last_names.h"
 #include "xlators/cluster/group/mode_change.h"
 #include "xlators/cluster/group/victim.h"
 #include "xlators/cluster/replicate/entry.h"
 #include "xlators/cluster/replicate/good_copies.h"
+#include "xlators/cluster/replicate/removal.h"
 #include "xlators/cluster/replicate/verdict.h"
 
 namespace ashlar::replicate {
@@ -154,125 +154,19 @@ class Transaction {
   }
 
   Answers<F> send(F& op, ChildSet targets) {
-    if constexpr (AnyOf<F, Unlink, Rename>)
-      if ((!owing_.empty() || targets != group_.all()) && !op.xdata.contains(only_linkto)) {
-        const Answers<Lookup> found =
-            group_.wind_all(targets, call_, cluster::lookup_of_victim(op));
-        // What too few carry out is left in doubt.
-        is_sent_ = is_quorum(members());
-        if (!is_sent_) return refused_by(targets, group_.raise(Errno::notconn).error());
-        if constexpr (std::same_as<F, Unlink>) {
-          const ChildSet poor = cluster::with_no_other_name(found);
-          if (!poor.empty() && is_quorum(targets - poor) && !asks_the_good(op, targets))
-            return cluster::unlink_one_of_several(group_, targets, poor, call_, op);
-        }
-        return cluster::send_keeping_file<F>(group_, targets, found,
-                                             [&] { return send_in_order(op, targets); });
-      }
-    return send_in_order(op, targets);
-  }
-  bool asks_the_good(const Unlink& op, ChildSet targets) const {
-    return op.xdata.contains(only_linkto) ||
-           (has_condition(op.xdata) && (targets != group_.all() || has_old_attributes(op.loc)));
-  }
-  Answers<F> send_in_order(F& op, ChildSet targets) {
-    if constexpr (std::same_as<F, Unlink>)
-      if (asks_the_good(op, targets)) return send_by_the_good(op, targets);
     if constexpr (AnyOf<F, Unlink, Rename>) {
-      const Result<ChildSet> behind = with_old_copies(targets);
-      if (!behind) return refused_by(targets, behind.error());
-      if (!behind->empty()) return send_in_two_steps(op, *behind, op, targets - *behind);
-    }
-    // Where the directory's good copies keep the name, heal brings the file back out of theirs. So the others must not lose
-    // it before these if they are a quorum: they may have answered changes of it.
-    if constexpr (std::same_as<F, Unlink>)
-      if (const ChildSet first = (good() - behind_) & targets;
-          !first.empty() && is_quorum(targets - first))
-        return send_in_two_steps(op, first, op, targets - first);
-    return cluster::wind_to_all_alike(group_, targets, good() - behind_, call_, op);
-  }
-  /// As if all of `targets` had answered so: none is asked.
-  Answers<F> refused_by(ChildSet targets, const Error& why) const {
-    Answers<F> refused(group_.size());
-    for (const std::size_t child : targets) refused[child] = std::unexpected(why);
-    return refused;
-  }
-  /// `last` are asked only if `first` were in reach. Arbiters get `op` in either step.
-  Answers<F> send_in_two_steps(F& op_of_first, ChildSet first, F& op, ChildSet last) {
-    Answers<F> answers = group_.template ask_all<F>(first, [&](std::size_t child) {
-      F own = group_.arbiters().contains(child) ? op : op_of_first;
-      return group_.wind(child, call_, own);
-    });
-    Answers<F> rest = failed_with(answers, Errno::notconn).empty()
-                          ? group_.wind_all(last, call_, op)
-                          : refused_by(last, group_.raise(Errno::notconn).error());
-    for (const std::size_t child : last) answers[child] = std::move(rest[child]);
-    return answers;
-  }
-  /// Some child is known to be behind with the attributes of the file: distribute's marks are among them. Does not suspend.
-  bool has_old_attributes(const Loc& loc) const {
-    const InodeState* known = loc.inode ? copies_.find_state(*loc.inode) : nullptr;
-    return known && copies_.is_known(*known) &&
-           !(group_.all() - group_.arbiters() - known->readable.metadata).empty();
-  }
-  /// While somebody is away, one child may have the only good copy of a file that is to go. It goes last: were the others lost
-  /// then, heal would bring the file back out of copies that lack answered changes, or all data, as an arbiter does.
-  /// cost  0, or 1 round trip. Suspends. errors  notconn: too few are left to tell
-  Result<ChildSet> with_old_copies(ChildSet targets) {
-    InodePtr file;
-    if constexpr (std::same_as<F, Rename>)
-      file = op_.to.inode;
-    else
-      file = op_.loc.inode;
-    if (targets == group_.all() || !file || file->is_dir()) return ChildSet();
-    const Result<Readable> copies = copies_.readable(call_, file);
-    if (!copies && copies.error() == Errno::notconn) return std::unexpected(copies.error());
-    if (!copies) return ChildSet();
-    const ChildSet good = copies->data & copies->metadata & targets;
-    return good.empty() ? ChildSet() : targets - good;
-  }
-  /// Whether a file is a linkto file, a child does not know whose copy of it is behind, and with somebody away such ones can
-  /// be in the majority: the others are asked. Instead of a linkto file its copies that are behind go first: what blames
-  /// them goes with the good ones, and then heal would take them for a file. cost  1 round trip more, 2 where one is behind
-  Answers<F> send_by_the_good(F& op, ChildSet targets) {
-    Lookup look{.loc = op.loc};
-    look.loc.inode = {};
-    copies_.request(look.xdata);
-    SeenByAll seen(group_.size());
-    const auto found = group_.wind_all(targets, call_, look);
-    for (const std::size_t child : succeeded(found)) seen[child] = copies_.read(**found[child]);
-    const Readable readable = assess(seen, group_.arbiters());
-    const ChildSet good = readable.metadata;
-    if (succeeded(found).empty()) return group_.wind_all(targets, call_, op);
-    // Where nobody is known to be right, or who changed the mode died before all had it, no copy goes: it could be the
-    // last one that is right.
-    bool may_go = !good.empty();
-    for (const std::size_t child : good)
-      may_go = may_go && (seen[child]->stat.mode & 07777) == S_ISVTX;
-    if (good.empty() || (op.xdata.contains(only_linkto) && !may_go)) {
-      return refused_by(targets, group_.raise(good.empty() ? Errno::io : Errno::busy).error());
-    }
-    const ChildSet blamed = accused(witnesses_of(seen), ChangeType::metadata);
-    const ChildSet behind = targets - good - (group_.arbiters() - blamed);
-    F any = op;
-    drop_condition(any.xdata);
-    const ChildSet whole = good & readable.data;
-    const bool is_linkto = may_go;
-    if (!is_linkto && !whole.empty()) {
-      const ChildSet old = targets - whole;
-      return send_in_two_steps(any, old, op, targets - old);
-    }
-    Answers<F> answers, others;
-    if (op.xdata.contains(only_linkto)) {
-      others = group_.wind_all(behind, call_, any);
-      answers = group_.wind_all(targets - behind, call_, op);
+      const bool is_calm = owing_.empty() && targets == group_.all();
+      Removal<F> removal(group_, copies_, call_, good() - behind_, is_calm,
+                         [this](ChildSet lost) { return leave_out(lost).has_value(); });
+      if (is_calm || op.xdata.contains(only_linkto)) return removal.send_in_order(op, targets);
+      const Answers<Lookup> found = group_.wind_all(targets, call_, cluster::lookup_of_victim(op));
+      // What too few carry out is left in doubt.
+      is_sent_ = is_quorum(members());
+      if (!is_sent_) return removal.refused_by(targets, group_.raise(Errno::notconn).error());
+      return removal.send_keeping_file(op, targets, found);
     } else {
-      answers = group_.wind_all(targets - behind, call_, op);
-      if (succeeded(answers).empty()) return answers;
-      others = group_.wind_all(behind, call_, any);
+      return cluster::wind_to_all_alike(group_, targets, good() - behind_, call_, op);
     }
-    for (const std::size_t child : behind) answers[child] = std::move(others[child]);
-    return answers;
   }
 
   /// What is added to copies that differ makes each of them wrong in its own way, and heal takes one of them.
@@ -303,13 +197,18 @@ class Transaction {
         continue;
       }
       const ChildSet behind = members() - *good - group_.arbiters();
-      if (behind.empty()) continue;
-      for (const auto& other : shares_) other.tenure->exclude(behind);
-      if (!is_quorum(members())) return group_.raise(Errno::notconn);
-      TRY_VOID(note_names());
-      for (const auto& other : shares_)
-        if (other.has_marks) TRY_VOID(other.tenure->fail(behind));
+      if (!behind.empty()) TRY_VOID(leave_out(behind));
     }
+    return Void{};
+  }
+
+  /// They are blamed for the change, and take no part in it. errors  notconn: too few are left · io: none that is good
+  Result<Void> leave_out(ChildSet children) {
+    for (const auto& share : shares_) share.tenure->exclude(children);
+    if (!is_quorum(members())) return group_.raise(Errno::notconn);
+    TRY_VOID(note_names());
+    for (const auto& share : shares_)
+      if (share.has_marks) TRY_VOID(share.tenure->fail(children));
     return Void{};
   }
 

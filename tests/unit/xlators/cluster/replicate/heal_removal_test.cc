@@ -52,6 +52,36 @@ TEST_F(HealRemovalTest, AFileThatStaysHasAllWrites) {
   });
 }
 
+TEST_F(HealRemovalTest, AFileDoesNotComeBackOutOfAnOldCopy) {
+  with_three_bricks([&](GroupClient& client) {
+    make_file(client, "f", "old");
+    while_away(1, [&] { ASSERT_TRUE(client.write(open_file(client, "f"), 0, "new")); });
+    // Nobody gets to blame the brick that has missed the removal.
+    for (const std::size_t brick : {0u, 2u})
+      SimGroup::gate(*graph, brick).after = [](std::string_view fop) {
+        return fop == "unlink" ? Errno::notconn : Errno::ok;
+      };
+    cut_short(client, Unlink{.loc = named(client, "f")}, {1});
+    heal_all(*group);
+    expect_content(client, "f", "new", absent, false);
+  });
+}
+
+TEST_F(HealRemovalTest, ABrickThatIsBehindAndDiesStopsNoRemoval) {
+  with_three_bricks([&](GroupClient& client) {
+    make_file(client, "f", "old");
+    while_away(1, [&] { ASSERT_TRUE(client.write(open_file(client, "f"), 0, "new")); });
+    SimGroup::gate(*graph, 1).before = [&](std::string_view fop) {
+      if (fop == "unlink") group->stop(1);
+      return Errno::ok;
+    };
+    EXPECT_TRUE(client.send(Unlink{.loc = named(client, "f")}));
+    group->start(1);
+    heal_all(*group);
+    expect_name(client, "f", false, true);
+  });
+}
+
 TEST_F(HealRemovalTest, AnEmptyCopyThatIsBehindDoesNotTakeADirectoryAlong) {
   with_three_bricks([&](GroupClient& client) {
     const InodePtr directory = make_directory(client, client.root(), "d");
