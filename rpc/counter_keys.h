@@ -6,7 +6,8 @@
 namespace ashlar::counter_keys {
 
 /// In an xattrop, with the value 1: the caller has read what this is added to. Where a change was cut short, copies may
-/// differ: replicate makes them equal, adds nothing and answers EAGAIN, so that the caller reads it again.
+/// differ: replicate makes them equal, adds nothing and answers EAGAIN, so that the caller reads it again. Distribute does
+/// not repeat it where a file has moved with the sum.
 inline constexpr KeyName was_read{"ashlar.counter-was-read"};
 
 }  // namespace ashlar::counter_keys

@@ -9,6 +9,7 @@
 #include <sys/xattr.h>
 
 #include "core/reply_attributes.h"
+#include "rpc/counter_keys.h"
 #include "xlators/cluster/distribute/directory_fops.h"
 #include "xlators/cluster/distribute/moving_fops.h"
 #include "xlators/cluster/distribute/rebalance.h"
@@ -96,6 +97,10 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
                             .prestat = now.stat,
                             .poststat = now.stat};
       }
+    if constexpr (AnyOf<F, Xattrop, Fxattrop>)
+      if (done_before && op.xdata.contains(counter_keys::was_read) &&
+          has_counters(call, inode, child, op.dict, (*done_before)->dict))
+        return *std::move(done_before);
     std::optional<LockSet> copy_lock;
     if (changes_mode(op)) {
       TRY(const bool is_here, keep_migration_mode(call, copy, inode, child, copy_lock));
@@ -114,6 +119,8 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
         may_have_moved = undo_chmod(call, inode, child);
     if constexpr (TellsNothing<F>)
       if (reply) may_have_moved = has_left(call, copy, child);
+    if constexpr (AnyOf<F, Xattrop, Fxattrop>)
+      if (reply && may_have_moved) done_before = reply;
     Extent written;
     if constexpr (std::same_as<F, Write>) {
       if (reply) written = extent_of(copy, *reply);
@@ -154,6 +161,20 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
     if constexpr (AnyOf<F, Getxattr, Fgetxattr>) xattrs_.drop_from(reply->dict);
     return reply;
   }
+}
+
+/// The file has come to this subvolume with the sums that `added` gave at the one before: it must not be added again.
+/// Suspends; cost 1 round trip
+bool Distribute::has_counters(Call& call, const InodePtr& inode, Child child, const Dict& added,
+                              const Dict& sums) {
+  Call own = as_root(call);
+  Lookup look{.loc = Loc::of(inode)};
+  for (const auto& [key, value] : added) look.xdata.set_int(key, 256);
+  const Result<Lookup::Reply> now = at(child, own, look);
+  return now && std::ranges::all_of(added, [&](const Dict::Entry& counter) {
+           const auto sum = sums.get_bytes(counter.first.text());
+           return sum && sum == now->xdata.get_bytes(counter.first.text());
+         });
 }
 
 /// The fd for requests to this subvolume: opened there when it is not. Suspends then; cost 1 round

@@ -7,9 +7,9 @@
 // SC == DH          rename the data on SC; it replaces what DH had under the new name.
 // SC != DH, DC      the data gets the new name as a second link on SC, where nobody looks yet; the
 //                   linkto file under the old name on DH, made if it is not there, is renamed.
-//                   What is replaced is marked before (replaced.cc).
 // SC == DC != DH    the data is renamed on SC over the destination's; then the linkto on DH.
 //
+// What is replaced on another subvolume than SC is marked before (replaced.cc).
 // After it the old names go, data before linkto. Other clients meanwhile: changes of either name
 // and healers wait for the namespace locks. A lookup of the new name finds the old destination
 // until that moment, and the file after it; never nothing. (SC == DC: between the two renames the
@@ -183,13 +183,15 @@ Result<Rename::Reply> Distribute::rename_file(Call& call, Rename& op, const Plac
 Result<Rename::Reply> Distribute::carry_out(Call& call, const Move& move) {
   if (move.source != move.hashed) return carry_over(call, move);
   Rename data = move.data();
-  return at(move.source, call, data);
+  Result<Rename::Reply> reply = at(move.source, call, data);
+  if (!reply && move.replaces_elsewhere() && may_have_happened(reply.error()))
+    drop_later(call, move, move.victim(), move.to.stat.gfid);
+  return reply;
 }
 
-/// The data will stay on another subvolume than the new name's: DH gets a linkto file of the old name, if it has none, and
-/// what is replaced elsewhere its mark. On an error all is as it was. Suspends; cost 0 to 1 round trip
+/// Where the data will stay on another subvolume than the new name's, DH gets a linkto file of the old name, if it has none.
+/// What is replaced elsewhere gets its mark. On an error all is as it was. Suspends; cost 0 to 1 round trip
 Result<Void> Distribute::prepare_names(Call& call, const Move& move) {
-  if (move.source == move.hashed) return Void{};
   Result<Void> marked, made;
   Nursery nursery;
   if (move.replaces_elsewhere())
@@ -358,8 +360,8 @@ Result<Void> Distribute::clean_up(Call& call, const Move& move) {
   }
   if (move.source_hashed != move.source && move.source_hashed != move.hashed)
     TRY_VOID(remove_last_trace(call, move.old_name, move.source_hashed));
-  // Other names keep the one that was replaced, and nothing more will replace it.
-  if (move.replaces_elsewhere() && move.to.stat.nlink > 1)
+  // Other names keep the one that was replaced, and nothing more will replace it. The marks of a move stay with its mode.
+  if (move.replaces_elsewhere() && move.to.stat.nlink > 1 && !is_migrating(move.to.stat))
     if (const Result<Void> dropped = drop_marks(call, move.victim_inode, move.victim()); !dropped)
       log_.info("{}: what it led to keeps a mark until a rebalance: {}", describe(move.new_name),
                 describe(dropped.error()));

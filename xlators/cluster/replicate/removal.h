@@ -113,6 +113,7 @@ class Removal {
     Lookup look{.loc = op.loc};
     look.loc.inode = {};
     copies_.request(look.xdata);
+    look.xdata.set_int(keys::dht_linkto, 256);
     SeenByAll seen(group_.size());
     const auto found = group_.wind_all(targets, call_, look);
     for (const std::size_t child : succeeded(found)) seen[child] = copies_.read(**found[child]);
@@ -127,6 +128,11 @@ class Removal {
     if (good.empty() || (op.xdata.contains(only_linkto) && !may_go)) {
       return refused_by(targets, group_.raise(good.empty() ? Errno::io : Errno::busy).error());
     }
+    // No old copy goes ahead of good ones that will refuse.
+    if (op.xdata.contains(unlink_keys::no_linkto))
+      for (const std::size_t child : good)
+        if ((*found[child])->xdata.contains(keys::dht_linkto))
+          return refused_by(targets, group_.raise(Errno::busy).error());
     const ChildSet blamed = accused(witnesses_of(seen), ChangeType::metadata);
     const ChildSet behind = targets - good - (group_.arbiters() - blamed);
     F any = op;

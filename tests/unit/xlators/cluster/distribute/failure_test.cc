@@ -195,6 +195,43 @@ TEST_F(DistributeFailure, ANameIsNotMadeBesideTheLinkThatAFailedRenameLeft) {
   });
 }
 
+TEST_F(DistributeFailure, WhatARenameInDoubtHasReplacedElsewhereGoes) {
+  with(2, [&] {
+    PathClient user = client();
+    for (int moment = 0; moment < 80; ++moment) {
+      const std::string stem = std::to_string(moment) + "-";
+      const std::string file = name_on(0, "", stem + "file"), name = name_on(0, "", stem + "name");
+      const std::string before = name_on(1, "", stem + "before");
+      ASSERT_TRUE(user.make_file(file, "new"));
+      ASSERT_TRUE(user.make_file(before, "old"));
+      ASSERT_TRUE(user.rename(before, name));
+      Nursery nursery;
+      nursery.spawn([&] {
+        this_fiber::sleep_for(2ms + moment * 40us);
+        network->cut("host0");
+      });
+      const bool is_done = user.rename(file, name).has_value();
+      nursery.join();
+      this_fiber::sleep_for(20s);
+      EXPECT_NE(is_data_on(0, name), is_data_on(1, name)) << moment;
+      EXPECT_EQ(user.content(name), is_done || !is_on(0, file) ? "new" : "old") << moment;
+    }
+  });
+}
+
+TEST_F(DistributeFailure, AFileThatLosesOneNameKeepsTheMarksOfItsMove) {
+  with(2, [&] {
+    PathClient user = client();
+    const std::string kept = name_on(0, "", "kept"), lost = name_on(1, "", "lost"),
+                      other = name_on(1, "", "other");
+    ASSERT_TRUE(user.make_file(kept, "x") && user.link(kept, lost) && user.make_file(other, "y"));
+    set_on(0, kept, "trusted.glusterfs.dht.linkto", "vol-client-1");
+    ASSERT_EQ(::chmod(on_brick(0, kept).c_str(), S_ISVTX | S_ISGID | 0644), 0);
+    ASSERT_TRUE(user.rename(other, lost));
+    EXPECT_NE(xattr_on(0, kept, "trusted.glusterfs.dht.linkto"), "");
+  });
+}
+
 /// The copy where the name hashes to goes last.
 TEST_F(DistributeFailure, ADirectoryTakesThePlaceOfOneThatWasHalfRemoved) {
   with(2, [&] {

@@ -3,6 +3,7 @@
 // time.
 #include <algorithm>
 
+#include "rpc/counter_keys.h"
 #include "tests/unit/xlators/cluster/distribute/move_test.h"
 
 namespace ashlar::distribute {
@@ -380,6 +381,18 @@ TEST_F(MoveRace, ConnectionsThatBreakLoseNothing) {
           check(file, file.name, user);
         }
       });
+}
+
+TEST_F(MoveRace, ACounterThatWasReadIsCountedOnce) {
+  at_every_moment([&](PathClient& user, File& file, const FdPtr& fd) {
+    const std::string one("\0\0\0\1", 4);
+    Fxattrop add{.fd = fd, .flags = XattropFlags::add32};
+    add.dict.set_bytes(DictKey("user.count"), one);
+    add.xdata.set_int(counter_keys::was_read, 1);
+    ASSERT_TRUE(user.send(add));
+    this_fiber::sleep_for(1s);
+    EXPECT_EQ(xattr_on(file.target, file.name, "user.count"), one);
+  });
 }
 
 }  // namespace

@@ -1,4 +1,5 @@
 // Removals that were cut short while bricks are behind: nothing that was answered goes with them.
+#include "rpc/unlink_keys.h"
 #include "tests/unit/xlators/cluster/group/loss_scenarios.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
 
@@ -79,6 +80,23 @@ TEST_F(HealRemovalTest, ABrickThatIsBehindAndDiesStopsNoRemoval) {
     group->start(1);
     heal_all(*group);
     expect_name(client, "f", false, true);
+  });
+}
+
+TEST_F(HealRemovalTest, NoOldCopyGoesWhereTheGoodOneRefuses) {
+  with_three_bricks([&](GroupClient& client) {
+    make_file(client, "f", "old");
+    Setxattr mark{.loc = Loc::of(named(client, "f").inode)};
+    mark.dict.set_text(DictKey("trusted.glusterfs.dht.linkto"), "vol-replicate-1");
+    ASSERT_TRUE(client.send(mark));
+    while_away(1, [&] { ASSERT_TRUE(client.write(open_file(client, "f"), 0, "new")); });
+    while_away(2, [&] {
+      Unlink remove{.loc = named(client, "f")};
+      remove.xdata.set_int(unlink_keys::no_linkto, 1);
+      const auto removed = client.send(remove);
+      EXPECT_TRUE(!removed && removed.error() == Errno::busy);
+      EXPECT_TRUE(std::filesystem::exists(group->path(1) + "/f"));
+    });
   });
 }
 
