@@ -29,6 +29,25 @@ InodePtr inode_of(const F& op) {
     return op.loc.inode;
 }
 
+/// A leaf whose connection was lost when the file moved cannot open it there again.
+template <class F>
+bool may_be_gone(const Error& error) {
+  return is_absent(error.code) || (FdFop<F> && error == Errno::badfd);
+}
+
+template <class F>
+void hide_move(typename F::Reply& reply, const XattrNames& xattrs) {
+  if (Iatt* shown = attributes_in(reply)) hide_migration(*shown);
+  if constexpr (requires { reply.prestat; }) hide_migration(reply.prestat);
+  if constexpr (AnyOf<F, Getxattr, Fgetxattr>) xattrs.drop_from(reply.dict);
+}
+
+/// The answer to an append that has come along with its file.
+Write::Reply appended_before(const Write& op, Iatt now) {
+  hide_migration(now);
+  return {.written = static_cast<std::uint32_t>(op.data.size()), .prestat = now, .poststat = now};
+}
+
 }  // namespace
 
 Distribute::Distribute(Setup setup, Options options)
@@ -92,10 +111,7 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
       if (place_append(copy, child, landings)) {
         Fstat look{.fd = Fd::anonymous(inode, O_RDONLY)};
         TRY(Fstat::Reply now, at(child, call, look));
-        hide_migration(now.stat);
-        return Write::Reply{.written = static_cast<std::uint32_t>(op.data.size()),
-                            .prestat = now.stat,
-                            .poststat = now.stat};
+        return appended_before(op, now.stat);
       }
     if constexpr (AnyOf<F, Xattrop, Fxattrop>)
       if (done_before && op.xdata.contains(counter_keys::was_read) &&
@@ -111,9 +127,7 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
     }
     Result<typename F::Reply> reply = send_to(child, call, copy);
     const Iatt* stat = reply ? attributes_in(*reply) : nullptr;
-    bool may_have_moved = reply ? stat && looks_like_linkto(*stat) : is_absent(reply.error().code);
-    // A connection that was lost when the file moved: a leaf cannot open it there again.
-    if constexpr (FdFop<F>) may_have_moved |= !reply && reply.error() == Errno::badfd;
+    bool may_have_moved = reply ? stat && looks_like_linkto(*stat) : may_be_gone<F>(reply.error());
     if constexpr (AnyOf<F, Setattr, Fsetattr>)
       if (reply && (op.valid & setattr_valid::mode) && looks_like_linkto(reply->prestat))
         may_have_moved = undo_chmod(call, inode, child);
@@ -156,9 +170,7 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
         }
       }
     }
-    if (Iatt* shown = attributes_in(*reply)) hide_migration(*shown);
-    if constexpr (requires { reply->prestat; }) hide_migration(reply->prestat);
-    if constexpr (AnyOf<F, Getxattr, Fgetxattr>) xattrs_.drop_from(reply->dict);
+    hide_move<F>(*reply, xattrs_);
     return reply;
   }
 }
