@@ -268,8 +268,10 @@ class Distribute final : public EveryFopXlator<Distribute> {
   Result<Child> relocate(Call& call, const InodePtr& inode);
   Result<bool> is_elsewhere(Call& call, const InodePtr& inode, Child child,
                             bool was_missing = false);
-  bool has_counters(Call& call, const InodePtr& inode, Child child, const Dict& added,
-                    const Dict& sums);
+  template <class F>
+  bool came_too_late(Call& call, const F& op, typename F::Reply& reply, Child child);
+  Result<bool> has_counters(Call& call, const InodePtr& inode, Child child, const Dict& added,
+                            const Dict& sums);
   bool undo_chmod(Call& call, const InodePtr& inode, Child child);
   bool has_left(Call& call, const InodePtr& inode, Child child);
   template <class F>

@@ -95,6 +95,17 @@ bool was_done_before(const F& op, Errno code) {
     return AnyOf<F, Removexattr, Fremovexattr> && code == Errno::nodata;
 }
 
+/// The reply is that of what the file has left behind there. Suspends; cost 0, or 1 to 2 round trips
+template <class F>
+bool Distribute::came_too_late(Call& call, const F& op, typename F::Reply& reply, Child child) {
+  if constexpr (TellsNothing<F>) return has_left(call, op, child);
+  if constexpr (AnyOf<F, Setattr, Fsetattr>)
+    if ((op.valid & setattr_valid::mode) && looks_like_linkto(reply.prestat))
+      return undo_chmod(call, inode_of(op), child);
+  const Iatt* stat = attributes_in(reply);
+  return stat && looks_like_linkto(*stat);
+}
+
 /// cost  1 round trip where the file is known; 3 more when it turns out to have moved; what changes
 ///       a file that moves just now: 5 to 7
 template <class F>
@@ -114,9 +125,10 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
         return appended_before(op, now.stat);
       }
     if constexpr (AnyOf<F, Xattrop, Fxattrop>)
-      if (done_before && op.xdata.contains(counter_keys::was_read) &&
-          has_counters(call, inode, child, op.dict, (*done_before)->dict))
-        return *std::move(done_before);
+      if (done_before && op.xdata.contains(counter_keys::was_read)) {
+        TRY(const bool is_added, has_counters(call, inode, child, op.dict, (*done_before)->dict));
+        if (is_added) return *std::move(done_before);
+      }
     std::optional<LockSet> copy_lock;
     if (changes_mode(op)) {
       TRY(const bool is_here, keep_migration_mode(call, copy, inode, child, copy_lock));
@@ -127,12 +139,8 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
     }
     Result<typename F::Reply> reply = send_to(child, call, copy);
     const Iatt* stat = reply ? attributes_in(*reply) : nullptr;
-    bool may_have_moved = reply ? stat && looks_like_linkto(*stat) : may_be_gone<F>(reply.error());
-    if constexpr (AnyOf<F, Setattr, Fsetattr>)
-      if (reply && (op.valid & setattr_valid::mode) && looks_like_linkto(reply->prestat))
-        may_have_moved = undo_chmod(call, inode, child);
-    if constexpr (TellsNothing<F>)
-      if (reply) may_have_moved = has_left(call, copy, child);
+    const bool may_have_moved =
+        reply ? came_too_late(call, copy, *reply, child) : may_be_gone<F>(reply.error());
     if constexpr (AnyOf<F, Xattrop, Fxattrop>)
       if (reply && may_have_moved) done_before = reply;
     Extent written;
@@ -176,13 +184,14 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
 }
 
 /// The file has come to this subvolume with the sums that `added` gave at the one before: it must not be added again.
-/// Suspends; cost 1 round trip
-bool Distribute::has_counters(Call& call, const InodePtr& inode, Child child, const Dict& added,
-                              const Dict& sums) {
+/// errors  those of the subvolume: nobody knows. Suspends; cost 1 round trip
+Result<bool> Distribute::has_counters(Call& call, const InodePtr& inode, Child child,
+                                      const Dict& added, const Dict& sums) {
   Call own = as_root(call);
   Lookup look{.loc = Loc::of(inode)};
   for (const auto& [key, value] : added) look.xdata.set_int(key, 256);
   const Result<Lookup::Reply> now = at(child, own, look);
+  if (!now && !is_absent(now.error().code)) return std::unexpected(now.error());
   return now && std::ranges::all_of(added, [&](const Dict::Entry& counter) {
            const auto sum = sums.get_bytes(counter.first.text());
            return sum && sum == now->xdata.get_bytes(counter.first.text());

@@ -3,8 +3,7 @@
 // leaves.
 //
 // begin        D has the name as a linkto file; S says in its mode and xattrs that it moves. From
-// here
-//              on clients bring what they change to D, too.
+//              here on clients bring what they change to D, too.
 // copy         block by block under the copy lock.
 // switch_over  under the copy lock: D gets the rest, then both are complete; S becomes the linkto
 //              file; D drops what it had of one; S goes.
@@ -144,6 +143,18 @@ Result<Void> FileMover::end_dead_move(Job& job) {
   return Void{};
 }
 
+/// Only the source's marks lead to the target of a move that was cut short. They stay as long as that may be complete: it would
+/// become a second file. errors  those of its subvolume · again: it was complete. Suspends; cost 0, or 1 round trip
+Result<Void> FileMover::check_last_target(const Job& job, const Moving& source) {
+  if (source.role != Moving::Role::source || !source.peer) return Void{};
+  Call call = call_;
+  const Result<Moving> target = dht_.moving_of(call, job.inode, *source.peer);
+  if (!target && !is_absent(target.error().code)) return std::unexpected(target.error());
+  if (!target || !is_migrating(target->stat)) return Void{};
+  TRY_VOID(dht_.await_switch(call, job.inode, *source.peer, job.source));
+  return dht_.raise(Errno::again, "an earlier move had to be ended first");
+}
+
 /// Nothing: go on. The locks are held.
 Result<std::optional<FileMover::Outcome>> FileMover::prepare(Job& job) {
   Call call = call_;
@@ -159,8 +170,9 @@ Result<std::optional<FileMover::Outcome>> FileMover::prepare(Job& job) {
   if (job.target == job.source) {
     if (hashed == job.source) {
       TRY(const Moving left, dht_.moving_of(call, job.inode, job.source));
-      TRY_VOID(unmark_source(job, left,
-                             true));  // a mover died, and meanwhile the name hashes to here again
+      // A mover died, and meanwhile the name hashes to here again.
+      TRY_VOID(check_last_target(job, left));
+      TRY_VOID(unmark_source(job, left, true));
       return Outcome{};
     }
     return Outcome{.verdict = Verdict::skipped, .why = "no other subvolume has room"};
@@ -232,6 +244,7 @@ Result<Void> FileMover::begin(Job& job) {
         Errno::opnotsupp,
         "its mode has both the sticky and the set-group-id bit, which say that a file "
         "moves; take one of them away");
+  if (before.peer != job.target) TRY_VOID(check_last_target(job, before));
   for (const Loc& name : job.names)
     TRY_VOID(dht_.make_linkto(call, name, job.target, job.source, job.stat));
   // For as long as this process can write to the target, a lock there keeps other movers away.

@@ -47,6 +47,7 @@ class FileMover {
   Result<Outcome> lock_and_move(Job& job);
   Result<Outcome> stay(const Job& job);
   Result<Void> end_dead_move(Job& job);
+  Result<Void> check_last_target(const Job& job, const Moving& source);
   Result<Outcome> move_locked(Job& job);
   Result<std::optional<Outcome>> move_at_once(Job& job);
   Result<bool> make_target(Job& job);

@@ -5,8 +5,8 @@
 // the new name goes late: until then it is the brick that says whether the name is free; and that
 // of the old name last: until then nobody else can take the name, and when a copy cannot follow,
 // for somebody put something into an empty directory that it would replace, those that went are
-// renamed back. Not so when that of the old name does not answer: it may have followed, and has the
-// last word once it is there again. A client that dies half way leaves copies under both names; the
+// renamed back. Not so when that of the old name does not answer: it may have followed, and heal decides
+// once it is there again. A client that dies half way leaves copies under both names; the
 // next lookup of either finishes the rename (Distribute::make_copy): towards the name that it looks
 // for, unless the subvolume where that hashes to has the other one, or is alone with this one (Distribute::name_after).
 #include "xlators/cluster/distribute/distribute.h"
@@ -91,7 +91,7 @@ Result<Rename::Reply> Distribute::rename_directory(Call& call, Rename& op) {
   return reply;
 }
 
-/// Once a subvolume is back that did not answer: all follow the one that has the last word.
+/// Once a subvolume is back that did not answer: all copies get one of the two names.
 Result<Void> Distribute::heal_if_there(Call& call, const Loc& loc, const Gfid& gfid) {
   const Result<DirectoryView> healed = heal(call, loc, gfid);
   if (!healed && !is_absent(healed.error().code)) return std::unexpected(healed.error());

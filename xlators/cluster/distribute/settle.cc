@@ -195,8 +195,11 @@ Result<Void> Distribute::remove_last_trace(Call& call, const Loc& loc, Child has
   const Result<Void> removed = remove_linkto(call, loc, hashed, true);
   if (removed) return Void{};
   if (removed.error() == Errno::busy || removed.error() == Errno::io)
-    return raise(Errno::io, fmt::format("{}: {} does not let go of the name; try again after heal",
-                                        describe(loc), child_name(hashed)));
+    return raise(
+        Errno::io,
+        fmt::format(
+            "{}: its file has gone, but {} keeps the name; see after heal whether it is back",
+            describe(loc), child_name(hashed)));
   log_.warning("{}: cannot remove its linkto file: {}; the next lookup does", describe(loc),
                describe(removed.error()));
   return Void{};

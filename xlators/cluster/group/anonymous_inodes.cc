@@ -32,7 +32,9 @@ Result<InodePtr> AnonymousInodes::find_or_make(Call& call, std::size_t child) {
   Mkdir make{.loc = Loc::of(group_.inodes().root(), name()), .mode = 0755};
   make.xdata.set_gfid(keys::gfid_req, *gfid);
   // Some may have it, or another healer was quicker.
-  (void)group_.wind_all(group_.all(), call, make);
+  const Answers<Mkdir> made = group_.wind_all(group_.all(), call, make);
+  if (made[child] && !*made[child] && made[child]->error() != Errno::exist)
+    return std::unexpected(made[child]->error());
   TRY(home, find(call, child));
   if (!home) return group_.raise(Errno::again, "the directory for anonymous inodes cannot be made");
   return home;

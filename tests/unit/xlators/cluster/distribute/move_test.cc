@@ -116,6 +116,45 @@ TEST_F(FileMove, AFileWithTwoPlacesIsTheOperatorsToMend) {
   });
 }
 
+/// A mover died when its target was complete. That is away when the name hashes to the source, or to a third subvolume.
+TEST_F(FileMove, TheTargetOfADeadMoveIsNotForgotten) {
+  const auto set = [&](std::size_t brick, const std::string& path, const char* name,
+                       const std::string& value) {
+    ASSERT_EQ(::setxattr(on_brick(brick, path).c_str(), name, value.data(), value.size(), 0), 0);
+  };
+  for (const std::size_t home : {0, 2})
+    with(3, [&] {
+      SCOPED_TRACE(testing::Message() << "it hashes to " << home);
+      PathClient user = client();
+      const File file = make(user, "content");
+      for (const auto& brick : bricks) brick->stop();
+      std::filesystem::copy_file(on_brick(0, file.name), on_brick(1, file.name),
+                                 std::filesystem::copy_options::overwrite_existing);
+      set(0, file.name, "trusted.glusterfs.dht.linkto", std::string("vol-client-1") + '\0');
+      set(0, file.name, "trusted.glusterfs.dht.move", Moving::mark_source(0644) + '\0');
+      set(1, file.name, "trusted.glusterfs.dht.move", Moving::mark_target(0644, 7) + '\0');
+      for (const std::size_t end : {0, 1})
+        ASSERT_EQ(::chmod(on_brick(end, file.name).c_str(), 0644 | S_ISVTX | S_ISGID), 0);
+      const char* const layout = "trusted.glusterfs.dht";
+      const std::string range = xattr_on(1, "", layout);
+      set(1, "", layout, xattr_on(home, "", layout));
+      set(home, "", layout, range);
+      for (const auto& brick : bricks) brick->start();
+      PathClient mover = client();
+      Graph& graph = graph_of_last_client();
+      bricks[1]->stop();
+      EXPECT_FALSE(move(mover, graph, file.name));
+      EXPECT_NE(xattr_on(0, file.name, "trusted.glusterfs.dht.linkto"), "");
+      bricks[1]->start();
+      PathClient next = client();
+      // One ends the dead move, one brings the file home.
+      for (int turn = 0; turn < 2; ++turn)
+        ASSERT_TRUE(move(next, graph_of_last_client(), file.name));
+      EXPECT_TRUE(is_data_on(home, file.name));
+      check(file, file.name, client());
+    });
+}
+
 /// Nor by the linkto file that a mover left there which died.
 TEST_F(FileMove, NothingIsAnsweredByThePlaceThatItLeft) {
   for (const bool has_linkto : {false, true})
