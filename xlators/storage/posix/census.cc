@@ -56,14 +56,24 @@ Result<std::vector<CountedFile>> files_in_folder(const Brick& brick, int parent,
   return files;
 }
 
+/// A rough walk believes a folder's count of links, which a few file systems make up, and does not open it to find it empty.
+enum class Walk : std::uint8_t { rough, exact };
+
+bool seems_empty(int folder) {
+  struct stat st{};
+  return ::fstat(folder, &st) == 0 && st.st_nlink == 2;
+}
+
 /// Gives `goes_on` the files of each folder below those of the first level from `first` up to `end`, until it says no.
 /// Returns how many of all 65,536 folders, whether they exist or not, come before the next one.
 template <class Visit>
-Result<unsigned> walk_handles(const Brick& brick, unsigned first, unsigned end, Visit goes_on) {
+Result<unsigned> walk_handles(const Brick& brick, Walk walk, unsigned first, unsigned end,
+                              Visit goes_on) {
   for (unsigned upper = first; upper < end; ++upper) {
     Gfid any = Gfid::null();
     any.bytes[0] = static_cast<std::uint8_t>(upper);
     const int parent = brick.first_level(any);
+    if (walk == Walk::rough && seems_empty(parent)) continue;
     TRY(const std::vector<std::string> folders, names_in_folder(parent, "."));
     for (const std::string& folder : folders) {
       unsigned lower = 0;
@@ -85,7 +95,7 @@ Result<std::string> estimate_files(const Brick& brick) {
     files += some.size();
     return files + ++folders < looks_max;
   };
-  TRY(const unsigned covered, walk_handles(brick, 0, folders_of_level, count));
+  TRY(const unsigned covered, walk_handles(brick, Walk::rough, 0, folders_of_level, count));
   return std::to_string(files * folders_of_level * folders_of_level / covered);
 }
 
@@ -112,7 +122,7 @@ Result<std::string> list_files(const Brick& brick, unsigned digit) {
     return gfids.size() < census_keys::gfids_max;
   };
   constexpr unsigned each = folders_of_level / census_keys::digits.size();
-  TRY_VOID(walk_handles(brick, digit * each, (digit + 1) * each, note));
+  TRY_VOID(walk_handles(brick, Walk::exact, digit * each, (digit + 1) * each, note));
   return fmt::format("{}", fmt::join(gfids, " "));
 }
 
