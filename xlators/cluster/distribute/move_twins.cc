@@ -44,6 +44,8 @@ Result<bool> FileMover::is_same(const Iatt& hidden, Child child, Child other) {
   if (!seen && is_absent(seen.error().code)) return false;  // it is another file
   if (!seen) return std::unexpected(seen.error());
   if (!hidden.is_regular() || !seen->stat.is_regular() || hidden.nlink != 1) return false;
+  // A linkto file, or an end of a move, may go at any time.
+  if (looks_like_linkto(seen->stat) || is_migrating(seen->stat)) return false;
   if (hidden.size != seen->stat.size) return false;
   for (std::uint64_t offset = 0; offset < hidden.size; offset += block_bytes) {
     const auto blocks = dht_.at_some<Read>({child, other}, call, [&](Child) {

@@ -56,6 +56,17 @@ void leave_out_new(const Answers<Lookup>& answers, Readable& readable) {
   if (!(readable.metadata & with_times).empty()) readable.metadata &= with_times;
 }
 
+/// Among copies that blame each other, one may have the mode of distribute's linkto file and lack its xattr. It would pass for the data.
+std::size_t prefer_linkto(const Answers<Lookup>& answers, ChildSet having, std::size_t chosen) {
+  const auto has_mode = [&](std::size_t child) {
+    return (*answers[child])->stat.mode == (S_IFREG | S_ISVTX);
+  };
+  if (!has_mode(chosen)) return chosen;
+  for (const std::size_t child : having)
+    if (has_mode(child) && (*answers[child])->xdata.contains(keys::dht_linkto)) return child;
+  return chosen;
+}
+
 }  // namespace
 
 bool Replicate::is_hidden(const Inode& parent, std::string_view entry, const Call& call) const {
@@ -310,6 +321,7 @@ Result<Lookup::Reply> Replicate::reply_from(const Answers<Lookup>& answers, cons
     return raise(Errno::notconn, "all bricks that are there lack changes that others have");
   if (!(attributes & belief.good_for_names).empty()) attributes &= belief.good_for_names;
   if (!attributes.empty()) chosen = copies_.choose(attributes, stat.gfid, stat.is_dir());
+  if (attributes.empty()) chosen = prefer_linkto(answers, answered(seen), chosen);
   Lookup::Reply reply = **answers[chosen];
   if (!data.empty() && !data.contains(chosen) && stat.is_regular())
     take_sizes(reply, **answers[copies_.choose(data, stat.gfid, false)]);

@@ -68,16 +68,20 @@ class Removal {
            (has_condition(op.xdata) && (targets != group_.all() || has_old_attributes(op.loc)));
   }
 
-  /// `last` are asked only if `first` were in reach, or are blamed. Arbiters get `op` in either step.
+  /// `last` are asked only if those that were asked `first` were in reach, or are blamed.
+  Answers<F> send_after(const Answers<F>& first, F& op, ChildSet last) {
+    const ChildSet lost = failed_with(first, Errno::notconn);
+    if (lost.empty() || leave_out_(lost)) return group_.wind_all(last, call_, op);
+    return refused_by(last, group_.raise(Errno::notconn).error());
+  }
+
+  /// Arbiters get `op` in either step.
   Answers<F> send_in_two_steps(F& op_of_first, ChildSet first, F& op, ChildSet last) {
     Answers<F> answers = group_.template ask_all<F>(first, [&](std::size_t child) {
       F own = group_.arbiters().contains(child) ? op : op_of_first;
       return group_.wind(child, call_, own);
     });
-    const ChildSet lost = failed_with(answers, Errno::notconn);
-    Answers<F> rest = lost.empty() || leave_out_(lost)
-                          ? group_.wind_all(last, call_, op)
-                          : refused_by(last, group_.raise(Errno::notconn).error());
+    Answers<F> rest = send_after(answers, op, last);
     for (const std::size_t child : last) answers[child] = std::move(rest[child]);
     return answers;
   }
@@ -120,6 +124,9 @@ class Removal {
     const Readable readable = assess(seen, group_.arbiters());
     const ChildSet good = readable.metadata;
     if (succeeded(found).empty()) return group_.wind_all(targets, call_, op);
+    // Too few may all be behind.
+    if (!is_quorum(succeeded(found) | without_object(found)))
+      return refused_by(targets, group_.raise(Errno::notconn).error());
     // Where nobody is known to be right, or who changed the mode died before all had it, no copy goes: it could be the
     // last one that is right.
     bool may_go = !good.empty();
@@ -146,7 +153,7 @@ class Removal {
     Answers<F> answers, others;
     if (op.xdata.contains(only_linkto)) {
       others = group_.wind_all(behind, call_, any);
-      answers = group_.wind_all(targets - behind, call_, op);
+      answers = send_after(others, op, targets - behind);
     } else {
       answers = group_.wind_all(targets - behind, call_, op);
       if (succeeded(answers).empty()) return answers;

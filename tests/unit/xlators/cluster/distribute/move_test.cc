@@ -109,6 +109,10 @@ TEST_F(FileMove, AFileWithTwoPlacesIsTheOperatorsToMend) {
     EXPECT_TRUE(is_data_on(0, name) && is_data_on(1, name));
     std::filesystem::copy_file(on_brick(1, name), on_brick(0, name),
                                std::filesystem::copy_options::overwrite_existing);
+    ASSERT_EQ(::chmod(on_brick(1, name).c_str(), S_ISVTX), 0);
+    EXPECT_FALSE(mover.move_from(Loc::of(user.root(), name), 0, file));
+    ASSERT_TRUE(is_data_on(0, name)) << "it went for what may be a linkto file";
+    ASSERT_EQ(::chmod(on_brick(1, name).c_str(), 0644), 0);
     const auto again = mover.move_from(Loc::of(user.root(), name), 0, file);
     EXPECT_TRUE(again) << describe(again.error());
     EXPECT_FALSE(is_on(0, name));

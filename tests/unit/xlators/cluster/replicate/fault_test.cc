@@ -241,6 +241,29 @@ TEST_F(FaultTest, ABrickDoesNotLoseAFileWithTheOnlyNameThatItHas) {
   }));
 }
 
+/// Distribute would look for the name, find it on one brick, and take the file for made.
+TEST_F(FaultTest, ACreationInDoubtIsNotToldAsAChangeOfLayout) {
+  REQUIRE_BRICKS(simulate(1, {}, [](SimGroup& group) {
+    group.stop(0);
+    ASSERT_EQ(::setxattr(group.path(0).c_str(), "user.layout", "new", 3, 0), 0);
+    group.start(0);
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    SimGroup::gate(*graph, 2).before = [](std::string_view fop) {
+      return fop == "mknod" ? Errno::notconn : Errno::ok;
+    };
+    Mknod make{.loc = Loc::of(client.root(), "f"), .mode = S_IFREG | 0644};
+    make.xdata.set_gfid(keys::gfid_req, Gfid{.bytes = {7, 7, 7}});
+    make.xdata.set_text(keys::preop_parent_key, "user.layout");
+    make.xdata.set_bytes(DictKey("user.layout"), "new");
+    const auto made = client.send(make);
+    EXPECT_TRUE(std::filesystem::exists(group.path(0) + "/f"));
+    EXPECT_TRUE(!made && !made.error().xdata.contains(keys::preop_check_failed));
+    graph->stop();
+  }));
+}
+
 TEST_F(FaultTest, AChangeOfAFileThatIsGoneSaysSo) {
   for (std::size_t away = 0; away <= 3; ++away)
     for (std::uint64_t seed = 1; seed <= 5; ++seed)

@@ -1,4 +1,6 @@
 // Removals that were cut short while bricks are behind: nothing that was answered goes with them.
+#include <sys/xattr.h>
+
 #include "rpc/unlink_keys.h"
 #include "tests/unit/xlators/cluster/group/loss_scenarios.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
@@ -35,6 +37,22 @@ class HealRemovalTest : public GroupTest {
       };
     EXPECT_FALSE(client.send(op));
     for (const std::size_t brick : lost) SimGroup::gate(*graph, brick).before = {};
+  }
+
+  static void set_mode(GroupClient& client, std::uint32_t mode) {
+    Setattr change{.loc = Loc::of(named(client, "f").inode), .valid = setattr_valid::mode};
+    change.stbuf.mode = S_IFREG | mode;
+    ASSERT_TRUE(client.send(change));
+  }
+  static void set_linkto(GroupClient& client) {
+    Setxattr mark{.loc = Loc::of(named(client, "f").inode)};
+    mark.dict.set_text(keys::dht_linkto, "vol-replicate-1");
+    ASSERT_TRUE(client.send(mark));
+  }
+  static Unlink removal_of_linkto(GroupClient& client) {
+    Unlink remove{.loc = named(client, "f")};
+    remove.xdata.set_int(DictKey("unlink-only-if-dht-linkto-file"), 1);
+    return remove;
   }
 
   SimGroup* group = nullptr;
@@ -86,9 +104,7 @@ TEST_F(HealRemovalTest, ABrickThatIsBehindAndDiesStopsNoRemoval) {
 TEST_F(HealRemovalTest, NoOldCopyGoesWhereTheGoodOneRefuses) {
   with_three_bricks([&](GroupClient& client) {
     make_file(client, "f", "old");
-    Setxattr mark{.loc = Loc::of(named(client, "f").inode)};
-    mark.dict.set_text(DictKey("trusted.glusterfs.dht.linkto"), "vol-replicate-1");
-    ASSERT_TRUE(client.send(mark));
+    set_linkto(client);
     while_away(1, [&] { ASSERT_TRUE(client.write(open_file(client, "f"), 0, "new")); });
     while_away(2, [&] {
       Unlink remove{.loc = named(client, "f")};
@@ -98,6 +114,57 @@ TEST_F(HealRemovalTest, NoOldCopyGoesWhereTheGoodOneRefuses) {
       EXPECT_TRUE(std::filesystem::exists(group->path(1) + "/f"));
     });
   });
+}
+
+TEST_F(HealRemovalTest, TheOnlyGoodCopyOfALinktoFileGoesLast) {
+  with_three_bricks([&](GroupClient& client) {
+    make_file(client, "f", "");
+    while_away(0, [&] { set_linkto(client); });
+    while_away(2, [&] {
+      set_mode(client, S_ISVTX);
+      cut_short(client, removal_of_linkto(client), {0});
+      EXPECT_TRUE(std::filesystem::exists(group->path(1) + "/f"));
+    });
+  });
+}
+
+TEST_F(HealRemovalTest, OneBrickAloneDoesNotTellThatAFileIsALinktoFile) {
+  with_three_bricks([&](GroupClient& client) {
+    make_file(client, "f", "data");
+    set_linkto(client);
+    set_mode(client, S_ISVTX);
+    const Unlink remove = removal_of_linkto(client);
+    while_away(0, [&] { set_mode(client, 0644); });
+    while_away(2, [&] {
+      SimGroup::gate(*graph, 1).before = [looks = 0](std::string_view fop) mutable {
+        // The second look is the one that asks what the file is.
+        return fop == "lookup" && ++looks == 2 ? Errno::notconn : Errno::ok;
+      };
+      EXPECT_FALSE(client.send(remove));
+      SimGroup::gate(*graph, 1).before = {};
+    });
+    EXPECT_EQ(outcome_of(client.content("f")), "data");
+  });
+}
+
+TEST_F(HealRemovalTest, ALinktoFileIsOneWhileItsCopiesBlameEachOther) {
+  for (const std::size_t marked : {0, 1, 2})
+    with_three_bricks([&](GroupClient& client) {
+      make_file(client, "f", "");
+      set_mode(client, S_ISVTX);
+      for (const std::size_t brick : {0, 1, 2})
+        while_away(brick, [&] {
+          const std::string path = group->path(brick) + "/f";
+          const std::string next = "trusted.afr." + SimGroup::child((brick + 1) % 3);
+          ASSERT_EQ(::setxattr(path.c_str(), next.c_str(), "\0\0\0\0\0\0\0\1\0\0\0\0", 12, 0), 0);
+          if (brick != marked) return;
+          ASSERT_EQ(::setxattr(path.c_str(), "trusted.glusterfs.dht.linkto", "other", 6, 0), 0);
+        });
+      Lookup look{.loc = Loc::of(client.root(), "f")};
+      look.xdata.set_int(keys::dht_linkto, 256);
+      const auto found = client.send(look);
+      EXPECT_TRUE(found && found->xdata.contains(keys::dht_linkto)) << marked;
+    });
 }
 
 TEST_F(HealRemovalTest, AnEmptyCopyThatIsBehindDoesNotTakeADirectoryAlong) {
