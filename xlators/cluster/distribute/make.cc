@@ -200,6 +200,7 @@ Result<Mkdir::Reply> Distribute::make_next_copy(const Call& caller, Mkdir op, Ch
   const Loc name = Loc::of(op.loc.parent, op.loc.name);
   Lookup look{.loc = name, .xdata = with_own_keys({})};
   const Result<Lookup::Reply> present = at(child, root, look);
+  if (!present && !is_absent(present.error().code)) return std::unexpected(present.error());
   if (!present) return made;
   if (present->stat.is_dir()) {
     if (present->stat.gfid == op.xdata.get_gfid(keys::gfid_req)) return made;

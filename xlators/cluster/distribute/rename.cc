@@ -241,6 +241,7 @@ Result<Rename::Reply> Distribute::carry_over(Call& call, const Move& move) {
     Lookup look{.loc = move.new_name};
     Result<Lookup::Reply> present = at(move.source, root, look);
     if (present && present->stat.gfid == move.from.stat.gfid) linked = Link::Reply{};
+    if (!present && !is_absent(present.error().code)) linked = std::unexpected(present.error());
   }
   if (!linked) {
     undo_linkto();

@@ -157,6 +157,7 @@ Result<Iatt> Distribute::make_linkto(Call& call, const Loc& loc, Child child, Ch
   if (!made && made.error() == Errno::exist) {
     Lookup look{.loc = op.loc, .xdata = with_own_keys({})};
     Result<Lookup::Reply> present = at(child, own, look);
+    if (!present && !is_absent(present.error().code)) return std::unexpected(present.error());
     if (!is_linkto(present) || present->stat.gfid != file.gfid ||
         linkto_of(present->stat, present->xdata) != target)
       return std::unexpected(made.error());
