@@ -58,7 +58,8 @@ class Healer final : public HealWork {
   /// An object that is known by its gfid only, and that some children lack: heals the names that lead to it,
   /// as told by a child that has it. So a volume that gets more copies goes on serving what was in use.
   /// cost  2 round trips, and for each directory on the way 1 or those of a name heal. Suspends.
-  void heal_way(const Call& caller, const InodePtr& object, std::size_t having);
+  /// Returns how many of its names the others may have missed, and cannot be given yet.
+  std::uint32_t heal_way(const Call& caller, const InodePtr& object, std::size_t having);
   /// By looking only. cost  1 round trip. Suspends.
   Result<Needs> inspect(const Call& caller, const InodePtr& inode);
   /// `whom`: blame of others does not count.
@@ -155,7 +156,7 @@ class Healer final : public HealWork {
   void purge_notes(Call& call, const InodePtr& directory, ChildSet present);
 
   // heal_way.cc
-  Result<Void> heal_path(const Call& caller, std::size_t having, std::string_view path);
+  Result<bool> heal_path(const Call& caller, std::size_t having, std::string_view path);
 
   // heal_doubt.cc
   static ChildSet in_doubt(const Inspection& found, const Inspection& directory);

@@ -133,16 +133,22 @@ void Replicate::heal_name_if_possible(Call& call, const Lookup& op,
 }
 
 /// Each child may be behind with another name of the file, so that no count of names is that of most: those with more names
-/// than others tell them, and heal decides. cost  none where nobody has anything to heal; else as heal_way for each. Suspends.
-void Replicate::heal_other_names(const Call& call, const Answers<Lookup>& answers) {
-  if (clean_ == group_.all() || !healer_.can_begin() || call.pid == pids::heal_info) return;
+/// than others tell them, and heal decides. Where it cannot yet, returns the count with those in doubt; else 0. One too many
+/// does no harm; for one too few an editor would replace a file that has other names.
+/// cost  none where nobody has anything to heal; else as heal_way for each. Suspends.
+std::uint32_t Replicate::heal_other_names(const Call& call, const Answers<Lookup>& answers) {
+  if (clean_ == group_.all() || !healer_.can_begin() || call.pid == pids::heal_info) return 0;
   const ChildSet having = succeeded(answers);
   const auto names = [&](std::size_t child) { return (*answers[child])->stat.nlink; };
   auto least = names(having.front());
   for (const std::size_t child : having) least = std::min(least, names(child));
   const InodePtr file = inodes().intern((*answers[having.front()])->stat);
+  std::uint32_t missed = 0;
   for (const std::size_t child : having)
-    if (names(child) > least) healer_.heal_way(call, file, child);
+    if (names(child) > least)
+      missed =
+          std::max(missed, std::min(healer_.heal_way(call, file, child), names(child) - least));
+  return missed == 0 ? 0 : least + missed;
 }
 
 /// That no child has the name. The directory's layout may have changed, of which distribute must hear, but not from a child
@@ -185,6 +191,7 @@ Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
   }
   ChildSet good_before = group_.all();
   bool had_gfids = false;
+  std::uint32_t names_min = 0;
   if (differ(op, answers)) {
     const ChildSet having = succeeded(answers);
     had_gfids = same_object(answers, having.front()) != having;
@@ -195,13 +202,15 @@ Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
     const Answers<Lookup> before = std::exchange(answers, look_up(call, op));
     if (had_gfids && group_.up() != group_.all()) forget_locks_if_unchanged(before, answers);
   } else if (have_odd_names(op, answers)) {
-    heal_other_names(call, answers);
+    names_min = heal_other_names(call, answers);
     TRY(const SeenByAll parent, copies_.look(call, op.loc.parent));
     good_before = assess(parent, {}).data;
     asked_at = copies_.epoch();
     answers = look_up(call, op);
   }
   TRY(Lookup::Reply reply, unify(call, op, answers, good_before, asked_at));
+  if (good_before.empty() && have_odd_names(op, answers))
+    reply.stat.nlink = std::max(reply.stat.nlink, names_min);
   if (had_gfids && op.xdata.contains(heal_names::op))
     reply.xdata.set_text(DictKey(heal_names::gfid_message), "GFID split-brain resolved");
   return reply;

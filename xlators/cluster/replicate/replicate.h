@@ -103,7 +103,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   /// Children differ in whether there is an object of the name, or which one it is.
   bool differ(const Lookup& op, const Answers<Lookup>& answers) const;
   bool is_rare(const Lookup& op, const Answers<Lookup>& answers) const;
-  void heal_other_names(const Call& call, const Answers<Lookup>& answers);
+  std::uint32_t heal_other_names(const Call& call, const Answers<Lookup>& answers);
   void heal_name_if_possible(Call& call, const Lookup& op, const Answers<Lookup>& answers);
   Result<Void> find_witness(const Call& call, const InodePtr& directory);
   Error miss(Call& call, const Lookup& op, const Answers<Lookup>& answers);

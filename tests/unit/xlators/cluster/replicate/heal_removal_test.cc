@@ -11,7 +11,7 @@ namespace {
 class HealRemovalTest : public GroupTest {
  public:
   void with_three_bricks(const std::function<void(GroupClient&)>& body) {
-    REQUIRE_BRICKS(simulate(1, {}, [&](SimGroup& simulated) {
+    REQUIRE_BRICKS(simulate(1, plan, [&](SimGroup& simulated) {
       group = &simulated;
       graph = simulated.start_client();
       GroupClient client(*graph, 1);
@@ -55,6 +55,7 @@ class HealRemovalTest : public GroupTest {
     return remove;
   }
 
+  SimGroup::Plan plan;
   SimGroup* group = nullptr;
   std::unique_ptr<Graph> graph;
 };
@@ -164,6 +165,26 @@ TEST_F(HealRemovalTest, ALinktoFileIsOneWhileItsCopiesBlameEachOther) {
       look.xdata.set_int(keys::dht_linkto, 256);
       const auto found = client.send(look);
       EXPECT_TRUE(found && found->xdata.contains(keys::dht_linkto)) << marked;
+    });
+}
+
+TEST_F(HealRemovalTest, TwoBricksThatAreBehindTellALinkFromARemoval) {
+  plan.options = {{"granular-entry-heal", "on"}};
+  for (const bool is_removed : {false, true})
+    with_three_bricks([&](GroupClient& client) {
+      make_file(client, "f", "");
+      const Link link{.from = Loc::of(named(client, "f").inode), .to = Loc::of(client.root(), "g")};
+      ASSERT_TRUE(!is_removed || client.send(link));
+      while_away(1, [&] { make_file(client, "missed-by-1", ""); });
+      while_away(2, [&] {
+        ASSERT_TRUE(is_removed ? client.send(Unlink{.loc = link.to}).has_value()
+                               : client.send(link).has_value());
+      });
+      while_away(0, [&] {
+        const auto found = client.lookup("f");
+        ASSERT_TRUE(found);
+        EXPECT_EQ(found->stat.nlink, is_removed ? 1u : 2u);
+      });
     });
 }
 
