@@ -269,13 +269,13 @@ class Distribute final : public EveryFopXlator<Distribute> {
   Result<bool> is_elsewhere(Call& call, const InodePtr& inode, Child child,
                             bool was_missing = false);
   template <class F>
-  bool came_too_late(Call& call, const F& op, typename F::Reply& reply, Child child);
+  Result<bool> came_too_late(Call& call, const F& op, typename F::Reply& reply, Child child);
   Result<bool> has_counters(Call& call, const InodePtr& inode, Child child, const Dict& added,
                             const Dict& sums);
-  bool undo_chmod(Call& call, const InodePtr& inode, Child child);
-  bool has_left(Call& call, const InodePtr& inode, Child child);
+  Result<bool> undo_chmod(Call& call, const InodePtr& inode, Child child);
+  Result<bool> has_left(Call& call, const InodePtr& inode, Child child);
   template <class F>
-  bool has_left(Call& call, const F& op, Child child);
+  Result<bool> has_left(Call& call, const F& op, Child child);
   bool drop_old_fd(Call& call, const FdPtr& fd, Child child);
 
   // moving.cc, moving_fops.h: files that move
@@ -293,8 +293,8 @@ class Distribute final : public EveryFopXlator<Distribute> {
   Result<std::uint32_t> exchange_mode(Call& call, const InodePtr& inode, Child child,
                                       std::uint32_t seen,
                                       const std::function<std::uint32_t(std::uint32_t)>& change);
-  void break_off(Call& call, const InodePtr& inode, Child source, const Moving& seen,
-                 const Error& why);
+  Result<Void> break_off(Call& call, const InodePtr& inode, Child source, const Moving& seen,
+                         const Error& why);
   template <class F>
   Result<Kept> keep_up(Call& call, const F& op, const Extent& written, const InodePtr& inode,
                        Child child, std::optional<LockSet>& lock);

@@ -21,6 +21,12 @@ namespace {
 template <class F>
 concept Unsupported = AnyOf<F, Put, Icreate, Namelink>;
 
+/// Of a look at where a file was. errors  any other failure: nobody knows whether the file or its remains have answered
+Result<bool> is_gone(const Error& failure) {
+  if (is_absent(failure.code)) return true;
+  return std::unexpected(failure);
+}
+
 template <class F>
 InodePtr inode_of(const F& op) {
   if constexpr (FdFop<F>)
@@ -97,7 +103,8 @@ bool was_done_before(const F& op, Errno code) {
 
 /// The reply is that of what the file has left behind there. Suspends; cost 0, or 1 to 2 round trips
 template <class F>
-bool Distribute::came_too_late(Call& call, const F& op, typename F::Reply& reply, Child child) {
+Result<bool> Distribute::came_too_late(Call& call, const F& op, typename F::Reply& reply,
+                                       Child child) {
   if constexpr (TellsNothing<F>) return has_left(call, op, child);
   if constexpr (AnyOf<F, Setattr, Fsetattr>)
     if ((op.valid & setattr_valid::mode) && looks_like_linkto(reply.prestat))
@@ -139,8 +146,8 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
     }
     Result<typename F::Reply> reply = send_to(child, call, copy);
     const Iatt* stat = reply ? attributes_in(*reply) : nullptr;
-    const bool may_have_moved =
-        reply ? came_too_late(call, copy, *reply, child) : may_be_gone<F>(reply.error());
+    TRY(const bool may_have_moved,
+        reply ? came_too_late(call, copy, *reply, child) : may_be_gone<F>(reply.error()));
     if constexpr (AnyOf<F, Xattrop, Fxattrop>)
       if (reply && may_have_moved) done_before = reply;
     Extent written;
@@ -234,34 +241,34 @@ void Distribute::note_first(const FdPtr& fd, Child child) {
 
 /// What `op` was about has no data there any more. Suspends; cost 1 round trip
 template <class F>
-bool Distribute::has_left(Call& call, const F& op, Child child) {
+Result<bool> Distribute::has_left(Call& call, const F& op, Child child) {
   if constexpr (FdFop<F>)
     if (!op.fd->is_anonymous()) {
       Call own = as_root(call);
       Fstat look{.fd = op.fd};
       const Result<Fstat::Reply> open = at(child, own, look);
-      return open ? looks_like_linkto(open->stat) : is_absent(open.error().code);
+      return open ? looks_like_linkto(open->stat) : is_gone(open.error());
     }
   return has_left(call, inode_of(op), child);
 }
 
 /// The subvolume has it no more, or a linkto file. Suspends; cost 1 round trip
-bool Distribute::has_left(Call& call, const InodePtr& inode, Child child) {
+Result<bool> Distribute::has_left(Call& call, const InodePtr& inode, Child child) {
   const Result<Moving> seen = moving_of(call, inode, child);
-  return seen ? looks_like_linkto(seen->stat) : is_absent(seen.error().code);
+  return seen ? looks_like_linkto(seen->stat) : is_gone(seen.error());
 }
 
 /// A new mode came to a file that had one like a linkto file's. True: it was one; it is one again.
 /// Suspends; cost 2 round trips
-bool Distribute::undo_chmod(Call& call, const InodePtr& inode, Child child) {
+Result<bool> Distribute::undo_chmod(Call& call, const InodePtr& inode, Child child) {
   const Result<Moving> seen = moving_of(call, inode, child);
-  if (!seen) return is_absent(seen.error().code);
+  if (!seen) return is_gone(seen.error());
   if (!seen->peer) return false;
   Call own = as_root(call);
   Setattr back{.loc = Loc::of(inode), .valid = setattr_valid::mode};
   back.stbuf.mode = S_IFREG | S_ISVTX;
   const Result<Setattr::Reply> done = at(child, own, back);
-  return done || is_absent(done.error().code);
+  return done ? true : is_gone(done.error());
 }
 
 /// Asks all subvolumes where the file is now. Suspends; cost 1 round trip

@@ -23,7 +23,9 @@ Result<Link::Reply> Distribute::fop(Call& call, Link& op) {
     if (reply) {
       using Kind = NameHints::Kind;
       hints_.note(op.to, cached == hashed ? Kind::at_hashed : Kind::linked);
-      if (looks_like_linkto(reply->stat) && has_left(call, op.from.inode, cached)) {
+      TRY(const bool is_late,
+          looks_like_linkto(reply->stat) ? has_left(call, op.from.inode, cached) : false);
+      if (is_late) {
         // The name is one of a linkto file: the file had moved just then.
         TRY_VOID(remove_linkto(call, op.to, cached, true));
         TRY_VOID(relocate(call, op.from.inode));

@@ -223,17 +223,15 @@ Result<std::uint32_t> Distribute::exchange_mode(
 }
 
 /// The target cannot follow: the source goes on alone. Whoever moves the file sees that it does,
-/// and gives up. Suspends; cost 1 round trip
-void Distribute::break_off(Call& call, const InodePtr& inode, Child source, const Moving& seen,
-                           const Error& why) {
+/// and gives up. errors  the source's: the target may yet take its place, without the change. Suspends; cost 1 round trip
+Result<Void> Distribute::break_off(Call& call, const InodePtr& inode, Child source,
+                                   const Moving& seen, const Error& why) {
   const std::uint32_t bits = seen.mode & both_bits;
   log_.warning("<gfid:{}>: its move to another subvolume is broken off: {}", inode->gfid().text(),
                describe(why));
-  const auto done = exchange_mode(call, inode, source, seen.stat.mode,
-                                  [&](std::uint32_t now) { return (now & ~both_bits) | bits; });
-  if (!done)
-    log_.error("<gfid:{}>: the move cannot be broken off on {}: {}", inode->gfid().text(),
-               child_name(source), describe(done.error()));
+  TRY_VOID(exchange_mode(call, inode, source, seen.stat.mode,
+                         [&](std::uint32_t now) { return (now & ~both_bits) | bits; }));
+  return Void{};
 }
 
 /// A lock on a range is where the file is, so it is looked at again once the lock is there: one

@@ -67,9 +67,9 @@ Result<Kept> Distribute::keep_up(Call& call, const F& op, const Extent& written,
   if (!seen) return gone(seen.error());
   if (looks_like_linkto(seen->stat)) return Kept::moved;
   if (!is_migrating(seen->stat) || !seen->peer) return Kept::done;
-  if (Result<Void> mirrored = mirror(call, op, written, inode, child, *seen->peer); !mirrored)
-    break_off(call, inode, child, *seen, mirrored.error());
-  if (!lock->is_lost()) return Kept::done;
+  Result<Void> kept = mirror(call, op, written, inode, child, *seen->peer);
+  if (!kept && !lock->is_lost()) kept = break_off(call, inode, child, *seen, kept.error());
+  if (!lock->is_lost()) return kept ? Kept::done : gone(kept.error());
   // Others may have had their turn before all was copied: what the source has now is copied again.
   lock.reset();
   return keep_up(call, op, written, inode, child, lock);
