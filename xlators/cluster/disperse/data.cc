@@ -19,7 +19,8 @@ Result<Read::Reply> Disperse::fop(Call& call, Read& op) {
   const std::uint64_t size = tenure->size();
   Read::Reply reply;
   if (op.offset >= size || op.size == 0) {
-    TRY(reply.stat, attributes_under(*tenure, fd));
+    TRY(const StatReply now, attributes_under(*tenure, fd));
+    reply.stat = now.stat;
     reply.at_end = true;
     return reply;
   }

@@ -105,11 +105,12 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   /// Children that have every change of the inode, as far as is known; never empty.
   /// cost  0 when it was seen lately; else 1 to 3 round trips. Suspends. errors  as Tenure::begin
   Result<ChildSet> whole(const Call& caller, const InodePtr& inode);
-  /// Attributes as they are in the volume. cost  1 to 3 round trips. Suspends.
+  /// Attributes as they are in the volume, and the xattrs that `xdata` asks for. cost  1 to 3 round trips. Suspends.
   /// errors  as Tenure::begin
-  Result<Iatt> attributes(const Call& caller, const InodePtr& inode, const FdPtr& fd = {});
+  Result<StatReply> attributes(const Call& caller, const InodePtr& inode, const FdPtr& fd = {},
+                               const Dict& xdata = {});
   /// For who has joined it: a second time, it might wait for itself.
-  Result<Iatt> attributes_under(const Tenure& tenure, const FdPtr& fd);
+  Result<StatReply> attributes_under(const Tenure& tenure, const FdPtr& fd, const Dict& xdata = {});
   Lookup request_of(const Lookup& op) const;
   Answers<Lookup> ask(Call& call, const Lookup& op, ChildSet children, ChildSet tellers);
   Answers<Lookup> look_up(Call& call, const Lookup& op);

@@ -151,27 +151,26 @@ Result<ChildSet> Disperse::whole(const Call& caller, const InodePtr& inode) {
   return tenure->members();
 }
 
-Result<Iatt> Disperse::attributes(const Call& caller, const InodePtr& inode, const FdPtr& fd) {
+Result<StatReply> Disperse::attributes(const Call& caller, const InodePtr& inode, const FdPtr& fd,
+                                       const Dict& xdata) {
   TRY(TenurePtr joined, tenures_.join(inode, fd, caller, false));
   const Share tenure(tenures_, std::move(joined));
-  return attributes_under(*tenure, fd);
+  return attributes_under(*tenure, fd, xdata);
 }
 
-Result<Iatt> Disperse::attributes_under(const Tenure& tenure, const FdPtr& fd) {
+Result<StatReply> Disperse::attributes_under(const Tenure& tenure, const FdPtr& fd,
+                                             const Dict& xdata) {
   Call own;
-  Result<Iatt> stat = raise(Errno::notconn);
+  Result<StatReply> reply = raise(Errno::notconn);
   for (const std::size_t child : tenure.members()) {
-    const Result<StatReply> reply =
-        fd ? group_.wind(child, own, Fstat{.fd = fd})
-           : group_.wind(child, own, Stat{.loc = Loc::of(tenure.inode())});
-    if (reply)
-      stat = reply->stat;
-    else
-      stat = std::unexpected(reply.error());
+    reply = fd ? group_.wind(child, own, Fstat{.fd = fd, .xdata = xdata})
+               : group_.wind(child, own, Stat{.loc = Loc::of(tenure.inode()), .xdata = xdata});
     if (reply || !is_childs_own(reply.error().code)) break;
   }
-  if (stat && stat->is_regular()) group_.show_size(*stat, tenure.size());
-  return stat;
+  if (!reply) return reply;
+  if (reply->stat.is_regular()) group_.show_size(reply->stat, tenure.size());
+  drop_answers(reply->xdata);
+  return reply;
 }
 
 // --- Lookup -------------------------------------------------------------------------------------
@@ -302,8 +301,8 @@ Result<Lookup::Reply> Disperse::unify(Call& call, const Lookup& op, Answers<Look
   if (reply.stat.is_regular() && size) {
     group_.show_size(reply.stat, *size);
   } else if (reply.stat.is_regular()) {
-    if (const Result<Iatt> now = attributes(call, inode)) {
-      reply.stat = *now;
+    if (const Result<StatReply> now = attributes(call, inode)) {
+      reply.stat = now->stat;
     } else if (group_.up() != group_.all() || tenures_.epoch() != asked_at) {
       return std::unexpected(now.error());  // who was away, or has just come, may have more of it
     } else {
@@ -347,8 +346,7 @@ Result<Fstat::Reply> Disperse::fop(Call& call, Fstat& op) {
     const bool is_gone = found.error() == Errno::noent || found.error() == Errno::stale;
     if (!is_gone) return std::unexpected(std::move(found.error()));
   }
-  TRY(const Iatt stat, attributes(call, inode, fd));
-  return Fstat::Reply{.stat = stat, .xdata = {}};
+  return attributes(call, inode, fd, op.xdata);
 }
 
 }  // namespace ashlar::disperse

@@ -85,9 +85,8 @@ Result<Discard::Reply> Disperse::fop(Call& call, Discard& op) {
   if (op.offset < end) {
     TRY(reply, write_zeros(call, *tenure, fd, op.offset, end));
   } else {
-    TRY(reply.poststat, attributes_under(*tenure, fd));
-    reply.prestat = reply.poststat;
-    return reply;
+    TRY(const StatReply now, attributes_under(*tenure, fd));
+    return PrePostReply{.prestat = now.stat, .poststat = now.stat};
   }
   const std::uint64_t first = group_.align_up(op.offset);
   const std::uint64_t last = end == size ? group_.align_up(end) : group_.align_down(end);

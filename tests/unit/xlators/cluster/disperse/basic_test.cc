@@ -171,6 +171,28 @@ TEST_F(DisperseTest, OwnXattrsAreHidden) {
   }));
 }
 
+/// Shard reads a file's size so.
+TEST_F(DisperseTest, AFileThatIsWrittenTellsXattrsWithItsAttributes) {
+  REQUIRE_BRICKS(simulate(6, four_and_two, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    make_file(client, "f", "text");
+    const FdPtr fd = open_file(client, "f");
+    Fsetxattr set{.fd = fd};
+    set.dict.set_bytes(DictKey("user.x"), "value");
+    ASSERT_TRUE(client.send(set));
+    ASSERT_TRUE(client.write(fd, 0, "longer"));
+    Fstat ask{.fd = fd};
+    ask.xdata.set_uint(DictKey("user.x"), 5);
+    const auto told = client.send(ask);
+    ASSERT_TRUE(told);
+    EXPECT_EQ(told->stat.size, 6u);
+    EXPECT_EQ(told->xdata.get_bytes("user.x"), "value");
+    graph->stop();
+  }));
+}
+
 TEST_F(DisperseTest, WhatHealMakesHasTheTimesOfTheOthers) {
   SimGroup::Plan plan = four_and_two;
   plan.has_times = true;
