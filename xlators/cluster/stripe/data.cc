@@ -20,6 +20,25 @@ std::uint64_t within(const Part& part, std::uint64_t file_size) {
 
 }  // namespace
 
+/// The file's mode after a request whose pieces told these. Distribute sees by it that the file moves or has moved, so it is never
+/// one from before the request. The first piece has the truth; others follow it (change_mode), and are believed where they tell
+/// of a move, which distribute looks into, or of no news. Suspends; cost 0, or 1 round trip
+Result<std::uint32_t> Stripe::mode_after(const Call& caller, const FdPtr& fd,
+                                         const FileState& state,
+                                         const std::vector<std::uint32_t>& of_pieces) {
+  constexpr std::uint32_t moves = S_ISVTX | S_ISGID;
+  for (const std::uint32_t mode : of_pieces)
+    if ((mode & moves) == moves) return mode;
+  const std::uint32_t known = state.stat.mode;
+  const bool is_as_known =
+      std::ranges::all_of(of_pieces, [&](std::uint32_t mode) { return mode == known; });
+  if (is_as_known && !(known & S_ISVTX)) return known;
+  Call call = as_root(caller);
+  Fstat ask{.fd = fd};
+  TRY(const Fstat::Reply now, fop(call, ask));
+  return now.stat.mode;
+}
+
 // --- open ---------------------------------------------------------------------------------------
 
 /// The first child says whether the caller may. cost  1 round trip
@@ -74,7 +93,7 @@ Result<Void> Stripe::read_shares(const Call& caller, const Read& op, const Plan&
     read.offset = plan.shares[i].offset;
     read.size = static_cast<std::uint32_t>(plan.shares[i].size);
     TRY(Read::Reply reply, group_.wind(plan.shares[i].child, call, std::move(read)));
-    pieces[i] = {.data = std::move(reply.data), .is_read = true};
+    pieces[i] = {.data = std::move(reply.data), .is_read = true, .mode = reply.stat.mode};
     return Void{};
   });
   for (const Result<Void>& outcome : outcomes) TRY_VOID(outcome);
@@ -108,7 +127,13 @@ Result<Read::Reply> Stripe::fop(Call& call, Read& op) {
     for (Piece& piece : pieces) piece.is_read = true;
     if (has_gaps(size)) TRY_VOID(read_shares(call, op, requests, pieces));
   }
+  std::vector<std::uint32_t> modes;
+  for (const Piece& piece : pieces) modes.push_back(piece.mode);
+  // The size may have been that of what a move has left.
+  if (size != end) modes.push_back(state->stat.mode);
+  TRY(const std::uint32_t mode, mode_after(call, op.fd, *state, modes));
   Read::Reply reply{.stat = state->stat, .at_end = end > size};
+  reply.stat.mode = mode;
   for (const Part& part : requests.parts) {
     const std::uint64_t wanted = within(part, size);
     const Payload data = pieces[part.share].data.slice(part.place, wanted);
@@ -137,40 +162,36 @@ Result<Write::Reply> Stripe::write_at(const Call& caller, const Write& op, FileS
     return group_.wind(requests.shares[i].child, call, std::move(write));
   });
   const Iatt before = state.stat;
+  std::vector<std::uint32_t> modes;
   for (std::size_t i = 0; i < answers.size(); ++i) {
     if (!answers[i]) return std::unexpected(answers[i].error());
     if (answers[i]->written < requests.shares[i].size)
       return raise(Errno::nospc, "a subvolume takes only a part of its share");
+    modes.push_back(answers[i]->poststat.mode);
     state.stat.mtime = std::max(state.stat.mtime, answers[i]->poststat.mtime);
     state.stat.ctime = std::max(state.stat.ctime, answers[i]->poststat.ctime);
     state.stat.blocks += answers[i]->poststat.blocks - answers[i]->prestat.blocks;
   }
   state.stat.size = std::max(state.stat.size, end);
-  return Write::Reply{.written = static_cast<std::uint32_t>(op.data.size()),
-                      .prestat = before,
-                      .poststat = state.stat};
+  Write::Reply reply{.written = static_cast<std::uint32_t>(op.data.size()),
+                     .prestat = before,
+                     .poststat = state.stat};
+  TRY(reply.poststat.mode, mode_after(caller, op.fd, state, modes));
+  return reply;
 }
 
 /// The end of the file is held meanwhile, so that no other client appends there. Suspends
 Result<Write::Reply> Stripe::append(const Call& caller, const Write& op, FileState& state) {
-  Call call = as_root(caller);
-  call.lk_owner = LkOwner::from_number(lane().random());
-  Finodelk lock{.fd = Fd::anonymous(op.fd->inode(), O_RDWR),
-                .volume = name() + ":append",
-                .cmd = LockCmd::setlkw,
-                .flock = {.type = Flock::write, .lk_owner = call.lk_owner}};
-  TRY_VOID(group_.wind(0, call, lock));
-  Fstat ask{.fd = op.fd};
-  const Result<Fstat::Reply> now = fop(call, ask);
-  Result<Write::Reply> reply = now ? write_at(caller, op, state, now->stat.size)
-                                   : Result<Write::Reply>(std::unexpected(now.error()));
-  Shield shield;
-  lock.cmd = LockCmd::setlk;
-  lock.flock.type = Flock::unlock;
-  if (const auto unlocked = group_.wind(0, call, lock); !unlocked)
-    log_.debug("cannot unlock the end of <gfid:{}>: {}", op.fd->gfid().text(),
-               describe(unlocked.error()));
-  return reply;
+  return holding(caller, op.fd, "append", [&]() -> Result<Write::Reply> {
+    Call call = as_root(caller);
+    Fstat ask{.fd = op.fd};
+    TRY(const Fstat::Reply now, fop(call, ask));
+    TRY(Write::Reply reply, write_at(caller, op, state, now.stat.size));
+    // By these distribute knows where it went.
+    reply.prestat.size = now.stat.size;
+    reply.poststat.size = now.stat.size + reply.written;
+    return reply;
+  });
 }
 
 /// cost  1 round trip; to append 4
@@ -204,7 +225,13 @@ Result<PrePostReply> Stripe::cut(Call& call, F& op, const InodePtr& inode) {
     after.push_back(&(*answer)->poststat);
   }
   state->stat = merge(state->layout, after);
-  return PrePostReply{.prestat = merge(state->layout, before), .poststat = state->stat};
+  PrePostReply reply{.prestat = merge(state->layout, before), .poststat = state->stat};
+  std::vector<std::uint32_t> modes;
+  for (const Iatt* piece : after) modes.push_back(piece->mode);
+  FdPtr fd = Fd::anonymous(inode, O_RDWR);
+  if constexpr (FdFop<F>) fd = op.fd;
+  TRY(reply.poststat.mode, mode_after(call, fd, *state, modes));
+  return reply;
 }
 
 Result<Truncate::Reply> Stripe::fop(Call& call, Truncate& op) {
@@ -249,15 +276,6 @@ Result<PrePostReply> Stripe::change_range(Call& call, F& op) {
 Result<Fallocate::Reply> Stripe::fop(Call& call, Fallocate& op) { return change_range(call, op); }
 Result<Discard::Reply> Stripe::fop(Call& call, Discard& op) { return change_range(call, op); }
 Result<Zerofill::Reply> Stripe::fop(Call& call, Zerofill& op) { return change_range(call, op); }
-
-/// Holes are not looked for: all of the file is data, as lseek(2) permits. cost  1 round trip
-Result<Seek::Reply> Stripe::fop(Call& call, Seek& op) {
-  if (!op.fd) return raise(Errno::badf);
-  Fstat ask{.fd = op.fd};
-  TRY(const Fstat::Reply now, fop(call, ask));
-  if (op.offset >= now.stat.size) return raise(Errno::nxio);
-  return Seek::Reply{.offset = op.what == SeekWhat::data ? op.offset : now.stat.size};
-}
 
 /// errors  xdev: the caller copies himself
 Result<CopyFileRange::Reply> Stripe::fop(Call&, CopyFileRange&) { return raise(Errno::xdev); }

@@ -8,6 +8,11 @@ std::uint64_t Layout::place_of(std::uint64_t offset) const {
   return coalesces ? offset / (chunk_size * count) * chunk_size + offset % chunk_size : offset;
 }
 
+std::uint64_t Layout::next_on(std::size_t child, std::uint64_t offset) const {
+  const std::uint64_t chunks_ahead = (child + count - child_of(offset)) % count;
+  return chunks_ahead == 0 ? offset : (offset / chunk_size + chunks_ahead) * chunk_size;
+}
+
 std::uint64_t Layout::piece_size(std::size_t child, std::uint64_t file_size) const {
   if (!coalesces) return file_size;
   const std::uint64_t rows = file_size / (chunk_size * count);

@@ -17,6 +17,12 @@ struct Layout {
   std::size_t child_of(std::uint64_t offset) const { return offset / chunk_size % count; }
   /// Where the file's byte is in its piece.
   std::uint64_t place_of(std::uint64_t offset) const;
+  /// The file's byte that is at this place of a piece.
+  std::uint64_t offset_of(std::size_t child, std::uint64_t place) const {
+    return file_size(child, place + 1) - 1;
+  }
+  /// The first byte of the file from `offset` on that lies on this child.
+  std::uint64_t next_on(std::size_t child, std::uint64_t offset) const;
   /// How long the piece of a file of this size is.
   std::uint64_t piece_size(std::size_t child, std::uint64_t file_size) const;
   /// Where the file ends as far as this piece tells; the furthest end counts.

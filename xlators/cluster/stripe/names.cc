@@ -64,13 +64,18 @@ class Stripe::NameLock {
 /// cost  1 round trip; 5 or more to mend
 Result<Lookup::Reply> Stripe::fop(Call& call, Lookup& op) {
   Lookup all = op;
-  ask_for_layout(all.xdata);
+  xattrs_.ask(all.xdata);
   constexpr int attempts_max = 3;
   for (int attempt = 1;; ++attempt) {
     Answers<Lookup> answers = group_.wind_all(group_.all(), call, all);
-    if (!*answers[0]) return std::move(*answers[0]);
+    if (!*answers[0]) {
+      FileState* const known =
+          op.loc.inode ? op.loc.inode->slots().get<FileState>(index()) : nullptr;
+      if (known) known->may_be_new = true;
+      return std::move(*answers[0]);
+    }
     Lookup::Reply reply = **answers[0];
-    drop_own(reply.xdata);
+    LayoutXattrs::drop_from(reply.xdata);
     if (!reply.stat.is_regular() && !reply.stat.is_dir()) return reply;
     ChildSet odd;
     std::vector<const Iatt*> pieces = {&(*answers[0])->stat};
@@ -89,7 +94,7 @@ Result<Lookup::Reply> Stripe::fop(Call& call, Lookup& op) {
       continue;
     }
     if (reply.stat.is_dir()) return reply;
-    TRY(FileState* const state, note((*answers[0])->stat, (*answers[0])->xdata));
+    TRY(FileState* const state, note(call, (*answers[0])->stat, (*answers[0])->xdata));
     reply.stat = state->stat = merge(state->layout, pieces);
     const auto content = reply.xdata.get_bytes(keys::content);
     const bool is_whole = reply.stat.size <= state->layout.chunk_size;
@@ -106,7 +111,7 @@ Result<Readdirp::Reply> Stripe::fop(Call& call, Readdirp& op) {
   if (!reply) return reply;
   for (DirEntry& entry : reply->entries) {
     if (entry.stat.is_regular()) entry.stat = {};
-    drop_own(entry.dict);
+    LayoutXattrs::drop_from(entry.dict);
   }
   return reply;
 }
@@ -119,13 +124,13 @@ Result<Void> Stripe::mend(const Call& caller, const Loc& loc, ChildSet children)
   TRY_VOID(lock.take({loc}));
   Call call = as_root(caller);
   Lookup look{.loc = Loc::of(loc.parent, loc.name)};
-  ask_for_layout(look.xdata);
+  xattrs_.ask(look.xdata);
   const Result<Lookup::Reply> there = group_.wind(0, call, look);
   if (!there && is_absent(there.error().code)) return Void{};
   if (!there) return std::unexpected(there.error());
   Layout layout;
   if (there->stat.is_regular()) {
-    TRY(const FileState* const state, note(there->stat, there->xdata));
+    TRY(const FileState* const state, note(call, there->stat, there->xdata));
     layout = state->layout;
   }
   for (const std::size_t child : children)
@@ -159,7 +164,7 @@ Result<Void> Stripe::mend_one(const Call& caller, const Loc& loc, const Iatt& st
     TRY_VOID(group_.wind(child, call, make));
   } else {
     Mknod make{.loc = loc, .mode = stat.mode};
-    make.xdata = with_layout({}, layout, child);
+    make.xdata = xattrs_.with_layout({}, layout, child);
     make.xdata.set_gfid(keys::gfid_req, stat.gfid);
     TRY_VOID(group_.wind(child, call, make));
   }
@@ -227,7 +232,7 @@ Result<Create::Reply> Stripe::fop(Call& call, Create& op) {
   TRY_VOID(lock.take({op.loc}));
   Create first = op;
   first.flags &= ~(O_APPEND | O_TRUNC);
-  first.xdata = with_layout(op.xdata, layout, 0);
+  first.xdata = xattrs_.with_layout(op.xdata, layout, 0);
   Call root = as_root(call);
   if (!(op.flags & O_EXCL)) {
     // What is there is opened, on all children alike.
@@ -249,11 +254,11 @@ Result<Create::Reply> Stripe::fop(Call& call, Create& op) {
   first.flags |= O_EXCL;
   TRY(Answers<Create> answers, make_everywhere<Create>(call, first, op.loc, [&](std::size_t child) {
         Create piece = first;
-        piece.xdata = with_layout(op.xdata, layout, child);
+        piece.xdata = xattrs_.with_layout(op.xdata, layout, child);
         return piece;
       }));
   Create::Reply reply = std::move(**answers[0]);
-  TRY(FileState* const state, note(reply.stat, first.xdata));
+  TRY(FileState* const state, note(call, reply.stat, first.xdata));
   state->stat = reply.stat;
   std::array<FdPtr, cluster::children_max> fds;
   fds[0] = std::move(reply.fd);
@@ -272,13 +277,13 @@ Result<Mknod::Reply> Stripe::fop(Call& call, Mknod& op) {
   TRY_VOID(lock.take({op.loc}));
   const auto request = [&](std::size_t child) {
     Mknod piece = op;
-    piece.xdata = with_layout(op.xdata, layout, child);
+    piece.xdata = xattrs_.with_layout(op.xdata, layout, child);
     return piece;
   };
   const Mknod first = request(0);
   TRY(Answers<Mknod> answers, make_everywhere<Mknod>(call, first, op.loc, request));
   Mknod::Reply reply = std::move(**answers[0]);
-  TRY(FileState* const state, note(reply.stat, first.xdata));
+  TRY(FileState* const state, note(call, reply.stat, first.xdata));
   state->stat = reply.stat;
   return reply;
 }
@@ -313,13 +318,13 @@ Result<Link::Reply> Stripe::fop(Call& call, Link& op) {
 template <class F>
 Result<typename F::Reply> Stripe::change_names(
     Call& call, const F& op, const std::vector<Loc>& names,
-    const std::function<Result<Void>(std::size_t)>& follow) {
+    const std::function<Result<Void>(std::size_t, const typename F::Reply&)>& follow) {
   NameLock lock(*this, call);
   TRY_VOID(lock.take(names));
   Result<typename F::Reply> reply = group_.wind(0, call, op);
   if (!reply) return reply;
   parallel(others(), [&](std::size_t child) {
-    const Result<Void> done = follow(child);
+    const Result<Void> done = follow(child, *reply);
     if (!done && !is_absent(done.error().code))
       log_.info("{}: {} failed on {}: {}; the next lookup mends it", describe(names.front()),
                 F::name, group_[child].xlator->name(), describe(done.error()));
@@ -330,7 +335,7 @@ Result<typename F::Reply> Stripe::change_names(
 
 /// cost  3 round trips
 Result<Unlink::Reply> Stripe::fop(Call& call, Unlink& op) {
-  return change_names(call, op, {op.loc}, [&](std::size_t child) -> Result<Void> {
+  return change_names(call, op, {op.loc}, [&](std::size_t child, const auto&) -> Result<Void> {
     Call own = as_root(call);
     TRY_VOID(group_.wind(child, own, op));
     return Void{};
@@ -340,7 +345,7 @@ Result<Unlink::Reply> Stripe::fop(Call& call, Unlink& op) {
 /// What other children have in a directory that is empty on the first one is left of files that are
 /// gone. cost  3 round trips
 Result<Rmdir::Reply> Stripe::fop(Call& call, Rmdir& op) {
-  return change_names(call, op, {op.loc}, [&](std::size_t child) -> Result<Void> {
+  return change_names(call, op, {op.loc}, [&](std::size_t child, const auto&) -> Result<Void> {
     Call own = as_root(call);
     Rmdir whole = op;
     whole.xflags = 1;
@@ -352,17 +357,22 @@ Result<Rmdir::Reply> Stripe::fop(Call& call, Rmdir& op) {
 /// cost  4 round trips
 Result<Rename::Reply> Stripe::fop(Call& call, Rename& op) {
   TRY(Rename::Reply reply,
-      change_names(call, op, {op.from, op.to}, [&](std::size_t child) -> Result<Void> {
-        Call own = as_root(call);
-        const auto done = group_.wind(child, own, op);
-        if (done || is_absent(done.error().code)) return Void{};
-        // Something else is left there.
-        const Loc name = Loc::of(op.to.parent, op.to.name);
-        TRY(const Lookup::Reply there, group_.wind(child, own, Lookup{.loc = name}));
-        TRY_VOID(remove_stray(call, name, there.stat, child));
-        TRY_VOID(group_.wind(child, own, op));
-        return Void{};
-      }));
+      change_names(call, op, {op.from, op.to},
+                   [&](std::size_t child, const Rename::Reply& first) -> Result<Void> {
+                     Call own = as_root(call);
+                     // What has no pieces may replace a file that has.
+                     const bool has_pieces = first.stat.is_regular() || first.stat.is_dir();
+                     if (has_pieces) {
+                       const auto done = group_.wind(child, own, op);
+                       if (done || is_absent(done.error().code)) return Void{};
+                     }
+                     // Something else is left there.
+                     const Loc name = Loc::of(op.to.parent, op.to.name);
+                     TRY(const Lookup::Reply there, group_.wind(child, own, Lookup{.loc = name}));
+                     TRY_VOID(remove_stray(call, name, there.stat, child));
+                     if (has_pieces) TRY_VOID(group_.wind(child, own, op));
+                     return Void{};
+                   }));
   if (reply.stat.is_regular()) {
     const InodePtr inode = inodes().intern(reply.stat);
     if (const FileState* state = inode->slots().get<FileState>(index())) {

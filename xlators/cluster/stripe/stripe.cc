@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "core/reply_attributes.h"
+#include "rpc/setattr_keys.h"
 #include "xlators/cluster/group/places.h"
 
 namespace ashlar::stripe {
@@ -25,10 +26,7 @@ concept ConcernsAll = AnyOf<F, Setattr, Fsetattr, Setxattr, Fsetxattr, Removexat
 Stripe::Stripe(Setup setup, Options options)
     : EveryFopXlator<Stripe>(std::move(setup)),
       options_(std::move(options)),
-      keys_{.size = "trusted." + name() + ".stripe-size",
-            .count = "trusted." + name() + ".stripe-count",
-            .index = "trusted." + name() + ".stripe-index",
-            .coalesce = "trusted." + name() + ".stripe-coalesce"},
+      xattrs_(name()),
       group_(*this, children()) {}
 
 Stripe::~Stripe() = default;
@@ -131,62 +129,44 @@ Call Stripe::as_root(const Call& call) {
 
 // --- What is known of a file --------------------------------------------------------------------
 
-void Stripe::ask_for_layout(Dict& xdata) const {
-  for (const std::string& key : {keys_.size, keys_.count, keys_.coalesce})
-    xdata.set_int(DictKey(key), 32);
-}
-
-void Stripe::drop_own(Dict& dict) const {
-  for (const std::string& key : {keys_.size, keys_.count, keys_.index, keys_.coalesce})
-    dict.erase(key);
-}
-
-/// Numbers are text that ends with a zero.
-Dict Stripe::with_layout(const Dict& xdata, const Layout& layout, std::size_t child) const {
-  Dict dressed = xdata;
-  const auto set = [&](const std::string& key, std::uint64_t number) {
-    dressed.set_bytes(DictKey(key), std::to_string(number) + '\0');
-  };
-  set(keys_.size, layout.chunk_size);
-  set(keys_.count, layout.count);
-  set(keys_.index, child);
-  set(keys_.coalesce, layout.coalesces ? 1 : 0);
-  return dressed;
-}
-
-/// Null: no regular file. errors  io: its xattrs are damaged, or of another volume
-Result<Stripe::FileState*> Stripe::note(const Iatt& stat, const Dict& xattrs) {
+/// Null: no regular file. `xattrs`: of the first piece.
+/// errors  io: its xattrs are damaged, or of another volume. Suspends; cost 0, or 1 round trip for the first file that was made under
+///         a former name of this stripe
+Result<Stripe::FileState*> Stripe::note(const Call& caller, const Iatt& stat, const Dict& xattrs) {
   if (!stat.is_valid() || !stat.is_regular()) return nullptr;
-  const auto number = [&](const std::string& key) -> std::uint64_t {
-    const auto text = xattrs.get_text(key);
-    Dict parsed;  // which reads numbers in text
-    if (text) parsed.set_text(DictKey(key), std::string(*text));
-    return static_cast<std::uint64_t>(std::max<std::int64_t>(0, parsed.get_int(key).value_or(0)));
-  };
-  const Layout layout{.chunk_size = number(keys_.size),
-                      .count = number(keys_.count),
-                      .coalesces = number(keys_.coalesce) != 0};
-  if (layout.chunk_size == 0 || layout.count != group_.size())
-    return raise(Errno::io,
-                 fmt::format("<gfid:{}> has no valid xattrs {}, {} for a stripe of {}; restore "
-                             "them on its bricks",
-                             stat.gfid.text(), keys_.size, keys_.count, group_.size()));
   const InodePtr inode = inodes().intern(stat);
+  std::optional<Layout> layout = xattrs_.read(xattrs);
+  if (!layout) {
+    Call call = as_root(caller);
+    TRY(const DictReply all, group_.wind(0, call, Getxattr{.loc = Loc::of(inode)}));
+    xattrs_.learn_names(all.dict);
+    layout = xattrs_.read(all.dict);
+  }
+  if (!layout || layout->count != group_.size())
+    return raise(Errno::io, fmt::format("<gfid:{}> has no valid xattrs trusted.{}.stripe-size and "
+                                        "-count for a stripe of {}; restore "
+                                        "them on its bricks",
+                                        stat.gfid.text(), name(), group_.size()));
   FileState& state = inode->slots().get_or_make<FileState>(index());
-  state.layout = layout;
+  state.layout = *layout;
+  state.may_be_new = (stat.mode & 07777) == S_ISVTX;
   return &state;
 }
 
 Result<Stripe::FileState*> Stripe::state_of(const Call& caller, const InodePtr& inode) {
   if (!inode) return raise(Errno::inval, "the request names no object");
-  if (FileState* state = inode->slots().get<FileState>(index())) return state;
+  FileState* const known = inode->slots().get<FileState>(index());
+  if (known && !known->may_be_new) return known;
   if (inode->type() != 0 && inode->type() != S_IFREG) return nullptr;
   Call call = as_root(caller);
   Lookup look{.loc = Loc::of(inode)};
-  ask_for_layout(look.xdata);
-  TRY(const Lookup::Reply found, group_.wind(0, call, look));
-  inode->set_type(found.stat.mode);
-  return note(found.stat, found.xdata);
+  const Result<Lookup::Reply> found = fop(call, look);
+  if (!found && known && is_absent(found.error().code))
+    return known;  // it is open, and has no name
+  if (!found) return std::unexpected(found.error());
+  inode->set_type(found->stat.mode);
+  // A symbolic link may have taken the place of its linkto file.
+  return found->stat.is_regular() ? inode->slots().get<FileState>(index()) : nullptr;
 }
 
 Iatt Stripe::merge(const Layout& layout, const std::vector<const Iatt*>& pieces) {
@@ -251,16 +231,39 @@ Result<Statfs::Reply> Stripe::fop(Call& call, Statfs& op) {
 template <class F>
 Result<DictReply> Stripe::get_xattr(Call& call, F& op) {
   if (cluster::asks_for_places(op.name_)) return cluster::gather_places(group_, call, op, "STRIPE");
-  if (op.name_.starts_with("trusted." + name() + ".stripe-")) return raise(Errno::nodata);
+  if (LayoutXattrs::is_one(op.name_)) return raise(Errno::nodata);
   TRY(DictReply reply, group_.wind(0, call, op));
-  drop_own(reply.dict);
+  LayoutXattrs::drop_from(reply.dict);
   return reply;
 }
 Result<Getxattr::Reply> Stripe::fop(Call& call, Getxattr& op) { return get_xattr(call, op); }
 Result<Fgetxattr::Reply> Stripe::fop(Call& call, Fgetxattr& op) { return get_xattr(call, op); }
 
+/// Distribute tells by the mode that a file moves, and a write hears only that of its own pieces. So the first piece decides, with one
+/// client at a time, and the others get the mode that it has then. Suspends; cost 4 round trips
+template <class F>
+Result<Answers<F>> Stripe::change_mode(Call& call, const F& op) {
+  FdPtr fd;
+  if constexpr (FdFop<F>)
+    fd = op.fd;
+  else
+    fd = Fd::anonymous(op.loc.inode, O_RDWR);
+  return holding(call, fd, "mode", [&]() -> Result<Answers<F>> {
+    TRY(typename F::Reply first, group_.wind(0, call, op));
+    F rest = op;
+    rest.stbuf.mode = first.poststat.mode;
+    rest.xdata.erase(setattr_keys::only_from_mode);
+    const auto due = op.xdata.get_int(setattr_keys::only_from_mode);
+    if (due && *due != (first.prestat.mode & 07777)) rest.valid = setattr_valid::mode;
+    Call root = as_root(call);
+    Answers<F> answers = group_.wind_all(others(), root, rest);
+    answers[0].emplace(std::move(first));
+    return answers;
+  });
+}
+
 /// What has no code of its own: changes of an object, at all children that have it; the rest, such as
-/// locks, at the first child. cost  1 round trip
+/// locks, at the first child. cost  1 round trip; a file's mode 4
 template <class F>
 Result<typename F::Reply> Stripe::every(Call& call, F& op) {
   if constexpr (AnyOf<F, Put, Icreate, Namelink>) {
@@ -275,7 +278,12 @@ Result<typename F::Reply> Stripe::every(Call& call, F& op) {
       is_on_all = state || inode->is_dir();
     }
     if (!is_on_all) return group_.wind(0, call, op);
-    Answers<F> answers = group_.wind_all(group_.all(), call, op);
+    const auto to_all = [&]() -> Result<Answers<F>> {
+      if constexpr (AnyOf<F, Setattr, Fsetattr>)
+        if (state && (op.valid & setattr_valid::mode)) return change_mode(call, op);
+      return group_.wind_all(group_.all(), call, op);
+    };
+    TRY(Answers<F> answers, to_all());
     if (!*answers[0]) return std::move(*answers[0]);
     for (const std::size_t child : failed(answers))
       if (!is_absent(answers[child]->error().code) && answers[child]->error() != Errno::nodata)
@@ -291,6 +299,11 @@ Result<typename F::Reply> Stripe::every(Call& call, F& op) {
       const Iatt merged_before = merge(state->layout, before);
       reply.poststat = state->stat = merge(state->layout, after);
       reply.prestat = merged_before;
+    } else if (Iatt* const told = attributes_in(reply); told && state) {
+      std::vector<const Iatt*> pieces = {told};
+      for (const std::size_t child : others())
+        pieces.push_back(*answers[child] ? attributes_in(**answers[child]) : nullptr);
+      *told = merge(state->layout, pieces);
     }
     return reply;
   }

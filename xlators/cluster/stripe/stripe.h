@@ -9,7 +9,7 @@
 
 #include "core/xlator.h"
 #include "xlators/cluster/group/child_group.h"
-#include "xlators/cluster/stripe/layout.h"
+#include "xlators/cluster/stripe/layout_xattrs.h"
 
 namespace ashlar::stripe {
 
@@ -69,9 +69,10 @@ class Stripe final : public EveryFopXlator<Stripe> {
   Result<Fallocate::Reply> fop(Call& call, Fallocate& op) override;
   Result<Discard::Reply> fop(Call& call, Discard& op) override;
   Result<Zerofill::Reply> fop(Call& call, Zerofill& op) override;
-  Result<Seek::Reply> fop(Call& call, Seek& op) override;
   Result<CopyFileRange::Reply> fop(Call& call, CopyFileRange& op) override;
   Result<Rchecksum::Reply> fop(Call& call, Rchecksum& op) override;
+  // seek.cc
+  Result<Seek::Reply> fop(Call& call, Seek& op) override;
   // stripe.cc
   Result<Stat::Reply> fop(Call& call, Stat& op) override;
   Result<Fstat::Reply> fop(Call& call, Fstat& op) override;
@@ -86,14 +87,12 @@ class Stripe final : public EveryFopXlator<Stripe> {
   struct FileState final : Slot {
     Layout layout;
     Iatt stat;  ///< As callers see it, when it was last seen.
+    /// It was seen to be absent, or a linkto file: it may have come back since, with another layout.
+    bool may_be_new = false;
   };
   struct SizeRule {
     std::string pattern;
     std::uint64_t bytes = 0;
-  };
-  /// Where a piece of a file is found, besides its size.
-  struct Keys {
-    std::string size, count, index, coalesce;
   };
 
   // stripe.cc
@@ -109,11 +108,13 @@ class Stripe final : public EveryFopXlator<Stripe> {
   static Iatt merge(const Layout& layout, const std::vector<const Iatt*>& pieces);
   /// Null: no file. Suspends; cost 0 for a known one, else 1 round trip
   Result<FileState*> state_of(const Call& call, const InodePtr& inode);
-  Result<FileState*> note(const Iatt& stat, const Dict& xattrs);
-  void ask_for_layout(Dict& xdata) const;
-  void drop_own(Dict& dict) const;
+  Result<FileState*> note(const Call& call, const Iatt& stat, const Dict& xattrs);
   Layout layout_for(std::string_view file_name) const;
-  Dict with_layout(const Dict& xdata, const Layout& layout, std::size_t child) const;
+  template <class F>
+  Result<Answers<F>> change_mode(Call& call, const F& op);
+  template <class Work>
+  std::invoke_result_t<Work> holding(const Call& call, const FdPtr& fd, const char* purpose,
+                                     Work work);
 
   // names.cc
   class NameLock;
@@ -125,14 +126,18 @@ class Stripe final : public EveryFopXlator<Stripe> {
   Result<Answers<F>> make_everywhere(Call& call, const F& first, const Loc& loc,
                                      const std::function<F(std::size_t)>& request);
   template <class F>
-  Result<typename F::Reply> change_names(Call& call, const F& op, const std::vector<Loc>& names,
-                                         const std::function<Result<Void>(std::size_t)>& follow);
+  Result<typename F::Reply> change_names(
+      Call& call, const F& op, const std::vector<Loc>& names,
+      const std::function<Result<Void>(std::size_t, const typename F::Reply&)>& follow);
 
   // data.cc
   struct Piece {
     Payload data;
     bool is_read = false;
+    std::uint32_t mode = 0;
   };
+  Result<std::uint32_t> mode_after(const Call& call, const FdPtr& fd, const FileState& state,
+                                   const std::vector<std::uint32_t>& of_pieces);
   template <class F>
   Result<typename F::Reply> open(Call& call, F& op, std::int32_t flags);
   Result<Void> read_shares(const Call& call, const Read& op, const Plan& plan,
@@ -145,11 +150,36 @@ class Stripe final : public EveryFopXlator<Stripe> {
   template <class F>
   Result<PrePostReply> change_range(Call& call, F& op);
 
+  // seek.cc
+  Result<std::uint64_t> seek_on(std::size_t child, Call call, const Seek& op, const Layout& layout,
+                                std::uint64_t size);
+
   Options options_;
   std::vector<SizeRule> sizes_;
-  const Keys keys_;
+  LayoutXattrs xattrs_;
   cluster::ChildGroup group_;
   bool is_told_up_ = false, has_told_ = false;
 };
+
+/// Runs `work` while no other client does for this file and `purpose`. Suspends; cost 2 round trips
+template <class Work>
+std::invoke_result_t<Work> Stripe::holding(const Call& caller, const FdPtr& fd, const char* purpose,
+                                           Work work) {
+  Call call = as_root(caller);
+  call.lk_owner = LkOwner::from_number(lane().random());
+  Finodelk lock{.fd = fd,
+                .volume = name() + ":" + purpose,
+                .cmd = LockCmd::setlkw,
+                .flock = {.type = Flock::write, .lk_owner = call.lk_owner}};
+  TRY_VOID(group_.wind(0, call, lock));
+  auto outcome = work();
+  Shield shield;
+  lock.cmd = LockCmd::setlk;
+  lock.flock.type = Flock::unlock;
+  if (const auto unlocked = group_.wind(0, call, lock); !unlocked)
+    log_.debug("cannot unlock <gfid:{}> for {}: {}", fd->gfid().text(), purpose,
+               describe(unlocked.error()));
+  return outcome;
+}
 
 }  // namespace ashlar::stripe

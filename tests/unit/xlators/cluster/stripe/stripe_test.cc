@@ -4,6 +4,7 @@
 #include <sys/xattr.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <fstream>
 #include <functional>
 
@@ -44,14 +45,14 @@ class StripeTest : public testing::TestWithParam<bool> {
     if (!can_run) GTEST_SKIP() << "needs root and a file system with trusted.* and user.* xattrs";
   }
 
-  SimClient client(bool coalesces = true) {
+  SimClient client(bool coalesces = true, const std::string& name = "v-stripe-0") {
     GraphSpec spec;
     std::vector<std::string> leaves;
     for (const auto& brick : bricks) {
       leaves.push_back("leaf" + std::to_string(leaves.size()));
       spec.push_back(brick->leaf(leaves.back(), {{"ashlar.reconnect-wait", "0"}}));
     }
-    spec.push_back({"v-stripe-0",
+    spec.push_back({name,
                     "cluster/stripe",
                     {{"block-size", "*.big:64KB,16KB"}, {"coalesce", coalesces ? "on" : "off"}},
                     leaves});
@@ -182,6 +183,94 @@ TEST_P(StripeTest, ItIsOneFileWhateverIsDone) {
           EXPECT_TRUE(read(one, first) == expected);
         },
         seed);
+}
+
+TEST_P(StripeTest, FilesOutliveTheNumberOfTheirStripe) {
+  with_volume([&] {
+    SimClient before = client(GetParam(), "v-stripe-1"), after = client(!GetParam(), "v-stripe-0");
+    const std::string text = pattern(9 * chunk);
+    ASSERT_TRUE(before.write(create(before, "f.big"), 0, text));
+    const FdPtr fd = open(after, "f.big");
+    ASSERT_TRUE(fd);
+    EXPECT_EQ(read(after, fd), text);
+    // Who moves the file must not take them along.
+    const auto all = after.send(Fgetxattr{.fd = fd});
+    ASSERT_TRUE(all);
+    EXPECT_FALSE(all->dict.contains("trusted.v-stripe-1.stripe-size"));
+  });
+}
+
+/// By the mode distribute sees that a file moves, or has moved.
+TEST_P(StripeTest, RepliesShowTheModeThatAnotherClientGave) {
+  with_volume([&] {
+    SimClient one = client(GetParam()), mover = client(GetParam());
+    const FdPtr fd = create(one, "f");
+    ASSERT_TRUE(one.write(fd, 0, pattern(3 * chunk)));
+    const auto chmod = [&](std::uint32_t mode) {
+      Fsetattr change{.fd = open(mover, "f"), .valid = setattr_valid::mode};
+      change.stbuf.mode = S_IFREG | mode;
+      ASSERT_TRUE(mover.send(change));
+    };
+    for (const std::uint32_t mode : {03644u, 01000u}) {
+      chmod(mode);
+      const auto written =
+          one.send(Write{.fd = fd, .offset = chunk, .data = Payload(IoBuf::copy_of("x"))});
+      EXPECT_EQ(written->poststat.mode & 07777, mode);
+      chmod(0600);
+      EXPECT_EQ(one.send(Read{.fd = fd, .offset = 2 * chunk, .size = 1})->stat.mode & 07777, 0600u);
+    }
+  });
+}
+
+TEST_F(StripeTest, PiecesKeepOneModeThoughClientsChangeItAtOnce) {
+  with_volume([&] {
+    SimClient clients[] = {client(), client()};
+    const FdPtr fds[] = {create(clients[0], "f"), open(clients[1], "f")};
+    for (std::uint32_t round = 0; round < 30; ++round) {
+      parallel(std::vector<std::uint32_t>{0, 1}, [&](std::uint32_t who) {
+        Fsetattr change{.fd = fds[who], .valid = setattr_valid::mode};
+        change.stbuf.mode = S_IFREG | (0600 + 2 * round + who);
+        EXPECT_TRUE(clients[who].send(change));
+        return Void{};
+      });
+      const auto mode_on = [&](std::size_t brick) {
+        return std::filesystem::status(on(brick, "f")).permissions();
+      };
+      EXPECT_TRUE(mode_on(0) == mode_on(1) && mode_on(0) == mode_on(2)) << round;
+    }
+  });
+}
+
+TEST_P(StripeTest, HolesAreFound) {
+  with_volume([&] {
+    SimClient one = client(GetParam());
+    const FdPtr fd = create(one, "f");
+    ASSERT_TRUE(one.write(fd, 4 * chunk, pattern(4 * chunk)));
+    ASSERT_TRUE(one.write(fd, 1001 * chunk, "end"));
+    ASSERT_TRUE(one.send(Ftruncate{.fd = fd, .offset = 2000 * chunk}));
+    const auto seek = [&](SeekWhat what, std::uint64_t offset) {
+      return one.send(Seek{.fd = fd, .offset = offset, .what = what});
+    };
+    EXPECT_EQ(seek(SeekWhat::hole, 5)->offset, 5u);
+    EXPECT_EQ(seek(SeekWhat::data, 5)->offset, 4 * chunk);
+    EXPECT_EQ(seek(SeekWhat::data, 5 * chunk + 1)->offset, 5 * chunk + 1);
+    EXPECT_EQ(seek(SeekWhat::hole, 4 * chunk)->offset, 8 * chunk);
+    EXPECT_EQ(seek(SeekWhat::data, 8 * chunk)->offset, 1001 * chunk);
+    const auto last = seek(SeekWhat::data, 1002 * chunk);
+    EXPECT_TRUE(!last && last.error() == Errno::nxio);
+  });
+}
+
+TEST_F(StripeTest, ALinkThatReplacesAFileLeavesNoPieces) {
+  with_volume([&] {
+    SimClient one = client();
+    ASSERT_TRUE(one.write(create(one, "f"), 0, pattern(3 * chunk)));
+    Symlink link{.loc = Loc::of(one.root(), "link"), .linkname = "there"};
+    link.xdata.set_gfid(keys::gfid_req, lane->new_gfid());
+    ASSERT_TRUE(one.send(link));
+    ASSERT_TRUE(one.send(Rename{.from = link.loc, .to = Loc::of(one.root(), "f")}));
+    EXPECT_FALSE(std::filesystem::exists(on(1, "f")) || std::filesystem::exists(on(2, "f")));
+  });
 }
 
 TEST_F(StripeTest, WhatIsNoFileIsOnTheFirstBrick) {
