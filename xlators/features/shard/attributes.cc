@@ -25,6 +25,7 @@ void Shard::note_written(const Call& call, const File& file) {
   FileState& state = *file.state;
   const FileTime now = call.time_flags & time_flags::mtime ? call.time : lane().wall_time();
   state.written_at = state.stat.mtime = state.stat.ctime = now;
+  state.is_time_stored = false;
   if (std::exchange(state.has_timer, true)) return;
   nursery_.spawn([this, inode = file.inode, shared = file.state] {
     this_fiber::sleep_for(times_delay);
@@ -37,14 +38,15 @@ void Shard::note_written(const Call& call, const File& file) {
 void Shard::store_times(const InodePtr& inode, const FileStatePtr& state) {
   Shield shield;
   std::lock_guard turn(state->timing);
-  const std::optional<FileTime> time = std::exchange(state->written_at, std::nullopt);
-  if (!time) return;
+  const std::optional<FileTime> time = state->written_at;
+  if (!time || state->is_time_stored) return;
   Call call{.time_flags = time_flags::ctime, .time = *time};
   Fsetattr op{.fd = Fd::anonymous(inode, O_RDWR), .valid = setattr_valid::mtime};
   op.stbuf.mtime = *time;
   if (const auto done = next(call, op); !done && !is_absent(done.error().code))
     log_.info("<gfid:{}>: its new mtime is not stored: {}", inode->gfid().text(),
               describe(done.error()));
+  state->is_time_stored = state->written_at == time;
 }
 
 /// cost  1 round trip

@@ -85,8 +85,9 @@ struct FileState {
   /// Shards written since the last fsync.
   std::set<std::uint64_t> unsynced;
   Mutex syncing;
-  /// When shards were written of which the file's own times do not tell yet.
+  /// When other blocks than the first were written last, and whether that one has been told.
   std::optional<FileTime> written_at;
+  bool is_time_stored = false;
   bool has_timer = false;
   Mutex timing;
   /// The file has lost its last name; its mark, as far as that is known here, says that it is so long.
@@ -104,7 +105,9 @@ struct FileState {
     const Sizes known = sizes();
     stat = base;
     set_sizes(known);
-    if (written_at && *written_at > stat.mtime) stat.mtime = stat.ctime = *written_at;
+    if (!written_at || *written_at <= stat.mtime) return;
+    // An answer from before it was stored may come after that; a date that somebody set since has a later ctime.
+    if (!is_time_stored || stat.ctime < *written_at) stat.mtime = stat.ctime = *written_at;
   }
 };
 

@@ -261,5 +261,22 @@ TEST_F(ShardTest, TimesFollowWritesAndObeyTouch) {
   });
 }
 
+TEST_F(ShardTest, ATimeDoesNotGoBackWhileItIsStored) {
+  with_volume([&] {
+    SimClient one = client();
+    const FdPtr fd = create(one, "f");
+    write(one, fd, 0, pattern(2 * block));
+    for (int round = 0; round < 20; ++round) {
+      this_fiber::sleep_for(seconds(50));
+      write(one, fd, block, "x");
+      const FileTime written = one.lookup("f")->stat.mtime;
+      Nursery closing;
+      closing.spawn([&] { EXPECT_TRUE(one.send(Flush{.fd = fd})); });
+      EXPECT_EQ(one.send(Fstat{.fd = fd})->stat.mtime.sec, written.sec);
+      closing.join();
+    }
+  });
+}
+
 }  // namespace
 }  // namespace ashlar::shard
