@@ -164,6 +164,8 @@ class Healer final : public HealWork {
                                ChildSet sources);
   ChildSet keep_directory(Call& call, const Inspection& found, const Inspection& directory,
                           ChildSet authorities);
+  ChildSet removed_last_word(Call& call, const Inspection& found, const Inspection& directory,
+                             ChildSet sources);
   ChildSet decisive(const Inspection& found, const Inspection& directory) const;
   ChildSet first_present(Call& call, const Inspection& found, const Inspection& directory);
   bool may_be_carried_out(Call& call, const Loc& place, const Inspection& found,

@@ -22,13 +22,16 @@ Object object_on(const SeenByAll& seen, std::size_t child) {
 /// Those that may have carried out a change which was cut short.
 ChildSet Healer::in_doubt(const Inspection& found, const Inspection& directory) {
   ChildSet doubting;
-  for (const std::size_t child :
-       directory.present - accused(directory.witnesses, ChangeType::data)) {
+  const ChildSet new_ones = accused(directory.witnesses, ChangeType::data);
+  for (const std::size_t child : directory.present) {
     const Witness& witness = *directory.witnesses[child];
-    const bool is_whole = witness.pending[child][ChangeType::entry] == 0;
+    const bool is_whole =
+        !new_ones.contains(child) && witness.pending[child][ChangeType::entry] == 0;
+    // A directory that heal is still filling may lack any name; one that it has tells as much as elsewhere.
+    if (!is_whole && !found.seen[child]) continue;
     // A creation that was cut short has no gfid.
     const bool is_made = !found.seen[child] || !found.seen[child]->stat.gfid.is_null();
-    if (witness.dirty[ChangeType::entry] != 0 && is_whole && is_made) doubting.add(child);
+    if (witness.dirty[ChangeType::entry] != 0 && is_made) doubting.add(child);
   }
   return doubting;
 }
@@ -71,6 +74,32 @@ ChildSet Healer::keep_directory(Call& call, const Inspection& found, const Inspe
   for (const std::size_t child : authorities)
     if (anonymous_.has_name(call, child, group_.inodes().intern(stat))) return {};
   return alike;
+}
+
+/// Those that removed or replaced a file by a change in doubt, if each copy that is left is blamed. Which blame is a leftover only they
+/// could tell, and the file might come back without a change that was answered: so it goes. Not where they are blamed for the file: they may never
+/// have had it. Empty: there are none. cost  none, or 1 round trip. Suspends.
+ChildSet Healer::removed_last_word(Call& call, const Inspection& found, const Inspection& directory,
+                                   ChildSet sources) {
+  const ChildSet having = succeeded(found.answers);
+  if (directory.present != group_.all() || having.empty()) return {};
+  const ChildSet keepers =
+      most_alike(having, [&](std::size_t child) { return object_on(found.seen, child); });
+  const ChildSet removers = group_.all() - keepers;
+  if (removers.empty() || !(sources & in_doubt(found, directory)).contains(removers)) return {};
+  Witnesses witnesses(group_.size());
+  for (const std::size_t child : keepers) {
+    const Iatt& stat = found.seen[child]->stat;
+    if (stat.is_dir() || stat.nlink != 1) return {};
+    witnesses[child] = found.witnesses[child];
+  }
+  const ChildSet old_data = accused(witnesses, ChangeType::data);
+  const ChildSet old_attributes = accused(witnesses, ChangeType::metadata);
+  if (!((old_data | old_attributes) & removers).empty()) return {};
+  const bool has_no_good_data = !old_data.empty() && old_data.contains(keepers - group_.arbiters());
+  if (!has_no_good_data && !old_attributes.contains(keepers)) return {};
+  const Lookup look{.loc = Loc::of(group_.inodes().intern(found.seen[keepers.front()]->stat))};
+  return without_object(group_.wind_all(removers, call, look)) == removers ? removers : ChildSet();
 }
 
 /// Children that are alike, and without which nothing is answered: of two, the first. Where nobody is blamed they have

@@ -55,6 +55,9 @@ Result<Healed> Healer::settle_name(Call& call, const Loc& place, const Inspectio
     if (!group_.quorum().may_heal(keepers)) return Healed::undone;
     authorities = keepers;
   }
+  if (const ChildSet removers = removed_last_word(call, found, directory, direction->sources);
+      !removers.empty())
+    authorities = removers;
   if (present != group_.all()) {
     const ChildSet right = authorities & having;
     if (!may_settle(found, right) || has_lost_copy(call, found, directory, right) ||

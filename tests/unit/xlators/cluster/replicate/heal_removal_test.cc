@@ -87,6 +87,22 @@ TEST_F(HealRemovalTest, AFileDoesNotComeBackOutOfAnOldCopy) {
   });
 }
 
+TEST_F(HealRemovalTest, AFileDoesNotComeBackOutOfCopiesThatBlameEachOther) {
+  with_three_bricks([&](GroupClient& client) {
+    make_file(client, "f", "old");
+    while_away(0, [&] {
+      set_mode(client, 0600);
+      // What a change leaves that was given up when one brick had heard who is away.
+      const std::string path = group->path(0) + "/f", other = "trusted.afr." + SimGroup::child(1);
+      ASSERT_EQ(::setxattr(path.c_str(), other.c_str(), "\0\0\0\0\0\0\0\1\0\0\0\0", 12, 0), 0);
+      cut_short(client, Unlink{.loc = named(client, "f")}, {1});
+    });
+    heal_all(*group);
+    const auto found = client.lookup("f");
+    EXPECT_TRUE(found ? (found->stat.mode & 0777) == 0600 : found.error() == Errno::noent);
+  });
+}
+
 TEST_F(HealRemovalTest, ABrickThatIsBehindAndDiesStopsNoRemoval) {
   with_three_bricks([&](GroupClient& client) {
     make_file(client, "f", "old");

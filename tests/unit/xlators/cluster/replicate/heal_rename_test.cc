@@ -85,6 +85,26 @@ class HealRenameTest : public GroupTest {
   }
 };
 
+/// Both directories must count the same bricks, or one would undo the rename and the other finish it.
+TEST_F(HealRenameTest, ABrickWhoseDirectoryIsBeingFilledCountsForARenameIntoIt) {
+  REQUIRE_BRICKS(simulate(1, {}, [&](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    const InodePtr d = make_directory(client, client.root(), "d");
+    make_file(client, "from", "first");
+    leave_one_good(group, client, d);
+    leave_one_good(group, client);
+    const std::string path = group.path(1) + "/d", itself = "trusted.afr." + SimGroup::child(1);
+    ASSERT_EQ(::setxattr(path.c_str(), itself.c_str(), "\0\0\0\0\0\0\0\0\0\0\0\1", 12, 0), 0);
+    rename_without(good, *graph, client, d);
+    EXPECT_FALSE(client.lookup("from"));  // which heals the old name first
+    heal_all(group);
+    EXPECT_EQ(client.content(d, "to").value_or(client.content("from").value_or("?")), "first");
+    graph->stop();
+  }));
+}
+
 /// Another file gets the old name before heal: only the new one is left.
 TEST_F(HealRenameTest, AFileWhoseOldNameIsTakenKeepsItsNewOne) {
   for (const bool has_arbiter : {false, true})
