@@ -179,6 +179,9 @@ void Distribute::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& ent
     const Result<bool> is_linkto = is_listed_linkto(directory, child, entry);
     if (!is_linkto) state.missed = is_linkto.error();
     if (!is_linkto || *is_linkto) return true;
+    const Result<bool> is_left = is_left_link(directory, child, entry);
+    if (!is_left) state.missed = is_left.error();
+    if (!is_left || *is_left) return true;
     const bool is_dir = entry.d_type == DT_DIR || entry.stat.is_dir();
     if (is_dir) return !shows_directory(is_up, layout, entry.name, child);
     return false;
@@ -218,6 +221,15 @@ Result<bool> Distribute::is_listed_linkto(const InodePtr& directory, Child child
   const Result<Lookup::Reply> found = at(child, own, look);
   if (!found && found.error() == Errno::notconn) return std::unexpected(found.error());
   return is_linkto(found);
+}
+
+/// A rename of this client has left it there, and the name leads elsewhere. Suspends; cost 0, or that of finding the name
+Result<bool> Distribute::is_left_link(const InodePtr& directory, Child child,
+                                      const DirEntry& entry) {
+  if (left_links_.empty() || !left_links_.contains({directory->gfid(), entry.name})) return false;
+  Call own;
+  TRY(const Place place, find(own, Loc::of(directory, entry.name), {}));
+  return place.is_dir() ? entry.d_type != DT_DIR : place.cached != child;
 }
 
 /// Every copy has the name; that of the hashed subvolume shows it, or the first when that is out of

@@ -254,8 +254,9 @@ Result<Void> Distribute::check_empty(Call& caller, const InodePtr& inode) {
 Result<Void> Distribute::check_entry(Call& call, const InodePtr& inode, Child child,
                                      const DirEntry& entry) {
   if (entry.name == "." || entry.name == "..") return Void{};
-  if (!looks_like_linkto(entry.stat) || !entry.dict.contains(xattrs_.linkto))
-    return raise(Errno::notempty);
+  // Stripe and disperse list names without attributes.
+  const bool may_be_linkto = !entry.stat.is_valid() || looks_like_linkto(entry.stat);
+  if (!may_be_linkto || !entry.dict.contains(xattrs_.linkto)) return raise(Errno::notempty);
   const Loc loc = Loc::of(inode, entry.name);
   // All are asked: subvolumes get other names when one leaves the volume, and the xattr may have an old one.
   for (const auto& found : ask_all(call, loc, with_own_keys({}))) {
