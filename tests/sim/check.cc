@@ -65,6 +65,16 @@ class Check {
     for (const auto& [path, copy] : first)
       if (!bricks_[brick].contains(path)) wrong("{} is not on brick {}", path, brick);
   }
+  /// The first brick of a stripe says which files and directories there are. A mover that dies may leave the rest of a source
+  /// (docs/striping.md).
+  void pieces(std::size_t brick) {
+    const Copies& first = bricks_[brick - brick % shape_.replica];
+    for (const auto& [path, copy] : bricks_[brick]) {
+      const auto other = first.find(path);
+      if (copy.linkto.empty() && (other == first.end() || other->second.gfid != copy.gfid))
+        wrong("{} is on brick {}, but not on the first of its group", path, brick);
+    }
+  }
   /// Whatever fragments a file is made of, it must be the same.
   void fragments() {
     if (!shape_.is_dispersed()) return;
@@ -230,7 +240,10 @@ void check_bricks(Cluster& cluster, const std::set<std::string>& seen) {
   for (const std::size_t brick : cluster.volume().bricks()) {
     check.leftovers(brick);
     check.handles(brick);
-    check.replica(brick);
+    if (cluster.shape().is_striped)
+      check.pieces(brick);
+    else
+      check.replica(brick);
   }
   check.fragments();
   check.spread(seen);

@@ -18,7 +18,13 @@ struct Shape {
   bool has_bad_disks = false;  ///< And clocks.
   bool has_links = false;      ///< Files of replicas get further names.
   bool has_shares = false;     ///< Several processes move files at once.
+  /// optimistic-change-log is on, as by default, also where clients are killed.
+  bool is_optimistic = false;
+  /// Each brick of a group has a piece of a file. A failure can leave a change on some pieces only, which the model does not
+  /// know of: nothing dies but who moves files.
+  bool is_striped = false;
 
+  bool has_redundancy() const { return replica > 1 && !is_striped; }
   bool is_dispersed() const { return redundancy > 0; }
   bool is_arbiter(std::size_t brick) const { return has_arbiter && brick % replica == replica - 1; }
 };

@@ -7,7 +7,7 @@ namespace {
 
 constexpr const char* node_uuid = "12345678-1234-1234-1234-123456789012";
 /// The least that GlusterFS takes.
-constexpr std::size_t shard_bytes = 4096;
+constexpr std::size_t shard_bytes = 4096, chunk_bytes = 16 << 10;
 
 }  // namespace
 
@@ -29,11 +29,26 @@ const std::vector<Shape>& shapes() {
       {.name = "2x3-links", .groups = 2, .replica = 3, .has_links = true},
       {.name = "disperse3-links", .replica = 3, .redundancy = 1, .has_links = true},
       {.name = "rebalance-shares", .groups = 2, .grows = true, .has_shares = true},
-      {.name = "rebalance2x3-shares",
+      {.name = "rebalance2x3-shares", .groups = 2, .replica = 3, .grows = true, .has_shares = true},
+      {.name = "rebalance-disperse",
+       .groups = 2,
+       .replica = 3,
+       .redundancy = 1,
+       .grows = true,
+       .is_optimistic = true},
+      {.name = "shard-disperse",
+       .groups = 2,
+       .replica = 3,
+       .redundancy = 1,
+       .is_sharded = true,
+       .is_optimistic = true},
+      {.name = "rebalance-stripe", .groups = 2, .replica = 2, .grows = true, .is_striped = true},
+      {.name = "rebalance-shard2x3",
        .groups = 2,
        .replica = 3,
        .grows = true,
-       .has_shares = true}};
+       .is_sharded = true,
+       .is_optimistic = true}};
   return all;
 }
 
@@ -42,35 +57,41 @@ Volume::Volume(SimLane& lane, const Shape& shape)
   for (std::size_t group = 0; group < shape_.groups; ++group) groups_.push_back(group);
   if (shape_.is_dispersed())
     draw_disperse_options();
+  else if (shape_.is_striped)
+    group_options_ = {{"block-size", std::to_string(chunk_bytes)},
+                      {"coalesce", either("on", "off")}};
   else
     draw_replicate_options();
   if (draw_half()) leaf_options_["ashlar.reconnect-wait"] = "0";
   // Blocks that share a shard, or have one each.
   if (shape_.is_sharded) block_bytes_ = draw_half() ? shard_bytes : shard_bytes / 2;
+  if (shape_.is_striped) block_bytes_ = draw_half() ? chunk_bytes : chunk_bytes / 2;
 }
 
 void Volume::draw_replicate_options() {
-  group_options_ = {{"quorum-type", "auto"},
-                    {"volume-id", "6c1f0d8e-3b52-4f7a-9e14-8d2b7a50c3f1"},
-                    {"use-anonymous-inode", "on"},
-                    {"optimistic-change-log", may_kill_clients_ ? "off" : "on"},
-                    {"eager-lock", draw_half() || draw_half() ? "on" : "off"},
-                    {"post-op-delay-secs", either("0", "1")},
-                    {"granular-entry-heal", either("on", "off")},
-                    {"data-self-heal-algorithm", either("full", "diff")},
-                    {"read-hash-mode", either("1", "2")}};
+  group_options_ = {
+      {"quorum-type", "auto"},
+      {"volume-id", "6c1f0d8e-3b52-4f7a-9e14-8d2b7a50c3f1"},
+      {"use-anonymous-inode", "on"},
+      {"optimistic-change-log", may_kill_clients_ && !shape_.is_optimistic ? "off" : "on"},
+      {"eager-lock", draw_half() || draw_half() ? "on" : "off"},
+      {"post-op-delay-secs", either("0", "1")},
+      {"granular-entry-heal", either("on", "off")},
+      {"data-self-heal-algorithm", either("full", "diff")},
+      {"read-hash-mode", either("1", "2")}};
   // In half of the histories heal takes the way of large files, though all are small.
   group_options_["ashlar.heal-at-once"] = group_options_["read-hash-mode"] == "1" ? "on" : "off";
   if (shape_.has_arbiter) group_options_["arbiter-count"] = "1";
 }
 
 void Volume::draw_disperse_options() {
-  group_options_ = {{"redundancy", std::to_string(shape_.redundancy)},
-                    {"optimistic-change-log", may_kill_clients_ ? "off" : "on"},
-                    {"eager-lock", draw_half() || draw_half() ? "on" : "off"},
-                    {"other-eager-lock", draw_half() || draw_half() ? "on" : "off"},
-                    {"read-policy", either("round-robin", "gfid-hash")},
-                    {"stripe-cache", either("0", "4")}};
+  group_options_ = {
+      {"redundancy", std::to_string(shape_.redundancy)},
+      {"optimistic-change-log", may_kill_clients_ && !shape_.is_optimistic ? "off" : "on"},
+      {"eager-lock", draw_half() || draw_half() ? "on" : "off"},
+      {"other-eager-lock", draw_half() || draw_half() ? "on" : "off"},
+      {"read-policy", either("round-robin", "gfid-hash")},
+      {"stripe-cache", either("0", "4")}};
   // In half of the histories heal takes the way of large files and directories, though all are small.
   group_options_["ashlar.heal-at-once"] = group_options_["stripe-cache"] == "4" ? "on" : "off";
 }
@@ -125,10 +146,12 @@ GraphSpec Volume::brick_graph(std::size_t brick, const std::string& directory) c
 /// Without its children. Groups are named by their place, so they change their names when one before
 /// them leaves.
 XlatorSpec Volume::group_spec(std::size_t place, User user) const {
-  const std::string type = shape_.is_dispersed() ? "disperse" : "replicate";
+  const std::string type = shape_.is_dispersed() ? "disperse"
+                           : shape_.is_striped   ? "stripe"
+                                                 : "replicate";
   XlatorSpec spec{
       "vol-" + type + "-" + std::to_string(place), "cluster/" + type, group_options_, {}};
-  if (user == User::healer) {
+  if (user == User::healer && shape_.has_redundancy()) {
     spec.options["iam-self-heal-daemon"] = "on";
     spec.options["node-uuid"] = node_uuid;
     spec.options["heal-timeout"] = "5";

@@ -21,8 +21,7 @@ class Volume {
   /// Groups of bricks, by number, in the volume's order.
   const std::vector<std::size_t>& groups() const { return groups_; }
   std::vector<std::size_t> bricks() const;
-  /// With optimistic-change-log a client that dies leaves changes half done, of which nobody knows
-  /// (spec/cluster.md §3); then clients live.
+  /// In half of the histories; these go without optimistic-change-log, unless the shape asks for it.
   bool may_kill_clients() const { return may_kill_clients_; }
   /// Bytes of a block of the model's files.
   std::size_t block_bytes() const { return block_bytes_; }

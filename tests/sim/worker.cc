@@ -31,7 +31,7 @@ void Worker::burst(Domain& domain) {
 
 /// Another client may have changed it on bricks that this one did not ask (docs/replicate.md).
 bool Worker::may_see_old_attributes() const {
-  if (cluster_.shape().replica == 1) return false;
+  if (!cluster_.shape().has_redundancy()) return false;
   return std::ranges::any_of(domain_->left_at, [&](const auto& one) {
     return one.first != client_ && cluster_.lane().now() - one.second < 1s;
   });
@@ -88,7 +88,8 @@ std::string Worker::path() {
 
 std::string Worker::path_there() {
   const Shape& shape = cluster_.shape();
-  if (!shape.is_sharded && !shape.is_dispersed() && !shape.has_bad_disks) return path();
+  if (!shape.is_sharded && !shape.is_dispersed() && !shape.has_bad_disks && !shape.is_striped)
+    return path();
   const auto& names = domain_->states().begin()->names;
   if (names.empty() || draw(4) == 0) return path();
   return std::next(names.begin(), static_cast<std::ptrdiff_t>(draw(names.size())))->first;
@@ -208,7 +209,7 @@ void Worker::rename() {
 }
 
 void Worker::link() {
-  if (cluster_.shape().replica > 1 && !cluster_.shape().has_links) return;
+  if (cluster_.shape().has_redundancy() && !cluster_.shape().has_links) return;
   const std::string from = path(), to = path();
   const std::string what = fmt::format("link {} {}", from, to);
   const Step step = steps::link(from, to);
