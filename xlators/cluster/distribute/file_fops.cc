@@ -8,6 +8,8 @@
 #include <fcntl.h>
 #include <sys/xattr.h>
 
+#include <algorithm>
+
 #include "core/reply_attributes.h"
 #include "rpc/counter_keys.h"
 #include "xlators/cluster/distribute/directory_fops.h"

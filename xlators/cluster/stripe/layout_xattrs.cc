@@ -5,7 +5,8 @@
 namespace ashlar::stripe {
 namespace {
 
-constexpr const char *size_word = "stripe-size", *count_word = "stripe-count", *index_word = "stripe-index", *coalesce_word = "stripe-coalesce";
+constexpr const char *size_word = "stripe-size", *count_word = "stripe-count",
+                     *index_word = "stripe-index", *coalesce_word = "stripe-coalesce";
 
 /// Numbers are text that ends with a zero. 0: it is absent, or no number.
 std::uint64_t number_in(const Dict& xattrs, const std::string& key) {
@@ -19,7 +20,8 @@ std::uint64_t number_in(const Dict& xattrs, const std::string& key) {
 
 bool LayoutXattrs::is_one(std::string_view xattr) {
   const std::string_view word = xattr.substr(xattr.rfind('.') + 1);
-  return xattr.starts_with("trusted.") && (word == size_word || word == count_word || word == index_word || word == coalesce_word);
+  return xattr.starts_with("trusted.") &&
+         (word == size_word || word == count_word || word == index_word || word == coalesce_word);
 }
 
 void LayoutXattrs::drop_from(Dict& dict) {
@@ -43,7 +45,8 @@ Dict LayoutXattrs::with_layout(const Dict& xdata, const Layout& layout, std::siz
 
 void LayoutXattrs::ask(Dict& xdata) const {
   for (const std::string& prefix : prefixes_)
-    for (const char* word : {size_word, count_word, coalesce_word}) xdata.set_int(DictKey(prefix + word), 32);
+    for (const char* word : {size_word, count_word, coalesce_word})
+      xdata.set_int(DictKey(prefix + word), 32);
 }
 
 std::optional<Layout> LayoutXattrs::read(const Dict& xattrs) const {

@@ -14,7 +14,8 @@ namespace ashlar::stripe {
 /// source  `spec/cluster.md` §6
 class LayoutXattrs {
  public:
-  explicit LayoutXattrs(const std::string& xlator_name) : prefixes_{"trusted." + xlator_name + "."} {}
+  explicit LayoutXattrs(const std::string& xlator_name)
+      : prefixes_{"trusted." + xlator_name + "."} {}
 
   /// Under whatever name.
   static bool is_one(std::string_view xattr);

@@ -8,7 +8,8 @@ namespace ashlar::stripe {
 /// The first offset of the file that has what `op` wants and lies on this child, or `size`. A piece that is not coalesced has a hole for
 /// every chunk of the others. After so many of these the rest counts as data, as lseek(2) permits.
 /// Suspends; cost 1 round trip, not coalesced up to 32
-Result<std::uint64_t> Stripe::seek_on(std::size_t child, Call call, const Seek& op, const Layout& layout, std::uint64_t size) {
+Result<std::uint64_t> Stripe::seek_on(std::size_t child, Call call, const Seek& op,
+                                      const Layout& layout, std::uint64_t size) {
   constexpr int looks_max = 32;
   const bool wants_data = op.what == SeekWhat::data;
   std::uint64_t offset = layout.next_on(child, op.offset);
@@ -36,7 +37,9 @@ Result<Seek::Reply> Stripe::fop(Call& call, Seek& op) {
   const std::uint64_t size = now.stat.size;
   if (op.offset >= size) return raise(Errno::nxio);
   std::uint64_t first = size;
-  for (const auto& found : parallel(group_.all(), [&](std::size_t child) { return seek_on(child, call, op, layout, size); })) {
+  for (const auto& found : parallel(group_.all(), [&](std::size_t child) {
+         return seek_on(child, call, op, layout, size);
+       })) {
     if (!found) return std::unexpected(found.error());
     first = std::min(first, *found);
   }
