@@ -65,14 +65,14 @@ class Check {
     for (const auto& [path, copy] : first)
       if (!bricks_[brick].contains(path)) wrong("{} is not on brick {}", path, brick);
   }
-  /// The first brick of a stripe says which files and directories there are. A mover that dies may leave the rest of a source
-  /// (docs/striping.md).
+  /// The first brick of a stripe says which files and directories there are. Others may have what failures left (docs/striping.md).
   void pieces(std::size_t brick) {
-    const Copies& first = bricks_[brick - brick % shape_.replica];
-    for (const auto& [path, copy] : bricks_[brick]) {
-      const auto other = first.find(path);
-      if (copy.linkto.empty() && (other == first.end() || other->second.gfid != copy.gfid))
-        wrong("{} is on brick {}, but not on the first of its group", path, brick);
+    for (const auto& [path, copy] : bricks_[brick - brick % shape_.replica]) {
+      const bool has_pieces = copy.is_dir || copy.looks.find("stripe-size") != std::string::npos;
+      const auto piece = bricks_[brick].find(path);
+      if (has_pieces && copy.linkto.empty() &&
+          (piece == bricks_[brick].end() || piece->second.gfid != copy.gfid))
+        wrong("{} is not on brick {}", path, brick);
     }
   }
   /// Whatever fragments a file is made of, it must be the same.

@@ -28,7 +28,6 @@ class Run {
   }
 
   void all() {
-    cluster_.is_calm = cluster_.shape().is_striped;
     if (cluster_.start()) {
       if (cluster_.shape().replica > 2 && !cluster_.shape().grows && draw(2) == 0)
         take_turns();
@@ -113,7 +112,7 @@ class Run {
   void disturb(int bursts_of_each, const std::vector<std::size_t>& away) {
     Faults faults(cluster_);
     for (const std::size_t brick : away) faults.leave_alone(brick);
-    if (!cluster_.shape().is_striped) faults.begin(2 + draw(6), fault_spacing);
+    faults.begin(2 + draw(6), fault_spacing);
     work(bursts_of_each);
     faults.end();
     trace_.add(Trace::fault, "* all faults are over");

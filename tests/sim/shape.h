@@ -20,8 +20,8 @@ struct Shape {
   bool has_shares = false;     ///< Several processes move files at once.
   /// optimistic-change-log is on, as by default, also where clients are killed.
   bool is_optimistic = false;
-  /// Each brick of a group has a piece of a file. A failure can leave a change on some pieces only, which the model does not
-  /// know of: nothing dies but who moves files.
+  /// Each brick of a group has a piece of a file. A failure can leave a change of several pieces on some only, which the model does
+  /// not know of: applications make those in calm times.
   bool is_striped = false;
 
   bool has_redundancy() const { return replica > 1 && !is_striped; }

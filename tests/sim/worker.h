@@ -59,6 +59,8 @@ class Worker {
     const Shape& shape = cluster_.shape();
     return shape.grows || shape.is_sharded || shape.is_dispersed() || shape.has_bad_disks;
   }
+  /// A change of several pieces of a striped file could be cut short.
+  bool may_tear() const { return cluster_.shape().is_striped && !cluster_.is_calm; }
   std::size_t block_bytes() const { return cluster_.volume().block_bytes(); }
   std::uint64_t draw(std::uint64_t bound) { return cluster_.lane().random() % bound; }
   /// A path in the domain.

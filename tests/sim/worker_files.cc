@@ -21,6 +21,7 @@ void Worker::open() {
 }
 
 void Worker::truncate() {
+  if (may_tear()) return look();
   const std::string path = this->path_there();
   const auto place = session_->find(path);
   if (!place || !place->stat || !place->stat->is_regular()) return;
@@ -108,6 +109,7 @@ void Worker::write(const Opened& file, std::size_t block) {
 /// All of the file at once: a piece of it may be written, and another one not.
 void Worker::write_all(const Opened& file) {
   if (file.appends()) return append(file);
+  if (may_tear()) return write(file, draw(Object::blocks_max));
   const std::uint64_t number = owner_ * 1000 + ++numbers_;
   const auto outcome = session_->write(file.fd, 0, number, Object::blocks_max);
   const auto how = [=](Object& object) {

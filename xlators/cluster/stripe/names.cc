@@ -1,10 +1,9 @@
 // Names. The first child has the truth: a name is made there first, and goes there first. Clients
 // that change a name hold it by a lock meanwhile, so what the other children have beside it, or lack,
-// was left by a client that died: the next lookup, or the next who wants the name, mends it.
+// was left by a failure: the next lookup, or the next who wants the name, mends it (mend.cc).
 #include <algorithm>
 #include <tuple>
 
-#include "xlators/cluster/group/listing.h"
 #include "xlators/cluster/stripe/stripe.h"
 
 namespace ashlar::stripe {
@@ -77,20 +76,22 @@ Result<Lookup::Reply> Stripe::fop(Call& call, Lookup& op) {
     Lookup::Reply reply = **answers[0];
     LayoutXattrs::drop_from(reply.xdata);
     if (!reply.stat.is_regular() && !reply.stat.is_dir()) return reply;
-    ChildSet odd;
+    bool differs = false;
     std::vector<const Iatt*> pieces = {&(*answers[0])->stat};
     for (const std::size_t child : others()) {
       const Result<Lookup::Reply>& answer = *answers[child];
       if (!answer && !is_absent(answer.error().code)) return std::unexpected(answer.error());
       const bool fits = answer && answer->stat.gfid == reply.stat.gfid;
-      if (!fits) odd.add(child);
+      differs |= !fits;
       pieces.push_back(fits ? &answer->stat : nullptr);
     }
     // By its gfid an object is found wherever it lies: what is not there has no data either.
-    if (!odd.empty() && op.loc.is_named()) {
+    if (differs && op.loc.is_named()) {
       if (attempt == attempts_max)
         return raise(Errno::io, describe(op.loc) + ": subvolumes differ, and cannot be mended");
-      TRY_VOID(mend(call, op.loc, odd));
+      NameLock lock(*this, call);
+      TRY_VOID(lock.take({op.loc}));
+      TRY_VOID(mend(call, op.loc));
       continue;
     }
     if (reply.stat.is_dir()) return reply;
@@ -116,78 +117,6 @@ Result<Readdirp::Reply> Stripe::fop(Call& call, Readdirp& op) {
   return reply;
 }
 
-// --- Mending ------------------------------------------------------------------------------------
-
-/// Brings the name on these children in line with the first one. Suspends
-Result<Void> Stripe::mend(const Call& caller, const Loc& loc, ChildSet children) {
-  NameLock lock(*this, caller);
-  TRY_VOID(lock.take({loc}));
-  Call call = as_root(caller);
-  Lookup look{.loc = Loc::of(loc.parent, loc.name)};
-  xattrs_.ask(look.xdata);
-  const Result<Lookup::Reply> there = group_.wind(0, call, look);
-  if (!there && is_absent(there.error().code)) return Void{};
-  if (!there) return std::unexpected(there.error());
-  Layout layout;
-  if (there->stat.is_regular()) {
-    TRY(const FileState* const state, note(call, there->stat, there->xdata));
-    layout = state->layout;
-  }
-  for (const std::size_t child : children)
-    TRY_VOID(mend_one(caller, Loc::of(loc.parent, loc.name), there->stat, layout, child));
-  return Void{};
-}
-
-/// The name is held. The object may lie under another name there: a client that renamed it died.
-Result<Void> Stripe::mend_one(const Call& caller, const Loc& loc, const Iatt& stat,
-                              const Layout& layout, std::size_t child) {
-  Call call = as_root(caller);
-  const Result<Lookup::Reply> named = group_.wind(child, call, Lookup{.loc = loc});
-  if (named && named->stat.gfid == stat.gfid) return Void{};
-  if (named) TRY_VOID(remove_stray(caller, loc, named->stat, child));
-  const InodePtr inode = inodes().intern(stat);
-  const Result<Lookup::Reply> elsewhere = group_.wind(child, call, Lookup{.loc = Loc::of(inode)});
-  if (!elsewhere && !is_absent(elsewhere.error().code)) return std::unexpected(elsewhere.error());
-  log_.info("{}: mended on {}", describe(loc), group_[child].xlator->name());
-  if (elsewhere && stat.is_dir()) {
-    TRY(const Loc old, cluster::place_of_directory(group_, call, child, inode));
-    TRY_VOID(group_.wind(child, call, Rename{.from = old, .to = loc}));
-    return Void{};
-  }
-  if (elsewhere) {
-    TRY_VOID(group_.wind(child, call, Link{.from = Loc::of(inode), .to = loc}));
-    return Void{};
-  }
-  if (stat.is_dir()) {
-    Mkdir make{.loc = loc, .mode = stat.mode & 07777};
-    make.xdata.set_gfid(keys::gfid_req, stat.gfid);
-    TRY_VOID(group_.wind(child, call, make));
-  } else {
-    Mknod make{.loc = loc, .mode = stat.mode};
-    make.xdata = xattrs_.with_layout({}, layout, child);
-    make.xdata.set_gfid(keys::gfid_req, stat.gfid);
-    TRY_VOID(group_.wind(child, call, make));
-  }
-  Setattr dress{.loc = Loc::of(inode),
-                .stbuf = stat,
-                .valid = setattr_valid::mode | setattr_valid::uid | setattr_valid::gid};
-  TRY_VOID(group_.wind(child, call, dress));
-  return Void{};
-}
-
-/// The name is held, and the first child has something else there, or nothing.
-Result<Void> Stripe::remove_stray(const Call& caller, const Loc& loc, const Iatt& stat,
-                                  std::size_t child) {
-  Call call = as_root(caller);
-  log_.info("{}: removing what is left of <gfid:{}> on {}", describe(loc), stat.gfid.text(),
-            group_[child].xlator->name());
-  if (stat.is_dir())
-    TRY_VOID(group_.wind(child, call, Rmdir{.loc = loc, .xflags = 1}));
-  else
-    TRY_VOID(group_.wind(child, call, Unlink{.loc = loc}));
-  return Void{};
-}
-
 // --- New names ----------------------------------------------------------------------------------
 
 /// On the first child, then on the others. The name is held. When one fails, all is undone.
@@ -205,8 +134,13 @@ Result<Answers<F>> Stripe::make_everywhere(Call& call, const F& first, const Loc
     if (made || made.error() != Errno::exist) return made;
     Call root = as_root(call);
     TRY(const Lookup::Reply there, group_.wind(child, root, Lookup{.loc = name}));
-    if (there.stat.gfid == gfid && there.stat.is_dir()) return made;
-    TRY_VOID(remove_stray(call, name, there.stat, child));
+    if (there.stat.gfid != gfid) {
+      TRY_VOID(remove_stray(call, name, there.stat, child));
+    } else if constexpr (std::same_as<F, Mkdir>) {
+      return Mkdir::Reply{.stat = there.stat};
+    } else {
+      TRY_VOID(group_.wind(child, root, Unlink{.loc = name}));  // of the time before it moved away
+    }
     return group_.wind(child, own, request(child));
   };
   parallel(others(), [&](std::size_t child) {
@@ -283,6 +217,9 @@ Result<Mknod::Reply> Stripe::fop(Call& call, Mknod& op) {
   const Mknod first = request(0);
   TRY(Answers<Mknod> answers, make_everywhere<Mknod>(call, first, op.loc, request));
   Mknod::Reply reply = std::move(**answers[0]);
+  // A brick that has a piece of this gfid gives it one more name. Who moves the file here must not take it for empty.
+  for (const std::size_t child : others())
+    reply.stat.nlink = std::max(reply.stat.nlink, (*answers[child])->stat.nlink);
   TRY(FileState* const state, note(call, reply.stat, first.xdata));
   state->stat = reply.stat;
   return reply;
@@ -297,82 +234,87 @@ Result<Mkdir::Reply> Stripe::fop(Call& call, Mkdir& op) {
   return std::move(**answers[0]);
 }
 
-/// cost  3 round trips
+/// The first child comes last: a name that it alone had would lose its pieces with the file's other name. cost  4 round trips
 Result<Link::Reply> Stripe::fop(Call& call, Link& op) {
   TRY(const FileState* const state, state_of(call, op.from.inode));
   if (!state) return group_.wind(0, call, op);
   NameLock lock(*this, call);
   TRY_VOID(lock.take({op.to}));
-  TRY(Answers<Link> answers,
-      make_everywhere<Link>(call, op, op.to, [&](std::size_t) { return op; }));
-  Link::Reply reply = std::move(**answers[0]);
-  std::vector<const Iatt*> pieces = {&reply.stat};
+  TRY(const std::optional<Iatt> there, mend(call, op.to));
+  if (there) return group_.wind(0, call, op);  // which tells whether it was sent twice
+  Call root = as_root(call);
+  const Answers<Link> answers = group_.wind_all(others(), root, op);
+  const ChildSet lost = failed(answers);
+  Result<Link::Reply> reply = lost.empty() ? group_.wind(0, call, op) : *answers[lost.front()];
+  if (!reply) {
+    (void)mend(call, op.to);  // what is left is mended later
+    return reply;
+  }
+  std::vector<const Iatt*> pieces = {&reply->stat};
   for (const std::size_t child : others()) pieces.push_back(&(*answers[child])->stat);
-  reply.stat = merge(state->layout, pieces);
+  reply->stat = merge(state->layout, pieces);
   return reply;
 }
 
 // --- Names that go ------------------------------------------------------------------------------
 
-/// On the first child, then on those that have it.
+/// On the first child, then on the others. Their names are mended before: one may be all that a piece of another file has.
 template <class F>
 Result<typename F::Reply> Stripe::change_names(
     Call& call, const F& op, const std::vector<Loc>& names,
     const std::function<Result<Void>(std::size_t, const typename F::Reply&)>& follow) {
   NameLock lock(*this, call);
   TRY_VOID(lock.take(names));
+  for (const auto& mended : parallel(names, [&](const Loc& name) { return mend(call, name); }))
+    if (!mended) return std::unexpected(mended.error());
   Result<typename F::Reply> reply = group_.wind(0, call, op);
   if (!reply) return reply;
   parallel(others(), [&](std::size_t child) {
     const Result<Void> done = follow(child, *reply);
     if (!done && !is_absent(done.error().code))
-      log_.info("{}: {} failed on {}: {}; the next lookup mends it", describe(names.front()),
-                F::name, group_[child].xlator->name(), describe(done.error()));
+      log_.info("{}: {} failed on {}: {}; who wants the name next mends it",
+                describe(names.front()), F::name, group_[child].xlator->name(),
+                describe(done.error()));
     return Void{};
   });
   return reply;
 }
 
-/// cost  3 round trips
+/// cost  4 round trips
 Result<Unlink::Reply> Stripe::fop(Call& call, Unlink& op) {
   return change_names(call, op, {op.loc}, [&](std::size_t child, const auto&) -> Result<Void> {
     Call own = as_root(call);
-    TRY_VOID(group_.wind(child, own, op));
-    return Void{};
-  });
-}
-
-/// What other children have in a directory that is empty on the first one is left of files that are
-/// gone. cost  3 round trips
-Result<Rmdir::Reply> Stripe::fop(Call& call, Rmdir& op) {
-  return change_names(call, op, {op.loc}, [&](std::size_t child, const auto&) -> Result<Void> {
-    Call own = as_root(call);
-    Rmdir whole = op;
-    whole.xflags = 1;
-    TRY_VOID(group_.wind(child, own, whole));
+    TRY_VOID(group_.wind(child, own, Unlink{.loc = op.loc}));
     return Void{};
   });
 }
 
 /// cost  4 round trips
+Result<Rmdir::Reply> Stripe::fop(Call& call, Rmdir& op) {
+  return change_names(call, op, {op.loc}, [&](std::size_t child, const auto&) {
+    return remove_directory(call, op.loc, child);
+  });
+}
+
+/// cost  5 round trips
 Result<Rename::Reply> Stripe::fop(Call& call, Rename& op) {
-  TRY(Rename::Reply reply,
-      change_names(call, op, {op.from, op.to},
-                   [&](std::size_t child, const Rename::Reply& first) -> Result<Void> {
-                     Call own = as_root(call);
-                     // What has no pieces may replace a file that has.
-                     const bool has_pieces = first.stat.is_regular() || first.stat.is_dir();
-                     if (has_pieces) {
-                       const auto done = group_.wind(child, own, op);
-                       if (done || is_absent(done.error().code)) return Void{};
-                     }
-                     // Something else is left there.
-                     const Loc name = Loc::of(op.to.parent, op.to.name);
-                     TRY(const Lookup::Reply there, group_.wind(child, own, Lookup{.loc = name}));
-                     TRY_VOID(remove_stray(call, name, there.stat, child));
-                     if (has_pieces) TRY_VOID(group_.wind(child, own, op));
-                     return Void{};
-                   }));
+  const auto follow = [&](std::size_t child, const Rename::Reply& first) -> Result<Void> {
+    Call own = as_root(call);
+    const Loc name = Loc::of(op.to.parent, op.to.name);
+    if (!first.stat.is_regular() && !first.stat.is_dir()) {
+      // What has no pieces may replace a file that has.
+      TRY_VOID(group_.wind(child, own, Unlink{.loc = name}));
+      return Void{};
+    }
+    const Result<Rename::Reply> done = group_.wind(child, own, op);
+    if (done) return Void{};
+    if (done.error() != Errno::notempty && done.error() != Errno::exist)
+      return std::unexpected(done.error());
+    TRY_VOID(remove_directory(call, name, child));
+    TRY_VOID(group_.wind(child, own, op));
+    return Void{};
+  };
+  TRY(Rename::Reply reply, change_names(call, op, {op.from, op.to}, follow));
   if (reply.stat.is_regular()) {
     const InodePtr inode = inodes().intern(reply.stat);
     if (const FileState* state = inode->slots().get<FileState>(index())) {

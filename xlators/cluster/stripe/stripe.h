@@ -24,8 +24,8 @@ using cluster::succeeded;
 /// Promise  callers see one file. Nothing is kept twice: while a child is away, so is the group. The
 ///          first child says which names there are; what others lack, or have too much, is what a
 ///          client left that died, and is mended by the next lookup.
-/// Cost     one request to each child that a request concerns, at once; new and changed names 3 round
-///          trips.
+/// Cost     one request to each child that a request concerns, at once; new and changed names 3 to 5
+///          round trips.
 /// source   `spec/cluster.md` §6, docs/striping.md
 class Stripe final : public EveryFopXlator<Stripe> {
  public:
@@ -116,12 +116,15 @@ class Stripe final : public EveryFopXlator<Stripe> {
   std::invoke_result_t<Work> holding(const Call& call, const FdPtr& fd, const char* purpose,
                                      Work work);
 
+  // mend.cc
+  Loc aside(const Gfid& gfid) const;
+  Result<std::optional<Iatt>> mend(const Call& call, const Loc& loc);
+  Result<Void> bring(Call& call, const Loc& loc, const Lookup::Reply& first, std::size_t child);
+  Result<Void> remove_stray(const Call& call, const Loc& loc, const Iatt& stat, std::size_t child);
+  Result<Void> remove_directory(const Call& call, const Loc& loc, std::size_t child);
+
   // names.cc
   class NameLock;
-  Result<Void> mend(const Call& call, const Loc& loc, ChildSet children);
-  Result<Void> mend_one(const Call& call, const Loc& loc, const Iatt& stat, const Layout& layout,
-                        std::size_t child);
-  Result<Void> remove_stray(const Call& call, const Loc& loc, const Iatt& stat, std::size_t child);
   template <class F>
   Result<Answers<F>> make_everywhere(Call& call, const F& first, const Loc& loc,
                                      const std::function<F(std::size_t)>& request);

@@ -312,6 +312,37 @@ TEST_F(StripeTest, ARenameThatStoppedHalfWayLosesNothing) {
   });
 }
 
+TEST_F(StripeTest, NorDoesItWhenTheOldNameIsUsedBeforeAnybodyLooksAtTheNewOne) {
+  for (const std::string_view use : {"create", "rename", "symlink", "rmdir"})
+    with_volume([&] {
+      SimClient one = client();
+      const std::string text = pattern(7 * chunk);
+      Mkdir make{.loc = Loc::of(one.root(), "d"), .mode = 0755};
+      make.xdata.set_gfid(keys::gfid_req, lane->new_gfid());
+      const Loc old = Loc::of(one.inode(one.send(make)->stat), "old"),
+                first = Loc::of(one.root(), "f");
+      ASSERT_TRUE(one.write(create(one, "f"), 0, text));
+      ASSERT_TRUE(one.send(Rename{.from = first, .to = old}));
+      ASSERT_EQ(::rename(on(0, "d/old").c_str(), on(0, "new").c_str()), 0);
+      Dict fresh;
+      fresh.set_gfid(keys::gfid_req, lane->new_gfid());
+      if (use == "create") {
+        EXPECT_TRUE(one.send(Mknod{.loc = old, .mode = S_IFREG | 0644, .xdata = fresh}));
+      } else if (use == "rename") {
+        create(one, "f");
+        EXPECT_TRUE(one.send(Rename{.from = first, .to = old}));
+      } else if (use == "symlink") {
+        EXPECT_TRUE(one.send(Symlink{.loc = old, .linkname = "there", .xdata = fresh}));
+        EXPECT_TRUE(one.send(Unlink{.loc = old}));
+      } else {
+        EXPECT_TRUE(one.send(Rmdir{.loc = make.loc}));
+      }
+      SimClient two = client();
+      EXPECT_TRUE(read(two, open(two, "new")) == text) << use;
+      EXPECT_EQ(std::filesystem::hard_link_count(on(1, "new")), 2u) << "its name and its handle";
+    });
+}
+
 TEST_F(StripeTest, WhatIsLeftOfARemovedFileIsNoHarm) {
   with_volume([&] {
     SimClient one = client();
