@@ -50,8 +50,8 @@ Result<typename F::Reply> Disperse::change_attributes(Call& call, F& op) {
     return std::unexpected(error);
   }
   TRY_VOID(tenure->confirm(done, ChangeType::metadata));
-  typename F::Reply reply =
-      std::move(**answers[group_.choose_one(done & tenure->members(), inode->gfid())]);
+  // Not by who is a member now: all connections may have been lost since they answered.
+  typename F::Reply reply = std::move(**answers[group_.choose_one(done, inode->gfid())]);
   show_file(group_, reply, tenure->size());
   return reply;
 }

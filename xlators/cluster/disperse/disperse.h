@@ -94,6 +94,8 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   template <EntryWrite F>
   Result<typename F::Reply> change_names(Call& call, F& op);
   template <EntryWrite F>
+  Result<typename F::Reply> lock_and_change(Call& call, F& op, bool& is_sent);
+  template <EntryWrite F>
   Answers<F> send(ChildSet targets, Call& call, F& op);
   // attributes.cc
   template <AttributeChange F>

@@ -92,6 +92,9 @@ Result<Healed> Healer::heal_all(Call& call, const InodePtr& inode) {
     if (!found.lacking.empty()) return Healed::undone;
     return std::unexpected(group_.telling(found.answers));
   }
+  // A linkto file in the place of a symbolic link, or the reverse, goes with its name.
+  for (const std::size_t child : found.having)
+    if ((*found.answers[child])->stat.type() != found.type) return Healed::undone;
   if (!needs_heal(found)) return Healed::clean;
   // Who lacks a file gets it with its name first; the others have the same.
   const bool is_alike = found.alike == found.having && !found.differs_in_access;

@@ -107,6 +107,7 @@ class Healer final : public HealWork {
   Holders find_holders(Call& call, const Tenure& tenure, const InodePtr& object,
                        const Answers<Lookup>& answers, ChildSet same);
   std::optional<bool> is_whole(const Call& call, const InodePtr& file, const Holders& holders);
+  Result<bool> drop_stand_in(Call& call, std::size_t child, const Iatt& right);
   Result<Void> remove_unmade(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
   Result<Void> make(Call& call, std::size_t child, const Loc& place, std::size_t source,
                     const Lookup::Reply& right, ChildSet having);

@@ -42,6 +42,7 @@ Result<Healer::OddNames> Healer::odd_names(Call& call, const InodePtr& directory
   constexpr std::uint32_t bytes = 131072;
   struct Seen {
     std::set<Gfid> gfids;
+    std::set<std::uint32_t> types;
     std::size_t count = 0;
   };
   std::map<std::string, Seen> names;
@@ -56,6 +57,7 @@ Result<Healer::OddNames> Healer::odd_names(Call& call, const InodePtr& directory
         Seen& seen = names[entry.name];
         ++seen.count;
         seen.gfids.insert(entry.stat.gfid);
+        seen.types.insert(entry.stat.type());
       }
       at_end = reply.at_end || reply.entries.empty();
     }
@@ -64,7 +66,8 @@ Result<Healer::OddNames> Healer::odd_names(Call& call, const InodePtr& directory
   for (const Result<Void>& one : listed) TRY_VOID(one);
   std::erase_if(names, [&](const auto& entry) {
     const Seen& seen = entry.second;
-    return seen.count == bricks.size() && seen.gfids.size() == 1 && !seen.gfids.begin()->is_null();
+    return seen.count == bricks.size() && seen.gfids.size() == 1 && seen.types.size() == 1 &&
+           !seen.gfids.begin()->is_null();
   });
   std::map<Gfid, std::size_t> uses;
   for (const auto& [name, seen] : names)
@@ -197,7 +200,7 @@ Result<Healed> Healer::settle_name(Call& call, const Tenure& tenure, const Loc& 
   bool is_kept = false;
   // Where a rename was cut short, what it was to replace may be lost already: then the other one has the name.
   while (!is_kept && !candidates.empty()) {
-    same = most_alike(candidates, [&](std::size_t child) { return stat(child).gfid; });
+    same = most_alike(candidates, [&](std::size_t child) { return identity_of(stat(child)); });
     candidates -= same;
     is_kept = true;
     if (same == members) break;
@@ -232,12 +235,30 @@ Result<Healed> Healer::settle_name(Call& call, const Tenure& tenure, const Loc& 
   }
   ChildSet with_object;
   for (const std::size_t child : having)
-    if (stat(child).gfid == stat(same.front()).gfid) with_object.add(child);
+    if (identity_of(stat(child)) == identity_of(stat(same.front()))) with_object.add(child);
+  Healed outcome = Healed::clean;
   for (const std::size_t child : tenure.locked() - with_object) {
     if (having.contains(child)) TRY_VOID(anonymous_.remove(call, child, place, stat(child)));
-    TRY_VOID(make(call, child, place, same.front(), **answers[same.front()], with_object));
+    TRY(const bool has_room, drop_stand_in(call, child, stat(same.front())));
+    if (has_room)
+      TRY_VOID(make(call, child, place, same.front(), **answers[same.front()], with_object));
+    outcome = worse(outcome, has_room ? Healed::healed : Healed::undone);
   }
-  return with_object == tenure.locked() ? Healed::clean : Healed::healed;
+  return outcome;
+}
+
+/// A symbolic link, a device or a pipe and its linkto file have one gfid, and the one may have taken the other's place while the child was away.
+/// False: it has the wrong one by other names still, which are settled first. cost  0 for other objects, else 1 to 4 round trips. Suspends.
+Result<bool> Healer::drop_stand_in(Call& call, std::size_t child, const Iatt& right) {
+  if (right.is_dir() || (right.is_regular() && !is_linkto(right))) return true;
+  const auto is_in_the_way = [&] {
+    const auto there =
+        group_.wind(child, call, Lookup{.loc = Loc::of(group_.inodes().intern(right))});
+    return there && there->stat.type() != right.type();
+  };
+  if (!is_in_the_way()) return true;
+  TRY_VOID(anonymous_.drop(call, child, right.gfid));
+  return !is_in_the_way();
 }
 
 /// A creation was cut short before the object got its gfid, so that nobody was told of it. Things that somebody has put

@@ -13,7 +13,8 @@ namespace {
 
 /// Of those that have an object, the ones that have the same as most.
 ChildSet alike(const Answers<Lookup>& answers, ChildSet having) {
-  return most_alike(having, [&](std::size_t child) { return (*answers[child])->stat.gfid; });
+  return most_alike(having,
+                    [&](std::size_t child) { return identity_of((*answers[child])->stat); });
 }
 
 /// Of as many as are needed, one at least has every change that was answered.
@@ -275,8 +276,9 @@ Result<Lookup::Reply> Disperse::unify(Call& call, const Lookup& op, Answers<Look
   const bool differ = !lacking.empty() || alike(answers, having) != having;
   if (differ && op.loc.is_named() && op.loc.parent) {
     TRY(having, believe(call, op, answers));
-  } else if (!group_.is_enough(having)) {
-    return std::unexpected(group_.telling(answers));
+  } else {
+    if (differ) having = alike(answers, having);
+    if (!group_.is_enough(having)) return std::unexpected(group_.telling(answers));
   }
   const Iatt& first = (*answers[having.front()])->stat;
   if (op.loc.inode && op.loc.gfid() != first.gfid) {

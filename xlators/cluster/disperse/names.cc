@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <functional>
 
+#include "rpc/rename_keys.h"
 #include "rpc/victim_keys.h"
 #include "xlators/cluster/disperse/disperse.h"
 #include "xlators/cluster/group/effects.h"
@@ -116,11 +117,21 @@ Answers<F> Disperse::send(ChildSet targets, Call& call, F& op) {
   return to_all();
 }
 
+/// Distribute must know whether a rename that failed may have been carried out all the same.
+template <EntryWrite F>
+Result<typename F::Reply> Disperse::change_names(Call& call, F& op) {
+  bool is_sent = false;
+  Result<typename F::Reply> reply = lock_and_change(call, op, is_sent);
+  if constexpr (std::same_as<F, Rename>)
+    if (!reply && !is_sent) reply.error().xdata.set_int(rename_keys::not_sent, 1);
+  return reply;
+}
+
 /// A new file comes with the lock and the mark that its first write needs.
 /// cost  under tenures of the directories 1 round trip; while a brick is away 1 more for the first
 ///       change; 1 more to remove a name while something waits for heal; 1 more for the attributes of a file that was there before. Suspends.
 template <EntryWrite F>
-Result<typename F::Reply> Disperse::change_names(Call& call, F& op) {
+Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_sent) {
   if (!names_objects(op)) return raise(Errno::inval, "the request names no object");
   Shield shield;
   const std::vector<Held> held = directories_of(op);
@@ -157,6 +168,7 @@ Result<typename F::Reply> Disperse::change_names(Call& call, F& op) {
   if (removes_known_directory(op)) request.xdata.set_int(victim_keys::is_locked, 1);
   TenurePtr of_new_file;
   if constexpr (std::same_as<F, Create>) of_new_file = tenures_.begin_with(request, targets, call);
+  is_sent = true;
   Answers<F> answers = send(targets, call, request);
   if constexpr (std::same_as<F, Create>)
     if (of_new_file && of_new_file->take(answers, op)) tenures_.keep_new(of_new_file);

@@ -193,6 +193,50 @@ TEST_F(DisperseTest, AFileThatIsWrittenTellsXattrsWithItsAttributes) {
   }));
 }
 
+TEST_F(DisperseTest, AllConnectionsMayGoJustWhenAllBricksHaveAnswered) {
+  REQUIRE_BRICKS(simulate(6, four_and_two, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    make_file(client, "f", "text");
+    Setxattr set{.loc = Loc::of(client.inode(client.lookup("f")->stat))};
+    set.dict.set_bytes(DictKey("user.x"), "value");
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      SimGroup::gate(*graph, brick).after = [&group, brick](std::string_view fop) {
+        if (fop != "setxattr") return Errno::ok;
+        group.network.cut(SimGroup::host(brick));
+        this_fiber::sleep_for(100ms);
+        return Errno::ok;
+      };
+    EXPECT_TRUE(client.send(set));
+    graph->stop();
+  }));
+}
+
+/// A symbolic link that moves to a subvolume takes the place of its linkto file there, by the same gfid.
+TEST_F(DisperseTest, ABrickThatWasAwayGetsALinkForItsLinktoFile) {
+  REQUIRE_BRICKS(simulate(6, four_and_two, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    const Loc name = Loc::of(client.root(), "link");
+    Dict xdata;
+    xdata.set_gfid(keys::gfid_req, graph->lane().new_gfid());
+    ASSERT_TRUE(client.send(Mknod{.loc = name, .mode = S_IFREG | S_ISVTX, .xdata = xdata}));
+    group.stop(0);
+    this_fiber::sleep_for(1s);
+    ASSERT_TRUE(client.send(Unlink{.loc = name}));
+    ASSERT_TRUE(client.send(Symlink{.loc = name, .linkname = "there", .xdata = xdata}));
+    group.start(0);
+    settle();
+    EXPECT_TRUE(client.lookup("link")->stat.is_link());
+    heal_all(group);
+    EXPECT_TRUE(std::filesystem::is_symlink(group.path(0) + "/link"));
+    EXPECT_TRUE(index_of(group.path(1)).empty());
+    graph->stop();
+  }));
+}
+
 TEST_F(DisperseTest, WhatHealMakesHasTheTimesOfTheOthers) {
   SimGroup::Plan plan = four_and_two;
   plan.has_times = true;
