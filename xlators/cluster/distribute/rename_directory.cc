@@ -74,10 +74,12 @@ Result<Rename::Reply> Distribute::rename_directory(Call& call, Rename& op) {
   if (failure) {
     const bool is_unsure = may_have_happened(*failure);
     bool is_undone = true;
-    if (!is_unsure || moved.size() + 1 < all_.size())
-      is_undone = rename_back(call, op, moved, victim, victim_xattrs);
+    const bool goes_on = is_unsure && moved.size() + 1 == all_.size();
+    if (!goes_on) is_undone = rename_back(call, op, moved, victim, victim_xattrs);
     if (is_unsure || !is_undone)
       later(call, all_, [=, this, gfid = source->stat.gfid](Call& own) -> Result<Void> {
+        // Clients may be using the new name by now.
+        if (goes_on) TRY_VOID(heal_if_there(own, new_name, gfid));
         TRY_VOID(heal_if_there(own, old_name, gfid));
         return victim ? heal_if_there(own, new_name, victim->stat.gfid) : Void{};
       });

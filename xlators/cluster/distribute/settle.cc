@@ -85,7 +85,14 @@ Result<Place> Distribute::settle_once(Call& call, const Loc& loc, Child hashed, 
   }
   if (place.exists() && place.cached != hashed && !place.has_linkto &&
       (answers[hashed] || is_absent(answers[hashed].error().code))) {
-    TRY_VOID(make_linkto(call, loc, hashed, *place.cached, place.stat));
+    TRY(const Iatt made, make_linkto(call, loc, hashed, *place.cached, place.stat));
+    // It has joined the linkto file of another name, which may point to where the data was, or by a name that the subvolume had.
+    if (made.nlink > 1 && looks_like_linkto(made)) {
+      Call own = as_root(call);
+      Setxattr point{.loc = Loc::of(inodes().intern(made))};
+      point.dict.set_text(DictKey(xattrs_.linkto), child_name(*place.cached));
+      TRY_VOID(at(hashed, own, point));
+    }
     place.has_linkto = true;
     log_.info("{}: made the linkto file on {} to {}", describe(loc), child_name(hashed),
               child_name(*place.cached));
