@@ -18,6 +18,8 @@ std::uint64_t within(const Part& part, std::uint64_t file_size) {
   return part.start >= file_size ? 0 : std::min(part.size, file_size - part.start);
 }
 
+bool tells_of_move(std::uint32_t mode) { return (mode & S_ISVTX) && (mode & S_ISGID); }
+
 }  // namespace
 
 /// The file's mode after a request whose pieces told these. Distribute sees by it that the file moves or has moved, so it is never
@@ -26,9 +28,8 @@ std::uint64_t within(const Part& part, std::uint64_t file_size) {
 Result<std::uint32_t> Stripe::mode_after(const Call& caller, const FdPtr& fd,
                                          const FileState& state,
                                          const std::vector<std::uint32_t>& of_pieces) {
-  constexpr std::uint32_t moves = S_ISVTX | S_ISGID;
   for (const std::uint32_t mode : of_pieces)
-    if ((mode & moves) == moves) return mode;
+    if (tells_of_move(mode)) return mode;
   const std::uint32_t known = state.stat.mode;
   const bool is_as_known =
       std::ranges::all_of(of_pieces, [&](std::uint32_t mode) { return mode == known; });
@@ -129,8 +130,9 @@ Result<Read::Reply> Stripe::fop(Call& call, Read& op) {
   }
   std::vector<std::uint32_t> modes;
   for (const Piece& piece : pieces) modes.push_back(piece.mode);
-  // The size may have been that of what a move has left.
+  // The size may have been that of what a move has left. Only that counts for a read, not that the file was moving before.
   if (size != end) modes.push_back(state->stat.mode);
+  std::erase_if(modes, tells_of_move);
   TRY(const std::uint32_t mode, mode_after(call, op.fd, *state, modes));
   Read::Reply reply{.stat = state->stat, .at_end = end > size};
   reply.stat.mode = mode;

@@ -144,8 +144,7 @@ Result<Stripe::FileState*> Stripe::note(const Call& caller, const Iatt& stat, co
   }
   if (!layout || layout->count != group_.size())
     return raise(Errno::io, fmt::format("<gfid:{}> has no valid xattrs trusted.{}.stripe-size and "
-                                        "-count for a stripe of {}; restore "
-                                        "them on its bricks",
+                                        "-count for a stripe of {}; restore them on its bricks",
                                         stat.gfid.text(), name(), group_.size()));
   FileState& state = inode->slots().get_or_make<FileState>(index());
   state.layout = *layout;
