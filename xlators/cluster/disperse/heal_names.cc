@@ -330,6 +330,7 @@ Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::
   } else if (is_there) {
     TRY_VOID(group_.wind(child, call, Link{.from = known, .to = place}));
   } else {
+    TRY_VOID(add_linkto(group_, call, source, stat, xdata));
     TRY_VOID(group_.wind(
         child, call,
         Mknod{.loc = place, .dev = stat.device(), .mode = stat.mode, .xdata = std::move(xdata)}));

@@ -102,4 +102,14 @@ void copy_times(ChildGroup& group, Call& call, const InodePtr& inode, std::size_
   (void)group.wind_all(on, call, exactly);
 }
 
+Result<Void> add_linkto(ChildGroup& group, Call& call, std::size_t source, const Iatt& stat,
+                        Dict& xdata) {
+  if ((stat.mode & 07777) != S_ISVTX) return Void{};
+  TRY(const Getxattr::Reply found,
+      group.wind(source, call, Getxattr{.loc = Loc::of(group.inodes().intern(stat))}));
+  for (const auto& [key, value] : found.dict)
+    if (key.text().ends_with(".linkto")) xdata.set(key, value);
+  return Void{};
+}
+
 }  // namespace ashlar::cluster

@@ -193,7 +193,6 @@ class Healer final : public HealWork {
   Dict first_counters(std::size_t child, const Inspection& found, ChildSet having) const;
   Result<Void> make(Call& call, std::size_t child, const Loc& place, std::size_t source,
                     const Iatt& stat, bool is_there, Dict xdata);
-  Result<Void> add_linkto(Call& call, std::size_t source, const Iatt& stat, Dict& xdata);
 
   Group& group_;
   EagerLocks& locks_;

@@ -1,4 +1,5 @@
 // Healing one name of a directory: made, removed or replaced. source  spec/cluster.md §3.9
+#include "xlators/cluster/group/copy_attributes.h"
 #include "xlators/cluster/replicate/heal.h"
 
 namespace ashlar::replicate {
@@ -290,22 +291,11 @@ Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::
   } else {
     // The brick makes another name of the object, should it have it already.
     xdata.set_int(keys::internal_fop, 1);
-    if (!is_there) TRY_VOID(add_linkto(call, source, stat, xdata));
+    if (!is_there) TRY_VOID(add_linkto(group_, call, source, stat, xdata));
     const Mknod mknod{
         .loc = place, .dev = stat.device(), .mode = stat.mode, .xdata = std::move(xdata)};
     TRY_VOID(group_.wind(child, call, mknod));
   }
-  return Void{};
-}
-
-/// Distribute knows a linkto file by its mode and an xattr: one that got the xattr later, with the
-/// others, would be listed as a file until then. Suspends; cost 1 round trip for such a mode
-Result<Void> Healer::add_linkto(Call& call, std::size_t source, const Iatt& stat, Dict& xdata) {
-  if ((stat.mode & 07777) != S_ISVTX) return Void{};
-  TRY(const Getxattr::Reply found,
-      group_.wind(source, call, Getxattr{.loc = Loc::of(group_.inodes().intern(stat))}));
-  for (const auto& [key, value] : found.dict)
-    if (key.text().ends_with(".linkto")) xdata.set(key, value);
   return Void{};
 }
 

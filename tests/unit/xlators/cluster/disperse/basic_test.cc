@@ -237,6 +237,31 @@ TEST_F(DisperseTest, ABrickThatWasAwayGetsALinkForItsLinktoFile) {
   }));
 }
 
+TEST_F(DisperseTest, ALinktoFileThatHealMakesIsOneAtOnce) {
+  REQUIRE_BRICKS(simulate(6, four_and_two, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    group.stop(0);
+    this_fiber::sleep_for(1s);
+    Mknod make{.loc = Loc::of(client.root(), "f"), .mode = S_IFREG | S_ISVTX};
+    make.xdata.set_gfid(keys::gfid_req, graph->lane().new_gfid());
+    make.xdata.set_text(keys::dht_linkto, "vol-disperse-1");
+    ASSERT_TRUE(client.send(make));
+    group.start(0);
+    settle();
+    std::string at_first;
+    SimGroup::gate(*graph, 0).after = [&](std::string_view fop) {
+      if (fop == "mknod") at_first = xattr_of(group.path(0) + "/f", "trusted.glusterfs.dht.linkto");
+      return Errno::ok;
+    };
+    EXPECT_TRUE(client.lookup("f"));
+    settle();
+    EXPECT_NE(at_first, "");
+    graph->stop();
+  }));
+}
+
 TEST_F(DisperseTest, WhatHealMakesHasTheTimesOfTheOthers) {
   SimGroup::Plan plan = four_and_two;
   plan.has_times = true;
