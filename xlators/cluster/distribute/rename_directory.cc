@@ -78,8 +78,8 @@ Result<Rename::Reply> Distribute::rename_directory(Call& call, Rename& op) {
     if (!goes_on) is_undone = rename_back(call, op, moved, victim, victim_xattrs);
     if (is_unsure || !is_undone)
       later(call, all_, [=, this, gfid = source->stat.gfid](Call& own) -> Result<Void> {
-        // Clients may be using the new name by now.
-        if (goes_on) TRY_VOID(heal_if_there(own, new_name, gfid));
+        // Clients may be using the new name by now. Where something else has that, the old one counts.
+        if (goes_on && !victim) (void)heal_if_there(own, new_name, gfid);
         TRY_VOID(heal_if_there(own, old_name, gfid));
         return victim ? heal_if_there(own, new_name, victim->stat.gfid) : Void{};
       });
