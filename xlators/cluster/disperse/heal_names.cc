@@ -251,14 +251,17 @@ Result<Healed> Healer::settle_name(Call& call, const Tenure& tenure, const Loc& 
 /// False: it has the wrong one by other names still, which are settled first. cost  0 for other objects, else 1 to 4 round trips. Suspends.
 Result<bool> Healer::drop_stand_in(Call& call, std::size_t child, const Iatt& right) {
   if (right.is_dir() || (right.is_regular() && !is_linkto(right))) return true;
-  const auto is_in_the_way = [&] {
+  const auto has_room = [&]() -> Result<bool> {
     const auto there =
         group_.wind(child, call, Lookup{.loc = Loc::of(group_.inodes().intern(right))});
-    return there && there->stat.type() != right.type();
+    if (there) return there->stat.type() == right.type();
+    if (there.error() == Errno::noent || there.error() == Errno::stale) return true;
+    return std::unexpected(there.error());
   };
-  if (!is_in_the_way()) return true;
+  TRY(const bool had_room, has_room());
+  if (had_room) return true;
   TRY_VOID(anonymous_.drop(call, child, right.gfid));
-  return !is_in_the_way();
+  return has_room();
 }
 
 /// A creation was cut short before the object got its gfid, so that nobody was told of it. Things that somebody has put

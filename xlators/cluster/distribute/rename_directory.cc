@@ -79,7 +79,10 @@ Result<Rename::Reply> Distribute::rename_directory(Call& call, Rename& op) {
     if (is_unsure || !is_undone)
       later(call, all_, [=, this, gfid = source->stat.gfid](Call& own) -> Result<Void> {
         // Clients may be using the new name by now. Where something else has that, the old one counts.
-        if (goes_on && !victim) (void)heal_if_there(own, new_name, gfid);
+        if (goes_on && !victim)
+          if (const Result<Void> finished = heal_if_there(own, new_name, gfid); !finished)
+            log_.info("{}: its rename cannot be finished: {}", describe(new_name),
+                      describe(finished.error()));
         TRY_VOID(heal_if_there(own, old_name, gfid));
         return victim ? heal_if_there(own, new_name, victim->stat.gfid) : Void{};
       });
