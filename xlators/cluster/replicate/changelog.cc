@@ -64,6 +64,13 @@ ChildSet accused(const Witnesses& witnesses, ChangeType type) {
   return accused;
 }
 
+ChildSet self_accused(const Witnesses& witnesses, ChangeType type) {
+  ChildSet children;
+  for (const std::size_t child : present_in(witnesses))
+    if (witnesses[child]->pending[child][type] != 0) children.add(child);
+  return children;
+}
+
 ChildSet present_in(const Witnesses& witnesses) {
   ChildSet present;
   for (std::size_t child = 0; child < witnesses.size(); ++child)
@@ -99,11 +106,10 @@ struct Matrix {
   std::array<std::array<std::uint32_t, children_max>, children_max> blame{};
   ChildSet self_accused;
 
-  Matrix(const Witnesses& witnesses, ChangeType type) : size(witnesses.size()) {
-    for (std::size_t i = 0; i < size; ++i) {
+  Matrix(const Witnesses& witnesses, ChangeType type)
+      : size(witnesses.size()), self_accused(replicate::self_accused(witnesses, type)) {
+    for (std::size_t i = 0; i < size; ++i)
       for (std::size_t j = 0; j < size; ++j) blame[i][j] = witnesses[i]->pending[j][type];
-      if (blame[i][i] != 0) self_accused.add(i);
-    }
   }
   /// By children that do not accuse themselves.
   ChildSet accusers_of(std::size_t j) const {
@@ -131,6 +137,18 @@ struct Matrix {
     return false;
   }
 };
+
+/// `sources` are blamed by a minority only. But a new copy may stand in the place of one whose word would have made that a quorum. Where
+/// this leaves a choice, those stay that no lost word can speak against; none is a split brain, in which no copy is overwritten.
+ChildSet despite_lost_words(const Matrix& matrix, const Quorum& quorum, ChildSet sources,
+                            ChildSet useful) {
+  const ChildSet rivals = useful - matrix.self_accused;
+  if (rivals.size() < 2) return sources;
+  ChildSet doubtful;
+  for (const std::size_t i : rivals)
+    if (quorum.is_met(matrix.accusers_of(i) | matrix.self_accused)) doubtful.add(i);
+  return doubtful == rivals ? ChildSet() : sources - doubtful;
+}
 
 }  // namespace
 
@@ -174,6 +192,8 @@ std::optional<Direction> find_direction(const Witnesses& witnesses, ChangeType t
     if ((useful() - matrix.self_accused).empty())
       for (const std::size_t i : locked)
         if (!lacks_some(matrix.accusers_of(i))) direction.sources.add(i);
+    if (type != ChangeType::entry)
+      direction.sources = despite_lost_words(matrix, quorum, direction.sources, useful());
     direction.sinks = locked - direction.sources;
   }
   return direction;

@@ -67,6 +67,8 @@ using Witnesses = std::vector<std::optional<Witness>>;
 
 /// Children whom anybody, themselves included, blames in the word `type`.
 ChildSet accused(const Witnesses& witnesses, ChangeType type);
+/// Children that blame themselves in the word `type`: heal has made their copies, or is copying.
+ChildSet self_accused(const Witnesses& witnesses, ChangeType type);
 /// Children that have a say in it.
 ChildSet present_in(const Witnesses& witnesses);
 /// True when some counter, pending or dirty, is not zero.

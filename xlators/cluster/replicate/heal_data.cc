@@ -115,7 +115,8 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
   if (plan.sources.empty()) {
     const auto winner = plan.all_empty() ? std::optional<std::size_t>(0)
                                          : pick_winner(group_.options().favorite_child, request,
-                                                       plan.seen, group_.all() - group_.arbiters());
+                                                       plan.seen, group_.all() - group_.arbiters(),
+                                                       self_accused(plan.before, ChangeType::data));
     outcome = Healed::split_brain;
     if (!winner) return std::nullopt;
     if (!decide_for(call, inode, *winner, plan)) return std::nullopt;

@@ -1,6 +1,4 @@
 // Healing owner, mode and xattrs of an object. source  spec/cluster.md §3.9
-#include <ranges>
-
 #include "xlators/cluster/group/copy_attributes.h"
 #include "xlators/cluster/replicate/heal.h"
 
@@ -65,15 +63,18 @@ std::optional<Healer::Plan> Healer::plan_metadata(Call& call, const InodePtr& in
             .sinks = {},
             .healed = {}};
   if (plan.sources.empty()) {
-    const bool all_alike = std::ranges::all_of(
-        std::views::iota(std::size_t{1}, group_.size()),
-        [&](std::size_t child) { return have_same_attributes(reply(0), reply(child)); });
+    const ChildSet unfinished = self_accused(found.witnesses, ChangeType::metadata);
+    const ChildSet rivals = unfinished == group_.all() ? unfinished : group_.all() - unfinished;
+    bool all_alike = true;
+    for (const std::size_t child : rivals)
+      all_alike = all_alike && have_same_attributes(reply(rivals.front()), reply(child));
     std::optional<std::size_t> winner;
-    if (all_alike || group_.options().forced_metadata_heal) winner = 0;
+    if (all_alike || group_.options().forced_metadata_heal) winner = rivals.front();
     // Sizes and times of data say nothing of attributes.
     const bool may_ask = request.op == HealOp::none || request.op == HealOp::source_brick;
     if (!winner && may_ask)
-      winner = pick_winner(group_.options().favorite_child, request, found.seen, group_.all());
+      winner = pick_winner(group_.options().favorite_child, request, found.seen, group_.all(),
+                           unfinished);
     outcome = Healed::split_brain;
     if (!winner) return std::nullopt;
     if (!absolve(call, inode, ChangeType::metadata, *winner, found.witnesses)) return std::nullopt;

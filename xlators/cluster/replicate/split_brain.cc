@@ -75,7 +75,9 @@ HealRequest HealRequest::read(const Group& group, const Dict& xdata) {
 }
 
 std::optional<std::size_t> pick_winner(std::string_view policy, const HealRequest& request,
-                                       const SeenByAll& seen, ChildSet copies) {
+                                       const SeenByAll& seen, ChildSet copies,
+                                       ChildSet unfinished) {
+  if (request.op != HealOp::source_brick) copies -= unfinished;
   if (request.op != HealOp::none || policy != "majority")
     return pick(policy, request, seen, copies);
   return majority(seen, copies, [](const Iatt& a, const Iatt& b) {

@@ -19,9 +19,9 @@ struct HealRequest {
 };
 
 /// The copy that wins by cluster.favorite-child-policy or by the request; empty: no decision, as on
-/// a tie. All of `copies` were seen. source  `spec/cluster.md` §3.11
+/// a tie. All of `copies` were seen; of `unfinished` ones, only one that is named wins. source  `spec/cluster.md` §3.11
 std::optional<std::size_t> pick_winner(std::string_view policy, const HealRequest& request,
-                                       const SeenByAll& seen, ChildSet copies);
+                                       const SeenByAll& seen, ChildSet copies, ChildSet unfinished);
 /// The same for objects of different gfid under one name; `majority` counts gfids then.
 std::optional<std::size_t> pick_object(std::string_view policy, const HealRequest& request,
                                        const SeenByAll& seen, ChildSet copies);

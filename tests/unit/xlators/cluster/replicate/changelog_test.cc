@@ -7,6 +7,7 @@
 
 #include "xlators/cluster/replicate/good_copies.h"
 #include "xlators/cluster/replicate/quorum.h"
+#include "xlators/cluster/replicate/split_brain.h"
 
 namespace ashlar::replicate {
 namespace {
@@ -238,6 +239,19 @@ TEST(Direction, WhatHealHasJustMadeIsNoSourceWhereAnotherOneIs) {
             "012");
 }
 
+/// The third copy is new, and the one that it stands for may have blamed either.
+TEST(Direction, TwoThatBlameEachOtherBesideANewCopyAreASplitBrain) {
+  const ChildSet all = ChildSet::first_of(3);
+  const Quorum most = *Quorum::make("auto", 0, 3);
+  for (const ChangeType type : {ChangeType::data, ChangeType::metadata, ChangeType::entry}) {
+    const auto nobody_knows = witnesses_of({{0, 1, 1, 0}, {1, 0, 1, 0}, {0, 0, 1, 0}}, type);
+    EXPECT_EQ(text(find_direction(nobody_knows, type, all, most)->sources),
+              type == ChangeType::entry ? "01" : "");
+    const auto it_was_told = witnesses_of({{0, 1, 1, 0}, {1, 0, 1, 0}, {1, 0, 1, 0}}, type);
+    EXPECT_EQ(text(find_direction(it_was_told, type, all, most)->sources), "1");
+  }
+}
+
 TEST(Direction, IsUnknownWhileSomebodyIsSilent) {
   Witnesses witnesses = witnesses_of({{0, 0, 0}, {0, 0, 0}}, ChangeType::data);
   witnesses[1].reset();
@@ -330,6 +344,16 @@ TEST(Readable, IsNobodyInSplitBrain) {
   seen[1]->witness.pending[0] = Counter::of(ChangeType::data, 1);
   EXPECT_TRUE(assess(seen, {}).data.empty());
   EXPECT_EQ(text(assess(seen, {}).metadata), "01");
+}
+
+TEST(Winner, IsNoCopyThatHealHasJustMadeUnlessItIsNamed) {
+  SeenByAll seen = {file_of(5), file_of(5), file_of(0)};
+  for (std::size_t child = 0; child < seen.size(); ++child)
+    seen[child]->stat.mtime.sec = static_cast<std::int64_t>(child);
+  const ChildSet all = ChildSet::first_of(3), made = ChildSet::of(2);
+  EXPECT_EQ(pick_winner("mtime", {}, seen, all, made), 1u);
+  EXPECT_EQ(pick_winner("none", {.op = HealOp::latest_mtime}, seen, all, made), 1u);
+  EXPECT_EQ(pick_winner("none", {.op = HealOp::source_brick, .child = 2}, seen, all, made), 2u);
 }
 
 TEST(Readable, IgnoresDirty) {

@@ -463,6 +463,77 @@ TEST_F(HealWhileAwayTest, ANewBrickGivesNothingToOneThatDoesNotKnowOfIt) {
   }));
 }
 
+/// Brick 0 still blames brick 1, which was healed without it; only 1 and 2 have the last changes; the disk of 2 is lost.
+void lose_the_deciding_word(SimGroup& group, Graph& graph) {
+  GroupClient client(graph, 1);
+  this_fiber::sleep_for(1s);
+  const auto change = [&](const char* content, std::uint32_t mode, std::uint32_t other_mode) {
+    ASSERT_TRUE(client.write(open_file(client, "data"), 0, content));
+    const FdPtr fd = open_file(client, "data");
+    ASSERT_TRUE(client.send(Ftruncate{.fd = fd, .offset = std::string_view(content).size()}));
+    for (const auto& [name, bits] : {std::pair("mode", mode), std::pair("alike", other_mode)}) {
+      Setattr chmod{.loc = Loc::of(client.inode(client.lookup(name)->stat)),
+                    .valid = setattr_valid::mode};
+      chmod.stbuf.mode = S_IFREG | bits;
+      ASSERT_TRUE(client.send(chmod));
+    }
+  };
+  for (const char* name : {"data", "mode", "alike"}) make_file(client, client.root(), name, "old");
+  this_fiber::sleep_for(3s);
+  group.stop(1);
+  change("longer, and older", 0640, 0600);
+  this_fiber::sleep_for(3s);
+  group.stop(0);
+  group.start(1);
+  GroupTest::settle();
+  auto daemon = HealWhileAwayTest::start_daemon(group);
+  this_fiber::sleep_for(20s);
+  daemon->stop();
+  change("last", 0600, 0600);
+  this_fiber::sleep_for(3s);
+  group.stop(2);
+  empty_brick(group.path(2));
+  group.start(2);
+  group.start(0);
+  GroupTest::settle();
+  GroupClient helper(graph, static_cast<std::uint64_t>(pids::add_replica_mount));
+  Setxattr mark{.loc = Loc::of(client.root())};
+  mark.dict.set_text(DictKey("trusted.replace-brick"), SimGroup::child(2));
+  ASSERT_TRUE(helper.send(mark));
+}
+
+TEST_F(HealWhileAwayTest, TheOperatorDecidesWhereANewBrickCannotTellWhichBlameIsALeftover) {
+  REQUIRE_BRICKS(simulate(1, {}, [&](SimGroup& group) {
+    auto graph = group.start_client();
+    lose_the_deciding_word(group, *graph);
+    auto daemon = start_daemon(group);
+    this_fiber::sleep_for(30s);
+    GroupClient client(*graph, 1);
+    const auto ask = [&](const char* name, Getxattr question) {
+      question.loc = Loc::of(client.inode(client.lookup(name)->stat));
+      const auto answer = client.send(question);
+      return answer ? answer->dict : Dict();
+    };
+    EXPECT_EQ(client.content("data").value_or("unreadable"), "unreadable");
+    EXPECT_EQ(ask("alike", {.name_ = "glusterfs.heal-info"}).get_text("heal-info"), "no-heal");
+    for (const char* name : {"data", "mode"}) {
+      EXPECT_EQ(ask(name, {.name_ = "glusterfs.heal-info"}).get_text("heal-info"),
+                "split-brain-pending")
+          << name;
+      Getxattr decide{.name_ = "glusterfs.heal-sbrain"};
+      decide.xdata.set_int(DictKey("heal-op"), 11);
+      decide.xdata.set_text(DictKey("child-name"), SimGroup::child(1));
+      EXPECT_FALSE(ask(name, decide).contains("sh-fail-msg")) << name;
+    }
+    this_fiber::sleep_for(30s);
+    daemon->stop();
+    EXPECT_EQ(client.content("data").value_or("?"), "last");
+    EXPECT_EQ(client.lookup("mode")->stat.mode & 0777, 0600u);
+    expect_equal_and_clean(group);
+    graph->stop();
+  }));
+}
+
 /// An arbiter makes names, and has nothing to fill the files with.
 TEST_F(HealWhileAwayTest, AnArbiterGivesNamesWithoutData) {
   REQUIRE_BRICKS(simulate(1, {.has_arbiter = true}, [](SimGroup& group) {
