@@ -102,16 +102,21 @@ Result<Unlink::Reply> Distribute::unlink_locked(Call& call, Unlink& op) {
     if (!place.exists()) return raise(Errno::noent);
     if (place.is_dir()) return raise(Errno::isdir);
     if (seen.cached == place.cached && seen.stat.gfid == place.stat.gfid) {
-      TRY_VOID(check_origin(call, loc, place));
+      TRY_VOID(check_alone(call, loc, place));
       return unlink_file(call, op, place);
     }
   }
   return raise(Errno::io, "the name changes again and again");
 }
 
-/// The file was about to move when its mover died, or gave up: a copy that is out of sight would bring back what is
-/// removed. errors  those of the subvolume. Suspends; cost 0, or 1 round trip
-Result<Void> Distribute::check_origin(Call& call, const Loc& loc, const Place& place) {
+/// Before a name goes: what else has it would bring it back. That is what `settle_locked` could not remove, or a copy that is out of
+/// sight, of a file that was about to move when its mover died or gave up.
+/// errors  notconn · those of the subvolume. Suspends; cost 0, or 1 round trip
+Result<Void> Distribute::check_alone(Call& call, const Loc& loc, const Place& place) {
+  if (place.stray_at)
+    return raise(Errno::notconn,
+                 fmt::format("{}: {} has the name, too, and cannot remove it; is a brick down?",
+                             describe(loc), child_name(*place.stray_at)));
   const auto other = place.xdata.get_text(xattrs_.linkto);
   const auto child = other ? child_named(*other) : std::nullopt;
   if (!child || child == place.cached) return Void{};

@@ -141,8 +141,8 @@ Result<Rename::Reply> Distribute::rename_file(Call& call, Rename& op, const Plac
   };
   is_moved_on = differs(seen_from, from) || differs(seen_to, to);
   if (is_moved_on) return raise(Errno::again);
-  TRY_VOID(check_origin(call, old_name, from));
-  if (to.exists()) TRY_VOID(check_origin(call, new_name, to));
+  TRY_VOID(check_alone(call, old_name, from));
+  if (to.exists()) TRY_VOID(check_alone(call, new_name, to));
   // Two names of one file: POSIX leaves both.
   if (to.exists() && to.stat.gfid == from.stat.gfid) return unchanged(from, to);
   const Move move{.op = op,

@@ -125,7 +125,7 @@ Result<bool> Distribute::clear_way(Call& caller, const Loc& loc, Child hashed,
 /// Removes what renames and moves that stopped half way left under a name that leads to another file. Data
 /// that has no other name stays: somebody may want it. The namespace lock is held. Suspends; cost 1
 /// round trip for each
-void Distribute::remove_strays(Call& caller, const Loc& loc, const Place& place,
+void Distribute::remove_strays(Call& caller, const Loc& loc, Place& place,
                                const Answers<Lookup>& answers) {
   Call call = as_root(caller);
   for (Child child = 0; child < answers.size(); ++child) {
@@ -139,6 +139,7 @@ void Distribute::remove_strays(Call& caller, const Loc& loc, const Place& place,
     if (const Result<Unlink::Reply> removed = at(child, call, op); !removed) {
       log_.warning("{}: cannot remove the link on {}, which was left: {}", describe(loc),
                    child_name(child), describe(removed.error()));
+      if (!is_absent(removed.error().code)) place.stray_at = child;
       continue;
     }
     log_.info("{}: removed the link to {} on {}, which was left", describe(loc),

@@ -388,6 +388,33 @@ TEST_F(FileMove, SymbolicLinksAndPipesAreMadeAnew) {
   });
 }
 
+/// A stripe that lacks a brick shows its names, and removes none: the link is on both subvolumes then.
+TEST_F(FileMove, ALinkThatCannotLeaveItsSourceDoesNotComeBackFromThere) {
+  replicas = 2;
+  group_type = "cluster/stripe";
+  for (const bool is_renamed : {false, true})
+    with(4, [&] {
+      PathClient user = client(), other = client();
+      Graph& graph = graph_of_last_client();
+      const std::string old = name_on(0, "", "old"), name = name_on(2, "", "new"),
+                        next = name_on(2, "", "next");
+      ASSERT_TRUE(user.symlink(old, "somewhere"));
+      ASSERT_TRUE(user.rename(old, name));
+      bricks[1]->stop();
+      ASSERT_FALSE(move(other, graph, name));
+      ASSERT_TRUE(is_data_on(0, name) && is_data_on(2, name));
+      const auto take_name = [&] {
+        return is_renamed ? user.rename(name, next).has_value() : user.unlink(name).has_value();
+      };
+      EXPECT_FALSE(take_name());
+      bricks[1]->start();
+      this_fiber::sleep_for(std::chrono::seconds(8));
+      EXPECT_TRUE(take_name());
+      EXPECT_FALSE(client().stat(name));
+      EXPECT_FALSE(is_on(0, name));
+    });
+}
+
 TEST_F(FileMove, AModeThatLooksLikeAMoveIsTheOperatorsToChange) {
   with(2, [&] {
     PathClient user = client(), other = client();
