@@ -1,5 +1,6 @@
 // Changes of attributes, and what one brick can answer for all.
 #include "core/reply_attributes.h"
+#include "rpc/counter_keys.h"
 #include "xlators/cluster/disperse/disperse.h"
 #include "xlators/cluster/group/mode_change.h"
 
@@ -26,6 +27,33 @@ void show_file(const Group& group, Reply& reply, std::uint64_t size) {
   }
 }
 
+/// Before something is added to counters that the caller has read. An addition that was cut short is on some members only, and
+/// their versions do not tell: each would be wrong in its own way. They get the values of most. Those that are away are behind by now.
+/// cost  none, or 1 round trip for a tenure that found marks, 2 where counters differ. Suspends.
+/// errors  again: they differed, and the caller may have read others · notconn
+template <class F>
+Result<Void> check_counters(Group& group, Tenure& tenure, Call& call, const F& op) {
+  if (!op.xdata.contains(counter_keys::was_read)) return Void{};
+  if (!tenure.has_found_marks() || tenure.has_compared_counters) return Void{};
+  F ask = op;
+  ask.xdata = {};
+  for (const auto& [key, value] : op.dict)
+    ask.dict.set_bytes(key, std::string(op.dict.get_bytes(key.text()).value_or("").size(), '\0'));
+  const ChildSet members = tenure.members();
+  const Answers<F> told = group.wind_all(members, call, ask);
+  const ChildSet right = most_alike(
+      succeeded(told), [&](std::size_t child) -> const Dict& { return (*told[child])->dict; });
+  if (right.empty()) return std::unexpected(group.telling(told));
+  const ChildSet wrong = succeeded(told) - right;
+  ask.flags = XattropFlags::get_and_set;
+  ask.dict = (*told[right.front()])->dict;
+  const ChildSet equal = right | succeeded(group.wind_all(wrong, call, ask));
+  TRY_VOID(tenure.confirm(equal, ChangeType::metadata));
+  tenure.has_compared_counters = true;
+  if (right == members) return Void{};
+  return group.raise(Errno::again, "an addition was cut short here; read the counter again");
+}
+
 }  // namespace
 
 /// cost  under a tenure 1 round trip; while a brick is away 1 more for the first change. Suspends.
@@ -40,6 +68,7 @@ Result<typename F::Reply> Disperse::change_attributes(Call& call, F& op) {
   const Share tenure(tenures_, std::move(joined));
   const Turn turn(tenures_.state(*inode).attributes, Extent::whole(ChangeType::metadata));
   TRY_VOID(tenure->prepare(ChangeType::metadata));
+  if constexpr (AnyOf<F, Xattrop, Fxattrop>) TRY_VOID(check_counters(group_, *tenure, call, op));
   const ChildSet targets = tenure->members();
   Answers<F> answers = cluster::wind_to_all_alike(group_, targets, targets, call, op);
   const ChildSet done = succeeded(answers);

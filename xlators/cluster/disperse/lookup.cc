@@ -37,6 +37,13 @@ bool is_busy(const Answers<Lookup>& answers) {
   return false;
 }
 
+/// Bricks have found the name, and then its object no more.
+bool is_outrun(const Lookup& op, const Answers<Lookup>& answers,
+               const Result<Lookup::Reply>& reply) {
+  return !reply && reply.error() == Errno::stale && op.loc.is_named() &&
+         !succeeded(answers).empty() && !reply.error().xdata.contains(group_keys::gfid_changed);
+}
+
 }  // namespace
 
 /// How long a file may be that comes whole with its lookup; 0: none does.
@@ -242,14 +249,22 @@ Result<Lookup::Reply> Disperse::fop(Call& call, Lookup& op) {
     return raise(Errno::noent);
   if (may_ask_few(call, op))
     if (auto answered = ask_few(call, op)) return *std::move(answered);
-  const std::uint64_t asked_at = tenures_.epoch();
+  std::uint64_t asked_at = tenures_.epoch();
   Answers<Lookup> answers = look_up(call, op);
   if (op.loc.is_named() && op.loc.parent && !without_gfid(answers).empty()) {
     if (const auto healed = healer_.heal_name(call, op.loc.parent, op.loc.name); !healed)
       log_.info("a name is not healed: {}", describe(healed.error()));
     answers = look_up(call, op);
   }
-  return unify(call, op, answers, asked_at);
+  Result<Lookup::Reply> reply = unify(call, op, answers, asked_at);
+  // Its file went while it waited for the lock. That says nothing of the directory, nor of what has the name now.
+  constexpr int looks_max = 3;
+  for (int look = 1; look < looks_max && is_outrun(op, answers, reply); ++look) {
+    asked_at = tenures_.epoch();
+    answers = look_up(call, op);
+    reply = unify(call, op, answers, asked_at);
+  }
+  return reply;
 }
 
 /// Fewer than are needed have the same attributes, and no lock is taken for those of a directory or a link.

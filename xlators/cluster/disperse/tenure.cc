@@ -146,6 +146,9 @@ Result<Void> Tenure::look(const Counters& dirty, Answers<Xattrop> answers) {
       size_ = stored_size_ = marks.size;
       has_whole_writes_ = seen.whole_writers.contains(best);
       has_loose_ends_ = marks.dirty.data > marks_.data;
+      for (const std::size_t child : best)
+        has_found_marks_ |=
+            seen_[child].dirty.metadata != 0 || seen_[child].dirty.data > marks_.data;
       group_.note_whole_writers(seen.whole_writers, sessions_);
       return Void{};
     }

@@ -72,6 +72,8 @@ class Tenure {
     return is_in_doubt_ ||
            std::ranges::any_of(seen_, [](const Marks& one) { return one.dirty.data != 0; });
   }
+  /// A change may have been cut short before this began: members may differ in attributes.
+  bool has_found_marks() const { return has_found_marks_; }
   /// Some missed a change.
   bool has_lost_members() const { return members() != members_; }
   /// Those that hold the lock, whatever they have, and what each of them had when it began.
@@ -115,9 +117,10 @@ class Tenure {
 
   void remember_fd(const FdPtr& fd);
   std::size_t users = 0;
-  bool is_ready = false;    ///< begin() succeeded.
-  bool is_closing = false;  ///< Nobody joins any more.
-  bool is_awaited = false;  ///< Somebody waits for its end.
+  bool is_ready = false;               ///< begin() succeeded.
+  bool is_closing = false;             ///< Nobody joins any more.
+  bool is_awaited = false;             ///< Somebody waits for its end.
+  bool has_compared_counters = false;  ///< See check_counters() in attributes.cc.
   Nanos last_use{0};
   Condition changed;
   /// No one may join, and it ends as soon as it is not used.
@@ -153,6 +156,7 @@ class Tenure {
   std::uint64_t size_ = 0, stored_size_ = 0;
   bool has_whole_writes_ = false;
   bool has_loose_ends_ = false;
+  bool has_found_marks_ = false;
   bool has_written_ = false;     // data, by whole writes
   bool leaves_records_ = false;  // bricks remember how to take the last change back
   bool is_in_doubt_ = false;

@@ -348,8 +348,12 @@ Result<std::optional<Loc>> Distribute::other_name(Call& call, Child child, const
   for (const std::string& step : steps) {
     if (place.is_named()) {
       Lookup down{.loc = place};
-      TRY(const Lookup::Reply parent, at(child, call, down));
-      place.parent = inodes().intern(parent.stat);
+      const Result<Lookup::Reply> parent = at(child, call, down);
+      // Not that the directory has gone: the subvolume's heal has set it aside, or a rename has changed its path just now.
+      if (!parent && is_absent(parent.error().code))
+        return raise(Errno::io, child_name(child) + " has it in a place that cannot be reached");
+      if (!parent) return std::unexpected(parent.error());
+      place.parent = inodes().intern(parent->stat);
     }
     place.name = step;
   }

@@ -186,11 +186,11 @@ Result<Void> SizeKeeper::add(const Call& caller, const File& file, std::int64_t 
     // Distribute repeats what met the end of the file's move to another subvolume: the xattr may
     // have gone there with the addition in it.
     const bool is_counted_twice = sizes->size == expected + static_cast<std::uint64_t>(bytes);
-    // Or a client has made the file longer that takes no lock, as GlusterFS's do: then both have added
-    // what lies up to the end of the shorter one.
+    // Or it had another size than was read: that came from a copy with a change in doubt, or a client takes no lock, as
+    // GlusterFS's do. Where both have made it longer, both have added what lies up to the end of the shorter one.
     const std::uint64_t before = sizes->size - static_cast<std::uint64_t>(bytes);
-    if (!is_counted_twice && (bytes < 0 || sizes->size < expected)) break;
-    const std::uint64_t right = is_counted_twice ? expected : std::max(before, expected);
+    const std::uint64_t right =
+        is_counted_twice || bytes < 0 ? expected : std::max(before, expected);
     bytes = static_cast<std::int64_t>(right - sizes->size);
     blocks = is_counted_twice ? -blocks : 0;
   }

@@ -2,6 +2,7 @@
 // client, whichever brick fails next.
 #include <sys/xattr.h>
 
+#include "rpc/counter_keys.h"
 #include "rpc/lookup_keys.h"
 #include "tests/unit/xlators/cluster/group/loss_scenarios.h"
 #include "tests/unit/xlators/cluster/group/lost_names.h"
@@ -78,6 +79,34 @@ TEST_F(FaultTest, AChangeOfAFileThatIsGoneSaysSo) {
     for (std::uint64_t seed = 1; seed <= 5; ++seed)
       REQUIRE_BRICKS(simulate(seed, two_and_one,
                               [&](SimGroup& group) { change_a_file_that_is_gone(group, away); }));
+}
+
+/// The lookup needs the file's lock to learn its size; who has that lock removes the file first.
+TEST_F(FaultTest, ANameWhoseFileGoesDuringItsLookupIsNotStale) {
+  REQUIRE_BRICKS(simulate(1, two_and_one, [&](SimGroup& group) {
+    auto graph = group.start_client(), other = group.start_client();
+    GroupClient remover(*graph, 1), looker(*other, 2);
+    this_fiber::sleep_for(1s);
+    group.stop(0);
+    make_file(remover, remover.root(), "f", "content");
+    bool is_removed = false;
+    for (const std::size_t brick : {1, 2})
+      SimGroup::gate(*other, brick).before = [&, brick](std::string_view fop) {
+        if (fop != "inodelk" || is_removed) return Errno::ok;
+        if (brick == 1) {
+          EXPECT_TRUE(remover.send(Unlink{.loc = Loc::of(remover.root(), "f")}));
+        }
+        this_fiber::sleep_for(3s);
+        is_removed = true;
+        return Errno::ok;
+      };
+    const auto found = looker.lookup("f");
+    EXPECT_TRUE(is_removed);
+    ASSERT_FALSE(found);
+    EXPECT_EQ(found.error(), Errno::noent);
+    other->stop();
+    graph->stop();
+  }));
 }
 
 /// One brick lacks the directory, which is there, and three are lost while they are asked.
@@ -343,6 +372,56 @@ TEST_F(FaultTest, HealThatLosesABrickKeepsARenamedFile) {
         other->stop();
       }));
   }
+}
+
+/// As shard counts sizes. The client dies when one brick has added; the next one reads the counter, and adds up to a goal.
+TEST_F(FaultTest, NothingIsAddedToCountersThatDiffer) {
+  for (std::size_t reached = 0; reached < 3; ++reached)
+    for (const bool is_one_away : {false, true})
+      REQUIRE_BRICKS(simulate(1, two_and_one, [&](SimGroup& group) {
+        SCOPED_TRACE(fmt::format("brick {} has it, one is away: {}", reached, is_one_away));
+        const DictKey key("trusted.counter");
+        const auto bytes = [](int number) {
+          return std::string(7, '\0') + static_cast<char>(number);
+        };
+        const auto add = [&](GroupClient& client, int number) {
+          Xattrop op{.loc = named(client, "f"), .flags = XattropFlags::add64};
+          op.dict.set_bytes(key, bytes(number));
+          op.xdata.set_int(counter_keys::was_read, 1);
+          return client.send(op);
+        };
+        auto graph = group.start_client();
+        GroupClient client(*graph, 1);
+        this_fiber::sleep_for(1s);
+        make_file(client, client.root(), "f", "content");
+        ASSERT_TRUE(add(client, 1));
+        for (std::size_t brick = 0; brick < 3; ++brick)
+          SimGroup::gate(*graph, brick).before = [&, brick](std::string_view fop) {
+            return brick != reached && fop == Xattrop::name ? Errno::notconn : Errno::ok;
+          };
+        ASSERT_FALSE(add(client, 2));
+        end_of(group, *graph);
+        if (is_one_away) group.stop((reached + 1) % 3);
+        auto other = group.start_client();
+        GroupClient next(*other, 2);
+        this_fiber::sleep_for(15s);
+        const auto count_to_nine = [&] {
+          const auto read =
+              next.send(Getxattr{.loc = named(next, "f"), .name_ = "trusted.counter"});
+          return add(next, 9 - read.value().dict.get_bytes(key.text())->back());
+        };
+        auto counted = count_to_nine();
+        if (!counted && counted.error() == Errno::again) counted = count_to_nine();
+        ASSERT_TRUE(counted) << describe(counted.error());
+        for (std::size_t brick = 0; brick < 3; ++brick) {
+          if (is_one_away && brick == (reached + 1) % 3) continue;
+          std::string value(8, '?');
+          ::getxattr((group.path(brick) + "/f").c_str(), "trusted.counter", value.data(), 8);
+          EXPECT_EQ(value, bytes(9)) << brick;
+        }
+        other->stop();
+        graph->stop();
+      }));
 }
 
 /// Of two bricks one is behind, and no second one fits to the other.

@@ -195,6 +195,27 @@ TEST_F(DistributeFailure, ANameIsNotMadeBesideTheLinkThatAFailedRenameLeft) {
   });
 }
 
+/// As the heal of a group leaves the directory that a rename in doubt was to replace, until all its bricks are there.
+TEST_F(DistributeFailure, ADirectoryIsThereThoughOneCopyIsSetAside) {
+  with(4, [&] {
+    const std::string hidden = ".glusterfs-anonymous-inode-test";
+    replicas = 2;
+    PathClient user = client();
+    const std::string name = name_on(0, "", "d");
+    ASSERT_TRUE(user.mkdir(name));
+    this_fiber::sleep_for(3s);
+    replicas = 1;
+    for (const std::size_t brick : {0, 1}) {
+      PathClient healer = client({brick});
+      ASSERT_TRUE(healer.mkdir(hidden));
+      ASSERT_TRUE(healer.rename(name, hidden + "/aside"));
+    }
+    replicas = 2;
+    const auto found = client().stat(name);
+    EXPECT_TRUE(found) << describe(found.error());
+  });
+}
+
 TEST_F(DistributeFailure, WhatARenameInDoubtHasReplacedElsewhereGoes) {
   with(2, [&] {
     PathClient user = client();

@@ -4,6 +4,24 @@
 namespace ashlar::shard {
 namespace {
 
+/// As when heal ends a doubt the other way than the client has read it.
+TEST_F(ShardTest, ATruncationEndsAtItsSizeThoughTheOneBeforeWasAnother) {
+  for (const std::uint64_t goal : {std::uint64_t{100}, 3 * block})
+    with_volume([&] {
+      SimClient user = client(), plain = client(false);
+      const FdPtr fd = create(user, "f");
+      write(user, fd, 0, pattern(1000, 1));
+      Xattrop less{.loc = Loc::of(plain.inode(plain.lookup("f")->stat)),
+                   .flags = XattropFlags::add64};
+      less.dict.set_bytes(DictKey("trusted.glusterfs.shard.file-size"),
+                          std::string(7, '\xff') + '\xf6' + std::string(24, '\0'));  // by 10
+      ASSERT_TRUE(plain.send(less));
+      ASSERT_TRUE(user.send(Ftruncate{.fd = fd, .offset = goal}));
+      SimClient witness = client();
+      EXPECT_EQ(size_of(witness, "f"), goal);
+    });
+}
+
 /// Each writes blocks of its own; the file is as long as the furthest one says.
 TEST_F(ShardTest, ClientsThatMakeOneFileLongerCountEachByteOnce) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed)
