@@ -97,6 +97,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   Result<typename F::Reply> lock_and_change(Call& call, F& op, bool& is_sent);
   template <EntryWrite F>
   Answers<F> send(ChildSet targets, Call& call, F& op);
+  void note_return(const Call& call, const InodePtr& inode);
   // attributes.cc
   template <AttributeChange F>
   Result<typename F::Reply> change_attributes(Call& call, F& op);

@@ -23,6 +23,8 @@ class Group : public ChildGroup {
   /// So many children have a file's data between them; always more than half.
   std::size_t needed() const { return codec_.width(); }
   bool is_enough(ChildSet children) const { return children.size() >= needed(); }
+  /// For a version that no other way of changes is to arrive at.
+  std::uint64_t random_step() const { return 1 + (lane().random() & 0xfffffff); }
   /// Enough for a change to count.
   bool is_quorum(ChildSet children) const {
     return children.size() >= std::max<std::size_t>(needed(), options_.quorum_count);

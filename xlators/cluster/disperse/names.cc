@@ -54,19 +54,30 @@ bool names_objects(const F& op) {
     return static_cast<bool>(op.loc.parent);
 }
 
-/// The xattrs that an object begins with. Heal makes objects without a version: they are behind.
+/// The gfid of a new object that may have been here before: distribute makes directories and linkto files again.
 template <EntryWrite F>
-void add_first_marks(const Group& group, F& op) {
+std::optional<Gfid> returning(const F& op) {
+  if (!NewEntry<F> || !op.xdata.contains(ashlar::keys::internal_fop)) return std::nullopt;
+  return op.xdata.get_gfid(ashlar::keys::gfid_req);
+}
+
+/// The xattrs that an object begins with. Heal makes objects without a version: they are behind. So must be what a brick
+/// that is none of `targets` has still of one that returns.
+template <EntryWrite F>
+void add_first_marks(const Group& group, ChildSet targets, F& op) {
+  Counters version = first_version;
+  if (targets != group.all() && returning(op))
+    version = {.data = group.random_step() + 1, .metadata = group.random_step() + 1};
   Dict xdata;
   bool is_file = std::same_as<F, Create>;
   if constexpr (std::same_as<F, Mknod>) is_file = S_ISREG(op.mode) || (op.mode & S_IFMT) == 0;
   if (is_file) {
     // Ahead of all others: GlusterFS's bricks skip what follows a key that they do not know.
     xdata.set_bytes(keys::config, group.config());
-    xdata.set_bytes(keys::version, encode(first_version));
+    xdata.set_bytes(keys::version, encode(version));
     xdata.set_bytes(keys::size, encode(std::uint64_t{0}));
   } else if constexpr (std::same_as<F, Mkdir>) {
-    xdata.set_bytes(keys::version, encode(first_version));
+    xdata.set_bytes(keys::version, encode(version));
   }
   xdata.merge(std::move(op.xdata));
   op.xdata = std::move(xdata);
@@ -114,14 +125,42 @@ Answers<F> Disperse::send(ChildSet targets, Call& call, F& op) {
           return cluster::unlink_one_of_several(group_, targets, poor, call, op);
       return cluster::send_keeping_file<F>(group_, targets, found, to_all);
     }
+  if constexpr (AnyOf<F, Mknod, Create>)
+    if ((targets != group_.all() || !is_calm()) && returning(op) && (op.mode & 07777) == S_ISVTX)
+      // A brick would give the name to what heal has set aside of the file, whose data is on another subvolume by now.
+      return group_.ask_all<F>(targets, [&](std::size_t child) -> Result<typename F::Reply> {
+        Call own;
+        TRY_VOID(AnonymousInodes(group_).drop(own, child, *returning(op)));
+        return group_.wind(child, call, op);
+      });
   return to_all();
+}
+
+/// Bricks that took no part in making an object that returns may have its name still, and so heal of the directory would pass it by.
+/// cost  none while all bricks have it, else 2 round trips. Suspends.
+void Disperse::note_return(const Call& call, const InodePtr& inode) {
+  const InodeState& state = tenures_.state(*inode);
+  if (tenures_.is_known(state) && state.whole == group_.all()) return;
+  const auto note = [&]() -> Result<Void> {
+    TRY(TenurePtr joined, tenures_.join(inode, {}, call, false));
+    const Share tenure(tenures_, std::move(joined));
+    return tenure->prepare(inode->is_dir() ? ChangeType::entry : ChangeType::metadata);
+  };
+  if (const Result<Void> noted = note(); !noted)
+    log_.info("<gfid:{}> is healed when a client comes across it: {}", inode->gfid().text(),
+              describe(noted.error()));
 }
 
 /// Distribute must know whether a rename that failed may have been carried out all the same.
 template <EntryWrite F>
 Result<typename F::Reply> Disperse::change_names(Call& call, F& op) {
   bool is_sent = false;
+  const std::optional<Gfid> again = returning(op);
+  // What a tenure knows is of the object that was here before.
+  if (const InodePtr former = again ? inodes().find(*again) : InodePtr()) tenures_.end(*former);
   Result<typename F::Reply> reply = lock_and_change(call, op, is_sent);
+  if constexpr (NewEntry<F>)
+    if (reply && again) note_return(call, inodes().intern(reply->stat));
   if constexpr (std::same_as<F, Rename>)
     if (!reply && !is_sent) reply.error().xdata.set_int(rename_keys::not_sent, 1);
   return reply;
@@ -164,7 +203,7 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
 
   const std::uint64_t asked_at = tenures_.epoch();
   F request = op;
-  add_first_marks(group_, request);
+  add_first_marks(group_, targets, request);
   if (removes_known_directory(op)) request.xdata.set_int(victim_keys::is_locked, 1);
   TenurePtr of_new_file;
   if constexpr (std::same_as<F, Create>) of_new_file = tenures_.begin_with(request, targets, call);

@@ -204,11 +204,9 @@ Result<Void> Tenure::take_back(ChildSet done, std::uint64_t step) {
 
 // --- Marks --------------------------------------------------------------------------------------
 
-std::uint64_t Tenure::random_step() { return 1 + (group_.lane().random() & 0xfffffff); }
-
 std::uint64_t Tenure::next_step() {
   leaves_records_ = true;
-  return std::exchange(has_written_, true) ? 1 : random_step();
+  return std::exchange(has_written_, true) ? 1 : group_.random_step();
 }
 
 void Tenure::wrote(ChildSet done, std::uint64_t size, std::uint64_t step) {
@@ -257,7 +255,7 @@ Result<Void> Tenure::prepare(ChangeType type) {
 /// behind. One that is lost may have counted, and whether it is behind takes another step.
 /// cost  1 round trip. Suspends. errors  notconn: too few members are left
 Result<Void> Tenure::stamp(ChangeType type) {
-  const Counters step = words_of(type, random_step());
+  const Counters step = words_of(type, group_.random_step());
   const Counters wanted = words_of(type, is_complete() && group_.options().optimistic ? 0 : 1);
   const Counters dirty{.data = marks_.data == 0 ? wanted.data : 0,
                        .metadata = marks_.metadata == 0 ? wanted.metadata : 0};

@@ -140,7 +140,6 @@ class Tenure {
   ChildSet ask_to_take_back(ChildSet targets, const Counters& version);
   bool must_stamp(ChangeType type) const;
   Result<Void> stamp(ChangeType type);
-  std::uint64_t random_step();
 
   Group& group_;
   BrickLock lock_;

@@ -424,6 +424,61 @@ TEST_F(FaultTest, NothingIsAddedToCountersThatDiffer) {
       }));
 }
 
+/// As distribute does when another subvolume refuses the rmdir. The brick that is away has the old one, with a name in it.
+TEST_F(FaultTest, ADirectoryThatIsRemovedAndMadeAgainIsHealed) {
+  REQUIRE_BRICKS(simulate(1, two_and_one, [&](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    const InodePtr directory = client.inode(client.mkdir(client.root(), "d").value().stat);
+    make_file(client, directory, "removed", "content");
+    this_fiber::sleep_for(3s);
+    group.stop(2);
+    ASSERT_TRUE(client.send(Unlink{.loc = Loc::of(directory, "removed")}));
+    ASSERT_TRUE(client.send(Rmdir{.loc = Loc::of(client.root(), "d", directory)}));
+    Mkdir again{.loc = Loc::of(client.root(), "d"), .mode = 0755};
+    again.xdata.set_gfid(keys::gfid_req, directory->gfid());
+    again.xdata.set_text(keys::internal_fop, "yes");
+    ASSERT_TRUE(client.send(again));
+    graph->stop();
+    group.start(2);
+    auto daemon = group.start_client({{"iam-self-heal-daemon", "on"},
+                                      {"node-uuid", SimGroup::node_uuid},
+                                      {"heal-timeout", "5"}});
+    this_fiber::sleep_for(30s);
+    daemon->stop();
+    EXPECT_TRUE(std::filesystem::is_empty(group.path(2) + "/d"));
+  }));
+}
+
+/// The file went to another subvolume while brick 0 was away, whose heal has set its fragment aside.
+TEST_F(FaultTest, WhatWasSetAsideDoesNotComeBackAsALinktoFile) {
+  REQUIRE_BRICKS(simulate(1, {.bricks = 6, .redundancy = 2}, [&](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    make_file(client, client.root(), "f", "old content");
+    const Gfid gfid = client.lookup("f")->stat.gfid;
+    this_fiber::sleep_for(3s);
+    group.stop(0);
+    ASSERT_TRUE(client.send(Unlink{.loc = Loc::of(client.root(), "f")}));
+    this_fiber::sleep_for(3s);
+    group.stop(5);
+    group.start(0);
+    auto daemon = group.start_client({{"iam-self-heal-daemon", "on"},
+                                      {"node-uuid", SimGroup::node_uuid},
+                                      {"heal-timeout", "5"}});
+    this_fiber::sleep_for(30s);
+    daemon->stop();
+    Mknod linkto{.loc = Loc::of(client.root(), "f"), .mode = S_IFREG | S_ISVTX};
+    linkto.xdata.set_gfid(keys::gfid_req, gfid);
+    linkto.xdata.set_text(keys::internal_fop, "yes");
+    ASSERT_TRUE(client.send(linkto));
+    EXPECT_EQ(std::filesystem::file_size(group.path(0) + "/f"), 0u);
+    graph->stop();
+  }));
+}
+
 /// Of two bricks one is behind, and no second one fits to the other.
 TEST_F(FaultTest, ADirectoryShowsItsLatestAttributes) {
   for (std::size_t away = 0; away < 3; ++away)
