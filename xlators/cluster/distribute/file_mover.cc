@@ -260,16 +260,30 @@ Result<Void> FileMover::begin(Job& job) {
                  .from = source.fd,
                  .to = target.fd};
   TRY_VOID(job.copy_lock.lock_inode(job.source, job.inode, words::copy_domain, Flock::write));
-  job.has_begun = true;
-  Ftruncate empty{.fd = target.fd};
-  TRY_VOID(dht_.at(job.target, call, empty));
-  // An earlier move has left a mark, and a client may have put a new mode there before the lock was ours.
+  // An earlier move has left a mark. Before the lock was ours a client may have put a new mode there, or ended that move.
   if (is_migrating(before.stat)) {
     TRY(before, dht_.moving_of(call, job.inode, job.source));
   }
-  TRY_VOID(mark_source(job, before));
+  if (looks_like_linkto(before.stat)) return dht_.raise(Errno::again, "a client ended the move");
+  job.has_begun = true;
+  // A mover that died may have given either end its next mode on some bricks only. The source is the file on all of them before
+  // the target is none; but a target that has not followed clients is emptied before anything leads to it.
+  const bool has_followed = is_migrating(before.stat) && before.peer == job.target;
+  if (has_followed) TRY_VOID(mark_source(job, before));
+  TRY_VOID(make_target_linkto(job));
+  Ftruncate empty{.fd = target.fd};
+  TRY_VOID(dht_.at(job.target, call, empty));
+  if (!has_followed) TRY_VOID(mark_source(job, before));
   job.copy_lock.release();
   return Void{};
+}
+
+/// By its mode: whatever else it has, nobody takes it for the file then. Suspends; cost 1 round trip
+Result<Setattr::Reply> FileMover::make_target_linkto(const Job& job) {
+  Call call = call_;
+  Setattr op{.loc = Loc::of(job.inode), .stbuf = job.stat, .valid = setattr_valid::mode};
+  op.stbuf.mode = S_IFREG | S_ISVTX;
+  return dht_.at(job.target, call, op);
 }
 
 /// From here on clients know that the file moves. The copy lock is held. Suspends; cost 2 round
@@ -564,9 +578,7 @@ void FileMover::give_up(Job& job, const Error& why) {
     job.copy_lock.release();
     return;
   }
-  Setattr linkto{.loc = Loc::of(job.inode), .stbuf = job.stat, .valid = setattr_valid::mode};
-  linkto.stbuf.mode = S_IFREG | S_ISVTX;
-  const bool is_undone = check(dht_.at(job.target, call, linkto), "make the target a linkto file");
+  const bool is_undone = check(make_target_linkto(job), "make the target a linkto file");
   Removexattr unmark{.loc = Loc::of(job.inode), .name_ = dht_.xattrs_.move};
   check(dht_.at(job.target, call, unmark), "unmark the target");
   if (job.copying.to) {

@@ -4,6 +4,8 @@
 #include <sys/sysmacros.h>
 #include <sys/xattr.h>
 
+#include <fstream>
+
 namespace ashlar::distribute {
 namespace {
 
@@ -386,6 +388,46 @@ TEST_F(FileMove, SymbolicLinksAndPipesAreMadeAnew) {
     ASSERT_TRUE(target) << describe(target.error());
     EXPECT_EQ(target->path, "/some/where");
   });
+}
+
+/// A mover died when one brick of the target had the mode that says "complete". Whoever asks that one would end the move.
+TEST_F(FileMove, ATargetThatIsEmptiedDoesNotSayThatItIsCompleteOnAnyBrick) {
+  replicas = 3;
+  group_type = "cluster/disperse";
+  group_options = {{"redundancy", "1"}};
+  for (const std::size_t odd : {3, 4, 5})
+    with(6, [&] {
+      PathClient user = client();
+      const File file = make(user, std::string(4096, 'x'), 0, 3);
+      this_fiber::sleep_for(std::chrono::seconds(3));
+      const auto set = [&](std::size_t brick, const char* name, const std::string& value) {
+        ::setxattr(on_brick(brick, file.name).c_str(), name, value.data(), value.size(), 0);
+      };
+      for (const std::size_t brick : {0, 1, 2}) {
+        std::ofstream(on_brick(brick + 3, file.name))
+            << std::ifstream(on_brick(brick, file.name)).rdbuf();
+        set(brick + 3, "trusted.ec.size", xattr_on(brick, file.name, "trusted.ec.size"));
+        set(brick + 3, "trusted.glusterfs.dht.move", "t 0644 4096");
+        set(brick, "trusted.glusterfs.dht.move", "s 0644");
+        set(brick, "trusted.glusterfs.dht.linkto", std::string("vol-replicate-1") + '\0');
+        ::chmod(on_brick(brick, file.name).c_str(), 03644);
+      }
+      ::chmod(on_brick(odd, file.name).c_str(), 03644);
+      PathClient other = client();
+      bool is_moving = true, has_lied = false;
+      Nursery watch;
+      watch.spawn([&] {
+        for (struct stat st{}; is_moving; this_fiber::sleep_for(std::chrono::microseconds(20)))
+          has_lied |= ::stat(on_brick(odd, file.name).c_str(), &st) == 0 &&
+                      (st.st_mode & S_ISGID) != 0 && st.st_size == 0;
+      });
+      const auto outcome = move(other, graph_of_last_client(), file.name);
+      is_moving = false;
+      watch.join();
+      EXPECT_TRUE(outcome) << describe(outcome.error());
+      EXPECT_FALSE(has_lied) << odd;
+      EXPECT_EQ(read_all(other, file.name).value_or("?"), file.content);
+    });
 }
 
 /// A stripe that lacks a brick shows its names, and removes none: the link is on both subvolumes then.
