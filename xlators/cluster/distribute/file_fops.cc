@@ -126,6 +126,9 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
   std::vector<Landing> landings;
   for (int attempt = 1;; ++attempt) {
     TRY(const Child child, cached_of(call, inode));
+    const auto forget_landing = [&] {
+      std::erase_if(landings, [&](const Landing& landing) { return landing.child == child; });
+    };
     F copy = op;
     if constexpr (std::same_as<F, Write>)
       if (place_append(copy, child, landings)) {
@@ -164,7 +167,7 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
       if (has_moved) continue;
       if constexpr (FdFop<F>)
         if ((reply || reply.error() == Errno::badfd) && drop_old_fd(call, op.fd, child)) {
-          std::erase_if(landings, [&](const Landing& landing) { return landing.child == child; });
+          if (!reply || !has_stayed(call, copy.fd, landings)) forget_landing();
           continue;
         }
     }
@@ -175,8 +178,7 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
     if constexpr (MustReachBoth<F>) {
       if ((stat && is_migrating(*stat)) || TellsNothing<F>) {
         TRY(const Kept kept, keep_up(call, op, written, inode, child, copy_lock));
-        if (kept == Kept::dropped)
-          std::erase_if(landings, [&](const Landing& landing) { return landing.child == child; });
+        if (kept == Kept::dropped) forget_landing();
         if (kept != Kept::done && attempt < attempts_max) {
           const bool may_be_back = kept == Kept::moved && landings.empty();  // no append twice
           TRY(const bool has_moved, is_elsewhere(call, inode, child, may_be_back));

@@ -570,7 +570,10 @@ void FileMover::give_up(Job& job, const Error& why) {
           "lock the source");
   const Result<Moving> source = dht_.moving_of(call, job.inode, job.source);
   const bool is_unsure =
-      source ? looks_like_linkto(source->stat) : is_lost || !is_absent(source.error().code);
+      source
+          ? looks_like_linkto(source->stat) ||
+                !check(dht_.confirm_source(call, job.inode, job.source, *source), "keep the source")
+          : is_lost || !is_absent(source.error().code);
   if (is_unsure) {
     // The target may be all there is: a client may have ended the move when the locks were lost, and removed the source.
     // Who comes next finds what a process leaves that dies here.

@@ -151,6 +151,15 @@ Result<Void> Distribute::drop_marks(Call& call, const InodePtr& inode, Child chi
   return Void{};
 }
 
+/// Before the target of a move is given up. A mover may have died when some bricks of the source had the mode of a linkto file:
+/// heal could go by those, and no end would be the file. The copy lock is held. Suspends; cost 0, or 1 round trip, seldom more
+Result<Void> Distribute::confirm_source(Call& call, const InodePtr& inode, Child source,
+                                        const Moving& seen) {
+  if (!is_migrating(seen.stat)) return Void{};
+  TRY_VOID(exchange_mode(call, inode, source, seen.stat.mode, std::identity()));
+  return Void{};
+}
+
 /// An operation had its effect at the target just when that takes the source's place: waits until
 /// it has. Should who moves the file have died, this client ends what it began. True: the target
 /// is the file; false: it is not, and the source is where the operation belongs. Suspends
@@ -171,6 +180,7 @@ Result<bool> Distribute::await_switch(Call& call, const InodePtr& inode, Child t
         left && !looks_like_linkto(left->stat) &&
         (!is_migrating(left->stat) || (seen.size && left->stat.size != *seen.size));
     if (has_gone_on) {
+      TRY_VOID(confirm_source(call, inode, source, *left));
       Setattr linkto{.loc = Loc::of(inode), .stbuf = seen.stat, .valid = setattr_valid::mode};
       linkto.stbuf.mode = S_IFREG | S_ISVTX;
       TRY_VOID(at(target, own, linkto));
@@ -195,6 +205,18 @@ bool Distribute::place_append(Write& op, Child child, const std::vector<Landing>
   op.fd = Fd::anonymous(op.fd->inode(), O_RDWR);
   op.offset = extent.offset + extent.size - op.data.size();
   return false;
+}
+
+/// The last append met the mode of a linkto file. True: its mover has taken that back, and what `fd` has open is the file, with
+/// the append in it. Suspends; cost 0, or 1 round trip
+bool Distribute::has_stayed(Call& call, const FdPtr& fd, const std::vector<Landing>& landings) {
+  if (landings.empty()) return false;
+  const Landing& last = landings.back();
+  Call own = as_root(call);
+  Fstat look{.fd = fd};
+  const Result<Fstat::Reply> now = at(last.child, own, look);
+  return now && !looks_like_linkto(now->stat) &&
+         now->stat.size >= last.extent.offset + last.extent.size;
 }
 
 /// Changes a mode that clients may change at the same time: when one did, its mode is what counts,

@@ -4,6 +4,7 @@
 #include <sys/sysmacros.h>
 #include <sys/xattr.h>
 
+#include <array>
 #include <fstream>
 
 namespace ashlar::distribute {
@@ -390,43 +391,76 @@ TEST_F(FileMove, SymbolicLinksAndPipesAreMadeAnew) {
   });
 }
 
-/// A mover died when one brick of the target had the mode that says "complete". Whoever asks that one would end the move.
-TEST_F(FileMove, ATargetThatIsEmptiedDoesNotSayThatItIsCompleteOnAnyBrick) {
-  replicas = 3;
-  group_type = "cluster/disperse";
-  group_options = {{"redundancy", "1"}};
+/// Two dispersed groups, on the first of which a mover died while some bricks had a new mode.
+class HalfMoved : public MoveTest {
+ public:
+  HalfMoved() {
+    replicas = 3;
+    group_type = "cluster/disperse";
+    group_options = {{"redundancy", "1"}};
+  }
+  /// The target has all data, and the mark of a file of `size`; the bricks have these modes.
+  File make_half_moved(int size, const std::array<mode_t, 6>& modes) {
+    PathClient user = client();
+    const File file = make(user, std::string(4096, 'x'), 0, 3);
+    this_fiber::sleep_for(std::chrono::seconds(3));
+    const auto set = [&](std::size_t brick, const char* name, const std::string& value) {
+      ::setxattr(on_brick(brick, file.name).c_str(), name, value.data(), value.size(), 0);
+    };
+    for (const std::size_t brick : {0, 1, 2}) {
+      std::ofstream(on_brick(brick + 3, file.name))
+          << std::ifstream(on_brick(brick, file.name)).rdbuf();
+      set(brick + 3, "trusted.ec.size", xattr_on(brick, file.name, "trusted.ec.size"));
+      set(brick + 3, "trusted.glusterfs.dht.move", "t 0644 " + std::to_string(size));
+      set(brick, "trusted.glusterfs.dht.move", "s 0644");
+      set(brick, "trusted.glusterfs.dht.linkto", std::string("vol-replicate-1") + '\0');
+    }
+    for (std::size_t brick = 0; brick < modes.size(); ++brick)
+      ::chmod(on_brick(brick, file.name).c_str(), modes[brick]);
+    return file;
+  }
+  /// The next mover may die at any moment, too.
+  void moves_without(const File& file, const std::function<bool()>& is_bad) {
+    PathClient other = client();
+    bool is_moving = true, was_bad = false;
+    Nursery watch;
+    watch.spawn([&] {
+      for (; is_moving; this_fiber::sleep_for(std::chrono::microseconds(20))) was_bad |= is_bad();
+    });
+    auto outcome = move(other, graph_of_last_client(), file.name);
+    if (!outcome && outcome.error() == Errno::again)
+      outcome = move(other, graph_of_last_client(), file.name);
+    is_moving = false;
+    watch.join();
+    EXPECT_TRUE(outcome) << describe(outcome.error());
+    EXPECT_FALSE(was_bad);
+    EXPECT_EQ(read_all(other, file.name).value_or("?"), file.content);
+  }
+};
+
+/// Whoever asks the brick that says so would end the move.
+TEST_F(HalfMoved, ATargetThatIsEmptiedIsCompleteOnNoBrick) {
   for (const std::size_t odd : {3, 4, 5})
     with(6, [&] {
-      PathClient user = client();
-      const File file = make(user, std::string(4096, 'x'), 0, 3);
-      this_fiber::sleep_for(std::chrono::seconds(3));
-      const auto set = [&](std::size_t brick, const char* name, const std::string& value) {
-        ::setxattr(on_brick(brick, file.name).c_str(), name, value.data(), value.size(), 0);
-      };
-      for (const std::size_t brick : {0, 1, 2}) {
-        std::ofstream(on_brick(brick + 3, file.name))
-            << std::ifstream(on_brick(brick, file.name)).rdbuf();
-        set(brick + 3, "trusted.ec.size", xattr_on(brick, file.name, "trusted.ec.size"));
-        set(brick + 3, "trusted.glusterfs.dht.move", "t 0644 4096");
-        set(brick, "trusted.glusterfs.dht.move", "s 0644");
-        set(brick, "trusted.glusterfs.dht.linkto", std::string("vol-replicate-1") + '\0');
-        ::chmod(on_brick(brick, file.name).c_str(), 03644);
-      }
-      ::chmod(on_brick(odd, file.name).c_str(), 03644);
-      PathClient other = client();
-      bool is_moving = true, has_lied = false;
-      Nursery watch;
-      watch.spawn([&] {
-        for (struct stat st{}; is_moving; this_fiber::sleep_for(std::chrono::microseconds(20)))
-          has_lied |= ::stat(on_brick(odd, file.name).c_str(), &st) == 0 &&
-                      (st.st_mode & S_ISGID) != 0 && st.st_size == 0;
+      std::array<mode_t, 6> modes = {03644, 03644, 03644, 01000, 01000, 01000};
+      modes[odd] = 03644;
+      const File file = make_half_moved(4096, modes);
+      moves_without(file, [&] {
+        return is_data_on(odd, file.name) && std::filesystem::is_empty(on_brick(odd, file.name));
       });
-      const auto outcome = move(other, graph_of_last_client(), file.name);
-      is_moving = false;
-      watch.join();
-      EXPECT_TRUE(outcome) << describe(outcome.error());
-      EXPECT_FALSE(has_lied) << odd;
-      EXPECT_EQ(read_all(other, file.name).value_or("?"), file.content);
+    });
+}
+
+/// A client has made the source longer. Heal would go by most of its bricks, and leave two linkto files.
+TEST_F(HalfMoved, ATargetIsGivenUpWhenTheSourceIsTheFileOnAllBricks) {
+  for (const std::size_t odd : {0, 1, 2})
+    with(6, [&] {
+      std::array<mode_t, 6> modes = {01000, 01000, 01000, 03644, 03644, 03644};
+      modes[odd] = 03644;
+      const File file = make_half_moved(4000, modes);
+      moves_without(file, [&] {
+        return is_linkto_on((odd + 1) % 3, file.name) && is_linkto_on(3, file.name);
+      });
     });
 }
 
