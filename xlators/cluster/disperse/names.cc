@@ -76,7 +76,7 @@ void add_first_marks(const Group& group, ChildSet targets, F& op) {
     xdata.set_bytes(keys::config, group.config());
     xdata.set_bytes(keys::version, encode(version));
     xdata.set_bytes(keys::size, encode(std::uint64_t{0}));
-  } else if constexpr (std::same_as<F, Mkdir>) {
+  } else if (std::same_as<F, Mkdir> || version != first_version) {
     xdata.set_bytes(keys::version, encode(version));
   }
   xdata.merge(std::move(op.xdata));

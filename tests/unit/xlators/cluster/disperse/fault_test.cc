@@ -451,6 +451,30 @@ TEST_F(FaultTest, ADirectoryThatIsRemovedAndMadeAgainIsHealed) {
   }));
 }
 
+/// Links begin without a version, as what heal has just made does; the old one on the brick that was away has one.
+TEST_F(FaultTest, ALinkThatIsRemovedAndMadeAgainCanBeChanged) {
+  REQUIRE_BRICKS(simulate(1, two_and_one, [&](SimGroup& group) {
+    auto graph = group.start_client({{"background-heals", "0"}});
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    Symlink make{.loc = Loc::of(client.root(), "l"), .linkname = "somewhere"};
+    make.xdata.set_gfid(keys::gfid_req, graph->lane().new_gfid());
+    Setattr chown{.loc = Loc::of(client.inode(client.send(make).value().stat)),
+                  .valid = setattr_valid::uid};
+    ASSERT_TRUE(client.send(chown));
+    this_fiber::sleep_for(3s);
+    group.stop(2);
+    ASSERT_TRUE(client.send(Unlink{.loc = make.loc}));
+    group.start(2);
+    this_fiber::sleep_for(8s);
+    make.xdata.set_text(keys::internal_fop, "yes");
+    ASSERT_TRUE(client.send(make));
+    const auto changed = client.send(chown);
+    EXPECT_TRUE(changed) << describe(changed.error());
+    graph->stop();
+  }));
+}
+
 /// The file went to another subvolume while brick 0 was away, whose heal has set its fragment aside.
 TEST_F(FaultTest, WhatWasSetAsideDoesNotComeBackAsALinktoFile) {
   REQUIRE_BRICKS(simulate(1, {.bricks = 6, .redundancy = 2}, [&](SimGroup& group) {
