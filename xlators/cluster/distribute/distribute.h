@@ -287,7 +287,8 @@ class Distribute final : public EveryFopXlator<Distribute> {
   Result<Void> copy_range(Call& call, const Copying& copying, std::uint64_t offset,
                           std::uint64_t end);
   Result<Void> settle_target(Call& call, const InodePtr& inode, Child target, const Moving& seen);
-  bool has_stayed(Call& call, const FdPtr& fd, const std::vector<Landing>& landings);
+  Result<bool> has_stayed(Call& call, const FdPtr& fd, const std::vector<Landing>& landings);
+  Result<Void> give_linkto_mode(Call& call, const InodePtr& inode, Child child);
   Result<Void> confirm_source(Call& call, const InodePtr& inode, Child source, const Moving& seen);
   Result<Void> drop_marks(Call& call, const InodePtr& inode, Child child);
   Result<bool> await_switch(Call& call, const InodePtr& inode, Child target, Child source);

@@ -167,7 +167,8 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
       if (has_moved) continue;
       if constexpr (FdFop<F>)
         if ((reply || reply.error() == Errno::badfd) && drop_old_fd(call, op.fd, child)) {
-          if (!reply || !has_stayed(call, copy.fd, landings)) forget_landing();
+          TRY(const bool is_in_file, reply ? has_stayed(call, copy.fd, landings) : false);
+          if (!is_in_file) forget_landing();
           continue;
         }
     }
@@ -268,10 +269,7 @@ Result<bool> Distribute::undo_chmod(Call& call, const InodePtr& inode, Child chi
   const Result<Moving> seen = moving_of(call, inode, child);
   if (!seen) return is_gone(seen.error());
   if (!seen->peer) return false;
-  Call own = as_root(call);
-  Setattr back{.loc = Loc::of(inode), .valid = setattr_valid::mode};
-  back.stbuf.mode = S_IFREG | S_ISVTX;
-  const Result<Setattr::Reply> done = at(child, own, back);
+  const Result<Void> done = give_linkto_mode(call, inode, child);
   return done ? true : is_gone(done.error());
 }
 

@@ -270,20 +270,12 @@ Result<Void> FileMover::begin(Job& job) {
   // the target is none; but a target that has not followed clients is emptied before anything leads to it.
   const bool has_followed = is_migrating(before.stat) && before.peer == job.target;
   if (has_followed) TRY_VOID(mark_source(job, before));
-  TRY_VOID(make_target_linkto(job));
+  TRY_VOID(dht_.give_linkto_mode(call, job.inode, job.target));
   Ftruncate empty{.fd = target.fd};
   TRY_VOID(dht_.at(job.target, call, empty));
   if (!has_followed) TRY_VOID(mark_source(job, before));
   job.copy_lock.release();
   return Void{};
-}
-
-/// By its mode: whatever else it has, nobody takes it for the file then. Suspends; cost 1 round trip
-Result<Setattr::Reply> FileMover::make_target_linkto(const Job& job) {
-  Call call = call_;
-  Setattr op{.loc = Loc::of(job.inode), .stbuf = job.stat, .valid = setattr_valid::mode};
-  op.stbuf.mode = S_IFREG | S_ISVTX;
-  return dht_.at(job.target, call, op);
 }
 
 /// From here on clients know that the file moves. The copy lock is held. Suspends; cost 2 round
@@ -569,11 +561,11 @@ void FileMover::give_up(Job& job, const Error& why) {
     check(own.lock_inode(job.source, job.inode, words::copy_domain, Flock::write),
           "lock the source");
   const Result<Moving> source = dht_.moving_of(call, job.inode, job.source);
-  const bool is_unsure =
-      source
-          ? looks_like_linkto(source->stat) ||
-                !check(dht_.confirm_source(call, job.inode, job.source, *source), "keep the source")
-          : is_lost || !is_absent(source.error().code);
+  bool is_unsure =
+      source ? looks_like_linkto(source->stat) : is_lost || !is_absent(source.error().code);
+  if (source && !is_unsure)
+    is_unsure =
+        !check(dht_.confirm_source(call, job.inode, job.source, *source), "keep the source");
   if (is_unsure) {
     // The target may be all there is: a client may have ended the move when the locks were lost, and removed the source.
     // Who comes next finds what a process leaves that dies here.
@@ -581,7 +573,8 @@ void FileMover::give_up(Job& job, const Error& why) {
     job.copy_lock.release();
     return;
   }
-  const bool is_undone = check(make_target_linkto(job), "make the target a linkto file");
+  const bool is_undone =
+      check(dht_.give_linkto_mode(call, job.inode, job.target), "make the target a linkto file");
   Removexattr unmark{.loc = Loc::of(job.inode), .name_ = dht_.xattrs_.move};
   check(dht_.at(job.target, call, unmark), "unmark the target");
   if (job.copying.to) {

@@ -62,7 +62,6 @@ class FileMover {
   Result<Void> add_name(Job& job, const Loc& name, Child child);
   Result<bool> drop_copies(Job& job);
   Result<Void> begin(Job& job);
-  Result<Setattr::Reply> make_target_linkto(const Job& job);
   Result<Void> mark_source(Job& job, const Moving& before);
   Result<Void> copy(Job& job);
   Result<Outcome> switch_over(Job& job);

@@ -151,6 +151,15 @@ Result<Void> Distribute::drop_marks(Call& call, const InodePtr& inode, Child chi
   return Void{};
 }
 
+/// Whatever else that end of a move has, nobody takes it for the file then. Suspends; cost 1 round trip
+Result<Void> Distribute::give_linkto_mode(Call& call, const InodePtr& inode, Child child) {
+  Call own = as_root(call);
+  Setattr op{.loc = Loc::of(inode), .valid = setattr_valid::mode};
+  op.stbuf.mode = S_IFREG | S_ISVTX;
+  TRY_VOID(at(child, own, op));
+  return Void{};
+}
+
 /// Before the target of a move is given up. A mover may have died when some bricks of the source had the mode of a linkto file:
 /// heal could go by those, and no end would be the file. The copy lock is held. Suspends; cost 0, or 1 round trip, seldom more
 Result<Void> Distribute::confirm_source(Call& call, const InodePtr& inode, Child source,
@@ -172,7 +181,6 @@ Result<bool> Distribute::await_switch(Call& call, const InodePtr& inode, Child t
   if (looks_like_linkto(seen.stat)) return false;
   if (!is_migrating(seen.stat) || seen.role != Moving::Role::target) return true;
   if (locked) {
-    Call own = as_root(call);
     const Result<Moving> left = moving_of(call, inode, source);
     if (!left && !is_absent(left.error().code)) return std::unexpected(left.error());
     // The source went on alone, or a client appended to it just before: what is here has no place any more.
@@ -181,14 +189,10 @@ Result<bool> Distribute::await_switch(Call& call, const InodePtr& inode, Child t
         (!is_migrating(left->stat) || (seen.size && left->stat.size != *seen.size));
     if (has_gone_on) {
       TRY_VOID(confirm_source(call, inode, source, *left));
-      Setattr linkto{.loc = Loc::of(inode), .stbuf = seen.stat, .valid = setattr_valid::mode};
-      linkto.stbuf.mode = S_IFREG | S_ISVTX;
-      TRY_VOID(at(target, own, linkto));
+      TRY_VOID(give_linkto_mode(call, inode, target));
       return false;
     }
-    Setattr moved{.loc = Loc::of(inode), .stbuf = seen.stat, .valid = setattr_valid::mode};
-    moved.stbuf.mode = S_IFREG | S_ISVTX;
-    if (auto done = at(source, own, moved); !done && !is_absent(done.error().code))
+    if (auto done = give_linkto_mode(call, inode, source); !done && !is_absent(done.error().code))
       return std::unexpected(done.error());
   }
   TRY_VOID(settle_target(call, inode, target, seen));
@@ -208,13 +212,16 @@ bool Distribute::place_append(Write& op, Child child, const std::vector<Landing>
 }
 
 /// The last append met the mode of a linkto file. True: its mover has taken that back, and what `fd` has open is the file, with
-/// the append in it. Suspends; cost 0, or 1 round trip
-bool Distribute::has_stayed(Call& call, const FdPtr& fd, const std::vector<Landing>& landings) {
+/// the append in it. errors  the subvolume's: nobody knows, and it must not be made again. Suspends; cost 0, or 1 round trip
+Result<bool> Distribute::has_stayed(Call& call, const FdPtr& fd,
+                                    const std::vector<Landing>& landings) {
   if (landings.empty()) return false;
   const Landing& last = landings.back();
   Call own = as_root(call);
   Fstat look{.fd = fd};
   const Result<Fstat::Reply> now = at(last.child, own, look);
+  if (!now && !is_absent(now.error().code) && now.error() != Errno::badfd)
+    return std::unexpected(now.error());
   return now && !looks_like_linkto(now->stat) &&
          now->stat.size >= last.extent.offset + last.extent.size;
 }

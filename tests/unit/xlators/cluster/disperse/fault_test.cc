@@ -442,9 +442,7 @@ TEST_F(FaultTest, ADirectoryThatIsRemovedAndMadeAgainIsHealed) {
     ASSERT_TRUE(client.send(again));
     graph->stop();
     group.start(2);
-    auto daemon = group.start_client({{"iam-self-heal-daemon", "on"},
-                                      {"node-uuid", SimGroup::node_uuid},
-                                      {"heal-timeout", "5"}});
+    auto daemon = start_daemon(group);
     this_fiber::sleep_for(30s);
     daemon->stop();
     EXPECT_TRUE(std::filesystem::is_empty(group.path(2) + "/d"));
@@ -489,9 +487,7 @@ TEST_F(FaultTest, WhatWasSetAsideDoesNotComeBackAsALinktoFile) {
     this_fiber::sleep_for(3s);
     group.stop(5);
     group.start(0);
-    auto daemon = group.start_client({{"iam-self-heal-daemon", "on"},
-                                      {"node-uuid", SimGroup::node_uuid},
-                                      {"heal-timeout", "5"}});
+    auto daemon = start_daemon(group);
     this_fiber::sleep_for(30s);
     daemon->stop();
     Mknod linkto{.loc = Loc::of(client.root(), "f"), .mode = S_IFREG | S_ISVTX};

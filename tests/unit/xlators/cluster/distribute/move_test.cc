@@ -405,7 +405,8 @@ class HalfMoved : public MoveTest {
     const File file = make(user, std::string(4096, 'x'), 0, 3);
     this_fiber::sleep_for(std::chrono::seconds(3));
     const auto set = [&](std::size_t brick, const char* name, const std::string& value) {
-      ::setxattr(on_brick(brick, file.name).c_str(), name, value.data(), value.size(), 0);
+      EXPECT_EQ(::setxattr(on_brick(brick, file.name).c_str(), name, value.data(), value.size(), 0),
+                0);
     };
     for (const std::size_t brick : {0, 1, 2}) {
       std::ofstream(on_brick(brick + 3, file.name))
@@ -416,7 +417,7 @@ class HalfMoved : public MoveTest {
       set(brick, "trusted.glusterfs.dht.linkto", std::string("vol-replicate-1") + '\0');
     }
     for (std::size_t brick = 0; brick < modes.size(); ++brick)
-      ::chmod(on_brick(brick, file.name).c_str(), modes[brick]);
+      EXPECT_EQ(::chmod(on_brick(brick, file.name).c_str(), modes[brick]), 0);
     return file;
   }
   /// The next mover may die at any moment, too.

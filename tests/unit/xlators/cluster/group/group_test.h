@@ -36,6 +36,12 @@ class GroupTest : public testing::Test {
     EXPECT_TRUE(is_done);
     return true;
   }
+  /// A self-heal daemon that looks every five seconds.
+  static std::unique_ptr<Graph> start_daemon(SimGroup& group) {
+    return group.start_client({{"iam-self-heal-daemon", "on"},
+                               {"node-uuid", SimGroup::node_uuid},
+                               {"heal-timeout", "5"}});
+  }
   /// Until connections are made again, and what is delayed is done.
   static void settle() { this_fiber::sleep_for(std::chrono::seconds(8)); }
 };

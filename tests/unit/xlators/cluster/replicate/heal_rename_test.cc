@@ -74,9 +74,7 @@ class HealRenameTest : public GroupTest {
   static void heal(SimGroup& group, std::optional<std::size_t> away = {}) {
     if (away) group.stop(*away);
     group.start(good);
-    auto daemon = group.start_client({{"iam-self-heal-daemon", "on"},
-                                      {"node-uuid", SimGroup::node_uuid},
-                                      {"heal-timeout", "5"}});
+    auto daemon = start_daemon(group);
     this_fiber::sleep_for(30s);
     if (away) group.start(*away);
     this_fiber::sleep_for(30s);
@@ -252,9 +250,7 @@ TEST_F(HealRenameTest, TwoBricksSettleARenameWithoutTheThird) {
         this_fiber::sleep_for(3s);
         group.stop(2);
         rename_without(undone_by, *graph, client, d);
-        auto daemon = group.start_client({{"iam-self-heal-daemon", "on"},
-                                          {"node-uuid", SimGroup::node_uuid},
-                                          {"heal-timeout", "5"}});
+        auto daemon = start_daemon(group);
         this_fiber::sleep_for(15s);
         daemon->stop();
         const auto old_name = client.lookup("from"), new_name = client.lookup(d, "to");

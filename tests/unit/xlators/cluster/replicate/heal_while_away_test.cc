@@ -19,11 +19,6 @@ class HealWhileAwayTest : public GroupTest {
  public:
   static constexpr std::size_t returns = 1, away = 2;
 
-  static std::unique_ptr<Graph> start_daemon(SimGroup& group) {
-    return group.start_client({{"iam-self-heal-daemon", "on"},
-                               {"node-uuid", SimGroup::node_uuid},
-                               {"heal-timeout", "5"}});
-  }
   /// Of what a volume has; whom it blames, and what heal set aside, left out.
   static std::string content_of(const SimGroup& group, std::size_t brick) {
     std::istringstream lines(picture_of(group.path(brick), group.has_data(brick)));
@@ -486,7 +481,7 @@ void lose_the_deciding_word(SimGroup& group, Graph& graph) {
   group.stop(0);
   group.start(1);
   GroupTest::settle();
-  auto daemon = HealWhileAwayTest::start_daemon(group);
+  auto daemon = GroupTest::start_daemon(group);
   this_fiber::sleep_for(20s);
   daemon->stop();
   change("last", 0600, 0600);
