@@ -242,6 +242,10 @@ Result<Lookup::Reply> Distribute::discover(Call& call, Lookup& op) {
         view = *std::move(healed);
       else
         log_.warning("cannot heal <gfid:{}>: {}", inode->gfid().text(), describe(healed.error()));
+    } else if (inode->is_root() && view.attributes_differ && view.layout.has(Presence::no_range)) {
+      Call own = as_root(call);  // or a new brick would keep users out until all are there
+      if (const Result<Void> healed = heal_root(own, inode); !healed)
+        log_.debug("the root is not healed on all subvolumes: {}", describe(healed.error()));
     }
     note_directory(view);
     reply.stat = view.stat;

@@ -172,8 +172,7 @@ class Distribute final : public EveryFopXlator<Distribute> {
   Result<Void> make_missing(Call& call, const Loc& loc, const DirectoryView& view, Child source);
   Result<Void> make_copy(Call& call, const Loc& loc, Child child, const DirectoryView& view,
                          const Dict& xattrs);
-  Result<Void> heal_attributes(Call& call, const InodePtr& inode, const DirectoryView& view,
-                               Child source);
+  Result<Void> heal_attributes(Call& call, const DirectoryView& view, std::vector<Child> copies);
   Result<Void> heal_root(Call& call, const InodePtr& inode);
   Result<Void> leave_names_in_place(Call& call, const InodePtr& inode, Layout& layout);
   Result<Void> heal_ranges(Call& call, const InodePtr& inode);
@@ -271,10 +270,14 @@ class Distribute final : public EveryFopXlator<Distribute> {
   Result<bool> came_too_late(Call& call, const F& op, typename F::Reply& reply, Child child);
   Result<bool> has_counters(Call& call, const InodePtr& inode, Child child, const Dict& added,
                             const Dict& sums);
-  Result<bool> undo_chmod(Call& call, const InodePtr& inode, Child child);
+  template <class F>
+  Result<Void> undo_chmod(Call& call, F op, Child child);
   Result<bool> has_left(Call& call, const InodePtr& inode, Child child);
   template <class F>
   Result<bool> has_left(Call& call, const F& op, Child child);
+  Result<bool> doubts_refusal(Call& call, const InodePtr& inode, Child child);
+  template <class F>
+  Result<bool> doubts_refusal(Call& call, const F& op, Child child);
   bool drop_old_fd(Call& call, const FdPtr& fd, Child child);
 
   // moving.cc, moving_fops.h: files that move

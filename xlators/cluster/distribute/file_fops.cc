@@ -43,11 +43,29 @@ bool may_be_gone(const Error& error) {
   return is_absent(error.code) || (FdFop<F> && error == Errno::badfd);
 }
 
+/// What a linkto file answers where the file itself may not. Most files lack most xattrs that are asked for by name, so that
+/// is believed.
+template <class F>
+bool is_refusal(const Error& error) {
+  if (error == Errno::acces || error == Errno::perm) return true;
+  return !std::same_as<F, Getxattr> &&
+         (error == Errno::nodata || error == Errno::exist || error == Errno::nxio);
+}
+
 template <class F>
 void hide_move(typename F::Reply& reply, const XattrNames& xattrs) {
   if (Iatt* shown = attributes_in(reply)) hide_migration(*shown);
   if constexpr (requires { reply.prestat; }) hide_migration(reply.prestat);
   if constexpr (AnyOf<F, Getxattr, Fgetxattr>) xattrs.drop_from(reply.dict);
+}
+
+/// A new mode came to what a file had left behind, or to one that a client had just made look so. The file does not have it.
+template <class F>
+bool has_met_linkto(const F& op, const typename F::Reply& reply) {
+  if constexpr (AnyOf<F, Setattr, Fsetattr>)
+    return op.xdata.contains(setattr_keys::no_linkto) && looks_like_linkto(reply.prestat);
+  else
+    return false;
 }
 
 /// The answer to an append that has come along with its file.
@@ -109,8 +127,10 @@ Result<bool> Distribute::came_too_late(Call& call, const F& op, typename F::Repl
                                        Child child) {
   if constexpr (TellsNothing<F>) return has_left(call, op, child);
   if constexpr (AnyOf<F, Setattr, Fsetattr>)
-    if ((op.valid & setattr_valid::mode) && looks_like_linkto(reply.prestat))
-      return undo_chmod(call, inode_of(op), child);
+    if (has_met_linkto(op, reply)) {
+      if (!looks_like_linkto(reply.poststat)) TRY_VOID(undo_chmod(call, op, child));
+      return true;
+    }
   const Iatt* stat = attributes_in(reply);
   return stat && looks_like_linkto(*stat);
 }
@@ -151,8 +171,10 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
     }
     Result<typename F::Reply> reply = send_to(child, call, copy);
     const Iatt* stat = reply ? attributes_in(*reply) : nullptr;
-    TRY(const bool may_have_moved,
-        reply ? came_too_late(call, copy, *reply, child) : may_be_gone<F>(reply.error()));
+    const bool is_refused = !reply && is_refusal<F>(reply.error());
+    TRY(const bool may_have_moved, reply        ? came_too_late(call, copy, *reply, child)
+                                   : is_refused ? doubts_refusal(call, copy, child)
+                                                : may_be_gone<F>(reply.error()));
     if constexpr (AnyOf<F, Xattrop, Fxattrop>)
       if (reply && may_have_moved) done_before = reply;
     Extent written;
@@ -166,15 +188,21 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
       TRY(const bool has_moved, is_elsewhere(call, inode, child, was_missing));
       if (has_moved) continue;
       if constexpr (FdFop<F>)
-        if ((reply || reply.error() == Errno::badfd) && drop_old_fd(call, op.fd, child)) {
+        if ((reply || is_refused || reply.error() == Errno::badfd) &&
+            drop_old_fd(call, op.fd, child)) {
           TRY(const bool is_in_file, reply ? has_stayed(call, copy.fd, landings) : false);
           if (!is_in_file) forget_landing();
           continue;
         }
+      if (is_refused) continue;
     }
     if (!reply) {
       if (done_before && was_done_before(op, reply.error().code)) return *std::move(done_before);
       return reply;
+    }
+    if (has_met_linkto(copy, *reply)) {
+      if (attempt < attempts_max) continue;  // the move was taken back
+      return raise(Errno::again, "the file moves all the time");
     }
     if constexpr (MustReachBoth<F>) {
       if ((stat && is_migrating(*stat)) || TellsNothing<F>) {
@@ -263,14 +291,36 @@ Result<bool> Distribute::has_left(Call& call, const InodePtr& inode, Child child
   return seen ? looks_like_linkto(seen->stat) : is_gone(seen.error());
 }
 
-/// A new mode came to a file that had one like a linkto file's. True: it was one; it is one again.
-/// Suspends; cost 2 round trips
-Result<bool> Distribute::undo_chmod(Call& call, const InodePtr& inode, Child child) {
+/// As the other one, for what `op` was about. Suspends; cost 1 round trip
+template <class F>
+Result<bool> Distribute::doubts_refusal(Call& call, const F& op, Child child) {
+  if constexpr (FdFop<F>)
+    if (!op.fd->is_anonymous()) return has_left(call, op, child);
+  return doubts_refusal(call, inode_of(op), child);
+}
+
+/// A linkto file gives nobody a right, and a target gets its ACLs last. True: the refusal may have come from one of these, and the
+/// request is to be made again. Suspends; cost 1 round trip, more at the end of a move
+Result<bool> Distribute::doubts_refusal(Call& call, const InodePtr& inode, Child child) {
   const Result<Moving> seen = moving_of(call, inode, child);
   if (!seen) return is_gone(seen.error());
   if (!seen->peer) return false;
-  const Result<Void> done = give_linkto_mode(call, inode, child);
-  return done ? true : is_gone(done.error());
+  if (!is_migrating(seen->stat) || seen->role != Moving::Role::target)
+    return looks_like_linkto(seen->stat) || is_migrating(seen->stat);
+  TRY_VOID(await_switch(call, inode, child, *seen->peer));
+  return true;
+}
+
+/// A brick of GlusterFS has given a new mode to a linkto file: it becomes one again. By the fd, if `op` has one, as it may have
+/// no name. Suspends; cost 1 round trip
+template <class F>
+Result<Void> Distribute::undo_chmod(Call& call, F op, Child child) {
+  Call own = as_root(call);
+  op.valid = setattr_valid::mode;
+  op.stbuf.mode = S_IFREG | S_ISVTX;
+  const Result<typename F::Reply> done = at(child, own, op);
+  if (!done && !is_absent(done.error().code)) return std::unexpected(done.error());
+  return Void{};
 }
 
 /// Asks all subvolumes where the file is now. Suspends; cost 1 round trip
@@ -306,6 +356,13 @@ Result<Open::Reply> Distribute::fop(Call& call, Open& op) {
     if (!reply && is_absent(reply.error().code) && attempt < attempts_max) {
       TRY(const bool has_moved, is_elsewhere(call, op.loc.inode, child, true));
       if (has_moved) continue;
+    }
+    if (!reply && reply.error() == Errno::acces && attempt < attempts_max) {
+      TRY(const bool is_doubted, doubts_refusal(call, op.loc.inode, child));
+      if (is_doubted) {
+        TRY_VOID(is_elsewhere(call, op.loc.inode, child));
+        continue;
+      }
     }
     if (!reply) return reply;
     note_first(reply->fd, child);

@@ -107,7 +107,6 @@ Result<DirectoryView> Distribute::heal_one(Call& caller, const Loc& loc, const G
       return view;
   }
   // Ranges last: they mark a copy as complete.
-  if (gfid.is_root()) TRY_VOID(heal_root(call, inode));
   TRY_VOID(heal_ranges(call, inode));
   const Answers<Lookup> answers = ask_all(call, Loc::of(inode), with_own_keys({}));
   DirectoryView view = merge(gfid, answers);
@@ -162,11 +161,15 @@ Result<std::optional<Loc>> Distribute::name_of_all_others(Call& call, const Inod
 }
 
 /// Nobody makes the root of a new brick as that of the volume is. A copy without a range is such a one: it
-/// gets the xattrs and ACLs of one that has its range, or of the first one where none has.
+/// gets the xattrs and ACLs of one that has its range, or of the first one where none has. Once it has a range it is believed
+/// as any other, so this comes first, under the same locks.
+/// errors  notconn: a subvolume is away; new bricks that are there have got what the others tell, and must get no range
 Result<Void> Distribute::heal_root(Call& call, const InodePtr& inode) {
   const Answers<Lookup> answers = ask_all(call, Loc::of(inode), with_own_keys({}));
   const DirectoryView view = merge(inode->gfid(), answers);
-  if (view.layout.anomalies().forbids_heal()) return Void{};
+  const bool is_partial = view.layout.anomalies().forbids_heal();
+  const auto some_are_away = [&] { return raise(Errno::notconn, "a subvolume is down"); };
+  if (is_partial && !view.layout.has(Presence::present)) return some_are_away();
   std::vector<Child> fresh;
   std::optional<Child> source;
   for (const Child child : all_) {
@@ -186,8 +189,9 @@ Result<Void> Distribute::heal_root(Call& call, const InodePtr& inode) {
         if (!answer) return std::unexpected(answer.error());
     }
   }
-  if (!view.attributes_differ) return Void{};
-  return heal_attributes(call, inode, view, *source);
+  if (view.attributes_differ) TRY_VOID(heal_attributes(call, view, is_partial ? fresh : all_));
+  if (is_partial) return some_are_away();
+  return Void{};
 }
 
 /// The namespace lock is held.
@@ -201,7 +205,7 @@ Result<DirectoryView> Distribute::heal_locked(Call& call, const Loc& loc, const 
   const Child source = view.model();
   if (view.layout.anomalies().missing > 0) TRY_VOID(make_missing(call, loc, view, source));
   const InodePtr inode = inodes().intern(gfid, S_IFDIR);
-  if (view.attributes_differ) TRY_VOID(heal_attributes(call, inode, view, source));
+  if (view.attributes_differ) TRY_VOID(heal_attributes(call, view, others_than(source)));
   const bool lacks_mds = !view.mds || view.mds_value != 0;
   if (lacks_mds) {
     // Copies may lack xattrs that the one of the MDS has.
@@ -362,15 +366,13 @@ Result<std::optional<Loc>> Distribute::other_name(Call& call, Child child, const
   return place;
 }
 
-/// Owner and mode of the source for the copies that differ. The root goes by what the view shows.
-Result<Void> Distribute::heal_attributes(Call& call, const InodePtr& inode,
-                                         const DirectoryView& view, Child source) {
-  Setattr op{.loc = Loc::of(inode),
+/// The owner and mode that the view shows, for the copies on these subvolumes.
+Result<Void> Distribute::heal_attributes(Call& call, const DirectoryView& view,
+                                         std::vector<Child> copies) {
+  Setattr op{.loc = Loc::of(inodes().intern(view.stat)),
              .stbuf = view.stat,
              .valid = setattr_valid::uid | setattr_valid::gid | setattr_valid::mode};
-  std::vector<Child> copies;
-  for (const Child child : all_)
-    if (view.is_on(child) && (child != source || inode->is_root())) copies.push_back(child);
+  std::erase_if(copies, [&](Child child) { return !view.is_on(child); });
   const Answers<Setattr> answers = at_some<Setattr>(copies, call, [&](Child) { return op; });
   for (const auto& answer : answers)
     if (!answer) return std::unexpected(answer.error());
@@ -446,6 +448,7 @@ Result<Void> Distribute::heal_ranges(Call& call, const InodePtr& inode) {
                     [&](Child child) -> const std::string& { return child_name(child); });
   for (const Child child : order)
     TRY_VOID(locks.lock_inode(child, inode, words::layout_domain, Flock::write));
+  if (inode->is_root()) TRY_VOID(heal_root(call, inode));
   const Answers<Lookup> answers = ask_all(call, Loc::of(inode), with_own_keys({}));
   DirectoryView view = merge(inode->gfid(), answers);
   const Anomalies anomalies = view.layout.anomalies();

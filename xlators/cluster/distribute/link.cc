@@ -49,7 +49,10 @@ Result<Link::Reply> Distribute::fop(Call& call, Link& op) {
             .stat = place.stat, .preparent = place.postparent, .postparent = place.postparent};
       if (place.exists()) return reply;
     } else {
-      return reply;
+      TRY(const bool is_doubted,
+          reply.error() == Errno::acces ? doubts_refusal(call, op.from.inode, cached) : false);
+      if (!is_doubted) return reply;
+      TRY_VOID(relocate(call, op.from.inode));
     }
   }
   return reply;

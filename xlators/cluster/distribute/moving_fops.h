@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 
+#include "rpc/setattr_keys.h"
 #include "xlators/cluster/distribute/distribute.h"
 
 // What clients do about a file that moves (docs/rebalance.md): the source has the data that counts,
@@ -152,19 +153,25 @@ bool changes_mode(const F& op) {
 }
 
 /// Before a new mode: a file that moves keeps the bits that say so, or other clients would no longer write to both places.
-/// Its move neither begins nor ends while `lock` is held; one that is at its end is awaited. False: the file is elsewhere.
+/// Its move neither begins nor ends while `lock` is held; one that is at its end is awaited. False: the file is not there.
+/// What a file has left behind must keep its mode, as nothing else tells those who have it open. `op` gets that condition.
 /// errors  nobody can tell whether the file moves. Suspends; cost 1 round trip for a change of mode, 2 to 3 more while it does
 template <class F>
 Result<bool> Distribute::keep_migration_mode(Call& call, F& op, const InodePtr& inode, Child child,
                                              std::optional<LockSet>& lock) {
   // Whatever is wrong, the change itself will meet it.
   Result<Moving> now = moving_of(call, inode, child);
-  const auto has_left = [&] { return now && now->peer && looks_like_linkto(now->stat); };
+  const auto has_left = [&] {
+    return now ? now->peer && looks_like_linkto(now->stat) : is_absent(now.error().code);
+  };
   const auto moves = [&] { return now && now->peer && is_migrating(now->stat); };
   if constexpr (AnyOf<F, Setattr, Fsetattr>) {
     // With this mode, what a move or a rename left of its marks would make a linkto file of it.
     const bool has_marks = now && now->peer && !moves() && !has_left();
     if (has_marks && (op.stbuf.mode & 07777) == S_ISVTX) TRY_VOID(drop_marks(call, inode, child));
+    const bool may_look_so =  // it is the file's own mode, or the file has been removed
+        now ? !now->peer && looks_like_linkto(now->stat) : is_absent(now.error().code);
+    if (!may_look_so) op.xdata.set_int(setattr_keys::no_linkto, static_cast<std::int64_t>(1));
   }
   if (!moves()) return !has_left();
   if (now->role == Moving::Role::target) return await_switch(call, inode, child, *now->peer);

@@ -236,6 +236,7 @@ Result<bool> Rebalance::fix_layout(const InodePtr& inode) {
   if (!planned) return false;
   if (is_share()) TRY_VOID(stop_if_superseded());
   if (is_stopping_) return false;
+  if (inode->is_root()) TRY_VOID(dht_.heal_root(call, inode));
   const Layout& fresh = *planned;
   const Answers<Setxattr> written = dht_.at_some<Setxattr>(
       dht_.all_, call, [&](Child child) { return dht_.range_write(inode, fresh[child].range); });

@@ -13,21 +13,18 @@ Answers<F> wind_to_all_alike(ChildGroup& group, ChildSet targets, ChildSet good,
                              F& op) {
   Answers<F> answers = group.wind_all(targets, call, op);
   if constexpr (AnyOf<F, Setattr, Fsetattr>) {
-    const auto due = op.xdata.get_int(setattr_keys::only_from_mode);
-    if (!due) return answers;
-    const auto mode_before = [&](std::size_t child) {
-      return (*answers[child])->prestat.mode & 07777;
-    };
+    if (!setattr_keys::has_conditions(op.xdata)) return answers;
+    const auto mode_before = [&](std::size_t child) { return (*answers[child])->prestat.mode; };
     ChildSet done;
     for (const std::size_t child : succeeded(answers))
-      if (mode_before(child) == *due) done.add(child);
+      if (setattr_keys::applies_to(op.xdata, mode_before(child))) done.add(child);
     const ChildSet kept = succeeded(answers) - done;
     if (done.empty() || kept.empty()) return answers;
     const std::size_t votes = (done & good).size(), against = (kept & good).size();
     const ChildSet right = votes >= against ? done : kept, wrong = votes >= against ? kept : done;
     F rest = op;
-    rest.xdata.erase(setattr_keys::only_from_mode);
-    if (right == kept) rest.stbuf.mode = mode_before((kept & good).front());
+    setattr_keys::drop_conditions(rest.xdata);
+    if (right == kept) rest.stbuf.mode = mode_before((kept & good).front()) & 07777;
     Answers<F> late = group.wind_all(wrong, call, rest);
     for (const std::size_t child : wrong)
       answers[child] = *late[child] ? answers[right.front()] : std::move(late[child]);

@@ -126,6 +126,8 @@ Result<Answers<F>> Stripe::make_everywhere(Call& call, const F& first, const Loc
   Answers<F> answers(group_.size());
   answers[0].emplace(group_.wind(0, call, first));
   if (!*answers[0]) return std::unexpected(answers[0]->error());
+  // The brick had something of that gfid that has no pieces, and has given it the name.
+  if (std::same_as<F, Mknod> && !(*answers[0])->stat.is_regular()) return answers;
   const Gfid gfid = (*answers[0])->stat.gfid;
   const Loc name = Loc::of(loc.parent, loc.name);
   const auto make = [&](std::size_t child) -> Result<typename F::Reply> {
@@ -193,7 +195,7 @@ Result<Create::Reply> Stripe::fop(Call& call, Create& op) {
       }));
   Create::Reply reply = std::move(**answers[0]);
   TRY(FileState* const state, note(call, reply.stat, first.xdata));
-  state->stat = reply.stat;
+  if (state) state->stat = reply.stat;
   std::array<FdPtr, cluster::children_max> fds;
   fds[0] = std::move(reply.fd);
   for (const std::size_t child : others()) fds[child] = std::move((*answers[child])->fd);
@@ -217,11 +219,12 @@ Result<Mknod::Reply> Stripe::fop(Call& call, Mknod& op) {
   const Mknod first = request(0);
   TRY(Answers<Mknod> answers, make_everywhere<Mknod>(call, first, op.loc, request));
   Mknod::Reply reply = std::move(**answers[0]);
+  if (!reply.stat.is_regular()) return reply;
   // A brick that has a piece of this gfid gives it one more name. Who moves the file here must not take it for empty.
   for (const std::size_t child : others())
     reply.stat.nlink = std::max(reply.stat.nlink, (*answers[child])->stat.nlink);
   TRY(FileState* const state, note(call, reply.stat, first.xdata));
-  state->stat = reply.stat;
+  if (state) state->stat = reply.stat;
   return reply;
 }
 

@@ -238,8 +238,11 @@ Result<DictReply> Stripe::get_xattr(Call& call, F& op) {
 Result<Getxattr::Reply> Stripe::fop(Call& call, Getxattr& op) { return get_xattr(call, op); }
 Result<Fgetxattr::Reply> Stripe::fop(Call& call, Fgetxattr& op) { return get_xattr(call, op); }
 
+constexpr std::uint32_t owner_and_mode =
+    setattr_valid::uid | setattr_valid::gid | setattr_valid::mode;
+
 /// Distribute tells by the mode that a file moves, and a write hears only that of its own pieces. So the first piece decides, with one
-/// client at a time, and the others get the mode that it has then. Suspends; cost 4 round trips
+/// client at a time, and the others get the mode and owner that it has then. Suspends; cost 4 round trips
 template <class F>
 Result<Answers<F>> Stripe::change_mode(Call& call, const F& op) {
   FdPtr fd;
@@ -251,9 +254,11 @@ Result<Answers<F>> Stripe::change_mode(Call& call, const F& op) {
     TRY(typename F::Reply first, group_.wind(0, call, op));
     F rest = op;
     rest.stbuf.mode = first.poststat.mode;
-    rest.xdata.erase(setattr_keys::only_from_mode);
-    const auto due = op.xdata.get_int(setattr_keys::only_from_mode);
-    if (due && *due != (first.prestat.mode & 07777)) rest.valid = setattr_valid::mode;
+    rest.stbuf.uid = first.poststat.uid;
+    rest.stbuf.gid = first.poststat.gid;
+    setattr_keys::drop_conditions(rest.xdata);
+    if (!setattr_keys::applies_to(op.xdata, first.prestat.mode)) rest.valid = 0;
+    rest.valid |= owner_and_mode;
     Call root = as_root(call);
     Answers<F> answers = group_.wind_all(others(), root, rest);
     answers[0].emplace(std::move(first));
@@ -262,7 +267,7 @@ Result<Answers<F>> Stripe::change_mode(Call& call, const F& op) {
 }
 
 /// What has no code of its own: changes of an object, at all children that have it; the rest, such as
-/// locks, at the first child. cost  1 round trip; a file's mode 4
+/// locks, at the first child. cost  1 round trip; a file's mode or owner 4
 template <class F>
 Result<typename F::Reply> Stripe::every(Call& call, F& op) {
   if constexpr (AnyOf<F, Put, Icreate, Namelink>) {
@@ -279,7 +284,7 @@ Result<typename F::Reply> Stripe::every(Call& call, F& op) {
     if (!is_on_all) return group_.wind(0, call, op);
     const auto to_all = [&]() -> Result<Answers<F>> {
       if constexpr (AnyOf<F, Setattr, Fsetattr>)
-        if (state && (op.valid & setattr_valid::mode)) return change_mode(call, op);
+        if (state && (op.valid & owner_and_mode)) return change_mode(call, op);
       return group_.wind_all(group_.all(), call, op);
     };
     TRY(Answers<F> answers, to_all());

@@ -91,8 +91,7 @@ Result<PrePostReply> Posix::set_attributes(Call& call, F& op, Target& target) {
     std::lock_guard lock(target.object().update);
     TRY_VOID(target.resolve());
     PrePostReply reply{.prestat = target.iatt()};
-    if (const auto due = op.xdata.get_int(setattr_keys::only_from_mode);
-        due && *due != std::int64_t{reply.prestat.mode & 07777}) {
+    if (!setattr_keys::applies_to(op.xdata, reply.prestat.mode)) {
       reply.poststat = reply.prestat;
       return reply;
     }

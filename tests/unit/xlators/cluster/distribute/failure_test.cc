@@ -560,6 +560,19 @@ TEST_F(DistributeFailure, TheRootOfANewBrickIsAsThatOfTheVolume) {
   });
 }
 
+TEST_F(DistributeFailure, ANewBrickGetsTheModeOfTheRootButNoRangeWhileAnotherIsAway) {
+  with(3, [&] {
+    PathClient one = client({0, 1});
+    ASSERT_TRUE(one.send(Setattr{
+        .loc = Loc::of(one.root()), .stbuf = {.mode = 01777}, .valid = setattr_valid::mode}));
+    bricks[1]->stop();
+    EXPECT_EQ(client().stat("")->mode & 07777, 01777u);
+    EXPECT_EQ(std::filesystem::status(on_brick(2, "")).permissions(),
+              std::filesystem::perms(01777));
+    EXPECT_FALSE(range_on(2, ""));
+  });
+}
+
 TEST_F(DistributeFailure, OwnerAndModeThatDifferAreThoseOfTheMds) {
   with(3, [&] {
     PathClient one = client();

@@ -25,13 +25,6 @@ class MoveRace : public MoveTest {
 #endif
   using Act = std::function<void(PathClient& user, File& file, const FdPtr& fd)>;
 
-  FdPtr open(PathClient& user, const std::string& name) {
-    const auto found = user.stat(name);
-    EXPECT_TRUE(found) << describe(found.error());
-    const auto opened = user.send(Open{.loc = Loc::of(user.inode(*found)), .flags = O_RDWR});
-    EXPECT_TRUE(opened) << describe(opened.error());
-    return opened->fd;
-  }
   /// Runs `act` on a new file for each of the moments that its move passes through, and looks
   /// whether all is as the application believes. Large files and small ones, which move in one go.
   void at_every_moment(const Act& act, bool is_there = true, bool may_stay = false) {
@@ -271,6 +264,23 @@ TEST_F(MoveRace, ModeOwnerAndTimes) {
     EXPECT_EQ(now->mode & 07777, 0600u);
     EXPECT_EQ(now->uid, 5u);
     EXPECT_EQ(now->mtime.sec, 77);
+  });
+}
+
+/// The new mode may come to the source when that is a linkto file.
+TEST_F(MoveRace, ModesWhileAnotherClientWrites) {
+  at_every_moment([this](PathClient& user, File& file, const FdPtr& fd) {
+    PathClient rival = second();
+    const FdPtr rivals = open(rival, file.name);
+    ASSERT_TRUE(is_ok(chmod(user, fd, 0600)));
+    Nursery nursery;
+    nursery.spawn([&] { EXPECT_TRUE(is_ok(chmod(user, fd, 0640))); });
+    for (const std::size_t at : {0, 10, 20}) {
+      EXPECT_TRUE(is_ok(rival.write(rivals, at, "written")));
+      put(file.content, at, "written");
+    }
+    nursery.join();
+    EXPECT_EQ(user.send(Fstat{.fd = fd})->stat.mode & 07777, 0640u);
   });
 }
 

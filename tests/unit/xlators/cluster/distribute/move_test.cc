@@ -222,6 +222,117 @@ TEST_F(FileMove, AFileThatCameBackIsTheOneThatIsOpen) {
   });
 }
 
+/// Two clients have a file open, and know nothing of its moves: one, or one there and one back.
+class OldFds : public MoveTest {
+ public:
+  struct Holder {
+    PathClient client;
+    FdPtr fd;
+  };
+  void after_moves(const std::function<void(Holder& user, Holder& rival, File& file)>& act) {
+    for (const bool comes_back : {false, true})
+      with(2, [&] {
+        SCOPED_TRACE(comes_back ? "moved there and back" : "moved");
+        Holder user{client(), {}}, rival{client(), {}};
+        PathClient mover = client();
+        Graph& graph = graph_of_last_client();
+        File file = make(mover, "content");
+        for (Holder* holder : {&user, &rival}) holder->fd = open(holder->client, file.name);
+        ASSERT_EQ(move(mover, graph, file.name)->verdict, Verdict::moved);
+        if (comes_back) {
+          const std::string away = std::exchange(file.name, name_on(0, "", "home"));
+          ASSERT_TRUE(mover.rename(away, file.name));
+          ASSERT_EQ(move(mover, graph, file.name)->verdict, Verdict::moved);
+        }
+        act(user, rival, file);
+        check(file, file.name, client());
+      });
+  }
+};
+
+/// Only the mode of what it has left tells that the file is elsewhere.
+TEST_F(OldFds, ANewModeMisleadsNoWriter) {
+  after_moves([&](Holder& user, Holder& rival, File& file) {
+    ASSERT_TRUE(chmod(user.client, user.fd, 0600));
+    ASSERT_TRUE(rival.client.write(rival.fd, 0, "CON"));
+    file.content = "CONtent";
+    EXPECT_EQ(client().stat(file.name)->mode & 07777, 0600u);
+  });
+}
+
+TEST_F(OldFds, OwnerAndSizeAreThoseOfTheFile) {
+  after_moves([&](Holder& user, Holder& rival, File& file) {
+    ASSERT_TRUE(user.client.send(
+        Fsetattr{.fd = user.fd, .stbuf = {.uid = 5}, .valid = setattr_valid::uid}));
+    ASSERT_TRUE(rival.client.send(Ftruncate{.fd = rival.fd, .offset = 3}));
+    file.content = "con";
+    EXPECT_EQ(client().stat(file.name)->uid, 5u);
+  });
+}
+
+TEST_F(OldFds, XattrsAreThoseOfTheFile) {
+  after_moves([&](Holder& user, Holder& rival, File& file) {
+    Fsetxattr set{.fd = user.fd};
+    set.dict.set_bytes(DictKey("user.colour"), "red");
+    ASSERT_TRUE(user.client.send(set));
+    EXPECT_EQ(client().get_xattr(file.name, "user.colour").value_or("?"), "red");
+    const auto got = rival.client.send(Fgetxattr{.fd = rival.fd, .name_ = "user.colour"});
+    ASSERT_TRUE(got) << describe(got.error());
+    EXPECT_EQ(got->dict.get_text("user.colour"), "red");
+  });
+}
+
+TEST_F(OldFds, AnXattrThatIsNewToThemIsRemoved) {
+  after_moves([&](Holder& user, Holder&, File& file) {
+    ASSERT_TRUE(client().set_xattr(file.name, "user.colour", "red"));
+    const auto removed = user.client.send(Fremovexattr{.fd = user.fd, .name_ = "user.colour"});
+    ASSERT_TRUE(removed) << describe(removed.error());
+    EXPECT_FALSE(client().get_xattr(file.name, "user.colour"));
+  });
+}
+
+TEST_F(OldFds, DataThatIsNewToThemIsFound) {
+  after_moves([&](Holder& user, Holder& rival, File& file) {
+    ASSERT_TRUE(rival.client.write(rival.fd, 7, " and more"));
+    file.content += " and more";
+    const auto found = user.client.send(Seek{.fd = user.fd, .offset = 9, .what = SeekWhat::data});
+    ASSERT_TRUE(found) << describe(found.error());
+    EXPECT_EQ(found->offset, 9u);
+  });
+}
+
+TEST_F(OldFds, ALockKeepsOthersOut) {
+  after_moves([&](Holder& user, Holder& rival, File& file) {
+    PathClient late = client();
+    const FdPtr fresh = open(late, file.name);
+    ASSERT_TRUE(user.client.lock(user.fd, Flock::write));
+    EXPECT_FALSE(late.lock(fresh, Flock::write, LockCmd::setlk));
+    EXPECT_FALSE(rival.client.lock(rival.fd, Flock::write, LockCmd::setlk));
+    ASSERT_TRUE(user.client.write(user.fd, 0, "CON"));
+    file.content = "CONtent";
+    EXPECT_FALSE(late.lock(fresh, Flock::write, LockCmd::setlk));
+    ASSERT_TRUE(user.client.lock(user.fd, Flock::unlock));
+    EXPECT_TRUE(late.lock(fresh, Flock::write, LockCmd::setlk));
+    EXPECT_TRUE(late.lock(fresh, Flock::unlock));
+  });
+}
+
+TEST_F(FileMove, AFileMayHaveTheModeOfALinktoFileAndLoseIt) {
+  for (const bool is_removed : {false, true})
+    with(2, [&] {
+      PathClient user = client();
+      const File file = make(user, "content");
+      const FdPtr fd = open(user, file.name);
+      ASSERT_TRUE(chmod(user, fd, S_ISVTX));
+      if (is_removed) {
+        ASSERT_TRUE(user.unlink(file.name));
+      }
+      const auto changed = chmod(user, fd, 0640);
+      ASSERT_TRUE(changed) << describe(changed.error());
+      EXPECT_EQ(user.send(Fstat{.fd = fd})->stat.mode & 07777, 0640u);
+    });
+}
+
 TEST_F(FileMove, LeavesALockedFileWhereItsLocksAre) {
   with(2, [&] {
     PathClient user = client(), other = client();

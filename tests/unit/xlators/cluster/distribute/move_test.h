@@ -56,6 +56,18 @@ class MoveTest : public VolumeTest {
     return mover.move(Loc::of(user.root(), name));
   }
 
+  static FdPtr open(PathClient& user, const std::string& name) {
+    const auto found = user.stat(name);
+    EXPECT_TRUE(found) << describe(found.error());
+    const auto opened = user.send(Open{.loc = Loc::of(user.inode(*found)), .flags = O_RDWR});
+    EXPECT_TRUE(opened) << describe(opened.error());
+    return opened->fd;
+  }
+  static Result<Fsetattr::Reply> chmod(PathClient& user, const FdPtr& fd, std::uint32_t mode) {
+    return user.send(
+        Fsetattr{.fd = fd, .stbuf = {.mode = S_IFREG | mode}, .valid = setattr_valid::mode});
+  }
+
   static Result<std::string> read_all(PathClient& user, const std::string& name) {
     TRY(const Iatt file, user.stat(name));
     TRY(const Open::Reply opened,

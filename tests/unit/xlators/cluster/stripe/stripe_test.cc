@@ -241,6 +241,40 @@ TEST_F(StripeTest, PiecesKeepOneModeThoughClientsChangeItAtOnce) {
   });
 }
 
+/// Who moved the file here died when only the first piece had its owner; the next one gives it its mode.
+TEST_F(StripeTest, PiecesGetTheOwnerOfTheFirstWithItsMode) {
+  with_volume([&] {
+    SimClient one = client();
+    const FdPtr fd = create(one, "f");
+    ASSERT_EQ(::chown(on(0, "f").c_str(), 5, 6), 0);
+    ASSERT_TRUE(
+        one.send(Fsetattr{.fd = fd, .stbuf = {.mode = 0640}, .valid = setattr_valid::mode}));
+    for (const std::size_t brick : {1, 2}) {
+      struct stat st{};
+      ASSERT_EQ(::stat(on(brick, "f").c_str(), &st), 0);
+      EXPECT_EQ(std::tuple(st.st_uid, st.st_gid, st.st_mode & 07777), std::tuple(5u, 6u, 0640u));
+    }
+  });
+}
+
+/// A brick gives one more name to what it has of that gfid.
+TEST_F(StripeTest, ALinktoFileMayTurnOutToBeASymbolicLink) {
+  with_volume([&] {
+    SimClient one = client();
+    const Gfid gfid = lane->new_gfid();
+    Symlink link{.loc = Loc::of(one.root(), "link"), .linkname = "there"};
+    link.xdata.set_gfid(keys::gfid_req, gfid);
+    ASSERT_TRUE(one.send(link));
+    Mknod linkto{.loc = Loc::of(one.root(), "other"), .mode = S_IFREG | S_ISVTX};
+    linkto.xdata.set_gfid(keys::gfid_req, gfid);
+    linkto.xdata.set_text(keys::internal_fop, "yes");
+    const auto made = one.send(linkto);
+    ASSERT_TRUE(made) << describe(made.error());
+    EXPECT_TRUE(made->stat.is_link());
+    EXPECT_FALSE(std::filesystem::exists(on(1, "other")));
+  });
+}
+
 TEST_P(StripeTest, HolesAreFound) {
   with_volume([&] {
     SimClient one = client(GetParam());

@@ -58,6 +58,18 @@ TEST_F(PosixTest, SetattrFromAnotherModeChangesNothing) {
   });
 }
 
+TEST_F(PosixTest, SetattrCanSpareALinktoFile) {
+  serve([&] {
+    Setattr op{.loc = Loc::of(create(root(), "f")->inode()), .valid = setattr_valid::mode};
+    op.stbuf.mode = S_ISVTX;
+    op.xdata.set_uint(setattr_keys::no_linkto, 1);
+    EXPECT_EQ(must(op).poststat.mode & 07777u, 01000u);
+    op.stbuf.mode = 0600;
+    EXPECT_EQ(must(op).poststat.mode & 07777u, 01000u);
+    EXPECT_EQ(stat_of(path("f")).st_mode & 07777u, 01000u);
+  });
+}
+
 TEST_F(PosixTest, SetattrOfALinkLeavesItsTargetAlone) {
   serve([&] {
     create(root(), "target");
