@@ -322,20 +322,21 @@ Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::
   }
   if (!stat.is_link()) xdata.set_bytes(keys::version, encode(Counters{}));
   xdata.set_gfid(ashlar::keys::gfid_req, stat.gfid);
+  Call owner = cluster::as_owner(call, stat);
   if (stat.is_dir()) {
     TRY_VOID(
-        group_.wind(child, call, Mkdir{.loc = place, .mode = stat.mode & 07777, .xdata = xdata}));
+        group_.wind(child, owner, Mkdir{.loc = place, .mode = stat.mode & 07777, .xdata = xdata}));
   } else if (stat.is_link() && !is_there) {
     TRY(const Readlink::Reply target,
         group_.wind(source, call, Readlink{.loc = known, .size = 4096}));
     TRY_VOID(
-        group_.wind(child, call, Symlink{.loc = place, .linkname = target.path, .xdata = xdata}));
+        group_.wind(child, owner, Symlink{.loc = place, .linkname = target.path, .xdata = xdata}));
   } else if (is_there) {
     TRY_VOID(group_.wind(child, call, Link{.from = known, .to = place}));
   } else {
     TRY_VOID(add_linkto(group_, call, source, stat, xdata));
     TRY_VOID(group_.wind(
-        child, call,
+        child, owner,
         Mknod{.loc = place, .dev = stat.device(), .mode = stat.mode, .xdata = std::move(xdata)}));
   }
   // Others get theirs with their content; nothing else tells that these are behind.

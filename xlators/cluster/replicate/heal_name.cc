@@ -276,9 +276,10 @@ Dict Healer::first_counters(std::size_t child, const Inspection& found, ChildSet
 Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::size_t source,
                           const Iatt& stat, bool is_there, Dict xdata) {
   xdata.set_gfid(keys::gfid_req, stat.gfid);
+  Call owner = cluster::as_owner(call, stat);
   if (stat.is_dir()) {
     TRY_VOID(
-        group_.wind(child, call, Mkdir{.loc = place, .mode = stat.mode & 07777, .xdata = xdata}));
+        group_.wind(child, owner, Mkdir{.loc = place, .mode = stat.mode & 07777, .xdata = xdata}));
   } else if (stat.is_link() && is_there) {
     TRY_VOID(
         group_.wind(child, call, Link{.from = Loc::of(group_.inodes().intern(stat)), .to = place}));
@@ -287,14 +288,14 @@ Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::
         group_.wind(source, call,
                     Readlink{.loc = Loc::of(group_.inodes().intern(stat)), .size = 4096}));
     TRY_VOID(
-        group_.wind(child, call, Symlink{.loc = place, .linkname = target.path, .xdata = xdata}));
+        group_.wind(child, owner, Symlink{.loc = place, .linkname = target.path, .xdata = xdata}));
   } else {
     // The brick makes another name of the object, should it have it already.
     xdata.set_int(keys::internal_fop, 1);
     if (!is_there) TRY_VOID(add_linkto(group_, call, source, stat, xdata));
     const Mknod mknod{
         .loc = place, .dev = stat.device(), .mode = stat.mode, .xdata = std::move(xdata)};
-    TRY_VOID(group_.wind(child, call, mknod));
+    TRY_VOID(group_.wind(child, owner, mknod));
   }
   return Void{};
 }

@@ -24,7 +24,8 @@ std::unexpected<Error> uncertain(const Group& group, const Answers<F>& answers, 
   Error error = telling_error(answers);
   if (failed(answers).empty() || error == Errno::notconn)
     return std::unexpected(std::move(otherwise));
-  if (std::ranges::find(errors_of_state, error.code) != errors_of_state.end())
+  const bool is_denied = error == Errno::acces || error == Errno::perm;
+  if (is_denied || std::ranges::find(errors_of_state, error.code) != errors_of_state.end())
     return group.raise(Errno::io, "the bricks disagree: " + describe_answers(group, answers));
   // Who hears that the layout has changed looks for the name, and would take what too few have made for done.
   const bool is_left = !succeeded(answers).empty() && !failed_with(answers, Errno::notconn).empty();

@@ -2,6 +2,7 @@
 //
 // A piece under a wrong name may be the only one of a file that was renamed on the first child alone. So whatever that child still has
 // is not removed, but set aside in the root of its own child, which nobody lists. From there it gets its name when that is looked up.
+#include "xlators/cluster/group/copy_attributes.h"
 #include "xlators/cluster/group/listing.h"
 #include "xlators/cluster/stripe/stripe.h"
 
@@ -49,16 +50,17 @@ Result<Void> Stripe::bring(Call& call, const Loc& loc, const Lookup::Reply& firs
     if (!dropped && !is_absent(dropped.error().code)) return std::unexpected(dropped.error());
     return Void{};
   }
+  Call owner = cluster::as_owner(call, stat);
   if (stat.is_dir()) {
     Mkdir make{.loc = loc, .mode = stat.mode & 07777};
     make.xdata.set_gfid(keys::gfid_req, stat.gfid);
-    TRY_VOID(group_.wind(child, call, make));
+    TRY_VOID(group_.wind(child, owner, make));
   } else {
     TRY(const FileState* const state, note(call, stat, first.xdata));
     Mknod make{
         .loc = loc, .mode = stat.mode, .xdata = xattrs_.with_layout({}, state->layout, child)};
     make.xdata.set_gfid(keys::gfid_req, stat.gfid);
-    TRY_VOID(group_.wind(child, call, make));
+    TRY_VOID(group_.wind(child, owner, make));
   }
   Setattr dress{.loc = Loc::of(inode),
                 .stbuf = stat,

@@ -47,7 +47,9 @@ std::optional<Result<typename F::Reply>> ProtocolClient::settle(const Connection
     Reply reply{.stat = seen->stat, .preparent = seen->postparent, .postparent = seen->postparent};
     if constexpr (std::same_as<F, Create>) {
       Open open{.loc = Loc::of(inodes().intern(seen->stat)), .flags = op.flags};
-      auto opened = exchange(connection, call, open);
+      Call maker = call;  // who makes a file has it open, whatever its mode permits
+      if (!call.is_internal() && call.uid != 0) maker.pid = pids::no_root_squash;
+      auto opened = exchange(connection, maker, open);
       if (!opened) return std::unexpected(opened.error());
       reply.fd = opened->fd;
     }

@@ -344,6 +344,31 @@ TEST_P(PairTest, FindsOutThatANameWasMadeBeforeTheLoss) {
   });
 }
 
+/// As git makes its objects: to be written, with a mode that lets nobody open them so.
+TEST_P(PairTest, OpensAFileThatWasMadeBeforeTheLossWhateverItsMode) {
+  Names brick_names;
+  brick_names.mode = S_IFREG | 0444;
+  script = [&](FakeChild& child) {
+    brick_names.serve(child);
+    child.on<Create>([&](Call&, Create& op) -> Result<Create::Reply> {
+      brick_names.names.emplace(op.loc.name, 40);
+      network.cut("brick");
+      return fail(Errno::notconn);
+    });
+    child.on<Open>([](Call& call, Open& op) -> Result<Open::Reply> {
+      if (call.uid != 0 && !call.is_internal()) return fail(Errno::acces);
+      return Open::Reply{.fd = FdPtr(new Fd(op.loc.inode, op.flags, call.pid))};
+    });
+  };
+  with([&] {
+    Create create{.loc = Loc::of(inode(1, S_IFDIR), "f"), .flags = O_RDWR | O_EXCL, .mode = 0444};
+    create.xdata.set_gfid(keys::gfid_req, Gfid::reserved(40));
+    const auto made = send(create, {.uid = 1000, .pid = 7});
+    ASSERT_TRUE(made) << describe(made.error());
+    EXPECT_TRUE(made->fd);
+  });
+}
+
 TEST_P(PairTest, DoesNotTakeAFileOfTheSameGfidForTheLinkThatWasNotMade) {
   Names brick_names;
   script = [&](FakeChild& child) {

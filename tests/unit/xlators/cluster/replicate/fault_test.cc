@@ -161,6 +161,28 @@ TEST_F(FaultTest, WhatMostBricksRefuseIsRefused) {
   }));
 }
 
+/// One copy has missed a change of mode. EACCES would tell the application that nothing has happened.
+TEST_F(FaultTest, AChangeThatOneOfTwoBricksPermitsIsInDoubt) {
+  REQUIRE_BRICKS(simulate(23, {}, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    make_file(client, "f", "x");
+    settle();
+    group.stop(1);
+    this_fiber::sleep_for(1s);
+    SimGroup::gate(*graph, 2).before = [](std::string_view fop) {
+      return fop == "setxattr" ? Errno::acces : Errno::ok;
+    };
+    Setxattr set{.loc = Loc::of(client.inode(client.lookup("f")->stat))};
+    set.dict.set_text(DictKey("user.k"), "1");
+    const auto done = client.send(set);
+    ASSERT_FALSE(done);
+    EXPECT_EQ(done.error().code, Errno::io);
+    graph->stop();
+  }));
+}
+
 /// Of two bricks, neither is most: where no quorum is asked for, one success is enough.
 TEST_F(FaultTest, OneOfTwoBricksIsNotMost) {
   REQUIRE_BRICKS(

@@ -72,6 +72,32 @@ TEST_F(HealTest, HealsANameWhenItIsLookedUp) {
   }));
 }
 
+/// Changes go to the new copy at once, and its brick checks permissions.
+TEST_F(HealTest, WhatALookupMakesHasItsOwner) {
+  REQUIRE_BRICKS(simulate(5, {.options = {{"metadata-self-heal", "off"}}}, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    group.stop(2);
+    this_fiber::sleep_for(1s);
+    make_file(client, client.root(), "file", "content");
+    ASSERT_TRUE(client.mkdir(client.root(), "directory"));
+    for (const char* name : {"file", "directory"})
+      ASSERT_TRUE(client.send(Setattr{.loc = Loc::of(client.inode(client.lookup(name)->stat)),
+                                      .stbuf = {.uid = 5, .gid = 6},
+                                      .valid = setattr_valid::uid | setattr_valid::gid}));
+    group.start(2);
+    settle();
+    for (const char* name : {"file", "directory"}) {
+      ASSERT_TRUE(client.lookup(name));
+      struct stat st{};
+      ASSERT_EQ(::stat((group.path(2) + "/" + name).c_str(), &st), 0);
+      EXPECT_EQ(std::pair(st.st_uid, st.st_gid), std::pair(5u, 6u)) << name;
+    }
+    graph->stop();
+  }));
+}
+
 ino_t ino_on(const std::string& brick, const std::string& path) {
   struct stat st{};
   return ::lstat((brick + "/" + path).c_str(), &st) == 0 ? st.st_ino : 0;
