@@ -22,7 +22,7 @@ Cluster::Cluster(SimLane& lane, const Shape& shape, Trace& trace, XlatorLoader& 
 }
 
 bool Cluster::start() {
-  for (std::size_t brick = 0; brick < bricks_.size(); ++brick) start_brick(brick);
+  start_new_bricks(0, 01777);
   for (std::size_t i = 0; i < clients; ++i)
     clients_.push_back(start_process("c" + std::to_string(i), Volume::User::client));
   daemon_ = start_process("shd", Volume::User::healer);
@@ -62,6 +62,15 @@ void Cluster::start_brick(std::size_t brick) {
   if (one.graph) static_cast<Disk&>(*one.graph->find("disk")).faults = &one.disk;
   one.directory.forget_times();
   one.changing.unlock();
+}
+
+/// All from `first` on. The mode of their roots matters only where they check permissions.
+void Cluster::start_new_bricks(std::size_t first, unsigned root_mode) {
+  for (std::size_t brick = first; brick < bricks_.size(); ++brick) {
+    if (shape().user != 0)
+      std::filesystem::permissions(path(brick), static_cast<std::filesystem::perms>(root_mode));
+    start_brick(brick);
+  }
 }
 
 void Cluster::kill_brick(std::size_t brick) {
@@ -175,7 +184,7 @@ void Cluster::replace_daemon() {
 void Cluster::add_group() {
   const std::size_t first = bricks_.size();
   for (std::size_t i = 0; i < shape().replica; ++i) bricks_.push_back(std::make_unique<Brick>());
-  for (std::size_t brick = first; brick < bricks_.size(); ++brick) start_brick(brick);
+  start_new_bricks(first, 0755);
   volume_.add(first / shape().replica);
 }
 

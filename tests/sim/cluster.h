@@ -119,6 +119,7 @@ class Cluster {
     Mutex changing;
   };
 
+  void start_new_bricks(std::size_t first, unsigned root_mode);
   std::unique_ptr<Graph> start_graph(const GraphSpec& spec, bool* is_up = nullptr);
   std::shared_ptr<Process> start_process(const std::string& name, Volume::User user);
   void end(Process& process);

@@ -15,7 +15,8 @@ endforeach
 # Kinds of volumes whose histories are long.
 foreach volume, seeds : {'rebalance': 300, 'rebalance2x3': 60, 'shard': 100, 'rebalance-shard': 75,
     'replica3-disks': 100, 'disperse3-disks': 100, 'rebalance-shares': 100, 'rebalance2x3-shares': 40,
-    'rebalance-disperse': 60, 'shard-disperse': 100, 'rebalance-stripe': 100, 'rebalance-shard2x3': 40}
+    'rebalance-disperse': 60, 'shard-disperse': 100, 'rebalance-stripe': 100, 'rebalance-shard2x3': 40,
+    'rebalance-user': 100, 'rebalance2x3-user': 40, 'rebalance-stripe-user': 60}
   last = is_sanitized ? 6 : seeds
   test('cluster-sim-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '1-3'], timeout: 300)
   test('cluster-sim-long-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '4-@0@'.format(last + 3)],

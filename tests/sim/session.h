@@ -13,8 +13,8 @@ namespace ashlar::sim {
 /// What an application does through a client graph, in the steps that a kernel makes of it.
 class Session {
  public:
-  Session(Graph& graph, std::uint64_t owner, std::size_t block_bytes)
-      : graph_(graph), owner_(owner), block_bytes_(block_bytes) {}
+  Session(Graph& graph, std::uint64_t owner, std::size_t block_bytes, std::uint32_t user = 0)
+      : graph_(graph), owner_(owner), block_bytes_(block_bytes), user_(user) {}
 
   /// Where a path leads: the parent and, when it is there, the object.
   struct Place {
@@ -24,7 +24,10 @@ class Session {
 
   template <class F>
   Result<typename F::Reply> send(F op) {
-    Call call{.pid = static_cast<std::int32_t>(owner_), .lk_owner = LkOwner::from_number(owner_)};
+    Call call{.uid = user_,
+              .gid = user_,
+              .pid = static_cast<std::int32_t>(owner_),
+              .lk_owner = LkOwner::from_number(owner_)};
     return graph_.top().fop(call, op);
   }
   template <class F>
@@ -54,6 +57,7 @@ class Session {
   Graph& graph_;
   const std::uint64_t owner_;
   const std::size_t block_bytes_;
+  const std::uint32_t user_;
 };
 
 inline constexpr const char* sim_xattr = "user.sim";

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,8 @@ struct Shape {
   /// Each brick of a group has a piece of a file. A failure can leave a change of several pieces on some only, which the model does
   /// not know of: applications make those in calm times.
   bool is_striped = false;
+  /// Whose applications they are. Unless that is root, bricks check permissions, and the root directory is as /tmp.
+  std::uint32_t user = 0;
 
   bool has_redundancy() const { return replica > 1 && !is_striped; }
   bool is_dispersed() const { return redundancy > 0; }

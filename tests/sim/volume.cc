@@ -48,7 +48,15 @@ const std::vector<Shape>& shapes() {
        .replica = 3,
        .grows = true,
        .is_sharded = true,
-       .is_optimistic = true}};
+       .is_optimistic = true},
+      {.name = "rebalance-user", .groups = 2, .grows = true, .user = 1000},
+      {.name = "rebalance2x3-user", .groups = 2, .replica = 3, .grows = true, .user = 1000},
+      {.name = "rebalance-stripe-user",
+       .groups = 2,
+       .replica = 2,
+       .grows = true,
+       .is_striped = true,
+       .user = 1000}};
   return all;
 }
 
@@ -124,7 +132,9 @@ GraphSpec Volume::brick_graph(std::size_t brick, const std::string& directory) c
                       {"glusterd-uuid", node_uuid}},
                      {}},
                     {"disk", "test/disk", {}, {"storage"}}};
-  if (shape_.is_arbiter(brick)) spec.push_back({"arbiter", "features/arbiter", {}, {"disk"}});
+  if (shape_.user != 0) spec.push_back({"rights", "features/access-control", {}, {"disk"}});
+  if (shape_.is_arbiter(brick))
+    spec.push_back({"arbiter", "features/arbiter", {}, {spec.back().name}});
   spec.push_back({"locks", "features/locks", {}, {spec.back().name}});
   OptionMap index = {{"index-base", directory + "/.glusterfs/indices"}};
   if (shape_.is_dispersed()) {

@@ -19,7 +19,7 @@ void Worker::run(int bursts) {
 void Worker::burst(Domain& domain) {
   const Using process(cluster_.client(client_));
   if (!process->graph || process->is_killed) return;
-  Session session(*process->graph, owner_, block_bytes());
+  Session session(*process->graph, owner_, block_bytes(), cluster_.shape().user);
   domain_ = &domain;
   session_ = &session;
   user_ = fmt::format("{}/{}", process->name, owner_);

@@ -46,11 +46,16 @@ void Worker::set_mode() {
   const auto place = session_->find(path);
   if (!place || !place->stat || place->stat->is_link()) return;
   const auto mode = static_cast<std::uint32_t>(0700 + draw(64));
-  Setattr op{.loc = Loc::of(place->loc.inode), .valid = setattr_valid::mode};
-  op.stbuf.mode = mode;
   const Gfid gfid = place->stat->gfid;
-  note(session_->send(op), gfid, steps::change(gfid, [=](Object& object) { object.mode = mode; }),
-       fmt::format("chmod {} {:o}", path, mode));
+  const auto step = steps::change(gfid, [=](Object& object) { object.mode = mode; });
+  const Iatt wanted{.mode = mode};
+  const std::uint32_t valid = setattr_valid::mode;
+  const auto file = std::ranges::find(opened_, gfid, &Opened::gfid);
+  const bool is_open = file != opened_.end();
+  const Loc loc = Loc::of(place->loc.inode);
+  note(is_open ? session_->send(Fsetattr{.fd = file->fd, .stbuf = wanted, .valid = valid})
+               : session_->send(Setattr{.loc = loc, .stbuf = wanted, .valid = valid}),
+       gfid, step, fmt::format("{} {} {:o}", is_open ? "fchmod" : "chmod", path, mode));
 }
 
 void Worker::set_xattr() {
