@@ -184,6 +184,16 @@ Result<Rename::Reply> Distribute::carry_out(Call& call, const Move& move) {
   if (move.source != move.hashed) return carry_over(call, move);
   Rename data = move.data();
   Result<Rename::Reply> reply = at(move.source, call, data);
+  if (!reply && reply.error() == Errno::acces && move.replaces_elsewhere()) {
+    // In a sticky directory the brick goes by the owner of the linkto file: a mover's, or the file's former one.
+    Call root = as_root(call);
+    Setattr owner{.loc = Loc::of(move.victim_inode),
+                  .stbuf = move.to.stat,
+                  .valid = setattr_valid::uid | setattr_valid::gid};
+    TRY_VOID(at(move.source, root, owner));
+    data = move.data();
+    reply = at(move.source, call, data);
+  }
   if (!reply && move.replaces_elsewhere() && may_have_happened(reply.error()))
     drop_later(call, move, move.victim(), move.to.stat.gfid);
   return reply;

@@ -19,7 +19,7 @@ Result<Rename::Reply> Distribute::rename_directory(Call& call, Rename& op) {
   const Loc new_name = Loc::of(op.to.parent, op.to.name);
   TRY(const Place target, find(call, new_name, {}));
   if (target.is_dir()) TRY_VOID(check_empty(call, inodes().intern(target.stat)));
-  TRY(const NamespaceLock lock, lock_names(call, {old_name, new_name}));
+  TRY(NamespaceLock lock, lock_names(call, {old_name, new_name}));
   auto view_of = [&](const Loc& loc) -> Result<std::optional<DirectoryView>> {
     const Answers<Lookup> answers = ask_all(call, loc, with_own_keys({}));
     Gfid gfid;
@@ -87,6 +87,13 @@ Result<Rename::Reply> Distribute::rename_directory(Call& call, Rename& op) {
         return victim ? heal_if_there(own, new_name, victim->stat.gfid) : Void{};
       });
     return std::unexpected(*failure);
+  }
+  if (lock.locks.is_lost()) {
+    // Whoever had the names meanwhile took this client for dead, and may have renamed copies back.
+    lock.locks.release();
+    if (const auto healed = heal_one(call, new_name, source->stat.gfid, true); !healed)
+      return raise(Errno::notconn, "a connection was lost, and the rename may not last: " +
+                                       describe(healed.error()));
   }
   hints_.note(new_name, NameHints::Kind::directory);
   reply->stat = source->stat;
