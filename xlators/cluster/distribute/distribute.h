@@ -268,6 +268,10 @@ class Distribute final : public EveryFopXlator<Distribute> {
                             bool was_missing = false);
   template <class F>
   Result<bool> came_too_late(Call& call, const F& op, typename F::Reply& reply, Child child);
+  template <class F>
+  Result<std::optional<typename F::Reply>> answer_again(
+      Call& call, F& op, Child child, const std::vector<Landing>& landings,
+      const std::optional<typename F::Reply>& done_before);
   Result<bool> has_counters(Call& call, const InodePtr& inode, Child child, const Dict& added,
                             const Dict& sums);
   template <class F>

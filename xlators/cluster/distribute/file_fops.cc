@@ -43,8 +43,7 @@ bool may_be_gone(const Error& error) {
   return is_absent(error.code) || (FdFop<F> && error == Errno::badfd);
 }
 
-/// What a linkto file answers where the file itself may not. Most files lack most xattrs that are asked for by name, so that
-/// is believed.
+/// What a linkto file may answer where the file itself would not. ENODATA of getxattr is believed: it is too common for a second look.
 template <class F>
 bool is_refusal(const Error& error) {
   if (error == Errno::acces || error == Errno::perm) return true;
@@ -135,6 +134,26 @@ Result<bool> Distribute::came_too_late(Call& call, const F& op, typename F::Repl
   return stat && looks_like_linkto(*stat);
 }
 
+/// Appends and counting must not happen twice. The answer, if the file has come to `child` with what `op` did elsewhere; else
+/// `op` is ready to be sent there. Suspends; cost 0, or 1 round trip
+template <class F>
+Result<std::optional<typename F::Reply>> Distribute::answer_again(
+    Call& call, F& op, Child child, const std::vector<Landing>& landings,
+    const std::optional<typename F::Reply>& done_before) {
+  if constexpr (std::same_as<F, Write>)
+    if (place_append(op, child, landings)) {
+      Fstat look{.fd = Fd::anonymous(inode_of(op), O_RDONLY)};
+      TRY(const Fstat::Reply now, at(child, call, look));
+      return appended_before(op, now.stat);
+    }
+  if constexpr (AnyOf<F, Xattrop, Fxattrop>)
+    if (done_before && op.xdata.contains(counter_keys::was_read)) {
+      TRY(const bool is_added, has_counters(call, inode_of(op), child, op.dict, done_before->dict));
+      if (is_added) return done_before;
+    }
+  return std::nullopt;
+}
+
 /// cost  1 round trip where the file is known; 3 more when it turns out to have moved; what changes
 ///       a file that moves just now: 5 to 7
 template <class F>
@@ -142,7 +161,7 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
   if constexpr (std::same_as<F, Lk>) return lock_range(call, op);
   constexpr int attempts_max = 8;
   const InodePtr inode = inode_of(op);
-  std::optional<Result<typename F::Reply>> done_before;
+  std::optional<typename F::Reply> done_before;
   std::vector<Landing> landings;
   for (int attempt = 1;; ++attempt) {
     TRY(const Child child, cached_of(call, inode));
@@ -150,17 +169,8 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
       std::erase_if(landings, [&](const Landing& landing) { return landing.child == child; });
     };
     F copy = op;
-    if constexpr (std::same_as<F, Write>)
-      if (place_append(copy, child, landings)) {
-        Fstat look{.fd = Fd::anonymous(inode, O_RDONLY)};
-        TRY(Fstat::Reply now, at(child, call, look));
-        return appended_before(op, now.stat);
-      }
-    if constexpr (AnyOf<F, Xattrop, Fxattrop>)
-      if (done_before && op.xdata.contains(counter_keys::was_read)) {
-        TRY(const bool is_added, has_counters(call, inode, child, op.dict, (*done_before)->dict));
-        if (is_added) return *std::move(done_before);
-      }
+    TRY(auto known, answer_again(call, copy, child, landings, done_before));
+    if (known) return *std::move(known);
     std::optional<LockSet> copy_lock;
     if (changes_mode(op)) {
       TRY(const bool is_here, keep_migration_mode(call, copy, inode, child, copy_lock));
@@ -176,7 +186,7 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
                                    : is_refused ? doubts_refusal(call, copy, child)
                                                 : may_be_gone<F>(reply.error()));
     if constexpr (AnyOf<F, Xattrop, Fxattrop>)
-      if (reply && may_have_moved) done_before = reply;
+      if (reply && may_have_moved) done_before = *reply;
     Extent written;
     if constexpr (std::same_as<F, Write>) {
       if (reply) written = extent_of(copy, *reply);
@@ -212,7 +222,7 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
           const bool may_be_back = kept == Kept::moved && landings.empty();  // no append twice
           TRY(const bool has_moved, is_elsewhere(call, inode, child, may_be_back));
           if (has_moved) {
-            done_before = std::move(reply);
+            done_before = *std::move(reply);
             continue;
           }
         }
@@ -291,7 +301,7 @@ Result<bool> Distribute::has_left(Call& call, const InodePtr& inode, Child child
   return seen ? looks_like_linkto(seen->stat) : is_gone(seen.error());
 }
 
-/// As the other one, for what `op` was about. Suspends; cost 1 round trip
+/// An open fd may be that of what the file has left, although the subvolume has the file again. Suspends; cost 1 round trip
 template <class F>
 Result<bool> Distribute::doubts_refusal(Call& call, const F& op, Child child) {
   if constexpr (FdFop<F>)

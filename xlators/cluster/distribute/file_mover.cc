@@ -160,7 +160,12 @@ Result<std::optional<FileMover::Outcome>> FileMover::prepare(Job& job) {
   Call call = call_;
   const Child hashed = job.hashed[0];
   TRY(const Place place, dht_.settle_locked(call, job.names[0], hashed, {}));
-  if (!place.exists() || place.is_dir() || place.stat.gfid != job.inode->gfid()) return Outcome{};
+  if (!place.exists()) return Outcome{};
+  if (place.stat.gfid != job.inode->gfid()) {
+    const bool is_agreed = place.is_dir() || place.cached == hashed || place.has_linkto;
+    if (is_agreed) TRY_VOID(drop_if_blank(job));
+    return Outcome{};
+  }
   if (place.cached != job.source) {
     TRY_VOID(check_single(job, *place.cached));
     return Outcome{};

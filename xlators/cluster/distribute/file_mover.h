@@ -54,6 +54,7 @@ class FileMover {
   Result<Void> fill_target(Job& job, const Lookup::Reply& source, const Moving& seen);
   Result<std::optional<Outcome>> prepare(Job& job);
   Result<Void> check_single(Job& job, Child other);
+  Result<Void> drop_if_blank(Job& job);
   Result<bool> is_same(const Iatt& hidden, Child child, Child other);
   Result<Outcome> move_regular(Job& job);
   Result<Outcome> move_special(Job& job);

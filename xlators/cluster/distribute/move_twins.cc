@@ -34,6 +34,31 @@ Result<Void> FileMover::check_single(Job& job, Child other) {
           dht_.child_name(job.source), dht_.child_name(other), dht_.child_name(other)));
 }
 
+/// The name leads to another object. A create that failed can have left this one on a replica, which heal brought to light when
+/// the name hashed elsewhere, and had been made there. It goes if there is nothing to lose: no data, no xattr, no other name.
+/// The names are locked. Suspends; cost 1 to 3 round trips
+Result<Void> FileMover::drop_if_blank(Job& job) {
+  Call call = call_;
+  Lookup look{.loc = Loc::of(job.name.parent, job.name.name), .xdata = dht_.with_own_keys({})};
+  const Result<Lookup::Reply> left = dht_.at(job.source, call, look);
+  if (!left && !is_absent(left.error().code)) return std::unexpected(left.error());
+  if (!left || left->stat.gfid != job.inode->gfid() || !left->stat.is_regular() ||
+      left->stat.size > 0 || left->stat.nlink != 1 || left->xdata.contains(dht_.xattrs_.linkto))
+    return Void{};
+  TRY(const Dict xattrs, xattrs_at(job, job.source));
+  for (const auto& [key, value] : xattrs)
+    if (!stays_behind(key.text())) return Void{};
+  Unlink leave{.loc = look.loc};
+  leave.xdata.set_text(keys::internal_fop, "yes");
+  leave.xdata.set_int(words::not_while_open, static_cast<std::int64_t>(1));
+  const Result<Unlink::Reply> removed = dht_.at(job.source, call, leave);
+  if (!removed)
+    return removed.error() == Errno::busy ? Result<Void>() : std::unexpected(removed.error());
+  dht_.log_.info("{}: removed an empty file of that name from {}, which nobody could reach",
+                 describe(leave.loc), dht_.child_name(job.source));
+  return Void{};
+}
+
 /// Has `hidden`, which `child` has, the same data as the copy of the file that `other` has?
 Result<bool> FileMover::is_same(const Iatt& hidden, Child child, Child other) {
   constexpr std::uint32_t block_bytes = 1 << 20;

@@ -129,6 +129,7 @@ Result<Read::Reply> Stripe::fop(Call& call, Read& op) {
     if (has_gaps(size)) TRY_VOID(read_shares(call, op, requests, pieces));
   }
   std::vector<std::uint32_t> modes;
+  modes.reserve(pieces.size() + 1);
   for (const Piece& piece : pieces) modes.push_back(piece.mode);
   // The size may have been that of what a move has left. Only that counts for a read, not that the file was moving before.
   if (size != end) modes.push_back(state->stat.mode);
@@ -229,6 +230,7 @@ Result<PrePostReply> Stripe::cut(Call& call, F& op, const InodePtr& inode) {
   state->stat = merge(state->layout, after);
   PrePostReply reply{.prestat = merge(state->layout, before), .poststat = state->stat};
   std::vector<std::uint32_t> modes;
+  modes.reserve(after.size());
   for (const Iatt* piece : after) modes.push_back(piece->mode);
   FdPtr fd = Fd::anonymous(inode, O_RDWR);
   if constexpr (FdFop<F>) fd = op.fd;

@@ -123,6 +123,29 @@ TEST_F(FileMove, AFileWithTwoPlacesIsTheOperatorsToMend) {
   });
 }
 
+/// As a create that failed leaves it on one replica, where heal finds it when the name has been made elsewhere.
+TEST_F(FileMove, AnotherFileOfTheNameGoesIfItIsBlank) {
+  enum class Has : std::uint8_t { nothing, data, xattr };
+  for (const Has has : {Has::nothing, Has::data, Has::xattr})
+    with(2, [&] {
+      PathClient user = client();
+      const std::string name = name_on(1, "", "twice");
+      ASSERT_TRUE(user.make_file(name, "x"));
+      Graph& graph = graph_of_last_client();
+      Call call{.pid = pids::rebalance};
+      Mknod other{.loc = Loc::of(user.root(), name), .mode = S_IFREG | 0644};
+      other.xdata.set_gfid(keys::gfid_req, lane->new_gfid());
+      if (has == Has::xattr) other.xdata.set_text(DictKey("user.kept"), "yes");
+      const auto made = graph.find("vol-client-0")->fop(call, other);
+      ASSERT_TRUE(made);
+      if (has == Has::data) std::ofstream(on_brick(0, name)) << "data";
+      FileMover mover(static_cast<Distribute&>(*graph.find(dht)), call, {.even_to_fuller = true});
+      EXPECT_TRUE(mover.move_from(other.loc, 0, made->stat));
+      EXPECT_EQ(is_on(0, name), has != Has::nothing);
+      EXPECT_EQ(user.content(name), "x");
+    });
+}
+
 /// A mover died when its target was complete. That is away when the name hashes to the source, or to a third subvolume.
 TEST_F(FileMove, TheTargetOfADeadMoveIsNotForgotten) {
   const auto set = [&](std::size_t brick, const std::string& path, const char* name,
