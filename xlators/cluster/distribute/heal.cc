@@ -205,7 +205,9 @@ Result<DirectoryView> Distribute::heal_locked(Call& call, const Loc& loc, const 
   const Child source = view.model();
   if (view.layout.anomalies().missing > 0) TRY_VOID(make_missing(call, loc, view, source));
   const InodePtr inode = inodes().intern(gfid, S_IFDIR);
-  if (view.attributes_differ) TRY_VOID(heal_attributes(call, view, others_than(source)));
+  // Where a change is under way, a copy that seems right may be so on some of its bricks only.
+  if (view.attributes_differ || (view.mds && view.mds_value != 0))
+    TRY_VOID(heal_attributes(call, view, others_than(source)));
   const bool lacks_mds = !view.mds || view.mds_value != 0;
   if (lacks_mds) {
     // Copies may lack xattrs that the one of the MDS has.

@@ -91,7 +91,7 @@ Result<Void> Rebalance::keep_attributes(const Loc& name, const InodePtr& inode) 
       // Nobody heals the directory while its name is locked.
       TRY(const NamespaceLock lock, dht_.lock_names(call, {Loc::of(name.parent, name.name)}));
       const Child heir = lock.hashed[0];
-      // As if a change were under way: so heal copies all xattrs, which who made a copy may not have come to.
+      // As if a change were under way: so heal writes owner, mode and all xattrs, whatever the copies seem to have.
       TRY_VOID(dht_.count(call, inode, *mds, -1));
       TRY(const DirectoryView view, dht_.heal_locked(call, name, inode->gfid()));
       const bool is_quiet = !view.attributes_differ && view.mds == mds && view.mds_value == 0;
