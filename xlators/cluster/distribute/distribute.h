@@ -272,6 +272,7 @@ class Distribute final : public EveryFopXlator<Distribute> {
   Result<std::optional<typename F::Reply>> answer_again(
       Call& call, F& op, Child child, const std::vector<Landing>& landings,
       const std::optional<typename F::Reply>& done_before);
+  Result<Void> drop_lone_bit(Call& call, const InodePtr& inode, Child child, PrePostReply& changed);
   Result<bool> has_counters(Call& call, const InodePtr& inode, Child child, const Dict& added,
                             const Dict& sums);
   template <class F>

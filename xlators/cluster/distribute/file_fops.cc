@@ -228,9 +228,28 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
         }
       }
     }
+    if constexpr (SetsAttributes<F>)
+      if (!changes_mode(op)) TRY_VOID(drop_lone_bit(call, inode, child, *reply));
     hide_move<F>(*reply, xattrs_);
     return reply;
   }
+}
+
+/// A new owner takes set-group-id from a program, also where that was one of the two bits of a move. The move is broken off
+/// then, and the other bit must go, too. Suspends; cost 0, or 3 round trips and more
+Result<Void> Distribute::drop_lone_bit(Call& call, const InodePtr& inode, Child child,
+                                       PrePostReply& changed) {
+  if (!is_migrating(changed.prestat) || (changed.poststat.mode & both_bits) != S_ISVTX)
+    return Void{};
+  const Result<Moving> seen = moving_of(call, inode, child);
+  const bool is_own = seen && seen->role != Moving::Role::foreign && (seen->mode & S_ISVTX);
+  if (is_own) return Void{};
+  changed.poststat.mode &= ~std::uint32_t{S_ISVTX};
+  Call own = as_root(call);
+  Setattr op{.loc = Loc::of(inode), .stbuf = changed.poststat, .valid = setattr_valid::mode};
+  const Result<Setattr::Reply> done = on_file(own, op);
+  if (!done && !is_absent(done.error().code)) return std::unexpected(done.error());
+  return Void{};
 }
 
 /// The file has come to this subvolume with the sums that `added` gave at the one before: it must not be added again.

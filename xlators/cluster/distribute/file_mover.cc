@@ -428,9 +428,8 @@ Result<Void> FileMover::take_back(Job& job, const Iatt& before) {
   Setattr back{.loc = Loc::of(job.inode), .stbuf = before, .valid = setattr_valid::mode};
   back.stbuf.mode |= both_bits;
   if (has_name) TRY_VOID(dht_.at(job.source, call, back));
+  if (!is_migrating(before)) job.new_bits = before.mode & both_bits;
   give_up(job, Error(Errno::again, dht_.name()));
-  back.stbuf.mode = before.mode;
-  if (has_name && !is_migrating(before)) TRY_VOID(dht_.at(job.source, call, back));
   return Void{};
 }
 
@@ -534,7 +533,7 @@ void FileMover::remove_source(Job& job) {
 Result<Void> FileMover::unmark_source(Job& job, const Moving& source, bool drops_marks) {
   Call call = call_;
   if (source.peer) {
-    const std::uint32_t bits = source.mode & both_bits;
+    const std::uint32_t bits = job.new_bits.value_or(source.mode & both_bits);
     TRY_VOID(
         dht_.exchange_mode(call, job.inode, job.source, source.stat.mode, [&](std::uint32_t now) {
           return (now & both_bits) == both_bits ? (now & ~both_bits) | bits : now;

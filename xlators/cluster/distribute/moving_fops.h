@@ -187,7 +187,11 @@ Result<bool> Distribute::keep_migration_mode(Call& call, F& op, const InodePtr& 
     now = moving_of(call, inode, child);
     if (!moves()) return !has_left();
   }
-  if constexpr (AnyOf<F, Setattr, Fsetattr>) op.stbuf.mode |= both_bits;
+  // Who is not in the file's group gets no set-group-id from a brick. Both bits go then, which breaks the move off.
+  const bool may_keep_bits = call.uid == 0 || call.gid == now->stat.gid ||
+                             std::ranges::find(call.groups, now->stat.gid) != call.groups.end();
+  if constexpr (AnyOf<F, Setattr, Fsetattr>)
+    if (may_keep_bits) op.stbuf.mode |= both_bits;
   return true;
 }
 

@@ -47,6 +47,9 @@ class MoveRace : public MoveTest {
         SCOPED_TRACE(testing::Message() << "moment " << moment);
         File file = make(user, content);
         const FdPtr fd = open(user, file.name);
+        if (first_mode) {
+          ASSERT_TRUE(chmod(user, fd, *first_mode));
+        }
         ASSERT_TRUE(other.stat(file.name));
         Result<FileMover::Outcome> outcome = FileMover::Outcome{};
         Nursery nursery;
@@ -69,6 +72,8 @@ class MoveRace : public MoveTest {
     std::ranges::copy(bytes, content.begin() + static_cast<std::ptrdiff_t>(at));
   }
   PathClient second() { return PathClient(*graphs[1], 77); }
+
+  std::optional<std::uint32_t> first_mode;  ///< Of the files that are to move.
 };
 
 template <class R>
@@ -265,6 +270,23 @@ TEST_F(MoveRace, ModeOwnerAndTimes) {
     EXPECT_EQ(now->uid, 5u);
     EXPECT_EQ(now->mtime.sec, 77);
   });
+}
+
+/// The kernel takes set-group-id from a program that gets another owner: one of the two bits of a move.
+TEST_F(MoveRace, OwnerOfAProgram) {
+  for (const std::uint32_t mode : {0755u, 02755u}) {
+    first_mode = mode;
+    at_every_moment([](PathClient& user, File& file, const FdPtr& fd) {
+      const auto changed =
+          user.send(Fsetattr{.fd = fd, .stbuf = {.uid = 5}, .valid = setattr_valid::uid});
+      ASSERT_TRUE(is_ok(changed));
+      EXPECT_EQ(changed->poststat.mode & 07777, 0755u);
+      this_fiber::sleep_for(200ms);
+      const auto now = user.stat(file.name);
+      ASSERT_TRUE(is_ok(now));
+      EXPECT_EQ(std::pair(now->uid, now->mode & 07777), std::pair(5u, 0755u));
+    });
+  }
 }
 
 /// The new mode may come to the source when that is a linkto file.

@@ -340,6 +340,27 @@ TEST_F(OldFds, ALockKeepsOthersOut) {
   });
 }
 
+/// A brick takes set-group-id from the mode that such a user asks for; chmod 0 would leave that of a linkto file.
+TEST_F(FileMove, WhoIsNotInItsGroupAsksForNoBitOfAMove) {
+  with(2, [&] {
+    PathClient user = client();
+    const File file = make(user, "content");
+    const std::string source = on_brick(file.source, file.name);
+    ASSERT_EQ(::setxattr(source.c_str(), "trusted.glusterfs.dht.linkto", "vol-client-1", 13, 0), 0);
+    ASSERT_EQ(::setxattr(source.c_str(), "trusted.glusterfs.dht.move", "s 0644", 6, 0), 0);
+    ASSERT_EQ(::chown(source.c_str(), 1000, 50), 0);
+    ASSERT_EQ(::chmod(source.c_str(), 03644), 0);
+    const auto mode_after_chmod_by = [&](Call call) {
+      Setattr op{.loc = Loc::of(user.inode(*user.stat(file.name))), .valid = setattr_valid::mode};
+      EXPECT_TRUE(graph_of_last_client().top().fop(call, op));
+      return static_cast<unsigned>(std::filesystem::status(source).permissions());
+    };
+    EXPECT_EQ(mode_after_chmod_by({.uid = 1000, .gid = 1000, .groups = {50}}), 03000u);
+    EXPECT_EQ(mode_after_chmod_by({.uid = 1000, .gid = 1000}), 0u);
+    EXPECT_EQ(user.content(file.name), "content");
+  });
+}
+
 TEST_F(FileMove, AFileMayHaveTheModeOfALinktoFileAndLoseIt) {
   for (const bool is_removed : {false, true})
     with(2, [&] {
