@@ -299,6 +299,7 @@ class Distribute final : public EveryFopXlator<Distribute> {
   Result<Void> give_linkto_mode(Call& call, const InodePtr& inode, Child child);
   Result<Void> confirm_source(Call& call, const InodePtr& inode, Child source, const Moving& seen);
   Result<Void> drop_marks(Call& call, const InodePtr& inode, Child child);
+  Result<Void> copy_acl(Call& call, const InodePtr& inode, Child source, Child target);
   Result<bool> await_switch(Call& call, const InodePtr& inode, Child target, Child source);
   Result<std::uint32_t> exchange_mode(Call& call, const InodePtr& inode, Child child,
                                       std::uint32_t seen,

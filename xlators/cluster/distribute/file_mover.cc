@@ -448,11 +448,11 @@ Result<Void> FileMover::complete_target(Job& job, const Moving& seen) {
   }
   Ftruncate cut{.fd = job.copying.to, .offset = seen.stat.size};
   TRY_VOID(dht_.at(job.target, call, cut));
-  TRY_VOID(copy_xattrs(job, false));
   Setattr dress{.loc = Loc::of(job.inode),
                 .stbuf = seen.stat,
                 .valid = setattr_valid::uid | setattr_valid::gid};
   TRY_VOID(dht_.at(job.target, call, dress));
+  TRY_VOID(copy_xattrs(job, false));  // after the owner, who takes capabilities away
   if (dht_.options_.ensure_durability) {
     Fsync sync{.fd = job.copying.to};
     TRY_VOID(dht_.at(job.target, call, sync));

@@ -126,13 +126,18 @@ Result<Void> FileMover::fill_target(Job& job, const Lookup::Reply& source, const
     else
       set.dict.set(key, value);
   }
+  Setattr dress{.loc = Loc::of(job.inode), .stbuf = seen.stat};
+  std::uint32_t owner = setattr_valid::uid | setattr_valid::gid;
+  if (set.dict.contains(keys::capability)) {
+    dress.valid = std::exchange(owner, 0);  // later it would take them away
+    TRY_VOID(dht_.at(job.target, call, dress));
+  }
   set.dict.set_text(DictKey(dht_.xattrs_.move), Moving::mark_target(seen.mode, seen.stat.size));
   TRY_VOID(dht_.at(job.target, call, set));
   // A brick takes the ctime alone; where that is new to it, the other times become the same.
-  Setattr dress{.loc = Loc::of(job.inode), .stbuf = seen.stat, .valid = setattr_valid::ctime};
+  dress.valid = setattr_valid::ctime;
   TRY_VOID(dht_.at(job.target, call, dress));
-  dress.valid = setattr_valid::uid | setattr_valid::gid | setattr_valid::mode |
-                setattr_valid::atime | setattr_valid::mtime;
+  dress.valid = owner | setattr_valid::mode | setattr_valid::atime | setattr_valid::mtime;
   for (const std::string& name : {dht_.xattrs_.linkto, std::string(keys::acl_access.text)})
     dress.xdata.set_int(DictKey(name), static_cast<std::int64_t>(256));
   TRY(const Setattr::Reply dressed, dht_.at(job.target, call, dress));

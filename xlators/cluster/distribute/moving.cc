@@ -169,6 +169,26 @@ Result<Void> Distribute::confirm_source(Call& call, const InodePtr& inode, Child
   return Void{};
 }
 
+/// A mover gives it after the mode that says the target is complete, and may have died in between. Suspends; cost 2 round trips
+Result<Void> Distribute::copy_acl(Call& call, const InodePtr& inode, Child source, Child target) {
+  Call own = as_root(call);
+  const auto has_none = [](const Error& error) {
+    return error == Errno::nodata || error == Errno::opnotsupp;
+  };
+  Getxattr get{.loc = Loc::of(inode), .name_ = std::string(keys::acl_access.text)};
+  const Result<Getxattr::Reply> list = at(source, own, get);
+  if (list) {
+    Setxattr set{.loc = Loc::of(inode), .dict = list->dict};
+    TRY_VOID(at(target, own, set));
+    return Void{};
+  }
+  if (!has_none(list.error())) return std::unexpected(list.error());
+  Removexattr inherited{.loc = Loc::of(inode), .name_ = std::string(keys::acl_access.text)};
+  if (const auto done = at(target, own, inherited); !done && !has_none(done.error()))
+    return std::unexpected(done.error());
+  return Void{};
+}
+
 /// An operation had its effect at the target just when that takes the source's place: waits until
 /// it has. Should who moves the file have died, this client ends what it began. True: the target
 /// is the file; false: it is not, and the source is where the operation belongs. Suspends
@@ -192,6 +212,7 @@ Result<bool> Distribute::await_switch(Call& call, const InodePtr& inode, Child t
       TRY_VOID(give_linkto_mode(call, inode, target));
       return false;
     }
+    if (left && is_migrating(left->stat)) TRY_VOID(copy_acl(call, inode, source, target));
     if (auto done = give_linkto_mode(call, inode, source); !done && !is_absent(done.error().code))
       return std::unexpected(done.error());
   }

@@ -43,6 +43,30 @@ Result<Void> copy_xattrs(ChildGroup& group, Call& call, const Loc& loc, const Lo
   return Void{};
 }
 
+/// After the owner: the kernel takes them from a file that gets one, even the same. cost  0, or 1 round trip
+Result<Void> copy_capabilities(ChildGroup& group, Call& call, const Loc& loc,
+                               const Lookup::Reply& right, std::size_t sink) {
+  const auto value = right.xdata.get_bytes(keys::capability);
+  if (!value) return Void{};
+  Setxattr set{.loc = loc};
+  set.dict.set_bytes(keys::capability, std::string(*value));
+  TRY_VOID(group.wind(sink, call, set));
+  return Void{};
+}
+
+void set_times(ChildGroup& group, Call& call, const Loc& loc, const Lookup::Reply& right,
+               ChildSet on) {
+  if (const auto times = right.xdata.get_bytes(keys::mdata)) {
+    // Bricks keep the later ones here, and make the xattr where there is none.
+    Setxattr merge{.loc = loc};
+    merge.dict.set_bytes(keys::mdata, std::string(*times));
+    (void)group.wind_all(on, call, merge);
+  }
+  const Setattr exactly{
+      .loc = loc, .stbuf = right.stat, .valid = setattr_valid::atime | setattr_valid::mtime};
+  (void)group.wind_all(on, call, exactly);
+}
+
 }  // namespace
 
 Dict request_attributes() {
@@ -61,7 +85,8 @@ Result<Void> copy_attributes(ChildGroup& group, Call& call, const InodePtr& inod
                              const Lookup::Reply& there) {
   const Loc loc = Loc::of(inode);
   TRY_VOID(group.wind(sink, call, Setattr{.loc = loc, .stbuf = right.stat, .valid = access}));
-  return copy_xattrs(group, call, loc, right, sink, there, {});
+  TRY_VOID(copy_xattrs(group, call, loc, right, sink, there, {}));
+  return copy_capabilities(group, call, loc, right, sink);
 }
 
 Result<Void> copy_all_attributes(ChildGroup& group, Call& call, const InodePtr& inode,
@@ -79,7 +104,7 @@ Result<Void> copy_all_attributes(ChildGroup& group, Call& call, const InodePtr& 
                       Setattr{.loc = loc,
                               .stbuf = right.stat,
                               .valid = access | setattr_valid::atime | setattr_valid::mtime}));
-  return Void{};
+  return copy_capabilities(group, call, loc, right, sink);
 }
 
 void copy_times(ChildGroup& group, Call& call, const InodePtr& inode, std::size_t source,
@@ -87,19 +112,23 @@ void copy_times(ChildGroup& group, Call& call, const InodePtr& inode, std::size_
   if (on.empty()) return;
   Lookup look{.loc = Loc::of(inode)};
   look.xdata.set_int(keys::mdata, 1);
-  const auto right = group.wind(source, call, look);
   // Times that cannot be set leave the copies as good as they are.
-  if (!right) return;
-  if (const auto times = right->xdata.get_bytes(keys::mdata)) {
-    // Bricks keep the later ones here, and make the xattr where there is none.
-    Setxattr merge{.loc = Loc::of(inode)};
-    merge.dict.set_bytes(keys::mdata, std::string(*times));
-    (void)group.wind_all(on, call, merge);
-  }
-  const Setattr exactly{.loc = Loc::of(inode),
-                        .stbuf = right->stat,
-                        .valid = setattr_valid::atime | setattr_valid::mtime};
-  (void)group.wind_all(on, call, exactly);
+  if (const auto right = group.wind(source, call, look))
+    set_times(group, call, look.loc, *right, on);
+}
+
+ChildSet finish_data(ChildGroup& group, Call& call, const InodePtr& inode, std::size_t source,
+                     ChildSet written) {
+  if (written.empty()) return {};
+  Lookup look{.loc = Loc::of(inode)};
+  for (const KeyName key : {keys::mdata, keys::capability}) look.xdata.set_int(key, 1);
+  const auto right = group.wind(source, call, look);
+  if (!right) return {};
+  ChildSet done;
+  for (const std::size_t sink : written)
+    if (copy_capabilities(group, call, look.loc, *right, sink)) done.add(sink);
+  set_times(group, call, look.loc, *right, done);
+  return done;
 }
 
 Result<Void> add_linkto(ChildGroup& group, Call& call, std::size_t source, const Iatt& stat,

@@ -21,6 +21,9 @@ Result<Void> copy_all_attributes(ChildGroup& group, Call& call, const InodePtr& 
 /// As they are on the source now, where clients keep times too. cost  3 round trips. Suspends.
 void copy_times(ChildGroup& group, Call& call, const InodePtr& inode, std::size_t source,
                 ChildSet on);
+/// What copies lose when they are written: times and capabilities. Gives those that are whole then. cost  as copy_times(). Suspends.
+ChildSet finish_data(ChildGroup& group, Call& call, const InodePtr& inode, std::size_t source,
+                     ChildSet written);
 
 /// Who makes a copy of the object. Bricks check permissions, so it has its owner from the first moment.
 inline Call as_owner(Call call, const Iatt& stat) {

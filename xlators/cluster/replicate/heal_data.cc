@@ -92,7 +92,7 @@ Result<Healed> Healer::heal_data_of(Call& call, const FdPtr& fd, ChildSet presen
   if (group_.options().ensure_durability)
     plan->healed &= succeeded(group_.wind_all(plan->healed, call, Fsync{.fd = fd}));
   if (!lock_all(lock, present, false)) return Healed::undone;
-  copy_times(group_, call, inode, plan->source, plan->healed);
+  plan->healed = finish_data(group_, call, inode, plan->source, plan->healed);
   const ChildSet unhealed = plan->sinks - plan->healed;
   const auto undone = undo(call, inode, {ChangeType::data}, plan->before, unhealed);
   unlock_all(lock, present);

@@ -7,6 +7,8 @@
 #include <array>
 #include <fstream>
 
+#include "tests/unit/xlators/capability.h"
+
 namespace ashlar::distribute {
 namespace {
 
@@ -54,19 +56,48 @@ TEST_F(FileMove, ASmallFileMayEndInAHole) {
   });
 }
 
+// Version 2: the owner rw-, user 1234 r--, the group ---, the mask r--, others ---.
+constexpr std::string_view acl{
+    "\x02\0\0\0"
+    "\x01\0\x06\0\xff\xff\xff\xff"
+    "\x02\0\x04\0\xd2\x04\0\0"
+    "\x04\0\0\0\xff\xff\xff\xff"
+    "\x10\0\x04\0\xff\xff\xff\xff"
+    "\x20\0\0\0\xff\xff\xff\xff",
+    44};
+
+/// The kernel takes them from a file that is written, or gets an owner.
+TEST_F(FileMove, TakesCapabilitiesAlong) {
+  for (const std::string& content : {sparse_content(), std::string("small")})
+    with(2, [&] {
+      PathClient user = client();
+      const File file = make(user, content);
+      ASSERT_TRUE(user.set_xattr(file.name, "security.capability", may_use_raw_sockets()));
+      ASSERT_EQ(move(user, graph_of_last_client(), file.name)->verdict, Verdict::moved);
+      EXPECT_EQ(xattr_on(file.target, file.name, "security.capability"), may_use_raw_sockets())
+          << content.size() << " bytes";
+    });
+}
+
+/// The mover died when the target had its mode, which comes before the ACL.
+TEST_F(FileMove, WhoEndsADeadMoveTakesTheAccessControlListAlong) {
+  with(2, [&] {
+    PathClient user = client();
+    const File file = make(user, "");
+    ASSERT_TRUE(user.set_xattr(file.name, "system.posix_acl_access", std::string(acl)));
+    mark(file.source, file, "s 0640", "vol-client-1");
+    mark(file.target, file, "t 0640 0", "vol-client-0");
+    PathClient other = client();
+    ASSERT_TRUE(other.write(open(other, file.name), 0, "new"));
+    ASSERT_TRUE(is_data_on(file.target, file.name) && !is_data_on(file.source, file.name));
+    EXPECT_EQ(xattr_on(file.target, file.name, "system.posix_acl_access"), acl);
+  });
+}
+
 TEST_F(FileMove, TakesAccessControlListsAlong) {
   with(2, [&] {
     PathClient user = client(), other = client();
     const File file = make(user, "content");
-    // Version 2: the owner rw-, user 1234 r--, the group ---, the mask r--, others ---.
-    constexpr std::string_view acl{
-        "\x02\0\0\0"
-        "\x01\0\x06\0\xff\xff\xff\xff"
-        "\x02\0\x04\0\xd2\x04\0\0"
-        "\x04\0\0\0\xff\xff\xff\xff"
-        "\x10\0\x04\0\xff\xff\xff\xff"
-        "\x20\0\0\0\xff\xff\xff\xff",
-        44};
     ASSERT_TRUE(user.set_xattr(file.name, "system.posix_acl_access", std::string(acl)));
     const auto outcome = move(other, graph_of_last_client(), file.name);
     ASSERT_TRUE(outcome) << describe(outcome.error());
@@ -346,10 +377,8 @@ TEST_F(FileMove, WhoIsNotInItsGroupAsksForNoBitOfAMove) {
     PathClient user = client();
     const File file = make(user, "content");
     const std::string source = on_brick(file.source, file.name);
-    ASSERT_EQ(::setxattr(source.c_str(), "trusted.glusterfs.dht.linkto", "vol-client-1", 13, 0), 0);
-    ASSERT_EQ(::setxattr(source.c_str(), "trusted.glusterfs.dht.move", "s 0644", 6, 0), 0);
     ASSERT_EQ(::chown(source.c_str(), 1000, 50), 0);
-    ASSERT_EQ(::chmod(source.c_str(), 03644), 0);
+    mark(file.source, file, "s 0640", "vol-client-1");
     const auto mode_after_chmod_by = [&](Call call) {
       Setattr op{.loc = Loc::of(user.inode(*user.stat(file.name))), .valid = setattr_valid::mode};
       EXPECT_TRUE(graph_of_last_client().top().fop(call, op));

@@ -47,6 +47,15 @@ class MoveTest : public VolumeTest {
     return file;
   }
 
+  /// Makes what the brick has of the file an end of a move, of mode 0640.
+  void mark(std::size_t brick, const File& file, std::string_view end, std::string_view peer) {
+    const std::string path = on_brick(brick, file.name);
+    for (const auto& [name, value] : {std::pair("trusted.glusterfs.dht.move", end),
+                                      std::pair("trusted.glusterfs.dht.linkto", peer)})
+      EXPECT_EQ(::setxattr(path.c_str(), name, value.data(), value.size(), 0), 0);
+    EXPECT_EQ(::chmod(path.c_str(), 03640), 0);
+  }
+
   /// Moves it, through the graph of a client of its own.
   static Result<FileMover::Outcome> move(PathClient& user, Graph& graph, const std::string& name,
                                          bool with_hard_links = false) {

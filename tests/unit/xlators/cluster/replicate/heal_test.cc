@@ -4,6 +4,8 @@
 
 #include <filesystem>
 
+#include "tests/unit/xlators/capability.h"
+
 namespace ashlar {
 namespace {
 
@@ -61,6 +63,27 @@ TEST_F(HealTest, ShortensWhatWasTruncated) {
           ASSERT_TRUE(fd);
           ASSERT_TRUE(c.send(Ftruncate{.fd = fd, .offset = 4}));
         });
+}
+
+/// The kernel takes them from a copy that heal writes, or gives an owner.
+TEST_F(HealTest, KeepsCapabilities) {
+  const auto set = [](GroupClient& c, const char* file, const char* name, std::string value) {
+    Setxattr op{.loc = Loc::of(c.inode(c.lookup(file)->stat))};
+    op.dict.set_bytes(DictKey(name), std::move(value));
+    ASSERT_TRUE(c.send(op));
+  };
+  heals(
+      [&](GroupClient& c) {
+        make_file(c, c.root(), "old", "content");
+        set(c, "old", "security.capability", may_use_raw_sockets());
+      },
+      [&](GroupClient& c) {
+        set(c, "old", "user.more", "x");
+        make_file(c, c.root(), "small", "content");
+        make_file(c, c.root(), "large", std::string(2 << 20, 'x'));
+        for (const char* file : {"small", "large"})
+          set(c, file, "security.capability", may_use_raw_sockets());
+      });
 }
 
 TEST_F(HealTest, CopiesAttributesAndXattrs) {
