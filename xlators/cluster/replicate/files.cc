@@ -72,8 +72,13 @@ Result<Create::Reply> Replicate::fop(Call& call, Create& op) {
   return reply;
 }
 
-/// cost  1 round trip. Suspends.
+/// What a rebalance does not list is not here, for all clients from then on: they may make the name on another subvolume. So
+/// it ends the doubt about names that one brick may have alone.
+/// cost  1 round trip; for a rebalance 1 more, and that of heal. Suspends.
 Result<Opendir::Reply> Replicate::fop(Call& call, Opendir& op) {
+  if (call.pid == pids::rebalance && op.loc.inode)
+    if (const auto healed = healer_.heal(call, op.loc.inode); !healed)
+      log_.info("{} is listed unhealed: {}", describe(op.loc), describe(healed.error()));
   return open(call, op, O_DIRECTORY);
 }
 

@@ -263,6 +263,30 @@ TEST_F(FaultTest, ABrickDoesNotLoseAFileWithTheOnlyNameThatItHas) {
   }));
 }
 
+/// Else heal would bring the name to light when clients have made it on another subvolume.
+TEST_F(FaultTest, ARebalanceListsADirectoryWhenItsDoubtHasEnded) {
+  REQUIRE_BRICKS(simulate(1, {}, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    const auto refuse = [](std::string_view fop) {
+      return fop == "create" ? Errno::notconn : Errno::ok;
+    };
+    for (const std::size_t brick : {1, 2}) SimGroup::gate(*graph, brick).before = refuse;
+    ASSERT_FALSE(client.create("f"));
+    settle();
+    const auto is_on = [&](std::size_t brick) {
+      return std::filesystem::exists(group.path(brick) + "/f");
+    };
+    ASSERT_TRUE(is_on(0) && !is_on(1) && !is_on(2));
+    Call call{.pid = pids::rebalance};
+    Opendir open{.loc = Loc::of(client.root())};
+    EXPECT_TRUE(graph->top().fop(call, open));
+    EXPECT_TRUE(is_on(0) == is_on(1) && is_on(0) == is_on(2));
+    graph->stop();
+  }));
+}
+
 /// Distribute would look for the name, find it on one brick, and take the file for made.
 TEST_F(FaultTest, ACreationInDoubtIsNotToldAsAChangeOfLayout) {
   REQUIRE_BRICKS(simulate(1, {}, [](SimGroup& group) {
