@@ -15,6 +15,8 @@ from lib.volume import Volume
 
 def _rebalance_under(box, server, client):
     volume = Volume.create(box.node(server), bricks=2)
+    if client is box.theirs:  # it misses files for a second otherwise (docs/rebalance.md)
+        volume.node.gluster("volume", "set", volume.name, "cluster.lookup-optimize", "off")
     mounts = [box.node(product, glusterd=False).mount(volume.node, volume.name) for product in (client, server)]
     (mounts[1] / "many").mkdir()
     make_tree(mounts[1] / "many", 600)
@@ -37,6 +39,20 @@ def test_our_client_works_while_they_rebalance(box):
 @timeout(300)
 def test_their_client_works_while_we_rebalance(box):
     _rebalance_under(box, box.ours, box.theirs)
+
+
+@timeout(600)
+def test_their_appends_come_once_while_files_move_again_and_again(box):
+    volume = Volume.create(box.node(box.ours), bricks=2)
+    volume.node.gluster("volume", "set", volume.name, "cluster.lookup-optimize", "off")
+    mount = box.node(box.theirs, glusterd=False).mount(volume.node, volume.name)
+    worker = Worker(mount / "work", 1, only_writes=True)
+    worker.changes = [worker.overwrite, worker.append]  # its chmod can revive a source (docs/rebalance.md)
+    for _ in range(8):
+        add_brick(volume)
+        volume.node.gluster("volume", "rebalance", volume.name, "start", "force")
+        assert wait_until_theirs_is_done(volume, "rebalance", volume.name)["failures"] == "0"
+    worker.finish()
 
 
 def _run_task(volume, words, *flags):

@@ -2,6 +2,7 @@
 #include "xlators/storage/posix/data.h"
 
 #include <fcntl.h>
+#include <fmt/format.h>
 #include <openssl/evp.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -140,6 +141,21 @@ IoBuf aligned_copy(const Payload& data) {
   return copy;
 }
 
+/// GlusterFS's clients repeat an append at the target of a move, where the mover may have copied it already. So it goes to its
+/// offset, unless other bytes are there: then another client has appended, and it follows those. As write_fully().
+ssize_t repeat_append(int fd, const Write& op, std::vector<iovec> parts) {
+  const Descriptor anywhere(
+      ::open(fmt::format("/proc/self/fd/{}", fd).c_str(), O_RDWR | O_CLOEXEC));
+  if (anywhere.get() < 0) return -errno;
+  std::string there(op.data.size(), '\0');
+  const ssize_t got =
+      ::pread(anywhere.get(), there.data(), there.size(), static_cast<off_t>(op.offset));
+  if (got < 0) return -errno;
+  there.resize(static_cast<std::size_t>(got));
+  const bool fits = op.data.to_string().starts_with(there);
+  return write_fully(fits ? anywhere.get() : fd, std::move(parts), op.offset);
+}
+
 }  // namespace
 
 /// cost  3 syscalls (fstat, pwritev, fstat; see also write_counted), on the lane's thread when the file is not synchronous,
@@ -174,7 +190,11 @@ Result<Write::Reply> Posix::fop(Call& call, Write& op) {
     reply.prestat = target.iatt();
     const Errno allowed = check_overwrite(target.node(), op.xdata);
     if (allowed != Errno::ok) return fail(allowed, name());
-    const auto put_data = [&] { return write_fully(target.fd(), std::move(parts), op.offset); };
+    const auto put_data = [&] {
+      if ((open_flags & O_APPEND) && op.xdata.contains(names::protect_writes))
+        return repeat_append(target.fd(), op, std::move(parts));
+      return write_fully(target.fd(), std::move(parts), op.offset);
+    };
     if (counted) {
       std::atomic<std::uint32_t>& turns = target.object().counted_writes;
       ++turns;

@@ -123,6 +123,24 @@ TEST_F(PosixTest, FilesUnderMigrationAreShielded) {
   });
 }
 
+TEST_F(PosixTest, AnAppendThatIsRepeatedAtTheTargetOfAMoveComesOnce) {
+  serve([&] {
+    const FdPtr fd = create(root(), "f");
+    const FdPtr end = must(Open{.loc = Loc::of(fd->inode()), .flags = O_WRONLY | O_APPEND}).fd;
+    Dict protect;
+    protect.set_int(DictKey("trusted.glusterfs.protect.writes"), 1);
+    write(end, "def", 3, protect);  // before the mover has copied anything
+    write(fd, "abc", 0);
+    EXPECT_EQ(read(fd), "abcdef");
+    write(fd, "gh", 6);
+    write(end, "ghi", 6, protect);  // after it has copied a part
+    write(end, "ghi", 6, protect);  // or all
+    EXPECT_EQ(read(fd), "abcdefghi");
+    write(end, "XYZ", 6, protect);  // of a client that had not heard of that one
+    EXPECT_EQ(read(fd), "abcdefghiXYZ");
+  });
+}
+
 TEST_F(PosixTest, SynchronousWritesTakeTheirTimesAlong) {
   serve([&] {
     call.time_flags = time_flags::ctime | time_flags::mtime;
