@@ -3,6 +3,22 @@
 #include "xlators/cluster/replicate/heal.h"
 
 namespace ashlar::replicate {
+namespace {
+
+/// Where all copies are empty and have the mode of distribute's linkto files, nothing can be lost: any that leads somewhere will
+/// do, as distribute checks where it leads.
+std::optional<std::size_t> pick_linkto(const Answers<Lookup>& answers, ChildSet rivals) {
+  std::optional<std::size_t> leading;
+  for (const std::size_t child : rivals) {
+    const Lookup::Reply& copy = **answers[child];
+    if (copy.stat.mode != (S_IFREG | S_ISVTX) || copy.stat.size > 0) return std::nullopt;
+    for (const auto& [key, value] : copy.xdata)
+      if (!leading && key.text().ends_with(".linkto")) leading = child;
+  }
+  return leading;
+}
+
+}  // namespace
 Result<Healed> Healer::heal_metadata(const Call& caller, const InodePtr& inode,
                                      const HealRequest& request) {
   const InodePtr keep = inode;
@@ -70,6 +86,7 @@ std::optional<Healer::Plan> Healer::plan_metadata(Call& call, const InodePtr& in
       all_alike = all_alike && have_same_attributes(reply(rivals.front()), reply(child));
     std::optional<std::size_t> winner;
     if (all_alike || group_.options().forced_metadata_heal) winner = rivals.front();
+    if (!winner) winner = pick_linkto(found.answers, rivals);
     // Sizes and times of data say nothing of attributes.
     const bool may_ask = request.op == HealOp::none || request.op == HealOp::source_brick;
     if (!winner && may_ask)

@@ -287,6 +287,36 @@ TEST_F(HealTest, ALinkOrPipeIsFoundWhereABrickHasItsLinktoFile) {
       }));
 }
 
+/// One brick had the file still that lay here before, with its old counters, and gave it the name.
+TEST_F(HealTest, ALinktoFileIsNeverInSplitBrain) {
+  REQUIRE_BRICKS(simulate(1, {}, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    constexpr const char* linkto = "trusted.glusterfs.dht.linkto";
+    Mknod make{.loc = Loc::of(client.root(), "f"), .mode = S_IFREG | S_ISVTX};
+    make.xdata.set_gfid(keys::gfid_req, client.graph().lane().new_gfid());
+    make.xdata.set_text(DictKey(linkto), "vol-replicate-9");
+    const auto made = client.send(make);
+    ASSERT_TRUE(made);
+    settle();
+    ASSERT_EQ(::removexattr((group.path(0) + "/f").c_str(), linkto), 0);
+    for (std::size_t brick = 0; brick < 3; ++brick) {
+      Xattrop blame{.loc = Loc::of(client.inode(made->stat)), .flags = XattropFlags::add32};
+      for (const std::size_t other : {(brick + 1) % 3, (brick + 2) % 3})
+        blame.dict.set_bytes(DictKey("trusted.afr.vol-client-" + std::to_string(other)),
+                             std::string("\0\0\0\0\0\0\0\1\0\0\0\0", 12));
+      Call call;
+      ASSERT_TRUE(SimGroup::gate(*graph, brick).fop(call, blame));
+    }
+    heal_all(group);
+    this_fiber::sleep_for(3s);
+    expect_equal_and_clean(group);
+    EXPECT_GT(::getxattr((group.path(0) + "/f").c_str(), linkto, nullptr, 0), 0);
+    graph->stop();
+  }));
+}
+
 /// Distribute lists what has no such xattr as a file.
 TEST_F(HealTest, ALinktoFileIsOneFromItsFirstMoment) {
   REQUIRE_BRICKS(simulate(1, {}, [&](SimGroup& group) {
