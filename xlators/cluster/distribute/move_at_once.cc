@@ -83,7 +83,11 @@ Result<bool> FileMover::make_target(Job& job) {
   make.xdata.set_gfid(keys::gfid_req, job.inode->gfid());
   make.xdata.set_text(DictKey(dht_.xattrs_.linkto), dht_.child_name(job.source));
   make.xdata.set_text(keys::internal_fop, "yes");
-  const Result<Mknod::Reply> made = dht_.at(job.target, call, make);
+  Call owner = call_;
+  owner.uid = job.stat.uid;
+  owner.gid = job.stat.gid;
+  const Result<Mknod::Reply> made = dht_.at(job.target, owner, make);
+  if (made) job.made_for = {made->stat.uid, made->stat.gid};
   if (made) return made->stat.nlink == 1;
   if (made.error() != Errno::exist) return std::unexpected(made.error());
   Lookup look{.loc = job.names[0], .xdata = dht_.with_own_keys({})};
@@ -127,17 +131,16 @@ Result<Void> FileMover::fill_target(Job& job, const Lookup::Reply& source, const
       set.dict.set(key, value);
   }
   Setattr dress{.loc = Loc::of(job.inode), .stbuf = seen.stat};
-  std::uint32_t owner = setattr_valid::uid | setattr_valid::gid;
-  if (set.dict.contains(keys::capability)) {
-    dress.valid = std::exchange(owner, 0);  // later it would take them away
+  // Not later: it would take capabilities away, and some bricks could be without it when one shows that the target is complete.
+  dress.valid = setattr_valid::uid | setattr_valid::gid;
+  if (job.made_for != std::pair(seen.stat.uid, seen.stat.gid))
     TRY_VOID(dht_.at(job.target, call, dress));
-  }
   set.dict.set_text(DictKey(dht_.xattrs_.move), Moving::mark_target(seen.mode, seen.stat.size));
   TRY_VOID(dht_.at(job.target, call, set));
   // A brick takes the ctime alone; where that is new to it, the other times become the same.
   dress.valid = setattr_valid::ctime;
   TRY_VOID(dht_.at(job.target, call, dress));
-  dress.valid = owner | setattr_valid::mode | setattr_valid::atime | setattr_valid::mtime;
+  dress.valid = setattr_valid::mode | setattr_valid::atime | setattr_valid::mtime;
   for (const std::string& name : {dht_.xattrs_.linkto, std::string(keys::acl_access.text)})
     dress.xdata.set_int(DictKey(name), static_cast<std::int64_t>(256));
   TRY(const Setattr::Reply dressed, dht_.at(job.target, call, dress));

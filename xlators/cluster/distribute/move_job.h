@@ -22,6 +22,8 @@ struct FileMover::Job {
   Call lock_call;              ///< For the posix lock, which a new connection takes again.
   bool is_locked_out = false;  ///< Applications get no locks at the source.
   bool has_begun = false;
+  /// Owner and group of a target that this move has made.
+  std::optional<std::pair<std::uint32_t, std::uint32_t>> made_for;
   /// Sticky and set-group-id of a mode that a client gave the source at the last moment; its mark has older ones.
   std::optional<std::uint32_t> new_bits;
 };

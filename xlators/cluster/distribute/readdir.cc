@@ -211,7 +211,7 @@ void Distribute::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& ent
 
 /// cost  1 round trip for a file with the mark of a linkto file that came without attributes, as
 ///       replicate takes away those that may be old
-/// errors  notconn: it may be a file that moves, or the linkto file of one that is listed elsewhere
+/// errors  notconn, io: it may be a file that moves, or the linkto file of one that is listed elsewhere
 Result<bool> Distribute::is_listed_linkto(const InodePtr& directory, Child child,
                                           const DirEntry& entry) {
   if (!entry.dict.contains(xattrs_.linkto)) return false;
@@ -219,7 +219,7 @@ Result<bool> Distribute::is_listed_linkto(const InodePtr& directory, Child child
   Call own;
   Lookup look{.loc = Loc::of(directory, entry.name), .xdata = with_own_keys({})};
   const Result<Lookup::Reply> found = at(child, own, look);
-  if (!found && found.error() == Errno::notconn) return std::unexpected(found.error());
+  if (!found && may_pass(found.error().code)) return std::unexpected(found.error());
   return is_linkto(found);
 }
 

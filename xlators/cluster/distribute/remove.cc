@@ -111,7 +111,7 @@ Result<Unlink::Reply> Distribute::unlink_locked(Call& call, Unlink& op) {
 
 /// Before a name goes: what else has it would bring it back. That is what `settle_locked` could not remove, or a copy that is out of
 /// sight, of a file that was about to move when its mover died or gave up.
-/// errors  notconn · those of the subvolume. Suspends; cost 0, or 1 round trip
+/// errors  notconn · those of the subvolume. Suspends; cost 0, or 1 to 2 round trips
 Result<Void> Distribute::check_alone(Call& call, const Loc& loc, const Place& place) {
   if (place.stray_at)
     return raise(Errno::notconn,
@@ -123,6 +123,12 @@ Result<Void> Distribute::check_alone(Call& call, const Loc& loc, const Place& pl
   Lookup look{.loc = loc};
   const Result<Lookup::Reply> copy = at(*child, call, look);
   if (!copy && !is_absent(copy.error().code)) return std::unexpected(copy.error());
+  if (!copy || copy->stat.is_regular() || copy->stat.gfid != place.stat.gfid) return Void{};
+  // A link or device with several names, whose mover died when both ends had this one.
+  Call root = as_root(call);
+  Unlink twin{.loc = loc};
+  twin.xdata.set_text(keys::internal_fop, "yes");
+  TRY_VOID(at(*child, root, twin));
   return Void{};
 }
 
