@@ -3,7 +3,7 @@ cluster_sim = executable('cluster_sim', 'check.cc', 'cluster.cc', 'copies.cc', '
   'operator.cc', 'run.cc', 'session.cc', 'volume.cc', 'worker.cc', 'worker_files.cc',
   '../../xlators/cluster/distribute/hash.cc', '../../xlators/cluster/distribute/layout.cc',
   '../../xlators/cluster/distribute/name_rules.cc',
-  override_options: jumbo, link_with: disperse_codec_lib, dependencies: [rpc_dep, places_dep, gtest_dep])
+  override_options: jumbo, link_with: disperse_codec_lib, dependencies: [rpc_dep, places_dep, gtest_dep, allocator_dep])
 is_sanitized = get_option('b_sanitize') != 'none'
 foreach volume, seeds : {'replica3': 300, 'arbiter': 120, '2x3': 100, 'distribute': 100, 'disperse3': 150, 'disperse6': 150,
     '2x3-links': 100, 'disperse3-links': 100}
