@@ -7,6 +7,7 @@
 #include <span>
 
 #include "xlators/cluster/disperse/heal.h"
+#include "xlators/cluster/group/as_owner.h"
 #include "xlators/cluster/group/copy_attributes.h"
 #include "xlators/cluster/group/listing.h"
 

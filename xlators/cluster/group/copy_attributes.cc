@@ -123,10 +123,17 @@ ChildSet finish_data(ChildGroup& group, Call& call, const InodePtr& inode, std::
   Lookup look{.loc = Loc::of(inode)};
   for (const KeyName key : {keys::mdata, keys::capability}) look.xdata.set_int(key, 1);
   const auto right = group.wind(source, call, look);
-  if (!right) return {};
   ChildSet done;
-  for (const std::size_t sink : written)
-    if (copy_capabilities(group, call, look.loc, *right, sink)) done.add(sink);
+  for (const std::size_t sink : written) {
+    const Result<Void> copied = right ? copy_capabilities(group, call, look.loc, *right, sink)
+                                      : std::unexpected(right.error());
+    if (copied)
+      done.add(sink);
+    else
+      group.log().info("<gfid:{}>: its heal on {} begins anew later: {}", inode->gfid().text(),
+                       group[sink].xlator->name(), describe(copied.error()));
+  }
+  if (!right) return {};
   set_times(group, call, look.loc, *right, done);
   return done;
 }

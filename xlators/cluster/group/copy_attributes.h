@@ -25,14 +25,6 @@ void copy_times(ChildGroup& group, Call& call, const InodePtr& inode, std::size_
 ChildSet finish_data(ChildGroup& group, Call& call, const InodePtr& inode, std::size_t source,
                      ChildSet written);
 
-/// Who makes a copy of the object. Bricks check permissions, so it has its owner from the first moment.
-inline Call as_owner(Call call, const Iatt& stat) {
-  call.uid = stat.uid;
-  call.gid = stat.gid;
-  if (!call.is_internal()) call.pid = pids::no_root_squash;  // wherever the owner may write or not
-  return call;
-}
-
 /// For the request that makes a copy of what `source` has. Distribute knows a linkto file by its mode and an xattr: one that got the xattr later, with the
 /// others, would be listed as a file until then. cost  1 round trip for such a mode. Suspends. errors  the source's
 Result<Void> add_linkto(ChildGroup& group, Call& call, std::size_t source, const Iatt& stat,

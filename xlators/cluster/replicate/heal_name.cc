@@ -1,4 +1,5 @@
 // Healing one name of a directory: made, removed or replaced. source  spec/cluster.md §3.9
+#include "xlators/cluster/group/as_owner.h"
 #include "xlators/cluster/group/copy_attributes.h"
 #include "xlators/cluster/replicate/heal.h"
 

@@ -94,6 +94,7 @@ Result<Lookup::Reply> Stripe::fop(Call& call, Lookup& op) {
       TRY_VOID(mend(call, op.loc));
       continue;
     }
+    mend_rights(call, pieces);
     if (reply.stat.is_dir()) return reply;
     TRY(FileState* const state, note(call, (*answers[0])->stat, (*answers[0])->xdata));
     reply.stat = state->stat = merge(state->layout, pieces);

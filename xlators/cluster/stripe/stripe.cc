@@ -241,6 +241,17 @@ Result<Fgetxattr::Reply> Stripe::fop(Call& call, Fgetxattr& op) { return get_xat
 constexpr std::uint32_t owner_and_mode =
     setattr_valid::uid | setattr_valid::gid | setattr_valid::mode;
 
+/// The others get `op` with the owner and mode of the first piece. Suspends; cost 1 round trip
+template <class F>
+Answers<F> Stripe::follow_first(const Call& caller, F op, const Iatt& first) {
+  op.stbuf.mode = first.mode;
+  op.stbuf.uid = first.uid;
+  op.stbuf.gid = first.gid;
+  op.valid |= owner_and_mode;
+  Call call = as_root(caller);
+  return group_.wind_all(others(), call, op);
+}
+
 /// Distribute tells by the mode that a file moves, and a write hears only that of its own pieces. So the first piece decides, with one
 /// client at a time, and the others get the mode and owner that it has then. Suspends; cost 4 round trips
 template <class F>
@@ -253,21 +264,41 @@ Result<Answers<F>> Stripe::change_mode(Call& call, const F& op) {
   return holding(call, fd, "mode", [&]() -> Result<Answers<F>> {
     TRY(typename F::Reply first, group_.wind(0, call, op));
     F rest = op;
-    rest.stbuf.mode = first.poststat.mode;
-    rest.stbuf.uid = first.poststat.uid;
-    rest.stbuf.gid = first.poststat.gid;
     setattr_keys::drop_conditions(rest.xdata);
     if (!setattr_keys::applies_to(op.xdata, first.prestat.mode)) rest.valid = 0;
-    rest.valid |= owner_and_mode;
-    Call root = as_root(call);
-    Answers<F> answers = group_.wind_all(others(), root, rest);
+    Answers<F> answers = follow_first(call, std::move(rest), first.poststat);
     answers[0].emplace(std::move(first));
     return answers;
   });
 }
 
+/// Each brick checks rights by its own piece, which a change that was cut short may not have reached. Suspends; cost 0, or 4 round trips
+void Stripe::mend_rights(const Call& caller, const std::vector<const Iatt*>& pieces) {
+  const Iatt& first = *pieces.front();
+  // A file loses set-user-id and set-group-id where it is written.
+  const std::uint32_t bits = first.is_dir() ? 07777 : 0777;
+  const auto differs = [&](const Iatt* piece) {
+    return piece && (piece->uid != first.uid || piece->gid != first.gid ||
+                     (piece->mode & bits) != (first.mode & bits));
+  };
+  if (std::ranges::none_of(pieces, differs)) return;
+  Call call = as_root(caller);
+  const Loc loc = Loc::of(inodes().intern(first));
+  const Result<Void> mended =
+      holding(call, Fd::anonymous(loc.inode, O_RDWR), "mode", [&]() -> Result<Void> {
+        TRY(const Stat::Reply now, group_.wind(0, call, Stat{.loc = loc}));
+        const Answers<Setattr> answers = follow_first(call, Setattr{.loc = loc}, now.stat);
+        if (const ChildSet lost = failed(answers); !lost.empty())
+          return std::unexpected(answers[lost.front()]->error());
+        return Void{};
+      });
+  if (!mended)
+    log_.info("<gfid:{}>: not all its pieces have its owner and mode: {}; the next lookup mends it",
+              first.gfid.text(), describe(mended.error()));
+}
+
 /// What has no code of its own: changes of an object, at all children that have it; the rest, such as
-/// locks, at the first child. cost  1 round trip; a file's mode or owner 4
+/// locks, at the first child. cost  1 round trip; a mode or owner 4
 template <class F>
 Result<typename F::Reply> Stripe::every(Call& call, F& op) {
   if constexpr (AnyOf<F, Put, Icreate, Namelink>) {
@@ -284,7 +315,7 @@ Result<typename F::Reply> Stripe::every(Call& call, F& op) {
     if (!is_on_all) return group_.wind(0, call, op);
     const auto to_all = [&]() -> Result<Answers<F>> {
       if constexpr (AnyOf<F, Setattr, Fsetattr>)
-        if (state && (op.valid & owner_and_mode)) return change_mode(call, op);
+        if (op.valid & owner_and_mode) return change_mode(call, op);
       return group_.wind_all(group_.all(), call, op);
     };
     TRY(Answers<F> answers, to_all());

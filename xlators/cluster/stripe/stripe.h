@@ -111,7 +111,10 @@ class Stripe final : public EveryFopXlator<Stripe> {
   Result<FileState*> note(const Call& call, const Iatt& stat, const Dict& xattrs);
   Layout layout_for(std::string_view file_name) const;
   template <class F>
+  Answers<F> follow_first(const Call& call, F op, const Iatt& first);
+  template <class F>
   Result<Answers<F>> change_mode(Call& call, const F& op);
+  void mend_rights(const Call& call, const std::vector<const Iatt*>& pieces);
   template <class Work>
   std::invoke_result_t<Work> holding(const Call& call, const FdPtr& fd, const char* purpose,
                                      Work work);

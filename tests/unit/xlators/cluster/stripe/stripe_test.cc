@@ -257,6 +257,28 @@ TEST_F(StripeTest, PiecesGetTheOwnerOfTheFirstWithItsMode) {
   });
 }
 
+TEST_F(StripeTest, ALookupFinishesAChangeOfOwnerOrModeThatWasCutShort) {
+  with_volume([&] {
+    SimClient one = client();
+    create(one, "f");
+    Mkdir mkdir{.loc = Loc::of(one.root(), "d"), .mode = 0755};
+    mkdir.xdata.set_gfid(keys::gfid_req, lane->new_gfid());
+    ASSERT_TRUE(one.send(mkdir));
+    for (const std::string name : {"f", "d", ""}) {
+      ASSERT_EQ(::chown(on(0, name).c_str(), 5, 6), 0);
+      ASSERT_EQ(::chmod(on(0, name).c_str(), 02771), 0);
+      ASSERT_TRUE(
+          one.send(Lookup{.loc = name.empty() ? Loc::of(one.root()) : Loc::of(one.root(), name)}));
+      for (const std::size_t brick : {0, 1, 2}) {
+        struct stat st{};
+        ASSERT_EQ(::stat(on(brick, name).c_str(), &st), 0);
+        EXPECT_EQ(std::tuple(st.st_uid, st.st_gid, st.st_mode & 07777), std::tuple(5u, 6u, 02771u))
+            << name << " on " << brick;
+      }
+    }
+  });
+}
+
 /// A brick gives one more name to what it has of that gfid.
 TEST_F(StripeTest, ALinktoFileMayTurnOutToBeASymbolicLink) {
   with_volume([&] {
