@@ -139,6 +139,13 @@ void Distribute::note_directory(const DirectoryView& view) {
   state.mds = view.mds;
 }
 
+/// The copies are as a rename from this name leaves them that has come too far to go back (Distribute::name_after).
+static bool may_be_renamed(const DirectoryView& view, Child hashed) {
+  const std::size_t missing = view.layout.anomalies().missing;
+  return view.layout[hashed].presence == Presence::missing ||
+         (missing > 1 && missing + 1 == view.layout.size());
+}
+
 /// A directory was found under the name: merges the copies, and heals what they lack.
 /// Suspends; cost 0, or that of heal
 Result<Place> Distribute::directory(Call& call, const Loc& loc, Child hashed,
@@ -161,6 +168,8 @@ Result<Place> Distribute::directory(Call& call, const Loc& loc, Child hashed,
       view = *std::move(healed);
     else if (is_absent(healed.error().code))
       return Place{.hashed = hashed, .is_settled = true};
+    else if (healed.error() == Errno::notconn && may_be_renamed(view, hashed))
+      return std::unexpected(std::move(healed).error());
     else
       log_.warning("cannot heal {}: {}", describe(loc), describe(healed.error()));
   }

@@ -141,6 +141,7 @@ class Distribute final : public EveryFopXlator<Distribute> {
                          const Answers<Lookup>& answers);
   void remove_strays(Call& caller, const Loc& loc, Place& place, const Answers<Lookup>& answers);
   Result<Iatt> make_linkto(Call& call, const Loc& loc, Child child, Child target, const Iatt& file);
+  Result<Void> give_linkto(const Call& call, Child child, const Iatt& file);
   Result<Void> remove_linkto(Call& call, const Loc& loc, Child child, bool even_open = false);
   Result<Void> remove_last_trace(Call& call, const Loc& loc, Child hashed);
   void drop_linkto(Call& call, const Loc& loc, Child child);
@@ -216,7 +217,7 @@ class Distribute final : public EveryFopXlator<Distribute> {
   Result<Unlink::Reply> unlink_at_hashed(Call& call, Unlink& op, Child hashed, const Gfid& wanted,
                                          bool& is_done);
   Result<Unlink::Reply> unlink_locked(Call& call, Unlink& op);
-  Result<Void> check_alone(Call& call, const Loc& loc, const Place& place);
+  Result<Void> make_alone(Call& call, const Loc& loc, const Place& place);
   Result<Unlink::Reply> unlink_file(Call& call, Unlink& op, const Place& place);
   Result<Rmdir::Reply> rmdir_locked(Call& call, Rmdir& op, const Gfid& gfid, bool& is_lost);
   Result<Void> check_empty(Call& call, const InodePtr& inode);

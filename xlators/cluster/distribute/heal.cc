@@ -12,6 +12,7 @@
 #include <functional>
 
 #include "xlators/cluster/distribute/distribute.h"
+#include "xlators/cluster/group/as_owner.h"
 
 namespace ashlar::distribute {
 namespace {
@@ -300,7 +301,7 @@ Result<Void> Distribute::make_copy(Call& call, const Loc& loc, Child child,
     make.xdata.set_bytes(DictKey(xattrs_.mds), std::string(4, '\0'));
   // At once: should this process die now, nobody could tell a copy that lacks them from one that is right.
   for (const auto& [key, value] : xattrs) make.xdata.set(key, value);
-  const Result<Mkdir::Reply> made = make_next_copy(call, make, child);
+  const Result<Mkdir::Reply> made = make_next_copy(cluster::as_owner(call, view.stat), make, child);
   if (!made && made.error() != Errno::exist) return std::unexpected(made.error());
   Setattr dress{.loc = Loc::of(inode),
                 .stbuf = view.stat,

@@ -25,6 +25,9 @@ struct Range {
   static std::optional<Range> parse(std::string_view bytes);
   std::string bytes() const;
   bool takes_part() const { return start != stop; }
+  bool has_bounds_of(const Range& other) const {
+    return start == other.start && stop == other.stop;
+  }
   bool contains(std::uint32_t place) const {
     return takes_part() && start <= place && place <= stop;
   }

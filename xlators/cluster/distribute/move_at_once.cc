@@ -8,6 +8,7 @@
 
 #include "rpc/lookup_keys.h"
 #include "xlators/cluster/distribute/move_job.h"
+#include "xlators/cluster/group/as_owner.h"
 
 namespace ashlar::distribute {
 namespace {
@@ -83,9 +84,7 @@ Result<bool> FileMover::make_target(Job& job) {
   make.xdata.set_gfid(keys::gfid_req, job.inode->gfid());
   make.xdata.set_text(DictKey(dht_.xattrs_.linkto), dht_.child_name(job.source));
   make.xdata.set_text(keys::internal_fop, "yes");
-  Call owner = call_;
-  owner.uid = job.stat.uid;
-  owner.gid = job.stat.gid;
+  Call owner = cluster::as_owner(call_, job.stat);
   const Result<Mknod::Reply> made = dht_.at(job.target, owner, make);
   if (made) job.made_for = {made->stat.uid, made->stat.gid};
   if (made) return made->stat.nlink == 1;

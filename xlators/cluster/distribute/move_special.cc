@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "xlators/cluster/distribute/move_job.h"
+#include "xlators/cluster/group/as_owner.h"
 
 namespace ashlar::distribute {
 
@@ -126,9 +127,7 @@ Result<bool> FileMover::drop_copies(Job& job) {
 /// With its first name, owner and mode. Suspends; cost 1 to 2 round trips
 Result<Void> FileMover::make_special(Job& job) {
   Call call = call_;
-  Call owner = call_;
-  owner.uid = job.stat.uid;
-  owner.gid = job.stat.gid;
+  Call owner = cluster::as_owner(call_, job.stat);
   Dict xdata;
   xdata.set_gfid(keys::gfid_req, job.inode->gfid());
   xdata.set_text(DictKey(dht_.xattrs_.linkto), dht_.child_name(job.source));

@@ -172,7 +172,7 @@ Result<Void> Rebalance::visit(const Loc& name, std::vector<Loc>& found) {
   // With the commit hash a miss where a name hashes to is believed, so directories must be there, too.
   if (command_ != Command::fix_layout && !is_share() && directory.is_settled && !is_ending() &&
       dht_.complete_directories(call, directory.inode, directory.subdirectories))
-    settle_commit(directory.inode);
+    settle_commit(directory.inode, *directory.layout);
   for (auto subdirectory = directory.subdirectories.rbegin();
        subdirectory != directory.subdirectories.rend(); ++subdirectory)
     found.push_back(Loc::of(directory.inode, *subdirectory));
@@ -208,9 +208,8 @@ Result<std::optional<Layout>> Rebalance::plan_layout(const InodePtr& inode) {
       dht_.space_, [&](const Space& space) { return space.weight == dht_.space_.front().weight; });
   if (!dht_.options_.weighted_rebalance || are_equal) keep_in_place(fresh, view.layout, by_name());
   const auto same = [&](Child child) {
-    const Range &a = fresh[child].range, &b = view.layout[child].range;
-    return view.layout[child].presence == Presence::present && a.start == b.start &&
-           a.stop == b.stop;
+    return view.layout[child].presence == Presence::present &&
+           fresh[child].range.has_bounds_of(view.layout[child].range);
   };
   if (std::ranges::all_of(dht_.all_, same)) return std::nullopt;
   return fresh;
@@ -355,8 +354,8 @@ void Rebalance::move(Directory& directory, const Loc& name, Child child, const I
   }
 }
 
-/// The directory is as its layout says.
-void Rebalance::settle_commit(const InodePtr& inode) {
+/// The directory is as `crawled` says; but a client's heal may have given it another layout since.
+void Rebalance::settle_commit(const InodePtr& inode, const Layout& crawled) {
   if (dht_.options_.commit_hash == 0) return;
   Call call = call_;
   LockSet locks(dht_, call);
@@ -368,6 +367,12 @@ void Rebalance::settle_commit(const InodePtr& inode) {
   std::vector<Child> behind;
   for (const Child child : order) {
     if (view.layout[child].presence != Presence::present) return;
+    if (!view.layout[child].range.has_bounds_of(crawled[child].range)) {
+      ++counters_.failures;
+      dht_.log_.error("<gfid:{}>: its layout changed while its files moved; start the task again",
+                      inode->gfid().text());
+      return;
+    }
     if (view.layout[child].range.commit != dht_.options_.commit_hash) behind.push_back(child);
   }
   const Answers<Setxattr> written = dht_.at_some<Setxattr>(behind, call, [&](Child child) {

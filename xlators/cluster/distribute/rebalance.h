@@ -50,7 +50,7 @@ class Rebalance {
   bool look_at(Child child, Directory& directory, DirEntry& entry);
   void consider(Child child, Directory& directory, const DirEntry& entry);
   void move(Directory& directory, const Loc& name, Child child, const Iatt& stat);
-  void settle_commit(const InodePtr& directory);
+  void settle_commit(const InodePtr& directory, const Layout& crawled);
   bool is_ending() const;
   std::size_t width() const;
 

@@ -102,7 +102,7 @@ Result<Unlink::Reply> Distribute::unlink_locked(Call& call, Unlink& op) {
     if (!place.exists()) return raise(Errno::noent);
     if (place.is_dir()) return raise(Errno::isdir);
     if (seen.cached == place.cached && seen.stat.gfid == place.stat.gfid) {
-      TRY_VOID(check_alone(call, loc, place));
+      TRY_VOID(make_alone(call, loc, place));
       return unlink_file(call, op, place);
     }
   }
@@ -112,7 +112,7 @@ Result<Unlink::Reply> Distribute::unlink_locked(Call& call, Unlink& op) {
 /// Before a name goes: what else has it would bring it back. That is what `settle_locked` could not remove, or a copy that is out of
 /// sight, of a file that was about to move when its mover died or gave up.
 /// errors  notconn · those of the subvolume. Suspends; cost 0, or 1 to 2 round trips
-Result<Void> Distribute::check_alone(Call& call, const Loc& loc, const Place& place) {
+Result<Void> Distribute::make_alone(Call& call, const Loc& loc, const Place& place) {
   if (place.stray_at)
     return raise(Errno::notconn,
                  fmt::format("{}: {} has the name, too, and cannot remove it; is a brick down?",

@@ -141,8 +141,8 @@ Result<Rename::Reply> Distribute::rename_file(Call& call, Rename& op, const Plac
   };
   is_moved_on = differs(seen_from, from) || differs(seen_to, to);
   if (is_moved_on) return raise(Errno::again);
-  TRY_VOID(check_alone(call, old_name, from));
-  if (to.exists()) TRY_VOID(check_alone(call, new_name, to));
+  TRY_VOID(make_alone(call, old_name, from));
+  if (to.exists()) TRY_VOID(make_alone(call, new_name, to));
   // Two names of one file: POSIX leaves both.
   if (to.exists() && to.stat.gfid == from.stat.gfid) return unchanged(from, to);
   const Move move{.op = op,
@@ -186,11 +186,7 @@ Result<Rename::Reply> Distribute::carry_out(Call& call, const Move& move) {
   Result<Rename::Reply> reply = at(move.source, call, data);
   if (!reply && reply.error() == Errno::acces && move.replaces_elsewhere()) {
     // In a sticky directory the brick goes by the owner of the linkto file: a mover's, or the file's former one.
-    Call root = as_root(call);
-    Setattr owner{.loc = Loc::of(move.victim_inode),
-                  .stbuf = move.to.stat,
-                  .valid = setattr_valid::uid | setattr_valid::gid};
-    TRY_VOID(at(move.source, root, owner));
+    TRY_VOID(give_linkto(call, move.source, move.to.stat));
     data = move.data();
     reply = at(move.source, call, data);
   }

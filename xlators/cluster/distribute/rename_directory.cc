@@ -62,7 +62,8 @@ Result<Rename::Reply> Distribute::rename_directory(Call& call, Rename& op) {
       return copy;
     });
     for (std::size_t i = 0; i < stage.size(); ++i) {
-      if (answers[i])
+      // Who had the names when the lock was lost may have finished the rename; that is looked at below.
+      if (answers[i] || (is_absent(answers[i].error().code) && lock.locks.is_lost()))
         moved.push_back(stage[i]);
       else
         failure = answers[i].error();
@@ -95,6 +96,7 @@ Result<Rename::Reply> Distribute::rename_directory(Call& call, Rename& op) {
       return raise(Errno::notconn, "a connection was lost, and the rename may not last: " +
                                        describe(healed.error()));
   }
+  if (!reply) reply = Rename::Reply{};
   hints_.note(new_name, NameHints::Kind::directory);
   reply->stat = source->stat;
   for (Iatt* parent :

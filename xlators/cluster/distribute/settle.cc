@@ -4,7 +4,9 @@
 // which hold the same lock, so none is in the middle of its steps here. A create or a link to where
 // the name hashes to takes no lock: its brick answers EEXIST to it once a linkto file is there, and
 // our mknod gets EEXIST when it came first. A migration holds the entry lock too.
+#include "rpc/setattr_keys.h"
 #include "xlators/cluster/distribute/distribute.h"
+#include "xlators/cluster/group/as_owner.h"
 
 namespace ashlar::distribute {
 
@@ -152,8 +154,8 @@ void Distribute::remove_strays(Call& caller, const Loc& loc, Place& place,
 }
 
 /// Makes the file that says on subvolume `child` that the data of the name is on `target`.
-/// errors  exist: something else has the name · those of the subvolume. Suspends; cost 2 round
-///         trips, the second only for files that are not root's
+/// errors  exist: something else has the name · those of the subvolume. Suspends; cost 1 round
+///         trip, 2 where it does not come with the file's owner and group
 Result<Iatt> Distribute::make_linkto(Call& call, const Loc& loc, Child child, Child target,
                                      const Iatt& file) {
   Call own = as_root(call);
@@ -161,7 +163,8 @@ Result<Iatt> Distribute::make_linkto(Call& call, const Loc& loc, Child child, Ch
   op.xdata.set_gfid(keys::gfid_req, file.gfid);
   op.xdata.set_text(DictKey(xattrs_.linkto), child_name(target));
   op.xdata.set_text(keys::internal_fop, "yes");
-  Result<Mknod::Reply> made = at(child, own, op);
+  Call owner = cluster::as_owner(own, file);
+  Result<Mknod::Reply> made = at(child, owner, op);
   if (!made && made.error() == Errno::exist) {
     Lookup look{.loc = op.loc, .xdata = with_own_keys({})};
     Result<Lookup::Reply> present = at(child, own, look);
@@ -172,16 +175,25 @@ Result<Iatt> Distribute::make_linkto(Call& call, const Loc& loc, Child child, Ch
     return present->stat;
   }
   if (!made) return std::unexpected(made.error());
-  if (file.uid != 0 || file.gid != 0) {
-    Setattr owner{.loc = Loc::of(inodes().intern(file)),
-                  .stbuf = file,
-                  .valid = setattr_valid::uid | setattr_valid::gid};
-    // A linkto file of root does as well; quota counts it for the wrong user until the next lookup.
-    if (auto set = at(child, own, owner); !set)
+  const bool is_owners = made->stat.uid == file.uid && made->stat.gid == file.gid;
+  // Another one's does as well; quota counts it for the wrong user until the next lookup.
+  if (!is_owners && looks_like_linkto(made->stat))
+    if (const Result<Void> given = give_linkto(call, child, file); !given)
       log_.warning("{}: cannot give the linkto file on {} to its owner: {}", describe(loc),
-                   child_name(child), describe(set.error()));
-  }
+                   child_name(child), describe(given.error()));
   return made->stat;
+}
+
+/// Gives the linkto file on `child` the owner of `file`, unless a mover is making it the file itself: a new owner would take
+/// set-group-id and capabilities from that. Suspends; cost 1 round trip
+Result<Void> Distribute::give_linkto(const Call& caller, Child child, const Iatt& file) {
+  Call call = as_root(caller);
+  Setattr op{.loc = Loc::of(inodes().intern(file)),
+             .stbuf = file,
+             .valid = setattr_valid::uid | setattr_valid::gid};
+  op.xdata.set_uint(setattr_keys::only_from_mode, S_ISVTX);
+  TRY_VOID(at(child, call, op));
+  return Void{};
 }
 
 /// Removes a linkto file, and nothing but a linkto file; none there is fine, too.

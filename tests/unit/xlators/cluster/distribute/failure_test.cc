@@ -44,6 +44,25 @@ TEST_F(DistributeFailure, ADirectoryThatABrickLacksIsMadeThere) {
   });
 }
 
+/// One that is root's for a moment stays so when its maker dies, and keeps its owner out.
+TEST_F(DistributeFailure, ANewCopyOfADirectoryIsNeverRoots) {
+  with(2, [&] {
+    PathClient maker = client();
+    const std::string name = name_on(0, "", "d");
+    ASSERT_TRUE(maker.mkdir(name));
+    ASSERT_EQ(::chown(on_brick(0, name).c_str(), 5, 6), 0);
+    std::filesystem::remove(on_brick(1, name));
+    PathClient user = client();
+    Nursery nursery;
+    nursery.spawn([&] { EXPECT_TRUE(user.stat(name)); });
+    struct stat st{};
+    for (int i = 0; i < 10'000 && ::stat(on_brick(1, name).c_str(), &st) != 0; ++i)
+      this_fiber::sleep_for(5us);
+    EXPECT_EQ(std::pair(st.st_uid, st.st_gid), std::pair(5u, 6u));
+    nursery.join();
+  });
+}
+
 TEST_F(DistributeFailure, ADirectoryIsMadeWhereALinktoFileHasItsName) {
   with(3, [&] {
     PathClient one = client();
@@ -95,6 +114,37 @@ TEST_F(DistributeFailure, ADirectoryWhoseRenameIsInDoubtHasOneNameInTheEnd) {
     }
     EXPECT_GT(failed, 0);
     EXPECT_GT(happened, 0);
+  });
+}
+
+/// The renamer loses its locks with a connection, and another client, which takes it for dead, finishes the rename.
+TEST_F(DistributeFailure, ARenameThatAnotherClientFinishesIsNotTakenBack) {
+  constexpr int moments = 150;
+  with(3, [&] {
+    PathClient other = client();
+    link_suffix = "@renamer";
+    leaf_options.clear();  // its requests wait for the next connection
+    PathClient user = client();
+    int finished = 0;
+    for (int moment = 0; moment < moments; ++moment) {
+      const std::string from = name_on(0, "", "from" + std::to_string(moment) + "-");
+      const std::string to = name_on(moment % 2, "", "to" + std::to_string(moment) + "-");
+      ASSERT_TRUE(user.mkdir(from));
+      bool was_seen = false;
+      Nursery nursery;
+      nursery.spawn([&] {
+        this_fiber::sleep_for(moment * 30us);
+        for (const char* link : {"host0@renamer", "host1@renamer"}) network->cut(link);
+        was_seen = bool(other.stat(to));
+      });
+      const auto renamed = user.rename(from, to);
+      nursery.join();
+      this_fiber::sleep_for(20s);
+      finished += was_seen;
+      EXPECT_TRUE(renamed || renamed.error() == Errno::notconn) << moment;
+      EXPECT_TRUE(!was_seen || other.stat(to)) << moment;
+    }
+    EXPECT_GT(finished, 0);
   });
 }
 

@@ -7,6 +7,7 @@
 #include <array>
 #include <fstream>
 
+#include "rpc/setattr_keys.h"
 #include "tests/unit/xlators/capability.h"
 
 namespace ashlar::distribute {
@@ -314,6 +315,31 @@ TEST_F(OldFds, ANewModeMisleadsNoWriter) {
   });
 }
 
+/// A brick of GlusterFS knows no conditions, and gives the mode to what the file has left.
+class WithoutConditions final : public EveryFopXlator<WithoutConditions> {
+ public:
+  using EveryFopXlator<WithoutConditions>::EveryFopXlator;
+  template <class F>
+  Result<typename F::Reply> every(Call& call, F& op) {
+    F plain = op;
+    plain.xdata.erase(setattr_keys::no_linkto);
+    return next(call, plain);
+  }
+};
+
+TEST_F(OldFds, ANewModeIsTakenBackOnABrickOfGlusterFS) {
+  static const XlatorModule module = {xlator_abi_hash(), "test/without-conditions",
+                                      &XlatorFactory<WithoutConditions>::make,
+                                      &XlatorFactory<WithoutConditions>::options};
+  above_leaves = &module;
+  after_moves([&](Holder& user, Holder& rival, File& file) {
+    ASSERT_TRUE(chmod(user.client, user.fd, 0600));
+    ASSERT_TRUE(rival.client.write(rival.fd, 0, "CON"));
+    file.content = "CONtent";
+    EXPECT_EQ(client().stat(file.name)->mode & 07777, 0600u);
+  });
+}
+
 TEST_F(OldFds, OwnerAndSizeAreThoseOfTheFile) {
   after_moves([&](Holder& user, Holder& rival, File& file) {
     ASSERT_TRUE(user.client.send(
@@ -387,6 +413,21 @@ TEST_F(FileMove, WhoIsNotInItsGroupAsksForNoBitOfAMove) {
     EXPECT_EQ(mode_after_chmod_by({.uid = 1000, .gid = 1000, .groups = {50}}), 03000u);
     EXPECT_EQ(mode_after_chmod_by({.uid = 1000, .gid = 1000}), 0u);
     EXPECT_EQ(user.content(file.name), "content");
+  });
+}
+
+/// The linkto file of the new name is the target itself, and a chown would take set-group-id from a program.
+TEST_F(FileMove, ALinkLeavesTheModeOfTheTargetAlone) {
+  with(2, [&] {
+    PathClient user = client();
+    const File file = make(user, "");
+    const auto found = user.stat(file.name);
+    ASSERT_EQ(::chown(on_brick(0, file.name).c_str(), 5, 6), 0);
+    const std::string target = on_brick(1, file.name);
+    ASSERT_EQ(::chmod(target.c_str(), 03755), 0);
+    const Loc name = Loc::of(user.root(), name_on(1, "", "link"));
+    ASSERT_TRUE(user.send(Link{.from = Loc::of(user.inode(*found)), .to = name}));
+    EXPECT_EQ(std::filesystem::status(target).permissions(), std::filesystem::perms(03755));
   });
 }
 

@@ -115,6 +115,28 @@ TEST_F(WholeTask, AShareOfAnEarlierTaskBringsNothingBackToABrickThatLeaves) {
   });
 }
 
+/// As a client's heal writes it, where a replica had the last one in doubt.
+TEST_F(WholeTask, ALayoutThatChangesWhileFilesMoveHidesNone) {
+  with(3, [&] {
+    fill(client({0, 1}));
+    const auto task = process({{"rebal-throttle", "lazy"}});
+    Nursery nursery;
+    nursery.spawn([&] { task->run(); });
+    while (task->counters().files == 0) this_fiber::sleep_for(std::chrono::microseconds(100));
+    for (const char* directory : {"d0", "d1", "d2", "d3"}) {
+      const std::array ranges = {range_on(1, directory), range_on(0, directory)};
+      for (const std::size_t brick : {0, 1}) {
+        const std::string bytes = ranges[brick]->bytes(), path = on_brick(brick, directory);
+        ASSERT_EQ(::setxattr(path.c_str(), "trusted.glusterfs.dht", bytes.data(), bytes.size(), 0),
+                  0);
+      }
+    }
+    nursery.join();
+    EXPECT_EQ(task->counters().failures, 1u);
+    expect_all_files();
+  });
+}
+
 TEST_F(WholeTask, TheTimeThatIsLeftGoesByTheFilesOfTheVolume) {
   with(3, [&] {
     fill(client({0, 1}));

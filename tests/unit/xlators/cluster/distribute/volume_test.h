@@ -181,6 +181,9 @@ class VolumeTest : public testing::TestWithParam<int> {
       names.push_back("vol-client-" + std::to_string(i));
       spec.push_back(bricks[i]->leaf(names.back(), leaf_options));
       spec.back().options["remote-host"] += link_suffix;
+      if (!above_leaves) continue;
+      spec.back().name += "-leaf";
+      spec.push_back({names.back(), above_leaves->type, {}, {spec.back().name}});
     }
     if (replicas > 1) {
       std::vector<std::string> groups;
@@ -196,6 +199,7 @@ class VolumeTest : public testing::TestWithParam<int> {
     }
     spec.push_back({dht, "cluster/distribute", dht_options, names});
     XlatorLoader loader(places::built_xlators());
+    if (above_leaves) loader.add(*above_leaves);
     auto built = Graph::build(spec, loader, *lane, 0, 4096);
     EXPECT_TRUE(built) << describe(built.error());
     Graph& graph = *graphs.emplace_back(std::move(*built));
@@ -259,6 +263,7 @@ class VolumeTest : public testing::TestWithParam<int> {
   OptionMap group_options, dht_options;
   OptionMap leaf_options = {{"ashlar.reconnect-wait", "0"}};
   std::string link_suffix;  ///< "@who": the network tells the next clients apart from others.
+  const XlatorModule* above_leaves = nullptr;  ///< The next clients have one above each leaf.
   std::uint64_t owners = 0;
 };
 
