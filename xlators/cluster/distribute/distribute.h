@@ -139,6 +139,7 @@ class Distribute final : public EveryFopXlator<Distribute> {
   Result<bool> end_moves(Call& call, const Answers<Lookup>& answers);
   Result<bool> clear_way(Call& caller, const Loc& loc, Child hashed,
                          const Answers<Lookup>& answers);
+  Result<Void> check_no_stray(const Loc& loc, const Place& place) const;
   void remove_strays(Call& caller, const Loc& loc, Place& place, const Answers<Lookup>& answers);
   Result<Iatt> make_linkto(Call& call, const Loc& loc, Child child, Child target, const Iatt& file);
   Result<Void> give_linkto(const Call& call, Child child, const Iatt& file);
@@ -253,6 +254,7 @@ class Distribute final : public EveryFopXlator<Distribute> {
 
   // replaced.cc
   std::optional<Child> successor_of(const Answers<Lookup>& answers, Child child) const;
+  std::optional<Child> unseen_successor(const Answers<Lookup>& answers, Child child) const;
   bool has_linkto_to(const Answers<Lookup>& answers, const Gfid& gfid) const;
   bool is_left_by_rename(const Answers<Lookup>& answers, const Place& place, Child child) const;
   Result<Void> mark_replaced(Call& call, const Place& old, const Place& by);

@@ -170,6 +170,8 @@ Result<std::optional<FileMover::Outcome>> FileMover::prepare(Job& job) {
     TRY_VOID(check_single(job, *place.cached));
     return Outcome{};
   }
+  // The marks that a rename gave it would go, and only they tell which of the two counts.
+  TRY_VOID(dht_.check_no_stray(job.names[0], place));
   TRY(const LayoutPtr layout, dht_.layout_of(call, job.name.parent));
   TRY(job.target, dht_.place_for(call, job.name.parent, *layout, hashed));
   if (job.target == job.source) {

@@ -113,10 +113,7 @@ Result<Unlink::Reply> Distribute::unlink_locked(Call& call, Unlink& op) {
 /// sight, of a file that was about to move when its mover died or gave up.
 /// errors  notconn · those of the subvolume. Suspends; cost 0, or 1 to 2 round trips
 Result<Void> Distribute::make_alone(Call& call, const Loc& loc, const Place& place) {
-  if (place.stray_at)
-    return raise(Errno::notconn,
-                 fmt::format("{}: {} has the name, too, and cannot remove it; is a brick down?",
-                             describe(loc), child_name(*place.stray_at)));
+  TRY_VOID(check_no_stray(loc, place));
   const auto other = place.xdata.get_text(xattrs_.linkto);
   const auto child = other ? child_named(*other) : std::nullopt;
   if (!child || child == place.cached) return Void{};

@@ -31,6 +31,16 @@ std::optional<Child> Distribute::successor_of(const Answers<Lookup>& answers, Ch
   return std::nullopt;
 }
 
+/// The subvolume that would have that file, if it has not answered.
+std::optional<Child> Distribute::unseen_successor(const Answers<Lookup>& answers,
+                                                  Child child) const {
+  const Dict& marks = answers[child]->xdata;
+  if (!marks.get_text(xattrs_.move).value_or("").starts_with(replaced_by)) return std::nullopt;
+  const std::optional<Child> other = child_named(marks.get_text(xattrs_.linkto).value_or(""));
+  if (!other || answers[*other] || is_absent(answers[*other].error().code)) return std::nullopt;
+  return other;
+}
+
 /// Is there a linkto file of this file under the name that the answers are of?
 bool Distribute::has_linkto_to(const Answers<Lookup>& answers, const Gfid& gfid) const {
   return std::ranges::any_of(

@@ -124,12 +124,21 @@ Result<bool> Distribute::clear_way(Call& caller, const Loc& loc, Child hashed,
   return has_changed;
 }
 
+/// errors  notconn: `settle_locked` could not remove all else that has the name. Does not suspend
+Result<Void> Distribute::check_no_stray(const Loc& loc, const Place& place) const {
+  if (!place.stray_at) return Void{};
+  return raise(Errno::notconn,
+               fmt::format("{}: {} may have the name, too, and cannot remove it; is a brick down?",
+                           describe(loc), child_name(*place.stray_at)));
+}
+
 /// Removes what renames and moves that stopped half way left under a name that leads to another file. Data
 /// that has no other name stays: somebody may want it. The namespace lock is held. Suspends; cost 1
 /// round trip for each
 void Distribute::remove_strays(Call& caller, const Loc& loc, Place& place,
                                const Answers<Lookup>& answers) {
   Call call = as_root(caller);
+  if (place.exists()) place.stray_at = unseen_successor(answers, *place.cached);
   for (Child child = 0; child < answers.size(); ++child) {
     if (!answers[child] || is_linkto(answers[child])) continue;
     const Iatt& found = answers[child]->stat;

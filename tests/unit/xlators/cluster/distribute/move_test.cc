@@ -416,6 +416,29 @@ TEST_F(FileMove, WhoIsNotInItsGroupAsksForNoBitOfAMove) {
   });
 }
 
+/// What was to replace it may be under its name there.
+TEST_F(FileMove, TheMarksOfARenameStayWhileItsOtherSubvolumeIsAway) {
+  with(2, [&] {
+    PathClient user = client();
+    Graph& graph = graph_of_last_client();
+    const std::string name = name_on(0, "", "old"), mark = "r " + lane->new_gfid().text();
+    ASSERT_TRUE(user.make_file(name, "content"));
+    for (const auto& [key, value] : {std::pair("trusted.glusterfs.dht.move", mark),
+                                     {"trusted.glusterfs.dht.linkto", "vol-client-1"}})
+      ASSERT_EQ(::setxattr(on_brick(0, name).c_str(), key, value.data(), value.size(), 0), 0);
+    Call call{.pid = pids::rebalance};
+    FileMover mover(static_cast<Distribute&>(*graph.find(dht)), call, {});
+    const Iatt stat = *user.stat(name);
+    bricks[1]->stop();
+    EXPECT_FALSE(mover.move_from(Loc::of(user.root(), name), 0, stat));
+    EXPECT_EQ(xattr_on(0, name, "trusted.glusterfs.dht.move"), mark);
+    bricks[1]->start();
+    this_fiber::sleep_for(std::chrono::seconds(10));
+    EXPECT_TRUE(mover.move_from(Loc::of(user.root(), name), 0, stat));
+    EXPECT_EQ(xattr_on(0, name, "trusted.glusterfs.dht.move"), "");
+  });
+}
+
 /// The linkto file of the new name is the target itself, and a chown would take set-group-id from a program.
 TEST_F(FileMove, ALinkLeavesTheModeOfTheTargetAlone) {
   with(2, [&] {
