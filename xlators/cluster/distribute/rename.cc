@@ -78,6 +78,7 @@ Result<Rename::Reply> Distribute::fop(Call& call, Rename& op) {
   constexpr int attempts_max = 8;
   const Loc old_name = Loc::of(op.from.parent, op.from.name);
   const Loc new_name = Loc::of(op.to.parent, op.to.name);
+  bool is_parent_healed = false;
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
     Result<Place> from = raise(Errno::io), to = raise(Errno::io);
     Nursery nursery;
@@ -95,6 +96,12 @@ Result<Rename::Reply> Distribute::fop(Call& call, Rename& op) {
     if (from->is_dir()) {
       if (to->exists() && !to->is_dir()) return raise(Errno::notdir);
       Result<Rename::Reply> reply = rename_directory(call, op);
+      // Its new parent may not be made on all subvolumes yet.
+      if (!reply && is_absent(reply.error().code) && old_name.parent != new_name.parent &&
+          !std::exchange(is_parent_healed, true)) {
+        TRY_VOID(heal_path(call, new_name.parent));
+        continue;
+      }
       if (reply || reply.error() != Errno::again) return reply;
       continue;  // a brick that has just come back lacks a copy, which finding the name makes
     }

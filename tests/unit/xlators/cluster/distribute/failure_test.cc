@@ -579,6 +579,19 @@ TEST_F(DistributeFailure, AFileLeavesADirectoryThatANewBrickLacks) {
   });
 }
 
+TEST_F(DistributeFailure, ADirectoryGoesIntoOneThatANewBrickLacks) {
+  with(3, [&] {
+    const auto old = client({0, 1}).mkdir("old");
+    ASSERT_TRUE(old);
+    PathClient larger = client();
+    ASSERT_TRUE(larger.mkdir("new"));
+    const auto renamed = larger.send(Rename{.from = Loc::of(larger.root(), "new"),
+                                            .to = Loc::of(larger.inode(old->stat), "new")});
+    ASSERT_TRUE(renamed) << describe(renamed.error());
+    for (const std::size_t brick : {0, 1, 2}) EXPECT_TRUE(is_on(brick, "old/new")) << brick;
+  });
+}
+
 TEST_F(DistributeFailure, ARenameByAClientThatDoesNotKnowOfANewBrickStays) {
   with(3, [&] {
     PathClient old = client({0, 1}), user = client();
