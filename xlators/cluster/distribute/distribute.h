@@ -176,6 +176,7 @@ class Distribute final : public EveryFopXlator<Distribute> {
                          const Dict& xattrs);
   Result<Void> heal_attributes(Call& call, const DirectoryView& view, std::vector<Child> copies);
   Result<Void> heal_root(Call& call, const InodePtr& inode);
+  bool opens_root(const Call& call, const Error& refusal, const InodePtr& parent);
   Result<Void> leave_names_in_place(Call& call, const InodePtr& inode, Layout& layout);
   Result<Void> heal_ranges(Call& call, const InodePtr& inode);
   Result<Void> share_xattrs(Call& call, const InodePtr& inode);

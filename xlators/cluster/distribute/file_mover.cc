@@ -136,7 +136,8 @@ Result<FileMover::Outcome> FileMover::stay(const Job& job) {
 Result<Void> FileMover::end_dead_move(Job& job) {
   Call call = call_;
   TRY(const Moving left, dht_.moving_of(call, job.inode, job.source));
-  if (!is_migrating(left.stat) || left.role == Moving::Role::target || !left.peer) return Void{};
+  if (!is_migrating(left.stat) || left.role == Moving::Role::target) return Void{};
+  if (!left.peer) return left.is_marked() ? unmark_source(job, left, true) : Void{};
   job.target = *left.peer;
   job.has_begun = true;
   give_up(job, Error(Errno::again, dht_.name()));
@@ -246,7 +247,7 @@ Result<FileMover::Outcome> FileMover::move_regular(Job& job) {
 Result<Void> FileMover::begin(Job& job) {
   Call call = call_;
   TRY(Moving before, dht_.moving_of(call, job.inode, job.source));
-  if (is_migrating(before.stat) && !before.peer)
+  if (is_migrating(before.stat) && !before.is_marked())
     return dht_.raise(
         Errno::opnotsupp,
         "its mode has both the sticky and the set-group-id bit, which say that a file "
@@ -534,7 +535,7 @@ void FileMover::remove_source(Job& job) {
 /// copies may have it, and without its marks the other one would be the file's own. Suspends; cost 1 to 2 round trips
 Result<Void> FileMover::unmark_source(Job& job, const Moving& source, bool drops_marks) {
   Call call = call_;
-  if (source.peer) {
+  if (source.is_marked()) {
     const std::uint32_t bits = job.new_bits.value_or(source.mode & both_bits);
     TRY_VOID(
         dht_.exchange_mode(call, job.inode, job.source, source.stat.mode, [&](std::uint32_t now) {

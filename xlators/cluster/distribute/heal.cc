@@ -195,6 +195,15 @@ Result<Void> Distribute::heal_root(Call& call, const InodePtr& inode) {
   return Void{};
 }
 
+/// A new brick keeps users out of its root until a lookup has healed that. True: this may be why a change of a directory in
+/// `parent` was refused, and it is worth another try. Suspends; cost 0, or 1 round trip and those of heal
+bool Distribute::opens_root(const Call& caller, const Error& refusal, const InodePtr& parent) {
+  if (refusal != Errno::acces || !parent->is_root()) return false;
+  Call call = as_root(caller);
+  Lookup look{.loc = Loc::of(parent)};
+  return discover(call, look).has_value();
+}
+
 /// The namespace lock is held.
 Result<DirectoryView> Distribute::heal_locked(Call& call, const Loc& loc, const Gfid& gfid) {
   const Dict keys = with_own_keys({});

@@ -42,7 +42,10 @@ Result<Moving> Distribute::moving_of(Call& call, const InodePtr& inode, Child ch
   op.xdata.set_int(DictKey(xattrs_.linkto), static_cast<std::int64_t>(256));
   op.xdata.set_int(DictKey(xattrs_.move), static_cast<std::int64_t>(64));
   TRY(const Lookup::Reply reply, at(child, own, op));
-  return moving_from(reply);
+  Moving moving = moving_from(reply);
+  if (moving.role == Moving::Role::source && moving.peer == child)
+    moving.peer.reset();  // its own name was the target's, before a subvolume left
+  return moving;
 }
 
 /// What a reply tells to a lookup that asked for the xattrs linkto and move.

@@ -347,7 +347,8 @@ void Rebalance::move(Directory& directory, const Loc& name, Child child, const I
       counters_.skipped += counts;
       dht_.log_.info("{}: skipped: clients go on changing it: {}", describe(name), why);
     } else {
-      counters_.failures += counts;
+      // It may be half moved, and its marks name subvolumes, which get other names when one leaves.
+      counters_.failures += counts || outcome.error() == Errno::notconn;
       dht_.log_.error("{}: not moved: {}", describe(name), why);
     }
     return;

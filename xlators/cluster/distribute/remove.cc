@@ -165,6 +165,8 @@ Result<Rmdir::Reply> Distribute::fop(Call& call, Rmdir& op) {
   for (int attempt = 0; attempt < removals_max; ++attempt) {
     bool is_lost = false;
     Result<Rmdir::Reply> removed = rmdir_locked(call, op, inode->gfid(), is_lost);
+    if (!removed && opens_root(call, removed.error(), op.loc.parent))
+      removed = rmdir_locked(call, op, inode->gfid(), is_lost);
     if (reply && !removed && is_absent(removed.error().code)) return reply;
     if (!removed || !is_lost) return removed;
     reply = std::move(removed);

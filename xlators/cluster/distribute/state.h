@@ -105,6 +105,9 @@ struct Moving {
   std::uint32_t mode = 0;  ///< The permission bits that the file has when it does not move.
   std::optional<std::uint64_t> size;  ///< Targets: that of the source when it was copied.
 
+  /// The bits of a move in its mode are not its own. The other end may be unknown all the same: subvolumes get other names
+  /// when one leaves.
+  bool is_marked() const { return peer || role == Role::source; }
   /// What the xattr XattrNames::move says. "s 0644" or "t 0644 SIZE"
   void read_mark(std::string_view text);
   static std::string mark_source(std::uint32_t mode);

@@ -416,6 +416,28 @@ TEST_F(FileMove, WhoIsNotInItsGroupAsksForNoBitOfAMove) {
   });
 }
 
+/// When a subvolume leaves, those after it get other names.
+TEST_F(FileMove, AMoveEndsWhoseMarksNameNoOtherSubvolume) {
+  for (const char* peer : {"vol-client-2", "vol-client-0"})
+    for (const std::size_t home : {0, 1})
+      with(2, [&] {
+        SCOPED_TRACE(testing::Message() << peer << ", it hashes to " << home);
+        PathClient user = client();
+        Graph& graph = graph_of_last_client();
+        File file{.name = name_on(0, "", "at-home"), .content = "content"};
+        if (home == 0)
+          ASSERT_TRUE(user.make_file(file.name, file.content));
+        else
+          file = make(user, file.content);
+        mark(0, file, "s 0640", peer);
+        const auto outcome = move(user, graph, file.name);
+        ASSERT_TRUE(outcome) << describe(outcome.error());
+        check(file, file.name, client());
+        EXPECT_EQ(std::filesystem::status(on_brick(home, file.name)).permissions(),
+                  std::filesystem::perms(0640));
+      });
+}
+
 /// What was to replace it may be under its name there.
 TEST_F(FileMove, TheMarksOfARenameStayWhileItsOtherSubvolumeIsAway) {
   with(2, [&] {
