@@ -1,6 +1,8 @@
 """A distributed volume of GlusterFS 10.3, written and read by its own client and by an Ashlar graph over its bricks."""
 
 import os
+import stat
+import subprocess
 import time
 
 from lib.case import timeout
@@ -95,8 +97,8 @@ def _remove(root, tag):
             os.unlink(path)
 
 
-@timeout(180)
-def test_names_of_a_distributed_volume(box):
+def _their_volume(box):
+    """(bricks, their mount, our mount)"""
     server = box.node(box.theirs)
     bricks = [box.new_store() / "brick" for _ in range(3)]
     names = [f"{server.address}:{brick}" for brick in bricks]
@@ -105,6 +107,12 @@ def test_names_of_a_distributed_volume(box):
     time.sleep(2)
     theirs = server.mount(server, "v")
     ours = _mount_by_hand(box, box.node(box.ours, glusterd=False), _volfile(server, bricks))
+    return bricks, theirs, ours
+
+
+@timeout(180)
+def test_names_of_a_distributed_volume(box):
+    bricks, theirs, ours = _their_volume(box)
     _populate(theirs.path, "theirs")
     _check(ours.path, "theirs")
     _populate(ours.path, "ours")
@@ -115,3 +123,19 @@ def test_names_of_a_distributed_volume(box):
     assert os.listdir(ours.path) == os.listdir(theirs.path) == []
     for brick in bricks:
         assert os.listdir(brick) == [".glusterfs"], f"left on {brick}"
+
+
+@timeout(180)
+def test_linkto_files_are_their_owners_who_may_not_write_the_directory(box):
+    bricks, theirs, ours = _their_volume(box)
+    renamer, owner = 1000, 2000
+    home = ours.path / "home"
+    home.mkdir(mode=0o700)
+    os.chown(home, renamer, renamer)
+    for i in range(20):
+        (home / f"old{i}").write_text(str(i))
+        os.chown(home / f"old{i}", owner, owner)
+        subprocess.run(["mv", f"old{i}", f"new{i}"], cwd=home, user=renamer, group=renamer, check=True)
+    assert [(theirs.path / "home" / f"new{i}").read_text() for i in range(20)] == [str(i) for i in range(20)]
+    found = [path.stat() for brick in bricks for path in (brick / "home").iterdir()]
+    assert {(one.st_uid, one.st_gid) for one in found if stat.S_IMODE(one.st_mode) == stat.S_ISVTX} == {(owner, owner)}
