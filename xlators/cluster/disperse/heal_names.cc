@@ -9,6 +9,7 @@
 #include "xlators/cluster/disperse/heal.h"
 #include "xlators/cluster/group/as_owner.h"
 #include "xlators/cluster/group/copy_attributes.h"
+#include "xlators/cluster/group/identity.h"
 #include "xlators/cluster/group/listing.h"
 
 namespace ashlar::disperse {

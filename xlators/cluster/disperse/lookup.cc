@@ -5,6 +5,7 @@
 #include "rpc/lookup_keys.h"
 #include "xlators/cluster/disperse/disperse.h"
 #include "xlators/cluster/group/group_keys.h"
+#include "xlators/cluster/group/identity.h"
 #include "xlators/cluster/group/name_notes.h"
 #include "xlators/cluster/group/whom_to_ask.h"
 

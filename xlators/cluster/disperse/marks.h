@@ -54,11 +54,6 @@ struct Marks {
 /// what was never changed: both are empty, and do not count beside others that have one. Nor do those that are being healed.
 cluster::ChildSet most_that_fit(cluster::ChildSet having, const std::vector<Marks>& marks);
 
-/// What makes two copies the same object. Distribute's linkto file of a symbolic link has the link's gfid.
-inline std::pair<Gfid, std::uint32_t> identity_of(const Iatt& stat) {
-  return {stat.gfid, stat.type()};
-}
-
 bool is_own_xattr(std::string_view name);
 void drop_own_xattrs(Dict& dict);
 /// All that a brick's lookup was asked for on behalf of this translator.

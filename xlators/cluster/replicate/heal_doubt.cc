@@ -1,20 +1,13 @@
 // Names that a change in doubt left: whether it is completed or undone, the bricks that are alike tell.
+#include "xlators/cluster/group/identity.h"
 #include "xlators/cluster/replicate/heal.h"
 
 namespace ashlar::replicate {
 namespace {
 
-/// Distribute's linkto file of a symbolic link has its gfid.
-struct Object {
-  Gfid gfid;
-  std::uint32_t type = 0;
-  friend bool operator==(const Object&, const Object&) = default;
-};
-
 /// What the name leads to on the child; null where there is none.
-Object object_on(const SeenByAll& seen, std::size_t child) {
-  if (!seen[child]) return {.gfid = Gfid::null()};
-  return {.gfid = seen[child]->stat.gfid, .type = seen[child]->stat.type()};
+Identity object_on(const SeenByAll& seen, std::size_t child) {
+  return seen[child] ? identity_of(seen[child]->stat) : Identity{};
 }
 
 }  // namespace
@@ -131,7 +124,7 @@ ChildSet Healer::first_present(Call& call, const Inspection& found, const Inspec
   if (!(behind & directory.present).empty() || !has_dirty(witnesses, ChangeType::entry) ||
       having.empty())
     return {};
-  const Object wanted = object_on(found.seen, having.front());
+  const Identity wanted = object_on(found.seen, having.front());
   for (const std::size_t child : having)
     if (object_on(found.seen, child) != wanted) return {};
   const std::size_t first = directory.present.front();
@@ -150,11 +143,10 @@ ChildSet Healer::first_present(Call& call, const Inspection& found, const Inspec
 /// cost  none; where a child in doubt differs up to 7 round trips. Suspends
 bool Healer::may_be_carried_out(Call& call, const Loc& place, const Inspection& found,
                                 const Inspection& directory, ChildSet right) {
-  const Object wanted =
-      right.empty() ? Object{.gfid = Gfid::null()} : object_on(found.seen, right.front());
+  const Identity wanted = right.empty() ? Identity{} : object_on(found.seen, right.front());
   const ChildSet doubting = in_doubt(found, directory);
   for (const std::size_t child : doubting) {
-    const Object here = object_on(found.seen, child);
+    const Identity here = object_on(found.seen, child);
     ChildSet alike = group_.all() - directory.present;
     for (const std::size_t other : doubting)
       if (object_on(found.seen, other) == here) alike.add(other);
