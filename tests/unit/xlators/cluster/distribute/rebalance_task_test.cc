@@ -137,6 +137,36 @@ TEST_F(WholeTask, ALayoutThatChangesWhileFilesMoveHidesNone) {
   });
 }
 
+/// A connection that breaks whenever a file is to move.
+class LosesMoves final : public EveryFopXlator<LosesMoves> {
+ public:
+  using EveryFopXlator<LosesMoves>::EveryFopXlator;
+  template <class F>
+  Result<typename F::Reply> every(Call& call, F& op) {
+    if constexpr (AnyOf<F, Inodelk, Finodelk>)
+      if (op.volume == words::migrate_domain) return raise(Errno::notconn);
+    return next(call, op);
+  }
+};
+
+/// Its marks would name subvolumes that have other names after the commit.
+TEST_F(WholeTask, AMoveThatLosesItsConnectionFailsARemovalAlsoBetweenBricksThatStay) {
+  static const XlatorModule module = {xlator_abi_hash(), "test/loses-moves",
+                                      &XlatorFactory<LosesMoves>::make,
+                                      &XlatorFactory<LosesMoves>::options};
+  const OptionMap removal = {{"decommissioned-bricks", "vol-client-2"}};
+  with(3, [&] {
+    PathClient user = client();
+    process(removal)->run();
+    const File misplaced = make(user, "data");
+    above_leaves = &module;
+    const auto task = process(removal);
+    task->run();
+    EXPECT_TRUE(is_data_on(misplaced.source, misplaced.name));
+    EXPECT_EQ(task->counters().failures, 1u);
+  });
+}
+
 TEST_F(WholeTask, TheTimeThatIsLeftGoesByTheFilesOfTheVolume) {
   with(3, [&] {
     fill(client({0, 1}));
