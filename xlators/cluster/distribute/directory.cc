@@ -23,6 +23,13 @@ Presence presence_of(const Result<Lookup::Reply>& answer, const Gfid& gfid) {
   return answer.error() == Errno::notconn ? Presence::down : Presence::failed;
 }
 
+/// The copies are as a rename from this name leaves them that has come too far to go back (Distribute::name_after).
+bool may_be_renamed(const DirectoryView& view, Child hashed) {
+  const std::size_t missing = view.layout.anomalies().missing;
+  return view.layout[hashed].presence == Presence::missing ||
+         (missing > 1 && missing + 1 == view.layout.size());
+}
+
 }  // namespace
 
 /// The layout of a directory, read when it is not known. errors  notdir · as discover. Suspends;
@@ -139,13 +146,6 @@ void Distribute::note_directory(const DirectoryView& view) {
   state.mds = view.mds;
 }
 
-/// The copies are as a rename from this name leaves them that has come too far to go back (Distribute::name_after).
-static bool may_be_renamed(const DirectoryView& view, Child hashed) {
-  const std::size_t missing = view.layout.anomalies().missing;
-  return view.layout[hashed].presence == Presence::missing ||
-         (missing > 1 && missing + 1 == view.layout.size());
-}
-
 /// A directory was found under the name: merges the copies, and heals what they lack.
 /// Suspends; cost 0, or that of heal
 Result<Place> Distribute::directory(Call& call, const Loc& loc, Child hashed,
@@ -155,14 +155,16 @@ Result<Place> Distribute::directory(Call& call, const Loc& loc, Child hashed,
   if (first == all_.end()) return raise(Errno::noent);
   const Child source = is_copy(hashed) ? hashed : *first;
   const Gfid gfid = answers[source]->stat.gfid;
+  const std::vector<Child> outlived = may_have_outlived(hashed, answers);
   for (const Child child : all_)
-    if (is_copy(child) && answers[child]->stat.gfid != gfid)
+    if (is_copy(child) && answers[child]->stat.gfid != gfid &&
+        std::ranges::count(outlived, child) == 0)
       log_.error("{} is directory {} on {} and {} on {}; move one of them away on its brick",
                  describe(loc), gfid.text(), child_name(source), answers[child]->stat.gfid.text(),
                  child_name(child));
   DirectoryView view = merge(gfid, answers);
   Dict reply_xdata = view.xdata;
-  if (needs_heal(view)) {
+  if (needs_heal(view) || !outlived.empty()) {
     Result<DirectoryView> healed = heal(call, loc, gfid);
     if (healed)
       view = *std::move(healed);
@@ -241,28 +243,38 @@ Result<Lookup::Reply> Distribute::discover(Call& call, Lookup& op) {
   } else if (any_directory) {
     DirectoryView view = merge(inode->gfid(), answers);
     reply.xdata = view.xdata;
-    const Anomalies anomalies = view.layout.anomalies();
-    // Only here is the root seen: it has no name.
-    const bool is_incomplete =
-        anomalies.needs_ranges() ||
-        (inode->is_root() && (view.attributes_differ || view.layout.has(Presence::no_range)));
-    if (is_incomplete && anomalies.missing == 0 && !anomalies.forbids_heal()) {
-      if (Result<DirectoryView> healed = heal(call, Loc::of(inode), inode->gfid()))
-        view = *std::move(healed);
-      else
-        log_.warning("cannot heal <gfid:{}>: {}", inode->gfid().text(), describe(healed.error()));
-    } else if (inode->is_root() && view.attributes_differ && view.layout.has(Presence::no_range)) {
-      Call own = as_root(call);  // or a new brick would keep users out until all are there
-      if (const Result<Void> healed = heal_root(own, inode); !healed)
-        log_.debug("the root is not healed on all subvolumes: {}", describe(healed.error()));
-    }
-    note_directory(view);
-    reply.stat = view.stat;
+    reply.stat = note_healed(call, inode, std::move(view));
   } else {
     return raise(failure);
   }
   xattrs_.drop_from(reply.xdata);
   return reply;
+}
+
+/// Heals what can be healed without the directory's name, and keeps its layout. The root has no name: only here is it healed.
+/// Suspends; cost 0, or that of heal
+Iatt Distribute::note_healed(Call& call, const InodePtr& inode, DirectoryView view) {
+  const Anomalies anomalies = view.layout.anomalies();
+  const bool has_new_root = inode->is_root() && view.layout.has(Presence::no_range);
+  const bool is_incomplete =
+      anomalies.needs_ranges() || has_new_root || (inode->is_root() && view.attributes_differ);
+  bool is_put_off = anomalies.forbids_heal();
+  if (is_incomplete && anomalies.missing == 0 && !anomalies.forbids_heal()) {
+    if (Result<DirectoryView> healed = heal(call, Loc::of(inode), inode->gfid())) {
+      view = *std::move(healed);
+    } else {
+      log_.warning("cannot heal <gfid:{}>: {}", inode->gfid().text(), describe(healed.error()));
+      is_put_off = may_pass(healed.error().code);
+    }
+  } else if (has_new_root && view.attributes_differ) {
+    Call own = as_root(call);
+    if (const Result<Void> healed = heal_root(own, inode); !healed)
+      log_.debug("the root is not healed on all subvolumes: {}", describe(healed.error()));
+  }
+  note_directory(view);
+  // The root of a new brick keeps users out until it is healed.
+  if (inode->is_root() && is_put_off) state_of(*inode).await_heal();
+  return view.stat;
 }
 
 /// Of a lookup of the root: the volume's commit hash, as decimal text.

@@ -102,6 +102,8 @@ class Distribute final : public EveryFopXlator<Distribute> {
   void note_file(const Iatt& stat, Child cached);
 
   // subdirectories.cc
+  Result<Void> for_each_name(Call& call, Child child, const InodePtr& directory,
+                             const std::function<void(const DirEntry&)>& visit);
   Result<Void> complete_subdirectories(const Call& caller, const InodePtr& parent);
   Result<Void> complete_directories(const Call& caller, const InodePtr& parent,
                                     const std::set<std::string>& wanted);
@@ -158,6 +160,7 @@ class Distribute final : public EveryFopXlator<Distribute> {
   Result<Place> directory(Call& call, const Loc& loc, Child hashed, const Answers<Lookup>& answers);
   Result<Lookup::Reply> discover(Call& call, Lookup& op);
   void note_directory(const DirectoryView& view);
+  Iatt note_healed(Call& call, const InodePtr& inode, DirectoryView view);
   void note_commit_hash(const Answers<Lookup>& answers);
 
   // heal.cc: what directories lack
@@ -170,13 +173,12 @@ class Distribute final : public EveryFopXlator<Distribute> {
                                  bool is_renamed = false);
   Result<std::optional<Loc>> name_after(Call& call, const Loc& loc, const InodePtr& inode,
                                         Child hashed);
-  Result<DirectoryView> heal_locked(Call& call, const Loc& loc, const Gfid& gfid);
+  Result<DirectoryView> heal_locked(Call& call, const Loc& loc, const Gfid& gfid, Child hashed);
   Result<Void> make_missing(Call& call, const Loc& loc, const DirectoryView& view, Child source);
   Result<Void> make_copy(Call& call, const Loc& loc, Child child, const DirectoryView& view,
                          const Dict& xattrs);
   Result<Void> heal_attributes(Call& call, const DirectoryView& view, std::vector<Child> copies);
   Result<Void> heal_root(Call& call, const InodePtr& inode);
-  bool opens_root(const Call& call, const Error& refusal, const InodePtr& parent);
   Result<Void> leave_names_in_place(Call& call, const InodePtr& inode, Layout& layout);
   Result<Void> heal_ranges(Call& call, const InodePtr& inode);
   Result<Void> share_xattrs(Call& call, const InodePtr& inode);
@@ -190,7 +192,15 @@ class Distribute final : public EveryFopXlator<Distribute> {
   Assignment assignment_for(const Gfid& gfid, std::uint32_t commit) const;
   void mark_usable(Layout& layout) const;
 
-  // locks.cc
+  // outlived.cc: copies of directories that an rmdir missed
+  bool is_spare(const Result<Lookup::Reply>& copy) const;
+  std::vector<Child> may_have_outlived(Child hashed, const Answers<Lookup>& answers) const;
+  Result<Answers<Lookup>> ask_all_locked(Call& call, const Loc& loc, Child hashed,
+                                         const Dict& xdata);
+  Result<bool> lives_on(Call& call, const InodePtr& directory);
+  Result<Void> remove_spare_tree(Call& call, const Loc& top, Child child);
+
+  // lock_set.cc
   Result<NamespaceLock> lock_names(Call& call, const std::vector<Loc>& names);
   Result<Void> check_held(const NamespaceLock& lock);
   Result<Void> confirm_name(Call& call, const Loc& loc, NamespaceLock& lock);

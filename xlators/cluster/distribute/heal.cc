@@ -99,7 +99,7 @@ Result<DirectoryView> Distribute::heal_one(Call& caller, const Loc& loc, const G
       TRY_VOID(heal_one(caller, *renamed, gfid, true));
       return raise(Errno::noent);
     }
-    TRY(DirectoryView view, heal_locked(call, loc, gfid));
+    TRY(DirectoryView view, heal_locked(call, loc, gfid, lock.hashed[0]));
     lock.locks.release();
     auto lacks_range = [&](Child child) {
       return view.layout[child].presence == Presence::no_range;
@@ -195,19 +195,10 @@ Result<Void> Distribute::heal_root(Call& call, const InodePtr& inode) {
   return Void{};
 }
 
-/// A new brick keeps users out of its root until a lookup has healed that. True: this may be why a change of a directory in
-/// `parent` was refused, and it is worth another try. Suspends; cost 0, or 1 round trip and those of heal
-bool Distribute::opens_root(const Call& caller, const Error& refusal, const InodePtr& parent) {
-  if (refusal != Errno::acces || !parent->is_root()) return false;
-  Call call = as_root(caller);
-  Lookup look{.loc = Loc::of(parent)};
-  return discover(call, look).has_value();
-}
-
 /// The namespace lock is held.
-Result<DirectoryView> Distribute::heal_locked(Call& call, const Loc& loc, const Gfid& gfid) {
-  const Dict keys = with_own_keys({});
-  Answers<Lookup> answers = ask_all(call, loc, keys);
+Result<DirectoryView> Distribute::heal_locked(Call& call, const Loc& loc, const Gfid& gfid,
+                                              Child hashed) {
+  TRY(const Answers<Lookup> answers, ask_all_locked(call, loc, hashed, {}));
   DirectoryView view = merge(gfid, answers);
   TRY_VOID(check_there(view));
   if (view.layout.anomalies().forbids_heal())
@@ -238,8 +229,7 @@ Result<DirectoryView> Distribute::heal_locked(Call& call, const Loc& loc, const 
     clean.xdata.set_text(keys::internal_fop, "yes");
     TRY_VOID(at(source, call, clean));
   }
-  answers = ask_all(call, loc, keys);
-  return merge(gfid, answers);
+  return merge(gfid, ask_all(call, loc, with_own_keys({})));
 }
 
 /// The MDS has left the volume, and any copy may take its place: also one whose maker died before it had all xattrs. All

@@ -93,7 +93,7 @@ Result<Void> Rebalance::keep_attributes(const Loc& name, const InodePtr& inode) 
       const Child heir = lock.hashed[0];
       // As if a change were under way: so heal writes owner, mode and all xattrs, whatever the copies seem to have.
       TRY_VOID(dht_.count(call, inode, *mds, -1));
-      TRY(const DirectoryView view, dht_.heal_locked(call, name, inode->gfid()));
+      TRY(const DirectoryView view, dht_.heal_locked(call, name, inode->gfid(), lock.hashed[0]));
       const bool is_quiet = !view.attributes_differ && view.mds == mds && view.mds_value == 0;
       if (is_quiet && !dht_.is_decommissioned_[heir]) {
         Setxattr mark{.loc = Loc::of(inode)};

@@ -88,7 +88,10 @@ Result<Unlink::Reply> Distribute::unlink_locked(Call& call, Unlink& op) {
   for (int attempt = 0; attempt < removals_max; ++attempt) {
     TRY(const LayoutPtr layout, layout_of(call, loc.parent));
     const Answers<Lookup> answers = ask_all(call, loc, with_own_keys({}));
-    if (is_mixed(answers)) continue;
+    if (is_mixed(answers)) {
+      TRY_VOID(settle(call, loc, {}));
+      continue;
+    }
     TRY(const Place seen, judge(loc, layout->child_at(rules_.hash(loc.name)), answers));
     if (seen.is_dir()) return raise(Errno::isdir);
     LockSet files(*this, call);
@@ -165,8 +168,6 @@ Result<Rmdir::Reply> Distribute::fop(Call& call, Rmdir& op) {
   for (int attempt = 0; attempt < removals_max; ++attempt) {
     bool is_lost = false;
     Result<Rmdir::Reply> removed = rmdir_locked(call, op, inode->gfid(), is_lost);
-    if (!removed && opens_root(call, removed.error(), op.loc.parent))
-      removed = rmdir_locked(call, op, inode->gfid(), is_lost);
     if (reply && !removed && is_absent(removed.error().code)) return reply;
     if (!removed || !is_lost) return removed;
     reply = std::move(removed);
@@ -232,7 +233,7 @@ Result<Rmdir::Reply> Distribute::rmdir_locked(Call& call, Rmdir& op, const Gfid&
   return reply;
 }
 
-/// Is there nothing on any subvolume but linkto files to nothing? Those are removed.
+/// Is there nothing on any subvolume but linkto files to nothing, and outlived copies? Those are removed.
 /// errors  notempty · those of subvolumes, all of which must answer. Suspends; cost 2 round trips
 Result<Void> Distribute::check_empty(Call& caller, const InodePtr& inode) {
   Call call = as_root(caller);
@@ -264,10 +265,17 @@ Result<Void> Distribute::check_empty(Call& caller, const InodePtr& inode) {
 Result<Void> Distribute::check_entry(Call& call, const InodePtr& inode, Child child,
                                      const DirEntry& entry) {
   if (entry.name == "." || entry.name == "..") return Void{};
+  const Loc loc = Loc::of(inode, entry.name);
   // Stripe and disperse list names without attributes.
   const bool may_be_linkto = !entry.stat.is_valid() || looks_like_linkto(entry.stat);
-  if (!may_be_linkto || !entry.dict.contains(xattrs_.linkto)) return raise(Errno::notempty);
-  const Loc loc = Loc::of(inode, entry.name);
+  if (!may_be_linkto || !entry.dict.contains(xattrs_.linkto)) {
+    // No listing shows a directory that only a subvolume without a range has: it may have outlived its rmdir.
+    const LayoutPtr layout = state_of(*inode).layout;
+    if (!layout || (*layout)[child].range.takes_part()) return raise(Errno::notempty);
+    TRY(const Place place, settle(call, loc, {}));
+    if (place.exists()) return raise(Errno::notempty);
+    return Void{};
+  }
   // All are asked: subvolumes get other names when one leaves the volume, and the xattr may have an old one.
   for (const auto& found : ask_all(call, loc, with_own_keys({}))) {
     if (!found && !is_absent(found.error().code)) return std::unexpected(found.error());

@@ -96,9 +96,6 @@ Result<Rename::Reply> Distribute::fop(Call& call, Rename& op) {
     if (from->is_dir()) {
       if (to->exists() && !to->is_dir()) return raise(Errno::notdir);
       Result<Rename::Reply> reply = rename_directory(call, op);
-      if (!reply && (opens_root(call, reply.error(), old_name.parent) ||
-                     opens_root(call, reply.error(), new_name.parent)))
-        reply = rename_directory(call, op);
       // Its new parent may not be made on all subvolumes yet.
       if (!reply && is_absent(reply.error().code) && old_name.parent != new_name.parent &&
           !std::exchange(is_parent_healed, true)) {

@@ -20,8 +20,9 @@ Result<Rename::Reply> Distribute::rename_directory(Call& call, Rename& op) {
   TRY(const Place target, find(call, new_name, {}));
   if (target.is_dir()) TRY_VOID(check_empty(call, inodes().intern(target.stat)));
   TRY(NamespaceLock lock, lock_names(call, {old_name, new_name}));
-  auto view_of = [&](const Loc& loc) -> Result<std::optional<DirectoryView>> {
-    const Answers<Lookup> answers = ask_all(call, loc, with_own_keys({}));
+  const Child old_home = lock.hashed[0], new_home = lock.hashed[1];
+  auto view_of = [&](const Loc& loc, Child home) -> Result<std::optional<DirectoryView>> {
+    TRY(const Answers<Lookup> answers, ask_all_locked(call, loc, home, {}));
     Gfid gfid;
     for (const auto& answer : answers) {
       if (answer && !answer->stat.is_dir()) return raise(Errno::notdir);
@@ -35,11 +36,10 @@ Result<Rename::Reply> Distribute::rename_directory(Call& call, Rename& op) {
       return raise(Errno::again, "the directory lacks copies; look it up and try again");
     return view;
   };
-  TRY(const std::optional<DirectoryView> source, view_of(old_name));
-  TRY(const std::optional<DirectoryView> victim, view_of(new_name));
+  TRY(const std::optional<DirectoryView> source, view_of(old_name, old_home));
+  TRY(const std::optional<DirectoryView> victim, view_of(new_name, new_home));
   if (!source) return raise(Errno::noent);
   if (victim && victim->stat.gfid == source->stat.gfid) return raise(Errno::again);
-  const Child old_home = lock.hashed[0], new_home = lock.hashed[1];
   Dict victim_xattrs;
   if (victim) {
     Call root = as_root(call);

@@ -60,7 +60,7 @@ Result<bool> Distribute::end_moves(Call& call, const Answers<Lookup>& answers) {
 /// one: seen on none. Suspends
 Result<Place> Distribute::settle_once(Call& call, const Loc& loc, Child hashed, const Dict& xdata,
                                       bool& is_moving) {
-  Answers<Lookup> answers = ask_all(call, loc, with_own_keys(xdata));
+  TRY(Answers<Lookup> answers, ask_all_locked(call, loc, hashed, xdata));
   TRY(const bool has_moved, end_moves(call, answers));
   TRY(const bool is_clear, clear_way(call, loc, hashed, answers));
   if (has_moved || is_clear) answers = ask_all(call, loc, with_own_keys(xdata));

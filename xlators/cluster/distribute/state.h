@@ -25,11 +25,13 @@ struct InodeState final : Slot {
   void learn(const Layout& seen) {
     if (!layout || !layout->same_ranges(seen)) has_later_commit = has_all_subdirectories = false;
     layout = std::make_shared<const Layout>(seen);
-    has_holes_ = seen.anomalies().needs_ranges();
+    is_incomplete_ = seen.anomalies().needs_ranges();
   }
-  /// Holes are looked at again, but for those of subvolumes that are still away.
+  /// The directory is to be healed before it is used, though its layout has no holes.
+  void await_heal() { is_incomplete_ = true; }
+  /// What is incomplete is looked at again, but not for subvolumes that are still away.
   bool may_be_old(const std::vector<bool>& is_up) const {
-    if (!has_holes_) return false;
+    if (!is_incomplete_) return false;
     bool are_all_away = true, has_unseen = false;
     for (Child child = 0; child < layout->size(); ++child) {
       const Presence presence = (*layout)[child].presence;
@@ -41,7 +43,7 @@ struct InodeState final : Slot {
   }
 
  private:
-  bool has_holes_ = false;
+  bool is_incomplete_ = false;
 };
 
 /// An open file or directory on the subvolumes that it is open on.

@@ -9,23 +9,30 @@
 
 namespace ashlar::distribute {
 
+/// What one subvolume lists, without the dots and without attributes. Suspends; cost 2 round trips, and 1 for each 128 KiB
+Result<Void> Distribute::for_each_name(Call& call, Child child, const InodePtr& directory,
+                                       const std::function<void(const DirEntry&)>& visit) {
+  Opendir open{.loc = Loc::of(directory)};
+  TRY(const Opendir::Reply opened, at(child, call, open));
+  for (std::uint64_t offset = 0;;) {
+    Readdir read{.fd = opened.fd, .offset = offset, .size = 128 * 1024};
+    TRY(const Readdir::Reply batch, at(child, call, read));
+    for (const DirEntry& entry : batch.entries)
+      if (!is_dot(entry.name)) visit(entry);
+    if (batch.at_end || batch.entries.empty()) return Void{};
+    offset = batch.entries.back().d_off;
+  }
+}
+
 /// Gives all subvolumes the directories that any of them has in `parent`. For callers without locks of names.
 /// errors  as complete_directories. Suspends; cost a listing of names, and that of complete_directories
 Result<Void> Distribute::complete_subdirectories(const Call& caller, const InodePtr& parent) {
   std::set<std::string> names;
   const auto listed = parallel(all_, [&](Child child) -> Result<Void> {
     Call call = as_root(caller);
-    Opendir open{.loc = Loc::of(parent)};
-    TRY(const Opendir::Reply opened, at(child, call, open));
-    for (std::uint64_t offset = 0;;) {
-      Readdir read{.fd = opened.fd, .offset = offset, .size = 128 * 1024};
-      TRY(const Readdir::Reply batch, at(child, call, read));
-      for (const DirEntry& entry : batch.entries)
-        if ((entry.d_type == DT_DIR || entry.d_type == DT_UNKNOWN) && !is_dot(entry.name))
-          names.insert(entry.name);
-      if (batch.at_end || batch.entries.empty()) return Void{};
-      offset = batch.entries.back().d_off;
-    }
+    return for_each_name(call, child, parent, [&](const DirEntry& entry) {
+      if (entry.d_type == DT_DIR || entry.d_type == DT_UNKNOWN) names.insert(entry.name);
+    });
   });
   for (const auto& outcome : listed)
     if (!outcome && !is_absent(outcome.error().code)) return outcome;

@@ -1,0 +1,89 @@
+// Copies that have outlived their directory.
+//
+// Clients hear of a new brick one after the other. One that knows of it gives it a copy of a directory, with a range of nothing;
+// one that does not know yet removes the directory from all other bricks, and may use the name again. The copy that stays must
+// neither bring the directory back, nor be in the way of what has its name.
+#include <algorithm>
+#include <ranges>
+
+#include "xlators/cluster/distribute/directory_fops.h"
+
+namespace ashlar::distribute {
+
+/// A copy that takes no names, and does not keep the attributes that count: nothing is lost with it.
+bool Distribute::is_spare(const Result<Lookup::Reply>& copy) const {
+  if (!copy || !copy->stat.is_dir() || copy->xdata.contains(xattrs_.mds)) return false;
+  const auto range = Range::parse(copy->xdata.get_bytes(xattrs_.layout).value_or(""));
+  return range && !range->takes_part();
+}
+
+/// The subvolumes with a directory under the name that `hashed` does not have there, and of which all copies are spare.
+std::vector<Child> Distribute::may_have_outlived(Child hashed,
+                                                 const Answers<Lookup>& answers) const {
+  std::vector<Child> found;
+  if (!answers[hashed] && !is_absent(answers[hashed].error().code)) return found;
+  for (const Child child : all_) {
+    const auto vouches = [&](Child other) {
+      return answers[other] && answers[other]->stat.gfid == answers[child]->stat.gfid &&
+             (other == hashed || !is_spare(answers[other]));
+    };
+    if (is_spare(answers[child]) && std::ranges::none_of(all_, vouches)) found.push_back(child);
+  }
+  return found;
+}
+
+/// What all subvolumes have under a name whose namespace lock is held, once the copies are gone that outlived their directory.
+/// errors  notconn: one may be such a copy, and a subvolume that could tell is down · those of subvolumes
+/// Suspends; cost 1 round trip; with such a copy 2 more, and 4 for each directory in it
+Result<Answers<Lookup>> Distribute::ask_all_locked(Call& call, const Loc& loc, Child hashed,
+                                                   const Dict& xdata) {
+  Answers<Lookup> answers = ask_all(call, loc, with_own_keys(xdata));
+  const std::vector<Child> suspects = may_have_outlived(hashed, answers);
+  if (suspects.empty()) return answers;
+  Call root = as_root(call);
+  for (const Child child : suspects) {
+    // The copies of one that was renamed are heal's, unless they are in the way.
+    if (!answers[hashed]) {
+      TRY(const bool is_renamed, lives_on(root, inodes().intern(answers[child]->stat)));
+      if (is_renamed) continue;
+    }
+    TRY_VOID(remove_spare_tree(root, Loc::of(loc.parent, loc.name), child));
+  }
+  return ask_all(call, loc, with_own_keys(xdata));
+}
+
+/// Under whatever name. Suspends; cost 1 round trip
+Result<bool> Distribute::lives_on(Call& call, const InodePtr& directory) {
+  const Answers<Lookup> copies = ask_all(call, Loc::of(directory), with_own_keys({}));
+  for (const auto& copy : copies)
+    if (copy && !is_spare(copy)) return true;
+  for (const auto& copy : copies)
+    if (!copy && !is_absent(copy.error().code)) return std::unexpected(copy.error());
+  return false;
+}
+
+/// Removes nothing unless there are only spare copies in it, all the way down.
+Result<Void> Distribute::remove_spare_tree(Call& call, const Loc& top, Child child) {
+  std::vector<Loc> tree = {top};
+  for (std::size_t i = 0; i < tree.size(); ++i) {
+    Lookup look{.loc = tree[i], .xdata = with_own_keys({})};
+    const Result<Lookup::Reply> copy = at(child, call, look);
+    if (!copy && is_absent(copy.error().code)) continue;
+    if (!copy) return std::unexpected(copy.error());
+    if (!is_spare(copy)) return Void{};
+    const InodePtr inode = tree[i].inode = inodes().intern(copy->stat);
+    TRY_VOID(for_each_name(call, child, inode, [&](const DirEntry& entry) {
+      tree.push_back(Loc::of(inode, entry.name));
+    }));
+  }
+  for (const Loc& loc : std::views::reverse(tree)) {
+    Rmdir op{.loc = loc};
+    const Result<Rmdir::Reply> removed = at(child, call, op);
+    if (!removed && !is_absent(removed.error().code)) return std::unexpected(removed.error());
+  }
+  log_.info("{}: removed its copy on {}; a client that did not know of that had removed the others",
+            describe(top), child_name(child));
+  return Void{};
+}
+
+}  // namespace ashlar::distribute
