@@ -97,6 +97,10 @@ Result<bool> FileMover::drop_copies(Job& job) {
         names, [&](const Loc& one) { return one.parent == name.parent && one.name == name.name; });
   };
   const Answers<Lookup> copies = dht_.ask_all(call, Loc::of(job.inode), dht_.with_own_keys({}));
+  if (!copies[job.source]) return std::unexpected(copies[job.source].error());
+  // Before the locks were there, another mover may have put a linkto file in the place of what this one saw.
+  if (copies[job.source]->stat.is_regular())
+    return dht_.raise(Errno::again, "it is no longer where it was seen");
   for (const Child child : dht_.all_) {
     if (child == job.source) continue;
     if (!copies[child] && is_absent(copies[child].error().code)) continue;
@@ -124,11 +128,15 @@ Result<bool> FileMover::drop_copies(Job& job) {
   return false;
 }
 
-/// With its first name, owner and mode. Suspends; cost 1 to 2 round trips
+/// With its first name, and all that it has: should this process die now, the copy where the name hashes to is the one that
+/// stays. Suspends; cost 2 to 3 round trips
 Result<Void> FileMover::make_special(Job& job) {
   Call call = call_;
   Call owner = cluster::as_owner(call_, job.stat);
+  TRY(const Dict xattrs, xattrs_at(job, job.source));
   Dict xdata;
+  for (const auto& [key, value] : xattrs)
+    if (!stays_behind(key.text()) || key.text() == keys::mdata.text) xdata.set(key, value);
   xdata.set_gfid(keys::gfid_req, job.inode->gfid());
   xdata.set_text(DictKey(dht_.xattrs_.linkto), dht_.child_name(job.source));
   xdata.set_text(keys::internal_fop, "yes");

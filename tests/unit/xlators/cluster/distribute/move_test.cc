@@ -661,6 +661,57 @@ TEST_F(FileMove, SymbolicLinksAndPipesAreMadeAnew) {
   });
 }
 
+/// The mover had seen a copy there, which another one has put a linkto file in the place of.
+TEST_F(FileMove, ALinktoFileIsNotTakenForTheSourceOfASymbolicLink) {
+  with(2, [&] {
+    PathClient user = client();
+    const std::string old = name_on(0, "", "old"), name = name_on(1, "", "new");
+    const Iatt seen = user.symlink(old, "somewhere").value().stat;
+    ASSERT_TRUE(user.rename(old, name));
+    FileMover mover(static_cast<Distribute&>(*graph_of_last_client().find(dht)),
+                    Call{.pid = pids::rebalance}, {});
+    EXPECT_FALSE(mover.move_from(Loc::of(user.root(), name), 1, seen));
+    EXPECT_TRUE(is_data_on(0, name));
+  });
+}
+
+/// A mover that dies once it has made a symbolic link.
+class DiesAfterSymlink final : public EveryFopXlator<DiesAfterSymlink> {
+ public:
+  using EveryFopXlator<DiesAfterSymlink>::EveryFopXlator;
+  template <class F>
+  Result<typename F::Reply> every(Call& call, F& op) {
+    Result<typename F::Reply> reply = next(call, op);
+    if constexpr (std::same_as<F, Symlink>) return raise(Errno::notconn);
+    return reply;
+  }
+};
+
+TEST_F(FileMove, ASymbolicLinkKeepsXattrsAndTimesWhenItsMoverDies) {
+  static const XlatorModule module = {xlator_abi_hash(), "test/dies-after-symlink",
+                                      &XlatorFactory<DiesAfterSymlink>::make,
+                                      &XlatorFactory<DiesAfterSymlink>::options};
+  with(2, [&] {
+    PathClient user = client();
+    const std::string old = name_on(0, "", "old"), name = name_on(1, "", "new");
+    Setattr date{.loc = Loc::of(user.inode(user.symlink(old, "somewhere").value().stat)),
+                 .valid = setattr_valid::ctime};  // bricks keep all three times from then on
+    date.stbuf.ctime.sec = 1'000'000;
+    ASSERT_TRUE(user.send(date));
+    ASSERT_TRUE(user.set_xattr(old, "trusted.label", "blue"));
+    ASSERT_TRUE(user.rename(old, name));
+    above_leaves = &module;
+    PathClient dying = client();
+    ASSERT_FALSE(move(dying, graph_of_last_client(), name));
+    above_leaves = nullptr;
+    PathClient next = client();
+    ASSERT_TRUE(move(next, graph_of_last_client(), name));
+    EXPECT_FALSE(is_on(0, name));
+    EXPECT_EQ(next.get_xattr(name, "trusted.label").value_or(""), "blue");
+    EXPECT_EQ(next.stat(name).value().mtime, date.stbuf.ctime);
+  });
+}
+
 /// Two dispersed groups, on the first of which a mover died while some bricks had a new mode.
 class HalfMoved : public MoveTest {
  public:
