@@ -309,7 +309,8 @@ Result<bool> Distribute::has_left(Call& call, const F& op, Child child) {
       Call own = as_root(call);
       Fstat look{.fd = op.fd};
       const Result<Fstat::Reply> open = at(child, own, look);
-      return open ? looks_like_linkto(open->stat) : is_gone(open.error());
+      if (open) return looks_like_linkto(open->stat);
+      if (open.error() != Errno::badfd) return is_gone(open.error());
     }
   return has_left(call, inode_of(op), child);
 }

@@ -305,7 +305,8 @@ Result<Lk::Reply> Distribute::lock_range(Call& call, Lk& op) {
     if (!is_gone) {
       Fstat look{.fd = op.fd};
       const Result<Fstat::Reply> now = send_to(child, call, look);
-      if (!now && !is_absent(now.error().code)) return reply;
+      // A leaf that was cut off when the file moved calls the fd bad.
+      if (!now && !is_absent(now.error().code) && now.error() != Errno::badfd) return reply;
       if (now && !looks_like_linkto(now->stat)) {
         if (!is_refused || !is_migrating(now->stat)) return reply;
         LockSet wait(*this, call);

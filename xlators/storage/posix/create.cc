@@ -103,7 +103,11 @@ Result<Void> dress(const Birth& birth, const Node& node, std::uint32_t mode, con
   const Errno identified = node.set_xattr(names::gfid, bytes, XATTR_CREATE);
   if (identified != Errno::ok) return birth.brick.fail(identified);
   if (!birth.settings.options.ctime) return Void{};
-  if (!birth.xdata.contains(names::mdata)) object.times.know({});
+  // What is known may be of an earlier object with this gfid.
+  if (birth.xdata.contains(names::mdata))
+    object.times.forget();
+  else
+    object.times.know({});
   const std::uint32_t flags =
       birth.call.time_flags & (time_flags::ctime | time_flags::mtime | time_flags::atime);
   if (flags) optional(names::mdata, object.times.advance(node, flags, birth.call.time, false));

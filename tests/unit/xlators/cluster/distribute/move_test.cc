@@ -622,6 +622,27 @@ TEST_F(FileMove, ANameThatAReplicaMissedIsNotLost) {
       });
 }
 
+/// Its leaf cannot open the file again, and calls the fd bad.
+TEST_F(FileMove, AClientThatWasCutOffLocksAFileThatHasMoved) {
+  with(2, [&] {
+    PathClient other = client();
+    Graph& graph = graph_of_last_client();
+    link_suffix = "@far";
+    PathClient user = client();
+    const File file = make(other, "content");
+    const FdPtr fd = open(user, file.name);
+    network->refuse("host0@far", true);
+    network->cut("host0@far");
+    ASSERT_EQ(move(other, graph, file.name)->verdict, Verdict::moved);
+    network->refuse("host0@far", false);
+    this_fiber::sleep_for(std::chrono::seconds(10));
+    const auto locked = user.lock(fd, Flock::write);
+    ASSERT_TRUE(locked) << describe(locked.error());
+    EXPECT_FALSE(other.lock(open(other, file.name), Flock::write, LockCmd::setlk));
+    EXPECT_TRUE(user.lock(fd, Flock::unlock));
+  });
+}
+
 TEST_F(FileMove, DevicesAreMadeAnew) {
   with(2, [&] {
     PathClient user = client(), other = client();
