@@ -21,13 +21,15 @@ constexpr std::size_t commands_per_round = 500;
 // A command gives up after forty seconds; its last question may take some more.
 constexpr Nanos answer_max = seconds(60);
 constexpr Nanos calm_max = seconds(120);
+constexpr std::uint64_t silence_max = 5'000'000;  // switches of fibers
 
 class History {
  public:
   History(SimLane& lane, const Plan& plan, const std::string& directory)
       : lane_(lane), plan_(plan), hosts_(lane, directory, plan.hosts) {}
 
-  Outcome run() {
+  Outcome run(const OnStall& on_stall) {
+    watch(on_stall);
     if (const Result<Void> founded = hosts_.found(); !founded) wrong(describe(founded.error()));
     while (is_sound() && outcome_.commands < plan_.commands) {
       make_volumes();
@@ -42,6 +44,13 @@ class History {
  private:
   bool is_sound() const { return outcome_.problems.empty(); }
   void wrong(std::string text) { outcome_.problems.push_back(std::move(text)); }
+  void watch(const OnStall& on_stall) {
+    lane_.spawn_after(silence_max, [this, &on_stall, seen = outcome_.commands] {
+      if (outcome_.commands != seen) return watch(on_stall);
+      wrong(fmt::format("no command has ended in {} switches of fibers", silence_max));
+      on_stall(outcome_);
+    });
+  }
   std::string fresh(std::string_view kind) { return fmt::format("{}{}", kind, ++names_); }
   const std::string& any(const std::vector<std::string>& names) {
     return names[hosts_.draw(names.size())];
@@ -273,11 +282,11 @@ class History {
 
 }  // namespace
 
-Outcome run(const Plan& plan, const std::string& directory) {
+Outcome run(const Plan& plan, const std::string& directory, const OnStall& on_stall) {
   SimLane lane(plan.seed);
   Outcome outcome;
   lane.spawn([&] {
-    outcome = History(lane, plan, directory).run();
+    outcome = History(lane, plan, directory).run(on_stall);
     lane.stop();
   });
   lane.run();

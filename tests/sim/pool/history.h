@@ -2,6 +2,7 @@
 // sight of each other. Now and then all is mended, and the configuration must be what the answers say.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -22,7 +23,10 @@ struct Outcome {
   std::vector<std::string> problems;
 };
 
+/// Told of a history that goes on no more. Its fibers cannot be ended, so this must end the process.
+using OnStall = std::function<void(const Outcome&)>;
+
 /// Runs in virtual time. Files are made in `directory`, which is empty.
-Outcome run(const Plan& plan, const std::string& directory);
+Outcome run(const Plan& plan, const std::string& directory, const OnStall& on_stall);
 
 }  // namespace ashlar::pool_sim

@@ -59,14 +59,8 @@ std::string make_directory() {
   return ::mkdtemp(pattern.data()) != nullptr ? pattern : "";
 }
 
-bool run_one(const pool_sim::Plan& plan, bool wants_hashes, const char* program) {
-  const std::string directory = make_directory();
-  if (directory.empty()) {
-    std::perror("pool_sim: no place for the hosts' files");
-    return false;
-  }
-  const pool_sim::Outcome outcome = pool_sim::run(plan, directory);
-  std::filesystem::remove_all(directory);
+bool report(const pool_sim::Plan& plan, const pool_sim::Outcome& outcome, bool wants_hashes,
+            const char* program) {
   std::printf(
       "seed %llu: %zu commands, %zu carried out, %zu refused, %zu uncertain; %zu deaths; the "
       "longest "
@@ -83,6 +77,22 @@ bool run_one(const pool_sim::Plan& plan, bool wants_hashes, const char* program)
                 static_cast<unsigned long long>(plan.seed), program, plan.commands, plan.hosts);
   std::fflush(stdout);
   return outcome.problems.empty();
+}
+
+bool run_one(const pool_sim::Plan& plan, bool wants_hashes, const char* program) {
+  const std::string directory = make_directory();
+  if (directory.empty()) {
+    std::perror("pool_sim: no place for the hosts' files");
+    return false;
+  }
+  const auto finish = [&](const pool_sim::Outcome& outcome) {
+    std::filesystem::remove_all(directory);
+    return report(plan, outcome, wants_hashes, program);
+  };
+  return finish(pool_sim::run(plan, directory, [&](const pool_sim::Outcome& so_far) {
+    finish(so_far);
+    std::_Exit(1);
+  }));
 }
 
 }  // namespace
