@@ -113,8 +113,26 @@ Result<Void> Shard::cover_growth(const Call& call, const File& file, std::uint64
   return Void{};
 }
 
+/// Before a shard is made; its mode. Another client may have cut the file, also under a lock that this one has lost with its
+/// connection, and nobody would find a shard behind the end if the request fails.
+/// Suspends; cost 1 round trip, up to 3 more after such a cut
+Result<std::uint32_t> Shard::admit_shard(const Call& call, const File& file, std::uint64_t block,
+                                         const SizeKeeper::Hold* held) {
+  const FileState& state = *file.state;
+  TRY_VOID(sizes_.refresh(call, file));
+  if (block > std::max(state.reach, last_block(state.stat.size, file.block_size()))) {
+    std::optional<SizeKeeper::Hold> own;
+    if (!held) {
+      TRY(own, sizes_.hold(call, file));
+    }
+    TRY_VOID(sizes_.reach(call, file, block));
+  }
+  return state.stat.mode;
+}
+
 Result<Write::Reply> Shard::write_part(const Call& caller, const File& file, const Write& op,
-                                       const Part& part, std::uint64_t start) {
+                                       const Part& part, std::uint64_t start,
+                                       const SizeKeeper::Hold* held) {
   Call call = caller;
   Write write{.fd = file.fd,
               .offset = part.offset,
@@ -126,7 +144,8 @@ Result<Write::Reply> Shard::write_part(const Call& caller, const File& file, con
   const auto flags = static_cast<std::uint32_t>(file.fd->flags()) | op.flag;
   write.flag = O_RDWR | (flags & (sync_flags | O_DIRECT));
   Result<std::optional<Write::Reply>> reply =
-      store_.send(call, file.gfid(), part.block, write, file.state->stat.mode);
+      store_.send(call, file.gfid(), part.block, write,
+                  [&] { return admit_shard(caller, file, part.block, held); });
   // Only now: an fsync that began before need not have seen it.
   file.state->unsynced.insert(part.block);
   if (!reply) return std::unexpected(std::move(reply).error());
@@ -146,8 +165,8 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
   Nursery asking;
   if (extends) asking.spawn([&] { asked = sizes_.learn(caller, file); });
   const std::vector<Part> parts = split(offset, op.data.size(), file.block_size());
-  const auto answers =
-      parallel(parts, [&](const Part& part) { return write_part(caller, file, op, part, offset); });
+  const auto answers = parallel(
+      parts, [&](const Part& part) { return write_part(caller, file, op, part, offset, held); });
   asking.join();
   TRY_VOID(asked);
   std::int64_t blocks = 0;
@@ -191,7 +210,7 @@ void Shard::mark_again(const Call& call, const FdPtr& fd) {
 }
 
 /// cost  1 round trip; 1 more when it takes more of the disk or makes the file longer, and the first
-///       of several that make it longer 1 more for the lock; a new block 1 more
+///       of several that make it longer 1 more for the lock; a new block 2 more
 Result<Write::Reply> Shard::handle(Call& call, Write& op) {
   Result<Write::Reply> reply = write(call, op);
   if (!reply) mark_again(call, op.fd);

@@ -133,8 +133,11 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<Void> read_pieces(const Call& call, const File& file, const Read& op,
                            std::vector<Piece>& pieces, bool asks_size);
   Result<Payload> read_piece(const Call& call, const File& file, const Read& op, const Part& part);
+  Result<std::uint32_t> admit_shard(const Call& call, const File& file, std::uint64_t block,
+                                    const SizeKeeper::Hold* held);
   Result<Write::Reply> write_part(const Call& call, const File& file, const Write& op,
-                                  const Part& part, std::uint64_t start);
+                                  const Part& part, std::uint64_t start,
+                                  const SizeKeeper::Hold* held);
   Result<Write::Reply> write_at(const Call& call, const File& file, const Write& op,
                                 std::uint64_t offset, const SizeKeeper::Hold* held);
   void mark_again(const Call& call, const FdPtr& fd);
@@ -156,7 +159,7 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<PrePostReply> change_range(Call& call, F& op, bool keeps_size);
   template <class F>
   Result<std::optional<PrePostReply>> change_part(const Call& call, const File& file, const F& op,
-                                                  const Part& part);
+                                                  const Part& part, const SizeKeeper::Hold& held);
 
   Options options_;
   Store store_;

@@ -81,7 +81,8 @@ Result<Ftruncate::Reply> Shard::handle(Call& call, Ftruncate& op) {
 /// Nothing: there is no such shard, and the request needs none.
 template <class F>
 Result<std::optional<PrePostReply>> Shard::change_part(const Call& caller, const File& file,
-                                                       const F& op, const Part& part) {
+                                                       const F& op, const Part& part,
+                                                       const SizeKeeper::Hold& held) {
   Call call = caller;
   F change = op;
   change.fd = file.fd;
@@ -92,9 +93,10 @@ Result<std::optional<PrePostReply>> Shard::change_part(const Call& caller, const
     TRY(PrePostReply reply, next(call, change));
     return std::optional(std::move(reply));
   }
-  std::optional<std::uint32_t> make_mode;
-  if constexpr (std::same_as<F, Fallocate>) make_mode = file.state->stat.mode;
-  auto reply = store_.send(call, file.gfid(), part.block, change, make_mode);
+  Store::Admit admit;
+  if constexpr (std::same_as<F, Fallocate>)
+    admit = [&] { return admit_shard(caller, file, part.block, &held); };
+  auto reply = store_.send(call, file.gfid(), part.block, change, admit);
   file.state->unsynced.insert(part.block);
   return reply;
 }
@@ -131,7 +133,7 @@ Result<PrePostReply> Shard::change_range(Call& call, F& op, bool keeps_size) {
     const std::span batch =
         std::span(parts).subspan(first, std::min(parts_max, parts.size() - first));
     const auto answers =
-        parallel(batch, [&](const Part& part) { return change_part(call, file, op, part); });
+        parallel(batch, [&](const Part& part) { return change_part(call, file, op, part, held); });
     for (const auto& answer : answers) {
       if (!answer) return std::unexpected(answer.error());
       if (*answer) blocks += blocks_gained(**answer);

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 
+#include <functional>
 #include <list>
 #include <map>
 #include <optional>
@@ -42,18 +43,21 @@ class Store {
   Result<std::uint64_t> remove(const Call& caller, const Gfid& file, std::uint64_t first,
                                std::uint64_t last, std::uint64_t at_once);
 
+  /// Asked before a shard is made, for its mode.
+  using Admit = std::function<Result<std::uint32_t>()>;
   /// Sends a request about an open file to a shard. Nothing: there is no such shard, and no
-  /// `make_mode` to make one with. Suspends; cost 1 round trip and that of find
+  /// `admit` to make one with. Suspends; cost 1 round trip and that of find
   template <FdFop F>
   Result<std::optional<typename F::Reply>> send(const Call& caller, const Gfid& file,
                                                 std::uint64_t index, const F& op,
-                                                std::optional<std::uint32_t> make_mode = {}) {
+                                                const Admit& admit = {}) {
     constexpr int attempts_max = 8;
     for (int attempt = 0; attempt < attempts_max; ++attempt) {
       TRY(InodePtr shard, find(caller, file, index));
-      if (!shard && !make_mode) return std::nullopt;
+      if (!shard && !admit) return std::nullopt;
       if (!shard) {
-        TRY(shard, make(caller, file, index, *make_mode));
+        TRY(const std::uint32_t mode, admit());
+        TRY(shard, make(caller, file, index, mode));
       }
       Call own = as_root(caller);
       F copy = op;

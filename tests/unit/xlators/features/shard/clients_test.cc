@@ -122,6 +122,32 @@ TEST_F(ShardTest, WhatAnotherClientHasCutIsNotReadAgain) {
   });
 }
 
+/// The writer takes the file for as long as it was. Each of its requests fails in turn.
+TEST_F(ShardTest, AFailedWriteBehindWhatAnotherClientHasCutLeavesNoShard) {
+  for (int failing = 1; failing <= 12; ++failing)
+    with_volume([&] {
+      SCOPED_TRACE(failing);
+      SimClient one = client(), two = client();
+      {
+        const FdPtr fd = create(one, "f"), other = open(two, "f");
+        write(one, fd, 0, pattern(4 * block));
+        this_fiber::sleep_for(std::chrono::seconds(5));
+        ASSERT_TRUE(two.send(Ftruncate{.fd = other, .offset = 0}));
+        int& countdown = static_cast<Faults&>(*graphs[0]->find("faults")).countdown;
+        countdown = failing;
+        const bool is_written = one.write(fd, 3 * block, "x").has_value();
+        countdown = 0;
+        if (is_written) {
+          EXPECT_EQ(size_of(two, "f"), 3 * block + 1);
+        }
+      }
+      stop(0);
+      ASSERT_TRUE(two.send(Unlink{.loc = Loc::of(two.root(), "f")}));
+      this_fiber::sleep_for(std::chrono::seconds(30));
+      EXPECT_EQ(shards(), 0u);
+    });
+}
+
 TEST_F(ShardTest, AClientThatStopsGivesItsLocksBackAtOnce) {
   with_volume([&] {
     SimClient one = client(), two = client();
