@@ -181,6 +181,7 @@ class Distribute final : public EveryFopXlator<Distribute> {
   Result<Void> heal_root(Call& call, const InodePtr& inode);
   Result<Void> leave_names_in_place(Call& call, const InodePtr& inode, Layout& layout);
   Result<Void> heal_ranges(Call& call, const InodePtr& inode);
+  Result<Void> copy_xattrs(Call& call, const InodePtr& inode, Child mds);
   Result<Void> share_xattrs(Call& call, const InodePtr& inode);
   Result<Dict> user_xattrs(Call& call, const InodePtr& inode, Child child);
   Result<std::vector<std::string>> path_on(Call& call, Child child, const InodePtr& inode);

@@ -212,24 +212,33 @@ Result<DirectoryView> Distribute::heal_locked(Call& call, const Loc& loc, const 
   const bool lacks_mds = !view.mds || view.mds_value != 0;
   if (lacks_mds) {
     // Copies may lack xattrs that the one of the MDS has.
-    if (view.mds) {
-      TRY(const Dict xattrs, user_xattrs(call, inode, source));
-      const Answers<Setxattr> copied = at_some<Setxattr>(others_than(source), call, [&](Child) {
-        Setxattr set{.loc = Loc::of(inode), .dict = xattrs};
-        set.xdata.set_int(words::sync_xattrs, static_cast<std::int64_t>(1));
-        return set;
-      });
-      for (const auto& answer : copied)
-        if (!answer) return std::unexpected(answer.error());
-    } else {
-      TRY_VOID(share_xattrs(call, inode));
-    }
+    TRY_VOID(view.mds ? copy_xattrs(call, inode, source) : share_xattrs(call, inode));
     Setxattr clean{.loc = Loc::of(inode)};
     clean.dict.set_bytes(DictKey(xattrs_.mds), std::string(4, '\0'));
     clean.xdata.set_text(keys::internal_fop, "yes");
     TRY_VOID(at(source, call, clean));
   }
   return merge(gfid, ask_all(call, loc, with_own_keys({})));
+}
+
+/// All other copies get the xattrs of the MDS, and no others. Clients change them without a lock, at the MDS first: what one
+/// did meanwhile may be undone by this, so it is done again until the MDS has what was copied.
+/// errors  again: they change all the time. Suspends; cost 3 round trips
+Result<Void> Distribute::copy_xattrs(Call& call, const InodePtr& inode, Child mds) {
+  constexpr int attempts_max = 8;
+  TRY(Dict xattrs, user_xattrs(call, inode, mds));
+  for (int attempt = 0; attempt < attempts_max; ++attempt) {
+    Setxattr set{.loc = Loc::of(inode), .dict = xattrs};
+    set.xdata.set_int(words::sync_xattrs, static_cast<std::int64_t>(1));
+    for (const auto& answer : at_some<Setxattr>(others_than(mds), call, [&](Child) { return set; }))
+      if (!answer) return std::unexpected(answer.error());
+    TRY(xattrs, user_xattrs(call, inode, mds));
+    Dict now = xattrs;
+    // Times change with each name that is made.
+    for (Dict* dict : {&now, &set.dict}) dict->erase(keys::mdata);
+    if (now == set.dict) return Void{};
+  }
+  return raise(Errno::again, "clients change the directory's xattrs all the time");
 }
 
 /// The MDS has left the volume, and any copy may take its place: also one whose maker died before it had all xattrs. All

@@ -167,6 +167,36 @@ TEST_F(WholeTask, AMoveThatLosesItsConnectionFailsARemovalAlsoBetweenBricksThatS
   });
 }
 
+/// Lets something happen when heal has read a directory's xattrs, and has not written them yet.
+class BeforeSync final : public EveryFopXlator<BeforeSync> {
+ public:
+  using EveryFopXlator<BeforeSync>::EveryFopXlator;
+  template <class F>
+  Result<typename F::Reply> every(Call& call, F& op) {
+    if (op.xdata.contains(words::sync_xattrs) && happen) std::exchange(happen, {})();
+    return next(call, op);
+  }
+  static inline std::function<void()> happen;
+};
+
+TEST_F(WholeTask, AnXattrStaysThatIsSetWhileItsDirectoryIsHandedOver) {
+  static const XlatorModule module = {xlator_abi_hash(), "test/before-sync",
+                                      &XlatorFactory<BeforeSync>::make,
+                                      &XlatorFactory<BeforeSync>::options};
+  with(2, [&] {
+    PathClient user = client();
+    const std::string name = name_on(1, "", "d");
+    Setxattr set{.loc = Loc::of(user.inode(user.mkdir(name).value().stat))};
+    set.dict.set_bytes(DictKey("user.late"), "value");
+    ASSERT_TRUE(user.set_xattr(name, "user.early", "value"));
+    BeforeSync::happen = [&] { EXPECT_TRUE(user.send(set)); };
+    above_leaves = &module;
+    process({{"decommissioned-bricks", "vol-client-1"}})->run();
+    EXPECT_FALSE(std::exchange(BeforeSync::happen, {}));
+    EXPECT_EQ(xattr_on(0, name, "user.late"), "value");
+  });
+}
+
 TEST_F(WholeTask, TheTimeThatIsLeftGoesByTheFilesOfTheVolume) {
   with(3, [&] {
     fill(client({0, 1}));
