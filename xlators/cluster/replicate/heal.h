@@ -172,6 +172,7 @@ class Healer final : public HealWork {
                           const Inspection& directory, ChildSet right);
   bool has_noted(Call& call, std::size_t child, const Loc& place);
   std::optional<std::size_t> end_doubt(const Inspection& found, ChildSet sources) const;
+  ChildSet failed_directories(Call& call, const Inspection& found, const Inspection& directory);
   std::optional<std::size_t> end_rename(const Inspection& found, ChildSet sources) const;
 
   // heal_name.cc

@@ -1,5 +1,6 @@
 // Names that a change in doubt left: whether it is completed or undone, the bricks that are alike tell.
 #include "xlators/cluster/group/identity.h"
+#include "xlators/cluster/group/listing.h"
 #include "xlators/cluster/replicate/heal.h"
 
 namespace ashlar::replicate {
@@ -181,6 +182,26 @@ std::optional<std::size_t> Healer::end_doubt(const Inspection& found, ChildSet s
     if (alike * 2 > group_.size() && !group_.arbiters().contains(child)) return child;
   }
   return std::nullopt;
+}
+
+/// Those with an empty directory that too few have for its mkdir to have been answered, and with a change in doubt: another
+/// change of the name may have reached other bricks, and nothing is lost if that one counts. All must be there.
+/// cost  none, or 2 round trips for each such child. Suspends.
+ChildSet Healer::failed_directories(Call& call, const Inspection& found,
+                                    const Inspection& directory) {
+  ChildSet failed;
+  if (directory.present != group_.all()) return failed;
+  const ChildSet having = succeeded(found.answers);
+  for (const std::size_t child : having& in_doubt(found, directory)) {
+    const Iatt& stat = found.seen[child]->stat;
+    ChildSet alike;
+    for (const std::size_t other : having)
+      if (object_on(found.seen, other) == identity_of(stat)) alike.add(other);
+    if (!stat.is_dir() || group_.quorum().is_met(alike)) continue;
+    const auto names = names_on(group_, call, group_.inodes().intern(stat), child);
+    if (names && names->empty()) failed.add(child);
+  }
+  return failed;
 }
 
 /// As end_doubt, where no majority is left: a rename to this name was cut short while somebody was away, and sources have its

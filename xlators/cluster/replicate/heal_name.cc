@@ -86,6 +86,10 @@ Result<Healed> Healer::settle_name(Call& call, const Loc& place, const Inspectio
   auto source = choose_object(found, made, request);
   if (!source && direction->has_witness(direction->sources)) source = end_doubt(found, authorities);
   if (!source && !direction->sources.empty()) source = end_rename(found, direction->sources);
+  if (!source && !direction->sources.empty()) {
+    const ChildSet rest = made - failed_directories(call, found, directory);
+    source = rest.empty() ? made.front() : choose_object(found, rest, request);
+  }
   if (!source)
     return group_.raise(Errno::io, fmt::format("{}: the bricks have different objects of this name",
                                                describe(place)));

@@ -103,6 +103,35 @@ TEST_F(HealRenameTest, ABrickWhoseDirectoryIsBeingFilledCountsForARenameIntoIt) 
   }));
 }
 
+/// Neither was answered: a mkdir reached one brick, and a rename to that name another one.
+TEST_F(HealRenameTest, TheDirectoryOfAFailedMkdirMakesNoSplitBrain) {
+  REQUIRE_BRICKS(simulate(1, {}, [&](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    const InodePtr d = make_directory(client, client.root(), "d");
+    make_file(client, "from", "first");
+    const InodePtr file = client.inode(client.lookup("from")->stat);
+    this_fiber::sleep_for(3s);
+    group.stop(2);
+    SimGroup::gate(*graph, 0).before = [](std::string_view fop) {
+      return fop == "mkdir" ? Errno::notconn : Errno::ok;
+    };
+    EXPECT_FALSE(client.mkdir(d, "to"));
+    SimGroup::gate(*graph, 0).before = {};
+    EXPECT_FALSE(
+        client.send(Rename{.from = Loc::of(client.root(), "from", file), .to = Loc::of(d, "to")}));
+    ASSERT_TRUE(std::filesystem::is_regular_file(group.path(0) + "/d/to"));
+    ASSERT_TRUE(std::filesystem::is_directory(group.path(1) + "/d/to"));
+    group.start(2);
+    settle();
+    heal_all(group);
+    expect_equal_and_clean(group);
+    EXPECT_EQ(client.content(d, "to").value_or(client.content("from").value_or("?")), "first");
+    graph->stop();
+  }));
+}
+
 /// Another file gets the old name before heal: only the new one is left.
 TEST_F(HealRenameTest, AFileWhoseOldNameIsTakenKeepsItsNewOne) {
   for (const bool has_arbiter : {false, true})
