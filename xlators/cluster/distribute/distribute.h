@@ -374,6 +374,7 @@ class Distribute final : public EveryFopXlator<Distribute> {
     bool does_not_fit = false;  ///< It was not taken.
   };
   Result<Readdirp::Reply> read_directory(Call& call, Readdirp& op);
+  Result<Readdirp::Reply> read_subvolumes(Call& call, Readdirp& op);
   void read_ahead(const Call& call, const Readdirp& op, ReadAhead& ahead);
   Result<Batch> take_batch(Call& call, const Readdirp& op, Child child, std::uint64_t offset,
                            ReadAhead& ahead, std::size_t room);

@@ -73,6 +73,14 @@ Result<Readdir::Reply> Distribute::fop(Call& call, Readdir& op) {
 
 Result<Readdirp::Reply> Distribute::read_directory(Call& call, Readdirp& op) {
   if (!op.fd) return raise(Errno::badf);
+  ShownNames& shown = op.fd->slots().get_or_make<FdState>(index()).shown;
+  shown.begin(op.offset);
+  TRY(Readdirp::Reply reply, read_subvolumes(call, op));
+  shown.end(reply.entries);
+  return reply;
+}
+
+Result<Readdirp::Reply> Distribute::read_subvolumes(Call& call, Readdirp& op) {
   const InodePtr inode = op.fd->inode();
   TRY_VOID(layout_of(call, inode));
   const LeafOffsets offsets(0, leaf_count_);
@@ -184,6 +192,15 @@ void Distribute::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& ent
     if (!is_left || *is_left) return true;
     const bool is_dir = entry.d_type == DT_DIR || entry.stat.is_dir();
     if (is_dir) return !shows_directory(is_up, layout, entry.name, child);
+    if (state.shown.has_before(entry.name, child)) {
+      hints_.note(Loc::of(directory, entry.name), NameHints::Kind::linked);  // a lookup mends it
+      return true;
+    }
+    // What a rename replaces has a mark; what replaces it is a second link, elsewhere than where the name hashes to.
+    const bool is_marked = entry.dict.contains(xattrs_.linkto) && !is_migrating(entry.stat);
+    if (is_marked ||
+        (entry.stat.nlink != 1 && layout && layout->child_at(rules_.hash(entry.name)) != child))
+      state.shown.add(entry.name, child);
     return false;
   });
   for (DirEntry& entry : entries) {

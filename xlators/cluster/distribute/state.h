@@ -7,6 +7,7 @@
 #include "xlators/cluster/distribute/layout.h"
 #include "xlators/cluster/distribute/marks.h"
 #include "xlators/cluster/distribute/read_ahead.h"
+#include "xlators/cluster/distribute/shown_names.h"
 
 namespace ashlar::distribute {
 
@@ -58,6 +59,7 @@ struct FdState final : Slot {
   /// could be reached. Empty: nobody has listed it from the beginning.
   LayoutPtr listed_by;
   std::vector<bool> was_up;
+  ShownNames shown;
   /// Why entries are missing from what was listed since the last start from the beginning.
   std::optional<Error> missed;
 

@@ -461,6 +461,26 @@ TEST_F(FileMove, TheMarksOfARenameStayWhileItsOtherSubvolumeIsAway) {
   });
 }
 
+/// The client of the rename has lost its connections, and could not take its link away yet.
+TEST_F(FileMove, ANameThatARenameWasToReplaceIsListedOnce) {
+  for (const std::size_t home : {0, 1})
+    with(2, [&] {
+      PathClient user = client();
+      const std::string name = name_on(home, "", "new"), old = name_on(1 - home, "", "old");
+      ASSERT_TRUE(user.make_file(name, "replaced"));
+      const std::string mark = "r " + user.create(old).value().stat.gfid.text();
+      for (const auto& [key, value] :
+           {std::pair("trusted.glusterfs.dht.move", mark),
+            {"trusted.glusterfs.dht.linkto", "vol-client-" + std::to_string(1 - home)}})
+        ASSERT_EQ(::setxattr(on_brick(home, name).c_str(), key, value.data(), value.size(), 0), 0);
+      std::filesystem::create_hard_link(on_brick(1 - home, old), on_brick(1 - home, name));
+      PathClient other = client();
+      EXPECT_EQ(other.list("").value(), (std::vector{name, old})) << home;
+      EXPECT_EQ(other.content(name).value_or("?"), "replaced");
+      EXPECT_FALSE(is_on(1 - home, name));
+    });
+}
+
 /// The linkto file of the new name is the target itself, and a chown would take set-group-id from a program.
 TEST_F(FileMove, ALinkLeavesTheModeOfTheTargetAlone) {
   with(2, [&] {
