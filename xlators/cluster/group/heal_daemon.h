@@ -34,6 +34,11 @@ class HealWork {
   virtual Result<Healed> heal_object(const Call& call, const InodePtr& inode) = 0;
   virtual Result<Healed> heal_entry_of(const Call& call, const InodePtr& directory,
                                        const std::string& entry) = 0;
+  /// Called with all children up, for each object that changed since the last checkpoint of an
+  /// unverified brick (rpc/recovery_keys.h). On success the object's ordinary heal xattrs and index
+  /// entries cover whatever that brick may have lost, so the brick can be declared verified. An
+  /// object that no longer exists is a success. After an error the daemon retries later.
+  virtual Result<Void> verify_object(const Call&, const InodePtr&) { return Void{}; }
   /// An xattrop that counts nothing, and so shows bricks that nothing is counted.
   virtual Xattrop zeros(const InodePtr& inode) const = 0;
   /// When a sweep had nothing to do. Gives how much was removed.
