@@ -23,6 +23,13 @@ Presence presence_of(const Result<Lookup::Reply>& answer, const Gfid& gfid) {
   return answer.error() == Errno::notconn ? Presence::down : Presence::failed;
 }
 
+/// Chooses between two copies of one file. At the end of GlusterFS's moves the target looks like a file
+/// before the source is none. Lookups by name lead to the target by then, and the source lacks what
+/// they changed. So does a source that a power loss has brought back.
+bool takes_precedence(const Iatt& copy, const Iatt& other) {
+  return !is_migrating(copy) && (is_migrating(other) || copy.ctime >= other.ctime);
+}
+
 /// The copies are as a rename from this name leaves them that has come too far to go back (Distribute::name_after).
 bool may_be_renamed(const DirectoryView& view, Child hashed) {
   const std::size_t missing = view.layout.anomalies().missing;
@@ -225,9 +232,7 @@ Result<Lookup::Reply> Distribute::discover(Call& call, Lookup& op) {
     } else if (answer->stat.is_dir()) {
       any_directory = child;
     } else if (!is_linkto(answer) && !is_abandoned(answers, child) &&
-               (!file || !is_migrating(answer->stat))) {
-      // At the end of GlusterFS's moves the target looks like a file before the source is none.
-      // Lookups by name lead to the target by then; what they changed there the source lacks.
+               (!file || takes_precedence(answer->stat, answers[*file]->stat))) {
       file = child;
     }
   }

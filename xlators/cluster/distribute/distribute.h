@@ -150,6 +150,18 @@ class Distribute final : public EveryFopXlator<Distribute> {
   void drop_linkto(Call& call, const Loc& loc, Child child);
   Result<Void> drop_linkto_unless_needed(Call& call, const Loc& loc, Child child);
 
+  // last_copy.cc: linkto files that hold the only copy of a file
+  bool may_be_last_copy(const Result<Lookup::Reply>& answer) const;
+  Result<bool> recover_last_copy(Call& call, const Loc& loc, const Answers<Lookup>& answers);
+  Result<bool> recover_if_last_copy(const Call& call, const Loc& loc, Child child);
+
+  // durability.cc
+  Result<Void> sync_file(const Call& call, const FdPtr& fd, Child child);
+  Result<Void> sync_file(const Call& call, const InodePtr& inode, Child child);
+  Result<Void> sync_directory(const Call& call, const InodePtr& inode, Child child);
+  Result<Void> mark_disposable(const Call& call, const InodePtr& inode, Child child);
+  Result<Void> discard_copy(Call& call, const InodePtr& inode, Child child);
+
   // directory.cc: one directory on all subvolumes
   Result<LayoutPtr> layout_of(Call& call, const InodePtr& inode);
   Result<Layout> layout_as_it_is(Call& call, const InodePtr& inode);
@@ -246,6 +258,7 @@ class Distribute final : public EveryFopXlator<Distribute> {
   Result<typename F::Reply> make_single(Call& call, F& op);
   Result<Rename::Reply> rename_single(Call& call, Rename& op);
   Result<bool> drop_left_linkto(Call& call, const Loc& name);
+  Result<bool> has_all_names(Call& call, const InodePtr& directory);
 
   // rename.cc, rename_directory.cc
   struct Move;
@@ -303,8 +316,11 @@ class Distribute final : public EveryFopXlator<Distribute> {
   // moving.cc, moving_fops.h: files that move
   Result<Moving> moving_of(Call& call, const InodePtr& inode, Child child);
   Moving moving_from(const Lookup::Reply& reply) const;
+  Result<Payload> read_block(Call& call, const FdPtr& fd, Child child, std::uint64_t offset,
+                             std::uint32_t size);
   Result<Void> copy_block(Call& call, const Copying& copying, std::uint64_t offset,
                           std::uint32_t size, bool& at_end);
+  Result<Void> sync_if_complete(Call& call, const Copying& copying, const Iatt& target);
   Result<Void> copy_written(Call& call, const Copying& copying, std::uint64_t offset,
                             std::uint64_t size);
   Result<Void> copy_range(Call& call, const Copying& copying, std::uint64_t offset,
@@ -380,7 +396,7 @@ class Distribute final : public EveryFopXlator<Distribute> {
                            ReadAhead& ahead, std::size_t room);
   Result<Readdirp::Reply> read_one(Call& call, const Readdirp& op, Child child,
                                    std::uint64_t offset);
-  Result<bool> is_listed_linkto(const InodePtr& directory, Child child, const DirEntry& entry);
+  Result<bool> is_listed_linkto(const InodePtr& directory, Child child, DirEntry& entry);
   Result<bool> is_left_link(const InodePtr& directory, Child child, const DirEntry& entry);
   void filter(const FdPtr& fd, Child child, std::vector<DirEntry>& entries);
   bool shows_directory(const std::vector<bool>& is_up, const LayoutPtr& layout,

@@ -6,7 +6,8 @@
 //              here on clients bring what they change to D, too.
 // copy         block by block under the copy lock.
 // switch_over  under the copy lock: D gets the rest, then both are complete; S becomes the linkto
-//              file; D drops what it had of one; S goes.
+//              file; D drops what it had of one; S goes. Each of these steps is synced before the
+//              other subvolume takes the next one.
 //
 // Small files do all of this in one go (move_at_once.cc); what has no data is made anew (move_special.cc).
 #include <fcntl.h>
@@ -278,7 +279,7 @@ Result<Void> FileMover::begin(Job& job) {
   // the target is none; but a target that has not followed clients is emptied before anything leads to it.
   const bool has_followed = is_migrating(before.stat) && before.peer == job.target;
   if (has_followed) TRY_VOID(mark_source(job, before));
-  TRY_VOID(dht_.give_linkto_mode(call, job.inode, job.target));
+  TRY_VOID(dht_.discard_copy(call, job.inode, job.target));
   Ftruncate empty{.fd = target.fd};
   TRY_VOID(dht_.at(job.target, call, empty));
   if (!has_followed) TRY_VOID(mark_source(job, before));
@@ -327,10 +328,18 @@ Result<Void> FileMover::copy(Job& job) {
     if (is_done) break;
     offset += burst_bytes;
   }
-  if (!dht_.options_.ensure_durability) return Void{};
-  Fsync sync{.fd = job.copying.to};
-  TRY_VOID(dht_.at(job.target, call, sync));
-  return Void{};
+  // Most of the data reaches the disk now, while clients need not wait.
+  return dht_.sync_file(call, job.copying.to, job.target);
+}
+
+/// Syncs the target, which shows by now that it is complete, and its names. Suspends; cost 1 round trip
+Result<Void> FileMover::sync_target(Job& job) {
+  Result<Void> names;
+  Nursery nursery;
+  nursery.spawn([&] { names = dht_.sync_directory(call_, job.name.parent, job.target); });
+  const Result<Void> file = dht_.sync_file(call_, job.copying.to, job.target);
+  nursery.join();
+  return file ? names : file;
 }
 
 Result<FileMover::Outcome> FileMover::switch_over(Job& job) {
@@ -378,10 +387,11 @@ Result<Void> FileMover::check_lock(const Job& job) {
 }
 
 /// Both are complete, and show that they move: the source becomes the linkto file and goes, the
-/// target is the file. `seen` is what the source was when the target was completed. Suspends; cost 5
+/// target is the file. `seen` is what the source was when the target was completed. Suspends; cost 9
 /// round trips
 Result<FileMover::Outcome> FileMover::change_places(Job& job, const Moving& seen) {
   Call call = call_;
+  TRY_VOID(sync_target(job));
   TRY_VOID(check_lock(job));
   Fsetattr leave{.fd = job.copying.from, .stbuf = seen.stat, .valid = setattr_valid::mode};
   leave.stbuf.mode = S_IFREG | S_ISVTX;
@@ -404,6 +414,10 @@ Result<FileMover::Outcome> FileMover::change_places(Job& job, const Moving& seen
     return Outcome{.verdict = Verdict::skipped, .why = "it changed while it moved"};
   }
   job.has_begun = false;  // there is no way back
+  // Before the target takes changes: a source that came back after a power loss would lack them.
+  Result<Void> retired = dht_.mark_disposable(call, job.inode, job.source);
+  if (retired) retired = dht_.sync_file(call, job.copying.from, job.source);
+  if (!retired && !is_absent(retired.error().code)) return std::unexpected(retired.error());
   Moving target = seen;
   // The request may have waited for a new connection, and a client may have changed the mode meanwhile.
   if (job.copy_lock.is_lost()) {
@@ -456,10 +470,8 @@ Result<Void> FileMover::complete_target(Job& job, const Moving& seen) {
                 .valid = setattr_valid::uid | setattr_valid::gid};
   TRY_VOID(dht_.at(job.target, call, dress));
   TRY_VOID(copy_xattrs(job, false));  // after the owner, who takes capabilities away
-  if (dht_.options_.ensure_durability) {
-    Fsync sync{.fd = job.copying.to};
-    TRY_VOID(dht_.at(job.target, call, sync));
-  }
+  // A journal can commit the mark before the data.
+  TRY_VOID(dht_.sync_file(call, job.copying.to, job.target));
   Setxattr mark{.loc = Loc::of(job.inode)};
   mark.dict.set_text(DictKey(dht_.xattrs_.move), Moving::mark_target(seen.mode, seen.stat.size));
   TRY_VOID(dht_.at(job.target, call, mark));
@@ -524,15 +536,14 @@ void FileMover::remove_source(Job& job) {
   }
   if (!is_left) return;
   Ftruncate empty{.fd = job.copying.from};
-  Removexattr unmark{.loc = Loc::of(job.inode), .name_ = dht_.xattrs_.move};
-  const bool is_clean = dht_.at(job.source, call, empty) && dht_.at(job.source, call, unmark);
-  if (!is_clean)
+  // It stays marked as disposable, because a client with an old fd can still write to it.
+  if (!dht_.at(job.source, call, empty))
     dht_.log_.info("<gfid:{}>: the linkto file on {} keeps what it had of the data",
                    job.inode->gfid().text(), dht_.child_name(job.source));
 }
 
 /// The file does not move any more. The mode first, also where it seems to be there already: on a replicated subvolume not all
-/// copies may have it, and without its marks the other one would be the file's own. Suspends; cost 1 to 2 round trips
+/// copies may have it, and without its marks the other one would be the file's own. Suspends; cost 1 to 3 round trips
 Result<Void> FileMover::unmark_source(Job& job, const Moving& source, bool drops_marks) {
   Call call = call_;
   if (source.is_marked()) {
@@ -541,6 +552,8 @@ Result<Void> FileMover::unmark_source(Job& job, const Moving& source, bool drops
         dht_.exchange_mode(call, job.inode, job.source, source.stat.mode, [&](std::uint32_t now) {
           return (now & both_bits) == both_bits ? (now & ~both_bits) | bits : now;
         }));
+    // The target may still be complete, and must not win after a power loss here.
+    if (!drops_marks) return dht_.sync_file(call, job.inode, job.source);
   }
   if (!drops_marks) return Void{};
   return dht_.drop_marks(call, job.inode, job.source);
@@ -581,9 +594,7 @@ void FileMover::give_up(Job& job, const Error& why) {
     return;
   }
   const bool is_undone =
-      check(dht_.give_linkto_mode(call, job.inode, job.target), "make the target a linkto file");
-  Removexattr unmark{.loc = Loc::of(job.inode), .name_ = dht_.xattrs_.move};
-  check(dht_.at(job.target, call, unmark), "unmark the target");
+      check(dht_.discard_copy(call, job.inode, job.target), "make the target a linkto file");
   if (job.copying.to) {
     Ftruncate empty{.fd = job.copying.to};
     check(dht_.at(job.target, call, empty), "empty the target");

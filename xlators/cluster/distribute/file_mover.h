@@ -65,6 +65,7 @@ class FileMover {
   Result<Void> begin(Job& job);
   Result<Void> mark_source(Job& job, const Moving& before);
   Result<Void> copy(Job& job);
+  Result<Void> sync_target(Job& job);
   Result<Outcome> switch_over(Job& job);
   Result<Void> lock_out(Job& job);
   Result<Outcome> skip_if_locked(Job& job, const Error& refusal);

@@ -1,5 +1,5 @@
-distribute_sources = files('directory.cc', 'distribute.cc', 'file_fops.cc', 'hash.cc', 'heal.cc', 'layout.cc',
-  'file_mover.cc', 'link.cc', 'lock_set.cc', 'lookup.cc', 'make.cc', 'move_at_once.cc', 'move_names.cc',
+distribute_sources = files('directory.cc', 'distribute.cc', 'durability.cc', 'file_fops.cc', 'hash.cc', 'heal.cc', 'layout.cc',
+  'file_mover.cc', 'last_copy.cc', 'link.cc', 'lock_set.cc', 'lookup.cc', 'make.cc', 'move_at_once.cc', 'move_names.cc',
   'move_special.cc', 'move_twins.cc', 'moving.cc', 'name_rules.cc', 'outlived.cc', 'readdir.cc', 'rebalance.cc',
   'rebalance_leaving.cc', 'rebalance_share.cc', 'remove.cc', 'rename.cc',
   'rename_directory.cc', 'replaced.cc', 'settle.cc', 'single.cc', 'space.cc', 'subdirectories.cc', 'xattr.cc')

@@ -28,7 +28,7 @@ bool has_holes(const Iatt& stat) { return stat.blocks * 512 < stat.size; }
 }  // namespace
 
 /// Nothing: this file must go the long way; all that has changed is that it may have got its linkto
-/// file. The locks of the move are held. Suspends; cost 15 round trips
+/// file. The locks of the move are held. Suspends; cost 19 round trips
 Result<std::optional<FileMover::Outcome>> FileMover::move_at_once(Job& job) {
   std::optional<Outcome> long_way;
   Call call = call_;
@@ -77,12 +77,13 @@ Result<std::optional<FileMover::Outcome>> FileMover::move_at_once(Job& job) {
 }
 
 /// The linkto file, if there is none yet. False: it cannot be taken as it is. Suspends; cost 1 round
-/// trip, 2 when there is one
+/// trip, 3 when there is one
 Result<bool> FileMover::make_target(Job& job) {
   Call call = call_;
   Mknod make{.loc = job.names[0], .mode = S_IFREG | S_ISVTX};
   make.xdata.set_gfid(keys::gfid_req, job.inode->gfid());
   make.xdata.set_text(DictKey(dht_.xattrs_.linkto), dht_.child_name(job.source));
+  make.xdata.set_text(DictKey(dht_.xattrs_.move), std::string(Moving::disposable_mark));
   make.xdata.set_text(keys::internal_fop, "yes");
   Call owner = cluster::as_owner(call_, job.stat);
   const Result<Mknod::Reply> made = dht_.at(job.target, owner, make);
@@ -94,11 +95,13 @@ Result<bool> FileMover::make_target(Job& job) {
   const Result<Lookup::Reply> there = dht_.at(job.target, call, look);
   if (!dht_.is_linkto(there) || there->stat.gfid != job.inode->gfid()) return false;
   // An earlier move may have left data and xattrs.
-  return there->stat.size == 0 && there->stat.nlink == 1 &&
-         dht_.linkto_of(there->stat, there->xdata) == job.source &&
-         std::ranges::none_of(there->xdata, [](const Dict::Entry& entry) {
-           return is_xattr(entry.first.text()) && !stays_behind(entry.first.text());
-         });
+  const bool is_blank = there->stat.size == 0 && there->stat.nlink == 1 &&
+                        dht_.linkto_of(there->stat, there->xdata) == job.source &&
+                        std::ranges::none_of(there->xdata, [](const Dict::Entry& entry) {
+                          return is_xattr(entry.first.text()) && !stays_behind(entry.first.text());
+                        });
+  if (is_blank) TRY_VOID(dht_.mark_disposable(call, job.inode, job.target));
+  return is_blank;
 }
 
 /// Everything that the source has. At the end the target shows that it is about to be the file.
@@ -134,6 +137,8 @@ Result<Void> FileMover::fill_target(Job& job, const Lookup::Reply& source, const
   dress.valid = setattr_valid::uid | setattr_valid::gid;
   if (job.made_for != std::pair(seen.stat.uid, seen.stat.gid))
     TRY_VOID(dht_.at(job.target, call, dress));
+  // A journal can commit the mark before the data.
+  if (seen.stat.size > 0) TRY_VOID(dht_.sync_file(call, job.copying.to, job.target));
   set.dict.set_text(DictKey(dht_.xattrs_.move), Moving::mark_target(seen.mode, seen.stat.size));
   TRY_VOID(dht_.at(job.target, call, set));
   // A brick takes the ctime alone; where that is new to it, the other times become the same.
@@ -147,11 +152,7 @@ Result<Void> FileMover::fill_target(Job& job, const Lookup::Reply& source, const
   // listened. ACLs come last, as none is taken for what has the mode of a linkto file.
   has_acl |=
       !dressed.xdata.contains(dht_.xattrs_.linkto) || dressed.xdata.contains(keys::acl_access);
-  if (has_acl) TRY_VOID(copy_xattrs(job, true));
-  if (!dht_.options_.ensure_durability) return Void{};
-  Fsync sync{.fd = job.copying.to};
-  TRY_VOID(dht_.at(job.target, call, sync));
-  return Void{};
+  return has_acl ? copy_xattrs(job, true) : Void{};
 }
 
 }  // namespace ashlar::distribute

@@ -33,6 +33,7 @@ Result<FileMover::Outcome> FileMover::move_special(Job& job) {
     TRY(const Stat::Reply after, dht_.at(job.source, call, ask));
     if (before.stat == after.stat) break;
   }
+  TRY_VOID(dht_.sync_directory(call, job.name.parent, job.target));
   // Others may have renamed it. Both copies are marked, as if this process had died.
   if (job.file_lock->is_lost()) return dht_.raise(Errno::again, "the connection was lost");
   for (const Loc& name : job.names) {
@@ -40,6 +41,8 @@ Result<FileMover::Outcome> FileMover::move_special(Job& job) {
     leave.xdata.set_text(keys::internal_fop, "yes");
     TRY_VOID(dht_.at(job.source, call, leave));
   }
+  // The names must not return to the source once the target has lost the mark that leads there.
+  TRY_VOID(dht_.sync_directory(call, job.name.parent, job.source));
   TRY_VOID(dht_.drop_marks(call, job.inode, job.target));
   for (std::size_t i = 0; i < job.names.size(); ++i)
     if (job.hashed[i] != job.target)
@@ -110,6 +113,8 @@ Result<bool> FileMover::drop_copies(Job& job) {
     if (std::ranges::all_of(names, [&](const Loc& name) { return has(job.names, name); })) {
       TRY(const std::vector<Loc> spare,
           those_there(job, child, job.names));  // GlusterFS may have noted none
+      // The copy that stays may be the target of a migrator that died before it synced it.
+      TRY_VOID(dht_.sync_directory(call, job.name.parent, job.source));
       TRY_VOID(remove(spare, child));
       continue;
     }
@@ -118,7 +123,9 @@ Result<bool> FileMover::drop_copies(Job& job) {
       TRY_VOID(clear_name(job, i, child));
       TRY_VOID(add_name(job, job.names[i], child));
     }
+    TRY_VOID(dht_.sync_directory(call, job.name.parent, child));
     TRY_VOID(remove(job.names, job.source));
+    TRY_VOID(dht_.sync_directory(call, job.name.parent, job.source));
     TRY_VOID(dht_.drop_marks(call, job.inode, child));
     for (std::size_t i = 0; i < job.names.size(); ++i)
       if (job.hashed[i] != child)

@@ -19,6 +19,8 @@ Result<Void> FileMover::check_single(Job& job, Child other) {
   if (dht_.is_linkto(left) || is_migrating(left->stat)) return Void{};
   TRY(const bool is_twin, is_same(left->stat, job.source, other));
   if (is_twin) {
+    TRY_VOID(dht_.sync_file(call, dht_.inodes().intern(left->stat), other));
+    TRY_VOID(dht_.sync_directory(call, name.parent, other));
     Unlink leave{.loc = name};
     leave.xdata.set_text(keys::internal_fop, "yes");
     TRY_VOID(dht_.at(job.source, call, leave));
@@ -73,12 +75,12 @@ Result<bool> FileMover::is_same(const Iatt& hidden, Child child, Child other) {
   if (looks_like_linkto(seen->stat) || is_migrating(seen->stat)) return false;
   if (hidden.size != seen->stat.size) return false;
   for (std::uint64_t offset = 0; offset < hidden.size; offset += block_bytes) {
-    const auto blocks = dht_.at_some<Read>({child, other}, call, [&](Child) {
-      return Read{.fd = Fd::anonymous(inode, O_RDONLY), .offset = offset, .size = block_bytes};
+    const auto blocks = parallel(std::vector{child, other}, [&](Child one) {
+      return dht_.read_block(call, Fd::anonymous(inode, O_RDONLY), one, offset, block_bytes);
     });
-    for (const Result<Read::Reply>& block : blocks)
+    for (const Result<Payload>& block : blocks)
       if (!block) return std::unexpected(block.error());
-    if (blocks[0]->data.to_string() != blocks[1]->data.to_string()) return false;
+    if (blocks[0]->to_string() != blocks[1]->to_string()) return false;
   }
   return true;
 }

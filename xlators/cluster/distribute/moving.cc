@@ -8,6 +8,7 @@
 
 #include "rpc/setattr_keys.h"
 #include "xlators/cluster/distribute/moving_fops.h"
+#include "xlators/cluster/group/whole_read.h"
 
 namespace ashlar::distribute {
 namespace {
@@ -59,6 +60,17 @@ Moving Distribute::moving_from(const Lookup::Reply& reply) const {
   return moving;
 }
 
+/// Returns fewer than `size` bytes only if the file ends there. Suspends; cost 1 round trip
+Result<Payload> Distribute::read_block(Call& call, const FdPtr& fd, Child child,
+                                       std::uint64_t offset, std::uint32_t size) {
+  const Read read{.fd = fd, .offset = offset, .size = size};
+  TRY(Read::Reply reply, cluster::read_whole(read, name(), [&](Read& part) {
+        Call own = as_root(call);
+        return at(child, own, part);
+      }));
+  return std::move(reply.data);
+}
+
 /// One block, as the source has it now. The copy lock is held, so that no other of Ashlar's copies
 /// an older state over it. Clients of GlusterFS take no lock; they write to the source, then mark
 /// the target and write there. So a target that is marked is unmarked, and the source is read
@@ -68,15 +80,15 @@ Result<Void> Distribute::copy_block(Call& call, const Copying& copying, std::uin
   constexpr int attempts_max = 100;
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
     Call own = as_root(call);
-    Read read{.fd = copying.from, .offset = offset, .size = size};
-    TRY(Read::Reply data, at(copying.source, own, read));
-    at_end = data.data.size() < size;
-    if (data.data.empty()) return Void{};
-    Write write{.fd = copying.to, .offset = offset, .data = std::move(data.data)};
+    TRY(Payload data, read_block(call, copying.from, copying.source, offset, size));
+    at_end = data.size() < size;
+    if (data.empty()) return Void{};
+    Write write{.fd = copying.to, .offset = offset, .data = std::move(data)};
     const std::size_t wanted = write.data.size();
     write.xdata.set_int(words::avoid_overwrite, static_cast<std::int64_t>(1));
     const Result<Write::Reply> written = at(copying.target, own, write);
-    if (written && written->written == wanted) return Void{};
+    if (written && written->written == wanted)
+      return sync_if_complete(call, copying, written->poststat);
     if (written) return raise(Errno::nospc, "the target takes only a part of a block");
     if (written.error() != Errno::busy) return std::unexpected(written.error());
     Removexattr unmark{.loc = Loc::of(copying.inode),
@@ -85,6 +97,12 @@ Result<Void> Distribute::copy_block(Call& call, const Copying& copying, std::uin
     if (!unmarked && unmarked.error() != Errno::nodata) return std::unexpected(unmarked.error());
   }
   return raise(Errno::busy, "clients write to this part of the file all the time");
+}
+
+/// A target that is complete stays marked so across a power loss, and must not lose a change that a
+/// client brought to it after its migrator died. Suspends; cost 0, or 1 round trip
+Result<Void> Distribute::sync_if_complete(Call& call, const Copying& copying, const Iatt& target) {
+  return is_migrating(target) ? sync_file(call, copying.to, copying.target) : Void{};
 }
 
 /// All of a range that was just written. Suspends; cost 2 round trips for each MiB
@@ -130,7 +148,7 @@ Result<Void> Distribute::copy_range(Call& call, const Copying& copying, std::uin
 }
 
 /// The last step: the target is the file from here on. Done again, it changes nothing.
-/// Suspends; cost 2 round trips
+/// Suspends; cost 3 round trips
 Result<Void> Distribute::settle_target(Call& call, const InodePtr& inode, Child target,
                                        const Moving& seen) {
   // Sent again after its connection was lost, the request may come after a client's new mode.
@@ -138,7 +156,8 @@ Result<Void> Distribute::settle_target(Call& call, const InodePtr& inode, Child 
   TRY_VOID(exchange_mode(call, inode, target, seen.stat.mode, [&](std::uint32_t now) {
     return (now & both_bits) == both_bits ? (now & ~both_bits) | bits : now;
   }));
-  return drop_marks(call, inode, target);
+  TRY_VOID(drop_marks(call, inode, target));
+  return sync_file(call, inode, target);
 }
 
 /// What tells of a move, from a file that has its mode again. The linkto xattr goes last: by that
@@ -164,12 +183,13 @@ Result<Void> Distribute::give_linkto_mode(Call& call, const InodePtr& inode, Chi
 }
 
 /// Before the target of a move is given up. A mover may have died when some bricks of the source had the mode of a linkto file:
-/// heal could go by those, and no end would be the file. The copy lock is held. Suspends; cost 0, or 1 round trip, seldom more
+/// heal could go by those, and no end would be the file. Power loss could bring that mode back, too. The copy lock is held.
+/// Suspends; cost 0, or 2 round trips, seldom more
 Result<Void> Distribute::confirm_source(Call& call, const InodePtr& inode, Child source,
                                         const Moving& seen) {
   if (!is_migrating(seen.stat)) return Void{};
   TRY_VOID(exchange_mode(call, inode, source, seen.stat.mode, std::identity()));
-  return Void{};
+  return sync_file(call, inode, source);
 }
 
 /// A mover gives it after the mode that says the target is complete, and may have died in between. Suspends; cost 2 round trips
@@ -203,7 +223,8 @@ Result<bool> Distribute::await_switch(Call& call, const InodePtr& inode, Child t
   TRY(const Moving seen, moving_of(call, inode, target));
   if (looks_like_linkto(seen.stat)) return false;
   if (!is_migrating(seen.stat) || seen.role != Moving::Role::target) return true;
-  if (locked) {
+  // When a subvolume leaves the volume, the target can get the name that its source had.
+  if (locked && source != target) {
     const Result<Moving> left = moving_of(call, inode, source);
     if (!left && !is_absent(left.error().code)) return std::unexpected(left.error());
     // The source went on alone, or a client appended to it just before: what is here has no place any more.
@@ -212,11 +233,12 @@ Result<bool> Distribute::await_switch(Call& call, const InodePtr& inode, Child t
         (!is_migrating(left->stat) || (seen.size && left->stat.size != *seen.size));
     if (has_gone_on) {
       TRY_VOID(confirm_source(call, inode, source, *left));
-      TRY_VOID(give_linkto_mode(call, inode, target));
+      TRY_VOID(discard_copy(call, inode, target));
       return false;
     }
     if (left && is_migrating(left->stat)) TRY_VOID(copy_acl(call, inode, source, target));
-    if (auto done = give_linkto_mode(call, inode, source); !done && !is_absent(done.error().code))
+    TRY_VOID(sync_file(call, inode, target));
+    if (auto done = discard_copy(call, inode, source); !done && !is_absent(done.error().code))
       return std::unexpected(done.error());
   }
   TRY_VOID(settle_target(call, inode, target, seen));
@@ -276,7 +298,7 @@ Result<std::uint32_t> Distribute::exchange_mode(
 }
 
 /// The target cannot follow: the source goes on alone. Whoever moves the file sees that it does,
-/// and gives up. errors  the source's: the target may yet take its place, without the change. Suspends; cost 1 round trip
+/// and gives up. errors  the source's: the target may yet take its place, without the change. Suspends; cost 2 round trips
 Result<Void> Distribute::break_off(Call& call, const InodePtr& inode, Child source,
                                    const Moving& seen, const Error& why) {
   const std::uint32_t bits = seen.mode & both_bits;
@@ -284,7 +306,7 @@ Result<Void> Distribute::break_off(Call& call, const InodePtr& inode, Child sour
                describe(why));
   TRY_VOID(exchange_mode(call, inode, source, seen.stat.mode,
                          [&](std::uint32_t now) { return (now & ~both_bits) | bits; }));
-  return Void{};
+  return sync_file(call, inode, source);
 }
 
 /// A lock on a range is where the file is, so it is looked at again once the lock is there: one

@@ -130,10 +130,15 @@ Result<Void> Distribute::mirror(Call& call, const F& op, const Extent& written,
     } else {
       F again = op;
       if constexpr (FdFop<F>) again.fd = copying.to;
-      TRY_VOID(at(target, own, again));
+      TRY(const PrePostReply changed, at(target, own, again));
+      TRY_VOID(sync_if_complete(call, copying, changed.poststat));
       if constexpr (AnyOf<F, Fallocate, Discard, Zerofill>) end = op.offset + op.size;
     }
     return copy_range(call, copying, op.offset, end);
+  } else if constexpr (std::same_as<F, Fsync>) {
+    // The migrator syncs an incomplete target later.
+    TRY(const Moving there, moving_of(call, inode, target));
+    return is_migrating(there.stat) ? sync_file(call, inode, target) : Void{};
   } else {
     return Void{};
   }

@@ -226,18 +226,24 @@ void Distribute::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& ent
   }
 }
 
+/// A linkto file that is the last copy of its file is recovered, and then listed without attributes.
 /// cost  1 round trip for a file with the mark of a linkto file that came without attributes, as
-///       replicate takes away those that may be old
+///       replicate takes away those that may be old, and 1 for a linkto file that holds data
 /// errors  notconn, io: it may be a file that moves, or the linkto file of one that is listed elsewhere
-Result<bool> Distribute::is_listed_linkto(const InodePtr& directory, Child child,
-                                          const DirEntry& entry) {
+Result<bool> Distribute::is_listed_linkto(const InodePtr& directory, Child child, DirEntry& entry) {
   if (!entry.dict.contains(xattrs_.linkto)) return false;
-  if (entry.stat.is_valid()) return looks_like_linkto(entry.stat);
   Call own;
   Lookup look{.loc = Loc::of(directory, entry.name), .xdata = with_own_keys({})};
-  const Result<Lookup::Reply> found = at(child, own, look);
-  if (!found && may_pass(found.error().code)) return std::unexpected(found.error());
-  return is_linkto(found);
+  if (!entry.stat.is_valid()) {
+    const Result<Lookup::Reply> found = at(child, own, look);
+    if (!found && may_pass(found.error().code)) return std::unexpected(found.error());
+    if (!may_be_last_copy(found)) return is_linkto(found);
+  } else if (!looks_like_linkto(entry.stat) || entry.stat.size == 0) {
+    return looks_like_linkto(entry.stat);
+  }
+  TRY(const bool is_recovered, recover_if_last_copy(own, look.loc, child));
+  entry.stat = {};
+  return !is_recovered;
 }
 
 /// A rename of this client has left it there, and the name leads elsewhere. Suspends; cost 0, or that of finding the name

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 
 #include "rpc/census_keys.h"
@@ -67,6 +68,7 @@ void Rebalance::run() {
   Result<Void> done = prepare();
   if (done) done = crawl(dht_.inodes().root());
   if (done && removes_bricks_ && !is_share()) done = crawl_again();
+  if (done && !is_share()) done = sync_all(dht_.inodes().root());
   if (!done && failure_.empty()) failure_ = describe(done.error());
   ended_at_ = dht_.lane().now();
   status_ = !failure_.empty() ? Status::failed : is_stopping_ ? Status::stopped : Status::completed;
@@ -108,6 +110,15 @@ Result<std::vector<std::string>> Rebalance::ask_bricks(Child child, std::string_
   if (reply.error() == Errno::nodata || reply.error() == Errno::opnotsupp)
     return std::vector<std::string>{};
   return std::unexpected(reply.error());
+}
+
+/// Syncs a directory on every subvolume that stays in the volume. Suspends; cost 1 round trip
+Result<Void> Rebalance::sync_all(const InodePtr& directory) {
+  const auto outcomes = parallel(dht_.all_, [&](Child child) -> Result<Void> {
+    return dht_.is_decommissioned_[child] ? Void{} : dht_.sync_directory(call_, directory, child);
+  });
+  for (const Result<Void>& outcome : outcomes) TRY_VOID(outcome);
+  return Void{};
 }
 
 /// An estimate. Bricks of GlusterFS tell only how many inodes their whole disk has in use. Suspends
@@ -158,6 +169,8 @@ Result<Void> Rebalance::visit(const Loc& name, std::vector<Loc>& found) {
   TRY_VOID(dht_.refresh_layout(call, directory.inode));
   TRY(directory.layout, dht_.layout_of(call, directory.inode));
   if (!is_share()) TRY_VOID(keep_attributes(name, directory.inode));
+  // The directory and its ranges are durable before a file depends on them.
+  TRY_VOID(sync_all(directory.inode));
   // The crawl before this one may have left files where no lookup that believes the commit hash would find them.
   const std::uint32_t hash = dht_.options_.commit_hash;
   const bool reads_all = !is_again_ || is_new || (hash != 0 && directory.layout->commit() != hash);
@@ -167,15 +180,18 @@ Result<Void> Rebalance::visit(const Loc& name, std::vector<Loc>& found) {
       places.push_back(child);
   const auto outcomes = parallel(places, [&](Child child) { return read(child, directory); });
   movers_.join();
+  // A listing that fails on one subvolume does not keep the crawl from the sub-directories that it has seen.
+  for (const std::string& subdirectory : std::views::reverse(directory.subdirectories))
+    found.push_back(Loc::of(directory.inode, subdirectory));
   for (const auto& outcome : outcomes)
     if (!outcome) return std::unexpected(outcome.error());
-  // With the commit hash a miss where a name hashes to is believed, so directories must be there, too.
+  // With the commit hash a miss where a name hashes to is believed, so directories must be there, too,
+  // and all names must be durable.
   if (command_ != Command::fix_layout && !is_share() && directory.is_settled && !is_ending() &&
-      dht_.complete_directories(call, directory.inode, directory.subdirectories))
+      dht_.complete_directories(call, directory.inode, directory.subdirectories)) {
+    TRY_VOID(sync_all(directory.inode));
     settle_commit(directory.inode, *directory.layout);
-  for (auto subdirectory = directory.subdirectories.rbegin();
-       subdirectory != directory.subdirectories.rend(); ++subdirectory)
-    found.push_back(Loc::of(directory.inode, *subdirectory));
+  }
   return Void{};
 }
 
@@ -296,7 +312,8 @@ void Rebalance::consider(Child child, Directory& directory, const DirEntry& entr
   if (!is_linkto && !is_again_) ++counters_.scanned;
   if (!is_linkto && dht_.is_decommissioned_[child]) ++found_on_leaving_;
   // One with a mark and no mode of a move: its mover died before it was done.
-  const bool is_done = !is_migrating(entry.stat) && has_mark == is_linkto;
+  // A linkto file with data may be the last copy of a file.
+  const bool is_done = is_linkto ? entry.stat.size == 0 : !is_migrating(entry.stat) && !has_mark;
   if (hashed == child && is_done) return;
   while (movers_.size() >= width() && !is_ending())
     this_fiber::sleep_for(std::chrono::microseconds(200));
@@ -304,10 +321,35 @@ void Rebalance::consider(Child child, Directory& directory, const DirEntry& entr
   const Loc name = Loc::of(directory.inode, entry.name);
   movers_.spawn([this, &directory, name, is_linkto, child, stat = entry.stat] {
     if (!is_linkto) return move(directory, name, child, stat);
-    // What a move that was cut off left, or a layout of old.
-    Call call = call_;
-    if (auto settled = dht_.settle(call, name, {}); !settled) directory.is_settled = false;
+    settle_linkto(directory, name, child, stat);
   });
+}
+
+/// Handles a linkto file that an interrupted move or an old layout has left. Suspends
+void Rebalance::settle_linkto(Directory& directory, const Loc& name, Child child,
+                              const Iatt& stat) {
+  Call call = call_;
+  const Result<Place> place = dht_.settle(call, name, {});
+  const bool is_leaving = dht_.is_decommissioned_[child];
+  if (place && place->cached == child && place->hashed != child && stat.size > 0) {
+    found_on_leaving_ += is_leaving;
+    return move(directory, name, child, place->stat);  // it was the last copy
+  }
+  if (place) return;
+  directory.is_settled = false;
+  if (stat.size == 0 || is_absent(place.error().code)) return;
+  counters_.failures += !removes_bricks_ || is_leaving;
+  dht_.log_.error("{}: its linkto file on {} holds data and cannot be checked: {}", describe(name),
+                  dht_.child_name(child), describe(place.error()));
+}
+
+/// Whether the subvolume still has the file under that name. Suspends; cost 1 round trip
+bool Rebalance::is_still_on(Child child, const Loc& name, const Gfid& gfid) {
+  Call call = call_;
+  Lookup look{.loc = name};
+  const Result<Lookup::Reply> found = dht_.at(child, call, look);
+  if (!found) return !is_absent(found.error().code);
+  return found->stat.gfid == gfid && !looks_like_linkto(found->stat);
 }
 
 /// Clients that change the file can break a move off; each new attempt leaves them more time to finish.
@@ -334,9 +376,12 @@ void Rebalance::move(Directory& directory, const Loc& name, Child child, const I
       }
       return;
     }
-    if (is_absent(outcome.error().code)) return;
+    // The missing object may be on the target, if that has lost power.
+    const bool is_missing = is_absent(outcome.error().code);
+    if (is_missing && !is_still_on(child, name, stat.gfid)) return;
     const bool is_busy = outcome.error() == Errno::again;
-    const bool may_be_back = outcome.error() == Errno::notconn && attempt < attempts_after_loss;
+    const bool may_be_back =
+        (is_missing || outcome.error() == Errno::notconn) && attempt < attempts_after_loss;
     if ((is_busy || may_be_back) && attempt < attempts_max && !is_ending()) {
       this_fiber::sleep_for(std::chrono::milliseconds(1 << attempt));
       continue;

@@ -40,6 +40,7 @@ class Rebalance {
   struct Directory;
   Result<Void> prepare();
   Result<std::vector<std::string>> ask_bricks(Child child, std::string_view question);
+  Result<Void> sync_all(const InodePtr& directory);
   Result<std::uint64_t> files_to_scan(Child child);
   Result<Void> crawl(const InodePtr& top);
   Result<Void> visit(const Loc& name, std::vector<Loc>& found);
@@ -49,6 +50,8 @@ class Rebalance {
   Result<Void> read(Child child, Directory& directory);
   bool look_at(Child child, Directory& directory, DirEntry& entry);
   void consider(Child child, Directory& directory, const DirEntry& entry);
+  void settle_linkto(Directory& directory, const Loc& name, Child child, const Iatt& stat);
+  bool is_still_on(Child child, const Loc& name, const Gfid& gfid);
   void move(Directory& directory, const Loc& name, Child child, const Iatt& stat);
   void settle_commit(const InodePtr& directory, const Layout& crawled);
   bool is_ending() const;

@@ -120,9 +120,11 @@ Result<Void> Distribute::make_alone(Call& call, const Loc& loc, const Place& pla
   const auto other = place.xdata.get_text(xattrs_.linkto);
   const auto child = other ? child_named(*other) : std::nullopt;
   if (!child || child == place.cached) return Void{};
-  Lookup look{.loc = loc};
+  Lookup look{.loc = loc, .xdata = with_own_keys({})};
   const Result<Lookup::Reply> copy = at(*child, call, look);
   if (!copy && !is_absent(copy.error().code)) return std::unexpected(copy.error());
+  if (may_be_last_copy(copy) && copy->stat.gfid == place.stat.gfid)
+    return mark_disposable(call, inodes().intern(copy->stat), *child);
   if (!copy || copy->stat.is_regular() || copy->stat.gfid != place.stat.gfid) return Void{};
   // A link or device with several names, whose mover died when both ends had this one.
   Call root = as_root(call);
@@ -276,6 +278,8 @@ Result<Void> Distribute::check_entry(Call& call, const InodePtr& inode, Child ch
     if (place.exists()) return raise(Errno::notempty);
     return Void{};
   }
+  TRY(const bool is_recovered, recover_if_last_copy(call, loc, child));
+  if (is_recovered) return raise(Errno::notempty);
   // All are asked: subvolumes get other names when one leaves the volume, and the xattr may have an old one.
   for (const auto& found : ask_all(call, loc, with_own_keys({}))) {
     if (!found && !is_absent(found.error().code)) return std::unexpected(found.error());

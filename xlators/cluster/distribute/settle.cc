@@ -64,6 +64,8 @@ Result<Place> Distribute::settle_once(Call& call, const Loc& loc, Child hashed, 
   TRY(const bool has_moved, end_moves(call, answers));
   TRY(const bool is_clear, clear_way(call, loc, hashed, answers));
   if (has_moved || is_clear) answers = ask_all(call, loc, with_own_keys(xdata));
+  TRY(const bool is_recovered, recover_last_copy(call, loc, answers));
+  if (is_recovered) answers = ask_all(call, loc, with_own_keys(xdata));
   TRY(Place place, judge(loc, hashed, answers));
   if (place.is_dir()) return place;
   if (place.is_partial) {
@@ -147,7 +149,13 @@ void Distribute::remove_strays(Call& caller, const Loc& loc, Place& place,
       continue;
     Unlink op{.loc = Loc::of(loc.parent, loc.name)};
     op.xdata.set_text(keys::internal_fop, "yes");
-    if (const Result<Unlink::Reply> removed = at(child, call, op); !removed) {
+    // The migrator may have died before it synced the copy that stays.
+    Result<Void> removed =
+        place.is_origin(child, found) ? sync_directory(call, loc.parent, *place.cached) : Void{};
+    if (removed)
+      if (const Result<Unlink::Reply> gone = at(child, call, op); !gone)
+        removed = std::unexpected(gone.error());
+    if (!removed) {
       log_.warning("{}: cannot remove the link on {}, which was left: {}", describe(loc),
                    child_name(child), describe(removed.error()));
       if (!is_absent(removed.error().code)) place.stray_at = child;

@@ -116,6 +116,8 @@ struct Moving {
   void read_mark(std::string_view text);
   static std::string mark_source(std::uint32_t mode);
   static std::string mark_target(std::uint32_t mode, std::uint64_t size);
+  /// The same xattr on a linkto file whose data does not count: it is incomplete, or out of date.
+  static constexpr std::string_view disposable_mark = "x";
 };
 
 /// Bytes of a file.

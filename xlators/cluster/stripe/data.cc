@@ -3,6 +3,7 @@
 #include <cstring>
 #include <numeric>
 
+#include "xlators/cluster/group/whole_read.h"
 #include "xlators/cluster/stripe/stripe.h"
 
 namespace ashlar::stripe {
@@ -93,7 +94,9 @@ Result<Void> Stripe::read_shares(const Call& caller, const Read& op, const Plan&
     read.flag &= ~static_cast<std::uint32_t>(O_APPEND);
     read.offset = plan.shares[i].offset;
     read.size = static_cast<std::uint32_t>(plan.shares[i].size);
-    TRY(Read::Reply reply, group_.wind(plan.shares[i].child, call, std::move(read)));
+    TRY(Read::Reply reply, cluster::read_whole(read, name(), [&](Read& part) {
+          return group_.wind(plan.shares[i].child, call, std::move(part));
+        }));
     pieces[i] = {.data = std::move(reply.data), .is_read = true, .mode = reply.stat.mode};
     return Void{};
   });

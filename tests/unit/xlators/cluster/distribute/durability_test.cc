@@ -1,0 +1,166 @@
+// The order of syncs across subvolumes, and disks that fail to read or to sync.
+#include "tests/unit/xlators/cluster/distribute/move_test.h"
+#include "tests/unit/xlators/disk_faults.h"
+#include "xlators/cluster/distribute/rebalance.h"
+
+namespace ashlar::distribute {
+namespace {
+
+class Durability : public MoveTest {
+ public:
+  using Request = DiskFaults::Request;
+  Durability() { above_leaves = &DiskFaults::module(); }
+
+  static std::vector<std::string> contents() { return {sparse_content(), "small", ""}; }
+  static bool is_sync(const Request& request) { return request.fop.starts_with("fsync"); }
+
+  /// Whether the file has changes on the brick that were not synced before position `end` of the log.
+  bool is_unsynced(std::size_t brick, std::size_t end) const {
+    const std::set<std::string_view> changes = {"write",    "ftruncate", "setattr",
+                                                "fsetattr", "setxattr",  "removexattr"};
+    bool is_dirty = false;
+    for (const Request& request : std::span(script.log).first(end))
+      if (request.brick == brick)
+        is_dirty = request.fop != "fsync" && (is_dirty || changes.contains(request.fop));
+    return is_dirty;
+  }
+  /// The position at which the brick's copy got this mode.
+  std::size_t when(std::size_t brick, std::uint32_t mode) const {
+    const auto found = std::ranges::find_if(script.log, [&](const Request& request) {
+      return request.brick == brick && request.mode == mode;
+    });
+    EXPECT_NE(found, script.log.end()) << std::oct << mode;
+    return static_cast<std::size_t>(found - script.log.begin());
+  }
+  /// Runs a remove-brick of brick 1 to its end.
+  std::unique_ptr<Rebalance> drain() {
+    client();
+    auto& distribute = static_cast<Distribute&>(*graph_of_last_client().find(dht));
+    EXPECT_TRUE(distribute.reconfigure({{"rebalance-cmd", "5"},
+                                        {"commit-hash", "4242"},
+                                        {"decommissioned-bricks", "vol-client-1"}}));
+    auto task = std::make_unique<Rebalance>(distribute, Rebalance::Command::start_force);
+    task->run();
+    return task;
+  }
+
+  DiskFaults::Script script;
+};
+
+TEST_F(Durability, EachEndOfAMoveIsSyncedBeforeTheOtherDependsOnIt) {
+  for (const std::string& content : contents())
+    with(2, [&] {
+      PathClient user = client();
+      const File file = make(user, content);
+      script.log.clear();
+      ASSERT_EQ(move(user, graph_of_last_client(), file.name).value().verdict, Verdict::moved);
+      const std::size_t complete = when(file.target, 03644), left = when(file.source, 01000);
+      for (std::size_t at = script.find(file.target, "write"); at < script.log.size();
+           at = script.find(file.target, "write", at + 1))
+        EXPECT_LT(script.find(file.target, "fsync", at), complete);
+      EXPECT_FALSE(is_unsynced(file.target, left));
+      EXPECT_LT(script.find(file.target, "fsyncdir"), left);
+      EXPECT_FALSE(is_unsynced(file.source, when(file.target, 0644)));
+      EXPECT_FALSE(is_unsynced(file.target, script.find(file.source, "unlink")));
+    });
+}
+
+TEST_F(Durability, AClientThatEndsADeadMoveSyncsInTheSameOrder) {
+  with(2, [&] {
+    PathClient user = client();
+    const File file = make(user, "");
+    mark(file.source, file, "s 0640", "vol-client-1");
+    mark(file.target, file, "t 0640 0", "vol-client-0");
+    PathClient other = client();
+    script.log.clear();
+    ASSERT_TRUE(other.write(open(other, file.name), 0, "new"));
+    EXPECT_FALSE(is_unsynced(file.target, when(file.source, 01000)));
+    EXPECT_FALSE(is_unsynced(file.source, when(file.target, 0640)));
+  });
+}
+
+TEST_F(Durability, AWriteReachesTheDiskOfACompleteTargetWhoseMoverHasDied) {
+  with(2, [&] {
+    PathClient user = client();
+    const File file = make(user, "old");
+    const FdPtr fd = open(user, file.name);
+    mark(file.source, file, "s 0640", "vol-client-1");
+    mark(file.target, file, "t 0640 3", "vol-client-0");
+    script.log.clear();
+    ASSERT_TRUE(user.write(fd, 0, "new"));
+    EXPECT_TRUE(script.has(file.target, "write"));
+    EXPECT_FALSE(is_unsynced(file.target, script.log.size()));
+  });
+}
+
+TEST_F(Durability, ASymbolicLinkIsSyncedAtItsTargetBeforeItLeavesItsSource) {
+  with(2, [&] {
+    PathClient user = client();
+    const std::string old = name_on(0, "", "old"), name = name_on(1, "", "new");
+    ASSERT_TRUE(user.symlink(old, "somewhere"));
+    ASSERT_TRUE(user.rename(old, name));
+    script.fails = is_sync;
+    EXPECT_FALSE(move(user, graph_of_last_client(), name));
+    EXPECT_TRUE(user.stat(name));
+    EXPECT_TRUE(is_on(0, name));
+    script.fails = {};
+    script.log.clear();
+    ASSERT_TRUE(move(user, graph_of_last_client(), name));
+    EXPECT_FALSE(is_on(0, name));
+    EXPECT_LT(script.find(1, "fsyncdir"), script.find(0, "unlink"));
+  });
+}
+
+TEST_F(Durability, AMoveFailsWithAnyOfItsSyncsAndLosesNothing) {
+  for (const std::string& content : contents())
+    with(2, [&] {
+      PathClient user = client();
+      Graph& graph = graph_of_last_client();
+      for (int failing = 1;; ++failing) {
+        const File file = make(user, content);
+        int syncs = 0;
+        script.fails = [&](const Request& one) { return is_sync(one) && ++syncs == failing; };
+        const bool has_moved = move(user, graph, file.name).has_value();
+        script.fails = {};
+        EXPECT_EQ(has_moved, syncs < failing) << failing;
+        EXPECT_TRUE(read_all(user, file.name) == content) << failing;
+        ASSERT_TRUE(move(user, graph, file.name));
+        check(file, file.name, user);
+        if (syncs < failing) break;
+      }
+    });
+}
+
+TEST_F(Durability, AFileWithABadSectorStaysWhereItIs) {
+  for (const std::size_t size : {std::size_t{200'000}, std::size_t{5} << 20})
+    with(2, [&] {
+      PathClient user = client();
+      const File file = make(user, std::string(size, 'x'));
+      script.bad_sector = 8192;
+      const auto outcome = move(user, graph_of_last_client(), file.name);
+      script.bad_sector = UINT64_MAX;
+      ASSERT_FALSE(outcome);
+      EXPECT_EQ(outcome.error().code, Errno::io);
+      EXPECT_TRUE(is_data_on(file.source, file.name));
+      check(file, file.name, user);
+    });
+}
+
+TEST_F(Durability, WhatCannotLeaveABrickCountsAsAFailure) {
+  using Fault = std::pair<std::size_t, std::string_view>;
+  for (const Fault& fault : {Fault{1, "read"}, Fault{1, "readdirp"}, Fault{1, "opendir"},
+                             Fault{0, "write"}, Fault{0, "fsync"}, Fault{0, "fsyncdir"}})
+    with(2, [&] {
+      PathClient user = client();
+      const std::string name = name_on(1, "", "file"), content(100'000, 'x');
+      ASSERT_TRUE(user.make_file(name, content));
+      script.fails = [&](const Request& one) { return Fault{one.brick, one.fop} == fault; };
+      EXPECT_GT(drain()->counters().failures, 0u) << fault.second;
+      script.fails = {};
+      EXPECT_TRUE(is_data_on(1, name)) << fault.second;
+      EXPECT_TRUE(client().content(name) == content) << fault.second;
+    });
+}
+
+}  // namespace
+}  // namespace ashlar::distribute

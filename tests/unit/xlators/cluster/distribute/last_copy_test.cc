@@ -1,0 +1,131 @@
+// Linkto files that hold data, as a power loss leaves them after a move that was not synced.
+#include <fstream>
+
+#include "tests/unit/xlators/cluster/distribute/move_test.h"
+#include "xlators/cluster/distribute/rebalance.h"
+
+namespace ashlar::distribute {
+namespace {
+
+class LastCopy : public MoveTest {
+ public:
+  /// Makes the file on the brick look like a linkto file that points to brick `peer`.
+  void disguise(std::size_t brick, const std::string& name, int peer, std::string_view mark = {}) {
+    const std::string path = on_brick(brick, name), target = "vol-client-" + std::to_string(peer);
+    const auto set = [&](const char* key, std::string_view value) {
+      EXPECT_EQ(::setxattr(path.c_str(), key, value.data(), value.size(), 0), 0);
+    };
+    set("trusted.glusterfs.dht.linkto", target);
+    if (!mark.empty()) set("trusted.glusterfs.dht.move", mark);
+    EXPECT_EQ(::chmod(path.c_str(), 01000), 0);
+  }
+  /// Runs `act` on a new client of a volume of one brick, then of two. Directory "d" has only the last copy `path`.
+  void with_last_copy(const std::function<void(PathClient&, const std::string& path)>& act) {
+    for (const std::size_t count : {std::size_t{1}, std::size_t{2}})
+      with(count, [&] {
+        SCOPED_TRACE(testing::Message() << count << " bricks");
+        PathClient maker = client();
+        ASSERT_TRUE(maker.mkdir("d"));
+        const std::string path = "d/" + name_on(0, "d", "f");
+        ASSERT_TRUE(maker.make_file(path, "precious"));
+        disguise(0, path, 1);
+        PathClient user = client();
+        act(user, path);
+        EXPECT_TRUE(is_data_on(0, path));
+        EXPECT_EQ(user.content(path).value_or(""), "precious");
+      });
+  }
+};
+
+TEST_F(LastCopy, ALookupRecoversItWithAPrivateMode) {
+  with_last_copy([](PathClient& user, const std::string& path) {
+    EXPECT_EQ(user.stat(path).value_or(Iatt{}).mode, S_IFREG | 0600u);
+  });
+}
+
+TEST_F(LastCopy, AListingShowsIt) {
+  with_last_copy([](PathClient& user, const std::string& path) {
+    EXPECT_EQ(user.list("d").value(), std::vector{path.substr(2)});
+  });
+}
+
+TEST_F(LastCopy, ItsDirectoryIsNotEmpty) {
+  with_last_copy([](PathClient& user, const std::string&) {
+    EXPECT_EQ(user.rmdir("d").error().code, Errno::notempty);
+  });
+}
+
+TEST_F(LastCopy, ItsNameIsTaken) {
+  with_last_copy([](PathClient& user, const std::string& path) {
+    EXPECT_EQ(user.create(path).error().code, Errno::exist);
+  });
+  with_last_copy([](PathClient& user, const std::string& path) {
+    EXPECT_EQ(user.mkdir(path).error().code, Errno::exist);
+  });
+}
+
+TEST_F(LastCopy, ItLeavesABrickThatIsRemoved) {
+  with(2, [&] {
+    PathClient user = client();
+    const std::string name = name_on(1, "", "f");
+    ASSERT_TRUE(user.make_file(name, "precious"));
+    disguise(1, name, 0);
+    auto& distribute = static_cast<Distribute&>(*graph_of_last_client().find(dht));
+    ASSERT_TRUE(distribute.reconfigure(
+        {{"rebalance-cmd", "5"}, {"decommissioned-bricks", "vol-client-1"}}));
+    Rebalance task(distribute, Rebalance::Command::start_force);
+    task.run();
+    EXPECT_EQ(task.counters().failures, 0u);
+    EXPECT_EQ(client({0}).content(name).value_or(""), "precious");
+  });
+}
+
+TEST_F(LastCopy, TheSourceIsPreferredAndHasItsModeAgain) {
+  with(2, [&] {
+    PathClient user = client();
+    const File file = make(user, "precious");
+    std::ofstream(on_brick(file.target, file.name)) << "an unfinished copy";
+    disguise(file.source, file.name, 1, "s 0751");
+    EXPECT_EQ(client().stat(file.name).value_or(Iatt{}).mode, S_IFREG | 0751u);
+    check(file, file.name, client());
+  });
+}
+
+TEST_F(LastCopy, ItIsKeptWhileASubvolumeIsDown) {
+  with(2, [&] {
+    PathClient user = client();
+    const std::string name = name_on(0, "", "f");
+    ASSERT_TRUE(user.make_file(name, "precious"));
+    disguise(0, name, 7);
+    bricks[1]->stop();
+    this_fiber::sleep_for(std::chrono::seconds(1));
+    EXPECT_EQ(user.stat(name).error().code, Errno::notconn);
+    EXPECT_TRUE(is_linkto_on(0, name));
+  });
+}
+
+TEST_F(LastCopy, ADisposableCopyIsRemoved) {
+  with(2, [&] {
+    PathClient user = client();
+    const std::string name = name_on(0, "", "f");
+    ASSERT_TRUE(user.make_file(name, "out of date"));
+    disguise(0, name, 1, Moving::disposable_mark);
+    EXPECT_EQ(client().stat(name).error().code, Errno::noent);
+    EXPECT_FALSE(is_on(0, name));
+  });
+}
+
+TEST_F(LastCopy, ACopyOfAFileThatHasAnotherNameIsRemoved) {
+  with(2, [&] {
+    PathClient user = client();
+    const File file = make(user, "precious");
+    std::ofstream(on_brick(file.target, file.name)) << "unfinished";
+    const std::string other = name_on(file.source, "", "other");
+    std::filesystem::rename(on_brick(file.source, file.name), on_brick(file.source, other));
+    EXPECT_EQ(client().stat(file.name).error().code, Errno::noent);
+    EXPECT_EQ(client().content(other).value_or(""), "precious");
+  });
+}
+
+}  // namespace
+}  // namespace ashlar::distribute

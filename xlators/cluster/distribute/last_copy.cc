@@ -1,0 +1,91 @@
+// Recovers a file of which only a linkto file with data is left.
+//
+// Both ends of a migration look like linkto files at some time while they hold the file's data. If a
+// migrator does not sync the target's final mode before it removes the source, power loss leaves such
+// a linkto file as the last copy. GlusterFS, earlier releases, and `ensure-durability off` can do that.
+// An end whose data does not count is marked as disposable, and is never recovered.
+#include <algorithm>
+#include <tuple>
+
+#include "rpc/setattr_keys.h"
+#include "xlators/cluster/distribute/distribute.h"
+
+namespace ashlar::distribute {
+namespace {
+
+/// For a file whose own mode is recorded nowhere.
+constexpr std::uint32_t private_mode = 0600;
+
+}  // namespace
+
+/// Whether the answer shows a linkto file that may be a complete copy of its file.
+bool Distribute::may_be_last_copy(const Result<Lookup::Reply>& answer) const {
+  if (!is_linkto(answer) || answer->xdata.get_text(xattrs_.move) == Moving::disposable_mark)
+    return false;
+  const Moving end = moving_from(*answer);
+  // The target of this source is a subvolume that this client has not heard of yet.
+  if (end.role == Moving::Role::source && !end.peer) return false;
+  return end.role != Moving::Role::foreign || answer->stat.size > 0;
+}
+
+/// `answers` are those of all subvolumes for a name whose namespace lock is held. Returns true if the
+/// name leads to a file again.
+/// errors  those of a subvolume that may have the file; the copy must then be kept
+/// Suspends; cost 0, or 1 round trip when a linkto file holds data, and 3 more to recover it
+Result<bool> Distribute::recover_last_copy(Call& caller, const Loc& loc,
+                                           const Answers<Lookup>& answers) {
+  const auto is_object = [&](const auto& answer) { return answer && !is_linkto(answer); };
+  const auto named =
+      std::ranges::find_if(answers, [&](const auto& answer) { return may_be_last_copy(answer); });
+  if (named == answers.end() || std::ranges::any_of(answers, is_object)) return false;
+  Call call = as_root(caller);
+  const InodePtr inode = inodes().intern((*named)->stat);
+  // The file may exist under another name.
+  const Answers<Lookup> copies = ask_all(call, Loc::of(inode), with_own_keys({}));
+  if (std::ranges::any_of(copies, is_object)) return false;
+  // A source was the file itself. A target with its mark was complete.
+  const auto rank = [&](Child child) {
+    const Moving::Role role = moving_from(*copies[child]).role;
+    return std::tuple(role == Moving::Role::source, role == Moving::Role::target,
+                      copies[child]->stat.size);
+  };
+  std::optional<Child> best;
+  for (const Child child : all_) {
+    for (const auto* answer : {&answers[child], &copies[child]})
+      if (!*answer && !is_absent(answer->error().code)) return std::unexpected(answer->error());
+    if (!answers[child] || answers[child]->stat.gfid != inode->gfid()) continue;
+    if (may_be_last_copy(copies[child]) && (!best || rank(child) > rank(*best))) best = child;
+  }
+  if (!best) return false;
+  const Moving end = moving_from(*copies[*best]);
+  const bool has_mode = end.role != Moving::Role::foreign;
+  Setattr restore{.loc = Loc::of(inode), .valid = setattr_valid::mode};
+  restore.stbuf.mode = S_IFREG | (has_mode ? end.mode : private_mode);
+  restore.xdata.set_uint(setattr_keys::only_from_mode, S_ISVTX);
+  TRY_VOID(at(*best, call, restore));
+  TRY_VOID(drop_marks(call, inode, *best));
+  TRY_VOID(sync_file(call, inode, *best));
+  log_.warning("{}: recovered from an interrupted migration: {} has the only copy ({} bytes){}",
+               describe(loc), child_name(*best), end.stat.size,
+               has_mode ? "" : "; its mode was lost and is now 0600; check its content and mode");
+  return true;
+}
+
+/// The same for one linkto file that a caller without locks has found. Returns true if `child` has the
+/// file under that name afterwards. Suspends; cost 1 round trip, and that of `find` if it holds data
+Result<bool> Distribute::recover_if_last_copy(const Call& caller, const Loc& loc, Child child) {
+  Call call = as_root(caller);
+  Lookup look{.loc = Loc::of(loc.parent, loc.name), .xdata = with_own_keys({})};
+  const Result<Lookup::Reply> seen = at(child, call, look);
+  if (!seen && !is_absent(seen.error().code)) return std::unexpected(seen.error());
+  if (!may_be_last_copy(seen)) return false;
+  if (is_single()) {
+    TRY(const bool is_alone, has_all_names(call, loc.parent));
+    return is_alone ? recover_last_copy(call, look.loc, {seen}) : false;
+  }
+  hints_.note(look.loc, NameHints::Kind::linked);  // so that a miss is not believed
+  TRY(const Place place, find(call, look.loc, {}));
+  return place.cached == child;
+}
+
+}  // namespace ashlar::distribute

@@ -1,0 +1,33 @@
+#pragma once
+
+#include <fmt/format.h>
+
+#include "core/fops.h"
+
+namespace ashlar::cluster {
+
+/// Reads through `send`, and returns fewer bytes than `op` asks for only if the file ends there. Bricks
+/// of GlusterFS answer with the bytes that precede a bad sector, and report the error to the next read.
+/// errors  those of `send` · io: it returns no data before the end of the file
+/// Suspends; cost 1 round trip, seldom more
+template <class Send>
+Result<Read::Reply> read_whole(const Read& op, std::string_view origin, Send send) {
+  constexpr int empty_reads_max = 3;  // a file can grow between a brick's read and its stat
+  Payload data;
+  for (int empty_reads = 0; empty_reads < empty_reads_max;) {
+    Read rest = op;
+    rest.offset += data.size();
+    rest.size -= static_cast<std::uint32_t>(data.size());
+    TRY(Read::Reply reply, send(rest));
+    if (reply.data.empty()) ++empty_reads;
+    data.append(reply.data);
+    if (data.size() < op.size && !reply.at_end) continue;
+    reply.data = std::move(data);
+    return reply;
+  }
+  return fail(Errno::io, origin,
+              fmt::format("a brick returns no data at offset {}, before the end of the file",
+                          op.offset + data.size()));
+}
+
+}  // namespace ashlar::cluster
