@@ -43,6 +43,8 @@ std::string entry_line(const Json& entry, bool only_split_brain) {
   const std::string& state = text(entry, "state");
   if (only_split_brain) return path + "\n";
   if (state == "split-brain") return path + " - Is in split-brain\n";
+  if (entry.contains("unverified"))
+    return path + " - Brick may have lost recent changes; not yet compared with its peers\n";
   if (state == "possibly-healing") return path + " - Possibly undergoing heal\n";
   return path + " \n";
 }

@@ -10,6 +10,7 @@
 #include "client/heal_index.h"
 #include "client/heal_split_brain.h"
 #include "rpc/heal.h"
+#include "rpc/recovery_keys.h"
 
 namespace ashlar {
 namespace {
@@ -51,12 +52,28 @@ Result<Json> entries_of(Graph& graph, Xlator& group, Xlator& leaf) {
   return entries;
 }
 
+/// The root directory stands for all that an unverified brick may have lost.
+void add_unverified_root(Json& entries) {
+  const std::string root = Gfid::root().text();
+  auto entry =
+      std::ranges::find_if(entries, [&](const Json& one) { return one.at("gfid") == root; });
+  if (entry == entries.end())
+    entry = entries.insert(entries.begin(), Json{{"gfid", root}, {"path", "/"}, {"state", "heal"}});
+  (*entry)["unverified"] = true;
+}
+
 Result<Json> brick_info(Graph& graph, Xlator& group, Xlator& leaf) {
   Call call = heal_tool_call();
   Lookup lookup{.loc = Loc::of(graph.inodes().root())};
   if (const Result<Lookup::Reply> root = leaf.fop(call, lookup); !root)
     return std::unexpected(root.error());
+  // Asked first: the brick is declared verified only after its index has the work that is left.
+  const Result<Dict> unverified =
+      get_xattr(leaf, graph.inodes().root(), recovery_keys::unverified_since.text);
+  if (!unverified && unverified.error() != Errno::nodata && unverified.error() != Errno::opnotsupp)
+    return std::unexpected(unverified.error());
   TRY(Json entries, entries_of(graph, group, leaf));
+  if (unverified) add_unverified_root(entries);
   return Json{{"entries", std::move(entries)}};
 }
 

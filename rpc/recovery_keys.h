@@ -16,6 +16,30 @@ namespace ashlar::recovery_keys {
 /// partly present on it, whatever their xattrs say. Other bricks leave the key out.
 inline constexpr KeyName unverified_since{"ashlar.unverified-since"};
 
+/// GETXATTR of `unverified_since` on the brick's root fails with nodata on a verified brick. An
+/// unverified brick returns that key and these two: the seconds since the checkpoint by its own
+/// clock, and a number that changes whenever the brick finds that it may have lost more. The
+/// token is never 0, survives restarts, and accompanies `unverified_since` in every reply.
+inline constexpr KeyName age{"ashlar.unverified-age"};
+inline constexpr KeyName token{"ashlar.unverified-token"};
+
+/// GETXATTR on the root, for the self-heal daemon: the gfids, 16 bytes each, of the objects that
+/// changed on this brick after the checkpoint that `since` and `age` in the xdata describe. The
+/// reply has `cursor` when there are more; the next request passes it in its xdata.
+inline constexpr KeyName changed_objects{"ashlar.changed-objects"};
+inline constexpr KeyName since{"ashlar.changed-since"};
+inline constexpr KeyName cursor{"ashlar.changed-cursor"};
+
+/// SETXATTR on the root, for the self-heal daemon. `checkpoint` makes the brick sync its file
+/// system. `verified`, with `token` as its value, ends the unverified state; it fails with again
+/// when the token is out of date.
+inline constexpr KeyName checkpoint{"ashlar.checkpoint"};
+inline constexpr KeyName verified{"ashlar.verified"};
+
+/// A brick syncs an object before it answers an XATTROP that begins to blame a replica for it. With
+/// this key in the xdata it does not, because the caller makes the blame durable in another way.
+inline constexpr KeyName skip_sync{"ashlar.skip-blame-sync"};
+
 /// Asks for `unverified_since`.
 inline void request(Dict& xdata) { xdata.set_int(unverified_since, 1); }
 /// Reads `unverified_since` from the xdata of a reply. Empty: the brick is verified.

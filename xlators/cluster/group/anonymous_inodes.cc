@@ -13,6 +13,12 @@ bool is_gone(const Error& error) { return error == Errno::noent || error == Errn
 
 }  // namespace
 
+std::optional<Gfid> anonymous_directory_gfid(const ChildGroup& group) {
+  std::optional<Gfid> gfid = Gfid::parse(group.anonymous_id());
+  if (gfid) gfid->bytes[0] ^= 1;
+  return gfid;
+}
+
 Result<InodePtr> AnonymousInodes::find(Call& call, std::size_t child) {
   const auto found =
       group_.wind(child, call, Lookup{.loc = Loc::of(group_.inodes().root(), name())});
@@ -21,14 +27,13 @@ Result<InodePtr> AnonymousInodes::find(Call& call, std::size_t child) {
   return std::unexpected(found.error());
 }
 
-/// Made on all children, which so stay alike. Its gfid is that of the volume, but for one bit.
+/// Made on all children, which so stay alike.
 Result<InodePtr> AnonymousInodes::find_or_make(Call& call, std::size_t child) {
   TRY(InodePtr home, find(call, child));
   if (home) return home;
-  std::optional<Gfid> gfid = Gfid::parse(group_.anonymous_id());
+  const std::optional<Gfid> gfid = anonymous_directory_gfid(group_);
   if (!gfid)
     return group_.raise(Errno::inval, fmt::format("\"{}\" is no UUID", group_.anonymous_id()));
-  gfid->bytes[0] ^= 1;
   Mkdir make{.loc = Loc::of(group_.inodes().root(), name()), .mode = 0755};
   make.xdata.set_gfid(keys::gfid_req, *gfid);
   // Some may have it, or another healer was quicker.

@@ -6,6 +6,10 @@
 
 namespace ashlar::cluster {
 
+/// The gfid of the hidden directory, which differs from the group's anonymous_id() in one bit.
+/// Empty when that is no UUID.
+std::optional<Gfid> anonymous_directory_gfid(const ChildGroup& group);
+
 /// A hidden directory of each brick, in which heal keeps what lost its name there. Most of it has
 /// only been renamed while the brick was away, and gets its new name in a moment. Were it removed
 /// instead, its data would have to be copied, and clients that have it open, or know the brick's

@@ -2,6 +2,7 @@
 #include "xlators/cluster/group/heal_daemon.h"
 
 #include "rpc/index_keys.h"
+#include "xlators/cluster/group/brick_verification.h"
 #include "xlators/cluster/group/group_keys.h"
 #include "xlators/cluster/group/listing.h"
 #include "xlators/cluster/group/places.h"
@@ -21,6 +22,7 @@ void HealDaemon::start() {
   for (std::size_t child = 0; child < group_.size(); ++child)
     for (const auto loop : {&HealDaemon::look_after, &HealDaemon::crawl_when_asked})
       nursery_.spawn([this, child, loop] { (this->*loop)(child); });
+  nursery_.spawn([this] { verify_when_woken(); });
 }
 
 void HealDaemon::wake() {
@@ -57,6 +59,40 @@ void HealDaemon::look_after(std::size_t child) {
       if (this_fiber::sleep_for(pause_between_sweeps) == Wake::canceled) return;
     }
   }
+}
+
+void HealDaemon::verify_when_woken() {
+  std::uint64_t seen_wakes = 0;
+  Nanos retry_delay = never;
+  while (!this_fiber::stopping()) {
+    const Nanos timeout = std::chrono::seconds(work_.heal_policy().timeout_s);
+    const Nanos due = group_.lane().now() + std::min(retry_delay, timeout);
+    if (woken_.wait_until([&] { return wakes_ != seen_wakes; }, due) == Wake::canceled) return;
+    seen_wakes = wakes_;
+    const Result<Void> verified = verify_bricks();
+    if (verified || this_fiber::stopping()) {
+      retry_delay = never;
+      continue;
+    }
+    retry_delay = retry_delay == never ? pause_between_sweeps : std::min(retry_delay * 2, timeout);
+    group_.log().warning("the comparison after an unclean stop failed and will be retried: {}",
+                         describe(verified.error()));
+  }
+}
+
+/// The daemon on the node of the first unverified brick does the work for the whole group.
+Result<Void> HealDaemon::verify_bricks() {
+  if (!work_.heal_policy().is_enabled || group_.up() != group_.all()) return Void{};
+  BrickVerification verification(group_, work_);
+  TRY(const ChildSet unverified, verification.find_unverified());
+  if (unverified.empty() || !is_local(unverified.front())) return Void{};
+  group_.log().info("{} of {} bricks may have lost changes: comparing their recent changes",
+                    unverified.size(), group_.size());
+  const Result<std::size_t> compared = verification.run();
+  if (!compared) return std::unexpected(compared.error());
+  group_.log().info("the bricks are verified; {} objects had changed recently", *compared);
+  wake();
+  return Void{};
 }
 
 void HealDaemon::crawl_when_asked(std::size_t child) {

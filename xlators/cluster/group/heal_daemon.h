@@ -61,7 +61,7 @@ class HealDaemon {
     std::uint64_t crawls = 0, healed = 0, failed = 0, split_brain = 0;
   };
 
-  /// Two fibers for each child.
+  /// Starts two fibers for each child, and one that verifies bricks after an unclean stop.
   void start();
   /// A child came, or somebody asks for a heal.
   void wake();
@@ -85,6 +85,8 @@ class HealDaemon {
   static constexpr std::size_t crawls_kept = 50;
 
   void look_after(std::size_t child);
+  void verify_when_woken();
+  Result<Void> verify_bricks();
   void crawl_when_asked(std::size_t child);
   HealCrawl& begin(std::size_t child, bool is_full);
   void finish(std::size_t child, HealCrawl& crawl);

@@ -2,6 +2,7 @@
 #include "xlators/cluster/replicate/entry.h"
 
 #include "rpc/index_keys.h"
+#include "rpc/recovery_keys.h"
 
 namespace ashlar::replicate {
 
@@ -25,6 +26,8 @@ ChildSet blame_for_new(Group& group, const Iatt& made, ChildSet having, ChildSet
   const Counter counter = counter_for_new(group, made.type());
   Xattrop op{.loc = Loc::of(group.inodes().intern(made)), .dict = group.names().zeros()};
   for (const std::size_t child : lacking) group.names().set_pending(op.dict, child, counter);
+  // The blame on the parent directory is durable, and heal blames again when it creates the object.
+  op.xdata.set_int(recovery_keys::skip_sync, 1);
   Call own;
   return succeeded(group.wind_all(having, own, op));
 }

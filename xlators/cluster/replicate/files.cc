@@ -119,6 +119,7 @@ Result<Flush::Reply> Replicate::fop(Call& call, Flush& op) {
 Result<Fsync::Reply> Replicate::fop(Call& call, Fsync& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr keep = op.fd;
+  TRY_VOID(copies_.distrust_unverified(ChangeType::data, call, keep->inode()));
   if (!locks_.is_shared(*op.fd->inode(), ChangeType::data)) {
     const ChildSet targets = group_.up();
     Answers<Fsync> answers = group_.wind_all(targets, call, op);
@@ -131,6 +132,7 @@ Result<Fsync::Reply> Replicate::fop(Call& call, Fsync& op) {
 
 /// cost  1 round trip. Suspends.
 Result<Fsyncdir::Reply> Replicate::fop(Call& call, Fsyncdir& op) {
+  if (op.fd) TRY_VOID(copies_.distrust_unverified(ChangeType::entry, call, op.fd->inode()));
   return on_open_children(call, op);
 }
 

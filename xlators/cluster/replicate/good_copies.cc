@@ -4,7 +4,9 @@
 #include <algorithm>
 
 #include "core/process.h"
+#include "rpc/recovery_keys.h"
 #include "xlators/cluster/replicate/keys.h"
+#include "xlators/cluster/replicate/unverified.h"
 
 namespace ashlar::replicate {
 
@@ -57,6 +59,12 @@ Readable assess(const SeenByAll& seen, ChildSet arbiters) {
   const ChangeType data = is_dir ? ChangeType::entry : ChangeType::data;
   Readable readable{.data = candidates - accused(witnesses, data),
                     .metadata = candidates - accused(witnesses, ChangeType::metadata)};
+  if (has_unverified(seen)) {
+    readable.has_unverified = true;
+    readable.data -= judge_unverified(seen, readable.data, arbiters, data).distrusted;
+    readable.metadata -=
+        judge_unverified(seen, readable.metadata, arbiters, ChangeType::metadata).distrusted;
+  }
   if (!is_dir) readable.metadata -= with_odd_names(seen, answered(seen));
   // The shorter ones lack what is written just now, or were made a moment ago by heal.
   std::uint64_t size_max = 0;
@@ -70,12 +78,17 @@ Readable assess(const SeenByAll& seen, ChildSet arbiters) {
 
 // --- Learning -----------------------------------------------------------------------------------
 
-void GoodCopies::request(Dict& xdata) const { group_.names().request(xdata); }
+void GoodCopies::request(Dict& xdata) const {
+  group_.names().request(xdata);
+  recovery_keys::request(xdata);
+}
 
 Seen GoodCopies::read(const Lookup::Reply& reply) const {
   return {.stat = reply.stat,
           .witness = Witness::read(group_.names(), reply.xdata),
-          .is_bad = reply.xdata.contains(keys::bad_inode)};
+          .is_bad = reply.xdata.contains(keys::bad_inode),
+          .unverified_since = recovery_keys::unverified_in(reply.xdata),
+          .down = group_.all() - group_.up()};
 }
 
 void GoodCopies::learn(Inode& inode, const SeenByAll& seen, std::uint64_t asked_at) {
@@ -126,6 +139,23 @@ Result<SeenByAll> GoodCopies::look(const Call& caller, const InodePtr& inode, co
   for (const std::size_t child : succeeded(answers)) seen[child] = read(**answers[child]);
   learn(*keep, seen, asked_at);
   return seen;
+}
+
+Result<ChildSet> GoodCopies::distrust_unverified(ChangeType type, const Call& caller,
+                                                 const InodePtr& inode) {
+  const InodePtr keep = inode;
+  if (const InodeState& known = state(*keep); is_known(known) && !known.readable.has_unverified)
+    return ChildSet();
+  const std::uint64_t asked_at = epoch();
+  const Result<SeenByAll> seen = look(caller, keep);
+  // The change itself finds out whether the object is gone or too few children are left.
+  if (!seen || !has_unverified(*seen)) return ChildSet();
+  Readable readable = assess(*seen, group_.arbiters());
+  const bool is_missing = is_blame_missing(group_, *seen);
+  if (is_missing) TRY_VOID(blame_unverified(group_, keep, *seen, BlameSync::at_once));
+  readable.has_unverified = false;
+  learn(*keep, readable, asked_at);
+  return is_missing ? answered(*seen) - readable.of(type) - group_.arbiters() : ChildSet();
 }
 
 bool GoodCopies::is_gone(const Call& caller, const InodePtr& inode) {

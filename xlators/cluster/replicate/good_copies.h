@@ -12,6 +12,9 @@ struct Seen {
   Iatt stat;
   Witness witness;
   bool is_bad = false;  ///< The brick knows that its copy is damaged.
+  /// Set when the brick may have lost changes after this time, see unverified.h.
+  std::optional<std::int64_t> unverified_since;
+  ChildSet down;  ///< The children that could not be asked when this one answered.
 };
 /// By child; empty where there was no answer.
 using SeenByAll = std::vector<std::optional<Seen>>;
@@ -69,6 +72,11 @@ class GoodCopies {
   std::function<bool(ChangeType, const Call&, const InodePtr&)> heal_first;
   /// Asks the children about the inode. cost  1 round trip. Suspends. errors  the children's
   Result<SeenByAll> look(const Call& caller, const InodePtr& inode, const Dict& more = {});
+
+  /// To be called before a change or sync of the object: see blame_unverified(). Returns the children whose
+  /// replicas are not good for `type` when it had to blame some, and the empty set otherwise.
+  /// cost  0 once it is known that no blame is missing. Suspends. errors  as blame_unverified()
+  Result<ChildSet> distrust_unverified(ChangeType type, const Call& caller, const InodePtr& inode);
 
   /// So many children lack it that the others are those that have not heard of its end. Where a removal is under way, that is
   /// awaited. cost  1 round trip; up to 200 ms while some lack it. Suspends.

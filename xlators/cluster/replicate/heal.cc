@@ -3,6 +3,8 @@
 
 #include <set>
 
+#include "xlators/cluster/replicate/unverified.h"
+
 namespace ashlar::replicate {
 
 // --- Locks --------------------------------------------------------------------------------------
@@ -48,8 +50,26 @@ void Healer::unlock_all(BrickLock& lock, ChildSet present) {
 
 // --- Looking ------------------------------------------------------------------------------------
 
-/// cost  1 round trip. Suspends.
+/// Heal decides by blame alone, so replicas on unverified bricks are blamed first. Where that fails,
+/// the result is incomplete and heal waits. cost  1 round trip; 3 more to blame. Suspends.
 Healer::Inspection Healer::look(Call& call, const Loc& loc, const Dict& more, ChildSet present) {
+  Inspection found = look_once(call, loc, more, present);
+  if (loc.is_named() || call.pid == pids::heal_info || !is_blame_missing(group_, found.seen))
+    return found;
+  const Result<Void> blamed = blame_unverified(group_, loc.inode, found.seen, BlameSync::at_once);
+  if (blamed) return look_once(call, loc, more, present);
+  for (const std::size_t child : answered(found.seen)) {
+    if (!found.seen[child]->unverified_since) continue;
+    found.answers[child].emplace(std::unexpected(blamed.error()));
+    found.seen[child].reset();
+    found.witnesses[child].reset();
+  }
+  return found;
+}
+
+/// cost  1 round trip. Suspends.
+Healer::Inspection Healer::look_once(Call& call, const Loc& loc, const Dict& more,
+                                     ChildSet present) {
   Lookup op{.loc = loc, .xdata = more};
   copies_.request(op.xdata);
   Inspection found{.present = present,

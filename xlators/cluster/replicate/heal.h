@@ -75,6 +75,7 @@ class Healer final : public HealWork {
                                const std::string& entry) override {
     return heal_name(call, directory, entry);
   }
+  Result<Void> verify_object(const Call& caller, const InodePtr& inode) override;
   Xattrop zeros(const InodePtr& inode) const override;
   Result<std::size_t> clean_up(Call& call) override { return anonymous_.clean(call); }
 
@@ -100,6 +101,7 @@ class Healer final : public HealWork {
   ChildSet present(const HealRequest& request) const;
   bool lock_all(BrickLock& lock, ChildSet present, bool breaks_ties);
   void unlock_all(BrickLock& lock, ChildSet present);
+  Inspection look_once(Call& call, const Loc& loc, const Dict& more, ChildSet present);
   Inspection look(Call& call, const Loc& loc, const Dict& more, ChildSet present);
   std::optional<Direction> direction(const Inspection& found, ChangeType type) const;
   ChildSet believable(ChildSet torn, const Witnesses& witnesses, ChangeType type) const;

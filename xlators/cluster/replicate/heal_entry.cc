@@ -84,7 +84,7 @@ std::optional<Healer::EntryPlan> Healer::plan_entries(Call& call, const InodePtr
   plan.newest = right.front();
   for (const std::size_t child : right)
     if (found.seen[child]->stat.mtime > found.seen[plan.newest]->stat.mtime) plan.newest = child;
-  const bool asks_for_all = !(accused(plan.before, ChangeType::data) & present).empty();
+  const bool asks_for_all = is_due(plan.before, ChangeType::data, present);
   if (!asks_for_all && !is_due(plan.before, ChangeType::entry, present)) {
     outcome = Healed::clean;
     return std::nullopt;

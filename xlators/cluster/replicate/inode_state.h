@@ -23,6 +23,8 @@ struct Sharing {
 /// Which children are good, by what they said of each other. source  `spec/cluster.md` §3.5
 struct Readable {
   ChildSet data, metadata;
+  /// An unverified brick answered, and may have to be blamed before the next change.
+  bool has_unverified = false;
   ChildSet of(ChangeType type) const { return type == ChangeType::metadata ? metadata : data; }
   friend bool operator==(const Readable&, const Readable&) = default;
 };

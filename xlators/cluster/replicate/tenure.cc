@@ -183,7 +183,7 @@ void Tenure::learn(const Answers<Xattrop>& answers, std::uint32_t own_marks) {
     witnesses[child] = Witness::read(group_.names(), (*answers[child])->dict);
     if (witnesses[child]->dirty[type()] > own_marks) has_found_doubt_ = true;
   }
-  good_ = members() - accused(witnesses, type());
+  good_ = members() - accused(witnesses, type()) - distrusted_;
   owes_since_before_ = owes_since_before_ || has_pending(witnesses, type());
 }
 
@@ -241,6 +241,11 @@ void Tenure::exclude(ChildSet children) {
   if (children.empty()) return;
   failed_ |= children;
   close();
+}
+
+void Tenure::distrust(ChildSet children) {
+  distrusted_ |= children;
+  if (good_) *good_ -= children;
 }
 
 Result<Void> Tenure::fail(ChildSet children) {

@@ -79,6 +79,9 @@ class Tenure {
   Result<Void> fail(ChildSet children);
   /// As fail(), but whoever looks after another inode blames them there.
   void exclude(ChildSet children);
+  /// These children were blamed after the counters were read with the lock. They take part in
+  /// changes, but their copies are not good.
+  void distrust(ChildSet children);
   /// Nobody knows which children have the change: the mark stays, and is made if there is none.
   /// cost  0 or 1 round trip. Suspends.
   void leave_in_doubt();
@@ -157,6 +160,7 @@ class Tenure {
   ChildSet absent_;  // of these, those blamed before any change, as they took no part
   std::vector<std::string> names_;  // in the bricks' index of changed names
   std::optional<ChildSet> good_;
+  ChildSet distrusted_;
   bool owes_since_before_ = false;  // a counter blamed somebody when this tenure looked first
   bool has_found_doubt_ = false;
   bool has_changes_ = false;

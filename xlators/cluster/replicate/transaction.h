@@ -128,6 +128,8 @@ class Transaction {
     agree_on_members();
     for (auto& share : shares_)
       if (share.has_marks) {
+        TRY(const ChildSet stale, copies_.distrust_unverified(type, call_, share.tenure->inode()));
+        share.tenure->distrust(stale);
         TRY(share.has_noted_names, share.tenure->prepare(share.index_names));
       }
     agree_on_members();

@@ -1,8 +1,11 @@
 // features/index: what xattrops mean for the index, counts, life.
 #include "index.h"
 
+#include <fcntl.h>
+
 #include <algorithm>
 
+#include "rpc/disperse_keys.h"
 #include "rpc/index_keys.h"
 
 namespace ashlar {
@@ -60,7 +63,16 @@ Result<Void> Index::init() {
   TRY_VOID(take_over_marks());
   TRY_VOID(recount(pending_place));
   if (!dirty_.empty()) TRY_VOID(recount(dirty_place));
-  return Void{};
+  if (options_.checkpoint_interval.count <= 0) return Void{};
+  return recovery_.start(
+      {.directory = options_.base,
+       .checkpoint_interval = std::chrono::seconds(options_.checkpoint_interval.count),
+       .mount = options_.mount_id},
+      nursery_);
+}
+
+void Index::fini() {
+  if (recovery_.is_started() && options_.records_clean_stop) recovery_.stop();
 }
 
 /// What was marked when the last process ended gets the entries that it lacks.
@@ -88,6 +100,10 @@ Result<Void> Index::reconfigure(const OptionMap& map) {
   if (fresh.base != options_.base)
     return raise(Errno::inval,
                  "option index-base cannot change while the brick runs; restart the brick");
+  if (fresh.checkpoint_interval.count != options_.checkpoint_interval.count)
+    return raise(
+        Errno::inval,
+        "option checkpoint-interval cannot change while the brick runs; restart the brick");
   apply(fresh);
   return make_directories();
 }
@@ -106,7 +122,9 @@ Result<Void> Index::make_directories() {
 
 // --- xattrop ------------------------------------------------------------------------------------
 
-Result<Xattrop::Reply> Index::fop(Call& call, Xattrop& op) { return track(call, op, op.loc.inode); }
+Result<Xattrop::Reply> Index::fop(Call& call, Xattrop& op) {
+  return with_recovery_state(op, [&] { return track(call, op, op.loc.inode); });
+}
 
 /// A new file has no entries: nobody need look for one to remove. It may be made with a mark, which needs no entry as
 /// long as its maker has it locked: features/locks asks for one when the maker goes. cost  none
@@ -145,7 +163,8 @@ bool Index::note_half_made(const Call& caller, const Gfid& gfid) {
 }
 
 Result<Fxattrop::Reply> Index::fop(Call& call, Fxattrop& op) {
-  return track(call, op, op.fd ? op.fd->inode() : InodePtr());
+  return with_recovery_state(op,
+                             [&] { return track(call, op, op.fd ? op.fd->inode() : InodePtr()); });
 }
 
 Index::Plan Index::plan_of(XattropFlags flags, const Dict& operands, const Dict& xdata) const {
@@ -167,7 +186,7 @@ Index::Plan Index::plan_of(XattropFlags flags, const Dict& operands, const Dict&
   return plan;
 }
 
-/// cost  for an entry that comes or goes 1 syscall each, else none
+/// cost  for an entry that comes or goes 1 syscall each, else none; 1 fsync when a blame begins
 template <class F>
 Result<DictReply> Index::track(Call& call, F& op, const InodePtr& inode) {
   const Plan plan = plan_of(op.flags, op.dict, op.xdata);
@@ -177,9 +196,46 @@ Result<DictReply> Index::track(Call& call, F& op, const InodePtr& inode) {
   IndexedInode& state = state_of(*keep);
   std::lock_guard lock(state.mutex);
   TRY_VOID(prepare(plan, keep->gfid(), state));
+  const bool may_sync = !op.xdata.erase(recovery_keys::skip_sync) && recovery_.is_started() &&
+                        op.flags == XattropFlags::add32 && plan.is_raised[pending_place];
+  const Dict operands = may_sync ? op.dict : Dict();
   Result<DictReply> reply = next(call, op);
-  if (reply) settle(plan, keep->gfid(), state, reply->dict);
+  if (!reply) return reply;
+  settle(plan, keep->gfid(), state, reply->dict);
+  // If a power loss erased the blame, the replica that is behind would pass for a good one.
+  if (begins_blame(operands, reply->dict)) TRY_VOID(sync_object(keep));
   return reply;
+}
+
+bool Index::begins_blame(const Dict& operands, const Dict& results) const {
+  constexpr std::size_t word_bytes = 4;
+  for (const auto& [key, operand] : operands) {
+    if (!pending_.includes(key.text())) continue;
+    const std::string added = on_disk(operand);
+    const std::string_view sum = results.get_bytes(key.text()).value_or(std::string_view());
+    for (std::size_t at = 0; at + word_bytes <= std::min(added.size(), sum.size());
+         at += word_bytes) {
+      const std::string_view word = sum.substr(at, word_bytes);
+      const bool was_zero = added.compare(at, word_bytes, word) == 0;
+      if (was_zero && word.find_first_not_of('\0') != word.npos) return true;
+    }
+  }
+  return false;
+}
+
+/// Symbolic links, devices and pipes cannot be synced on their own. Suspends.
+Result<Void> Index::sync_object(const InodePtr& inode) {
+  Call call{.pid = pids::self_heal};
+  if (inode->is_dir()) {
+    Fsyncdir sync{.fd = Fd::anonymous(inode, O_RDONLY | O_DIRECTORY)};
+    TRY_VOID(next(call, sync));
+  } else if (inode->type() == S_IFREG) {
+    Fsync sync{.fd = Fd::anonymous(inode, O_RDONLY)};
+    TRY_VOID(next(call, sync));
+  } else {
+    TRY_VOID(recovery_.checkpoint());
+  }
+  return Void{};
 }
 
 Result<Void> Index::prepare(const Plan& plan, const Gfid& gfid, IndexedInode& state) {
@@ -280,6 +336,7 @@ Result<bool> Index::link(const IndexPlace& place) {
 Result<Fstat::Reply> Index::fop(Call& call, Fstat& op) { return next_with_link_count(call, op); }
 
 Result<Getxattr::Reply> Index::fop(Call& call, Getxattr& op) {
+  if (Recovery::is_query(op.name_)) return recovery_.answer(call, op);
   if (!op.name_.starts_with(own_prefix)) return next(call, op);
   Getxattr::Reply reply;
   for (std::size_t i = 0; i < index_kinds; ++i)
@@ -289,10 +346,26 @@ Result<Getxattr::Reply> Index::fop(Call& call, Getxattr& op) {
   const bool is_pending = op.name_ == keys::xattrop_index_count.text;
   if (is_pending || op.name_ == dirty_count.text) {
     TRY(const std::uint64_t count, recount(is_pending ? pending_place : dirty_place));
-    reply.dict.set_uint(is_pending ? keys::xattrop_index_count : dirty_count, count);
+    // An unverified brick counts as one entry, so that monitoring does not report it clean.
+    const bool is_unverified = is_pending && recovery_.unverified_since();
+    reply.dict.set_uint(is_pending ? keys::xattrop_index_count : dirty_count,
+                        count + (is_unverified ? 1 : 0));
   }
   if (reply.dict.empty()) return next(call, op);
   return reply;
+}
+
+/// storage/posix records the token with a fragment, to tell writes after a loss from those before.
+Result<Write::Reply> Index::fop(Call& call, Write& op) {
+  if (recovery_.unverified_since() && op.xdata.contains(disperse_keys::write_step))
+    op.xdata.set_int(recovery_keys::token, recovery_.token());
+  return next(call, op);
+}
+
+Result<Setxattr::Reply> Index::fop(Call& call, Setxattr& op) {
+  if (!recovery_.is_started() || !Recovery::is_command(op.dict)) return next(call, op);
+  TRY_VOID(recovery_.obey(call, op.dict));
+  return Setxattr::Reply{};
 }
 
 Result<std::uint64_t> Index::recount(std::size_t kind) {
@@ -309,6 +382,7 @@ void Index::dump(StateDump& out) const {
   out.value("index-base", store_.base());
   out.value("xattrop-pending-count", counts_[pending_place]);
   out.value("xattrop-dirty-count", counts_[dirty_place]);
+  out.value("unverified", recovery_.unverified_since() ? 1 : 0);
 }
 
 }  // namespace ashlar

@@ -6,6 +6,8 @@
 #include "core/xlator.h"
 #include "held_marks.h"
 #include "index_store.h"
+#include "recovery.h"
+#include "rpc/recovery_keys.h"
 #include "watchlist.h"
 
 namespace ashlar {
@@ -35,11 +37,16 @@ struct IndexedInode final : Slot {
 ///          object has an entry in the index, whatever crashes. An entry may stay that is not
 ///          needed any more; heal removes it. A file that is made with a mark gets its entry when
 ///          its maker, or this process, goes. Fops that touch no watched xattr pass untouched.
+///          The blame of a replica is on the disk before it is acknowledged. A brick that may have
+///          lost changes reports that until it is verified, see Recovery.
 /// source   `spec/brick.md` §18.6
 class Index final : public Xlator {
  public:
   struct Options {
     std::string base, watched64 = "trusted.ec.dirty", watched_dirty, watched_pending;
+    Seconds checkpoint_interval{60};
+    std::string mount_id;
+    bool records_clean_stop = true;
     static constexpr auto keys = std::tuple{
         key("index-base", &Options::base, "Directory of the index"),
         key("xattrop64-watchlist", &Options::watched64,
@@ -48,6 +55,12 @@ class Index final : public Xlator {
             "Prefixes of xattrs that mean an operation under way"),
         key("xattrop-pending-watchlist", &Options::watched_pending,
             "Prefixes of xattrs that mean pending heal"),
+        key("checkpoint-interval", &Options::checkpoint_interval,
+            "Time between syncs of the file system; 0 turns off recovery from power loss"),
+        key("mount-id", &Options::mount_id,
+            "For tests: a word that replaces the kernel's identity of the mount"),
+        key("record-clean-stop", &Options::records_clean_stop,
+            "For tests: off makes every stop look as if the process had been killed"),
     };
   };
   Index(Setup setup, const Options& options);
@@ -58,6 +71,8 @@ class Index final : public Xlator {
   Result<Fxattrop::Reply> fop(Call& call, Fxattrop& op) override;
   Result<Fstat::Reply> fop(Call& call, Fstat& op) override;
   Result<Getxattr::Reply> fop(Call& call, Getxattr& op) override;
+  Result<Write::Reply> fop(Call& call, Write& op) override;
+  Result<Setxattr::Reply> fop(Call& call, Setxattr& op) override;
   // virtual_directories.cc
   Result<Lookup::Reply> fop(Call& call, Lookup& op) override;
   Result<Opendir::Reply> fop(Call& call, Opendir& op) override;
@@ -67,6 +82,7 @@ class Index final : public Xlator {
   Result<Rmdir::Reply> fop(Call& call, Rmdir& op) override;
 
   Result<Void> init() override;
+  void fini() override;
   Result<Void> reconfigure(const OptionMap& map) override;
   void dump(StateDump& out) const override;
 
@@ -92,6 +108,23 @@ class Index final : public Xlator {
   Plan plan_of(XattropFlags flags, const Dict& operands, const Dict& xdata) const;
   template <class F>
   Result<DictReply> track(Call& call, F& op, const InodePtr& inode);
+  /// Whether the xattrop took a counter that blames a replica from zero.
+  bool begins_blame(const Dict& operands, const Dict& results) const;
+  Result<Void> sync_object(const InodePtr& inode);
+  /// Sends the fop down by `send`, and adds recovery_keys::unverified_since where it is asked for.
+  template <class F, class Send>
+  Result<typename F::Reply> with_recovery_state(F& op, Send send) {
+    const bool is_asked = op.xdata.erase(recovery_keys::unverified_since);
+    // The state is read before the fop too: the fop may miss the blame that replaces this state.
+    std::optional<std::int64_t> since = recovery_.unverified_since();
+    Result<typename F::Reply> reply = send();
+    if (!since) since = recovery_.unverified_since();
+    if (!is_asked || !since) return reply;
+    Dict& xdata = reply ? reply->xdata : reply.error().xdata;
+    xdata.set_int(recovery_keys::unverified_since, *since);
+    xdata.set_int(recovery_keys::token, recovery_.token());
+    return reply;
+  }
   /// All that must be in the index before the fop. Suspends.
   Result<Void> prepare(const Plan& plan, const Gfid& gfid, IndexedInode& state);
   /// What follows from its results. Suspends.
@@ -113,7 +146,7 @@ class Index final : public Xlator {
     op.xdata.erase(keys::link_count);
     Result<typename F::Reply> reply = next(call, op);
     Dict& xdata = reply ? reply->xdata : reply.error().xdata;
-    xdata.set_int(keys::link_count, counts_.front() > 0 ? 1 : 0);
+    xdata.set_int(keys::link_count, counts_.front() > 0 || recovery_.unverified_since() ? 1 : 0);
     return reply;
   }
   /// Counts on disk, which mends the count in memory should somebody else have changed the index.
@@ -134,6 +167,7 @@ class Index final : public Xlator {
   Watchlist pending_, dirty_;
   IndexStore store_;
   HeldMarks held_;
+  Recovery recovery_{lane(), log_};
   std::array<Gfid, index_kinds> tokens_;  ///< Of the base files.
   std::array<Gfid, index_kinds> gfids_;   ///< Of the virtual directories, while this brick runs.
   std::array<VirtualDirectory, index_kinds> tops_;

@@ -15,6 +15,8 @@ constexpr std::uint64_t entry_bytes = 208;
 Errno outcome_of(int result) { return result == 0 ? Errno::ok : last_errno(); }
 
 Errno make_directory(const std::string& path) {
+  // On a frozen file system mkdir blocks even if the directory exists.
+  if (::access(path.c_str(), F_OK) == 0) return Errno::ok;
   const Errno made = outcome_of(::mkdir(path.c_str(), directory_mode));
   return made == Errno::exist ? Errno::ok : made;
 }

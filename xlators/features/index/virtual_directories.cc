@@ -69,7 +69,7 @@ Result<Lookup::Reply> Index::fop(Call& call, Lookup& op) {
   if (!op.loc.parent)
     if (const VirtualDirectory* shown = virtual_of(op.loc.inode))
       return lookup_directory(*shown, op);
-  return next_with_link_count(call, op);
+  return with_recovery_state(op, [&] { return next_with_link_count(call, op); });
 }
 
 Result<Lookup::Reply> Index::lookup_directory(const VirtualDirectory& shown, Lookup& op) {

@@ -90,6 +90,8 @@ class SimGroup {
     spec.push_back({"/brick",
                     "features/index",
                     {{"index-base", path + "/.glusterfs/indices"},
+                     {"mount-id", "boot-" + std::to_string(one.boots)},
+                     {"record-clean-stop", "off"},
                      {"xattrop-dirty-watchlist", "trusted.afr.dirty"},
                      {"xattrop-pending-watchlist", "trusted.afr.vol-"}},
                     {"locks"}});
@@ -110,6 +112,11 @@ class SimGroup {
     network.cut(host(brick));
     std::unique_ptr<Graph> graph = std::move(bricks_[brick]->graph);
     if (graph) graph->stop();
+  }
+  /// As stop(), but the brick starts unverified. The test removes what the brick is to lose.
+  void cut_power(std::size_t brick) {
+    stop(brick);
+    ++bricks_[brick]->boots;
   }
   void stop_all() {
     for (std::size_t brick = 0; brick < size(); ++brick) stop(brick);
@@ -155,6 +162,7 @@ class SimGroup {
   struct Brick {
     TemporaryBrick directory;
     std::unique_ptr<Graph> graph;
+    std::size_t boots = 0;
   };
 
   SimLane& lane_;

@@ -28,6 +28,7 @@ class IndexTest : public XlatorTest {
     ASSERT_NE(::mkdtemp(base.data()), nullptr);
     index_base = base + "/indices";
     options = {{"index-base", index_base},
+               {"checkpoint-interval", "0"},
                {"xattrop-dirty-watchlist", "trusted.afr.dirty"},
                {"xattrop-pending-watchlist", "trusted.afr.v-"}};
   }

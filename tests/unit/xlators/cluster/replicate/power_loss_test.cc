@@ -1,0 +1,174 @@
+// Replicas on bricks that lost unsynced changes, with no blame to show it.
+#include "tests/unit/xlators/cluster/replicate/heal_test.h"
+
+namespace ashlar {
+namespace {
+
+class PowerLossTest : public GroupTest {
+ public:
+  /// Runs `body` with a client, after the file "f" was written with the content "new content".
+  void with_file(SimGroup::Plan plan, const std::function<void(SimGroup&, GroupClient&)>& body) {
+    plan.has_times = true;
+    plan.options["granular-entry-heal"] = "on";
+    REQUIRE_BRICKS(simulate(1, std::move(plan), [&](SimGroup& group) {
+      auto graph = group.start_client();
+      GroupClient client(*graph, 1);
+      settle();
+      make_file(client, "f", "new content");
+      settle();
+      body(group, client);
+      graph->stop();
+    }));
+  }
+  /// The brick loses power, and comes back with `content` in its replica of "f".
+  static void lose_content(SimGroup& group, std::size_t brick, const char* content) {
+    group.cut_power(brick);
+    std::ofstream(group.path(brick) + "/f") << content;
+    group.start(brick);
+  }
+  /// The brick loses power, and comes back without "f".
+  static void lose_name(SimGroup& group, std::size_t brick) {
+    group.cut_power(brick);
+    std::filesystem::remove(handle_of(group, brick));
+    std::filesystem::remove(group.path(brick) + "/f");
+    group.start(brick);
+  }
+  static std::string handle_of(SimGroup& group, std::size_t brick) {
+    Gfid gfid;
+    EXPECT_EQ(
+        ::lgetxattr((group.path(brick) + "/f").c_str(), "trusted.gfid", gfid.bytes.data(), 16), 16);
+    const std::string text = gfid.text();
+    return fmt::format("{}/.glusterfs/{}/{}/{}", group.path(brick), text.substr(0, 2),
+                       text.substr(2, 2), text);
+  }
+  static void expect_healed_to(SimGroup& group, const std::string& content) {
+    auto daemon = start_daemon(group);
+    this_fiber::sleep_for(std::chrono::seconds(30));
+    daemon->stop();
+    expect_equal_and_clean(group);
+    std::ifstream file(group.path(0) + "/f");
+    EXPECT_EQ(std::string(std::istreambuf_iterator<char>(file), {}), content);
+  }
+};
+
+TEST_F(PowerLossTest, ReadsAvoidTheUnverifiedReplicaAndTheDaemonRepairsIt) {
+  for (const SimGroup::Plan& plan : {SimGroup::Plan{}, {.bricks = 2}, {.has_arbiter = true}})
+    for (const char* stale : {"", "old content", "old and longer content"})
+      with_file(plan, [&](SimGroup& group, GroupClient&) {
+        lose_content(group, 0, stale);
+        auto graph = group.start_client({{"read-subvolume-index", "0"}});
+        GroupClient reader(*graph, 2);
+        settle();
+        EXPECT_EQ(reader.content("f").value_or("error"), "new content");
+        graph->stop();
+        expect_healed_to(group, "new content");
+      });
+}
+
+TEST_F(PowerLossTest, TheDaemonRestoresALostName) {
+  with_file({}, [](SimGroup& group, GroupClient&) {
+    lose_name(group, 0);
+    expect_healed_to(group, "new content");
+  });
+}
+
+TEST_F(PowerLossTest, TheDaemonRepairsAFileThatLostItsHandleAndItsContent) {
+  with_file({}, [](SimGroup& group, GroupClient&) {
+    std::filesystem::remove(handle_of(group, 0));
+    lose_content(group, 0, "old content");
+    expect_healed_to(group, "new content");
+  });
+}
+
+TEST_F(PowerLossTest, ARemovalThatOneBrickLostStaysARemoval) {
+  with_file({}, [](SimGroup& group, GroupClient& client) {
+    make_file(client, "gone", "content");
+    settle();
+    const std::string kept = group.path(0) + "/.glusterfs/kept";
+    std::filesystem::create_hard_link(group.path(0) + "/gone", kept);
+    ASSERT_TRUE(client.send(Unlink{.loc = Loc::of(client.root(), "gone")}));
+    settle();
+    group.cut_power(0);
+    std::filesystem::rename(kept, group.path(0) + "/gone");
+    group.start(0);
+    settle();
+    EXPECT_EQ(client.list(client.root()).value(), std::vector<std::string>{"f"});
+    EXPECT_EQ(client.lookup("gone").error(), Errno::noent);
+    expect_healed_to(group, "new content");
+  });
+}
+
+TEST_F(PowerLossTest, AnUnverifiedReplicaIsNotServedAlone) {
+  with_file({.bricks = 2}, [](SimGroup& group, GroupClient& client) {
+    const FdPtr fd = open_file(client, "f");
+    lose_content(group, 0, "");
+    group.stop(1);
+    settle();
+    EXPECT_FALSE(client.content("f"));
+    EXPECT_FALSE(client.read(fd));
+    EXPECT_EQ(client.write(fd, 0, "N").error(), Errno::notconn);
+    group.start(1);
+    settle();
+    EXPECT_EQ(client.content("f").value_or("error"), "new content");
+    expect_healed_to(group, "new content");
+  });
+}
+
+TEST_F(PowerLossTest, AWriteBlamesTheUnverifiedReplicaSoThatASecondPowerLossCannotReviveIt) {
+  with_file({}, [](SimGroup& group, GroupClient& client) {
+    lose_content(group, 0, "old and longer content");
+    settle();
+    ASSERT_TRUE(client.write(open_file(client, "f"), 0, "N"));
+    settle();
+    for (const std::size_t brick : {1U, 2U}) lose_content(group, brick, "New content");
+    expect_healed_to(group, "New content");
+  });
+}
+
+TEST_F(PowerLossTest, AfterAllBricksLostPowerTheMostCompleteReplicaWins) {
+  with_file({}, [](SimGroup& group, GroupClient& client) {
+    lose_content(group, 0, "");
+    lose_content(group, 1, "new content");
+    lose_content(group, 2, "new");
+    settle();
+    EXPECT_EQ(client.content("f").value_or("error"), "new content");
+    expect_healed_to(group, "new content");
+  });
+}
+
+TEST_F(PowerLossTest, AfterAllBricksLostPowerAFileThatOnlyOneKeptSurvives) {
+  with_file({}, [](SimGroup& group, GroupClient&) {
+    lose_name(group, 0);
+    lose_name(group, 1);
+    lose_content(group, 2, "new content");
+    expect_healed_to(group, "new content");
+  });
+}
+
+TEST_F(PowerLossTest, TwoUnverifiedBricksServeTheVolumeWhenTheThirdDoesNotReturn) {
+  with_file({}, [](SimGroup& group, GroupClient& client) {
+    lose_content(group, 0, "");
+    lose_content(group, 1, "new content");
+    group.cut_power(2);
+    settle();
+    EXPECT_EQ(client.content("f").value_or("error"), "new content");
+    ASSERT_TRUE(client.write(open_file(client, "f"), 0, "N"));
+    make_file(client, "another", "content");
+    settle();
+    group.start(2);
+    expect_healed_to(group, "New content");
+  });
+}
+
+TEST_F(PowerLossTest, AVerifiedBrickIsTrustedAgain) {
+  with_file({.bricks = 2}, [](SimGroup& group, GroupClient& client) {
+    lose_content(group, 0, "");
+    expect_healed_to(group, "new content");
+    group.stop(1);
+    settle();
+    EXPECT_EQ(client.content("f").value_or("error"), "new content");
+  });
+}
+
+}  // namespace
+}  // namespace ashlar

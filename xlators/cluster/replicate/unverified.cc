@@ -1,0 +1,131 @@
+#include "xlators/cluster/replicate/unverified.h"
+
+#include "rpc/recovery_keys.h"
+#include "xlators/cluster/replicate/entry.h"
+
+namespace ashlar::replicate {
+namespace {
+
+ChildSet unverified_among(const SeenByAll& seen) {
+  ChildSet children;
+  for (const std::size_t child : answered(seen))
+    if (seen[child]->unverified_since) children.add(child);
+  return children;
+}
+
+std::size_t best_unverified(const SeenByAll& seen, ChildSet rivals, ChangeType type) {
+  const auto rank = [&](std::size_t child) {
+    const Iatt& stat = seen[child]->stat;
+    return std::tuple(type == ChangeType::data ? stat.size : 0, stat.ctime,
+                      *seen[child]->unverified_since);
+  };
+  std::size_t best = rivals.front();
+  for (const std::size_t child : rivals)
+    if (rank(child) > rank(best)) best = child;
+  return best;
+}
+
+/// The counters that the bricks must get.
+struct MissingBlame {
+  std::array<Counter, children_max> pending{};
+  ChildSet blamed;  ///< Those with a counter in `pending` that is not zero.
+  ChildSet merged;  ///< Those that get the dirty mark of a directory whose names are merged.
+  bool must_wait = false;
+};
+
+/// The replicas that heal could take as its source. Where all are blamed, it may still find some.
+ChildSet possible_sources(const Group& group, const Witnesses& witnesses, ChangeType type) {
+  const ChildSet unblamed = present_in(witnesses) - accused(witnesses, type);
+  if (!(unblamed - group.arbiters()).empty()) return unblamed;
+  const std::optional<Direction> direction = direction_of(group, witnesses, type);
+  return direction ? direction->sources : unblamed;
+}
+
+void add_missing_blame(MissingBlame& missing, const Group& group, const SeenByAll& seen,
+                       ChangeType type) {
+  const Witnesses witnesses = witnesses_of(seen);
+  const ChildSet sources = possible_sources(group, witnesses, type);
+  const Judgement judgement = judge_unverified(seen, sources, group.arbiters(), type);
+  missing.must_wait = missing.must_wait || judgement.must_wait;
+  const auto blame = [&](ChildSet children, ChangeType word) {
+    for (const std::size_t child : children) missing.pending[child][word] = 1;
+    missing.blamed |= children;
+  };
+  blame(judgement.distrusted, type);
+  if (type != ChangeType::entry) return;
+  // On a directory the data word asks heal to compare all names, not only those in the index of
+  // changed names. An unverified brick may have lost other names, and entries of that index.
+  if (group.options().granular_entry_heal && !sources.empty())
+    blame((unverified_among(seen) - judgement.merged) - accused(witnesses, ChangeType::data),
+          ChangeType::data);
+  if (!has_dirty(witnesses, ChangeType::data)) missing.merged = judgement.merged;
+}
+
+MissingBlame find_missing_blame(const Group& group, const SeenByAll& seen) {
+  MissingBlame missing;
+  if (!has_unverified(seen)) return missing;
+  const Iatt& stat = seen[answered(seen).front()]->stat;
+  add_missing_blame(missing, group, seen, ChangeType::metadata);
+  if (stat.is_regular()) add_missing_blame(missing, group, seen, ChangeType::data);
+  if (stat.is_dir()) add_missing_blame(missing, group, seen, ChangeType::entry);
+  return missing;
+}
+
+}  // namespace
+
+bool has_unverified(const SeenByAll& seen) { return !unverified_among(seen).empty(); }
+
+Judgement judge_unverified(const SeenByAll& seen, ChildSet candidates, ChildSet arbiters,
+                           ChangeType type) {
+  if (type == ChangeType::data) candidates -= arbiters;
+  const ChildSet unverified = candidates & unverified_among(seen);
+  // An arbiter never decides against the replicas with data: its names may lead to no data.
+  const ChildSet rivals = candidates - arbiters;
+  if (unverified.empty() || rivals.empty()) return {};
+  if (!unverified.contains(rivals)) return {.distrusted = unverified};
+  if (rivals.size() == 1) {
+    const ChildSet down = seen[rivals.front()]->down - arbiters;
+    if (!(down - accused(witnesses_of(seen), type)).empty())
+      return {.distrusted = candidates, .must_wait = true};
+  }
+  if (type == ChangeType::entry) return {.merged = candidates};
+  return {.distrusted = candidates - ChildSet::of(best_unverified(seen, rivals, type))};
+}
+
+bool is_blame_missing(const Group& group, const SeenByAll& seen) {
+  const MissingBlame missing = find_missing_blame(group, seen);
+  return missing.must_wait || !missing.blamed.empty() || !missing.merged.empty();
+}
+
+Result<Void> blame_unverified(Group& group, const InodePtr& inode, const SeenByAll& seen,
+                              BlameSync sync) {
+  const MissingBlame missing = find_missing_blame(group, seen);
+  if (missing.must_wait)
+    return group.raise(Errno::notconn,
+                       "the only replica that is up is on a brick that stopped uncleanly; start "
+                       "or replace the bricks that are down");
+  // Counters of zero change nothing, but make a brick restore a lost entry of its index.
+  Xattrop op{.loc = Loc::of(inode), .dict = group.names().zeros(), .xdata = keeping_notes(*inode)};
+  for (const std::size_t child : missing.blamed)
+    group.names().set_pending(op.dict, child, missing.pending[child]);
+  if (sync == BlameSync::with_next_checkpoint) op.xdata.set_int(recovery_keys::skip_sync, 1);
+  Counter dirty;
+  dirty[ChangeType::entry] = dirty[ChangeType::data] = 1;
+  Xattrop merging = op;
+  group.names().set_dirty(merging.dict, dirty);
+  Shield shield;
+  Call call{.pid = pids::self_heal};
+  // The distrusted replicas blame themselves too, for clients that later reach no other brick. They
+  // do so last: heal can choose a replica as its source that only blames itself.
+  const ChildSet present = answered(seen);
+  for (const ChildSet children : {present - missing.blamed, present & missing.blamed}) {
+    const Answers<Xattrop> answers = group.ask_all<Xattrop>(children, [&](std::size_t child) {
+      return group.wind(child, call, missing.merged.contains(child) ? merging : op);
+    });
+    if ((succeeded(answers) | without_object(answers)) != children)
+      return std::unexpected(telling_error(answers));
+  }
+  return Void{};
+}
+
+}  // namespace ashlar::replicate

@@ -1,0 +1,42 @@
+// The replicas on bricks that may have lost changes without any blame to show it, as after a power
+// loss (rpc/recovery_keys.h). Readers avoid such replicas by judge_unverified(). Before a client or
+// heal changes an object, blame_unverified() records that judgement as ordinary blame, so that
+// transactions and heal need no rules of their own for it.
+#pragma once
+
+#include "xlators/cluster/replicate/good_copies.h"
+
+namespace ashlar::replicate {
+
+/// What becomes of the replicas that no blame excludes.
+struct Judgement {
+  /// Replicas that must not be used, because a better one is there or may be on a brick that is down.
+  ChildSet distrusted;
+  /// Directories whose names must be merged, because none of them is better than the others.
+  ChildSet merged;
+  /// The only candidate is unverified, and a brick that may know better is down.
+  bool must_wait = false;
+};
+
+/// A verified replica beats every unverified one. If all are unverified, each of them has everything
+/// that was synced, and the rule is to keep as much of the rest as possible: the largest file, the
+/// latest attributes, and the names of all directories. All clients reach the same judgement.
+Judgement judge_unverified(const SeenByAll& seen, ChildSet candidates, ChildSet arbiters,
+                           ChangeType type);
+
+/// Whether any of the bricks that answered is unverified.
+bool has_unverified(const SeenByAll& seen);
+/// Whether blame_unverified() would change anything.
+bool is_blame_missing(const Group& group, const SeenByAll& seen);
+
+/// When the blame reaches the disks.
+enum class BlameSync : std::uint8_t { at_once, with_next_checkpoint };
+
+/// Blames the distrusted replicas of the object, and asks for a full comparison of directories that
+/// must be merged. No lock is needed: blame only grows here, and it precedes every change.
+/// cost  up to 2 round trips. Suspends.
+/// errors  notconn: see Judgement::must_wait · a child's
+Result<Void> blame_unverified(Group& group, const InodePtr& inode, const SeenByAll& seen,
+                              BlameSync sync);
+
+}  // namespace ashlar::replicate

@@ -1,0 +1,34 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/gfid.h"
+#include "core/result.h"
+
+namespace ashlar {
+
+/// A search through the gfid handles of a brick for objects that changed recently.
+struct ChangeScan {
+  std::string handles;       ///< The brick's directory .glusterfs.
+  std::int64_t since_s = 0;  ///< The oldest ctime of interest, as the file system keeps it.
+  /// The first two bytes of the gfids to begin with, as one number.
+  std::uint32_t cursor = 0;
+  /// Evict the files found from the page cache. After a write-back error the cache can hold data
+  /// that the disk lacks, and a comparison with the peers would then find nothing wrong.
+  bool drops_cache = false;
+};
+
+struct ChangedObjects {
+  std::vector<Gfid> gfids;              ///< Sorted.
+  std::optional<std::uint32_t> cursor;  ///< Where to continue; empty at the end.
+};
+
+/// Returns the next few thousand objects. An object that cannot be examined counts as changed.
+/// cost  1 stat for each file of the brick, 2 for each directory. Blocks.
+/// errors  those of listing the handles
+Result<ChangedObjects> find_changed_objects(const ChangeScan& scan);
+
+}  // namespace ashlar

@@ -1,0 +1,166 @@
+#include "recovery.h"
+
+#include "changed_objects.h"
+#include "core/mount_identity.h"
+#include "rpc/recovery_keys.h"
+
+namespace ashlar {
+namespace {
+
+/// Added to the age of a checkpoint. It covers small steps of a clock, and changes that the kernel
+/// had not written back when a brick started for the first time.
+constexpr std::int64_t scan_margin_s = 60;
+
+Result<Void> check_daemon(const Call& call) {
+  if (call.uid == 0 && call.pid == pids::self_heal) return Void{};
+  return fail(Errno::perm, {}, "only the self-heal daemon may verify a brick");
+}
+
+}  // namespace
+
+Result<Void> Recovery::start(Settings settings, Nursery& nursery) {
+  settings_ = std::move(settings);
+  if (const Errno opened = offload([&] { return file_.open(settings_.directory); });
+      opened != Errno::ok)
+    return fail(opened, {}, "cannot open the index directory " + settings_.directory);
+  const std::optional<RecoveryRecord> last = offload([&] { return file_.read(); });
+  record_.mount = settings_.mount.empty()
+                      ? offload([&] { return mount_identity(settings_.directory); })
+                      : settings_.mount;
+  const bool is_complete = !last || (last->is_stopped && !last->is_unverified);
+  record_.checkpoint_s = is_complete ? lane_.wall_time().sec : last->checkpoint_s;
+  // A process that was merely killed leaves its changes in the page cache of the same mount.
+  const bool has_crashed = last && !last->is_stopped && last->mount != record_.mount;
+  if (has_crashed)
+    log_.warning(
+        "the brick did not stop cleanly and its file system has been mounted again: changes that "
+        "were not synced may be lost; on a replicated or dispersed volume, self-heal now compares "
+        "them with the other bricks");
+  if (last) {
+    record_.is_unverified = last->is_unverified;
+    record_.token = last->token;
+  }
+  if (has_crashed) become_unverified();
+  // A record that still says "stopped" would hide the next power loss.
+  if (store() != Errno::ok && last && last->is_stopped)
+    if (const Errno emptied = offload([&] { return file_.invalidate(); }); emptied != Errno::ok)
+      log_.error(
+          "cannot empty {}/recovery: {}; if the host loses power before the file system is "
+          "writable again, run \"gluster volume heal VOLNAME full\"",
+          settings_.directory, describe(emptied));
+  is_started_ = true;
+  nursery.spawn([this] {
+    while (this_fiber::sleep_for(settings_.checkpoint_interval) != Wake::canceled)
+      if (!record_.is_stopped) (void)checkpoint();  // logs its error
+  });
+  return Void{};
+}
+
+void Recovery::stop() {
+  std::lock_guard turn(mutex_);
+  (void)sync();  // logs its error, and the record then says "unverified"
+  record_.is_stopped = true;
+  store();
+}
+
+void Recovery::become_unverified() {
+  record_.is_unverified = true;
+  record_.token = static_cast<std::int64_t>(lane_.random() >> 1 | 1);
+}
+
+Result<Void> Recovery::checkpoint() {
+  std::lock_guard turn(mutex_);
+  Result<Void> synced = sync();
+  store();  // an older checkpoint on the disk only makes the next recovery longer
+  return synced;
+}
+
+/// The caller holds the mutex.
+Result<Void> Recovery::sync() {
+  const std::int64_t began_s = lane_.wall_time().sec;
+  const Errno synced = offload([&] { return file_.sync_file_system(); }, Priority::low);
+  if (synced == Errno::ok) {
+    if (!record_.is_unverified) record_.checkpoint_s = began_s;
+    return Void{};
+  }
+  log_.error(
+      "cannot sync the file system of {}: {}; recent changes may be lost on this brick, so check "
+      "its disk; on a replicated or dispersed volume, self-heal compares them with the other "
+      "bricks",
+      settings_.directory, describe(synced));
+  become_unverified();
+  return fail(synced, {}, "cannot sync the brick's file system");
+}
+
+Errno Recovery::store() {
+  const RecoveryRecord record = record_;
+  const Errno stored = offload([&] { return file_.write(record); }, Priority::low);
+  if (stored != Errno::ok)
+    log_.warning("cannot write {}/recovery: {}; the brick retries at its next checkpoint",
+                 settings_.directory, describe(stored));
+  return stored;
+}
+
+// --- Requests -----------------------------------------------------------------------------------
+
+bool Recovery::is_query(std::string_view name) {
+  return name == recovery_keys::unverified_since.text ||
+         name == recovery_keys::changed_objects.text;
+}
+
+Result<DictReply> Recovery::answer(const Call& call, const Getxattr& op) {
+  if (op.name_ == recovery_keys::changed_objects.text) {
+    TRY_VOID(check_daemon(call));
+    return list_changes(op.xdata);
+  }
+  if (!record_.is_unverified) return fail(Errno::nodata);
+  DictReply reply;
+  reply.dict.set_int(recovery_keys::unverified_since, record_.checkpoint_s);
+  reply.dict.set_int(recovery_keys::age,
+                     std::max<std::int64_t>(lane_.wall_time().sec - record_.checkpoint_s, 0));
+  reply.dict.set_int(recovery_keys::token, record_.token);
+  return reply;
+}
+
+Result<DictReply> Recovery::list_changes(const Dict& request) {
+  const std::int64_t since_s = request.get_int(recovery_keys::since).value_or(-1);
+  const std::int64_t age_s = request.get_int(recovery_keys::age).value_or(-1);
+  const std::int64_t cursor = request.get_int(recovery_keys::cursor).value_or(0);
+  if (since_s < 0 || age_s < 0 || cursor < 0 || cursor > std::numeric_limits<std::uint16_t>::max())
+    return fail(Errno::inval, {}, "the request for changed objects has no valid time or cursor");
+  // The time is right if the hosts' clocks agree. The age is right if they differ, unless the clock
+  // of the other host was set back at its reboot. The earlier of the two covers both cases.
+  const std::int64_t by_age_s = std::max<std::int64_t>(lane_.wall_time().sec - age_s, 0);
+  const ChangeScan scan{.handles = settings_.directory + "/..",
+                        .since_s = std::min(since_s, by_age_s) - scan_margin_s,
+                        .cursor = static_cast<std::uint32_t>(cursor),
+                        .drops_cache = record_.is_unverified};
+  TRY(const ChangedObjects found,
+      offload([&] { return find_changed_objects(scan); }, Priority::low));
+  std::string gfids;
+  for (const Gfid& gfid : found.gfids) gfids.append(gfid.bytes.begin(), gfid.bytes.end());
+  DictReply reply;
+  reply.dict.set_bytes(recovery_keys::changed_objects, std::move(gfids));
+  if (found.cursor) reply.dict.set_int(recovery_keys::cursor, *found.cursor);
+  return reply;
+}
+
+bool Recovery::is_command(const Dict& xattrs) {
+  return xattrs.contains(recovery_keys::checkpoint) || xattrs.contains(recovery_keys::verified);
+}
+
+Result<Void> Recovery::obey(const Call& call, const Dict& xattrs) {
+  TRY_VOID(check_daemon(call));
+  if (xattrs.contains(recovery_keys::checkpoint)) return checkpoint();
+  std::lock_guard turn(mutex_);
+  if (!record_.is_unverified) return Void{};
+  if (xattrs.get_int(recovery_keys::verified) != record_.token)
+    return fail(Errno::again, {}, "the brick may have lost more since the comparison began");
+  record_.is_unverified = false;
+  Result<Void> synced = sync();
+  store();
+  if (synced) log_.info("the brick is verified: self-heal knows what it may have lost");
+  return synced;
+}
+
+}  // namespace ashlar

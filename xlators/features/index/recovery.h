@@ -1,0 +1,62 @@
+#pragma once
+
+#include "core/xlator.h"
+#include "recovery_file.h"
+
+namespace ashlar {
+
+/// Detects that a brick may have lost acknowledged changes, and answers the requests of
+/// rpc/recovery_keys.h.
+///
+/// The brick syncs its file system at intervals and records the time as a checkpoint. It becomes
+/// unverified when such a sync reports a write-back error, and when it starts on a new mount of the
+/// file system without having stopped cleanly. It stays so, across restarts, until the self-heal
+/// daemon has dealt with everything that changed after the checkpoint.
+class Recovery {
+ public:
+  struct Settings {
+    std::string directory;  ///< Of the index.
+    Nanos checkpoint_interval{0};
+    std::string mount;  ///< Empty: ask the kernel.
+  };
+  Recovery(Lane& lane, const Log& log) : lane_(lane), log_(log) {}
+
+  /// Examines how the previous process ended, and starts the checkpoints in `nursery`. Suspends.
+  /// errors  the directory cannot be opened
+  Result<Void> start(Settings settings, Nursery& nursery);
+  /// Syncs and records a clean stop. No fop may change the brick afterwards. Suspends.
+  void stop();
+
+  bool is_started() const { return is_started_; }
+  /// The time of the last checkpoint while the brick is unverified.
+  std::optional<std::int64_t> unverified_since() const {
+    return record_.is_unverified ? std::optional(record_.checkpoint_s) : std::nullopt;
+  }
+  /// See recovery_keys::token.
+  std::int64_t token() const { return record_.token; }
+  /// Syncs the file system. Suspends. errors  those of syncfs(2); the brick is unverified then
+  Result<Void> checkpoint();
+
+  static bool is_query(std::string_view name);
+  /// errors  nodata: the brick is verified · perm: not the self-heal daemon · inval. May suspend.
+  Result<DictReply> answer(const Call& call, const Getxattr& op);
+  static bool is_command(const Dict& xattrs);
+  /// errors  perm: not the self-heal daemon · again: stale token · as checkpoint(). Suspends.
+  Result<Void> obey(const Call& call, const Dict& xattrs);
+
+ private:
+  void become_unverified();
+  Result<Void> sync();
+  Errno store();
+  Result<DictReply> list_changes(const Dict& request);
+
+  Lane& lane_;
+  const Log& log_;
+  Settings settings_;
+  RecoveryFile file_;
+  RecoveryRecord record_;
+  Mutex mutex_;  ///< Orders syncs and updates of the record.
+  bool is_started_ = false;
+};
+
+}  // namespace ashlar
