@@ -1,5 +1,5 @@
 # No module: it stands above the graphs of the glusterfs program, which links it.
-fuse3_dep = dependency('fuse3', version: '>=3.12')
+fuse3_dep = dependency('fuse3', version: '>=3.13')
 fuse_bridge_lib = static_library('ashlar-fuse-bridge',
   files('atime_flags.cc', 'attr.cc', 'dir.cc', 'entry.cc', 'file.cc', 'fuse_bridge.cc', 'graph_switch.cc',
     'group_cache.cc', 'invalidate.cc', 'invalidator.cc', 'lock.cc',

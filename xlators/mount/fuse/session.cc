@@ -6,6 +6,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdarg>
 #include <cstring>
 
@@ -17,8 +18,10 @@
 namespace ashlar::fuse {
 namespace {
 
-// What libfuse may deliver at once: a WRITE of 1 MiB and its header (its own buffer size).
-constexpr std::size_t request_bytes_max = (std::size_t{256} + 1) * 4096;
+// The largest request is a WRITE with its header. libfuse sizes writes by the page size of the
+// machine, up to 16 MiB, so the bridge sets a limit of its own that matches its buffers.
+constexpr std::uint32_t write_bytes_max = 1 << 20;
+constexpr std::size_t request_bytes_max = std::size_t{write_bytes_max} + 4096;
 
 Bridge& bridge_of(void* userdata) { return *static_cast<Bridge*>(userdata); }
 
@@ -152,7 +155,7 @@ Result<Void> Bridge::begin() {
         return ::writev(to, pieces, count);
       },
       .read = [](int from, void* space, std::size_t size, void*) -> ssize_t {
-        return ::read(from, space, size);
+        return ::read(from, space, std::min(size, request_bytes_max));
       },
       .splice_receive = nullptr,
       .splice_send = nullptr,
@@ -206,6 +209,7 @@ void Bridge::on_init(fuse_conn_info& connection) {
       (connection.want & FUSE_CAP_AUTO_INVAL_DATA) && !(connection.want & FUSE_CAP_WRITEBACK_CACHE);
   if (options_.max_read_bytes > 0 && attached_fd_ < 0)
     connection.max_read = options_.max_read_bytes;
+  connection.max_write = std::min(connection.max_write, write_bytes_max);
   connection.max_background = options_.background_qlen;
   connection.congestion_threshold = options_.congestion_threshold;
   connection.time_gran = std::max(options_.attr_times_granularity_ns, 1u);
