@@ -1,6 +1,7 @@
 // volume heal: switches, and what the self-heal daemon is asked.   source  `spec/cli.md` §15,
 // `spec/cluster.md` §3.13
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "glusterd/operation.h"
 #include "volfiles/volume_options.h"

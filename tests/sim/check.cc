@@ -1,5 +1,7 @@
 #include "tests/sim/check.h"
 
+#include <fmt/ranges.h>
+
 #include <cstring>
 #include <optional>
 

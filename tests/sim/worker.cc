@@ -1,5 +1,7 @@
 #include "tests/sim/worker.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 
 namespace ashlar::sim {

@@ -1,4 +1,6 @@
 // What applications do to the content and attributes of files.
+#include <fmt/ranges.h>
+
 #include <algorithm>
 
 #include "tests/sim/worker.h"
