@@ -28,6 +28,7 @@ std::optional<Result<DictReply>> Disperse::answer_heal_question(Call& call, cons
     return reply;
   }
   if (wanted == heal_now) {
+    if (call.uid != 0) return raise(Errno::perm, "only root may start the heal of a file");
     const Result<Healed> healed = healer_.heal(call, inode);
     if (!healed) return std::unexpected(healed.error());
     tenures_.forget(*inode);

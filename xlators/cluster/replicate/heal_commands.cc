@@ -9,6 +9,7 @@ constexpr std::string_view status = "replica.split-brain-status",
                            choice_timeout = "replica.split-brain-choice-timeout",
                            finalize = "replica.split-brain-heal-finalize";
 constexpr std::string_view add_brick = "trusted.add-brick", replace_brick = "trusted.replace-brick";
+constexpr const char* root_only = "only root may resolve a split brain";
 constexpr Nanos default_choice_time = std::chrono::seconds(300);
 
 std::string yes_no(bool value) { return value ? "yes" : "no"; }
@@ -33,6 +34,7 @@ std::optional<Result<DictReply>> Replicate::answer_heal_question(Call& call, con
     return reply;
   }
   if (wanted == heal_names::split_brain) {
+    if (call.uid != 0) return raise(Errno::perm, root_only);
     const std::string failure = resolve(call, inode, HealRequest::read(group_, xdata));
     if (!failure.empty()) reply.dict.set_text(DictKey(heal_names::failure), failure);
     return reply;
@@ -89,6 +91,9 @@ std::optional<Result<XdataReply>> Replicate::obey_heal_command(Call& call, const
                                                                const Dict& dict) {
   for (const std::string_view key : {add_brick, replace_brick})
     if (const auto child = dict.get_text(key)) return mark_new_brick(call, inode, *child);
+  const bool is_command =
+      dict.contains(choice) || dict.contains(choice_timeout) || dict.contains(finalize);
+  if (is_command && call.uid != 0) return raise(Errno::perm, root_only);
   InodeState& state = copies_.state(*inode);
   if (const auto child = dict.get_text(choice)) {
     state.choice = *child == "none" ? std::nullopt : group_.find(*child);
