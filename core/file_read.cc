@@ -12,7 +12,9 @@ ssize_t read_fully(int fd, std::byte* data, std::size_t size, std::uint64_t offs
   while (done < size) {
     const ssize_t got = ::pread(fd, data + done, size - done, static_cast<off_t>(offset + done));
     if (got < 0 && errno == EINTR) continue;
-    if (got < 0) return done ? static_cast<ssize_t>(done) : -errno;
+    // With O_DIRECT, a read that reaches the end of the file leaves an unaligned offset behind.
+    if (got < 0 && errno == EINVAL && done > 0) break;
+    if (got < 0) return -errno;
     if (got == 0) break;
     done += static_cast<std::size_t>(got);
   }

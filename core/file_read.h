@@ -10,8 +10,8 @@ namespace ashlar {
 /// Larger transfers take longer than a switch of threads, however quick the disk is.
 inline constexpr std::size_t brief_bytes_max = 256 * 1024;
 
-/// Reads up to `size` bytes, on until the end of the file. May wait for the disk: for offload_paced.
-/// Bytes read, or minus errno when none were.
+/// Reads `size` bytes, or fewer only if the file ends first. May wait for the disk: for
+/// offload_paced. Returns the number of bytes, or minus errno if any part cannot be read.
 ssize_t read_fully(int fd, std::byte* data, std::size_t size, std::uint64_t offset);
 /// Reads what is in the page cache: for offload_brief. Bytes read, or minus errno: EAGAIN, EOPNOTSUPP.
 ssize_t read_cached(int fd, std::byte* data, std::size_t size, std::uint64_t offset);

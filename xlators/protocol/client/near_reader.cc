@@ -42,8 +42,9 @@ std::optional<Read::Reply> NearReader::read(const Read& op, Priority priority) {
       (is_brief && !is_direct_ && offload_brief(read_cached_part)) ||
       (is_brief ? offload_paced(pace_, read_rest, priority) : offload(read_rest, priority));
   if (!has_all || (st.st_mode & S_ISVTX) != 0) return {};
-  return Read::Reply{.data = Payload(buffer.slice(0, done)),
-                     .at_end = op.offset + done >= static_cast<std::uint64_t>(st.st_size)};
+  return Read::Reply{
+      .data = Payload(buffer.slice(0, done)),
+      .at_end = done < size || op.offset + done >= static_cast<std::uint64_t>(st.st_size)};
 }
 
 }  // namespace ashlar::client

@@ -124,7 +124,7 @@ Result<Read::Reply> Posix::fop(Call& call, Read& op) {
   if (stamped && settings.options.ctime)
     offload_brief([&] { target.object().times.advance(target.node(), stamped, call.time, true); });
   reply.data = Payload(buffer.slice(0, done));
-  reply.at_end = op.offset + done >= static_cast<std::uint64_t>(st.st_size);
+  reply.at_end = done < size || op.offset + done >= static_cast<std::uint64_t>(st.st_size);
   return reply;
 }
 
@@ -148,9 +148,9 @@ ssize_t repeat_append(int fd, const Write& op, std::vector<iovec> parts) {
       ::open(fmt::format("/proc/self/fd/{}", fd).c_str(), O_RDWR | O_CLOEXEC));
   if (anywhere.get() < 0) return -errno;
   std::string there(op.data.size(), '\0');
-  const ssize_t got =
-      ::pread(anywhere.get(), there.data(), there.size(), static_cast<off_t>(op.offset));
-  if (got < 0) return -errno;
+  const ssize_t got = read_fully(anywhere.get(), reinterpret_cast<std::byte*>(there.data()),
+                                 there.size(), op.offset);
+  if (got < 0) return got;
   there.resize(static_cast<std::size_t>(got));
   const bool fits = op.data.to_string().starts_with(there);
   return write_fully(fits ? anywhere.get() : fd, std::move(parts), op.offset);
@@ -212,7 +212,8 @@ Result<Write::Reply> Posix::fop(Call& call, Write& op) {
     TRY(reply.poststat, target.iatt_after(call));
     if (syncs) {
       target.object().times.flush(target.node());  // what fails here is tried again later
-      if (::fsync(target.fd()) != 0) return fail(last_errno(), name());
+      if (const Errno synced = target.node().sync(false); synced != Errno::ok)
+        return fail(synced, name());
     }
     if (wants_append) {
       const bool is_append = reply.prestat.size == op.offset || (open_flags & O_APPEND) != 0;

@@ -168,6 +168,12 @@ Errno Node::set_times(const timespec (&times)[2]) const {
   return as_errno(::utimensat(dirfd_, name_.c_str(), times, AT_SYMLINK_NOFOLLOW));
 }
 
+Errno Node::sync(bool is_data_only) const {
+  const Errno outcome = as_errno(is_data_only ? ::fdatasync(fd_) : ::fsync(fd_));
+  if (outcome != Errno::ok) ::posix_fadvise(fd_, 0, 0, POSIX_FADV_DONTNEED);
+  return outcome;
+}
+
 Result<Gfid> read_gfid(const Node& node) {
   std::array<std::uint8_t, 32> value;
   const ssize_t got = node.get_xattr(names::gfid, value.data(), value.size());

@@ -19,8 +19,8 @@ Result<Fsync::Reply> Posix::fop(Call& call, Fsync& op) {
         Fsync::Reply reply{.prestat = target.iatt()};
         const Errno flushed = target.object().times.flush(target.node());
         if (flushed != Errno::ok && flushed != Errno::noent) return fail(flushed, name());
-        const int outcome = op.datasync ? ::fdatasync(target.fd()) : ::fsync(target.fd());
-        if (outcome != 0) return fail(last_errno(), name());
+        const Errno synced = target.node().sync(op.datasync != 0);
+        if (synced != Errno::ok) return fail(synced, name());
         TRY(reply.poststat, target.iatt_now());
         return reply;
       },
@@ -38,8 +38,8 @@ Result<Fsyncdir::Reply> Posix::fop(Call& call, Fsyncdir& op) {
         if (!target.is_dir()) return fail(Errno::notdir, name());
         const Errno flushed = target.object().times.flush(target.node());
         if (flushed != Errno::ok && flushed != Errno::noent) return fail(flushed, name());
-        const int outcome = op.datasync ? ::fdatasync(target.fd()) : ::fsync(target.fd());
-        if (outcome != 0) return fail(last_errno(), name());
+        const Errno synced = target.node().sync(op.datasync != 0);
+        if (synced != Errno::ok) return fail(synced, name());
         return Fsyncdir::Reply{};
       },
       call.priority);

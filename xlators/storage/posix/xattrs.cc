@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 
+#include "core/file_read.h"
 #include "xlators/storage/posix/acl_text.h"
 #include "xlators/storage/posix/back_refs.h"
 
@@ -65,8 +66,8 @@ void add_content(Node& node, const struct stat& st, const DictValue* limit, Dict
   if (!S_ISREG(st.st_mode) || size > std::min(bytes_max, content_bytes_max)) return;
   if (node.open_for_xattrs() != Errno::ok) return;
   std::string bytes(size, '\0');
-  // An fd opened for writing only cannot be read: then there is no answer.
-  const ssize_t got = size ? ::pread(node.fd(), bytes.data(), size, 0) : 0;
+  // The content is optional. Without it the client reads the file, and gets the error then.
+  const ssize_t got = read_fully(node.fd(), reinterpret_cast<std::byte*>(bytes.data()), size, 0);
   if (got < 0) return;
   bytes.resize(static_cast<std::size_t>(got));
   reply.set_bytes(keys::content, std::move(bytes));
