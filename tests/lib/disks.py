@@ -156,4 +156,7 @@ class DiskVolume(Volume):
         return [int(count) if count.isdigit() else None for count in counts]
 
     def wait_until_healed(self, timeout_s=60):
-        wait_for("the end of heal", lambda: set(self.entries_to_heal()) == {0}, timeout_s=timeout_s, poll_s=0.3)
+        try:
+            wait_for("the end of heal", lambda: set(self.entries_to_heal()) == {0}, timeout_s=timeout_s, poll_s=0.3)
+        except AssertionError as error:
+            raise AssertionError(self.node.gluster("volume", "heal", self.name, "info").stdout) from error

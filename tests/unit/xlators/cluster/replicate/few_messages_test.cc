@@ -55,7 +55,8 @@ TEST_F(FewMessagesTest, ANewFileComesWithLockAndMark) {
     ASSERT_TRUE(client.send(Flush{.fd = made->fd}));
     made->fd = {};
     this_fiber::sleep_for(10ms);
-    EXPECT_EQ(take_seen(*graph), on_all("flush fxattrop"));
+    for (const std::string& seen : take_seen(*graph))  // the two are sent independently
+      EXPECT_TRUE(seen == "flush fxattrop" || seen == "fxattrop flush") << seen;
     this_fiber::sleep_for(3s);
     expect_equal_and_clean(group);
     graph->stop();

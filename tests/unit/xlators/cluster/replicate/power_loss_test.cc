@@ -45,7 +45,10 @@ class PowerLossTest : public GroupTest {
     auto daemon = start_daemon(group);
     this_fiber::sleep_for(std::chrono::seconds(30));
     daemon->stop();
-    expect_equal_and_clean(group);
+    if (group.has_data(2))
+      expect_equal_and_clean(group);
+    else  // an arbiter does not see the times of writes
+      EXPECT_EQ(picture_of(group.path(0)), picture_of(group.path(1)));
     std::ifstream file(group.path(0) + "/f");
     EXPECT_EQ(std::string(std::istreambuf_iterator<char>(file), {}), content);
   }

@@ -1,0 +1,208 @@
+"""What survives a power loss, on each volume type and brick file system (docs/durability.md)."""
+
+import os
+import random
+import signal
+
+from lib import trees
+from lib.case import only_ashlar, timeout
+from lib.disks import FILE_SYSTEMS, FORMS, SHARDS, DiskVolume
+from lib.shell import wait_for
+
+MIB = 1 << 20
+REDUNDANT = ("replica2", "replica3", "arbiter", "disperse", "striped-replica", "2x3", "2xdisperse")
+UNVERIFIED = "not yet compared with its peers"
+
+
+def content(name, size):
+    return random.Random(name).randbytes(size)
+
+
+def write(path, data, *, at=0, sync=None, flags=0):
+    fd = os.open(path, os.O_WRONLY | os.O_CREAT | flags, 0o644)
+    try:
+        assert os.pwrite(fd, data, at) == len(data)
+        if sync:
+            sync(fd)
+    finally:
+        os.close(fd)
+
+
+def sync_directory(path):
+    fd = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
+    try:
+        os.fsync(fd)
+    finally:
+        os.close(fd)
+
+
+def start(box, form, file_system, options=()):
+    node = box.node()
+    volume = DiskVolume.on_disks(node, form, file_system, options)
+    only_ashlar(volume, "trusts a brick that lost power")
+    return volume, node.mount(node, volume.name)
+
+
+def make_old_files(top):
+    (top / "old").mkdir()
+    for name in ("overwritten", "appended", "truncated", "removed", "renamed", "replaced", "chmod"):
+        write(top / "old" / name, content(name, 30_000))
+    write(top / "old" / "large", content("large", 5 * MIB))
+    (top / "old" / "directory").mkdir()
+    write(top / "old" / "directory" / "inner", b"inner")
+
+
+def change_without_syncing(top):
+    old = top / "old"
+    write(old / "overwritten", content("patch", 700), at=5000)
+    write(old / "appended", content("tail", 3000), at=30_000)
+    write(old / "large", content("middle", 100_000), at=4 * MIB - 50_000)
+    os.truncate(old / "truncated", 100)
+    os.unlink(old / "removed")
+    os.rename(old / "renamed", top / "renamed")
+    os.rename(old / "directory", top / "directory")
+    write(old / "replacement", b"the replacement")
+    os.rename(old / "replacement", old / "replaced")
+    os.chmod(old / "chmod", 0o600)
+    (top / "new").mkdir()
+    for number in range(12):
+        write(top / "new" / f"file{number}", content(f"file{number}", 20_000))
+    write(top / "new" / "large", content("new", 5 * MIB))
+    os.symlink("file0", top / "new" / "symlink")
+    os.link(top / "new" / "file1", top / "new" / "hard link")
+
+
+def tree_of(top):
+    """The names, modes and contents below `top`; times are not part of any guarantee."""
+    return trees.manifest(top, times=False, xattrs=False)
+
+
+def fresh_tree(volume):
+    mount = volume.node.mount(volume.node, volume.name)
+    tree = tree_of(mount.path)
+    mount.unmount()
+    return tree
+
+
+def one_brick_loses_power(box, form, file_system, options=(), commits_journal=True):
+    volume, mount = start(box, form, file_system, (*options, ("cluster.self-heal-daemon", "off")))
+    model = box.local("model")
+    for top in (model, mount.path):
+        make_old_files(top)
+    volume.sync()
+    for top in (model, mount.path):
+        change_without_syncing(top)
+    mount.unmount()
+    if commits_journal:
+        volume.disks[0].commit_journal()
+    volume.lose_power(0)
+    volume.restore_power(0)
+    expected = tree_of(model)
+    trees.assert_same(expected, fresh_tree(volume))  # before any heal
+
+    volume.set("cluster.self-heal-daemon", "on")
+    volume.wait_until_healed()
+    volume.kill_brick(signal.SIGTERM, 1)
+    trees.assert_same(expected, fresh_tree(volume))  # now the repaired brick is needed
+
+
+def write_and_sync(top):
+    (top / "synced").mkdir()
+    sync_directory(top)
+    here = top / "synced"
+    write(here / "fsync", content("fsync", 50_000), sync=os.fsync)
+    write(here / "large", content("large", 9 * MIB), sync=os.fsync)
+    for name in ("fdatasync", "O_SYNC", "O_DSYNC", "removed", "replaced"):
+        write(here / name, b"", sync=os.fsync)
+    write(here / "temporary", b"the replacement", sync=os.fsync)
+    os.rename(here / "temporary", here / "replaced")
+    os.unlink(here / "removed")
+    os.symlink("fsync", here / "symlink")
+    os.mkfifo(here / "pipe")
+    (here / "directory").mkdir()
+    sync_directory(here)
+    for record in range(5):
+        data = content(f"record{record}", 100)
+        write(here / "fdatasync", data, at=100 * record, sync=os.fdatasync)
+        write(here / "O_SYNC", data, at=100 * record, flags=os.O_SYNC)
+        write(here / "O_DSYNC", data, at=100 * record, flags=os.O_DSYNC)
+
+
+def all_bricks_lose_power(box, form, file_system, options=()):
+    volume, mount = start(box, form, file_system, options)
+    volume.sync()
+    model = box.local("model")
+    for top in (model, mount.path):
+        write_and_sync(top)
+    for number in range(8):
+        write(mount / f"unsynced{number}", content("unsynced", 20_000))
+    everything = range(len(volume.bricks))
+    volume.lose_power(*everything)
+    mount.abandon()
+    volume.restore_power(*everything)
+    expected = tree_of(model / "synced")
+    mount = volume.node.mount(volume.node, volume.name)
+    trees.assert_same(expected, tree_of(mount / "synced"))
+    if form in REDUNDANT:
+        volume.wait_until_healed()
+    mount.unmount()
+    mount = volume.node.mount(volume.node, volume.name)
+    trees.assert_same(expected, tree_of(mount / "synced"))
+    for path in mount.path.glob("unsynced*"):
+        path.unlink()
+    assert os.listdir(mount.path) == ["synced"]
+
+
+def test_heal_info_shows_an_unverified_brick_until_it_is_compared(box):
+    volume, mount = start(box, "replica3", "xfs")
+    write(mount / "file", b"content")
+    volume.kill_brick(signal.SIGKILL, 2)
+
+    def heal_info():
+        return volume.node.gluster("volume", "heal", volume.name, "info").stdout
+
+    # The third brick stays down: its disk is away while the first one is started.
+    volume.disks[2].unmount()
+    volume.lose_power(0)
+    volume.restore_power(0)
+    wait_for("the unverified brick in heal info", lambda: heal_info().count(UNVERIFIED) == 1)
+    assert volume.entries_to_heal()[0] >= 1
+    volume.restore_power(2)
+    volume.wait_until_healed()
+    assert UNVERIFIED not in heal_info()
+
+
+def test_a_killed_or_cleanly_stopped_brick_stays_verified(box):
+    volume, _ = start(box, "replica2", "ext4", (("cluster.self-heal-daemon", "off"),))
+    volume.kill_brick(signal.SIGKILL, 0)
+    volume.restart_brick()
+    volume.kill_brick(signal.SIGTERM, 1)
+    volume.disks[1].unmount()
+    volume.restore_power(1)
+    for brick in volume.bricks:
+        assert "unverified 0" in (brick / ".glusterfs/indices/recovery").read_text()
+
+
+def add_test(scenario, form, file_system, is_sharded, **more):
+    @timeout(240)
+    def test(box):
+        scenario(box, form, file_system, SHARDS if is_sharded else (), **more)
+
+    words = [scenario.__name__, form, file_system] + ["sharded"] * is_sharded + ["journal_lost"] * bool(more)
+    test.__name__ = "test_" + "_".join(words).replace("-", "_")
+    globals()[test.__name__] = test
+
+
+def add_tests():
+    """Each volume type runs on each file system, and with and without shard."""
+    for row, form in enumerate(FORMS):
+        for column, file_system in enumerate(FILE_SYSTEMS):
+            is_sharded = (row + column) % 2 == 1
+            add_test(all_bricks_lose_power, form, file_system, is_sharded)
+            if form in REDUNDANT:
+                add_test(one_brick_loses_power, form, file_system, is_sharded)
+        if form in REDUNDANT:
+            add_test(one_brick_loses_power, form, "xfs", row % 2 == 0, commits_journal=False)
+
+
+add_tests()
