@@ -139,9 +139,7 @@ DirectoryView Distribute::merge(const Gfid& gfid, const Answers<Lookup>& answers
     if (presence != Presence::present && presence != Presence::no_range) continue;
     const Iatt& copy = answers[child]->stat;
     view.attributes_differ |= owner_and_mode(copy) != owner_and_mode(view.stat);
-    view.stat.atime = std::max(view.stat.atime, copy.atime);
-    view.stat.mtime = std::max(view.stat.mtime, copy.mtime);
-    view.stat.ctime = std::max(view.stat.ctime, copy.ctime);
+    merge_copy(view.stat, copy);
   }
   normalise(view.stat);
   return view;

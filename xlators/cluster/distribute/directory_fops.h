@@ -71,6 +71,17 @@ bool Distribute::changes_counted(const F& op) {
   }
 }
 
+/// Adds the attributes in the reply of one more copy.
+template <class Reply>
+void merge_reply(Reply& merged, const Reply& copy) {
+  if constexpr (requires { copy.poststat; }) {
+    merge_copy(merged.prestat, copy.prestat);
+    merge_copy(merged.poststat, copy.poststat);
+  } else if constexpr (requires { copy.stat; }) {
+    merge_copy(merged.stat, copy.stat);
+  }
+}
+
 /// The same on all copies at once. errors  the first one, but where a copy is missing
 /// cost  1 round trip
 template <class F>
@@ -78,6 +89,9 @@ Result<typename F::Reply> Distribute::merge_all(Call& call, F& op) {
   Answers<F> answers = at_some<F>(all_, call, [&](Child child) { return on_child(child, op); });
   Result<typename F::Reply> merged = raise(Errno::noent);
   constexpr bool is_change = !AnyOf<F, Stat, Fstat>;
+  // Owner and mode are those of the first answer.
+  if (const std::optional<Child> mds = state_of(*target_inode(op)).mds)
+    std::swap(answers.front(), answers[*mds]);
   for (auto& answer : answers) {
     if (!answer) {
       const bool is_worse = !merged && (merged.error() == Errno::noent);
@@ -86,14 +100,10 @@ Result<typename F::Reply> Distribute::merge_all(Call& call, F& op) {
       if (is_change && !is_absent(answer.error().code)) break;
       continue;
     }
-    if (!merged) {
+    if (merged)
+      merge_reply(*merged, *answer);
+    else
       merged = std::move(answer);
-    } else if constexpr (AnyOf<F, Stat, Fstat>) {
-      Iatt& stat = merged->stat;
-      stat.atime = std::max(stat.atime, answer->stat.atime);
-      stat.mtime = std::max(stat.mtime, answer->stat.mtime);
-      stat.ctime = std::max(stat.ctime, answer->stat.ctime);
-    }
   }
   if (merged) {
     if constexpr (AnyOf<F, Stat, Fstat>) normalise(merged->stat);
@@ -112,7 +122,10 @@ Result<typename F::Reply> Distribute::mds_first(Call& call, F& op, Child mds) {
   const Answers<F> answers =
       at_some<F>(others, call, [&](Child child) { return on_child(child, op); });
   for (std::size_t i = 0; i < others.size(); ++i) {
-    if (answers[i]) continue;
+    if (answers[i]) {
+      merge_reply(reply, *answers[i]);
+      continue;
+    }
     log_.warning("<gfid:{}>: {} not done on {}: {}; the next lookup heals it",
                  target_inode(op)->gfid().text(), F::name, child_name(others[i]),
                  describe(answers[i].error()));

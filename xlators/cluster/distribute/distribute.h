@@ -159,6 +159,10 @@ class Distribute final : public EveryFopXlator<Distribute> {
   Result<Void> sync_file(const Call& call, const FdPtr& fd, Child child);
   Result<Void> sync_file(const Call& call, const InodePtr& inode, Child child);
   Result<Void> sync_directory(const Call& call, const InodePtr& inode, Child child);
+  Result<Void> commit_names(const Call& call, const InodePtr& directory, Child child);
+  Result<Void> sync_new_name(const Call& call, const Loc& name, const Gfid& gfid, Child child);
+  Result<Unlink::Reply> unlink_on(Child child, Call& call, Unlink& op);
+  Result<Void> sync_new_parent(const Call& call, Inode& file, Child cached);
   Result<Void> mark_disposable(const Call& call, const InodePtr& inode, Child child);
   Result<Void> discard_copy(Call& call, const InodePtr& inode, Child child);
 
@@ -265,6 +269,7 @@ class Distribute final : public EveryFopXlator<Distribute> {
   Result<Rename::Reply> rename_file(Call& call, Rename& op, const Place& from, const Place& to,
                                     bool& is_moved_on);
   Result<Rename::Reply> carry_out(Call& call, const Move& move);
+  Result<Rename::Reply> rename_and_sync(Call& call, const Move& move, Rename& op, Child child);
   Result<Void> prepare_names(Call& call, const Move& move);
   Result<Rename::Reply> carry_over(Call& call, const Move& move);
   Result<Void> drop_name(Call& call, const Move& move, const Loc& name, Child child);

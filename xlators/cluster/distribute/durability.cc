@@ -5,9 +5,108 @@
 // subvolume replaces, the earlier step is synced first (docs/rebalance.md, "Power loss").
 #include <fcntl.h>
 
-#include "xlators/cluster/distribute/distribute.h"
+#include <algorithm>
+
+#include "rpc/sync_keys.h"
+#include "xlators/cluster/distribute/directory_fops.h"
 
 namespace ashlar::distribute {
+
+// --- Names --------------------------------------------------------------------------------------
+
+/// Syncs a directory on one subvolume. A brick commits all its earlier metadata changes with it, which
+/// is the only way to sync a symbolic link or a device. Suspends; cost 1 round trip
+Result<Void> Distribute::commit_names(const Call& caller, const InodePtr& directory, Child child) {
+  Call call = as_root(caller);
+  Fsyncdir sync{.fd = Fd::anonymous(directory, O_RDONLY)};
+  TRY_VOID(at(child, call, sync));
+  return Void{};
+}
+
+/// Syncs a name that the subvolume has just given to the file `gfid`.
+/// errors  notconn, io: the name may or may not be there. Suspends; cost 1 round trip
+Result<Void> Distribute::sync_new_name(const Call& caller, const Loc& name, const Gfid& gfid,
+                                       Child child) {
+  const std::uint64_t connection = connections_[child];
+  const auto sync = [&]() -> Result<Void> {
+    TRY_VOID(commit_names(caller, name.parent, child));
+    if (connection == connections_[child]) return Void{};
+    // The sync may have reached a brick that lost power in between.
+    Call call = as_root(caller);
+    Lookup look{.loc = Loc::of(name.parent, name.name)};
+    TRY(const Lookup::Reply found, at(child, call, look));
+    if (found.stat.gfid != gfid) return raise(Errno::stale);
+    return Void{};
+  };
+  const Result<Void> synced = sync();
+  if (synced) return synced;
+  return raise(synced.error() == Errno::notconn ? Errno::notconn : Errno::io,
+               fmt::format("{} cannot be synced on {}: {}", describe(name), child_name(child),
+                           describe(synced.error())));
+}
+
+/// Sends an unlink to the subvolume that has the data, and syncs it if the request asks for that.
+/// Suspends; cost 1 round trip, 2 with the sync
+Result<Unlink::Reply> Distribute::unlink_on(Child child, Call& call, Unlink& op) {
+  if (!op.xdata.contains(sync_keys::durable_unlink)) return at(child, call, op);
+  Unlink plain = op;
+  plain.xdata.erase(sync_keys::durable_unlink);
+  Unlink first = plain;
+  TRY(Unlink::Reply reply, at(child, call, first));
+  for (;;) {
+    const std::uint64_t connection = connections_[child];
+    TRY_VOID(commit_names(call, op.loc.parent, child));
+    if (connection == connections_[child]) return reply;
+    // The sync may have reached a brick that lost power in between.
+    Unlink again = plain;
+    const Result<Unlink::Reply> removed = at(child, call, again);
+    if (!removed && !is_absent(removed.error().code)) return removed;
+  }
+}
+
+/// After a sync of a file on `cached`. On a local file system that also commits the new directories
+/// above the file; here a lookup needs their copies on the other subvolumes, too. A subvolume that is
+/// down does not fail the sync of a file that lies elsewhere.
+/// Suspends; cost 0, or 1 round trip for the first file that is synced in a new directory
+Result<Void> Distribute::sync_new_parent(const Call& call, Inode& file, Child cached) {
+  const Gfid gfid = state_of(file).unsynced_parent;
+  if (gfid.is_null()) return Void{};
+  const InodePtr known = inodes().find(gfid);
+  if (!known || state_of(*known).is_unsynced) {
+    std::vector<Child> others = others_than(cached);
+    std::erase_if(others, [&](Child child) { return !is_up_[child]; });
+    const InodePtr parent = inodes().intern(gfid, S_IFDIR);
+    for (const auto& synced :
+         parallel(others, [&](Child child) { return commit_names(call, parent, child); }))
+      if (!synced && !is_absent(synced.error().code)) return synced;
+    state_of(*parent).is_unsynced = false;
+  }
+  state_of(file).unsynced_parent = {};
+  return Void{};
+}
+
+/// All subvolumes hold names of the directory, or linkto files that lead to them.
+/// errors  those of any subvolume · io: one has lost its copy. cost  1 round trip
+Result<Fsyncdir::Reply> Distribute::fop(Call& call, Fsyncdir& op) {
+  if (is_single() || !op.fd) return next(call, op);
+  const InodePtr inode = op.fd->inode();
+  const LayoutPtr layout = state_of(*inode).layout;
+  Answers<Fsyncdir> answers =
+      at_some<Fsyncdir>(all_, call, [&](Child child) { return on_child(child, op); });
+  for (const auto& answer : answers)
+    if (!answer && !is_absent(answer.error().code)) return answer;
+  const auto synced = std::ranges::find_if(answers, [](const auto& one) { return bool(one); });
+  if (synced == answers.end()) return answers.front();
+  for (const Child child : all_) {
+    if (answers[child] || !layout || !(*layout)[child].range.takes_part()) continue;
+    state_of(*inode).await_heal();
+    return raise(Errno::io, child_name(child) + " has lost its copy of the directory");
+  }
+  state_of(*inode).is_unsynced = false;
+  return std::move(*synced);
+}
+
+// --- Migrations ---------------------------------------------------------------------------------
 
 /// Syncs the data, attributes and xattrs of a regular file on one subvolume. Suspends; cost 1 round trip
 Result<Void> Distribute::sync_file(const Call& caller, const FdPtr& fd, Child child) {
@@ -22,15 +121,9 @@ Result<Void> Distribute::sync_file(const Call& call, const InodePtr& inode, Chil
   return sync_file(call, Fd::anonymous(inode, O_RDWR), child);
 }
 
-/// Syncs the entries and the layout of a directory on one subvolume. A brick commits all its earlier
-/// metadata changes with it, which is the only way to sync a symbolic link or a device.
-/// Suspends; cost 1 round trip
-Result<Void> Distribute::sync_directory(const Call& caller, const InodePtr& inode, Child child) {
-  if (!options_.ensure_durability) return Void{};
-  Call call = as_root(caller);
-  Fsyncdir sync{.fd = Fd::anonymous(inode, O_RDONLY)};
-  TRY_VOID(at(child, call, sync));
-  return Void{};
+/// Syncs the names that a migration has made or removed, and the layout. Suspends; cost 1 round trip
+Result<Void> Distribute::sync_directory(const Call& call, const InodePtr& inode, Child child) {
+  return options_.ensure_durability ? commit_names(call, inode, child) : Void{};
 }
 
 /// Records that the data in one end of a migration does not count, so that it is never recovered

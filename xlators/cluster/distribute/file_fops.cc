@@ -67,6 +67,15 @@ bool has_met_linkto(const F& op, const typename F::Reply& reply) {
     return false;
 }
 
+/// The request promises that the file survives a power loss.
+template <class F>
+bool is_sync(const F& op) {
+  if constexpr (std::same_as<F, Write>)
+    return ((static_cast<std::uint32_t>(op.fd->flags()) | op.flag) & O_DSYNC) != 0;
+  else
+    return std::same_as<F, Fsync>;
+}
+
 /// The answer to an append that has come along with its file.
 Write::Reply appended_before(const Write& op, Iatt now) {
   hide_migration(now);
@@ -228,6 +237,7 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
         }
       }
     }
+    if (is_sync(op)) TRY_VOID(sync_new_parent(call, *inode, child));
     if constexpr (SetsAttributes<F>)
       if (!changes_mode(op)) TRY_VOID(drop_lone_bit(call, inode, child, *reply));
     hide_move<F>(*reply, xattrs_);

@@ -20,7 +20,7 @@ constexpr int creations_max = 8;
 
 }  // namespace
 
-/// cost  1 round trip; where the hashed subvolume is full, 7
+/// cost  1 round trip; where the hashed subvolume is full, 8
 Result<Create::Reply> Distribute::fop(Call& call, Create& op) { return make(call, op); }
 /// cost  as create
 Result<Mknod::Reply> Distribute::fop(Call& call, Mknod& op) { return make(call, op); }
@@ -53,6 +53,8 @@ Result<typename F::Reply> Distribute::make(Call& call, F& op) {
     if (!is_taken) {
       if (!made) return made;
       note_file(made->stat, target);
+      if (state_of(*op.loc.parent).is_unsynced)
+        state_of(*inodes().intern(made->stat)).unsynced_parent = op.loc.pargfid();
       hints_.note(op.loc, target == hashed ? NameHints::Kind::at_hashed : NameHints::Kind::linked);
       if constexpr (std::same_as<F, Create>) note_first(made->fd, target);
       normalise(made->preparent);
@@ -108,7 +110,9 @@ Result<typename F::Reply> Distribute::make_elsewhere(Call& call, F& op, Child ta
   TRY_VOID(check_held(lock));
   if (target == lock.hashed[0]) return at(target, call, op);
   TRY_VOID(make_linkto(call, op.loc, lock.hashed[0], target, file));
-  Result<typename F::Reply> made = at(target, call, op);
+  // An fsync of the file will not reach its linkto file, without which a lookup may miss it.
+  const Result<Void> synced = sync_new_name(call, op.loc, file.gfid, lock.hashed[0]);
+  Result<typename F::Reply> made = synced ? at(target, call, op) : std::unexpected(synced.error());
   if (!made)
     if (Result<Void> undone = remove_linkto(call, op.loc, lock.hashed[0], true); !undone)
       log_.warning("{}: cannot remove the linkto file of a failed {}: {}; the next lookup does",
@@ -251,6 +255,7 @@ Result<Mkdir::Reply> Distribute::make_directory(Call& call, Mkdir& op, Child has
       log_.warning("{}: not made on {}: {}; the next lookup does", describe(op.loc),
                    child_name(others[i]), describe(answers[i].error()));
     entry.presence = has_failed ? Presence::down : Presence::present;
+    if (answers[i]) merge_copy(made.stat, answers[i]->stat);
   }
   const InodePtr inode = inodes().intern(made.stat);
   if (!is_complete && is_sure) {
@@ -275,6 +280,7 @@ Result<Mkdir::Reply> Distribute::make_directory(Call& call, Mkdir& op, Child has
   state.learn(layout);
   state.has_later_commit = true;  // nothing was here before
   state.mds = hashed;
+  state.is_unsynced = true;
   hints_.note(op.loc, NameHints::Kind::directory);
   normalise(made.stat);
   normalise(made.preparent);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -72,6 +73,15 @@ inline void normalise(Iatt& stat) {
   if (!stat.is_dir()) return;
   stat.size = 4096;
   stat.blocks = 8;
+}
+
+/// Adds one more copy of a directory to the attributes that applications see. Each copy has the times
+/// of its own entries, and a new subvolume may still lack sub-directories.
+inline void merge_copy(Iatt& directory, const Iatt& copy) {
+  directory.atime = std::max(directory.atime, copy.atime);
+  directory.mtime = std::max(directory.mtime, copy.mtime);
+  directory.ctime = std::max(directory.ctime, copy.ctime);
+  directory.nlink = std::max(directory.nlink, copy.nlink);
 }
 
 /// Xattrs of directories that the MDS subvolume counts changes of (`spec/cluster.md` §2.13).

@@ -252,6 +252,7 @@ bool Distribute::place_append(Write& op, Child child, const std::vector<Landing>
   if (std::ranges::find(landings, child, &Landing::child) != landings.end()) return true;
   if (!landings.back().was_file) return false;
   const Extent& extent = landings.back().extent;
+  op.flag |= static_cast<std::uint32_t>(op.fd->flags() & O_SYNC);
   op.fd = Fd::anonymous(op.fd->inode(), O_RDWR);
   op.offset = extent.offset + extent.size - op.data.size();
   return false;

@@ -52,12 +52,6 @@ Result<Opendir::Reply> Distribute::fop(Call& call, Opendir& op) {
   return reply;
 }
 
-/// cost  1 round trip
-Result<Fsyncdir::Reply> Distribute::fop(Call& call, Fsyncdir& op) {
-  if (is_single() || !op.fd) return next(call, op);
-  return merge_all(call, op);
-}
-
 /// cost  1 round trip, and 1 for each further subvolume that its entries do not fill
 Result<Readdirp::Reply> Distribute::fop(Call& call, Readdirp& op) {
   if (is_single()) return read_single(call, op);
@@ -206,12 +200,10 @@ void Distribute::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& ent
   for (DirEntry& entry : entries) {
     xattrs_.drop_from(entry.dict);
     if (!entry.stat.is_valid() || is_dot(entry.name)) continue;
-    const InodePtr inode = inodes().intern(entry.stat);
     if (entry.stat.is_dir()) {
-      // Of a directory that was not looked up nobody knows whether all its copies are there: the
-      // caller must look it up, which heals them.
-      normalise(entry.stat);
-      if (!state_of(*inode).layout) entry.stat = {};
+      // One copy does not tell the directory's times. The caller must look it up, which also heals
+      // the copies.
+      entry.stat = {};
       continue;
     }
     note_file(entry.stat, child);

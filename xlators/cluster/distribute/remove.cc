@@ -21,7 +21,7 @@ constexpr int removals_max = 8;
 
 /// cost  where the name hashes to, and known: 1 round trip; unknown: 2; elsewhere: 6
 Result<Unlink::Reply> Distribute::fop(Call& call, Unlink& op) {
-  if (is_single()) return next(call, op);
+  if (is_single()) return unlink_on(0, call, op);
   if (!op.loc.parent) return raise(Errno::inval);
   bool is_done = false;
   if (hints_.find(op.loc) == NameHints::Kind::at_hashed) {
@@ -57,7 +57,7 @@ Result<Unlink::Reply> Distribute::unlink_at_hashed(Call& call, Unlink& op, Child
   Unlink own = op;
   own.xdata.set_int(unlink_keys::no_linkto, static_cast<std::int64_t>(1));
   own.xdata.set_int(keys::iatt_in_xattr, static_cast<std::int64_t>(1));
-  Result<Unlink::Reply> reply = at(hashed, call, own);
+  Result<Unlink::Reply> reply = unlink_on(hashed, call, own);
   is_done = reply || !(is_absent(reply.error().code) || reply.error() == Errno::busy);
   hints_.forget(op.loc);
   if (!reply) return reply;
@@ -136,7 +136,7 @@ Result<Void> Distribute::make_alone(Call& call, const Loc& loc, const Place& pla
 
 Result<Unlink::Reply> Distribute::unlink_file(Call& call, Unlink& op, const Place& place) {
   Unlink data = op;
-  Result<Unlink::Reply> reply = at(*place.cached, call, data);
+  Result<Unlink::Reply> reply = unlink_on(*place.cached, call, data);
   if (!reply && !is_absent(reply.error().code)) return reply;
   hints_.forget(op.loc);
   if (place.cached != place.hashed) TRY_VOID(remove_last_trace(call, op.loc, place.hashed));

@@ -16,6 +16,8 @@
 // linkto file has another gfid than the data, so a lookup waits for the lock.) A lookup of the old
 // name finds the file until it is removed, a little after the new name has it. A migration waits
 // for the lock on the file.
+// Each step is synced before another subvolume takes the next one. Otherwise a power loss could undo
+// the new name alone, and leave neither the replaced file nor a name that leads to the renamed one.
 // A client that dies: before the moment both names lead to what they led to, the file perhaps with
 // a second link, which becomes a name of it when nothing else has the name, or is removed by who
 // looks at the name after a listing; after it the new name leads to the file, and the old one
@@ -71,7 +73,7 @@ bool may_have_happened(const Error& failure) {
 }
 
 /// errors  as rename(2) · notconn: a subvolume that takes part is down. cost  one child: 1 round
-///         trip; several: about 9 where all is on one subvolume, else about 13
+///         trip; several: about 9 where all is on one subvolume, else about 15
 Result<Rename::Reply> Distribute::fop(Call& call, Rename& op) {
   if (is_single()) return rename_single(call, op);
   if (!op.from.parent || !op.to.parent) return raise(Errno::inval);
@@ -186,16 +188,27 @@ Result<Rename::Reply> Distribute::rename_file(Call& call, Rename& op, const Plac
   return reply;
 }
 
+/// Renames on one subvolume, and syncs that if others take part. After a failed sync the outcome is
+/// unknown, as after a lost reply. Suspends; cost 1 or 2 round trips
+Result<Rename::Reply> Distribute::rename_and_sync(Call& call, const Move& move, Rename& op,
+                                                  Child child) {
+  TRY(Rename::Reply reply, at(child, call, op));
+  const bool is_alone =
+      move.source == move.hashed && move.source_hashed == move.hashed && !move.replaces_elsewhere();
+  if (!is_alone) TRY_VOID(sync_new_name(call, move.new_name, move.from.stat.gfid, child));
+  return reply;
+}
+
 /// What must be done for the new name to lead to the file. On an error all is as it was.
 Result<Rename::Reply> Distribute::carry_out(Call& call, const Move& move) {
   if (move.source != move.hashed) return carry_over(call, move);
   Rename data = move.data();
-  Result<Rename::Reply> reply = at(move.source, call, data);
+  Result<Rename::Reply> reply = rename_and_sync(call, move, data, move.source);
   if (!reply && reply.error() == Errno::acces && move.replaces_elsewhere()) {
     // In a sticky directory the brick goes by the owner of the linkto file: a mover's, or the file's former one.
     TRY_VOID(give_linkto(call, move.source, move.to.stat));
     data = move.data();
-    reply = at(move.source, call, data);
+    reply = rename_and_sync(call, move, data, move.source);
   }
   if (!reply && move.replaces_elsewhere() && may_have_happened(reply.error()))
     drop_later(call, move, move.victim(), move.to.stat.gfid);
@@ -231,7 +244,7 @@ Result<Rename::Reply> Distribute::carry_over(Call& call, const Move& move) {
   linkto.xdata.clear();
   linkto.xdata.set_text(keys::internal_fop, "yes");
   if (move.replaces() && !move.replaces_elsewhere()) {
-    Result<Rename::Reply> reply = at(move.source, call, data);
+    Result<Rename::Reply> reply = rename_and_sync(call, move, data, move.source);
     if (!reply) {
       undo_linkto();
       return reply;
@@ -256,6 +269,9 @@ Result<Rename::Reply> Distribute::carry_over(Call& call, const Move& move) {
     if (present && present->stat.gfid == move.from.stat.gfid) linked = Link::Reply{};
     if (!present && !is_absent(present.error().code)) linked = std::unexpected(present.error());
   }
+  if (linked)
+    if (auto synced = sync_new_name(call, move.new_name, move.from.stat.gfid, move.source); !synced)
+      linked = std::unexpected(std::move(synced).error());
   if (!linked) {
     undo_linkto();
     // It may be there all the same, on some replicas.
@@ -263,7 +279,7 @@ Result<Rename::Reply> Distribute::carry_over(Call& call, const Move& move) {
       drop_later(call, move, move.source, move.from.stat.gfid);
     return std::unexpected(linked.error());
   }
-  Result<Rename::Reply> reply = at(move.hashed, root, linkto);
+  Result<Rename::Reply> reply = rename_and_sync(root, move, linkto, move.hashed);
   if (reply) return reply;
   // Then the link must stay until DH tells: what the new name had may be gone.
   if (may_have_happened(reply.error())) {

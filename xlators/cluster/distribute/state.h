@@ -22,6 +22,8 @@ struct InodeState final : Slot {
   /// to the time before a rebalance that wrote the layout, and then says nothing of it.
   bool has_later_commit = false;
   bool has_all_subdirectories = false;  ///< On all subvolumes, since it has these ranges.
+  bool is_unsynced = false;  ///< Directories: this client made it, and has not synced all copies.
+  Gfid unsynced_parent;      ///< Files: the directory that it was made in, if that was unsynced.
 
   void learn(const Layout& seen) {
     if (!layout || !layout->same_ranges(seen)) has_later_commit = has_all_subdirectories = false;

@@ -162,5 +162,60 @@ TEST_F(Durability, WhatCannotLeaveABrickCountsAsAFailure) {
     });
 }
 
+TEST_F(Durability, ARenameSyncsEachStepBeforeAnotherSubvolumeFollows) {
+  with(2, [&] {
+    PathClient user = client();
+    const std::string temporary = name_on(0, "", "temporary"), name = name_on(1, "", "name");
+    ASSERT_TRUE(user.make_file(name, "old"));
+    ASSERT_TRUE(user.make_file(temporary, "new"));
+    script.fails = [](const Request& one) { return one.brick == 0 && is_sync(one); };
+    EXPECT_FALSE(user.rename(temporary, name));
+    script.fails = {};
+    this_fiber::sleep_for(std::chrono::seconds(1));
+    EXPECT_EQ(user.content(name).value_or(""), "old");
+    script.log.clear();
+    ASSERT_TRUE(user.rename(temporary, name));
+    const std::size_t replaced = script.find(1, "rename");
+    EXPECT_LT(script.find(0, "fsyncdir", script.find(0, "link")), replaced);
+    EXPECT_LT(script.find(1, "fsyncdir", replaced), script.find(0, "unlink"));
+  });
+}
+
+TEST_F(Durability, ARenameWithinOneSubvolumeSyncsNothing) {
+  with(2, [&] {
+    PathClient user = client();
+    ASSERT_TRUE(user.make_file(name_on(0, "", "old"), "x"));
+    ASSERT_TRUE(user.rename(name_on(0, "", "old"), name_on(0, "", "new")));
+    EXPECT_TRUE(std::ranges::none_of(script.log, is_sync));
+  });
+}
+
+TEST_F(Durability, AnFsyncCoversANewDirectoryOnAllSubvolumesOnce) {
+  with(2, [&] {
+    PathClient user = client();
+    ASSERT_TRUE(user.mkdir("d"));
+    ASSERT_TRUE(user.send(Fsync{.fd = user.create("d/" + name_on(0, "d", "a")).value().fd}));
+    EXPECT_TRUE(script.has(1, "fsyncdir"));
+    script.log.clear();
+    ASSERT_TRUE(user.send(Fsync{.fd = user.create("d/" + name_on(0, "d", "b")).value().fd}));
+    EXPECT_FALSE(script.has(1, "fsyncdir"));
+  });
+}
+
+TEST_F(Durability, ADirectorySyncFailsWithAnySubvolume) {
+  for (const Errno error : {Errno::nospc, Errno::notconn, Errno::stale})
+    with(3, [&] {
+      PathClient user = client();
+      const Loc directory = Loc::of(user.inode(user.mkdir("d").value().stat));
+      const FdPtr fd = user.send(Opendir{.loc = directory}).value().fd;
+      script.error = error;
+      script.fails = [](const Request& one) { return one.brick == 1 && is_sync(one); };
+      const auto synced = user.send(Fsyncdir{.fd = fd});
+      script.fails = {};
+      ASSERT_FALSE(synced);
+      EXPECT_EQ(synced.error(), error == Errno::stale ? Errno::io : error);
+    });
+}
+
 }  // namespace
 }  // namespace ashlar::distribute
