@@ -182,8 +182,23 @@ Result<Write::Reply> Stripe::write_at(const Call& caller, const Write& op, FileS
   Write::Reply reply{.written = static_cast<std::uint32_t>(op.data.size()),
                      .prestat = before,
                      .poststat = state.stat};
+  TRY_VOID(sync_pieces_once(caller, op, state));
   TRY(reply.poststat.mode, mode_after(caller, op.fd, state, modes));
   return reply;
+}
+
+/// A synchronous write syncs only the pieces that it touches, but the file's name is on the first
+/// child, and its length depends on all. Suspends; cost 1 round trip for the first such write, and
+/// for the first after a truncation
+Result<Void> Stripe::sync_pieces_once(const Call& caller, const Write& op, FileState& state) {
+  const std::int32_t flags = op.fd->flags() | static_cast<std::int32_t>(op.flag);
+  if (!(flags & (O_SYNC | O_DSYNC)) || state.are_pieces_synced) return Void{};
+  Call call = caller;
+  const Answers<Fsync> answers = group_.wind_all(group_.all(), call, Fsync{.fd = op.fd});
+  if (const ChildSet lost = failed(answers); !lost.empty())
+    return std::unexpected(answers[lost.front()]->error());
+  state.are_pieces_synced = true;
+  return Void{};
 }
 
 /// The end of the file is held meanwhile, so that no other client appends there. Suspends
@@ -223,6 +238,7 @@ Result<PrePostReply> Stripe::cut(Call& call, F& op, const InodePtr& inode) {
     piece.offset = state->layout.piece_size(child, op.offset);
     return group_.wind(child, call, std::move(piece));
   });
+  state->are_pieces_synced = false;
   if (const ChildSet lost = failed(answers); !lost.empty())
     return std::unexpected(answers[lost.front()]->error());
   std::vector<const Iatt*> before, after;

@@ -12,8 +12,18 @@ Loc Stripe::aside(const Gfid& gfid) const {
   return Loc::of(inodes().root(), ".glusterfs-stripe-piece-" + gfid.text());
 }
 
-/// The name is held. What the first child has under it. Suspends; cost 1 round trip where all fits
-Result<std::optional<Iatt>> Stripe::mend(const Call& caller, const Loc& loc) {
+/// Makes the names on the first child durable, before pieces with data are removed because it has lost
+/// their file: a power loss could bring the file back with holes. Suspends; cost 1 round trip
+Result<Void> Stripe::sync_first(const Call& caller) {
+  Call call = as_root(caller);
+  // A new connection may lead to a brick that has lost power since.
+  call.locks_since = std::min(call.locks_since, lane().now());
+  TRY_VOID(group_.wind(0, call, Fsyncdir{.fd = Fd::anonymous(inodes().root(), O_RDONLY)}));
+  return Void{};
+}
+
+/// The name is held. Suspends; cost 1 round trip where all fits
+Result<Stripe::Mended> Stripe::mend(const Call& caller, const Loc& loc) {
   Call call = as_root(caller);
   Lookup look{.loc = Loc::of(loc.parent, loc.name)};
   xattrs_.ask(look.xdata);
@@ -22,13 +32,16 @@ Result<std::optional<Iatt>> Stripe::mend(const Call& caller, const Loc& loc) {
     if (!*answer && !is_absent(answer->error().code)) return std::unexpected(answer->error());
   const Result<Lookup::Reply>& first = *answers[0];
   const bool has_pieces = first && (first->stat.is_regular() || first->stat.is_dir());
+  Mended mended{.exists = first.has_value()};
   for (const std::size_t child : others()) {
     const Result<Lookup::Reply>& named = *answers[child];
-    if (has_pieces && named && named->stat.gfid == first->stat.gfid) continue;
+    const bool fits = has_pieces && named && named->stat.gfid == first->stat.gfid;
+    if (first && first->stat.is_regular()) mended.has_other_data |= !fits || named->stat.size > 0;
+    if (fits) continue;
     if (named) TRY_VOID(remove_stray(call, look.loc, named->stat, child));
     if (has_pieces) TRY_VOID(bring(call, look.loc, *first, child));
   }
-  return first ? std::optional(first->stat) : std::nullopt;
+  return mended;
 }
 
 /// Gives the child's part of an object the name that it has on the first one; an empty part where there is none. Suspends
@@ -88,6 +101,7 @@ Result<Void> Stripe::remove_stray(const Call& caller, const Loc& loc, const Iatt
     if (const auto kept = group_.wind(child, call, Link{.from = object, .to = aside(stat.gfid)});
         !kept && kept.error() != Errno::exist)
       return std::unexpected(kept.error());
+  if (!lives && stat.size > 0) TRY_VOID(sync_first(call));
   TRY_VOID(group_.wind(child, call, Unlink{.loc = loc}));
   return Void{};
 }

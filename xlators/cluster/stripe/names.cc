@@ -244,8 +244,8 @@ Result<Link::Reply> Stripe::fop(Call& call, Link& op) {
   if (!state) return group_.wind(0, call, op);
   NameLock lock(*this, call);
   TRY_VOID(lock.take({op.to}));
-  TRY(const std::optional<Iatt> there, mend(call, op.to));
-  if (there) return group_.wind(0, call, op);  // which tells whether it was sent twice
+  TRY(const Mended there, mend(call, op.to));
+  if (there.exists) return group_.wind(0, call, op);  // which tells whether it was sent twice
   Call root = as_root(call);
   const Answers<Link> answers = group_.wind_all(others(), root, op);
   const ChildSet lost = failed(answers);
@@ -263,18 +263,21 @@ Result<Link::Reply> Stripe::fop(Call& call, Link& op) {
 // --- Names that go ------------------------------------------------------------------------------
 
 /// On the first child, then on the others. Their names are mended before: one may be all that a piece of another file has.
+/// The last of `names` is the one whose object goes.
 template <class F>
 Result<typename F::Reply> Stripe::change_names(
     Call& call, const F& op, const std::vector<Loc>& names,
     const std::function<Result<Void>(std::size_t, const typename F::Reply&)>& follow) {
   NameLock lock(*this, call);
   TRY_VOID(lock.take(names));
-  for (const auto& mended : parallel(names, [&](const Loc& name) { return mend(call, name); }))
-    if (!mended) return std::unexpected(mended.error());
+  const auto mended = parallel(names, [&](const Loc& name) { return mend(call, name); });
+  for (const Result<Mended>& one : mended)
+    if (!one) return std::unexpected(one.error());
   Result<typename F::Reply> reply = group_.wind(0, call, op);
   if (!reply) return reply;
+  const Result<Void> synced = mended.back()->has_other_data ? sync_first(call) : Void{};
   parallel(others(), [&](std::size_t child) {
-    const Result<Void> done = follow(child, *reply);
+    const Result<Void> done = synced ? follow(child, *reply) : synced;
     if (!done && !is_absent(done.error().code))
       log_.info("{}: {} failed on {}: {}; who wants the name next mends it",
                 describe(names.front()), F::name, group_[child].xlator->name(),
@@ -284,7 +287,7 @@ Result<typename F::Reply> Stripe::change_names(
   return reply;
 }
 
-/// cost  4 round trips
+/// cost  4 round trips; 5 for a file of more than one chunk
 Result<Unlink::Reply> Stripe::fop(Call& call, Unlink& op) {
   return change_names(call, op, {op.loc}, [&](std::size_t child, const auto&) -> Result<Void> {
     Call own = as_root(call);
@@ -324,6 +327,9 @@ Result<Rename::Reply> Stripe::fop(Call& call, Rename& op) {
     if (const FileState* state = inode->slots().get<FileState>(index())) {
       reply.stat.size = state->stat.size;
       reply.stat.blocks = state->stat.blocks;
+      reply.stat.atime = std::max(reply.stat.atime, state->stat.atime);
+      reply.stat.mtime = std::max(reply.stat.mtime, state->stat.mtime);
+      reply.stat.ctime = std::max(reply.stat.ctime, state->stat.ctime);
     }
   }
   return reply;

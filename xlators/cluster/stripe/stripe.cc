@@ -320,9 +320,13 @@ Result<typename F::Reply> Stripe::every(Call& call, F& op) {
     };
     TRY(Answers<F> answers, to_all());
     if (!*answers[0]) return std::move(*answers[0]);
-    for (const std::size_t child : failed(answers))
-      if (!is_absent(answers[child]->error().code) && answers[child]->error() != Errno::nodata)
-        return std::move(*answers[child]);
+    for (const std::size_t child : failed(answers)) {
+      const Errno code = answers[child]->error().code;
+      // A piece that is missing at a sync may have been lost with its writes.
+      const bool is_harmless =
+          !AnyOf<F, Fsync, Fsyncdir> && (is_absent(code) || code == Errno::nodata);
+      if (!is_harmless) return std::move(*answers[child]);
+    }
     typename F::Reply reply = std::move(**answers[0]);
     if constexpr (requires { reply.poststat; }) {
       if (!state) return reply;

@@ -89,6 +89,8 @@ class Stripe final : public EveryFopXlator<Stripe> {
     Iatt stat;  ///< As callers see it, when it was last seen.
     /// It was seen to be absent, or a linkto file: it may have come back since, with another layout.
     bool may_be_new = false;
+    /// The name and the length of every piece are known to be durable.
+    bool are_pieces_synced = false;
   };
   struct SizeRule {
     std::string pattern;
@@ -121,7 +123,12 @@ class Stripe final : public EveryFopXlator<Stripe> {
 
   // mend.cc
   Loc aside(const Gfid& gfid) const;
-  Result<std::optional<Iatt>> mend(const Call& call, const Loc& loc);
+  struct Mended {
+    bool exists = false;          ///< The first child has the name.
+    bool has_other_data = false;  ///< It is a file with data on other children.
+  };
+  Result<Mended> mend(const Call& call, const Loc& loc);
+  Result<Void> sync_first(const Call& call);
   Result<Void> bring(Call& call, const Loc& loc, const Lookup::Reply& first, std::size_t child);
   Result<Void> remove_stray(const Call& call, const Loc& loc, const Iatt& stat, std::size_t child);
   Result<Void> remove_directory(const Call& call, const Loc& loc, std::size_t child);
@@ -150,6 +157,7 @@ class Stripe final : public EveryFopXlator<Stripe> {
                            std::vector<Piece>& pieces);
   Result<Write::Reply> write_at(const Call& call, const Write& op, FileState& state,
                                 std::uint64_t offset);
+  Result<Void> sync_pieces_once(const Call& call, const Write& op, FileState& state);
   Result<Write::Reply> append(const Call& call, const Write& op, FileState& state);
   template <class F>
   Result<PrePostReply> cut(Call& call, F& op, const InodePtr& inode);

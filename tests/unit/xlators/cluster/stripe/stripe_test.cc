@@ -9,6 +9,7 @@
 #include <functional>
 
 #include "tests/unit/sim/sim_brick.h"
+#include "tests/unit/xlators/disk_faults.h"
 
 namespace ashlar::stripe {
 namespace {
@@ -51,12 +52,16 @@ class StripeTest : public testing::TestWithParam<bool> {
     for (const auto& brick : bricks) {
       leaves.push_back("leaf" + std::to_string(leaves.size()));
       spec.push_back(brick->leaf(leaves.back(), {{"ashlar.reconnect-wait", "0"}}));
+      if (!above_leaves) continue;
+      spec.back().name += "-itself";
+      spec.push_back({leaves.back(), above_leaves->type, {}, {spec.back().name}});
     }
     spec.push_back({name,
                     "cluster/stripe",
                     {{"block-size", "*.big:64KB,16KB"}, {"coalesce", coalesces ? "on" : "off"}},
                     leaves});
     XlatorLoader loader(places::built_xlators());
+    if (above_leaves) loader.add(*above_leaves);
     auto built = Graph::build(spec, loader, *lane, 0, 4096);
     EXPECT_TRUE(built) << describe(built.error());
     Graph& graph = *graphs.emplace_back(std::move(*built));
@@ -116,6 +121,7 @@ class StripeTest : public testing::TestWithParam<bool> {
   std::unique_ptr<SimLane> lane;
   std::vector<std::unique_ptr<SimBrick>> bricks;
   std::vector<std::unique_ptr<Graph>> graphs;
+  const XlatorModule* above_leaves = nullptr;  ///< The next clients have one above each leaf.
   bool is_up = false;
 };
 
@@ -445,6 +451,67 @@ TEST_F(StripeTest, WithoutOneBrickNothingIsServed) {
     bricks[2]->start();
     await([&] { return is_up; });
     EXPECT_EQ(read(one, fd), pattern(7 * chunk));
+  });
+}
+
+/// Bricks whose disks fail, and the order of syncs.
+class StripeDisks : public StripeTest {
+ public:
+  StripeDisks() { above_leaves = &DiskFaults::module(); }
+  DiskFaults::Script script;
+};
+
+TEST_F(StripeDisks, ABadSectorIsNoHole) {
+  with_volume([&] {
+    SimClient one = client();
+    const FdPtr fd = create(one, "f");
+    ASSERT_TRUE(one.write(fd, 0, pattern(7 * chunk)));
+    script.bad_sector = 4096;
+    EXPECT_EQ(one.read(fd, 0, 7 * chunk).error(), Errno::io);
+    EXPECT_EQ(one.read(fd, chunk, chunk).error(), Errno::io);
+  });
+}
+
+TEST_F(StripeDisks, AnFsyncFailsWithAnyPiece) {
+  for (const Errno error : {Errno::io, Errno::stale})
+    with_volume([&] {
+      SimClient one = client();
+      const FdPtr fd = create(one, "f");
+      ASSERT_TRUE(one.write(fd, 0, pattern(7 * chunk)));
+      script.error = error;
+      script.fails = [](const auto& request) {
+        return request.brick == 2 && request.fop == "fsync";
+      };
+      const auto synced = one.send(Fsync{.fd = fd});
+      ASSERT_FALSE(synced);
+      EXPECT_EQ(synced.error(), error);
+    });
+}
+
+TEST_F(StripeDisks, TheFirstSynchronousWriteSyncsTheNameToo) {
+  with_volume([&] {
+    SimClient one = client();
+    create(one, "f");
+    const FdPtr fd = open(one, "f", O_RDWR | O_DSYNC);
+    ASSERT_TRUE(one.write(fd, chunk, "on the second brick"));
+    EXPECT_TRUE(script.has(0, "fsync"));
+    script.log.clear();
+    ASSERT_TRUE(one.write(fd, chunk, "again"));
+    EXPECT_FALSE(script.has(0, "fsync"));
+  });
+}
+
+TEST_F(StripeDisks, PiecesGoOnlyWhenTheRemovalOfTheirNameIsDurable) {
+  with_volume([&] {
+    SimClient one = client();
+    for (const char* name : {"f", "g"})
+      ASSERT_TRUE(one.write(create(one, name), 0, pattern(3 * chunk)));
+    ASSERT_TRUE(one.send(Unlink{.loc = Loc::of(one.root(), "f")}));
+    EXPECT_LT(script.find(0, "fsyncdir", script.find(0, "unlink")), script.find(1, "unlink"));
+    EXPECT_FALSE(std::filesystem::exists(on(1, "f")));
+    script.fails = [](const auto& request) { return request.fop == "fsyncdir"; };
+    ASSERT_TRUE(one.send(Unlink{.loc = Loc::of(one.root(), "g")}));
+    EXPECT_EQ(bytes_of(on(1, "g")).size(), chunk);
   });
 }
 
