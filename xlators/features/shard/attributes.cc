@@ -30,23 +30,26 @@ void Shard::note_written(const Call& call, const File& file) {
   nursery_.spawn([this, inode = file.inode, shared = file.state] {
     this_fiber::sleep_for(times_delay);
     shared->has_timer = false;
-    store_times(inode, shared);
+    (void)store_times(inode, shared);  // it is logged, and the next flush or fsync tries again
   });
 }
 
 /// Suspends; cost 1 round trip when there is something to store
-void Shard::store_times(const InodePtr& inode, const FileStatePtr& state) {
+Result<Void> Shard::store_times(const InodePtr& inode, const FileStatePtr& state) {
   Shield shield;
   std::lock_guard turn(state->timing);
   const std::optional<FileTime> time = state->written_at;
-  if (!time || state->is_time_stored) return;
+  if (!time || state->is_time_stored) return Void{};
   Call call{.time_flags = time_flags::ctime, .time = *time};
   Fsetattr op{.fd = Fd::anonymous(inode, O_RDWR), .valid = setattr_valid::mtime};
   op.stbuf.mtime = *time;
-  if (const auto done = next(call, op); !done && !is_absent(done.error().code))
+  if (const auto done = next(call, op); !done && !is_absent(done.error().code)) {
     log_.info("<gfid:{}>: its new mtime is not stored: {}", inode->gfid().text(),
               describe(done.error()));
+    return std::unexpected(done.error());
+  }
   state->is_time_stored = state->written_at == time;
+  return Void{};
 }
 
 /// cost  1 round trip

@@ -4,14 +4,13 @@
 #include <mutex>
 #include <shared_mutex>
 
+#include "xlators/cluster/group/whole_read.h"
 #include "xlators/features/shard/shard.h"
 
 namespace ashlar::shard {
 namespace {
 
 constexpr std::int32_t sync_flags = O_SYNC | O_DSYNC;
-/// Shards that one fsync asks for at a time.
-constexpr std::size_t syncs_max = 16;
 
 IoBuf zeros(std::size_t size) {
   IoBuf buffer = IoBuf::allocate(size);
@@ -36,13 +35,13 @@ Result<Payload> Shard::read_piece(const Call& caller, const File& file, const Re
             .size = static_cast<std::uint32_t>(part.size),
             .flag = op.flag & ~static_cast<std::uint32_t>(O_APPEND),
             .xdata = op.xdata};
-  if (part.block == 0) {
-    TRY(Read::Reply reply, next(call, read));
-    return std::move(reply.data);
-  }
-  read.flag &= O_DIRECT;
-  TRY(std::optional<Read::Reply> reply, store_.send(call, file.gfid(), part.block, read));
-  return reply ? std::move(reply->data) : Payload();
+  if (part.block > 0) read.flag &= O_DIRECT;
+  TRY(Read::Reply reply, cluster::read_whole(read, name(), [&](Read& rest) -> Result<Read::Reply> {
+        if (part.block == 0) return next(call, rest);
+        TRY(std::optional<Read::Reply> found, store_.send(call, file.gfid(), part.block, rest));
+        return found ? *std::move(found) : Read::Reply{.at_end = true};
+      }));
+  return std::move(reply.data);
 }
 
 /// Those that are not read yet; at the same time the file's size. Suspends
@@ -114,8 +113,8 @@ Result<Void> Shard::cover_growth(const Call& call, const File& file, std::uint64
 }
 
 /// Before a shard is made; its mode. Another client may have cut the file, also under a lock that this one has lost with its
-/// connection, and nobody would find a shard behind the end if the request fails.
-/// Suspends; cost 1 round trip, up to 3 more after such a cut
+/// connection, and nobody would find a shard behind the end if the request fails, or after a power loss.
+/// Suspends; cost 1 round trip, 2 if the file has grown since the last sync, up to 3 more after such a cut
 Result<std::uint32_t> Shard::admit_shard(const Call& call, const File& file, std::uint64_t block,
                                          const SizeKeeper::Hold* held) {
   const FileState& state = *file.state;
@@ -127,6 +126,7 @@ Result<std::uint32_t> Shard::admit_shard(const Call& call, const File& file, std
     }
     TRY_VOID(sizes_.reach(call, file, block));
   }
+  TRY_VOID(sync_size(call, file));
   return state.stat.mode;
 }
 
@@ -143,13 +143,14 @@ Result<Write::Reply> Shard::write_part(const Call& caller, const File& file, con
   if (part.block == 0) return next(call, write);
   const auto flags = static_cast<std::uint32_t>(file.fd->flags()) | op.flag;
   write.flag = O_RDWR | (flags & (sync_flags | O_DIRECT));
-  Result<std::optional<Write::Reply>> reply =
-      store_.send(call, file.gfid(), part.block, write,
-                  [&] { return admit_shard(caller, file, part.block, held); });
+  InodePtr shard;
+  TRY(std::optional<Write::Reply> reply,
+      store_.send(
+          call, file.gfid(), part.block, write,
+          [&] { return admit_shard(caller, file, part.block, held); }, &shard));
   // Only now: an fsync that began before need not have seen it.
-  file.state->unsynced.insert(part.block);
-  if (!reply) return std::unexpected(std::move(reply).error());
-  return **std::move(reply);
+  file.state->note_unsynced(shard, part.block);
+  return *std::move(reply);
 }
 
 /// `held`: needed when the file gets longer. Suspends
@@ -189,11 +190,7 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
   else
     note_written(caller, file);
   const std::int32_t flags = file.fd->flags() | static_cast<std::int32_t>(op.flag);
-  if (extends && (flags & sync_flags)) {
-    Call call = caller;
-    Fsync sync{.fd = file.fd};
-    TRY_VOID(next(call, sync));
-  }
+  if (flags & sync_flags) TRY_VOID(sync_size(caller, file));
   return Write::Reply{.written = written, .prestat = before, .poststat = state.stat};
 }
 
@@ -210,7 +207,7 @@ void Shard::mark_again(const Call& call, const FdPtr& fd) {
 }
 
 /// cost  1 round trip; 1 more when it takes more of the disk or makes the file longer, and the first
-///       of several that make it longer 1 more for the lock; a new block 2 more
+///       of several that make it longer 1 more for the lock; a new block 3 more
 Result<Write::Reply> Shard::handle(Call& call, Write& op) {
   Result<Write::Reply> reply = write(call, op);
   if (!reply) mark_again(call, op.fd);
@@ -236,46 +233,13 @@ Result<Write::Reply> Shard::write(Call& call, Write& op) {
   return write_at(call, file, op, op.offset, &held);
 }
 
-// --- fsync and others ---------------------------------------------------------------------------
-
-/// What this client wrote; block 0 last, as it has the size. cost  1 round trip; 2 or more when
-/// other blocks were written
-Result<Fsync::Reply> Shard::handle(Call& call, Fsync& op) {
-  TRY(const File file, file_of(call, op.fd));
-  if (!file.state) return pass(call, op);
-  FileState& state = *file.state;
-  store_times(file.inode, file.state);
-  std::lock_guard turn(state.syncing);  // who comes second waits for what the first one took
-  const std::set<std::uint64_t> unsynced = std::exchange(state.unsynced, {});
-  std::vector<std::uint64_t> batch;
-  Result<Void> outcome = Void{};
-  const auto sync_batch = [&] {
-    const auto answers = parallel(batch, [&](std::uint64_t index) -> Result<Void> {
-      Fsync sync{.datasync = op.datasync};
-      TRY_VOID(store_.send(call, file.gfid(), index, sync));
-      return Void{};
-    });
-    for (const Result<Void>& answer : answers)
-      if (!answer) outcome = answer;
-    batch.clear();
-  };
-  for (const std::uint64_t index : unsynced) {
-    batch.push_back(index);
-    if (batch.size() == syncs_max) sync_batch();
-  }
-  sync_batch();
-  if (!outcome) {
-    state.unsynced.insert(unsynced.begin(), unsynced.end());
-    return std::unexpected(outcome.error());
-  }
-  return pass(call, op);
-}
+// --- flush and others ---------------------------------------------------------------------------
 
 /// cost  1 round trip; 2 after writes to other blocks than the first
 Result<Flush::Reply> Shard::handle(Call& call, Flush& op) {
   TRY(const File file, file_of(call, op.fd));
   if (file.state) {
-    store_times(file.inode, file.state);
+    (void)store_times(file.inode, file.state);  // it is logged, and no data depends on it
     SizeKeeper::let_go(*file.state);
   }
   return pass(call, op);

@@ -1,9 +1,10 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
-#include <set>
 
 #include "core/inode.h"
 #include "core/sync.h"
@@ -64,6 +65,13 @@ struct Count {
   std::optional<Result<Void>> outcome;
 };
 
+/// A shard with writes that are not synced.
+struct WrittenShard {
+  InodePtr inode;  ///< Translators below note in it whether a brick has lost those writes.
+  std::uint64_t index = 0;
+  std::uint64_t cuts = 0;  ///< Of the file, at the last write.
+};
+
 /// What is known of a sharded file. Shared, as requests may outlast what their graph keeps.
 struct FileState {
   explicit FileState(std::uint64_t bytes) : block_size(bytes) {}
@@ -82,8 +90,15 @@ struct FileState {
   Mutex reaching;
   Mutex counting;
   std::shared_ptr<Count> next_count;
-  /// Shards written since the last fsync.
-  std::set<std::uint64_t> unsynced;
+  /// Shards written since the last fsync, by their gfids.
+  std::map<Gfid, WrittenShard> unsynced;
+  /// Shards from this index on may have unsynced writes of which this client has no record.
+  std::optional<std::uint64_t> unknown_from = 1;
+  /// Counts changes of the size and the reach; they are durable when the two numbers are equal.
+  std::uint64_t size_changes = 1, synced_size_changes = 0;
+  /// Counts how often written data was found lost. Each open fd reports that once.
+  std::uint64_t losses = 0;
+  Errno last_loss = Errno::ok;
   Mutex syncing;
   /// When other blocks than the first were written last, and whether that one has been told.
   std::optional<FileTime> written_at;
@@ -93,8 +108,19 @@ struct FileState {
   /// The file has lost its last name; its mark, as far as that is known here, says that it is so long.
   std::optional<std::uint64_t> marked_size;
 
+  void note_unsynced(const InodePtr& shard, std::uint64_t index) {
+    unsynced[shard->gfid()] = {.inode = shard, .index = index, .cuts = cuts};
+  }
+  void note_unknown_from(std::uint64_t index) {
+    unknown_from = std::max<std::uint64_t>(1, std::min(index, unknown_from.value_or(index)));
+  }
+  void note_loss(Errno code) {
+    ++losses;
+    last_loss = code;
+  }
   Sizes sizes() const { return {.size = stat.size, .blocks = stat.blocks, .cuts = cuts}; }
   void set_sizes(const Sizes& sizes) {
+    if (sizes.size != stat.size) ++size_changes;
     stat.size = sizes.size;
     stat.blocks = sizes.blocks;
     cuts = sizes.cuts;
@@ -104,7 +130,8 @@ struct FileState {
     if (!base.is_valid()) return;
     const Sizes known = sizes();
     stat = base;
-    set_sizes(known);
+    stat.size = known.size;
+    stat.blocks = known.blocks;
     if (!written_at || *written_at <= stat.mtime) return;
     // An answer from before it was stored may come after that; a date that somebody set since has a later ctime.
     if (!is_time_stored || stat.ctime < *written_at) stat.mtime = stat.ctime = *written_at;

@@ -95,12 +95,11 @@ Dict Shard::with_sizes(const Dict& xdata) const {
 
 /// A brick would append to block 0 what an fd that appends writes: below it does not.
 FdPtr Shard::for_callers(FdPtr fd, std::int32_t flags) const {
-  if (!(flags & O_APPEND)) return fd;
-  FdPtr appending(new Fd(fd->inode(), flags, fd->pid()));
-  auto slot = std::make_unique<Below>();
-  slot->fd = std::move(fd);
-  appending->slots().put(index(), std::move(slot));
-  return appending;
+  FdPtr given = flags & O_APPEND ? FdPtr(new Fd(fd->inode(), flags, fd->pid())) : fd;
+  OpenFile& open = given->slots().get_or_make<OpenFile>(index());
+  if (const FileStatePtr state = known(fd->gfid())) open.losses_seen = state->losses;
+  if (given != fd) open.below = std::move(fd);
+  return given;
 }
 
 /// cost  1 round trip; 2 when the file is there already
@@ -110,7 +109,8 @@ Result<Create::Reply> Shard::handle(Call& call, Create& op) {
   copy.xdata = with_sizes(op.xdata);
   TRY(Create::Reply reply, next(call, copy));
   if (reply.stat.gfid == op.xdata.get_gfid(keys::gfid_req)) {
-    TRY_VOID(note(reply.stat, copy.xdata, sizes_.changes()));
+    TRY(const FileStatePtr state, note(reply.stat, copy.xdata, sizes_.changes()));
+    if (state) state->unknown_from.reset();
     show(reply.stat);
     reply.fd = for_callers(std::move(reply.fd), op.flags);
     return reply;
@@ -165,7 +165,7 @@ Result<Removals::Name> Shard::begin_removal(const Call& call, const Loc& loc) {
   });
 }
 
-/// cost  2 round trips; 9 for the last name of a file that has shards
+/// cost  2 round trips; 10 for the last name of a file that has shards
 Result<Unlink::Reply> Shard::handle(Call& call, Unlink& op) {
   TRY(const Removals::Name name, begin_removal(call, op.loc));
   Result<Unlink::Reply> reply = next(call, op);

@@ -170,7 +170,13 @@ Result<Void> Removals::write_mark(const Call& caller, const Gfid& file, std::uin
     op.xdata.set_gfid(keys::gfid_req, owner_.lane().new_gfid());
     op.xdata.set_int(keys::internal_fop, 1);
     const Result<Mknod::Reply> made = owner_.next(call, op);
-    if (made) return Void{};
+    if (made) {
+      // Without the mark, a power loss would leave shards that nobody ever removes.
+      Fsync sync{.fd = Fd::anonymous(owner_.inodes().intern(made->stat), O_RDWR)};
+      const Result<Fsync::Reply> synced = owner_.next(call, sync);
+      if (!synced && !is_absent(synced.error().code)) return std::unexpected(synced.error());
+      return Void{};
+    }
     if (made.error() == Errno::exist) break;
     if (is_again || !is_absent(made.error().code)) return std::unexpected(made.error());
     TRY_VOID(make_directories(caller));
@@ -229,18 +235,10 @@ Result<std::vector<Gfid>> Removals::list() {
   const Result<Lookup::Reply> found = owner_.next(call, look);
   if (!found && is_absent(found.error().code)) return files;
   if (!found) return std::unexpected(found.error());
-  Opendir open{.loc = Loc::of(marks())};
-  const Result<Opendir::Reply> opened = owner_.next(call, open);
-  if (!opened && is_absent(opened.error().code)) return files;
-  if (!opened) return std::unexpected(opened.error());
-  for (Readdir read{.fd = opened->fd, .size = 65536};;) {
-    TRY(const Readdir::Reply batch, owner_.next(call, read));
-    for (const DirEntry& entry : batch.entries) {
-      if (const auto gfid = Gfid::parse(entry.name)) files.push_back(*gfid);
-      read.offset = entry.d_off;
-    }
-    if (batch.at_end || batch.entries.empty()) return files;
-  }
+  TRY_VOID(store_.for_each_name(call, marks(), [&](std::string_view name) {
+    if (const auto gfid = Gfid::parse(name)) files.push_back(*gfid);
+  }));
+  return files;
 }
 
 /// False: it must wait. Suspends
@@ -280,10 +278,12 @@ Result<bool> Removals::remove_locked(const Gfid& file) {
 }
 
 /// The file itself, also when it is only open; nothing when it is gone: that must be sure, or a file in
-/// use would lose its shards, so it is asked twice. cost  2 round trips
+/// use would lose its shards, so it is asked twice. In between its removal is synced, as a power loss
+/// could bring it back. cost  3 round trips
 Result<std::optional<Iatt>> Removals::base_of(const Gfid& file) {
   for (int attempt = 0; attempt < 2; ++attempt) {
     Call call;
+    if (attempt > 0) TRY_VOID(store_.sync_names(call));
     Lookup op{.loc = Loc::of(owner_.inodes().intern(file))};
     op.xdata.set_int(keys::unlinked_lookup, 1);
     const Result<Lookup::Reply> found = owner_.next(call, op);

@@ -32,12 +32,12 @@ class Removals {
     std::optional<SizeKeeper::Hold> size;
   };
   using HoldSize = std::function<Result<SizeKeeper::Hold>(const InodePtr& file)>;
-  /// Suspends; cost 1 round trip; 4 for a file that is open; 6 for the last name of one that has shards
+  /// Suspends; cost 1 round trip; 4 for a file that is open; 7 for the last name of one that has shards
   Result<Name> begin(const Call& caller, const Loc& loc, const HoldSize& hold_size);
   /// The name is gone, or it was not to be. Suspends; cost 0 to 1 round trip
   void end(const Call& caller, const Name& name);
   /// Leaves a mark that covers so many bytes at least. The size is held.
-  /// Suspends; cost 1 round trip, 3 to change it
+  /// Suspends; cost 2 round trips, 3 to change it
   Result<Void> mark(const Call& caller, const Gfid& file, std::uint64_t block_size,
                     std::uint64_t size);
 

@@ -43,6 +43,13 @@ void Shard::fini() {
   removals_.close();
   sizes_.close();
   store_.clear();
+  // Releasing an inode can change the table, so that is not done while it is traversed.
+  std::vector<FileStatePtr> states;
+  inodes().for_each([&](Inode& inode) {
+    if (const KnownFile* file = inode.slots().get<KnownFile>(index()); file && file->state)
+      states.push_back(file->state);
+  });
+  for (const FileStatePtr& state : states) state->unsynced.clear();
 }
 
 void Shard::dump(StateDump& out) const {
@@ -132,7 +139,8 @@ Result<FileStatePtr> Shard::state_of(const Call& caller, const InodePtr& inode, 
 /// The fd as those below know it.
 FdPtr Shard::below(const FdPtr& fd) const {
   if (!fd) return fd;
-  if (const Below* slot = fd->slots().get<Below>(index())) return slot->fd;
+  if (const OpenFile* open = fd->slots().get<OpenFile>(index()); open && open->below)
+    return open->below;
   if (fd->is_anonymous() && (fd->flags() & O_APPEND) && known(fd->gfid()))
     return Fd::anonymous(fd->inode(), fd->flags() & ~O_APPEND);
   return fd;
@@ -184,6 +192,12 @@ template <class F>
 Result<typename F::Reply> Shard::handle(Call& call, F& op) {
   if constexpr (AnyOf<F, Put, Icreate, Namelink>) {
     return raise(Errno::opnotsupp, "sharded volumes make files by create and mknod only");
+  } else if constexpr (std::same_as<F, Lk>) {
+    Result<Lk::Reply> reply = pass(call, op);
+    // As after an open: a replica of a shard may have missed the writes of the lock's last holder.
+    if (reply && op.cmd != LockCmd::getlk && op.flock.type != Flock::unlock)
+      store_.forget_all(op.fd->gfid());
+    return reply;
   } else {
     // The reply shows a file that may never have been looked up.
     if constexpr (AnyOf<F, Link>) TRY_VOID(file_of(call, op.from.inode));

@@ -51,9 +51,10 @@ class Shard final : public EveryFopXlator<Shard> {
   }
 
  private:
-  /// What an fd opened for appending is below: a brick would append to block 0.
-  struct Below final : Slot {
-    FdPtr fd;
+  struct OpenFile final : Slot {
+    /// What an fd opened for appending is below: a brick would append to block 0. Else null.
+    FdPtr below;
+    std::uint64_t losses_seen = 0;  ///< Of FileState::losses: reported, or older than the fd.
   };
 
   // --- shard.cc: what most fops need
@@ -117,12 +118,11 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<Removexattr::Reply> handle(Call& call, Removexattr& op);
   Result<Fremovexattr::Reply> handle(Call& call, Fremovexattr& op);
   void note_written(const Call& call, const File& file);
-  void store_times(const InodePtr& inode, const FileStatePtr& state);
+  Result<Void> store_times(const InodePtr& inode, const FileStatePtr& state);
 
   // --- data.cc
   Result<Read::Reply> handle(Call& call, Read& op);
   Result<Write::Reply> handle(Call& call, Write& op);
-  Result<Fsync::Reply> handle(Call& call, Fsync& op);
   Result<Flush::Reply> handle(Call& call, Flush& op);
   Result<CopyFileRange::Reply> handle(Call& call, CopyFileRange& op);
   struct Piece {
@@ -143,6 +143,15 @@ class Shard final : public EveryFopXlator<Shard> {
   void mark_again(const Call& call, const FdPtr& fd);
   Result<Write::Reply> write(Call& call, Write& op);
   Result<Void> cover_growth(const Call& call, const File& file, std::uint64_t end);
+
+  // --- sync.cc
+  Result<Fsync::Reply> handle(Call& call, Fsync& op);
+  Result<Void> sync_block(const Call& call, const File& file, const InodePtr& block,
+                          bool is_data_only);
+  Result<Void> sync_size(const Call& call, const File& file);
+  Result<Void> sync_written(const Call& call, const File& file, bool is_data_only);
+  Result<Void> sync_unknown(const Call& call, const File& file);
+  Result<Void> check_truncated(const Call& call, const File& file, const WrittenShard& shard);
 
   // --- space.cc
   Result<Truncate::Reply> handle(Call& call, Truncate& op);

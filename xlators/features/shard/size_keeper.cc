@@ -142,6 +142,7 @@ Result<Void> SizeKeeper::note_reach(const Call& caller, const File& file, std::u
   op.dict.set_bytes(reach_key, encode_block_size(last));
   TRY_VOID(owner_.next(call, op));
   file.state->reach = last;
+  ++file.state->size_changes;
   return Void{};
 }
 

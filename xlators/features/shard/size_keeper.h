@@ -53,7 +53,10 @@ class SizeKeeper {
     const SizeLock& lock = state.size_lock;
     // Who holds the size knows better than an answer that his own changes have overtaken. What clients
     // of GlusterFS do meanwhile, only the bricks tell.
-    if (!lock.is_held || !lock.is_size_known || asked == changes_) take_over(state, sizes, 0);
+    if (lock.is_held && lock.is_size_known && asked != changes_) return;
+    if (sizes.size != state.stat.size)
+      state.note_unknown_from(std::min(sizes.size, state.stat.size) / state.block_size);
+    take_over(state, sizes, 0);
   }
   /// Grows when this client begins or ends to change a size.
   std::uint64_t changes() const { return changes_; }

@@ -26,25 +26,28 @@ bool is_range(std::uint64_t offset, std::uint64_t size) {
 // --- truncate -----------------------------------------------------------------------------------
 
 /// Leaves nothing of the blocks up to `last` that lies beyond `size`. The change in blocks of 512
-/// bytes. Suspends
+/// bytes. This is synced, or a power loss could bring old data back behind the new end. Suspends
 Result<std::int64_t> Shard::cut_shards(const Call& call, const File& file, std::uint64_t size,
                                        std::uint64_t last) {
   const std::uint64_t first = last_block(size, file.block_size());
+  std::erase_if(file.state->unsynced, [&](const auto& one) { return one.second.index > first; });
   TRY(const std::uint64_t freed, store_.remove(call, file.gfid(), first + 1, last,
                                                static_cast<std::uint64_t>(options_.deletion_rate)));
-  std::int64_t gained = -static_cast<std::int64_t>(freed);
-  if (first > 0) {
-    const Ftruncate cut{.offset = size - first * file.block_size()};
-    TRY(const std::optional<PrePostReply> reply, store_.send(call, file.gfid(), first, cut));
-    file.state->unsynced.insert(first);
-    if (reply) gained += blocks_gained(*reply);
-  }
-  return gained;
+  const std::int64_t gained = -static_cast<std::int64_t>(freed);
+  if (first == 0) return gained;
+  const Ftruncate cut{.offset = size - first * file.block_size()};
+  InodePtr shard;
+  TRY(const std::optional<PrePostReply> reply,
+      store_.send(call, file.gfid(), first, cut, {}, &shard));
+  if (!reply) return gained;
+  file.state->note_unsynced(shard, first);
+  if (reply->poststat.size < reply->prestat.size) TRY_VOID(sync_block(call, file, shard, false));
+  return gained + blocks_gained(*reply);
 }
 
 /// Block 0 comes first, since there a caller without the right to do this is refused. A file that
 /// gets longer is cut, too: behind its end may be what a client wrote that died before it could tell
-/// the new size. cost  3 round trips; 1 for each shard that goes, many at a time; 1 for the lock
+/// the new size. cost  3 round trips; 2 for each shard that goes, many at a time; 1 for the lock
 template <class F>
 Result<PrePostReply> Shard::cut(Call& call, F& op, const File& file) {
   if (!is_range(op.offset, 0)) return raise(Errno::inval);
@@ -96,8 +99,9 @@ Result<std::optional<PrePostReply>> Shard::change_part(const Call& caller, const
   Store::Admit admit;
   if constexpr (std::same_as<F, Fallocate>)
     admit = [&] { return admit_shard(caller, file, part.block, &held); };
-  auto reply = store_.send(call, file.gfid(), part.block, change, admit);
-  file.state->unsynced.insert(part.block);
+  InodePtr shard;
+  auto reply = store_.send(call, file.gfid(), part.block, change, admit, &shard);
+  if (shard) file.state->note_unsynced(shard, part.block);
   return reply;
 }
 

@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
 
 #include "rpc/lookup_keys.h"
+#include "rpc/sync_keys.h"
 
 namespace ashlar::shard {
 
@@ -121,6 +123,7 @@ Result<std::uint64_t> Store::remove(const Call& caller, const Gfid& file, std::u
       op.xdata.set_uint(keys::get_file_block_count, 1);
       op.xdata.set_int(keys::internal_fop, 1);
       op.xdata.set_int(lookup_keys::for_certain, 1);
+      op.xdata.set_int(sync_keys::durable_unlink, 1);
       const Result<Unlink::Reply> reply = owner_.next(call, op);
       if (!reply && is_absent(reply.error().code)) return 0;
       if (!reply) return std::unexpected(reply.error());
@@ -142,8 +145,53 @@ Result<Void> Store::make_directory(const Call& caller, const InodePtr& parent,
   op.xdata.set_gfid(keys::gfid_req, gfid);
   op.xdata.set_int(keys::internal_fop, 1);
   const Result<Mkdir::Reply> made = owner_.next(call, op);
-  if (made || made.error() == Errno::exist) return Void{};
-  return std::unexpected(made.error());
+  if (!made && made.error() != Errno::exist) return std::unexpected(made.error());
+  // A subvolume that is down has not got the directory either.
+  const Result<Void> synced = sync_names(caller);
+  return synced || synced.error() == Errno::notconn ? Void{} : synced;
+}
+
+/// A brick commits all its metadata with any directory, and every subvolume has the root.
+Result<Void> Store::sync_names(const Call& caller) {
+  Call call = as_root(caller);
+  Fsyncdir sync{.fd = Fd::anonymous(owner_.inodes().root(), O_RDONLY)};
+  TRY_VOID(owner_.next(call, sync));
+  return Void{};
+}
+
+Result<std::vector<std::uint64_t>> Store::candidates(const Call& caller, const Gfid& file,
+                                                     std::uint64_t first, std::uint64_t last) {
+  constexpr std::uint64_t lookups_max = 16384;  // a sparse file can have billions of blocks
+  std::vector<std::uint64_t> indexes;
+  if (last < first + lookups_max) {
+    for (; first <= last; ++first) indexes.push_back(first);
+    return indexes;
+  }
+  const std::string prefix = file.text() + ".";
+  TRY_VOID(for_each_name(caller, directory(), [&](std::string_view name) {
+    if (!name.starts_with(prefix)) return;
+    std::uint64_t index = 0;
+    std::from_chars(name.data() + prefix.size(), name.data() + name.size(), index);
+    if (index >= first && index <= last) indexes.push_back(index);
+  }));
+  return indexes;
+}
+
+Result<Void> Store::for_each_name(const Call& caller, const InodePtr& directory,
+                                  const std::function<void(std::string_view)>& visit) {
+  Call call = as_root(caller);
+  Opendir open{.loc = Loc::of(directory)};
+  const Result<Opendir::Reply> opened = owner_.next(call, open);
+  if (!opened && is_absent(opened.error().code)) return Void{};
+  if (!opened) return std::unexpected(opened.error());
+  for (Readdir read{.fd = opened->fd, .size = 65536};;) {
+    TRY(const Readdir::Reply batch, owner_.next(call, read));
+    for (const DirEntry& entry : batch.entries) {
+      visit(entry.name);
+      read.offset = entry.d_off;
+    }
+    if (batch.at_end || batch.entries.empty()) return Void{};
+  }
 }
 
 }  // namespace ashlar::shard

@@ -38,19 +38,28 @@ class Store {
   /// shard of a volume 2 more
   Result<InodePtr> make(const Call& caller, const Gfid& file, std::uint64_t index,
                         std::uint32_t mode);
-  /// Removes shards `first` to `last`, as far as they exist. Their blocks of 512 bytes.
-  /// Suspends; cost 1 round trip for each, `at_once` at a time
+  /// Removes shards `first` to `last`, as far as they exist, so that no power loss brings them back.
+  /// Returns their blocks of 512 bytes. Suspends; cost 2 round trips for each, `at_once` at a time
   Result<std::uint64_t> remove(const Call& caller, const Gfid& file, std::uint64_t first,
                                std::uint64_t last, std::uint64_t at_once);
+  /// The indexes from `first` to `last` for which the file may have a shard.
+  /// Suspends; cost 0, or for a very long file a listing of all shards
+  Result<std::vector<std::uint64_t>> candidates(const Call& caller, const Gfid& file,
+                                                std::uint64_t first, std::uint64_t last);
+  /// Visits the names in a directory of the volume's own; one that is absent has none. Suspends
+  Result<Void> for_each_name(const Call& caller, const InodePtr& directory,
+                             const std::function<void(std::string_view)>& visit);
+  /// Makes all changes of names durable that any subvolume has carried out. Suspends; cost 1 round trip
+  Result<Void> sync_names(const Call& caller);
 
   /// Asked before a shard is made, for its mode.
   using Admit = std::function<Result<std::uint32_t>()>;
   /// Sends a request about an open file to a shard. Nothing: there is no such shard, and no
-  /// `admit` to make one with. Suspends; cost 1 round trip and that of find
+  /// `admit` to make one with. `used` gets the shard that answered. Suspends; cost 1 round trip and that of find
   template <FdFop F>
   Result<std::optional<typename F::Reply>> send(const Call& caller, const Gfid& file,
                                                 std::uint64_t index, const F& op,
-                                                const Admit& admit = {}) {
+                                                const Admit& admit = {}, InodePtr* used = nullptr) {
     constexpr int attempts_max = 8;
     for (int attempt = 0; attempt < attempts_max; ++attempt) {
       TRY(InodePtr shard, find(caller, file, index));
@@ -63,6 +72,7 @@ class Store {
       F copy = op;
       copy.fd = Fd::anonymous(shard, O_RDWR);
       Result<typename F::Reply> reply = owner_.next(own, copy);
+      if (reply && used) *used = std::move(shard);
       if (reply) return std::optional(*std::move(reply));
       if (!is_absent(reply.error().code)) return std::unexpected(std::move(reply).error());
       forget(file, index);  // another client has cut the file, and it may have grown again
@@ -71,7 +81,7 @@ class Store {
                 "other clients remove shards as fast as they are made");
   }
 
-  /// A directory of the volume's own, made unless it is there. Suspends; cost 1 round trip
+  /// A directory of the volume's own, made unless it is there, and synced. Suspends; cost 2 round trips
   Result<Void> make_directory(const Call& caller, const InodePtr& parent, std::string_view name,
                               const Gfid& gfid);
 

@@ -67,8 +67,13 @@ class ShardTest : public testing::Test {
 
   SimClient client(bool is_sharded = true) {
     GraphSpec spec;
-    for (std::size_t i = 0; i < bricks.size(); ++i)
-      spec.push_back(bricks[i]->leaf("leaf" + std::to_string(i), {{"ashlar.reconnect-wait", "0"}}));
+    for (std::size_t i = 0; i < bricks.size(); ++i) {
+      const std::string name = "leaf" + std::to_string(i);
+      spec.push_back(bricks[i]->leaf(name, {{"ashlar.reconnect-wait", "0"}}));
+      if (!above_leaves) continue;
+      spec.back().name += "-itself";
+      spec.push_back({name, above_leaves->type, {}, {spec.back().name}});
+    }
     spec.push_back({"dht", "cluster/distribute", {}, {"leaf0", "leaf1"}});
     spec.push_back({"faults", "test/faults", {}, {"dht"}});
     if (is_sharded)
@@ -77,6 +82,7 @@ class ShardTest : public testing::Test {
     spec.push_back({"utime", "features/utime", {}, {is_sharded ? "shard" : "faults"}});
     XlatorLoader loader(places::built_xlators());
     loader.add(Faults::module());
+    if (above_leaves) loader.add(*above_leaves);
     auto built = Graph::build(spec, loader, *lane, 0, 4096);
     EXPECT_TRUE(built) << describe(built.error());
     Graph& graph = *graphs.emplace_back(std::move(*built));
@@ -170,6 +176,7 @@ class ShardTest : public testing::Test {
   std::unique_ptr<SimLane> lane;
   std::vector<std::unique_ptr<SimBrick>> bricks;
   std::vector<std::unique_ptr<Graph>> graphs;
+  const XlatorModule* above_leaves = nullptr;  ///< The next clients have one above each leaf.
 };
 
 }  // namespace ashlar::shard

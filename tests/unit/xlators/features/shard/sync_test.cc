@@ -1,0 +1,170 @@
+// What fsync covers, the order of syncs against power loss, and disks that fail.
+#include "tests/unit/xlators/disk_faults.h"
+#include "tests/unit/xlators/features/shard/sharded_volume.h"
+
+namespace ashlar::shard {
+namespace {
+
+class ShardSync : public ShardTest {
+ public:
+  using Request = DiskFaults::Request;
+  ShardSync() { above_leaves = &DiskFaults::module(); }
+
+  Gfid gfid_of_shard(const FdPtr& fd, std::uint64_t index) const {
+    Gfid gfid;
+    std::ranges::copy(xattr_of(shard_of(fd, index), "trusted.gfid"), gfid.bytes.begin());
+    return gfid;
+  }
+  /// The position of the first such request from `from` on, on any brick; the log's size if there is none.
+  std::size_t when(std::string_view fop, const Gfid& gfid, std::size_t from = 0) const {
+    while (from < script.log.size() &&
+           (script.log[from].fop != fop || script.log[from].gfid != gfid))
+      ++from;
+    return from;
+  }
+  bool is_synced(const Gfid& gfid) const { return when("fsync", gfid) < script.log.size(); }
+  /// The file itself was synced with its xattrs after its size last changed.
+  bool is_size_synced(const FdPtr& fd) const {
+    bool is_durable = false;
+    for (const Request& request : script.log)
+      if (request.gfid == fd->gfid() && request.fop != "fstat")
+        is_durable = request.fop != "fxattrop" &&
+                     (is_durable || (request.fop == "fsync" && !request.is_datasync));
+    return is_durable;
+  }
+
+  DiskFaults::Script script;
+};
+
+TEST_F(ShardSync, AnErrorOfAShardIsNoHole) {
+  with_volume([&] {
+    SimClient one = client();
+    const FdPtr fd = create(one, "f");
+    write(one, fd, 0, pattern(3 * block));
+    script.bad_sector = 4096;
+    for (const std::uint64_t offset : {std::uint64_t{0}, block})
+      EXPECT_EQ(one.read(fd, offset, block).error(), Errno::io);
+    script.bad_sector = UINT64_MAX;
+    for (const Errno error : {Errno::io, Errno::notconn}) {
+      const FdPtr again = open(one, "f");
+      script.error = error;
+      script.fails = [&](const Request& request) {
+        return request.name.starts_with(fd->gfid().text());
+      };
+      EXPECT_EQ(one.read(again, block, block).error(), error);
+      script.fails = {};
+    }
+  });
+}
+
+TEST_F(ShardSync, FdatasyncAndSynchronousWritesCoverTheSize) {
+  with_volume([&] {
+    SimClient one = client();
+    const FdPtr fd = create(one, "f"), synchronous = open(one, "f", O_RDWR | O_DSYNC);
+    write(one, fd, 0, pattern(2 * block));
+    ASSERT_TRUE(one.send(Fsync{.fd = fd, .datasync = true}));
+    EXPECT_TRUE(is_size_synced(fd));
+    EXPECT_TRUE(is_synced(gfid_of_shard(fd, 1)));
+    ASSERT_TRUE(one.send(Ftruncate{.fd = fd, .offset = 2 * block + 100}));
+    EXPECT_FALSE(is_size_synced(fd));
+    write(one, synchronous, block, "within the file");
+    EXPECT_TRUE(is_size_synced(fd));
+  });
+}
+
+TEST_F(ShardSync, FsyncCoversShardsThatThisClientHasNoRecordOf) {
+  for (const std::uint64_t far : {std::uint64_t{5}, std::uint64_t{1} << 30})
+    with_volume([&] {
+      SimClient one = client(), two = client();
+      const FdPtr fd = create(one, "f");
+      for (const std::uint64_t index : {std::uint64_t{1}, far}) write(one, fd, index * block, "x");
+      ASSERT_TRUE(two.send(Fsync{.fd = open(two, "f")}));
+      EXPECT_TRUE(is_synced(gfid_of_shard(fd, 1)));
+      EXPECT_TRUE(is_synced(gfid_of_shard(fd, far)));
+      script.log.clear();
+      ASSERT_TRUE(two.send(Fsync{.fd = open(two, "f")}));
+      EXPECT_FALSE(is_synced(gfid_of_shard(fd, 1)));
+    });
+}
+
+TEST_F(ShardSync, EachOpenFdReportsAFailedWriteBackOnce) {
+  with_volume([&] {
+    SimClient one = client();
+    const FdPtr fd = create(one, "f"), other = open(one, "f", O_RDWR | O_APPEND);
+    write(one, fd, block, "lost");
+    script.fails = [&](const Request& request) { return request.gfid == gfid_of_shard(fd, 1); };
+    EXPECT_FALSE(one.send(Fsync{.fd = fd}));
+    script.fails = {};
+    EXPECT_TRUE(one.send(Fsync{.fd = open(one, "f")}));
+    EXPECT_FALSE(one.send(Fsync{.fd = other}));
+    EXPECT_TRUE(one.send(Fsync{.fd = other}));
+  });
+}
+
+TEST_F(ShardSync, AShardThatIsGoneFailsTheFsyncUnlessTheFileWasTruncated) {
+  with_volume([&] {
+    SimClient one = client(), two = client(), plain = client(false);
+    const FdPtr fd = create(one, "f");
+    write(one, fd, 2 * block, "truncated");
+    ASSERT_TRUE(two.send(Ftruncate{.fd = open(two, "f"), .offset = 10}));
+    EXPECT_TRUE(one.send(Fsync{.fd = fd}));
+    write(one, fd, 2 * block, "lost");
+    const InodePtr directory = plain.inode(plain.lookup(".shard").value().stat);
+    ASSERT_TRUE(plain.send(Unlink{.loc = Loc::of(directory, fd->gfid().text() + ".2")}));
+    EXPECT_FALSE(one.send(Fsync{.fd = fd}));
+  });
+}
+
+TEST_F(ShardSync, AShardIsMadeOnlyWhenWhatLeadsToItIsDurable) {
+  with_volume([&] {
+    SimClient one = client();
+    const FdPtr fd = create(one, "f");
+    script.fails = [](const Request& request) { return request.fop == "fsync"; };
+    EXPECT_FALSE(one.write(fd, block, "x"));
+    EXPECT_EQ(shards(), 0u);
+    script.fails = {};
+    write(one, fd, block, "x");
+    for (const std::size_t brick : {std::size_t{0}, std::size_t{1}})
+      EXPECT_LT(script.find(brick, "fsyncdir", script.find(brick, "mkdir")), script.log.size());
+  });
+}
+
+TEST_F(ShardSync, ATruncationSyncsTheShardsBeforeItLowersTheSize) {
+  with_volume([&] {
+    SimClient one = client();
+    const FdPtr fd = create(one, "f");
+    write(one, fd, 0, pattern(8 * block));
+    script.log.clear();
+    ASSERT_TRUE(one.send(Ftruncate{.fd = fd, .offset = block + 10}));
+    const std::size_t lowered = when("fxattrop", fd->gfid());
+    EXPECT_LT(when("fsync", gfid_of_shard(fd, 1)), lowered);
+    int removed = 0;
+    for (std::size_t at = 0; at < script.log.size(); ++at) {
+      if (script.log[at].fop != "unlink") continue;
+      EXPECT_LT(script.find(script.log[at].brick, "fsyncdir", at), lowered);
+      ++removed;
+    }
+    EXPECT_EQ(removed, 6);
+  });
+}
+
+TEST_F(ShardSync, ShardsStayUntilTheRemovalOfTheirFileIsDurable) {
+  with_volume([&] {
+    SimClient one = client();
+    write(one, create(one, "f"), 0, pattern(4 * block));
+    this_fiber::sleep_for(std::chrono::seconds(5));
+    script.fails = [](const Request& request) {
+      return request.fop == "fsyncdir" && request.gfid.is_root();
+    };
+    script.error = Errno::notconn;
+    ASSERT_TRUE(one.send(Unlink{.loc = Loc::of(one.root(), "f")}));
+    this_fiber::sleep_for(std::chrono::seconds(100));
+    EXPECT_EQ(shards(), 4u) << "three shards and the mark";
+    script.fails = {};
+    this_fiber::sleep_for(std::chrono::seconds(100));
+    EXPECT_EQ(shards(), 0u);
+  });
+}
+
+}  // namespace
+}  // namespace ashlar::shard

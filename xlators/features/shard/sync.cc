@@ -1,0 +1,137 @@
+// Durability: fsync of all shards of a file, and of its size.
+//
+// Shards lie on other bricks than the file's size, and each brick can lose its unsynced changes alone.
+// So the size, or the reach, is synced before a shard is made that only they lead to, and a truncation
+// syncs the shards before it lowers the size.
+#include <algorithm>
+#include <mutex>
+#include <shared_mutex>
+
+#include "xlators/features/shard/shard.h"
+
+namespace ashlar::shard {
+namespace {
+
+/// Shards that one fsync asks for at a time.
+constexpr std::size_t syncs_max = 16;
+
+/// Runs `sync` for every item, also after a failure, and returns the first error. Suspends
+template <class Item, class Sync>
+Result<Void> sync_each(const std::vector<Item>& items, Sync sync) {
+  Result<Void> outcome = Void{};
+  for (std::size_t first = 0; first < items.size(); first += syncs_max) {
+    const std::span batch =
+        std::span(items).subspan(first, std::min(syncs_max, items.size() - first));
+    for (const Result<Void>& one : parallel(batch, sync))
+      if (outcome) outcome = one;
+  }
+  return outcome;
+}
+
+}  // namespace
+
+/// Syncs a shard, or block 0, through an anonymous fd. A brick reports a failed write-back only once
+/// to such an fd, so the file remembers it for all its open fds. Suspends; cost 1 round trip
+Result<Void> Shard::sync_block(const Call& caller, const File& file, const InodePtr& block,
+                               bool is_data_only) {
+  Call call = as_root(caller);
+  Fsync sync{.fd = Fd::anonymous(block, O_RDWR), .datasync = is_data_only};
+  const Result<Fsync::Reply> synced = next(call, sync);
+  if (synced) return Void{};
+  const Errno code = synced.error().code;
+  if (code != Errno::notconn && code != Errno::canceled && !is_absent(code))
+    file.state->note_loss(code);
+  return std::unexpected(synced.error());
+}
+
+/// Makes the size and the reach durable. Suspends; cost 0 if they are, else 1 round trip
+Result<Void> Shard::sync_size(const Call& call, const File& file) {
+  FileState& state = *file.state;
+  const std::uint64_t changes = state.size_changes;
+  if (changes == state.synced_size_changes) return Void{};
+  const Result<Void> synced = sync_block(call, file, file.inode, false);
+  if (!synced && !is_absent(synced.error().code)) return synced;  // absent: the file was removed
+  state.synced_size_changes = std::max(state.synced_size_changes, changes);
+  return Void{};
+}
+
+/// A shard that this client wrote to is gone.
+/// errors  io: no truncation explains that, so its brick has lost it. Suspends; cost 2 round trips
+Result<Void> Shard::check_truncated(const Call& call, const File& file, const WrittenShard& shard) {
+  FileState& state = *file.state;
+  std::shared_lock shared(state.data);
+  TRY(const SizeKeeper::Hold held, sizes_.hold(call, file));  // awaits a truncation in progress
+  TRY_VOID(sizes_.refresh(call, file));
+  if (state.cuts != shard.cuts) return Void{};
+  log_.error(
+      "<gfid:{}>: shard {} is gone with writes that were not synced; did a brick lose power?",
+      file.gfid().text(), shard.index);
+  state.note_loss(Errno::io);
+  return Void{};
+}
+
+/// Syncs the shards that this client has written. Suspends; cost 1 round trip for 16 shards
+Result<Void> Shard::sync_written(const Call& call, const File& file, bool is_data_only) {
+  FileState& state = *file.state;
+  std::vector<WrittenShard> written;
+  for (auto& [gfid, shard] : std::exchange(state.unsynced, {})) written.push_back(std::move(shard));
+  return sync_each(written, [&](const WrittenShard& shard) {
+    Result<Void> synced = sync_block(call, file, shard.inode, is_data_only);
+    if (!synced && is_absent(synced.error().code)) synced = check_truncated(call, file, shard);
+    if (!synced) state.unsynced.try_emplace(shard.inode->gfid(), shard);
+    return synced;
+  });
+}
+
+/// Syncs the shards of which this client does not know whether they were written: another client may
+/// have done so, or this one before it dropped the file from its cache.
+/// Suspends; cost 0, or 1 round trip and 2 for 16 shards
+Result<Void> Shard::sync_unknown(const Call& call, const File& file) {
+  FileState& state = *file.state;
+  if (!state.unknown_from) return Void{};
+  TRY_VOID(sizes_.refresh(call, file));
+  const std::uint64_t first = std::exchange(state.unknown_from, std::nullopt).value_or(1);
+  const auto sync = [&]() -> Result<Void> {
+    TRY(const std::vector<std::uint64_t> indexes,
+        store_.candidates(call, file.gfid(), first,
+                          last_block(state.stat.size, file.block_size())));
+    return sync_each(indexes, [&](std::uint64_t index) -> Result<Void> {
+      TRY(const InodePtr shard, store_.find(call, file.gfid(), index));
+      const Result<Void> synced = shard ? sync_block(call, file, shard, false) : Void{};
+      return synced || is_absent(synced.error().code) ? Void{} : synced;
+    });
+  };
+  Result<Void> outcome = sync();
+  if (!outcome) state.note_unknown_from(first);
+  return outcome;
+}
+
+/// The shards first, then block 0, which has the size. cost  1 round trip; 2 or more when other
+/// blocks were written, and for the first fsync of a file that this client did not create
+Result<Fsync::Reply> Shard::handle(Call& call, Fsync& op) {
+  TRY(const File file, file_of(call, op.fd));
+  if (!file.state) return pass(call, op);
+  FileState& state = *file.state;
+  const Result<Void> dated = store_times(file.inode, file.state);
+  std::lock_guard turn(state.syncing);  // a second caller waits for the shards that the first took
+  std::uint64_t losses_before = state.losses;
+  const Result<Void> written = sync_written(call, file, op.datasync);
+  const Result<Void> unknown = sync_unknown(call, file);
+  // The size is an xattr, which fdatasync need not commit.
+  const std::uint64_t changes = state.size_changes;
+  Fsync base = op;
+  base.datasync = op.datasync && changes == state.synced_size_changes;
+  Result<Fsync::Reply> reply = pass(call, base);
+  if (reply) state.synced_size_changes = std::max(state.synced_size_changes, changes);
+  if (!op.fd->is_anonymous())
+    losses_before =
+        std::exchange(op.fd->slots().get_or_make<OpenFile>(index()).losses_seen, state.losses);
+  if (losses_before != state.losses)
+    return raise(state.last_loss, "earlier writes to the file did not reach the disk");
+  TRY_VOID(written);
+  TRY_VOID(unknown);
+  if (!op.datasync) TRY_VOID(dated);
+  return reply;
+}
+
+}  // namespace ashlar::shard
