@@ -24,7 +24,7 @@ std::string host_name(const Lane& lane) {
 }
 
 std::string boot_id(const Lane& lane) {
-  if (is_simulated(lane)) return "00000000-0000-4000-8000-000000000000";
+  if (is_simulated(lane)) return static_cast<const SimLane&>(lane).boot_id();
   std::string text;
   std::getline(std::ifstream("/proc/sys/kernel/random/boot_id"), text);
   return text;

@@ -4,8 +4,6 @@
 
 namespace ashlar {
 
-SimLane::SimLane(std::uint64_t seed) : state_(seed) {}
-
 void SimLane::post(Task task) { spawn(std::move(task)); }
 
 FileTime SimLane::wall_time() const {
@@ -15,19 +13,11 @@ FileTime SimLane::wall_time() const {
           .nsec = static_cast<std::uint32_t>((now_ - seconds).count())};
 }
 
-// SplitMix64 by Vigna.
-std::uint64_t SimLane::random() {
-  std::uint64_t z = state_ += 0x9e3779b97f4a7c15ull;
-  z = (z ^ z >> 30) * 0xbf58476d1ce4e5b9ull;
-  z = (z ^ z >> 27) * 0x94d049bb133111ebull;
-  return z ^ z >> 31;
-}
-
 void SimLane::run_offloaded(Priority, Task& work) {
   Shield shield;
-  this_fiber::sleep_for(Nanos(random() % 100'000));
+  this_fiber::sleep_for(Nanos(scheduler().below(100'000)));
   work();
-  this_fiber::sleep_for(Nanos(random() % 100'000));
+  this_fiber::sleep_for(Nanos(scheduler().below(100'000)));
 }
 
 void SimLane::run_offloaded_brief(Task& work) {
@@ -45,9 +35,9 @@ Fiber* SimLane::take_ready() {
        due_at_switch_.erase(due_at_switch_.begin()))
     spawn(std::move(due_at_switch_.begin()->second));
   ++switches_;
-  const std::size_t skip = random() % ready_count_;
+  const std::size_t skip = scheduler().below(ready_count_);
   for (const std::uint64_t fact :
-       {std::uint64_t{skip}, static_cast<std::uint64_t>(now_.count()), state_})
+       {std::uint64_t{skip}, static_cast<std::uint64_t>(now_.count()), random_.state()})
     trace_hash_ = (trace_hash_ ^ fact) * 0x100000001b3ull;
   for (std::size_t i = 0; i < skip; ++i) make_ready(*Lane::take_ready());
   return Lane::take_ready();

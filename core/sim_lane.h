@@ -1,8 +1,11 @@
 #pragma once
 
 #include <map>
+#include <optional>
+#include <string>
 
 #include "core/lane.h"
+#include "core/random_stream.h"
 
 namespace ashlar {
 
@@ -10,14 +13,20 @@ namespace ashlar {
 /// ready ones, and time jumps to the next timer when none is ready. One seed, one history.
 class SimLane final : public Lane {
  public:
-  explicit SimLane(std::uint64_t seed);
+  /// The scheduler and random() draw from one stream.
+  explicit SimLane(std::uint64_t seed) : random_(seed) {}
+  /// The scheduler has its own stream, so calls of random() do not change its decisions.
+  SimLane(RandomStream random, RandomStream scheduler) : random_(random), scheduler_(scheduler) {}
 
   void post(Task task) override;
   Nanos now() const override { return now_; }
   FileTime wall_time() const override;
   /// What the clock shows jumps; time itself goes on as before.
   void shift_clock(std::chrono::seconds by) { clock_shift_ += by; }
-  std::uint64_t random() override;
+  /// What boot_id() in core/process.h returns on this lane.
+  const std::string& boot_id() const { return boot_id_; }
+  void set_boot_id(std::string id) { boot_id_ = std::move(id); }
+  std::uint64_t random() override { return random_.next(); }
   /// Runs the work at once, between two random delays of virtual time.
   void run_offloaded(Priority priority, Task& work) override;
   void run_offloaded_brief(Task& work) override;
@@ -36,8 +45,11 @@ class SimLane final : public Lane {
 
  private:
   Fiber* take_ready() override;
+  RandomStream& scheduler() { return scheduler_ ? *scheduler_ : random_; }
 
-  std::uint64_t state_;
+  RandomStream random_;
+  std::optional<RandomStream> scheduler_;
+  std::string boot_id_ = "00000000-0000-4000-8000-000000000000";
   Nanos now_{0};
   std::chrono::seconds clock_shift_{0};
   std::uint64_t trace_hash_ = 0;

@@ -81,7 +81,7 @@ class SimTransport final : public Transport {
   Result<std::size_t> try_send(std::span<const iovec> pieces) override {
     Lane& lane = network_.lane_;
     const SimNetwork::Faults& faults = network_.faults;
-    if (faults.cut_one_in && lane.random() % faults.cut_one_in == 0) link_->shut();
+    if (faults.cut_one_in && network_.draw(faults.cut_one_in) == 0) link_->shut();
     if (link_->broken) return fail(Errno::connreset, "sim");
     const std::size_t room = faults.window_bytes - std::min(faults.window_bytes, out_.size);
     std::string bytes;
@@ -92,7 +92,7 @@ class SimTransport final : public Transport {
     const std::size_t sent = bytes.size();
     if (sent == 0 || link_->swallows) return sent;
     const auto spread = static_cast<std::uint64_t>((faults.delay_max - faults.delay_min).count());
-    Nanos arrives = lane.now() + faults.delay_min + Nanos(lane.random() % (spread + 1));
+    Nanos arrives = lane.now() + faults.delay_min + Nanos(network_.draw(spread + 1));
     if (!out_.pieces.empty()) arrives = std::max(arrives, out_.pieces.back().arrives);
     out_.size += sent;
     out_.pieces.push_back({arrives, std::move(bytes)});
@@ -111,7 +111,7 @@ class SimTransport final : public Transport {
   std::size_t take(std::span<const iovec> into) {
     std::string& bytes = in_.pieces.front().bytes;
     std::size_t limit = bytes.size();
-    if (network_.faults.splits && limit > 1) limit = 1 + network_.lane_.random() % limit;
+    if (network_.faults.splits && limit > 1) limit = 1 + network_.draw(limit);
     std::size_t taken = 0;
     for (const iovec& piece : into) {
       const std::size_t count = std::min(piece.iov_len, limit - taken);
@@ -157,7 +157,8 @@ class SimListener final : public Listener {
   Condition arrived_;
 };
 
-SimNetwork::SimNetwork(Lane& lane) : lane_(lane) {
+SimNetwork::SimNetwork(Lane& lane, std::optional<RandomStream> random)
+    : lane_(lane), random_(random) {
   check(of(lane) == nullptr, "a lane has one SimNetwork");
   networks().emplace_back(&lane, this);
 }

@@ -1,11 +1,13 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "core/random_stream.h"
 #include "rpc/transport.h"
 
 namespace ashlar {
@@ -13,9 +15,9 @@ namespace ashlar {
 struct SimLink;
 class SimListener;
 
-/// A network inside one process: streams between fibers of one lane, with delays drawn from the
-/// lane's random numbers. One for each lane at a time; connect_transport and listen_transport find
-/// it through the lane. For unit tests of client and brick in one process, and for the simulator.
+/// A network inside one process: streams between fibers of one lane, with random delays.
+/// One for each lane at a time; connect_transport and listen_transport find it through the lane.
+/// For unit tests of client and brick in one process, and for the simulator.
 class SimNetwork {
  public:
   struct Faults {
@@ -28,7 +30,8 @@ class SimNetwork {
     bool splits = true;
   };
 
-  explicit SimNetwork(Lane& lane);
+  /// Without a stream of its own, the network draws from the lane's random numbers.
+  explicit SimNetwork(Lane& lane, std::optional<RandomStream> random = {});
   ~SimNetwork();
   SimNetwork(const SimNetwork&) = delete;
   SimNetwork& operator=(const SimNetwork&) = delete;
@@ -55,7 +58,12 @@ class SimNetwork {
  private:
   friend class SimListener;
   friend class SimTransport;
+  std::uint64_t draw(std::uint64_t bound) {
+    return (random_ ? random_->next() : lane_.random()) % bound;
+  }
+
   Lane& lane_;
+  std::optional<RandomStream> random_;
   std::map<std::string, SimListener*, std::less<>> listeners_;
   std::vector<std::weak_ptr<SimLink>> links_;
   std::set<std::string> refused_;
