@@ -231,9 +231,11 @@ void check_left(Cluster& cluster, std::size_t group,
       cluster.trace().wrong("{} is lost with group {}, which leaves", path, group);
 }
 
-bool is_heal_due(const Cluster& cluster) {
-  for (const std::size_t brick : cluster.volume().bricks())
+bool is_heal_due(Cluster& cluster) {
+  for (const std::size_t brick : cluster.volume().bricks()) {
     if (!index_of(cluster.path(brick)).empty()) return true;
+    if (cluster.shape().has_redundancy() && cluster.is_unverified(brick)) return true;
+  }
   return false;
 }
 

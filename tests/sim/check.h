@@ -12,8 +12,8 @@ namespace ashlar::sim {
 void check_left(Cluster& cluster, std::size_t group,
                 const std::function<bool(const std::string& path)>& may_be_gone);
 
-/// Whether any brick's index still names something that waits to be healed.
-bool is_heal_due(const Cluster& cluster);
+/// Whether a brick's index names something to heal, or a brick with peers is unverified. Suspends.
+bool is_heal_due(Cluster& cluster);
 
 /// Compares what lies on the bricks: replicas are equal and blame nobody, fragments fit together,
 /// every object has its name and its handle, every file is in one group, and where its name hashes to

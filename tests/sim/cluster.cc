@@ -2,6 +2,7 @@
 
 #include <filesystem>
 
+#include "rpc/recovery_keys.h"
 #include "tests/sim/tap.h"
 #include "tests/unit/sim/sim_graph.h"
 
@@ -9,8 +10,15 @@ namespace ashlar::sim {
 
 using namespace std::chrono_literals;
 
-Cluster::Cluster(SimLane& lane, const Shape& shape, Trace& trace, XlatorLoader& loader)
-    : network(lane), lane_(lane), trace_(trace), loader_(loader), volume_(lane, shape) {
+Cluster::Cluster(SimLane& lane, const Shape& shape, Streams& streams, Trace& trace,
+                 XlatorLoader& loader)
+    : network(lane, streams.network),
+      progress(lane),
+      lane_(lane),
+      streams_(streams),
+      trace_(trace),
+      loader_(loader),
+      volume_(shape, streams.options) {
   static const XlatorModule tap = {xlator_abi_hash(), "test/tap", &XlatorFactory<Tap>::make,
                                    &XlatorFactory<Tap>::options};
   static const XlatorModule disk = {xlator_abi_hash(), "test/disk", &XlatorFactory<Disk>::make,
@@ -58,7 +66,13 @@ std::unique_ptr<Graph> Cluster::start_graph(const GraphSpec& spec, bool* is_up) 
 void Cluster::start_brick(std::size_t brick) {
   Brick& one = *bricks_[brick];
   one.changing.lock();
-  if (!one.graph) one.graph = start_graph(volume_.brick_graph(brick, path(brick)));
+  if (!one.graph) {
+    const std::string boot_id = "boot-" + std::to_string(one.boot);
+    booting_.lock();
+    lane_.set_boot_id(boot_id);
+    one.graph = start_graph(volume_.brick_graph(brick, path(brick), boot_id));
+    booting_.unlock();
+  }
   if (one.graph) static_cast<Disk&>(*one.graph->find("disk")).faults = &one.disk;
   one.directory.forget_times();
   one.changing.unlock();
@@ -69,22 +83,54 @@ void Cluster::start_new_bricks(std::size_t first, unsigned root_mode) {
   for (std::size_t brick = first; brick < bricks_.size(); ++brick) {
     if (shape().user != 0)
       std::filesystem::permissions(path(brick), static_cast<std::filesystem::perms>(root_mode));
+    if (shape().has_disk_faults())
+      bricks_[brick]->file_system =
+          std::make_unique<FileSystem>(path(brick), streams_.disks.fork());
     start_brick(brick);
   }
+}
+
+/// The caller holds the brick's mutex.
+void Cluster::stop_graph(std::size_t brick) {
+  Brick& one = *bricks_[brick];
+  if (!one.graph) return;
+  static_cast<Disk&>(*one.graph->find("disk")).is_killed = true;
+  network.refuse(host(brick), true);
+  network.cut(host(brick));
+  one.graph->stop();
+  one.graph.reset();
+  network.refuse(host(brick), false);
 }
 
 void Cluster::kill_brick(std::size_t brick) {
   Brick& one = *bricks_[brick];
   one.changing.lock();
+  stop_graph(brick);
+  one.changing.unlock();
+}
+
+void Cluster::cut_power(std::size_t brick) {
+  Brick& one = *bricks_[brick];
+  one.changing.lock();
+  one.file_system->cut_power();
+  stop_graph(brick);
+  one.file_system->restore_power();
+  ++one.boot;
+  one.changing.unlock();
+}
+
+bool Cluster::is_unverified(std::size_t brick) {
+  Brick& one = *bricks_[brick];
+  bool is_unverified = false;
+  one.changing.lock();
   if (one.graph) {
-    static_cast<Disk&>(*one.graph->find("disk")).is_killed = true;
-    network.refuse(host(brick), true);
-    network.cut(host(brick));
-    one.graph->stop();
-    one.graph.reset();
-    network.refuse(host(brick), false);
+    Call call{.pid = pids::self_heal};
+    Getxattr ask{.loc = Loc::of(one.graph->inodes().root()),
+                 .name_ = std::string(recovery_keys::unverified_since.text)};
+    is_unverified = one.graph->find("/brick")->fop(call, ask).has_value();
   }
   one.changing.unlock();
+  return is_unverified;
 }
 
 /// The others of a replica blame the new brick only when it is there already, as with GlusterFS's glusterd. Ours has them do
@@ -92,7 +138,7 @@ void Cluster::kill_brick(std::size_t brick) {
 bool Cluster::renew_brick(std::size_t brick) {
   kill_brick(brick);
   // The root's xattrs are lost with a disk, and stay where somebody removed what was in the directory.
-  if (lane_.random() % 2 == 0) {
+  if (streams_.phases.one_in(2)) {
     std::filesystem::remove_all(path(brick));
     std::filesystem::create_directory(path(brick));
   }

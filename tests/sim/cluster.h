@@ -9,6 +9,9 @@
 #include "rpc/sim.h"
 #include "tests/sim/brick_directory.h"
 #include "tests/sim/disk.h"
+#include "tests/sim/file_system.h"
+#include "tests/sim/progress.h"
+#include "tests/sim/streams.h"
 #include "tests/sim/trace.h"
 #include "tests/sim/volume.h"
 
@@ -52,7 +55,7 @@ class Cluster {
   static constexpr std::size_t clients = 2;
   using Processes = std::vector<std::shared_ptr<Process>>;
 
-  Cluster(SimLane& lane, const Shape& shape, Trace& trace, XlatorLoader& loader);
+  Cluster(SimLane& lane, const Shape& shape, Streams& streams, Trace& trace, XlatorLoader& loader);
 
   bool can_run() const { return bricks_.front()->directory.exists(); }
   /// Suspends, as do all that start and kill. False, and noted in the trace, when a graph fails.
@@ -62,6 +65,7 @@ class Cluster {
   const Shape& shape() const { return volume_.shape(); }
   const Volume& volume() const { return volume_; }
   SimLane& lane() const { return lane_; }
+  Streams& streams() const { return streams_; }
   Trace& trace() const { return trace_; }
   const std::string& path(std::size_t brick) const { return bricks_[brick]->directory.path(); }
   static std::string host(std::size_t brick) { return Volume::host(brick); }
@@ -69,6 +73,12 @@ class Cluster {
   /// As kill -9: from this moment on it changes nothing on its disk.
   void kill_brick(std::size_t brick);
   void start_brick(std::size_t brick);
+  /// Kills the brick and discards what it has not made durable. Only for kinds with disk faults.
+  void cut_power(std::size_t brick);
+  /// Only for kinds with disk faults.
+  FileSystem& file_system(std::size_t brick) { return *bricks_[brick]->file_system; }
+  /// Whether the brick has lost power and self-heal has not yet compared it with its peers. Suspends.
+  bool is_unverified(std::size_t brick);
   DiskFaults& disk(std::size_t brick) { return bricks_[brick]->disk; }
   /// A new disk takes the place of the brick's. Its group heals it from then on. False: that cannot
   /// be now.
@@ -109,16 +119,22 @@ class Cluster {
   void reunite(const std::string& link);
 
   SimNetwork network;
+  Progress progress;
   bool is_calm = false;  ///< Nothing fails, so applications must hear of no failure.
+  /// Only redundant disks fail, and all bricks are reachable, so reads must succeed.
+  bool must_serve_reads = false;
 
  private:
   struct Brick {
     BrickDirectory directory;
     DiskFaults disk;
+    std::unique_ptr<FileSystem> file_system;
+    std::size_t boot = 0;
     std::unique_ptr<Graph> graph;
     Mutex changing;
   };
 
+  void stop_graph(std::size_t brick);
   void start_new_bricks(std::size_t first, unsigned root_mode);
   std::unique_ptr<Graph> start_graph(const GraphSpec& spec, bool* is_up = nullptr);
   std::shared_ptr<Process> start_process(const std::string& name, Volume::User user);
@@ -126,6 +142,7 @@ class Cluster {
   void tell_options();
 
   SimLane& lane_;
+  Streams& streams_;
   Trace& trace_;
   XlatorLoader& loader_;
   Volume volume_;
@@ -133,6 +150,7 @@ class Cluster {
   Processes clients_;
   std::shared_ptr<Process> daemon_;
   Mutex renewing_;
+  Mutex booting_;  ///< A brick reads its boot ID from the lane, which all bricks share.
   std::size_t processes_ = 0;
   bool has_lost_client_ = false;
 };

@@ -2,30 +2,17 @@
 
 #include <fmt/format.h>
 #include <sys/stat.h>
-#include <sys/xattr.h>
 
-#include <cstring>
 #include <filesystem>
 #include <fstream>
 
 #include "tests/sim/brick_directory.h"
+#include "tests/sim/tree_image.h"
 
 namespace ashlar::sim {
 namespace {
 
 namespace fs = std::filesystem;
-
-std::map<std::string, std::string> xattrs_of(const std::string& path) {
-  char names[2048];
-  const ssize_t size = ::llistxattr(path.c_str(), names, sizeof names);
-  std::map<std::string, std::string> xattrs;
-  for (const char* name = names; name < names + size; name += std::strlen(name) + 1) {
-    char value[1024];
-    const ssize_t length = ::lgetxattr(path.c_str(), name, value, sizeof value);
-    if (length >= 0) xattrs[name] = std::string(value, static_cast<std::size_t>(length));
-  }
-  return xattrs;
-}
 
 std::string hex(std::string_view bytes) {
   std::string text;
@@ -44,7 +31,7 @@ Copy copy_at(const std::string& path) {
     const bool is_counter = name.starts_with("trusted.afr.") || name == "trusted.ec.dirty";
     if (is_counter && value.find_first_not_of('\0') == std::string::npos) continue;
     if (name == "trusted.glusterfs.mdata" || name == "trusted.glusterfs.volume-id" ||
-        name == "trusted.ashlar.posix-locks")
+        name == "trusted.ashlar.posix-locks" || name == "trusted.ec.synced")
       continue;  // each brick's own
     if (name == "trusted.gfid") copy.gfid = hex(value);
     // A file that has moved may keep the xattr, when who moved it died at the end.

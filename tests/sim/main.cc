@@ -1,16 +1,19 @@
 // Runs histories of simulated clusters, one for each seed:
 //   cluster_sim [--volume NAME] [--seeds FIRST-LAST] [--times N] [--hashes] [--until-failure]
 //   cluster_sim --kept FILE
-// FILE has a volume and a seed in each line, and what was wrong there once.
+// NAME may be a shell pattern: '*+*' selects all kinds with disk faults.
+// FILE has a volume and a seed in each line, and what was wrong there once; # begins a comment line.
 // --times N runs each seed N times; --hashes tells the hash of each history.
 // ASHLAR_SEED=N in the environment asks for one seed only, so that a failure is looked at again; its
 // logs go to the standard error output.
 // ASHLAR_XLATOR_PATH names modules that take the place of those built here.
+#include <fnmatch.h>
 #include <sys/stat.h>
 
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
+#include <sstream>
 
 #include "tests/lib/places.h"
 #include "tests/sim/run.h"
@@ -22,7 +25,7 @@ using namespace ashlar;
 constexpr int skipped = 77;  // as meson understands it
 
 struct Arguments {
-  std::string volume, kept;
+  std::string volume = "*", kept;
   unsigned long long first = 1, last = 20, times = 1;
   bool wants_hashes = false, ends_at_failure = false;
 };
@@ -68,7 +71,7 @@ class Runs {
   int all(const char* program) {
     if (!arguments_.kept.empty()) return kept(program);
     for (const sim::Shape& shape : sim::shapes()) {
-      if (!arguments_.volume.empty() && arguments_.volume != shape.name) continue;
+      if (::fnmatch(arguments_.volume.c_str(), shape.name.c_str(), 0) != 0) continue;
       for (unsigned long long seed = arguments_.first; seed <= arguments_.last; ++seed)
         for (unsigned long long time = 0; time < arguments_.times; ++time)
           if (!one(shape, seed, program)) return skipped;
@@ -79,10 +82,19 @@ class Runs {
  private:
   int kept(const char* program) {
     std::ifstream file(arguments_.kept);
-    std::string volume, why;
-    for (unsigned long long seed = 0; file >> volume >> seed && std::getline(file, why);)
-      for (const sim::Shape& shape : sim::shapes())
-        if (shape.name == volume && !one(shape, seed, program)) return skipped;
+    for (std::string line; std::getline(file, line);) {
+      if (line.empty() || line.starts_with('#')) continue;
+      std::string volume;
+      unsigned long long seed = 0;
+      const bool has_seed = static_cast<bool>(std::istringstream(line) >> volume >> seed);
+      const auto shape = std::ranges::find(sim::shapes(), volume, &sim::Shape::name);
+      if (!has_seed || shape == sim::shapes().end()) {
+        std::fprintf(stderr, "%s: this line does not begin with a kind of volume and a seed: %s\n",
+                     arguments_.kept.c_str(), line.c_str());
+        return 2;
+      }
+      if (!one(*shape, seed, program)) return skipped;
+    }
     return verdict();
   }
   int verdict() const {

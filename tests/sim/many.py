@@ -4,7 +4,8 @@
     tests/sim/many.py BUILD-DIRECTORY HISTORIES [FIRST-SEED [VOLUME]]
 
 Prints how to run each failure again, and at last PASS or FAIL. The default for the first seed is
-beyond those of the other suites. VOLUME asks for one kind of volume only.
+beyond those of the other suites. VOLUME selects kinds of volumes by name or by a shell pattern;
+'*+*' selects all kinds with disk faults.
 """
 
 import os

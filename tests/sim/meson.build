@@ -1,9 +1,14 @@
+# Compiled apart from its callers: it defines functions of the C library, which _FORTIFY_SOURCE would define inline.
+system_calls = static_library('system_calls', 'system_calls.cc', include_directories: root_inc,
+  cpp_args: '-U_FORTIFY_SOURCE')
 # Whole clusters on simulated lanes and networks; `meson test` builds the modules first.
-cluster_sim = executable('cluster_sim', 'check.cc', 'cluster.cc', 'copies.cc', 'faults.cc', 'main.cc', 'model.cc',
-  'operator.cc', 'run.cc', 'session.cc', 'volume.cc', 'worker.cc', 'worker_files.cc',
+cluster_sim = executable('cluster_sim', 'check.cc', 'cluster.cc', 'copies.cc', 'faults.cc', 'file_system.cc',
+  'main.cc', 'model.cc', 'operator.cc', 'run.cc', 'session.cc', 'synced_file.cc', 'syncing_worker.cc',
+  'tree_image.cc', 'volume.cc', 'worker.cc', 'worker_files.cc',
   '../../xlators/cluster/distribute/hash.cc', '../../xlators/cluster/distribute/layout.cc',
   '../../xlators/cluster/distribute/name_rules.cc',
-  override_options: jumbo, link_with: disperse_codec_lib, dependencies: [rpc_dep, places_dep, gtest_dep, allocator_dep])
+  override_options: jumbo, link_with: disperse_codec_lib, link_whole: system_calls,
+  dependencies: [rpc_dep, places_dep, gtest_dep, allocator_dep])
 is_sanitized = get_option('b_sanitize') != 'none'
 foreach volume, seeds : {'replica3': 300, 'arbiter': 120, '2x3': 100, 'distribute': 100, 'disperse3': 150, 'disperse6': 150,
     '2x3-links': 100, 'disperse3-links': 100}

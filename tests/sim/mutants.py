@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
-"""Proves that the simulators bite: breaks translators of the client's graph and glusterd's pools on purpose, one place at a time
+"""Proves that the simulators bite: breaks translators, the core library and glusterd's pools on purpose, one place at a time
 (tests/sim/mutants/*.patch), and demands that the simulator finds out.
 
     tests/sim/mutants.py BUILD-DIRECTORY [NAME...]      # all, or those named
 
 A patch changes one source file. Only that file is compiled, with the command that the build
 directory uses for it, and linked with the module's other objects into a module of its own, which
-the simulator loads in place of the sound one; for glusterd, into a simulator of its own. Sources and
-build directory stay as they are.
+the simulator loads in place of the sound one; for core, into a library that is preloaded; for
+glusterd, into a simulator of its own. Sources and build directory stay as they are.
 """
 
 import json
@@ -25,8 +25,10 @@ ROOT = HERE.parent.parent
 # Where a mutant must be caught, and within how many seeds. The patch may name another volume ahead of its change, as
 # "volume: disperse3-disks".
 VOLUMES = {"replicate": ("replica3", 150), "distribute": ("distribute", 400), "disperse": ("disperse3", 400),
-           "shard": ("shard", 150), "glusterd": ("pool", 60)}
+           "shard": ("shard", 150), "glusterd": ("pool", 60), "index": ("replica3+redundancy", 60),
+           "core": ("distribute+durability", 60)}
 CLUSTER_SIM, POOL_SIM = "tests/sim/cluster_sim", "tests/sim/pool/pool_sim"
+CORE = "core/libashlar-core.so"
 
 
 def folder_of(patch):
@@ -75,7 +77,7 @@ def objects_of(build, library):
 
 
 def build_mutant(build, patch, scratch):
-    """Returns the directory to load modules from, or a simulator."""
+    """Returns the directory to load modules from, a core library, or a simulator."""
     name = re.search(r"^\+\+\+ b/(\S+)", patch.read_text(), re.M).group(1)
     source = ROOT / name
     changed = scratch / name
@@ -102,12 +104,18 @@ def build_mutant(build, patch, scratch):
         link[place : place + 2] = ["-o", str(scratch / "pool_sim"), str(built)]  # before the libraries that have it, too
         subprocess.run(link, cwd=build, check=True)
         return scratch / "pool_sim"
+
+    def link_copy(library, copy):
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        link = [str(built) if word == output else word for word in link_command(build, library)]
+        link[link.index("-o") + 1] = str(copy)
+        subprocess.run(link, cwd=build, check=True)
+
+    if folder_of(patch) == "core":
+        link_copy(CORE, scratch / CORE)
+        return scratch / CORE
     folder, category = source.parent.name, source.parent.parent.name
-    module = f"xlators/{category}/{folder}/{folder}.so"
-    (scratch / "modules" / category).mkdir(parents=True)
-    link = [str(built) if word == output else word for word in link_command(build, module)]
-    link[link.index("-o") + 1] = str(scratch / f"modules/{category}/{folder}.so")
-    subprocess.run(link, cwd=build, check=True)
+    link_copy(f"xlators/{category}/{folder}/{folder}.so", scratch / f"modules/{category}/{folder}.so")
     return scratch / "modules"
 
 
@@ -121,6 +129,8 @@ def simulation(build, mutant, volume):
 def first_failure(build, mutant, volume, seeds):
     """The seed that catches it, or None."""
     environment = dict(os.environ, ASHLAR_XLATOR_PATH="" if volume == "pool" else str(mutant))
+    if str(mutant).endswith(CORE):
+        environment.update(ASHLAR_XLATOR_PATH="", LD_PRELOAD=str(mutant))
     if volume == "pool":  # a mutant lies elsewhere than the libraries that it was linked with
         environment["LD_LIBRARY_PATH"] = ":".join(str(build / part) for part in ("core", "rpc", "volfiles"))
     step = 10

@@ -43,10 +43,11 @@ void Operator::work() {
     act();
     this_fiber::sleep_for(Nanos(draw(100'000'000)));
   }
-  dead_.join();
+  join();
 }
 
 void Operator::act() {
+  random_ = plan_.fork();
   const Volume& volume = cluster_.volume();
   if (volume.leaving()) {
     if (draw(4) != 0) return take_out();

@@ -15,8 +15,10 @@ namespace ashlar::sim {
 class Operator {
  public:
   Operator(Cluster& cluster, std::vector<std::unique_ptr<Domain>>& domains)
-      : cluster_(cluster), domains_(domains) {}
+      : cluster_(cluster), domains_(domains), plan_(cluster.streams().commands.fork()) {}
 
+  /// Waits for the processes that were killed. Suspends.
+  void join() { dead_.join(); }
   /// Until end() was called, and what was begun by then is over. Suspends.
   void work();
   void end() { is_over_ = true; }
@@ -35,7 +37,7 @@ class Operator {
   bool crawl_whole();
   void plan_death(const std::shared_ptr<Process>& mover);
   void renew();
-  std::uint64_t draw(std::uint64_t bound) { return cluster_.lane().random() % bound; }
+  std::uint64_t draw(std::uint64_t bound) { return random_.below(bound); }
   template <class... Args>
   void say(fmt::format_string<Args...> format, Args&&... args) {
     cluster_.trace().add(Trace::fault, "* {}", fmt::format(format, std::forward<Args>(args)...));
@@ -43,6 +45,8 @@ class Operator {
 
   Cluster& cluster_;
   std::vector<std::unique_ptr<Domain>>& domains_;
+  RandomStream plan_;
+  RandomStream random_ = plan_.fork();  ///< Of the current command.
   std::string last_status_;
   bool is_over_ = false;
   Nursery dead_;  ///< Processes that were killed take a while to be gone.

@@ -7,6 +7,7 @@
 #include "tests/sim/check.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/operator.h"
+#include "tests/sim/syncing_worker.h"
 #include "tests/sim/worker.h"
 
 namespace ashlar::sim {
@@ -15,8 +16,8 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::size_t domains = 3, workers = 4;
-constexpr int bursts = 8, bursts_of_turn = 3;
-constexpr std::uint64_t fault_spacing = 3000;  // switches of fibers
+constexpr int bursts = 8, bursts_of_turn = 3, durability_rounds = 2;
+constexpr std::uint64_t fault_spacing = 24;  // operations of applications
 constexpr Nanos heal_patience = 600s;
 constexpr Nanos run_patience = 24h;
 
@@ -29,24 +30,94 @@ class Run {
 
   void all() {
     if (cluster_.start()) {
-      if (cluster_.shape().replica > 2 && !cluster_.shape().grows && draw(2) == 0)
-        take_turns();
-      else if (cluster_.shape().grows)
-        change();
+      if (cluster_.shape().guarantee == Guarantee::durability)
+        test_durability();
       else
-        for (int round = 0; round < rounds(); ++round) disturb(bursts, {});
-      if (cluster_.shape().has_bad_disks) renew_a_disk();
-      settle();
-      const std::set<std::string> seen = look();
-      // Locks that were kept for more are given back, and shards of files that were removed go.
-      this_fiber::sleep_for(cluster_.shape().is_sharded ? 300s : 20s);
-      check_bricks(cluster_, seen);
+        test_against_model();
     }
     cluster_.stop();
   }
 
  private:
-  std::uint64_t draw(std::uint64_t bound) { return cluster_.lane().random() % bound; }
+  std::uint64_t draw(std::uint64_t bound) { return cluster_.streams().phases.below(bound); }
+
+  void test_against_model() {
+    const Shape& shape = cluster_.shape();
+    if (shape.has_disk_faults() && shape.grows)
+      change([&] { fail_redundant_disks(bursts); });
+    else if (shape.has_disk_faults())
+      fail_redundant_disks_in_turn();
+    else if (shape.grows)
+      change([&] { disturb(bursts, {}); });
+    else if (shape.replica > 2 && draw(2) == 0)
+      take_turns();
+    else
+      for (int round = 0; round < rounds(); ++round) disturb(bursts, {});
+    if (shape.has_bad_disks) renew_a_disk();
+    if (!settle() && shape.has_disk_faults()) trace_.wrong("recovery does not finish");
+    const std::set<std::string> seen = look();
+    // Locks that were kept for more are given back, and shards of files that were removed go.
+    this_fiber::sleep_for(shape.is_sharded ? 300s : 20s);
+    check_bricks(cluster_, seen);
+  }
+
+  /// Other disks may fail only after the previous ones have recovered.
+  void fail_redundant_disks_in_turn() {
+    fail_redundant_disks(bursts / 2);
+    if (settle()) fail_redundant_disks(bursts / 2);
+  }
+  /// In each group, as many disks fail as the group can spare, while applications work.
+  void fail_redundant_disks(int bursts_of_each) {
+    const Shape& shape = cluster_.shape();
+    FailingDisks disks{.pattern = std::vector<bool>(shape.replica), .lose_power = draw(2) == 0};
+    for (std::size_t i = 0; i < std::max<std::size_t>(shape.redundancy, 1); ++i)
+      disks.pattern[draw(shape.replica)] = true;
+    cluster_.must_serve_reads = !disks.lose_power;
+    Faults faults(cluster_, std::move(disks));
+    faults.begin(2 + draw(3), fault_spacing);
+    work(bursts_of_each);
+    faults.end();
+    cluster_.must_serve_reads = false;
+    trace_.add(Trace::fault, "* all faults are over");
+  }
+
+  /// Any disks fail while applications work and files move. What was synced must survive.
+  void test_durability() {
+    std::vector<SyncingWorker> all;
+    for (std::size_t i = 0; i < domains; ++i)
+      all.emplace_back(cluster_, i % Cluster::clients, i + 1, *domains_[i]).prepare();
+    Operator keeper(cluster_, domains_);
+    bool is_recovered = true;
+    for (int round = 0; round < durability_rounds && is_recovered; ++round) {
+      fail_any_disks(all, keeper);
+      // Heal need not be able to repair what was never synced.
+      is_recovered = settle(60s);
+      cluster_.replace_client(0);  // one client with empty caches, and one that saw the faults
+      this_fiber::sleep_for(2s);
+      for (std::size_t client = 0; client < Cluster::clients; ++client)
+        for (SyncingWorker& worker : all) worker.verify(client);
+    }
+    keeper.join();
+  }
+  void fail_any_disks(std::vector<SyncingWorker>& all, Operator& keeper) {
+    constexpr std::size_t pattern_bricks = 12;
+    constexpr int operations = 6;
+    FailingDisks disks{.lose_power = draw(2) == 0};
+    const bool fails_all = draw(2) == 0;
+    for (std::size_t i = 0; i < pattern_bricks; ++i)
+      disks.pattern.push_back(draw(2) == 0 || fails_all);
+    Faults faults(cluster_, std::move(disks));
+    faults.begin(1 + draw(3), operations * all.size() / 2);
+    Nursery nursery;
+    for (SyncingWorker& worker : all) nursery.spawn([&worker] { worker.run(operations); });
+    if (cluster_.shape().grows) {
+      this_fiber::sleep_for(std::chrono::milliseconds(draw(2000)));
+      keeper.act();
+    }
+    nursery.join();
+    faults.end();
+    trace_.add(Trace::fault, "* all faults are over");
+  }
 
   /// Most of what a short history costs is its bricks.
   int rounds() const {
@@ -72,12 +143,12 @@ class Run {
       this_fiber::sleep_for(std::chrono::seconds(draw(2) * draw(10)));
     }
   }
-  /// The volume grows and shrinks meanwhile, and files move.
-  void change() {
+  /// The volume grows and shrinks, and files move, while `meanwhile` runs.
+  void change(const std::function<void()>& meanwhile) {
     Operator keeper(cluster_, domains_);
     Nursery nursery;
     nursery.spawn([&] { keeper.work(); });
-    disturb(bursts, {});
+    meanwhile();
     keeper.end();
     nursery.join();
     keeper.finish();
@@ -126,11 +197,14 @@ class Run {
     }
     nursery.join();
   }
-  /// Until heal has nothing left to do.
-  void settle() {
-    const Nanos end = cluster_.lane().now() + heal_patience;
-    do this_fiber::sleep_for(10s);
-    while (is_heal_due(cluster_) && cluster_.lane().now() < end);
+  /// Waits until heal has nothing left to do. Returns false after the timeout.
+  bool settle(Nanos timeout = heal_patience) {
+    const Nanos end = cluster_.lane().now() + timeout;
+    do {
+      this_fiber::sleep_for(10s);
+      if (!is_heal_due(cluster_)) return true;
+    } while (cluster_.lane().now() < end);
+    return false;
   }
   /// What each client sees must be possible, and the same.
   std::set<std::string> look() {
@@ -161,9 +235,10 @@ class Run {
 
 Outcome run(const Shape& shape, std::uint64_t seed, XlatorLoader& loader) {
   log_sink::set_level(std::getenv("ASHLAR_SEED") ? LogLevel::debug : LogLevel::none);
-  SimLane lane(seed);
+  Streams streams(shape.name, seed);
+  SimLane lane(streams.product, streams.scheduler);
   Trace trace(lane);
-  Cluster cluster(lane, shape, trace, loader);
+  Cluster cluster(lane, shape, streams, trace, loader);
   if (!cluster.can_run()) return {.can_run = false};
   lane.spawn([&] {
     Nursery watch;

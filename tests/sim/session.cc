@@ -40,10 +40,14 @@ Result<Open::Reply> Session::open(const Place& place, std::int32_t flags) {
   return send(Open{.loc = Loc::of(place.loc.inode), .flags = flags});
 }
 
+Result<std::string> Session::read_bytes(const FdPtr& fd) {
+  const auto size = static_cast<std::uint32_t>((Object::blocks_max + 1) * block_bytes_);
+  TRY(const Read::Reply reply, send(Read{.fd = fd, .size = size}));
+  return reply.data.to_string();
+}
+
 Result<Object> Session::read(const FdPtr& fd) {
-  const auto read_bytes = static_cast<std::uint32_t>((Object::blocks_max + 1) * block_bytes_);
-  TRY(const Read::Reply reply, send(Read{.fd = fd, .size = read_bytes}));
-  const std::string bytes = reply.data.to_string();
+  TRY(const std::string bytes, read_bytes(fd));
   Object object;
   object.blocks = bytes.size() / block_bytes_;
   bool is_whole = bytes.size() % block_bytes_ == 0 && object.blocks <= Object::blocks_max;

@@ -41,6 +41,8 @@ class Session {
   /// Of a directory, dots left out; a name is there as often as it was listed.
   Result<std::vector<DirEntry>> list(const InodePtr& directory);
   Result<Open::Reply> open(const Place& place, std::int32_t flags);
+  /// Reads the whole file with one request.
+  Result<std::string> read_bytes(const FdPtr& fd);
   /// A file's blocks. proto: it is torn.
   Result<Object> read(const FdPtr& fd);
   Result<Write::Reply> write(const FdPtr& fd, std::size_t block, std::uint64_t number,
@@ -59,6 +61,13 @@ class Session {
   const std::size_t block_bytes_;
   const std::uint32_t user_;
 };
+
+/// Applications draw gfids from the workload's stream, because gfids decide where shards are placed
+/// and which replica is read.
+inline Gfid new_gfid(RandomStream& random) {
+  const std::uint64_t first = random.next();
+  return Gfid::from_random(first, random.next());
+}
 
 inline constexpr const char* sim_xattr = "user.sim";
 

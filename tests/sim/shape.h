@@ -7,6 +7,17 @@
 
 namespace ashlar::sim {
 
+/// The guarantee that a history tests.
+enum class Guarantee : std::uint8_t {
+  /// Processes and the network fail. Nothing that was acknowledged is lost.
+  crashes,
+  /// Disks lose power or return errors, in each group no more than its redundancy. Nothing that was
+  /// acknowledged is lost, whether it was synced or not.
+  redundancy,
+  /// Any number of disks lose power or return errors. What a sync has acknowledged is not lost.
+  durability,
+};
+
 /// A kind of volume.
 struct Shape {
   std::string name;
@@ -26,11 +37,15 @@ struct Shape {
   bool is_striped = false;
   /// Whose applications they are. Unless that is root, bricks check permissions, and the root directory is as /tmp.
   std::uint32_t user = 0;
+  Guarantee guarantee = Guarantee::crashes;
 
+  bool has_disk_faults() const { return guarantee != Guarantee::crashes; }
+  bool allows_hard_links() const { return has_links || !has_redundancy(); }
   bool has_redundancy() const { return replica > 1 && !is_striped; }
   bool is_dispersed() const { return redundancy > 0; }
   bool is_arbiter(std::size_t brick) const { return has_arbiter && brick % replica == replica - 1; }
 };
+/// All kinds. Those with disk faults are named KIND+redundancy and KIND+durability.
 const std::vector<Shape>& shapes();
 
 }  // namespace ashlar::sim

@@ -9,10 +9,8 @@ constexpr const char* node_uuid = "12345678-1234-1234-1234-123456789012";
 /// The least that GlusterFS takes.
 constexpr std::size_t shard_bytes = 4096, chunk_bytes = 16 << 10;
 
-}  // namespace
-
-const std::vector<Shape>& shapes() {
-  static const std::vector<Shape> all = {
+std::vector<Shape> kinds_of_volumes() {
+  return {
       {.name = "replica3", .replica = 3},
       {.name = "arbiter", .replica = 3, .has_arbiter = true},
       {.name = "replica2", .replica = 2},
@@ -57,11 +55,31 @@ const std::vector<Shape>& shapes() {
        .grows = true,
        .is_striped = true,
        .user = 1000}};
+}
+
+Shape with_disk_faults(Shape shape, Guarantee guarantee) {
+  shape.name += guarantee == Guarantee::redundancy ? "+redundancy" : "+durability";
+  shape.guarantee = guarantee;
+  return shape;
+}
+
+}  // namespace
+
+const std::vector<Shape>& shapes() {
+  static const std::vector<Shape> all = [] {
+    std::vector<Shape> kinds = kinds_of_volumes();
+    for (const Shape& kind : kinds_of_volumes()) {
+      if (kind.has_bad_disks) continue;  // it differs from another kind only in its faults
+      if (kind.has_redundancy()) kinds.push_back(with_disk_faults(kind, Guarantee::redundancy));
+      kinds.push_back(with_disk_faults(kind, Guarantee::durability));
+    }
+    return kinds;
+  }();
   return all;
 }
 
-Volume::Volume(SimLane& lane, const Shape& shape)
-    : lane_(lane), shape_(shape), may_kill_clients_(draw_half()) {
+Volume::Volume(const Shape& shape, RandomStream random)
+    : random_(random), shape_(shape), may_kill_clients_(draw_half()) {
   for (std::size_t group = 0; group < shape_.groups; ++group) groups_.push_back(group);
   if (shape_.is_dispersed())
     draw_disperse_options();
@@ -122,7 +140,8 @@ std::size_t Volume::place_of(std::size_t group) const {
 
 // --- Graphs -------------------------------------------------------------------------------------
 
-GraphSpec Volume::brick_graph(std::size_t brick, const std::string& directory) const {
+GraphSpec Volume::brick_graph(std::size_t brick, const std::string& directory,
+                              const std::string& boot_id) const {
   GraphSpec spec = {{"storage",
                      "storage/posix",
                      {{"directory", directory},
@@ -136,7 +155,10 @@ GraphSpec Volume::brick_graph(std::size_t brick, const std::string& directory) c
   if (shape_.is_arbiter(brick))
     spec.push_back({"arbiter", "features/arbiter", {}, {spec.back().name}});
   spec.push_back({"locks", "features/locks", {}, {spec.back().name}});
-  OptionMap index = {{"index-base", directory + "/.glusterfs/indices"}};
+  // A simulated brick is killed by stopping its graph, which must not count as a clean stop.
+  OptionMap index = {{"index-base", directory + "/.glusterfs/indices"},
+                     {"mount-id", boot_id},
+                     {"record-clean-stop", "off"}};
   if (shape_.is_dispersed()) {
     index["xattrop64-watchlist"] = "trusted.ec.dirty";
   } else {

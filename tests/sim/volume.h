@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "core/graph.h"
-#include "core/sim_lane.h"
+#include "core/random_stream.h"
 #include "tests/sim/shape.h"
 
 namespace ashlar::sim {
@@ -15,7 +15,7 @@ class Volume {
  public:
   enum class User { client, healer, mover, first_share, other_share };
 
-  Volume(SimLane& lane, const Shape& shape);
+  Volume(const Shape& shape, RandomStream random);
 
   const Shape& shape() const { return shape_; }
   /// Groups of bricks, by number, in the volume's order.
@@ -34,7 +34,9 @@ class Volume {
   void remove_leaving();
   std::optional<std::size_t> leaving() const { return leaving_; }
 
-  GraphSpec brick_graph(std::size_t brick, const std::string& directory) const;
+  /// `boot_id` changes when the brick's host has lost power.
+  GraphSpec brick_graph(std::size_t brick, const std::string& directory,
+                        const std::string& boot_id) const;
   /// Each mover has a commit hash of its own, as it has a time; shares have that of the first one.
   GraphSpec graph_for(User user, const std::string& process);
 
@@ -48,10 +50,10 @@ class Volume {
   XlatorSpec group_spec(std::size_t place, User user) const;
   OptionMap distribute_options(User user, const std::vector<std::string>& subvolumes);
   std::size_t place_of(std::size_t group) const;
-  bool draw_half() { return lane_.random() % 2 == 0; }
+  bool draw_half() { return random_.one_in(2); }
   const char* either(const char* one, const char* other) { return draw_half() ? one : other; }
 
-  SimLane& lane_;
+  RandomStream random_;
   const Shape shape_;
   const bool may_kill_clients_;
   std::size_t block_bytes_ = 512;

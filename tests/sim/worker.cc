@@ -10,22 +10,27 @@ using namespace std::chrono_literals;
 
 void Worker::run(int bursts) {
   for (int i = 0; i < bursts; ++i) {
-    Domain& domain = *domains_[draw(domains_.size())];
+    Domain& domain = *domains_[plan_.below(domains_.size())];
+    const RandomStream random = plan_.fork();
     domain.mutex.lock();
-    if (!domain.is_vague()) burst(domain);
+    if (!domain.is_vague()) burst(domain, random);
     domain.mutex.unlock();
-    this_fiber::sleep_for(Nanos(draw(300'000'000)));
+    this_fiber::sleep_for(Nanos(plan_.below(300'000'000)));
   }
 }
 
-void Worker::burst(Domain& domain) {
+void Worker::burst(Domain& domain, RandomStream random) {
   const Using process(cluster_.client(client_));
   if (!process->graph || process->is_killed) return;
   Session session(*process->graph, owner_, block_bytes(), cluster_.shape().user);
   domain_ = &domain;
   session_ = &session;
   user_ = fmt::format("{}/{}", process->name, owner_);
-  for (std::uint64_t left = 2 + draw(5); left > 0 && !process->is_killed; --left) act();
+  for (std::uint64_t left = 2 + random.below(5); left > 0 && !process->is_killed; --left) {
+    random_ = random.fork();
+    cluster_.progress.count_operation();
+    act();
+  }
   close_all();
   domain.drop_nameless();
   domain.left_at[client_] = cluster_.lane().now();
@@ -90,7 +95,8 @@ std::string Worker::path() {
 
 std::string Worker::path_there() {
   const Shape& shape = cluster_.shape();
-  if (!shape.is_sharded && !shape.is_dispersed() && !shape.has_bad_disks && !shape.is_striped)
+  if (!shape.is_sharded && !shape.is_dispersed() && !shape.has_bad_disks && !shape.is_striped &&
+      !shape.has_disk_faults())
     return path();
   const auto& names = domain_->states().begin()->names;
   if (names.empty() || draw(4) == 0) return path();
@@ -143,7 +149,7 @@ std::optional<Session::Place> Worker::find_there(const std::string& path, const 
 
 void Worker::make(bool is_dir) {
   const std::string path = this->path();
-  const Gfid gfid = cluster_.lane().new_gfid();
+  const Gfid gfid = new_gfid(random_);
   const std::uint32_t mode = is_dir ? 0755 : 0644;
   const Step step = steps::make(path, gfid, {.is_dir = is_dir, .mode = mode});
   const std::string what =
@@ -163,7 +169,7 @@ void Worker::make(bool is_dir) {
 /// A symbolic link, or a file that is not open yet.
 void Worker::make_special() {
   const std::string path = this->path();
-  const Gfid gfid = cluster_.lane().new_gfid();
+  const Gfid gfid = new_gfid(random_);
   const bool is_link = draw(2) == 0;
   const Step step = steps::make(path, gfid, {.is_link = is_link, .mode = is_link ? 0777u : 0600u});
   const std::string what =
@@ -211,7 +217,7 @@ void Worker::rename() {
 }
 
 void Worker::link() {
-  if (cluster_.shape().has_redundancy() && !cluster_.shape().has_links) return;
+  if (!cluster_.shape().allows_hard_links()) return;
   const std::string from = path(), to = path();
   const std::string what = fmt::format("link {} {}", from, to);
   const Step step = steps::link(from, to);

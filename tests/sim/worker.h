@@ -15,7 +15,11 @@ class Worker {
  public:
   Worker(Cluster& cluster, std::size_t client, std::uint64_t owner,
          std::vector<std::unique_ptr<Domain>>& domains)
-      : cluster_(cluster), client_(client), owner_(owner), domains_(domains) {}
+      : cluster_(cluster),
+        client_(client),
+        owner_(owner),
+        domains_(domains),
+        plan_(cluster.streams().workload.fork()) {}
 
   void run(int bursts);
 
@@ -29,7 +33,7 @@ class Worker {
     bool appends() const { return fd->flags() & O_APPEND; }
   };
 
-  void burst(Domain& domain);
+  void burst(Domain& domain, RandomStream random);
   bool may_see_old_attributes() const;
   void act();
   void make(bool is_dir);
@@ -57,12 +61,13 @@ class Worker {
   /// Files move, or lie in pieces or fragments, or disks are bad: then applications do more of what is different there.
   bool does_more() const {
     const Shape& shape = cluster_.shape();
-    return shape.grows || shape.is_sharded || shape.is_dispersed() || shape.has_bad_disks;
+    return shape.grows || shape.is_sharded || shape.is_dispersed() || shape.has_bad_disks ||
+           shape.has_disk_faults();
   }
   /// A change of several pieces of a striped file could be cut short.
   bool may_tear() const { return cluster_.shape().is_striped && !cluster_.is_calm; }
   std::size_t block_bytes() const { return cluster_.volume().block_bytes(); }
-  std::uint64_t draw(std::uint64_t bound) { return cluster_.lane().random() % bound; }
+  std::uint64_t draw(std::uint64_t bound) { return random_.below(bound); }
   /// A path in the domain.
   std::string path();
   /// One that mostly leads to something, where histories are long or seldom get to what they are for.
@@ -94,6 +99,9 @@ class Worker {
   const std::size_t client_;
   const std::uint64_t owner_;
   std::vector<std::unique_ptr<Domain>>& domains_;
+  RandomStream plan_;
+  /// Each operation has its own stream, so that its outcome does not change the draws of the next.
+  RandomStream random_{0};
   Domain* domain_ = nullptr;    ///< Of the burst.
   Session* session_ = nullptr;  ///< Of the burst.
   std::string user_;

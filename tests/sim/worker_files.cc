@@ -91,7 +91,7 @@ void Worker::use(Opened& file) {
     case 1:
       return read(file);
     case 2: {
-      const auto outcome = session_->send(Fsync{.fd = file.fd});
+      const auto outcome = session_->send(Fsync{.fd = file.fd, .datasync = draw(2) == 0});
       said("fsync " + file.what, outcome ? nullptr : &outcome.error());
       return;
     }
@@ -158,7 +158,8 @@ void Worker::read(const Opened& file) {
   const auto found = session_->read(file.fd);
   said("read " + file.what, found ? nullptr : &found.error());
   if (!found) {
-    if (!is_uncertain(found.error().code) && !may_be_nameless(file.gfid))
+    const bool may_fail = is_uncertain(found.error().code) && !cluster_.must_serve_reads;
+    if (!may_fail && !may_be_nameless(file.gfid))
       cluster_.trace().wrong("{} cannot read {}: {}", user_, file.what, describe(found.error()));
     return;
   }

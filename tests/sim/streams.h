@@ -1,0 +1,39 @@
+#pragma once
+
+#include <string_view>
+
+#include "core/random_stream.h"
+
+namespace ashlar::sim {
+
+/// The random streams of one history. Each part of the simulation draws from its own stream, so a
+/// change to the product that adds a message or a fiber does not change the volume options, the
+/// operations or the faults of a seed. It still changes how they interleave.
+///
+/// Add a new stream at the end: each stream depends on the number of streams declared before it.
+class Streams {
+  RandomStream source_;
+
+ public:
+  /// The name of the kind of volume is part of the seed, so that the kinds run different workloads.
+  Streams(std::string_view kind, std::uint64_t seed) : source_(mixed(kind, seed)) {}
+
+  RandomStream product = source_.fork();    ///< Lane::random().
+  RandomStream scheduler = source_.fork();  ///< The order of fibers and the duration of disk work.
+  RandomStream network = source_.fork();    ///< Delays and splits of messages.
+  RandomStream options = source_.fork();    ///< Volume options.
+  RandomStream phases = source_.fork();     ///< The phases that the history goes through.
+  RandomStream workload = source_.fork();   ///< The operations of applications.
+  RandomStream faults = source_.fork();     ///< Kind, target, start and duration of faults.
+  RandomStream commands = source_.fork();   ///< add-brick, remove-brick and rebalance.
+  RandomStream disks = source_.fork();      ///< Which sectors fail or survive a power loss.
+
+ private:
+  static std::uint64_t mixed(std::string_view kind, std::uint64_t seed) {
+    for (const char letter : kind)
+      seed = RandomStream(seed).next() ^ static_cast<unsigned char>(letter);
+    return seed;
+  }
+};
+
+}  // namespace ashlar::sim

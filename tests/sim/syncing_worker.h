@@ -1,0 +1,64 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "tests/sim/cluster.h"
+#include "tests/sim/session.h"
+#include "tests/sim/synced_file.h"
+
+namespace ashlar::sim {
+
+/// An application that relies only on what fsync, fdatasync, O_SYNC, O_DSYNC and directory fsync
+/// have acknowledged. It creates, writes, renames and reads files in a directory of its own. While
+/// disks fail, any operation may return an error, but a read must not return wrong bytes.
+class SyncingWorker {
+ public:
+  /// `domain` gives the directory its name. Its mutex keeps the operator from replacing the client
+  /// during an operation; its model is not used.
+  SyncingWorker(Cluster& cluster, std::size_t client, std::uint64_t owner, Domain& domain)
+      : cluster_(cluster),
+        client_(client),
+        owner_(owner),
+        domain_(domain),
+        plan_(cluster.streams().workload.fork()) {}
+
+  /// Creates the directory and some files. Nothing may fail meanwhile. Suspends.
+  void prepare();
+  /// Suspends.
+  void run(int operations);
+  /// After recovery: the client must find and read every file that was synced. Suspends.
+  void verify(std::size_t client);
+
+ private:
+  /// Calls `action` with a session on the client.
+  void on_client(std::size_t client, const std::function<void(Session&)>& action);
+  void act(Session& session);
+  Result<Void> create_directory(Session& session);
+  Result<Void> create(Session& session);
+  Result<Void> update(Session& session, SyncedFile& file);
+  Result<Void> write(Session& session, SyncedFile& file, const FdPtr& fd,
+                     SyncedContent::Writes& unsynced);
+  Result<Void> rename(Session& session, SyncedFile& file);
+  Result<Void> read(Session& session, const SyncedFile& file,
+                    const std::vector<std::string>& paths);
+  Result<Void> sync_directory(Session& session, const InodePtr& directory);
+  Result<Session::Place> find(Session& session, const SyncedFile& file,
+                              const std::vector<std::string>& paths);
+  std::string new_path() { return fmt::format("{}/f{}", domain_.name, ++names_); }
+  /// Adds the outcome to the trace and returns it.
+  template <class R>
+  R traced(const std::string& what, R outcome);
+
+  Cluster& cluster_;
+  const std::size_t client_;
+  const std::uint64_t owner_;
+  Domain& domain_;
+  RandomStream plan_;
+  RandomStream random_{0};  ///< Of the current operation.
+  std::string user_;
+  std::vector<SyncedFile> files_;  ///< Those whose creation was synced.
+  std::uint64_t names_ = 0, numbers_ = 0;
+};
+
+}  // namespace ashlar::sim
