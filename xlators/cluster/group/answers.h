@@ -87,5 +87,18 @@ Error telling_absence(const Answers<Lookup>& answers);
 
 /// Errors that say something of the child rather than of the object.
 bool is_childs_own(Errno code);
+/// Errors with which a file system reports that it cannot read or write what it has stored.
+bool is_damage(Errno code);
+/// These, and the errors of a file system that is full or read-only.
+bool is_disk_error(Errno code);
+
+/// The children that failed with a disk error.
+template <class A>
+ChildSet with_disk_error(const A& answers) {
+  ChildSet set;
+  for (const std::size_t child : failed(answers))
+    if (is_disk_error(answers[child]->error().code)) set.add(child);
+  return set;
+}
 
 }  // namespace ashlar::cluster

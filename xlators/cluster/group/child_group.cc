@@ -84,6 +84,11 @@ Result<FdPtr> ChildGroup::child_fd(std::size_t child, const FdPtr& fd) {
   return open->fds[child];
 }
 
+void ChildGroup::log_disk_error(std::size_t child, std::string_view fop, const Error& error) const {
+  if (is_disk_error(error.code))
+    log_.warning("{} failed on {}: {}", fop, children_[child].xlator->name(), describe(error));
+}
+
 FdPtr ChildGroup::make_fd(const InodePtr& inode, std::int32_t flags, std::int32_t pid,
                           std::array<FdPtr, children_max> fds) const {
   FdPtr fd(new Fd(inode, flags, pid));
@@ -107,7 +112,6 @@ Error telling_absence(const Answers<Lookup>& answers) {
 bool is_childs_own(Errno code) {
   switch (code) {
     case Errno::notconn:
-    case Errno::io:
     case Errno::noent:
     case Errno::stale:
     case Errno::badf:
@@ -116,8 +120,17 @@ bool is_childs_own(Errno code) {
     case Errno::nosys:
       return true;
     default:
-      return false;
+      return is_damage(code);
   }
+}
+
+bool is_damage(Errno code) {
+  // XFS and ext4 report corrupt metadata as EUCLEAN, and a wrong checksum as EBADMSG.
+  return code == Errno::io || code == Errno::badmsg || code == static_cast<Errno>(EUCLEAN);
+}
+
+bool is_disk_error(Errno code) {
+  return is_damage(code) || code == Errno::nospc || code == Errno::dquot || code == Errno::rofs;
 }
 
 }  // namespace ashlar::cluster

@@ -17,6 +17,8 @@ using Sessions = std::array<std::uint32_t, children_max>;
 struct OpenFd final : Slot {
   std::array<FdPtr, children_max> fds;
   std::int32_t flags = 0;  ///< With which children open it.
+  /// How many of the inode's failed syncs this fd has reported, or need not report.
+  std::uint32_t sync_errors_seen = 0;
   /// An entry of a directory that is being listed, in case its child is lost.
   struct Told {
     std::uint64_t offset;  ///< Behind it; positions differ between children.
@@ -81,7 +83,9 @@ class ChildGroup {
     if constexpr (FdFop<F>) {
       TRY(op.fd, child_fd(child, op.fd));
     }
-    return children_[child].xlator->fop(call, op);
+    Result<typename F::Reply> reply = children_[child].xlator->fop(call, op);
+    if (!reply) log_disk_error(child, F::name, reply.error());
+    return reply;
   }
   /// Sends it to all of `targets` at once. cost  1 round trip. Suspends.
   template <class F>
@@ -107,6 +111,9 @@ class ChildGroup {
                 std::array<FdPtr, children_max> fds) const;
 
  private:
+  /// The caller of the group may see only success or a lost quorum, so the log keeps the cause.
+  void log_disk_error(std::size_t child, std::string_view fop, const Error& error) const;
+
   Xlator& self_;
   const Log log_;
   std::vector<Child> children_;

@@ -54,17 +54,18 @@ Result<Void> copy_capabilities(ChildGroup& group, Call& call, const Loc& loc,
   return Void{};
 }
 
-void set_times(ChildGroup& group, Call& call, const Loc& loc, const Lookup::Reply& right,
-               ChildSet on) {
+/// Returns the children that have the times now.
+ChildSet set_times(ChildGroup& group, Call& call, const Loc& loc, const Lookup::Reply& right,
+                   ChildSet on) {
   if (const auto times = right.xdata.get_bytes(keys::mdata)) {
     // Bricks keep the later ones here, and make the xattr where there is none.
     Setxattr merge{.loc = loc};
     merge.dict.set_bytes(keys::mdata, std::string(*times));
-    (void)group.wind_all(on, call, merge);
+    on = succeeded(group.wind_all(on, call, merge));
   }
   const Setattr exactly{
       .loc = loc, .stbuf = right.stat, .valid = setattr_valid::atime | setattr_valid::mtime};
-  (void)group.wind_all(on, call, exactly);
+  return succeeded(group.wind_all(on, call, exactly));
 }
 
 }  // namespace
@@ -107,35 +108,42 @@ Result<Void> copy_all_attributes(ChildGroup& group, Call& call, const InodePtr& 
   return copy_capabilities(group, call, loc, right, sink);
 }
 
-void copy_times(ChildGroup& group, Call& call, const InodePtr& inode, std::size_t source,
-                ChildSet on) {
-  if (on.empty()) return;
+ChildSet copy_times(ChildGroup& group, Call& call, const InodePtr& inode, std::size_t source,
+                    ChildSet on) {
+  if (on.empty()) return {};
   Lookup look{.loc = Loc::of(inode)};
   look.xdata.set_int(keys::mdata, 1);
-  // Times that cannot be set leave the copies as good as they are.
-  if (const auto right = group.wind(source, call, look))
-    set_times(group, call, look.loc, *right, on);
+  const auto right = group.wind(source, call, look);
+  return right ? set_times(group, call, look.loc, *right, on) : ChildSet();
 }
 
-ChildSet finish_data(ChildGroup& group, Call& call, const InodePtr& inode, std::size_t source,
-                     ChildSet written) {
-  if (written.empty()) return {};
-  Lookup look{.loc = Loc::of(inode)};
-  for (const KeyName key : {keys::mdata, keys::capability}) look.xdata.set_int(key, 1);
-  const auto right = group.wind(source, call, look);
+Dict request_lost_by_writes() {
+  Dict xdata;
+  for (const KeyName key : {keys::mdata, keys::capability}) xdata.set_int(key, 1);
+  return xdata;
+}
+
+ChildSet restore_after_writes(ChildGroup& group, Call& call, const InodePtr& inode,
+                              const Lookup::Reply& right, ChildSet written) {
+  const Loc loc = Loc::of(inode);
   ChildSet done;
   for (const std::size_t sink : written) {
-    const Result<Void> copied = right ? copy_capabilities(group, call, look.loc, *right, sink)
-                                      : std::unexpected(right.error());
+    const Result<Void> copied = copy_capabilities(group, call, loc, right, sink);
     if (copied)
       done.add(sink);
     else
       group.log().info("<gfid:{}>: its heal on {} begins anew later: {}", inode->gfid().text(),
                        group[sink].xlator->name(), describe(copied.error()));
   }
-  if (!right) return {};
-  set_times(group, call, look.loc, *right, done);
-  return done;
+  return set_times(group, call, loc, right, done);
+}
+
+ChildSet finish_data(ChildGroup& group, Call& call, const InodePtr& inode, std::size_t source,
+                     ChildSet written) {
+  if (written.empty()) return {};
+  const auto right =
+      group.wind(source, call, Lookup{.loc = Loc::of(inode), .xdata = request_lost_by_writes()});
+  return right ? restore_after_writes(group, call, inode, *right, written) : ChildSet();
 }
 
 Result<Void> add_linkto(ChildGroup& group, Call& call, std::size_t source, const Iatt& stat,

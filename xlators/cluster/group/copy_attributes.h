@@ -18,9 +18,15 @@ Result<Void> copy_attributes(ChildGroup& group, Call& call, const InodePtr& inod
 Result<Void> copy_all_attributes(ChildGroup& group, Call& call, const InodePtr& inode,
                                  const Lookup::Reply& right, std::size_t sink,
                                  const Lookup::Reply& there);
-/// As they are on the source now, where clients keep times too. cost  3 round trips. Suspends.
-void copy_times(ChildGroup& group, Call& call, const InodePtr& inode, std::size_t source,
-                ChildSet on);
+/// As they are on the source now, where clients keep times too. Returns the children that have them afterwards.
+/// cost  3 round trips. Suspends.
+ChildSet copy_times(ChildGroup& group, Call& call, const InodePtr& inode, std::size_t source,
+                    ChildSet on);
+/// The xdata of a lookup for restore_after_writes().
+Dict request_lost_by_writes();
+/// As finish_data(), from the reply of an earlier lookup. cost  2 round trips, 3 with capabilities. Suspends.
+ChildSet restore_after_writes(ChildGroup& group, Call& call, const InodePtr& inode,
+                              const Lookup::Reply& right, ChildSet written);
 /// What copies lose when they are written: times and capabilities. Gives those that are whole then. cost  as copy_times(). Suspends.
 ChildSet finish_data(ChildGroup& group, Call& call, const InodePtr& inode, std::size_t source,
                      ChildSet written);

@@ -51,6 +51,10 @@ Witness Witness::read(const CounterNames& names, const Dict& xattrs) {
     witness.pending[child] =
         Counter::decode(xattrs.get_bytes(names.pending[child]).value_or(std::string_view()));
   witness.dirty = Counter::decode(xattrs.get_bytes(names.dirty).value_or(std::string_view()));
+  for (const ChangeType type : all_types) {
+    witness.faults[type] = witness.dirty[type] / fault_unit * fault_unit;
+    witness.dirty[type] %= fault_unit;
+  }
   return witness;
 }
 

@@ -56,10 +56,14 @@ struct CounterNames {
 struct Witness {
   std::array<Counter, children_max> pending{};
   Counter dirty;
+  Counter
+      faults;  ///< The part of the dirty xattr that counts multiples of `fault_unit`, see faults.h.
+  static constexpr std::uint32_t fault_unit = 1u << 24;
   static Witness read(const CounterNames& names, const Dict& xattrs);
   /// Some counter is not zero.
   bool has_any() const {
-    return !dirty.is_zero() || !std::ranges::all_of(pending, &Counter::is_zero);
+    return !dirty.is_zero() || !faults.is_zero() ||
+           !std::ranges::all_of(pending, &Counter::is_zero);
   }
 };
 /// By child; empty where there was no valid answer.

@@ -72,7 +72,8 @@ BrickLock EagerLocks::make_lock(const Lockee& lockee, const Call& caller, bool i
 
 Result<TenurePtr> EagerLocks::begin_single(Sharing& sharing, const Lockee& lockee,
                                            const Call& caller) {
-  auto tenure = std::make_shared<Tenure>(group_, make_lock(lockee, caller, false), Tenure::Plan{});
+  auto tenure =
+      std::make_shared<Tenure>(group_, copies_, make_lock(lockee, caller, false), Tenure::Plan{});
   ++sharing.single_count;
   if (Result<Void> begun = tenure->begin(); !begun) {
     --sharing.single_count;
@@ -86,7 +87,7 @@ Result<TenurePtr> EagerLocks::begin_single(Sharing& sharing, const Lockee& locke
 Result<TenurePtr> EagerLocks::begin_eager(Sharing& sharing, const Lockee& lockee,
                                           const Call& caller) {
   const bool is_entry = lockee.extent.type == ChangeType::entry;
-  auto tenure = std::make_shared<Tenure>(group_, make_lock(lockee, caller, true),
+  auto tenure = std::make_shared<Tenure>(group_, copies_, make_lock(lockee, caller, true),
                                          Tenure::Plan{.is_eager = true, .gives_up = is_entry});
   sharing.eager = tenure;  // others wait for its beginning
   if (lockee.extent.type == ChangeType::data) writes_new_files_ = true;
@@ -122,7 +123,8 @@ TenurePtr EagerLocks::begin_with(Create& op, ChildSet targets, const Call& calle
     if (!group_[child].joins) return {};
   BrickLock lock = BrickLock::make(group_, group_.inodes().intern(*gfid, S_IFREG),
                                    Extent::whole(ChangeType::data), caller);
-  auto tenure = std::make_shared<Tenure>(group_, std::move(lock), Tenure::Plan{.is_eager = true});
+  auto tenure =
+      std::make_shared<Tenure>(group_, copies_, std::move(lock), Tenure::Plan{.is_eager = true});
   tenure->begin_with(op);
   return tenure;
 }

@@ -28,7 +28,8 @@ struct Lockee {
 /// wanted a directory, its lock is not kept for a while, twice as long each time.
 class EagerLocks {
  public:
-  EagerLocks(Group& group, Nursery& nursery) : group_(group), nursery_(nursery) {}
+  EagerLocks(Group& group, GoodCopies& copies, Nursery& nursery)
+      : group_(group), copies_(copies), nursery_(nursery) {}
 
   /// A change's share in a tenure, from join() to leave().
   struct Share {
@@ -80,6 +81,7 @@ class EagerLocks {
   Nanos end_of(const Tenure& tenure) const;
 
   Group& group_;
+  GoodCopies& copies_;
   Nursery& nursery_;
   std::list<TenurePtr> eager_;
   std::size_t ending_ = 0;

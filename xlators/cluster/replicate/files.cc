@@ -9,21 +9,6 @@ namespace ashlar::replicate {
 
 // --- Opening ------------------------------------------------------------------------------------
 
-namespace {
-
-/// Why too few have done it. That the object is gone counts only when enough say so: one may have been away when it was
-/// made, and distribute would look for it elsewhere.
-template <class A>
-Error shortfall(const Group& group, const A& answers) {
-  const ChildSet lacking = without_object(answers);
-  Error error = telling_error(answers);
-  const bool is_absence = error == Errno::noent || error == Errno::stale;
-  if (!is_absence || group.quorum().is_met(lacking)) return error;
-  return group.raise(Errno::notconn, "too few bricks that have the object can be reached").error();
-}
-
-}  // namespace
-
 template <class F>
 Result<typename F::Reply> Replicate::open(Call& call, F& op, std::int32_t flags) {
   const InodePtr inode = op.loc.inode;
@@ -41,6 +26,7 @@ Result<typename F::Reply> Replicate::open(Call& call, F& op, std::int32_t flags)
   for (const std::size_t child : opened)
     if (child != opened.front()) fds[child] = std::move((*answers[child])->fd);
   reply.fd = group_.make_fd(inode, flags, call.pid, std::move(fds));
+  skip_reported_sync_errors(group_, copies_, *reply.fd);
   return reply;
 }
 
@@ -64,6 +50,7 @@ Result<Create::Reply> Replicate::fop(Call& call, Create& op) {
   Create request = op;
   request.flags &= ~O_TRUNC;
   TRY(Create::Reply reply, change(call, request));
+  skip_reported_sync_errors(group_, copies_, *reply.fd);
   if ((op.flags & O_TRUNC) && !is_new_object(op, reply.stat)) {
     Ftruncate truncate{.fd = reply.fd};
     TRY(const Ftruncate::Reply truncated, change(call, truncate));
@@ -84,23 +71,6 @@ Result<Opendir::Reply> Replicate::fop(Call& call, Opendir& op) {
 
 // --- Open on all children -----------------------------------------------------------------------
 
-/// For what concerns only children where the file is open. cost  1 round trip. Suspends.
-template <class F>
-Result<typename F::Reply> Replicate::on_open_children(Call& call, F& op) {
-  if (!op.fd) return raise(Errno::badf);
-  const FdPtr keep = op.fd;
-  ChildSet targets = group_.up();
-  const OpenFd* open = group_.open_fd(*op.fd);
-  if (open)
-    for (const std::size_t child : targets)
-      if (!open->fds[child]) targets.remove(child);
-  Answers<F> answers = group_.wind_all(targets, call, op);
-  const ChildSet done = succeeded(answers);
-  if (done.empty() || !group_.quorum().is_met(done))
-    return std::unexpected(shortfall(group_, answers));
-  return std::move(**answers[done.front()]);
-}
-
 /// The lock on the data is given back soon, behind the caller's back. All children are asked: a graph switch brings
 /// the caller's locks to those, too, where the file is not open yet.
 /// cost  1 round trip, to children that have locks. Suspends.
@@ -112,26 +82,6 @@ Result<Flush::Reply> Replicate::fop(Call& call, Flush& op) {
   const ChildSet done = succeeded(answers);
   if (done.empty() || !group_.quorum().is_met(done)) return std::unexpected(telling_error(answers));
   return std::move(**answers[done.front()]);
-}
-
-/// Where nothing is under way, no lock is needed to sync what is there.
-/// cost  1 round trip. Suspends.
-Result<Fsync::Reply> Replicate::fop(Call& call, Fsync& op) {
-  if (!op.fd) return raise(Errno::badf);
-  const FdPtr keep = op.fd;
-  if (!locks_.is_shared(*op.fd->inode(), ChangeType::data)) {
-    const ChildSet targets = group_.up();
-    Answers<Fsync> answers = group_.wind_all(targets, call, op);
-    const ChildSet synced = succeeded(answers);
-    if (synced == targets && !synced.empty() && group_.quorum().is_met(synced))
-      return std::move(**answers[copies_.choose(synced, op.fd->gfid(), false)]);
-  }
-  return change(call, op);
-}
-
-/// cost  1 round trip. Suspends.
-Result<Fsyncdir::Reply> Replicate::fop(Call& call, Fsyncdir& op) {
-  return on_open_children(call, op);
 }
 
 /// The child with the least space tells. cost  1 round trip. Suspends.

@@ -83,11 +83,18 @@ void GoodCopies::learn(Inode& inode, const SeenByAll& seen, std::uint64_t asked_
 }
 
 void GoodCopies::learn(Inode& inode, const Readable& readable, std::uint64_t asked_at) {
-  if (asked_at != epoch()) return;
+  if (asked_at != epoch()) return doubt(inode, readable);
   InodeState& known = state(inode);
   known.readable = readable;
   known.generation = group_.generation();
   known.known_until = never;
+}
+
+void GoodCopies::doubt(Inode& inode, const Readable& readable) {
+  InodeState* known = find_state(inode);
+  if (known && !(readable.data.contains(known->readable.data) &&
+                 readable.metadata.contains(known->readable.metadata)))
+    known->generation = 0;
 }
 
 bool GoodCopies::believe_all(Inode& inode, Nanos end) {

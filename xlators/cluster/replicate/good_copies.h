@@ -47,6 +47,8 @@ class GoodCopies {
   /// Notes what was seen; `asked_at` is epoch() from before the children were asked.
   void learn(Inode& inode, const SeenByAll& seen, std::uint64_t asked_at);
   void learn(Inode& inode, const Readable& readable, std::uint64_t asked_at);
+  /// For an assessment that cannot be kept: forgets what is known if that trusts more children.
+  void doubt(Inode& inode, const Readable& readable);
   /// No brick blamed another a moment ago: all copies are taken for good until `end`. False when it is known that some
   /// are not.
   bool believe_all(Inode& inode, Nanos end);

@@ -1,6 +1,8 @@
 // Healing: what its kinds have in common, and which kinds an object needs.
 #include "xlators/cluster/replicate/heal.h"
 
+#include <fcntl.h>
+
 #include <set>
 
 namespace ashlar::replicate {
@@ -70,7 +72,9 @@ std::optional<Direction> Healer::direction(const Inspection& found, ChangeType t
 
 Needs Healer::needs(const SeenByAll& seen, ChildSet whom) const {
   const Witnesses witnesses = witnesses_of(seen);
-  const auto is_counted = [&](ChangeType type) { return is_due(witnesses, type, whom); };
+  const auto is_counted = [&](ChangeType type) {
+    return is_due(witnesses, type, whom) || has_fault(witnesses, type);
+  };
   Needs needs{.data = is_counted(ChangeType::data),
               .metadata = is_counted(ChangeType::metadata),
               .entry = is_counted(ChangeType::entry)};
@@ -165,6 +169,20 @@ Result<Healed> Healer::heal_object(const Call& call, const InodePtr& inode) {
 }
 
 // --- Counters -----------------------------------------------------------------------------------
+
+/// Syncs an object of the file type `type` on `children`, with its attributes and, for a directory, its
+/// names. This precedes undo(): otherwise a power loss could take the repair, and leave no blame.
+/// Returns the children that succeeded. cost  1 round trip. Suspends.
+ChildSet Healer::make_durable(Call& call, const InodePtr& inode, std::uint32_t type,
+                              ChildSet children) {
+  if (!group_.options().ensure_durability) return children;
+  if (type == S_IFREG)
+    return succeeded(group_.wind_all(children, call, Fsync{.fd = Fd::anonymous(inode, O_RDWR)}));
+  // Other types cannot be opened, so the root stands in for them.
+  const InodePtr directory = type == S_IFDIR ? inode : group_.inodes().root();
+  const Fsyncdir op{.fd = Fd::anonymous(directory, O_RDONLY | O_DIRECTORY)};
+  return succeeded(group_.wind_all(children, call, op));
+}
 
 /// Of `torn`, those that a client would believe that reaches only a quorum of which nobody blames them.
 ChildSet Healer::believable(ChildSet torn, const Witnesses& witnesses, ChangeType type) const {

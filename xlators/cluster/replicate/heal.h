@@ -5,6 +5,7 @@
 
 #include "xlators/cluster/group/anonymous_inodes.h"
 #include "xlators/cluster/group/heal_daemon.h"
+#include "xlators/cluster/replicate/faults.h"
 #include "xlators/cluster/replicate/split_brain.h"
 #include "xlators/cluster/replicate/transaction.h"
 
@@ -95,6 +96,12 @@ class Healer final : public HealWork {
     ChildSet healed;  ///< Sinks that went well so far.
   };
 
+  /// Bytes of a file.
+  struct Part {
+    std::uint64_t offset = 0;
+    std::uint32_t size = 0;
+  };
+
   // heal.cc
   Call own_call(const Call& caller) const;
   ChildSet present(const HealRequest& request) const;
@@ -105,6 +112,7 @@ class Healer final : public HealWork {
   ChildSet believable(ChildSet torn, const Witnesses& witnesses, ChangeType type) const;
   Result<Void> blame_absent(Call& call, const InodePtr& inode, ChangeType type, Witnesses& before,
                             ChildSet torn);
+  ChildSet make_durable(Call& call, const InodePtr& inode, std::uint32_t type, ChildSet children);
   using Words = std::initializer_list<ChangeType>;
   Result<ChildSet> undo(Call& call, const InodePtr& inode, Words words, const Witnesses& before,
                         ChildSet unhealed, BrickLock* last = nullptr);
@@ -124,10 +132,11 @@ class Healer final : public HealWork {
                                     const HealRequest& request, Healed& outcome);
   bool decide_for(Call& call, const InodePtr& inode, std::size_t winner, DataPlan& plan);
   void choose_data_source(DataPlan& plan) const;
+  Result<Ftruncate::Reply> cut_sink(Call& call, const FdPtr& fd, DataPlan& plan, std::size_t sink);
   Result<Void> cut_sinks(Call& call, const FdPtr& fd, DataPlan& plan);
   Result<Void> copy_data(Call& call, const FdPtr& fd, DataPlan& plan);
-  bool is_still_right(Call& call, const FdPtr& fd, const DataPlan& plan);
-  struct Part;
+  ChildSet still_right(Call& call, const FdPtr& fd, const DataPlan& plan);
+  Result<Payload> read_right(Call& call, const FdPtr& fd, const DataPlan& plan, Part part);
   Result<Void> copy_block(Call& call, const FdPtr& fd, DataPlan& plan, Part block);
   std::vector<Part> parts_that_differ(Call& call, const FdPtr& fd, DataPlan& plan, Part block);
   static std::vector<Part> pieces_that_differ(std::string_view right,
@@ -136,6 +145,17 @@ class Healer final : public HealWork {
   Result<Void> copy_part(Call& call, const FdPtr& fd, DataPlan& plan, Part part);
   Result<Healed> heal_data_of(Call& call, const FdPtr& fd, ChildSet present,
                               const HealRequest& request);
+
+  // heal_unreadable.cc
+  struct Repair;
+  Result<Healed> repair_unreadable(Call& call, const FdPtr& fd, ChildSet present);
+  ChildSet suspects(Call& call, const FdPtr& fd, ChildSet copies, Part block);
+  Result<Void> repair_block(Call& call, const FdPtr& fd, Repair& repair, ChildSet suspects,
+                            Part block);
+  Result<Void> find_unreadable(Call& call, const FdPtr& fd, std::size_t child, Part part,
+                               std::vector<Part>& found);
+  Result<Payload> read_from_any(Call& call, const FdPtr& fd, ChildSet copies, Part part);
+  static std::pair<Part, Part> halves_of(Part part);
 
   // heal_metadata.cc
   std::optional<Plan> plan_metadata(Call& call, const InodePtr& inode, Inspection& inspection,

@@ -19,7 +19,7 @@ struct Healer::PlanAtOnce {
   ChildSet sinks() const { return data_sinks | attribute_sinks; }
 };
 
-/// Empty: it is not clear who is right, or it is too much for one piece, and the other heals must see to it.
+/// Empty: it is not clear who is right, it is too much for one piece, or a copy failed, and the other heals must see to it.
 /// cost  4 round trips where nothing is to be done; else 5, and 5 for each copy. Suspends.
 std::optional<Healed> Healer::heal_at_once(const Call& caller, const InodePtr& inode,
                                            ChildSet present) {
@@ -53,6 +53,7 @@ std::optional<Healed> Healer::heal_at_once(const Call& caller, const InodePtr& i
           undo(call, inode, {ChangeType::data, ChangeType::metadata}, before, unhealed, &locks[0]);
       if (undone) unlocked = *undone;
       if (undone && unhealed.empty()) outcome = Healed::healed;
+      if (undone && !unhealed.empty()) outcome.reset();
     }
   }
   unlock_all(locks[1], present);
@@ -65,8 +66,8 @@ std::optional<Healed> Healer::heal_at_once(const Call& caller, const InodePtr& i
 std::optional<Healer::PlanAtOnce> Healer::plan_at_once(const Inspection& found) const {
   const auto data = direction(found, ChangeType::data);
   const auto attributes = direction(found, ChangeType::metadata);
-  if (!data || !attributes || data->has_witness(data->sources) ||
-      attributes->has_witness(attributes->sources))
+  if (!data || !attributes || has_fault(found.witnesses, ChangeType::data) ||
+      data->has_witness(data->sources) || attributes->has_witness(attributes->sources))
     return std::nullopt;
   const auto reply = [&](std::size_t child) -> const Lookup::Reply& {
     return **found.answers[child];
@@ -124,9 +125,10 @@ ChildSet Healer::copy_at_once(Call& call, const InodePtr& inode, const Inspectio
         TRY(const Write::Reply done, group_.wind(sink, call, Write{.fd = fd, .data = data}));
         if (done.written != size) return group_.raise(Errno::nospc);
       }
-      if (group_.options().ensure_durability) TRY_VOID(group_.wind(sink, call, Fsync{.fd = fd}));
     }
-    return copy_all_attributes(group_, call, inode, right, sink, there);
+    TRY_VOID(copy_all_attributes(group_, call, inode, right, sink, there));
+    if (group_.options().ensure_durability) TRY_VOID(group_.wind(sink, call, Fsync{.fd = fd}));
+    return Void{};
   };
   ChildSet healed;
   parallel(plan.sinks(), [&](std::size_t sink) {

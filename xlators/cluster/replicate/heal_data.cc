@@ -23,15 +23,12 @@ bool is_zero(const Payload& data) {
 
 }  // namespace
 
-/// Bytes that are to be copied.
-struct Healer::Part {
-  std::uint64_t offset = 0;
-  std::uint32_t size = 0;
-};
-
 struct Healer::DataPlan : Plan {
   SeenByAll seen;
   Witnesses before;
+  /// Unblamed copies of the full size when the heal began. They supply what the source cannot read.
+  ChildSet spares;
+  std::optional<Error> unreadable;  ///< None of them could read some part.
   std::uint64_t size = 0;
   bool is_full = false;      ///< All is copied, checksums would not help.
   bool is_sparse = false;    ///< The source has holes: so shall the others.
@@ -61,7 +58,13 @@ Result<Healed> Healer::heal_data(const Call& caller, const InodePtr& inode,
     for (const std::size_t child : present) fds[child] = (*opened[child])->fd;
     opened.clear();
     const FdPtr fd = group_.make_fd(inode, O_RDWR, call.pid, std::move(fds));
+    // Copies that can complete each other do so before one of them becomes the only source.
+    Result<Healed> repaired = repair_unreadable(call, fd, present);
     outcome = heal_data_of(call, fd, present, request);
+    // The heal may have found bad blocks on its source, which the new copies can supply now.
+    if (outcome == Healed::healed) repaired = repair_unreadable(call, fd, present);
+    if (outcome && outcome != Healed::split_brain)
+      outcome = repaired ? worse(*outcome, *repaired) : repaired;
   }
   unlock_all(turn, present);
   copies_.forget(*inode);
@@ -89,10 +92,13 @@ Result<Healed> Healer::heal_data_of(Call& call, const FdPtr& fd, ChildSet presen
                       describe(copied.error()));
     return Healed::undone;
   }
+  if (plan->unreadable) return std::unexpected(*plan->unreadable);
+  // The data is synced before the lock is taken, as that may take long.
   if (group_.options().ensure_durability)
     plan->healed &= succeeded(group_.wind_all(plan->healed, call, Fsync{.fd = fd}));
   if (!lock_all(lock, present, false)) return Healed::undone;
   plan->healed = finish_data(group_, call, inode, plan->source, plan->healed);
+  plan->healed = make_durable(call, inode, S_IFREG, plan->healed);
   const ChildSet unhealed = plan->sinks - plan->healed;
   const auto undone = undo(call, inode, {ChangeType::data}, plan->before, unhealed);
   unlock_all(lock, present);
@@ -142,6 +148,10 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
   }
   plan.sinks = plan.healed = present - plan.sources;
   choose_data_source(plan);
+  for (const std::size_t child : direction->sources - group_.arbiters())
+    if (plan.size_of(child) == plan.size &&
+        !accused(found.witnesses, ChangeType::data).contains(child))
+      plan.spares.add(child);
   const bool is_needed =
       is_due(plan.before, ChangeType::data, present) || !(plan.sinks - group_.arbiters()).empty();
   if (!is_needed) {
@@ -187,9 +197,26 @@ void Healer::choose_data_source(DataPlan& plan) const {
                  (group_.options().data_heal_algorithm.empty() && all_empty);
 }
 
-/// cost  1 round trip. Suspends.
+/// A file system reads a page before it changes a part of it. If the page in which the sink ends, or is
+/// to end, cannot be read, it is therefore cut off first. cost  1 to 3 round trips. Suspends.
+Result<Ftruncate::Reply> Healer::cut_sink(Call& call, const FdPtr& fd, DataPlan& plan,
+                                          std::size_t sink) {
+  constexpr std::uint64_t page_bytes_max = 64 << 10;
+  const std::uint64_t end = std::min(plan.size_of(sink), plan.size);
+  if (const std::uint64_t tail = end % page_bytes_max; tail > 0) {
+    const auto read = read_from_any(call, fd, ChildSet::of(sink), {.offset = end - 1, .size = 1});
+    if (!read && is_damage(read.error().code)) {
+      plan.spares.remove(sink);
+      TRY_VOID(group_.wind(sink, call, Ftruncate{.fd = fd, .offset = end - tail}));
+    }
+  }
+  return group_.wind(sink, call, Ftruncate{.fd = fd, .offset = plan.size});
+}
+
+/// cost  as cut_sink. Suspends.
 Result<Void> Healer::cut_sinks(Call& call, const FdPtr& fd, DataPlan& plan) {
-  const auto answers = group_.wind_all(plan.sinks, call, Ftruncate{.fd = fd, .offset = plan.size});
+  const auto answers = group_.ask_all<Ftruncate>(
+      plan.sinks, [&](std::size_t sink) { return cut_sink(call, fd, plan, sink); });
   plan.healed &= succeeded(answers);
   if (plan.sinks.empty() || !plan.healed.empty()) return Void{};
   return std::unexpected(telling_error(answers));
@@ -226,7 +253,7 @@ Result<Void> Healer::copy_block(Call& call, const FdPtr& fd, DataPlan& plan, Par
   const std::vector<Part> parts =
       plan.is_full ? std::vector{block} : parts_that_differ(call, fd, plan, block);
   Result<Void> copied = Void{};
-  if (!parts.empty() && !is_still_right(call, fd, plan))
+  if (!parts.empty() && !still_right(call, fd, plan).contains(plan.source))
     copied = group_.raise(Errno::again, "the source is blamed now");
   for (std::size_t i = 0; i < parts.size() && copied; ++i)
     copied = copy_part(call, fd, plan, parts[i]);
@@ -235,14 +262,30 @@ Result<Void> Healer::copy_block(Call& call, const FdPtr& fd, DataPlan& plan, Par
 }
 
 /// A client that does not reach the source may have written to the others since: it has blamed the
-/// source then, and what it wrote must not be overwritten. cost  1 round trip. Suspends.
-bool Healer::is_still_right(Call& call, const FdPtr& fd, const DataPlan& plan) {
+/// source then, and what it wrote must not be overwritten. Returns the children whose blame has not
+/// changed since the heal began. cost  1 round trip. Suspends.
+ChildSet Healer::still_right(Call& call, const FdPtr& fd, const DataPlan& plan) {
   const Inspection now = look(call, Loc::of(fd->inode()), {}, plan.present);
+  if (!now.is_complete()) return {};
+  ChildSet right = plan.present;
   for (const std::size_t child : plan.present)
-    if (!now.witnesses[child] || now.witnesses[child]->pending[plan.source][ChangeType::data] !=
-                                     plan.before[child]->pending[plan.source][ChangeType::data])
-      return false;
-  return true;
+    for (const std::size_t other : plan.present)
+      if (now.witnesses[child]->pending[other][ChangeType::data] !=
+          plan.before[child]->pending[other][ChangeType::data])
+        right.remove(other);
+  return right;
+}
+
+/// Reads from the source; what that cannot read comes from the spares, and the file is marked for repair.
+/// Suspends. errors  as read_from_any
+Result<Payload> Healer::read_right(Call& call, const FdPtr& fd, const DataPlan& plan, Part part) {
+  const ChildSet source = ChildSet::of(plan.source);
+  Result<Payload> data = read_from_any(call, fd, source, part);
+  if (data || !is_damage(data.error().code)) return data;
+  mark_fault(group_, fd->inode(), ChangeType::data,
+             look(call, Loc::of(fd->inode()), {}, plan.present).witnesses);
+  const ChildSet spares = (plan.spares - source) & still_right(call, fd, plan);
+  return spares.empty() ? data : read_from_any(call, fd, spares | source, part);
 }
 
 /// Bricks of GlusterFS have checksums of the whole block only. cost  1 round trip. Suspends.
@@ -309,27 +352,29 @@ std::vector<Healer::Part> Healer::pieces_that_differ(std::string_view right,
 /// Under the lock of its block. errors  as copy_data
 Result<Void> Healer::copy_part(Call& call, const FdPtr& fd, DataPlan& plan, Part part) {
   const auto [offset, size] = part;
-  TRY(const Read::Reply block,
-      group_.wind(plan.source, call, Read{.fd = fd, .offset = offset, .size = size}));
-  if (block.data.empty()) return Void{};
-  const bool is_hole = plan.is_sparse && is_zero(block.data);
-  const std::uint64_t end = offset + block.data.size();
+  const Result<Payload> read = read_right(call, fd, plan, part);
+  if (!read && !is_damage(read.error().code)) return std::unexpected(read.error());
+  // The sinks stay blamed, but get the rest of the file: the source's disk may fail further.
+  if (!read) plan.unreadable = read.error();
+  if (!read || read->empty()) return Void{};
+  const Payload& data = *read;
+  const bool is_hole = plan.is_sparse && is_zero(data);
+  const std::uint64_t end = offset + data.size();
   const auto answers = group_.ask_all<Write>(
       plan.healed - group_.arbiters(), [&](std::size_t sink) -> Result<Write::Reply> {
-        const Write write{.fd = fd, .offset = offset, .data = block.data};
-        Write::Reply skipped{.written = static_cast<std::uint32_t>(block.data.size())};
+        const Write write{.fd = fd, .offset = offset, .data = data};
+        Write::Reply skipped{.written = static_cast<std::uint32_t>(data.size())};
         // A hole stays one where the sink had nothing before.
         if (is_hole && offset >= plan.size_of(sink) && end < plan.size) return skipped;
         if (is_hole && plan.is_full && offset < plan.size_of(sink)) {
           const auto there =
               group_.wind(sink, call, Read{.fd = fd, .offset = offset, .size = size});
-          if (there && there->data.size() == block.data.size() && is_zero(there->data))
-            return skipped;
+          if (there && there->data.size() == data.size() && is_zero(there->data)) return skipped;
         }
         return group_.wind(sink, call, write);
       });
   for (const std::size_t sink : plan.healed - group_.arbiters())
-    if (!*answers[sink] || (*answers[sink])->written != block.data.size()) plan.healed.remove(sink);
+    if (!*answers[sink] || (*answers[sink])->written != data.size()) plan.healed.remove(sink);
   return Void{};
 }
 

@@ -50,8 +50,11 @@ Result<Healed> Healer::heal_entries(const Call& caller, const InodePtr& director
     for (std::size_t i = 0; i < plan->order.size() && crawled; ++i)
       crawled = crawl(call, directory, *plan, plan->order[i], outcome);
     if (crawled && outcome == Healed::healed && lock_all(lock, present, false)) {
-      copy_times(group_, call, directory, plan->newest, present - ChildSet::of(plan->newest));
-      if (!undo(call, directory, {ChangeType::entry, ChangeType::data}, plan->before, {}))
+      const ChildSet newest = ChildSet::of(plan->newest);
+      const ChildSet done =
+          newest | copy_times(group_, call, directory, plan->newest, present - newest);
+      if (make_durable(call, directory, S_IFDIR, done) != present ||
+          !undo(call, directory, {ChangeType::entry, ChangeType::data}, plan->before, {}))
         outcome = Healed::undone;
       unlock_all(lock, present);
     } else if (outcome == Healed::healed) {
@@ -111,20 +114,21 @@ Result<Void> Healer::crawl(Call& call, const InodePtr& directory, EntryPlan& pla
   for (std::size_t begin = 0; begin < names.size(); begin += names_at_once) {
     if (this_fiber::stopping()) return group_.raise(Errno::canceled);
     const std::size_t count = std::min(names_at_once, names.size() - begin);
+    // The index need not keep a healed name, unless for a child that is away.
+    std::function<void(const std::string&)> drop_note;
+    if (!plan.is_full && plan.present == group_.all())
+      drop_note = [&](const std::string& entry) {
+        (void)group_.wind(child, call, Unlink{.loc = Loc::of(listed, entry)});
+      };
     TRY(const Healed healed, heal_some(call, directory, std::span(names).subspan(begin, count),
-                                       plan.present, [&](const std::string& entry) {
-                                         // The index need not keep it, unless for one that is away.
-                                         if (!plan.is_full && plan.present == group_.all())
-                                           (void)group_.wind(child, call,
-                                                             Unlink{.loc = Loc::of(listed, entry)});
-                                       }));
+                                       plan.present, drop_note));
     outcome = worse(outcome, healed);
   }
   return Void{};
 }
 
 /// Names of one directory under one lock, at the same time; but names that share an object one after the other, as healing one
-/// changes what is found of the others. `when_healed` runs under the lock, for each name that is as it should be.
+/// changes what is found of the others. `when_healed`, if given, runs under the lock for each name that is durably as it should be.
 /// cost  5 round trips and more. Suspends. errors  a child's, but for io: that is a split brain
 Result<Healed> Healer::heal_some(Call& call, const InodePtr& directory,
                                  std::span<const std::string> names, ChildSet present,
@@ -144,9 +148,10 @@ Result<Healed> Healer::heal_some(Call& call, const InodePtr& directory,
   };
   for (std::size_t i = 0; i < names.size(); ++i)
     for (const Gfid& gfid : objects(i)) ++uses[gfid];
+  std::vector<std::string> healed;
   const auto settle = [&](std::size_t i) {
     const auto outcome = settle_name(call, Loc::of(directory, names[i]), found[i], parent, {});
-    if (outcome && *outcome != Healed::undone) when_healed(names[i]);
+    if (outcome && *outcome != Healed::undone) healed.push_back(names[i]);
     return outcome;
   };
   std::vector<std::size_t> alone, together;
@@ -159,6 +164,15 @@ Result<Healed> Healer::heal_some(Call& call, const InodePtr& directory,
   for (const std::size_t i : together) {
     found[i] = look_at_name(call, Loc::of(directory, names[i]), present);
     outcomes.push_back(settle(i));
+  }
+  if (when_healed && !healed.empty()) {
+    if (make_durable(call, directory, S_IFDIR, present) == present)
+      parallel(healed, [&](const std::string& entry) {
+        when_healed(entry);
+        return Void{};
+      });
+    else
+      outcomes.emplace_back(Healed::undone);
   }
   unlock_all(lock, present);
   Healed worst = Healed::clean;

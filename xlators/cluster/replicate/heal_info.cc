@@ -31,13 +31,16 @@ Result<std::string> Healer::describe_state(const Call& caller, const InodePtr& i
   for (const ChangeType type : all_types) {
     is_pending = is_pending || has_pending(found.witnesses, type);
     for (const auto& witness : found.witnesses)
-      has_many_dirty = has_many_dirty || (witness && witness->dirty[type] > 1);
+      has_many_dirty =
+          has_many_dirty || (witness && witness->dirty[type] + witness->faults[type] > 1);
     if (type == ChangeType::entry) continue;
     const auto direction = direction_of(group_, found.witnesses, type);
     is_split = is_split || (direction && direction->is_split_brain());
   }
   const std::string_view suffix = is_pending ? "-pending" : "";
   if (is_split) return fmt::format("split-brain{}", suffix);
+  // The counters that name the object may be on the brick that cannot be read.
+  if (!with_disk_error(found.answers).empty()) return fmt::format("heal{}", suffix);
   if (!needs.any()) return std::string("no-heal");
   if (is_pending)
     return fmt::format("{}{}", locks_in(found.answers, healers) > 0 ? "possibly-healing" : "heal",

@@ -43,7 +43,9 @@ Result<Healed> Healer::heal_metadata(const Call& caller, const InodePtr& inode,
       }
       return Void{};
     });
-    copy_times(group_, call, inode, plan->source, outdated(found.seen, *plan));
+    const ChildSet old = outdated(found.seen, *plan);
+    plan->healed -= old - copy_times(group_, call, inode, plan->source, old);
+    plan->healed = make_durable(call, inode, found.seen[plan->source]->stat.type(), plan->healed);
     const ChildSet unhealed = plan->sinks - plan->healed;
     const auto undone = undo(call, inode, {ChangeType::metadata}, found.witnesses, unhealed);
     outcome = undone && unhealed.empty() ? Healed::healed : Healed::undone;
@@ -60,7 +62,8 @@ ChildSet Healer::outdated(const SeenByAll& seen, const Plan& plan) const {
   ChildSet outdated;
   if (right.is_regular() && group_.arbiters().contains(plan.source)) return outdated;
   for (const std::size_t sink : plan.healed)
-    if (seen[sink]->stat.mtime != right.mtime) outdated.add(sink);
+    if (seen[sink]->stat.mtime != right.mtime || seen[sink]->stat.ctime < right.ctime)
+      outdated.add(sink);
   return outdated;
 }
 

@@ -27,6 +27,14 @@ struct Readable {
   friend bool operator==(const Readable&, const Readable&) = default;
 };
 
+/// The syncs of one inode that failed without a quorum, see failed_sync.h.
+struct SyncState {
+  Mutex turn;  ///< Held by an fsync from its start until its failures are recorded.
+  std::uint32_t error_count = 0;
+  Error last_error;
+  bool is_reported = true;  ///< Some fd has reported `last_error`.
+};
+
 /// What is kept with an inode.
 struct InodeState final : Slot {
   Readable readable;
@@ -44,8 +52,14 @@ struct InodeState final : Slot {
     return *slot;
   }
   Sharing* find_sharing(ChangeType type) { return sharings_[static_cast<std::size_t>(type)].get(); }
+  SyncState& syncs() {
+    if (!syncs_) syncs_ = std::make_unique<SyncState>();
+    return *syncs_;
+  }
+  SyncState* find_syncs() { return syncs_.get(); }
 
  private:
+  std::unique_ptr<SyncState> syncs_;
   std::array<std::unique_ptr<Sharing>, 3> sharings_;
 };
 

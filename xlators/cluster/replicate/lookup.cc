@@ -301,7 +301,10 @@ Result<Lookup::Reply> Replicate::unify(Call& call, const Lookup& op, Answers<Loo
   const InodePtr inode = inodes().intern(stat);
   Readable readable = assess(seen, group_.arbiters());
   leave_out_new(answers, readable);
-  if (same == succeeded(answers)) copies_.learn(*inode, readable, asked_at);
+  if (same == succeeded(answers))
+    copies_.learn(*inode, readable, asked_at);
+  else
+    copies_.doubt(*inode, readable);
   heal_if_wanted(call, inode, seen);
   const bool is_healer = call.pid == pids::self_heal || call.pid == pids::heal_info;
   const bool has_heard_all = (having | lacking) == group_.all() || is_healer;
@@ -341,7 +344,10 @@ Result<Lookup::Reply> Replicate::reply_from(const Answers<Lookup>& answers, cons
       reply.stat.nlink = std::min(reply.stat.nlink, seen[child]->stat.nlink);
   else if (!with_names.empty() && !with_names.contains(chosen))
     reply.stat.nlink = seen[with_names.front()]->stat.nlink;
-  if (!readable.data.contains(chosen) || readable.data != answered(seen) - group_.arbiters())
+  const auto content = reply.xdata.get_bytes(keys::content);
+  const bool is_cut_short = content && content->size() != reply.stat.size;
+  if (is_cut_short || !readable.data.contains(chosen) ||
+      readable.data != answered(seen) - group_.arbiters())
     reply.xdata.erase(keys::content);
   for (const std::string& counter : group_.names().pending) reply.xdata.erase(counter);
   reply.xdata.erase(group_.names().dirty);

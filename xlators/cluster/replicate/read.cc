@@ -1,4 +1,6 @@
 // Reads: from one good child; from another one when that fails.
+#include "xlators/cluster/replicate/faults.h"
+#include "xlators/cluster/replicate/read_fully.h"
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {
@@ -21,17 +23,34 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
     const std::size_t child = copies_.choose(good, inode->gfid(), inode->is_dir());
     const Nanos began = lane().now();
     ++group_[child].reading;
-    Result<typename F::Reply> reply = group_.wind(child, call, op);
+    Result<typename F::Reply> reply = [&] {
+      if constexpr (std::same_as<F, Read>)
+        return read_fully(group_, child, call, op);
+      else
+        return group_.wind(child, call, op);
+    }();
     --group_[child].reading;
     Nanos& latency = group_[child].latency;
     latency += (lane().now() - began - latency) / 8;
     if constexpr (AnyOf<F, Stat, Fstat>)
       if (reply && reply->stat.is_regular()) TRY_VOID(add_size(call, op, child, *reply));
     if (reply || !is_childs_own(reply.error().code)) return reply;
-    last = std::move(reply.error());
+    if constexpr (ReadsData<F>)
+      if (is_damage(reply.error().code)) report_unreadable(call, inode);
+    if (!is_damage(last.code)) last = std::move(reply.error());
     tried.add(child);
     if (!std::exchange(has_looked_again, true)) copies_.forget(*inode);
   }
+}
+
+/// Marks the file for heal. The copy is not blamed, because it has every change, and may be the only one
+/// from which another block can be read. cost  2 round trips. Suspends.
+void Replicate::report_unreadable(const Call& call, const InodePtr& file) {
+  log_.warning("<gfid:{}>: a copy cannot be read, and is marked for heal", file->gfid().text());
+  const Result<SeenByAll> seen = copies_.look(call, file);
+  if (!seen) return;  // the next read that fails tries again
+  mark_fault(group_, file, ChangeType::data, witnesses_of(*seen));
+  if (group_.options().data_heal_on_lookup()) heal_in_background(file, {.data = true});
 }
 
 /// No child may have both the latest attributes and all data; then the size comes from another one than the rest.

@@ -31,7 +31,7 @@ Replicate::Replicate(Setup setup, Options options)
       options_(std::move(options)),
       group_(*this, children()),
       copies_(group_),
-      locks_(group_, nursery_),
+      locks_(group_, copies_, nursery_),
       engine_{group_, locks_, copies_, owing_},
       healer_(engine_),
       daemon_(group_, healer_, nursery_),

@@ -55,12 +55,13 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   Result<Create::Reply> fop(Call& call, Create& op) override;
   Result<Opendir::Reply> fop(Call& call, Opendir& op) override;
   Result<Flush::Reply> fop(Call& call, Flush& op) override;
-  Result<Fsync::Reply> fop(Call& call, Fsync& op) override;
-  Result<Fsyncdir::Reply> fop(Call& call, Fsyncdir& op) override;
   Result<Statfs::Reply> fop(Call& call, Statfs& op) override;
   Result<Ipc::Reply> fop(Call& call, Ipc& op) override;
   Result<Readdir::Reply> fop(Call& call, Readdir& op) override;
   Result<Readdirp::Reply> fop(Call& call, Readdirp& op) override;
+  // sync.cc
+  Result<Fsync::Reply> fop(Call& call, Fsync& op) override;
+  Result<Fsyncdir::Reply> fop(Call& call, Fsyncdir& op) override;
   // locks.cc
   Result<Lk::Reply> fop(Call& call, Lk& op) override;
   Result<Lease::Reply> fop(Call& call, Lease& op) override;
@@ -94,6 +95,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   Result<typename F::Reply> read(Call& call, F& op);
   template <class F>
   Result<Void> add_size(Call& call, F& op, std::size_t child, typename F::Reply& reply);
+  void report_unreadable(const Call& call, const InodePtr& file);
 
   // lookup.cc
   bool is_hidden(const Loc& loc, const Call& call) const;
@@ -139,14 +141,15 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   // files.cc
   template <class F>
   Result<typename F::Reply> open(Call& call, F& op, std::int32_t flags);
-  template <class F>
-  Result<typename F::Reply> on_open_children(Call& call, F& op);
   bool may_list() const override;
   Result<ChildSet> whole_listings(const Call& call, const InodePtr& directory) override;
   std::size_t choose_listing(ChildSet whole, const Inode& directory) const override;
   void doubt_listings(Inode& directory) override;
   void check_listing(const Inode& directory, const Call& call, std::size_t child,
                      std::vector<DirEntry>& entries) override;
+
+  // sync.cc
+  bool may_sync_unlocked(const Call& call, const InodePtr& inode);
 
   // locks.cc
   template <class F>

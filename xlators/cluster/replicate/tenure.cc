@@ -3,19 +3,29 @@
 
 #include "rpc/joined_keys.h"
 #include "xlators/cluster/replicate/entry.h"
+#include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/keys.h"
 
 namespace ashlar::replicate {
 
-Tenure::Tenure(Group& group, BrickLock lock, Plan plan)
-    : group_(group), lock_(std::move(lock)), plan_(plan) {}
+Tenure::Tenure(Group& group, GoodCopies& copies, BrickLock lock, Plan plan)
+    : group_(group), copies_(copies), lock_(std::move(lock)), plan_(plan) {}
 
 ChildSet Tenure::members() const { return group_.same_session(locked_ - failed_, sessions_); }
 
 Result<Void> Tenure::check_quorum() const {
   const ChildSet left = members();
   if (!left.empty() && group_.quorum().is_met(left)) return Void{};
+  const ChildSet willing = group_.all() - refusing_;
+  if (willing.empty() || !group_.quorum().is_met(willing)) return std::unexpected(refusal_);
   return group_.raise(Errno::notconn);
+}
+
+void Tenure::note_refusals(const Answers<Xattrop>& answers) {
+  for (const std::size_t child : with_disk_error(answers)) {
+    refusing_.add(child);
+    refusal_ = answers[child]->error();
+  }
 }
 
 /// Where so many lack the object that it is gone, that is said: distribute looks for it elsewhere then.
@@ -75,6 +85,8 @@ Result<Void> Tenure::begin() {
   locked_ = outcome.granted;
   began_at_ = last_use = group_.lane().now();
   Result<Void> begun = check_there(outcome.lacking);
+  if (!begun && begun.error() == Errno::notconn && is_disk_error(outcome.error.code))
+    begun = std::unexpected(outcome.error);
   if (!outcome.refused.empty()) begun = group_.raise(Errno::again);
   if (outcome.error == Errno::nosys)
     begun =
@@ -102,9 +114,11 @@ bool Tenure::marks_names() const {
 
 Answers<Xattrop> Tenure::count(ChildSet targets, const Dict& counters, const Dict& xdata,
                                bool is_last) {
-  return group_.ask_all<Xattrop>(targets, [&](std::size_t child) {
+  Answers<Xattrop> answers = group_.ask_all<Xattrop>(targets, [&](std::size_t child) {
     return cluster::count(group_, child, lock_, counters, keeping_notes(*inode(), xdata), is_last);
   });
+  note_refusals(answers);
+  return answers;
 }
 
 /// Those of `targets` that have noted all the names.
@@ -135,6 +149,7 @@ Result<bool> Tenure::prepare(const std::vector<std::string>& names) {
   const bool is_marked = marked_.contains(targets) && marked_with_lock_.empty();
   std::span<const std::string> wanted;
   if (marks_names()) wanted = names;
+  if (is_marked) TRY_VOID(check_good());
   if (is_marked && wanted.empty()) return false;
   ChildSet done = targets;
   Answers<Xattrop> answers;
@@ -281,6 +296,7 @@ void Tenure::end() {
 }
 
 /// A child whose disk may lack a change is blamed while the others still have the mark.
+/// Without a quorum, a disk error is kept for the application's next fsync.
 void Tenure::sync() {
   Dict xdata;
   xdata.set_int(keys::batch_fsync, 1);
@@ -293,7 +309,12 @@ void Tenure::sync() {
   if (unsynced.empty()) return;
   group_.log().warning("<gfid:{}>: {} of {} bricks did not sync it: {}", lock_.inode->gfid().text(),
                        unsynced.size(), group_.size(), describe(telling_error(answers)));
-  if (!fail(unsynced)) is_in_doubt_ = true;
+  const bool is_blamed = fail(unsynced).has_value();
+  copies_.forget(*inode());
+  if (is_blamed) return;
+  is_in_doubt_ = true;
+  if (const ChildSet losers = with_disk_error(answers); !losers.empty())
+    note_failed_sync(group_, copies_, inode(), losers, answers[losers.front()]->error());
 }
 
 void Tenure::remove_mark() {

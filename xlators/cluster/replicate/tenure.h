@@ -11,6 +11,8 @@
 
 namespace ashlar::replicate {
 
+class GoodCopies;
+
 /// Names that may be in a directory which nobody else changes meanwhile.
 class KnownNames {
  public:
@@ -50,7 +52,7 @@ class Tenure {
     bool is_eager = false;  ///< Kept for further changes.
     bool gives_up = false;  ///< When somebody else has the lock, instead of waiting.
   };
-  Tenure(Group& group, BrickLock lock, Plan plan);
+  Tenure(Group& group, GoodCopies& copies, BrickLock lock, Plan plan);
 
   // --- In this order ----------------------------------------------------------------------------
 
@@ -137,16 +139,20 @@ class Tenure {
   ChildSet add_names(ChildSet targets, std::span<const std::string> names);
   Result<Void> blame_outsiders();
   void sync();
+  void note_refusals(const Answers<Xattrop>& answers);
   void remove_mark();
   void learn(const Answers<Xattrop>& answers, std::uint32_t own_marks);
   void heed(const Answers<Xattrop>& answers);
 
   Group& group_;
+  GoodCopies& copies_;
   BrickLock lock_;
   const Plan plan_;
   Sessions sessions_{};
   ChildSet locked_;
   ChildSet failed_;
+  ChildSet refusing_;  // could not change their counters because of `refusal_`, a disk error
+  Error refusal_;
   Nanos began_at_{0};
   std::uint32_t generation_ = 0;
 

@@ -6,6 +6,7 @@
 #include "xlators/cluster/group/mode_change.h"
 #include "xlators/cluster/group/victim.h"
 #include "xlators/cluster/replicate/entry.h"
+#include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/good_copies.h"
 #include "xlators/cluster/replicate/removal.h"
 #include "xlators/cluster/replicate/verdict.h"
@@ -46,6 +47,8 @@ class Transaction {
   /// errors  notconn: too few children are up, or hold it · io: split brain · what children say
   Result<Reply> run() {
     Result<Reply> reply = lock_and_change();
+    if constexpr (AnyOf<F, Write, Fsync>)
+      if (is_synchronous()) TRY_VOID(report_sync_error(reply.has_value()));
     // Distribute looks elsewhere for what is gone, and not for what may be there. A brick that was away may still have a
     // directory that others have removed, and make something in it.
     if constexpr (!std::same_as<F, Rename>)
@@ -58,7 +61,30 @@ class Transaction {
     return reply;
   }
 
+  /// As run(), for an fsync that was already sent without a lock. The failures among `answers` stand.
+  Result<Reply> run_after(Answers<F> answers) {
+    sync_failures_ = std::move(answers);
+    return run();
+  }
+
  private:
+  /// The caller expects the file's data to be on disk afterwards.
+  bool is_synchronous() const {
+    if constexpr (std::same_as<F, Write>)
+      return op_.fd && ((static_cast<std::int32_t>(op_.flag) | op_.fd->flags()) & O_DSYNC) != 0;
+    else
+      return std::same_as<F, Fsync>;
+  }
+
+  /// Records the disk errors of a sync that is not acknowledged, and returns what the fd has to report. Suspends.
+  Result<Void> report_sync_error(bool is_acknowledged) {
+    const ChildSet losers = with_disk_error(sync_failures_);
+    if (!is_acknowledged && !losers.empty())
+      note_failed_sync(group_, copies_, op_.fd->inode(), losers,
+                       sync_failures_[losers.front()]->error());
+    return take_sync_error(group_, copies_, *op_.fd);
+  }
+
   Result<Reply> lock_and_change() {
     Shield shield;
     if (!is_complete(op_)) return group_.raise(Errno::inval, "the request names no object");
@@ -148,9 +174,21 @@ class Transaction {
       if (tenure) locks_.keep_new(tenure, reply ? reply->fd : FdPtr());
       return reply;
     } else {
+      if constexpr (AnyOf<F, Write, Fsync>)
+        if (is_synchronous()) return change_durably(op, targets);
       Answers<F> answers = send(op, targets);
       return settle(answers);
     }
+  }
+
+  /// A child that failed before is not asked again, because it would succeed without the data.
+  Result<Reply> change_durably(F& op, ChildSet targets) {
+    const ChildSet failed_before = failed(sync_failures_) & targets;
+    Answers<F> answers = send(op, targets - failed_before);
+    sync_failures_.resize(group_.size());
+    for (const std::size_t child : failed(answers)) sync_failures_[child] = answers[child];
+    for (const std::size_t child : failed_before) answers[child] = sync_failures_[child];
+    return settle(answers);
   }
 
   Answers<F> send(F& op, ChildSet targets) {
@@ -350,8 +388,7 @@ class Transaction {
         is_append = is_append && xdata.get_int(keys::write_is_append).value_or(0) != 0;
         others_wait_ = others_wait_ || xdata.get_int(keys::inodelk_count).value_or(0) > 1;
       }
-      const auto flags = static_cast<std::int32_t>(op_.flag) | op_.fd->flags();
-      if (!is_append && !(flags & (O_SYNC | O_DSYNC))) tenure.note_unsynced(op_.fd);
+      if (!is_append && !is_synchronous()) tenure.note_unsynced(op_.fd);
     } else if constexpr (AnyOf<F, Fallocate, Discard, Zerofill>) {
       tenure.note_unsynced(op_.fd);
     } else if constexpr (std::same_as<F, Fsync>) {
@@ -507,7 +544,8 @@ class Transaction {
   Call& call_;
   F& op_;
   std::vector<EagerLocks::Share> shares_;
-  ChildSet behind_;  ///< Children whose copies lacked something when it was looked last.
+  ChildSet behind_;           ///< Children whose copies lacked something when it was looked last.
+  Answers<F> sync_failures_;  ///< Of a synchronous change; only the failures among them matter.
   bool others_wait_ = false;
   bool is_sent_ = false;  ///< The change itself; before it, nothing of it can have happened.
 };

@@ -33,4 +33,15 @@ std::unexpected<Error> uncertain(const Group& group, const Answers<F>& answers, 
   return std::unexpected(std::move(error));
 }
 
+/// Why too few have done it. That the object is gone counts only when enough say so: one may have been away when it was
+/// made, and distribute would look for it elsewhere.
+template <class A>
+Error shortfall(const Group& group, const A& answers) {
+  const ChildSet lacking = without_object(answers);
+  Error error = telling_error(answers);
+  const bool is_absence = error == Errno::noent || error == Errno::stale;
+  if (!is_absence || group.quorum().is_met(lacking)) return error;
+  return group.raise(Errno::notconn, "too few bricks that have the object can be reached").error();
+}
+
 }  // namespace ashlar::replicate

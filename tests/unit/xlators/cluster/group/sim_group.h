@@ -28,7 +28,13 @@ class Gate final : public EveryFopXlator<Gate> {
     if (before) {
       if (const Errno code = before(F::name); code != Errno::ok) return raise(code);
     }
+    if constexpr (AnyOf<F, Read, Rchecksum, Write>)
+      if (const Errno code = on_bytes ? on_bytes(F::name, op.offset, size_of(op)) : Errno::ok;
+          code != Errno::ok)
+        return raise(code);
     Result<typename F::Reply> reply = next(call, op);
+    if constexpr (std::same_as<F, Read>)
+      if (reply && on_read) on_read(op, *reply);
     if (after) {
       if (const Errno code = after(F::name); code != Errno::ok) return raise(code);
     }
@@ -39,6 +45,15 @@ class Gate final : public EveryFopXlator<Gate> {
   std::vector<std::string> seen;
   /// May suspend. ok: the fop goes on; else it fails with this.
   std::function<Errno(std::string_view)> before, after;
+  /// As `before`, for reads, checksums and writes: the fop, its offset and its size.
+  std::function<Errno(std::string_view, std::uint64_t, std::uint64_t)> on_bytes;
+  /// May change the reply of a read.
+  std::function<void(const Read&, Read::Reply&)> on_read;
+
+ private:
+  static std::uint64_t size_of(const Read& op) { return op.size; }
+  static std::uint64_t size_of(const Rchecksum& op) { return op.len; }
+  static std::uint64_t size_of(const Write& op) { return op.data.size(); }
 };
 
 /// The bricks of one replica or disperse group (protocol/server, index, locks, posix on real directories), on

@@ -272,7 +272,7 @@ TEST_F(FewMessagesTest, ASmallFileIsHealedInOnePiece) {
         group.start_client({{"iam-self-heal-daemon", "on"}, {"node-uuid", SimGroup::node_uuid}});
     settle();
     const std::vector<std::string> seen = take_seen(*daemon);
-    EXPECT_NE(seen[1].find("lookup inodelk inodelk lookup write fsync setattr xattrop inodelk"),
+    EXPECT_NE(seen[1].find("lookup inodelk inodelk lookup write setattr fsync xattrop inodelk"),
               std::string::npos)
         << seen[1];
     EXPECT_NE(seen[0].find("lookup inodelk inodelk lookup read xattrop inodelk"), std::string::npos)

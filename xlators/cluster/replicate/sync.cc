@@ -1,0 +1,51 @@
+// fsync and fsyncdir. failed_sync.h explains why a brick that failed is never asked again.
+#include "xlators/cluster/replicate/replicate.h"
+
+namespace ashlar::replicate {
+
+/// No lock is needed while all children take part, none is blamed, and no change is under way. Otherwise
+/// the fsync is a transaction, which blames the children that miss it.
+/// cost  1 round trip; as a transaction, see there. Suspends.
+Result<Fsync::Reply> Replicate::fop(Call& call, Fsync& op) {
+  if (!op.fd) return raise(Errno::badf);
+  const FdPtr keep = op.fd;
+  const InodePtr& inode = keep->inode();
+  std::lock_guard turn(copies_.state(*inode).syncs().turn);
+  Transaction<Fsync> transaction(engine_, call, op);
+  if (!may_sync_unlocked(call, inode)) return transaction.run();
+  Answers<Fsync> answers = group_.wind_all(group_.all(), call, op);
+  if (!failed(answers).empty()) return transaction.run_after(std::move(answers));
+  TRY_VOID(take_sync_error(group_, copies_, *keep));
+  return std::move(**answers[copies_.choose(group_.all(), inode->gfid(), false)]);
+}
+
+/// cost  0, or 1 round trip when it is not known which copies are good. Suspends.
+bool Replicate::may_sync_unlocked(const Call& call, const InodePtr& inode) {
+  if (group_.up() != group_.all() || locks_.is_shared(*inode, ChangeType::data)) return false;
+  const Result<Readable> good = copies_.readable(call, inode);
+  return good && (good->data | group_.arbiters()) == group_.all() &&
+         !locks_.is_shared(*inode, ChangeType::data);
+}
+
+/// A child whose disk fails is blamed for all names of the directory.
+/// cost  1 round trip; 2 more when a child fails. Suspends.
+Result<Fsyncdir::Reply> Replicate::fop(Call& call, Fsyncdir& op) {
+  if (!op.fd) return raise(Errno::badf);
+  const FdPtr keep = op.fd;
+  const InodePtr& directory = keep->inode();
+  std::lock_guard turn(copies_.state(*directory).syncs().turn);
+  Answers<Fsyncdir> answers = group_.wind_all(group_.up(), call, op);
+  ChildSet done = succeeded(answers);
+  const auto is_enough = [&] { return !done.empty() && group_.quorum().is_met(done); };
+  if (const ChildSet losers = with_disk_error(answers); !losers.empty()) {
+    if (is_enough()) done &= blame_unless_last(group_, copies_, directory, losers);
+    owing_ |= done;
+    if (!is_enough())
+      note_failed_sync(group_, copies_, directory, losers, answers[losers.front()]->error());
+  }
+  TRY_VOID(take_sync_error(group_, copies_, *keep));
+  if (!is_enough()) return std::unexpected(shortfall(group_, answers));
+  return std::move(**answers[done.front()]);
+}
+
+}  // namespace ashlar::replicate
