@@ -5,6 +5,9 @@
 
 #include <set>
 
+#include "rpc/recovery_keys.h"
+#include "xlators/cluster/replicate/unverified.h"
+
 namespace ashlar::replicate {
 
 // --- Locks --------------------------------------------------------------------------------------
@@ -50,8 +53,26 @@ void Healer::unlock_all(BrickLock& lock, ChildSet present) {
 
 // --- Looking ------------------------------------------------------------------------------------
 
-/// cost  1 round trip. Suspends.
+/// Heal decides by blame alone, so replicas on unverified bricks are blamed first. Where that fails,
+/// the result is incomplete and heal waits. cost  1 round trip; 3 more to blame. Suspends.
 Healer::Inspection Healer::look(Call& call, const Loc& loc, const Dict& more, ChildSet present) {
+  Inspection found = look_once(call, loc, more, present);
+  if (loc.is_named() || call.pid == pids::heal_info || !is_blame_missing(group_, found.seen))
+    return found;
+  const Result<Void> blamed = blame_unverified(group_, loc.inode, found.seen, BlameSync::at_once);
+  if (blamed) return look_once(call, loc, more, present);
+  for (const std::size_t child : answered(found.seen)) {
+    if (!found.seen[child]->unverified_since) continue;
+    found.answers[child].emplace(std::unexpected(blamed.error()));
+    found.seen[child].reset();
+    found.witnesses[child].reset();
+  }
+  return found;
+}
+
+/// cost  1 round trip. Suspends.
+Healer::Inspection Healer::look_once(Call& call, const Loc& loc, const Dict& more,
+                                     ChildSet present) {
   Lookup op{.loc = loc, .xdata = more};
   copies_.request(op.xdata);
   Inspection found{.present = present,
@@ -178,10 +199,14 @@ ChildSet Healer::make_durable(Call& call, const InodePtr& inode, std::uint32_t t
   if (!group_.options().ensure_durability) return children;
   if (type == S_IFREG)
     return succeeded(group_.wind_all(children, call, Fsync{.fd = Fd::anonymous(inode, O_RDWR)}));
-  // Other types cannot be opened, so the root stands in for them.
-  const InodePtr directory = type == S_IFDIR ? inode : group_.inodes().root();
-  const Fsyncdir op{.fd = Fd::anonymous(directory, O_RDONLY | O_DIRECTORY)};
-  return succeeded(group_.wind_all(children, call, op));
+  if (type == S_IFDIR)
+    return succeeded(group_.wind_all(children, call,
+                                     Fsyncdir{.fd = Fd::anonymous(inode, O_RDONLY | O_DIRECTORY)}));
+  // Other types cannot be opened, so the brick syncs its file system. GlusterFS's bricks cannot do that.
+  Setxattr op{.loc = Loc::of(group_.inodes().root())};
+  op.dict.set_int(recovery_keys::checkpoint, 1);
+  const Answers<Setxattr> answers = group_.wind_all(children, call, op);
+  return succeeded(answers) | failed_with(answers, Errno::opnotsupp);
 }
 
 /// Of `torn`, those that a client would believe that reaches only a quorum of which nobody blames them.

@@ -11,6 +11,7 @@ Result<Fsync::Reply> Replicate::fop(Call& call, Fsync& op) {
   const FdPtr keep = op.fd;
   const InodePtr& inode = keep->inode();
   std::lock_guard turn(copies_.state(*inode).syncs().turn);
+  TRY_VOID(copies_.distrust_unverified(ChangeType::data, call, inode));
   Transaction<Fsync> transaction(engine_, call, op);
   if (!may_sync_unlocked(call, inode)) return transaction.run();
   Answers<Fsync> answers = group_.wind_all(group_.all(), call, op);
@@ -34,6 +35,7 @@ Result<Fsyncdir::Reply> Replicate::fop(Call& call, Fsyncdir& op) {
   const FdPtr keep = op.fd;
   const InodePtr& directory = keep->inode();
   std::lock_guard turn(copies_.state(*directory).syncs().turn);
+  TRY_VOID(copies_.distrust_unverified(ChangeType::entry, call, directory));
   Answers<Fsyncdir> answers = group_.wind_all(group_.up(), call, op);
   ChildSet done = succeeded(answers);
   const auto is_enough = [&] { return !done.empty() && group_.quorum().is_met(done); };

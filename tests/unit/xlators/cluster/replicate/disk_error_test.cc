@@ -124,7 +124,7 @@ class DiskErrorTest : public GroupTest {
     const OptionMap options = {{"read-subvolume-index", "0"}};
     with_disks({.bricks = 2, .options = options, .has_times = true}, body);
     with_disks({.options = options, .has_times = true}, body);
-    with_disks({.has_arbiter = true, .options = options, .has_times = true}, body);
+    with_disks({.has_arbiter = true, .options = options}, body);
   }
   static void expect_clean(FailingDisks& disks) {
     settle();
@@ -358,6 +358,7 @@ TEST_F(DiskErrorTest, HealKeepsTheBlameUntilTheSinkHasSynced) {
       std::filesystem::remove(disks.group.path(1) + "/g");
       disks.gate(1).before = {};
       heal();
+      heal_all(disks.group);
       expect_clean(disks);
     });
 }
