@@ -223,18 +223,18 @@ bool Index::begins_blame(const Dict& operands, const Dict& results) const {
   return false;
 }
 
-/// Symbolic links, devices and pipes cannot be synced on their own. Suspends.
+/// Symbolic links, devices and pipes cannot be opened. storage/posix commits all earlier changes of
+/// metadata when it syncs a directory, so the root stands in for them. Suspends.
 Result<Void> Index::sync_object(const InodePtr& inode) {
   Call call{.pid = pids::self_heal};
-  if (inode->is_dir()) {
-    Fsyncdir sync{.fd = Fd::anonymous(inode, O_RDONLY | O_DIRECTORY)};
-    TRY_VOID(next(call, sync));
-  } else if (inode->type() == S_IFREG) {
+  if (inode->type() == S_IFREG) {
     Fsync sync{.fd = Fd::anonymous(inode, O_RDONLY)};
     TRY_VOID(next(call, sync));
-  } else {
-    TRY_VOID(recovery_.checkpoint());
+    return Void{};
   }
+  const InodePtr directory = inode->is_dir() ? inode : inodes().root();
+  Fsyncdir sync{.fd = Fd::anonymous(directory, O_RDONLY | O_DIRECTORY)};
+  TRY_VOID(next(call, sync));
   return Void{};
 }
 

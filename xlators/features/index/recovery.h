@@ -34,8 +34,6 @@ class Recovery {
   }
   /// See recovery_keys::token.
   std::int64_t token() const { return record_.token; }
-  /// Syncs the file system. Suspends. errors  those of syncfs(2); the brick is unverified then
-  Result<Void> checkpoint();
 
   static bool is_query(std::string_view name);
   /// errors  nodata: the brick is verified · perm: not the self-heal daemon · inval. May suspend.
@@ -45,6 +43,8 @@ class Recovery {
   Result<Void> obey(const Call& call, const Dict& xattrs);
 
  private:
+  /// Syncs the file system. Suspends. errors  those of syncfs(2); the brick is unverified then
+  Result<Void> checkpoint();
   void become_unverified();
   Result<Void> sync();
   Errno store();
