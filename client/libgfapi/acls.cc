@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "client/libgfapi/names.h"
 #include "client/libgfapi/objects.h"
 #include "client/libgfapi/xattrs.h"
 #include "core/acl.h"
@@ -73,13 +74,40 @@ Result<Acl> from_libacl(acl_t list) {
   return Acl(std::move(entries));
 }
 
+bool is_in_root(Request& request, const Iatt& object) {
+  constexpr std::string_view path_name = "glusterfs.gfidtopath";
+  Call own;
+  Getxattr ask{.loc = Loc::of(request.inode(object.gfid, object.type())),
+               .name_ = std::string(path_name)};
+  const Result<Getxattr::Reply> told = request.send_as(own, ask);
+  const auto path = told ? told->dict.get_text(path_name) : std::nullopt;
+  return path && path->rfind('/') == 0;
+}
+
+/// A symbolic link has no ACL. GlusterFS uses that of its target, which it looks up from the root of the
+/// volume. That finds the right object only if the link's text is absolute or the link is in the root,
+/// so other links count as dangling here.
+/// errors  noent: the link leads nowhere, which NFS-Ganesha accepts as "no ACL"
+Result<Iatt> owner_of_acl(Request& request, const Iatt& object) {
+  if (!object.is_link()) return object;
+  TRY(const std::string text, link_text(request, object));
+  if (!text.starts_with('/') && !is_in_root(request, object)) return fail(Errno::noent);
+  const Result<Place> place = request.find_from(Gfid::root(), text.c_str(), Request::Last::follow);
+  if (place && place->object) return *place->object;
+  if (!place && (place.error() == Errno::notconn || place.error() == Errno::io))
+    return std::unexpected(place.error());
+  return fail(Errno::noent);
+}
+
 /// Without a list of its own, an object has its mode as one; a directory no default.
 Result<acl_t> read_acl(glfs_t* fs, const glfs_object* object, acl_type_t type) {
   const char* name = name_of(type);
   if (!name) return fail(Errno::inval);
   std::uint32_t mode = 0;
   const Result<std::string> value =
-      serve_object(fs, object, [&](Request& request, const Iatt& target) -> Result<std::string> {
+      serve_object(fs, object, [&](Request& request, const Iatt& named) -> Result<std::string> {
+        TRY(const Iatt target, owner_of_acl(request, named));
+        if (type == ACL_TYPE_DEFAULT && !target.is_dir()) return fail(Errno::acces);
         Result<std::string> list = xattr(request, target, name);
         if (list || list.error() != Errno::nodata) return list;
         Stat ask{.loc = Loc::of(request.inode(target.gfid, target.type()))};
@@ -116,9 +144,11 @@ int glfs_h_acl_set(glfs_t* fs, glfs_object_t* object, const acl_type_t type,
   const Result<Acl> list = from_libacl(acl);
   if (!list) return failed(list.error());
   const std::string value = list->xattr();
-  return status_of(serve_object(fs, object, [&](Request& request, const Iatt& target) {
-    return set_xattr(request, target, name, value.data(), value.size(), 0);
-  }));
+  return status_of(
+      serve_object(fs, object, [&](Request& request, const Iatt& named) -> Result<Void> {
+        TRY(const Iatt target, owner_of_acl(request, named));
+        return set_xattr(request, target, name, value.data(), value.size(), 0);
+      }));
 }
 
 }  // extern "C"

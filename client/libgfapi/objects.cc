@@ -39,6 +39,9 @@ template <class F>
 auto at_place(glfs_t* fs, const glfs_object* parent, const char* path, Last last, F&& body)
     -> std::invoke_result_t<F&, Request&, const Place&> {
   if (!fs || !path) return fail(Errno::inval);
+  const bool is_itself = std::string_view(path).find_first_not_of("./") == std::string_view::npos;
+  if (parent && parent->type != 0 && parent->type != S_IFDIR && !is_itself)
+    return fail(Errno::notdir);
   return fs->serve_name([&](Request& request) -> std::invoke_result_t<F&, Request&, const Place&> {
     TRY(const Place place, request.find_from(directory_of(parent), path, last));
     return body(request, place);
@@ -285,6 +288,7 @@ int glfs_h_removexattrs(glfs_t* fs, glfs_object_t* object, const char* name) noe
 // --- Data ---------------------------------------------------------------------------------------
 
 glfs_fd_t* glfs_h_open(glfs_t* fs, glfs_object_t* object, int flags) noexcept {
+  if (object && object->type == S_IFLNK) return failed(EINVAL), nullptr;
   return value_of<glfs_fd*>(serve_object(fs, object,
                                          [&](Request& request, const Iatt& target) {
                                            return open_object(*fs, request, target, flags);
@@ -302,6 +306,8 @@ glfs_fd_t* glfs_h_opendir(glfs_t* fs, glfs_object_t* object) noexcept {
 ssize_t glfs_h_anonymous_read(glfs_t* fs, glfs_object_t* object, const void* buf, size_t count,
                               off_t offset) noexcept {
   if (offset < 0) return failed(EINVAL);
+  if (object && (S_ISLNK(object->type) || S_ISFIFO(object->type) || S_ISSOCK(object->type)))
+    return failed(EBADF);
   const auto reply = serve_object(fs, object, [&](Request& request, const Iatt& target) {
     const FdPtr fd = Fd::anonymous(request.inode(target.gfid, target.type()), O_RDONLY);
     return read_range(request, fd, static_cast<std::uint64_t>(offset), count);

@@ -54,10 +54,16 @@ Result<glfs_fd*> open_object(Instance& instance, Request& request, const Iatt& o
   if (!object.is_regular()) return fail(Errno::inval);
   const InodePtr inode = request.inode(object.gfid, object.type());
   TRY_VOID(check_rights(request, inode, flags));
+  // A descriptor that is open only for reading cannot truncate the file.
+  const bool is_read_only = (flags & O_ACCMODE) == O_RDONLY;
+  if (is_read_only && (flags & O_TRUNC)) {
+    Truncate cut{.loc = Loc::of(inode)};
+    TRY_VOID(request.send(cut));
+  }
   Open open{.loc = Loc::of(inode), .flags = flags & ~flags_not_sent};
   TRY(Open::Reply reply, request.send(open));
   // As the kernel does it on a mount: open, then cut.
-  if (flags & O_TRUNC) TRY_VOID(cut_to_nothing(request, reply.fd));
+  if (!is_read_only && (flags & O_TRUNC)) TRY_VOID(cut_to_nothing(request, reply.fd));
   return hold(instance, request, std::move(reply.fd), false);
 }
 

@@ -28,7 +28,7 @@ log file = {state}/log
 path = {folder}
 read only = no
 guest ok = yes
-force user = root
+{more}
 """
 
 _NFS = """NFS_CORE_PARAM {{ Protocols = 3, 4; mount_path_pseudo = true; Enable_NLM = false; Enable_RQUOTA = false; }}
@@ -36,23 +36,26 @@ NFSv4 {{ Graceless = true; RecoveryRoot = {state}; }}
 EXPORT {{
   Export_Id = 1; Path = {folder}; Pseudo = /share; Access_Type = RW; Squash = No_Root_Squash; SecType = sys;
   Protocols = 3, 4; Filesystem_Id = 99.1;
-  FSAL {{ Name = VFS; }}
+  {more}
 }}
 LOG {{ Default_Log_Level = EVENT; }}
 """
 
 
 class _Server:
-    """A daemon on a node, in the foreground, with all its state in a folder of the sandbox."""
+    """A daemon on a node, in the foreground, with all its state in a folder of the sandbox.
+
+    more  the lines that end the share or export, instead of `default_lines`
+    """
 
     program, package = "", ""
 
-    def __init__(self, box, node, folder):
+    def __init__(self, box, node, folder, more=None):
         if not shutil.which(self.program):
             raise Skipped(f"{self.package} is not installed: tools/install-deps --deep")
         self.node, self.state = node, box.local(type(self).__name__.lower())
         self.config = self.state / "config"
-        self.config.write_text(self.text.format(state=self.state, folder=folder))
+        self.config.write_text(self.text.format(state=self.state, folder=folder, more=more or self.default_lines))
         self.output = self.state / "output"
         with open(self.output, "w") as output:
             self.process = node.start(self.command(), stdin=subprocess.DEVNULL, stdout=output, stderr=output)
@@ -73,6 +76,7 @@ class _Server:
 
 class Samba(_Server):
     program, package, text = "smbd", "samba", _SMB
+    default_lines = "force user = root"
 
     def command(self):
         return ["smbd", "--foreground", "--no-process-group", "-s", self.config]
@@ -88,6 +92,7 @@ class Samba(_Server):
 
 class Ganesha(_Server):
     program, package, text = "ganesha.nfsd", "nfs-ganesha with nfs-ganesha-vfs", _NFS
+    default_lines = "FSAL { Name = VFS; }"
 
     def command(self):
         Path("/run/ganesha").mkdir(exist_ok=True)
