@@ -1,8 +1,6 @@
 // volume set, get, reset (`spec/cli.md` §12).
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <array>
 #include <string_view>
 
 #include "cli/command.h"
@@ -11,6 +9,7 @@
 #include "cli/session.h"
 #include "cli/show.h"
 #include "cli/xml.h"
+#include "core/options.h"
 
 namespace ashlar::cli {
 namespace {
@@ -36,9 +35,8 @@ Parsed parse_group(Session& session, const std::string& volume, const std::strin
 /// Settings that take features away ask first; false when the operator does not want them.
 bool confirm_setting(Session& session, std::string_view volume, std::string_view key,
                      std::string_view value) {
-  constexpr std::array<std::string_view, 5> off = {"off", "disable", "false", "no", "0"};
-  const bool is_off = std::ranges::find(off, value) != off.end();
-  if (volume == "all" && key == "cluster.enable-shared-storage" && value == "disable")
+  const bool is_off = !option_text::parse_bool(value).value_or(true);
+  if (volume == "all" && key == "cluster.enable-shared-storage" && is_off)
     return session.confirm(
         "Disabling cluster.enable-shared-storage will delete the shared storage "
         "volume(gluster_shared_storage), which is used by snapshot scheduler, geo-replication and "

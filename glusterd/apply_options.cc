@@ -64,7 +64,7 @@ std::string restart_message(const OptionSetting& setting) {
   static constexpr std::string_view inserting[] = {"debug.trace", "debug.error-gen",
                                                    "debug.delay-gen"};
   const bool inserts = std::ranges::find(inserting, setting.key) != std::end(inserting);
-  if (!inserts || setting.value == "client" || setting.value == "off") return "";
+  if (!inserts || setting.value == "client" || parse_boolean(setting.value) == false) return "";
   return fmt::format(
       "{} translator has been added to the server volume file. Please restart the volume for "
       "enabling the translator",

@@ -5,6 +5,7 @@
 #include "glusterd/brick_directory.h"
 #include "glusterd/json_text.h"
 #include "volfiles/graph_builder.h"
+#include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -39,8 +40,7 @@ Outcome<Void> blame_here(Services& services, const Volume& volume, const std::ve
 
 Outcome<Void> blame_new_copies(Services& services, const Volume& volume,
                                const std::vector<Brick>& fresh) {
-  const auto granular = volume.options.find("cluster.granular-entry-heal");
-  Blame blame{.is_granular = granular != volume.options.end() && granular->second == "on"};
+  Blame blame{.is_granular = is_enabled(volume, "cluster.granular-entry-heal")};
   for (const std::span<const Brick> group : brick_groups(volume)) {
     blame.counters.clear();
     std::vector<Brick> here, all(group.begin(), group.end());
