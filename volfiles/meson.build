@@ -4,7 +4,7 @@ volume_options_inc = custom_target('volume_options.inc',
   command: [find_program('python3'), '@INPUT0@', '@INPUT1@', '@OUTPUT@'])
 
 volfiles_lib = shared_library('ashlar-volfiles',
-  files('brick_graph.cc', 'client_graph.cc', 'graph_builder.cc', 'graph_parts.cc', 'lexer.cc', 'option_check.cc', 'option_value.cc', 'parser.cc', 'volfile.cc', 'volfile_names.cc', 'service_graph.cc', 'volume.cc',
+  files('brick_graph.cc', 'client_graph.cc', 'graph_builder.cc', 'graph_parts.cc', 'lexer.cc', 'option_check.cc', 'option_lists.cc', 'option_value.cc', 'parser.cc', 'volfile.cc', 'volfile_names.cc', 'service_graph.cc', 'volume.cc',
     'volume_options.cc'),
   volume_options_inc,
   override_options: unhurried,

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "volfiles/option_lists.h"
 #include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"
 
@@ -14,12 +15,6 @@ using Checked = Result<Void>;
 template <class... Args>
 std::unexpected<Error> refuse(fmt::format_string<Args...> text, Args&&... args) {
   return fail(Errno::inval, "option", fmt::format(text, std::forward<Args>(args)...));
-}
-
-std::string without_blanks(std::string_view value) {
-  std::string out(value);
-  std::erase_if(out, [](char c) { return c == ' ' || c == '\t'; });
-  return out;
 }
 
 // The name messages use: the xlator's option, not the volume's key.
@@ -275,7 +270,7 @@ std::unexpected<Error> unknown(std::string_view key) {
 }  // namespace
 
 Result<std::string> validate_option(const VolumeOption& option, std::string_view value) {
-  std::string stored = without_blanks(value);
+  TRY(std::string stored, stored_form(option, value));
   if (stored.empty()) {
     return refuse("option {} has no value; give one, or use `volume reset`", option.key);
   }

@@ -93,10 +93,26 @@ TEST(ValidateVolumeSetting, StoresTheValueAsTypedWithoutBlanks) {
   EXPECT_EQ(set_error("performance.io-cache", "ON"), "accepted as performance.io-cache=ON");
   EXPECT_EQ(set_error("client.event-threads", "0x4"), "accepted as client.event-threads=0x4");
   EXPECT_EQ(set_error("network.ping-timeout", "1m"), "accepted as network.ping-timeout=1m");
-  EXPECT_EQ(set_error("auth.allow", "bad address"), "accepted as auth.allow=badaddress");
   for (const char* list : {"*", "10.0.0.0/8,!host-1", "/(10.0.0.1),/sub(a.b|::1)", "/sub"})
     EXPECT_EQ(set_error("auth.allow", list), std::string("accepted as auth.allow=") + list);
   EXPECT_EQ(set_error("user.note", "hello world"), "accepted as user.note=hello world");
+}
+
+TEST(ValidateVolumeSetting, BlanksSeparateTheItemsOfLists) {
+  const auto stored = [](const std::string& key, std::string_view value) {
+    const std::string said = set_error(key, value), accepted = "accepted as " + key + "=";
+    return said.starts_with(accepted) ? said.substr(accepted.size()) : said;
+  };
+  for (const char* key : {"auth.allow", "auth.reject", "auth.ssl-allow", "nfs.rpc-auth-allow",
+                          "performance.xattr-cache-list", "debug.error-fops"})
+    for (const char* typed : {"a b", "a, b", " a ,b ", "a\tb"})
+      EXPECT_EQ(stored(key, typed), "a,b");
+  EXPECT_EQ(stored("auth.allow", "/a(x y) /b (x, y | z), w"), "/a(x|y),/b(x|y|z),w");
+  EXPECT_EQ(stored("auth.allow", "w /my files(x), /open"), "w,/my files(x),/open");
+  EXPECT_EQ(stored("ssl.cipher-list", "HIGH !MD5"), "HIGH:!MD5");
+  for (const char* typed : {"/open x", "/a /b(x)", "10.0.0.0 /24"})
+    EXPECT_TRUE(stored("auth.allow", typed).contains("is ambiguous")) << typed;
+  EXPECT_TRUE(stored("auth.allow", "/a(x y").contains("closing parenthesis"));
 }
 
 struct Refusal {

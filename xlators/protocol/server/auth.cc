@@ -21,10 +21,10 @@ std::string_view trimmed(std::string_view text) {
   return text;
 }
 
-std::vector<std::string_view> split(std::string_view text, char separator) {
+std::vector<std::string_view> split(std::string_view text, std::string_view separators) {
   std::vector<std::string_view> parts;
   while (!text.empty()) {
-    const std::size_t end = text.find(separator);
+    const std::size_t end = text.find_first_of(separators);
     if (const std::string_view part = trimmed(text.substr(0, end)); !part.empty())
       parts.push_back(part);
     if (end == std::string_view::npos) break;
@@ -64,16 +64,16 @@ bool in_range(std::string_view range, std::string_view address) {
 
 /// The addresses of one entry, when it applies to the directory: "/dir(a|b)" or "a".
 std::vector<std::string_view> addresses_for(std::string_view entry, std::string_view subdir) {
-  if (!entry.starts_with('/')) return {entry};
+  if (!entry.starts_with('/')) return split(entry, " ");
   const std::size_t open = entry.find('('), close = entry.rfind(')');
-  if (entry.substr(0, open) != subdir) return {};
+  if (normal_path(trimmed(entry.substr(0, open))) != subdir) return {};
   if (open == std::string_view::npos) return {"*"};
   if (close == std::string_view::npos || close < open) return {};
-  return split(entry.substr(open + 1, close - open - 1), '|');
+  return split(entry.substr(open + 1, close - open - 1), " |");
 }
 
 bool list_matches(std::string_view list, const Applicant& applicant, const NameCheck& has_address) {
-  for (std::string_view entry : split(list, ','))
+  for (std::string_view entry : split(list, ","))
     for (std::string_view address : addresses_for(entry, applicant.subdir))
       if (entry_matches(address, applicant.host, has_address)) return true;
   return false;
@@ -94,6 +94,16 @@ bool same_secret(std::string_view a, std::string_view b) {
 }
 
 }  // namespace
+
+std::string normal_path(std::string_view path) {
+  std::string normal;
+  while (!path.empty()) {
+    const std::string_view name = path.substr(0, path.find('/'));
+    if (!name.empty()) normal.append("/").append(name);
+    path.remove_prefix(std::min(name.size() + 1, path.size()));
+  }
+  return normal.empty() ? "/" : normal;
+}
 
 bool entry_matches(std::string_view entry, const std::string& address,
                    const NameCheck& has_address) {
@@ -129,7 +139,7 @@ Verdict judge_login(const OptionMap& options, std::string_view brick, const Appl
   if (applicant.username.empty() || applicant.password.empty()) return otherwise;
   const std::string* allow = find(options, "auth.login.", brick, ".allow");
   if (!allow) return Verdict::dont_care;
-  for (std::string_view user : split(*allow, ',')) {
+  for (std::string_view user : split(*allow, " ,")) {
     const std::string pattern(user);
     if (::fnmatch(pattern.c_str(), applicant.username.c_str(), 0) != 0) continue;
     const std::string* password = find(options, "auth.login.", applicant.username, ".password");
@@ -143,7 +153,7 @@ Verdict judge_certificate(const OptionMap& options, std::string_view brick,
                           const Applicant& applicant) {
   const std::string* allow = find(options, "auth.login.", brick, ".ssl-allow");
   if (!allow || !applicant.certified_name) return Verdict::dont_care;
-  for (std::string_view entry : split(*allow, ',')) {
+  for (std::string_view entry : split(*allow, " ,")) {
     const std::string pattern(entry);
     if (::fnmatch(pattern.c_str(), applicant.certified_name->c_str(), 0) == 0)
       return Verdict::accept;

@@ -20,6 +20,9 @@ struct Applicant {
   std::optional<std::string> certified_name = {};  ///< The common name that it has proved with TLS.
 };
 
+/// The path with one slash before each name and no other, so that a directory has one spelling.
+std::string normal_path(std::string_view path);
+
 enum class Verdict { dont_care, accept, reject };
 
 /// True when the name has the address; may suspend.

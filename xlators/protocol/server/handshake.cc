@@ -22,12 +22,6 @@ std::string identity_of(std::string_view uid) {
   return end == std::string_view::npos ? "" : std::string(uid.substr(0, end));
 }
 
-std::string normal_path(std::string path) {
-  if (!path.starts_with('/')) path.insert(path.begin(), '/');
-  while (path.size() > 1 && path.back() == '/') path.pop_back();
-  return path;
-}
-
 }  // namespace
 
 void HandshakeProgram::serve(IncomingCall& call) {

@@ -98,5 +98,18 @@ TEST(AuthTest, ACertificateMustHaveAListedName) {
   EXPECT_EQ(verdict(std::nullopt), Verdict::dont_care) << "without TLS, others decide";
 }
 
+TEST(AuthTest, BlanksSeparateAddressesButNotTheNameOfADirectory) {
+  EXPECT_EQ(by_lists("*", "10.0.0.7 10.0.0.8", from("10.0.0.8")), Verdict::reject);
+  EXPECT_EQ(by_lists("/a b (10.0.0.7 10.0.0.8)", "", from("10.0.0.8", "/a b")), Verdict::accept);
+  EXPECT_EQ(by_lists("/a b(10.0.0.8)", "", from("10.0.0.8", "/a")), Verdict::dont_care);
+}
+
+TEST(AuthTest, ADirectoryHasOneSpelling) {
+  EXPECT_EQ(normal_path(""), "/");
+  EXPECT_EQ(normal_path("//"), "/");
+  EXPECT_EQ(normal_path("a//b/"), "/a/b");
+  EXPECT_EQ(by_lists("*", "/home/(10.0.0.8)", from("10.0.0.8", "/home")), Verdict::reject);
+}
+
 }  // namespace
 }  // namespace ashlar::server

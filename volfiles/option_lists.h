@@ -1,0 +1,17 @@
+// Option values that are lists, as operators type them and as they are stored.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "core/result.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar {
+
+/// The value as it is stored. In a list, blanks separate items, so "a b" and "a, b" become "a,b"
+/// and "/dir (a b)" becomes "/dir(a|b)". Any other value loses its blanks: "32 MB" becomes "32MB".
+/// errors  inval: a list of addresses can be read in more than one way, or lacks a parenthesis
+Result<std::string> stored_form(const VolumeOption& option, std::string_view typed);
+
+}  // namespace ashlar
