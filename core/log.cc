@@ -14,6 +14,7 @@
 #include <mutex>
 
 #include "core/iatt.h"
+#include "core/log_text.h"
 #include "core/log_unmuted.h"
 
 namespace ashlar {
@@ -73,7 +74,8 @@ std::string line_of(LogLevel level, std::string_view name, std::string_view text
                      utc_text({.sec = now.tv_sec, .nsec = static_cast<std::uint32_t>(now.tv_nsec)}),
                      level_letters[static_cast<std::size_t>(level)], id,
                      base_name(where.file_name()), where.line(),
-                     plain_function(where.function_name()), name, text);
+                     plain_function(where.function_name()), escape_for_log(name),
+                     escape_for_log(text));
 }
 
 void emit(Sink& s, std::string_view line) {
@@ -86,6 +88,19 @@ void emit(Sink& s, std::string_view line) {
 }
 
 }  // namespace
+
+std::string escape_for_log(std::string_view text) {
+  std::string escaped;
+  escaped.reserve(text.size());
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte < 0x20 || byte == 0x7f)
+      escaped += fmt::format("\\x{:02x}", byte);
+    else
+      escaped += c;
+  }
+  return escaped;
+}
 
 bool parse_log_level(std::string_view text, LogLevel& out) {
   std::string upper(text);

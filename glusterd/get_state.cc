@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <time.h>
 
+#include "core/private_file.h"
 #include "glusterd/brick_directory.h"
 #include "glusterd/file_ops.h"
 #include "glusterd/operation.h"
@@ -268,8 +269,7 @@ Outcome<Json> get_state(Services& services, const Fields& fields) {
   const std::string text = what == "volumeoptions" ? options_state(services.cluster.state())
                                                    : whole_state(services, what == "detail");
   const std::string path = fmt::format("{}/{}", directory, file);
-  DiskOps disk;
-  if (const Result<Void> written = offload([&] { return disk.write_file(path, text, 0600); });
+  if (const Result<Void> written = offload([&] { return write_private_file(path, text); });
       !written)
     return refuse(written.error());
   return Json{{"path", path}};

@@ -9,6 +9,7 @@
 #include <cstring>
 
 #include "core/lane.h"
+#include "core/log_text.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -16,7 +17,7 @@ namespace {
 // One line an operation, whatever the operator typed.
 std::string on_one_line(std::string text) {
   std::ranges::replace(text, '\n', ' ');
-  return text;
+  return escape_for_log(text);
 }
 
 bool append(const std::string& file, std::string_view line) {

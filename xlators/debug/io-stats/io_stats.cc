@@ -6,12 +6,8 @@
 // Cost      one branch a fop while count-fop-hits and latency-measurement are off; open and create
 //           always allocate a slot, since `volume top` knows the open fds at any time.
 // source    `spec/brick.md` §18.2, `spec/cli.md` §16
-#include <fcntl.h>
-#include <unistd.h>
-
-#include <cerrno>
-
 #include "core/near_file.h"
+#include "core/private_file.h"
 #include "core/xlator.h"
 #include "tally.h"
 
@@ -33,18 +29,6 @@ struct FileStats final : Slot {
   Tally* interval;
   std::array<std::uint64_t, top_kinds> calls{};
 };
-
-Result<Void> write_file(const std::string& path, std::string_view text) {
-  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-  if (fd < 0) return fail(static_cast<Errno>(errno), {}, "cannot write statistics to " + path);
-  ssize_t written = 0;
-  while (!text.empty() && (written = ::write(fd, text.data(), text.size())) > 0)
-    text.remove_prefix(static_cast<std::size_t>(written));
-  const int error = text.empty() ? 0 : errno;
-  ::close(fd);
-  if (error) return fail(static_cast<Errno>(error), {}, "cannot write statistics to " + path);
-  return Void{};
-}
 
 }  // namespace
 
@@ -291,6 +275,8 @@ void IoStats::transferred(const FdPtr& fd, TopKind kind, std::size_t bytes, Nano
 Result<Setxattr::Reply> IoStats::fop(Call& call, Setxattr& op) {
   const auto file = op.dict.get_text(dump_key);
   if (!file) return every(call, op);
+  // The kernel checks this for a mount, but not for a program that uses libgfapi.
+  if (call.uid != 0) return raise(Errno::perm, "only root may dump statistics");
   const std::string name_asked(*file);
   op.dict.erase(dump_key);
   if (options_.unique_id.empty()) {
@@ -311,7 +297,8 @@ Result<Void> IoStats::dump_to(const std::string& file) {
       profile_text("Cumulative", cumulative_profile()) +
       profile_text(fmt::format("Interval {}", interval_number_), interval_profile(false));
   Result<Void> written = offload([&] {
-    return write_file(options_.dump_directory + '/' + file.substr(file.rfind('/') + 1), text);
+    return write_private_file(options_.dump_directory + '/' + file.substr(file.rfind('/') + 1),
+                              text);
   });
   if (!written) return raise(written.error().code, written.error().detail);
   return Void{};
@@ -330,7 +317,7 @@ void IoStats::dump_periodically() {
     std::ranges::replace(file, '/', '-');
     const std::string path =
         options_.dump_directory + "/io-stats" + (file.starts_with('-') ? "" : "-") + file + ".dump";
-    Result<Void> written = offload([&] { return write_file(path, text); });
+    Result<Void> written = offload([&] { return write_private_file(path, text); });
     if (!written) log_.warning("{}", describe(written.error()));
   }
   dumper_runs_ = false;

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <fstream>
+#include "core/private_file.h"
 
 namespace ashlar::front {
 namespace {
@@ -39,12 +39,7 @@ Result<Void> write_statedump(const std::string& directory, const std::string& pr
   out.line(fmt::format("DUMP-END-TIME: {}", utc_text(Lane::current().wall_time())));
   const std::string path =
       fmt::format("{}/{}.{}.dump.{}", directory, prefix, ::getpid(), start.sec);
-  return offload([&]() -> Result<Void> {
-    std::ofstream file(path, std::ios::binary);
-    file << out.text();
-    if (file.flush()) return Void{};
-    return fail(last_errno(), "statedump", "cannot write " + path);
-  });
+  return offload([&] { return write_private_file(path, out.text()); });
 }
 
 }  // namespace ashlar::front
