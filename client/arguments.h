@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "core/gfid.h"
 #include "core/log.h"
 #include "core/result.h"
 #include "xlators/mount/fuse/mount_options.h"
@@ -23,6 +24,8 @@ struct Arguments {
   std::uint16_t volfile_server_port = 24007;
   std::string volfile_server_transport = "socket";
   std::string volfile_id;
+  /// Not on the command line: the id that the volume must have; null: whichever it has at first.
+  Gfid volume_id;
   std::string volfile;      ///< A file instead of a server.
   std::string volume_name;  ///< Root of the graph; empty: the last volume.
   std::string mount_point;  ///< Empty: no mount, a brick or another service.

@@ -114,7 +114,7 @@ Result<Void> Service::bring_up() {
   TRY(const std::string text, source_.first());
   TRY(const GraphSpec spec,
       graph_spec(text, arguments_.volfile_id.empty() ? arguments_.volfile : arguments_.volfile_id,
-                 arguments_));
+                 arguments_, source_.pinned_id()));
   TRY(graph_, make_graph(spec));
   if (!arguments_.socket_file.empty()) {
     BrickOps::Process process{.graph = [this] { return graph_.get(); },
@@ -208,7 +208,8 @@ void Service::take_volfile(const std::string& text) {
 
 Result<Void> Service::use_volfile(const std::string& text) {
   const GraphSpec before = graph_->spec();
-  TRY(const GraphSpec spec, graph_spec(text, arguments_.volfile_id, arguments_));
+  TRY(const GraphSpec spec,
+      graph_spec(text, arguments_.volfile_id, arguments_, source_.pinned_id()));
   TRY(const bool is_in_place, graph_->reconfigure(spec));
   if (is_in_place) {
     log_.info("the volfile's new options are in force");

@@ -10,6 +10,7 @@
 
 #include "rpc/secure_access.h"
 #include "volfiles/volfile.h"
+#include "volfiles/volfile_names.h"
 
 namespace ashlar {
 namespace {
@@ -41,6 +42,14 @@ std::vector<Endpoint> servers_of(const Arguments& arguments) {
                           ? Endpoint::unix_socket(host)
                           : Endpoint::tcp(host, arguments.volfile_server_port));
   return servers;
+}
+
+/// A mount or a program with libgfapi. Daemons serve whichever volume has the name.
+bool is_client(const Arguments& arguments) {
+  const Result<VolfileId> id = parse_volfile_id(arguments.volfile_id);
+  // For a key of a brick's form that names no brick, glusterd sends the client's volfile.
+  return id && !arguments.is_brick() &&
+         (id->kind == VolfileKind::client || id->kind == VolfileKind::brick);
 }
 
 bool has_pattern(std::string_view name) {
@@ -102,7 +111,8 @@ VolfileSource::VolfileSource(Lane& lane, const Arguments& arguments, std::vector
     : lane_(lane),
       arguments_(arguments),
       callbacks_(std::make_unique<Callbacks>(*this)),
-      servers_(std::move(servers)) {}
+      servers_(std::move(servers)),
+      pinned_id_(arguments.volume_id) {}
 
 VolfileSource::~VolfileSource() = default;
 
@@ -130,13 +140,15 @@ Result<std::string> VolfileSource::first() {
   };
   client_ = std::make_unique<RpcClient>(lane_, "glusterfs", std::move(hooks));
   client_->add(*callbacks_);
-  client_->start({.ping_timeout = Nanos(0)}, {});
-  const Nanos deadline = lane_.now() + first_wait;
-  arrived_.wait_until([this] { return has_text_ || gave_up_; }, deadline);
+  TransportOptions options;
+  if (servers_.size() > 1) options.connect_timeout = server_wait;
+  client_->start({.ping_timeout = Nanos(0)}, options);
+  const Nanos wait = first_wait + server_wait * (std::ssize(servers_) - 1);
+  arrived_.wait_until([this] { return has_text_ || gave_up_; }, lane_.now() + wait);
   if (has_text_) return text_;
   if (is_refused_) return std::unexpected(last_error_);
   const std::string within = fmt::format(
-      " within {} seconds", std::chrono::duration_cast<std::chrono::seconds>(first_wait).count());
+      " within {} seconds", std::chrono::duration_cast<std::chrono::seconds>(wait).count());
   return fail(last_error_.code, "glusterfs",
               fmt::format("no server gave the volfile of \"{}\"{}; the last one tried: {}; is "
                           "glusterd running there, and is its port open?",
@@ -154,11 +166,16 @@ Result<Void> VolfileSource::fetch(Connection& connection) {
                                                           request, lane_.now() + answer_wait));
   if (reply.op_ret < 0) {
     is_refused_ = !has_text_;
+    const char* remedy = reply.op_errno == EACCES
+                             ? "it contains credentials, which only root on that server gets"
+                             : "\"gluster volume list\" there shows its volumes";
     return fail(static_cast<Errno>(reply.op_errno), "glusterd",
-                fmt::format("failed to get the 'volume file' of \"{}\" from server; \"gluster "
-                            "volume list\" there shows its volumes",
-                            arguments_.volfile_id));
+                fmt::format("failed to get the 'volume file' of \"{}\" from server; {}",
+                            arguments_.volfile_id, remedy));
   }
+  // The id is asked for after the text. Ids are never reused, so if it is still the same, the text
+  // is that volume's.
+  TRY_VOID(check_volume_id(connection));
   const bool is_first = !has_text_, is_new = reply.spec != text_;
   text_ = reply.spec;
   has_text_ = true;
@@ -167,16 +184,48 @@ Result<Void> VolfileSource::fetch(Connection& connection) {
   return Void{};
 }
 
+/// Pins the id of a client's volume with the first volfile, and compares it for later ones.
+/// errors  stale: it is another volume now · as ask_volume_id
+Result<Void> VolfileSource::check_volume_id(Connection& connection) {
+  if (pinned_id_.is_null()) {
+    if (has_text_ || !is_client(arguments_)) return Void{};
+    const Result<Gfid> id = ask_volume_id(connection);
+    if (id)
+      pinned_id_ = *id;
+    else if (!connection.is_open() || id.error() == Errno::timedout)
+      return std::unexpected(id.error());
+    else
+      log_.warning("a new volume of the same name will not be told from this one: {}",
+                   describe(id.error()));
+    return Void{};
+  }
+  TRY(const Gfid id, ask_volume_id(connection));
+  if (id == pinned_id_) return Void{};
+  is_refused_ = !has_text_;
+  const std::string problem = fmt::format(
+      "volume {} has the id {} instead of {}: it was deleted, and another one was created under "
+      "its name; mount it again to use the new one",
+      arguments_.volfile_id, id.text(), pinned_id_.text());
+  if (std::exchange(foreign_id_, id) != id) log_.error("{}", problem);
+  return fail(Errno::stale, "glusterfs", problem);
+}
+
 Result<Gfid> VolfileSource::volume_id() {
+  if (!pinned_id_.is_null()) return pinned_id_;
   if (!client_)
     return fail(Errno::noent, "glusterfs", "the volfile came from a file, without an id");
   TRY(const ConnectionPtr connection, client_->wait_usable(lane_.now() + first_wait));
+  return ask_volume_id(*connection);
+}
+
+Result<Gfid> VolfileSource::ask_volume_id(Connection& connection) {
+  TRY(const VolfileId volfile, parse_volfile_id(arguments_.volfile_id));
   msg::GetInfoRequest request;
-  request.dict.dict.set_text(DictKey("volname"), arguments_.volfile_id);
+  request.dict.dict.set_text(DictKey("volname"), volfile.volume);
   request.dict.dict.set_int(DictKey("flags"), 1);
   TRY(const auto reply,
-      connection->ask<msg::GetInfoReply>(msg::programs::handshake, msg::get_volume_info, request,
-                                         lane_.now() + answer_wait));
+      connection.ask<msg::GetInfoReply>(msg::programs::handshake, msg::get_volume_info, request,
+                                        lane_.now() + answer_wait));
   const std::optional<Gfid> id = Gfid::parse(reply.dict.dict.get_text("volume_id").value_or(""));
   if (reply.op_ret < 0 || !id) {
     const bool has_reason = reply.op_ret < 0 && reply.op_errno > 0;
@@ -231,7 +280,7 @@ void VolfileSource::stop() {
 }
 
 Result<GraphSpec> graph_spec(const std::string& volfile_text, const std::string& source_name,
-                             const Arguments& arguments) {
+                             const Arguments& arguments, const Gfid& volume_id) {
   TRY(const Volfile volfile, parse_volfile(volfile_text, source_name));
   TRY(const Volfile rooted, select_root(volfile, arguments.volume_name));
   GraphSpec spec;
@@ -245,6 +294,8 @@ Result<GraphSpec> graph_spec(const std::string& volfile_text, const std::string&
     if (one.type != "protocol/client") continue;
     if (!arguments.mount.subdir.empty()) one.options["subdir-mount"] = arguments.mount.subdir;
     if (!arguments.process_name.empty()) one.options["process-name"] = arguments.process_name;
+    // The handshake carries every option to the brick, which compares this one with its own.
+    if (!volume_id.is_null()) one.options["volume-id"] = volume_id.text();
   }
   for (const XlatorOverride& override : arguments.overrides)
     TRY_VOID(apply_override(spec, override));

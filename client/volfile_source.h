@@ -21,14 +21,19 @@ class VolfileSource {
 
   /// first() gives up when each server has been tried, not after `first_wait`.
   void try_each_server_once() { tries_once_ = true; }
-  /// The first text. Tries each server in turn for as long as `first_wait`. Suspends.
+  /// The first text. Tries each server in turn for as long as `first_wait`, and `server_wait` more
+  /// for each backup server. Suspends.
   /// errors  what the file system or glusterd says; notconn: no server was reached
   Result<std::string> first();
   /// Calls `changed(text)` on a fiber whenever glusterd has another text from now on.
   void watch(std::function<void(const std::string&)> changed) { changed_ = std::move(changed); }
   /// Calls `dump` on a fiber whenever glusterd wants this process to write a statedump.
   void on_statedump(std::function<void()> dump) { dump_wanted_ = std::move(dump); }
-  /// The volume's id, as glusterd has it. Suspends.
+  /// The id that the volume had when a client got its first volfile. A volume that is created
+  /// later under the same name has another id, and its volfiles are ignored. Null for bricks and
+  /// daemons, for a volfile from a file, and when glusterd tells no id.
+  const Gfid& pinned_id() const { return pinned_id_; }
+  /// The volume's id: the pinned one, or else as glusterd has it. Suspends.
   /// errors  noent: the volfile came from a file · notconn · as glusterd answers
   Result<Gfid> volume_id();
   /// A brick: tells glusterd the ports, now and after each reconnect; 0: it does not listen so. Suspends.
@@ -39,12 +44,16 @@ class VolfileSource {
   void stop();
 
   static constexpr Nanos first_wait = std::chrono::seconds(10);
+  /// When there are several servers, the time after which one that does not answer is skipped.
+  static constexpr Nanos server_wait = std::chrono::seconds(5);
 
  private:
   class Callbacks;
 
   const Endpoint& next_server();
   Result<Void> fetch(Connection& connection);
+  Result<Gfid> ask_volume_id(Connection& connection);
+  Result<Void> check_volume_id(Connection& connection);
   Result<Void> tell_ports(Connection& connection);
   /// Where the brick listens, by the names that glusterd knows it by.
   std::vector<std::pair<std::string, std::uint16_t>> ports() const;
@@ -58,6 +67,8 @@ class VolfileSource {
   std::size_t servers_tried_ = 0;
   bool tries_once_ = false;
   std::string text_;
+  Gfid pinned_id_;
+  Gfid foreign_id_;  ///< Of the last other volume that has been logged.
   Error last_error_{Errno::notconn};
   bool has_text_ = false;
   bool is_refused_ = false;
@@ -71,9 +82,10 @@ class VolfileSource {
 };
 
 /// The graph that a volfile describes, with the command line's overrides applied.
+/// volume_id  unless it is null, only bricks of the volume with this id accept the graph's clients
 /// errors  inval, noent: see parse_volfile and select_root; an override whose exact name matches no
 ///         volume
 Result<GraphSpec> graph_spec(const std::string& volfile_text, const std::string& source_name,
-                             const Arguments& arguments);
+                             const Arguments& arguments, const Gfid& volume_id = {});
 
 }  // namespace ashlar

@@ -239,6 +239,7 @@ void Instance::reopen_after_fork() {
   if (!is_forked_) return;
   const std::set<glfs_fd*> open = session_->volume->files();
   const Trail working_directory = session_->volume->working_directory;
+  arguments_.volume_id = session_->volume->pinned_id();
   forget_session();
   Result<std::unique_ptr<Session>> own = begin_session();
   if (!own) return;

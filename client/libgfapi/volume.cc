@@ -53,7 +53,8 @@ Result<Void> Volume::bring_up() {
     return std::unexpected(text.error());
   }
   volfile_ = *std::move(text);
-  Result<GraphSpec> spec = graph_spec(volfile_, arguments_.volfile_id, arguments_);
+  Result<GraphSpec> spec =
+      graph_spec(volfile_, arguments_.volfile_id, arguments_, source_.pinned_id());
   if (!spec) return fail(Errno::inval, "gfapi", describe(spec.error()));
   TRY(graph_, make_graph(*spec));
   use_ = std::make_unique<front::GraphUse>();
@@ -164,7 +165,8 @@ void Volume::take_volfile(const std::string& text) {
 }
 
 Result<Void> Volume::use_volfile(const std::string& text) {
-  TRY(const GraphSpec spec, graph_spec(text, arguments_.volfile_id, arguments_));
+  TRY(const GraphSpec spec,
+      graph_spec(text, arguments_.volfile_id, arguments_, source_.pinned_id()));
   TRY(const bool is_in_place, graph_->reconfigure(spec));
   return is_in_place ? Void{} : switch_graph(spec);
 }

@@ -84,6 +84,8 @@ class Volume {
   const LkOwner& lock_owner() const { return lock_owner_; }
   /// errors  as glusterd answers. Suspends the first time.
   Result<Gfid> id();
+  /// See VolfileSource::pinned_id.
+  const Gfid& pinned_id() const { return source_.pinned_id(); }
 
   Trail working_directory;
   /// The program has taken a lease: from now on bricks hear for which of its owners each fop is. Before, all are

@@ -39,6 +39,8 @@ class FakeGlusterd {
   }
 
   std::string volfile = "volume v\n  type test/x\nend-volume\n";
+  Gfid volume_id = Gfid::reserved(7);
+  int ids_told = 0;
   int refuses_with = 0;  ///< An errno.
   msg::GetspecRequest asked;
   std::vector<msg::SignInRequest> signed_in;
@@ -49,6 +51,12 @@ class FakeGlusterd {
    public:
     explicit Handshake(FakeGlusterd& all) : Program(msg::programs::handshake, "h"), all_(all) {}
     void serve(IncomingCall& call) override {
+      if (call.procedure() == msg::get_volume_info) {
+        ++all_.ids_told;
+        msg::GetInfoReply reply;
+        reply.dict.dict.set_text(DictKey("volume_id"), all_.volume_id.text());
+        return call.reply_message(reply);
+      }
       XdrReader in(call.arguments());
       all_.asked = *xdr::read<msg::GetspecRequest>(in);
       const bool refuses = all_.refuses_with != 0;
@@ -131,6 +139,42 @@ TEST_F(VolfileSourceTest, NamesAFileThatCannotBeRead) {
       EXPECT_EQ(text.error().detail, std::string("cannot read volfile ") + path);
       source.stop();
     }
+  });
+}
+
+TEST_F(VolfileSourceTest, AClientIgnoresAnotherVolumeOfTheSameName) {
+  with([&] {
+    FakeGlusterd glusterd(lane);
+    const Arguments arguments = asking(glusterd.listen());
+    VolfileSource source(lane, arguments);
+    ASSERT_TRUE(source.first());
+    EXPECT_EQ(source.pinned_id(), glusterd.volume_id);
+    std::vector<std::string> taken;
+    source.watch([&](const std::string& text) { taken.push_back(text); });
+    glusterd.volume_id = Gfid::reserved(8);
+    glusterd.volfile = "of the other volume";
+    glusterd.tell_of_change();
+    wait_until([&] { return glusterd.ids_told == 2; });
+    glusterd.volume_id = source.pinned_id();
+    glusterd.volfile = "of its own";
+    glusterd.tell_of_change();
+    wait_until([&] { return !taken.empty(); });
+    EXPECT_EQ(taken, std::vector<std::string>{"of its own"});
+    source.stop();
+    glusterd.stop();
+  });
+}
+
+TEST_F(VolfileSourceTest, AGivenIdMustMatchFromTheStart) {
+  with([&] {
+    FakeGlusterd glusterd(lane);
+    Arguments arguments = asking(glusterd.listen());
+    arguments.volume_id = Gfid::reserved(8);
+    VolfileSource source(lane, arguments);
+    const Result<std::string> text = source.first();
+    EXPECT_TRUE(!text && text.error() == Errno::stale);
+    source.stop();
+    glusterd.stop();
   });
 }
 
