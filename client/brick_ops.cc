@@ -59,6 +59,11 @@ Result<Void> BrickOps::listen(const std::string& path) {
 }
 
 void BrickOps::serve(IncomingCall& call) {
+  // The socket's mode keeps other users out, unless it has been changed.
+  if (!call.connection().peer().is_privileged) {
+    return call.reply_message(msg::BrickOpReply{
+        .op_ret = -1, .op_errno = EPERM, .op_errstr = "only root may use the control socket"});
+  }
   XdrReader in(call.arguments());
   Result<msg::BrickOpRequest> request = xdr::read<msg::BrickOpRequest>(in);
   if (!request) return call.refuse(onc::AcceptStatus::garbage_arguments);

@@ -56,7 +56,7 @@ bool only_reads(const Operation& operation, const Request& request) {
 }  // namespace
 
 void CliServer::serve(Transport& transport, Newcomers::StayPtr stay) {
-  const bool is_remote = transport.peer().port != 0;
+  const bool is_remote = transport.peer().port != 0 || !transport.peer().is_privileged;
   Frames frames(transport);
   for (;;) {
     const Result<std::string> message = frames.receive(is_remote ? remote_bytes_max : SIZE_MAX);
@@ -93,7 +93,7 @@ Reply CliServer::answer(const Request& request, bool is_remote) {
   if (std::optional<Reply> answered = forward(services_, request)) {
     reply = *std::move(answered);
   } else {
-    reply = carry_out(*operation, request);
+    reply = is_read ? run(*operation, request, is_remote) : carry_out(*operation, request);
   }
   name_rebalancing_nodes(services_, request, reply);
   if (operation->is_recorded) history_.record(recorded_words(request), reply);
@@ -122,8 +122,8 @@ Reply CliServer::carry_out(const Operation& operation, const Request& request) {
   return run(operation, request);
 }
 
-Reply CliServer::run(const Operation& operation, const Request& request) {
-  Outcome<nlohmann::json> data = operation.handler(services_, Fields(request.args));
+Reply CliServer::run(const Operation& operation, const Request& request, bool is_remote) {
+  Outcome<nlohmann::json> data = operation.handler(services_, Fields(request.args, is_remote));
   Reply reply = data ? success(*std::move(data)) : refusal(std::move(data).error());
   if (reply.op_ret == 0) add_others(services_, request, reply);
   return reply;

@@ -15,8 +15,8 @@ class CliServer {
 
   /// Serves requests one after another until the connection ends. `stay` is given up after the first. Suspends.
   void serve(Transport& transport, Newcomers::StayPtr stay);
-  /// Carries one request out. `is_remote`: it came over TCP, where operations that change
-  /// something are refused. Suspends.
+  /// Carries one request out. `is_remote`: it came over TCP or from a user other than root, so
+  /// operations that change something are refused. Suspends.
   cli_protocol::Reply answer(const cli_protocol::Request& request, bool is_remote);
   /// Answers another node of the pool: whole operations that are this node's to carry out, this
   /// node's part of others, and errands. Suspends.
@@ -25,7 +25,8 @@ class CliServer {
  private:
   Outcome<Void> check_quorum(const cli_protocol::Request& request) const;
   cli_protocol::Reply carry_out(const Operation& operation, const cli_protocol::Request& request);
-  cli_protocol::Reply run(const Operation& operation, const cli_protocol::Request& request);
+  cli_protocol::Reply run(const Operation& operation, const cli_protocol::Request& request,
+                          bool is_remote = false);
 
   Services& services_;
   History& history_;

@@ -13,7 +13,11 @@ namespace ashlar::glusterd {
 class Fields {
  public:
   /// `object` outlives it.
-  explicit Fields(const nlohmann::json& object) : object_(object) {}
+  explicit Fields(const nlohmann::json& object, bool is_remote = false)
+      : object_(object), is_remote_(is_remote) {}
+
+  /// The request does not come from root on a node, so the answer must contain no secret.
+  bool is_remote() const { return is_remote_; }
 
   /// errors  of all: the field is missing or of another type, by name
   Outcome<std::string> text(const char* name) const;
@@ -28,6 +32,7 @@ class Fields {
  private:
   const nlohmann::json* find(const char* name) const;
   const nlohmann::json& object_;
+  const bool is_remote_;
 };
 
 }  // namespace ashlar::glusterd

@@ -1,7 +1,6 @@
 #include "glusterd/glusterd.h"
 
 #include <signal.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -15,6 +14,7 @@ namespace {
 TransportOptions transport_options(const Settings& settings) {
   TransportOptions options;
   options.family = settings.family;
+  options.identifies_tcp_peers = true;  // bricks and daemons connect over TCP
   return options;
 }
 
@@ -42,9 +42,8 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
       hooks_(settings.working_directory + "/hooks/1"),
       graph_check_(lane, settings),
       portmap_program_(
-          portmap_, node_,
-          [this](const std::string& path, std::uint16_t port) { note_port(path, port); }),
-      handshake_(settings, cluster_, node_),
+          portmap_, [this](const std::string& path, std::uint16_t port) { note_port(path, port); }),
+      handshake_(settings, cluster_),
       history_(settings.log_directory + "/cmd_history.log"),
       services_{.lane = lane,
                 .settings = settings,
@@ -133,10 +132,7 @@ Result<Void> Glusterd::listen() {
   TRY_VOID(listener_.listen(Endpoint::tcp(settings_.bind_address, settings_.listen_port)));
   // One that a killed glusterd left behind; the port above says that none is running.
   offload_brief([&] { ::unlink(settings_.socket_path.c_str()); });
-  const mode_t before = ::umask(0077);  // the operator's alone
-  Result<Void> listening = listener_.listen(Endpoint::unix_socket(settings_.socket_path));
-  ::umask(before);
-  TRY_VOID(listening);
+  TRY_VOID(listener_.listen(Endpoint::unix_socket(settings_.socket_path)));
   return monitor_.listen();
 }
 

@@ -36,7 +36,9 @@ Spec find_volfile(const Cluster& cluster, const std::string& key, bool is_truste
     for (const VolfilePlace& place : places) {
       Result<std::string> text =
           read_file(fmt::format("{}/{}/{}", directory, place.directory, place.file));
-      if (text) return *std::move(text);
+      if (!text) continue;
+      if (!is_trusted && !place.is_public) return std::unexpected(EACCES);
+      return *std::move(text);
     }
     return std::unexpected(ENOENT);
   });
@@ -66,11 +68,14 @@ void HandshakeProgram::getspec(IncomingCall& call) {
                            xdata.get_int("max-op-version").value_or(oldest_op_version)};
   Connection& connection = call.connection();
   const PeerAddress& peer = connection.peer();
-  const bool is_trusted =
-      peer.is_local || offload_brief([&] { return node_.is_own_address(peer.host); });
   // From now on: a change between the look and the answer must not be missed.
   watching_.insert(&connection);
-  Spec spec = find_volfile(cluster_, request->key, is_trusted, versions);
+  Spec spec = find_volfile(cluster_, request->key, peer.is_privileged, versions);
+  if (!spec && spec.error() == EACCES) {
+    Log("management")
+        .warning("{} may not have the volfile {}: it is not root on this node", peer.text,
+                 request->key);
+  }
   msg::GetspecReply reply;
   if (spec) {
     reply.op_ret = static_cast<std::int32_t>(spec->size());

@@ -5,7 +5,6 @@
 
 #include "glusterd/cluster.h"
 #include "glusterd/settings.h"
-#include "glusterd/this_node.h"
 #include "rpc/connection.h"
 
 namespace ashlar::glusterd {
@@ -14,19 +13,19 @@ namespace ashlar::glusterd {
 using Spec = std::expected<std::string, std::int32_t>;
 
 /// The text for a GETSPEC key. Suspends.
-/// is_trusted   the asker runs on this node
+/// is_trusted   the asker is root on this node, and may have the volume's credentials
 /// op_versions  of the asker, lowest and highest
+/// errors       ENOENT · ENOTSUP: the asker is too old · EACCES: the volfile is for trusted askers
 /// source       `spec/wire.md` §4.2
 Spec find_volfile(const Cluster& cluster, const std::string& key, bool is_trusted,
                   std::pair<std::int64_t, std::int64_t> op_versions);
 
 class HandshakeProgram final : public Program {
  public:
-  HandshakeProgram(const Settings& settings, const Cluster& cluster, const ThisNode& node)
+  HandshakeProgram(const Settings& settings, const Cluster& cluster)
       : Program(msg::programs::handshake, "GlusterFS Handshake"),
         settings_(settings),
-        cluster_(cluster),
-        node_(node) {}
+        cluster_(cluster) {}
 
   void serve(IncomingCall& call) override;
   void connection_ended(Connection& connection) override { watching_.erase(&connection); }
@@ -43,7 +42,6 @@ class HandshakeProgram final : public Program {
 
   const Settings& settings_;
   const Cluster& cluster_;
-  const ThisNode& node_;
   std::set<Connection*> watching_;
 };
 

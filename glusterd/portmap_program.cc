@@ -11,25 +11,29 @@ Result<M> arguments_of(IncomingCall& call) {
   return xdr::read<M>(in);
 }
 
+// Only root on this node may register ports. Any other user could send clients to a server of
+// their own, which would then receive the volume's credentials.
+void refuse_unprivileged(IncomingCall& call) {
+  Log("management")
+      .warning("{} may not change the port of a brick: it is not root on this node",
+               call.connection().peer().text);
+  call.reply_message(msg::SignReply{.op_ret = -1, .op_errno = EPERM});
+}
+
 }  // namespace
 
 void PortmapProgram::serve(IncomingCall& call) {
+  const bool is_privileged = call.connection().peer().is_privileged;
   switch (call.procedure()) {
     case msg::port_by_brick:
       return port_by_brick(call);
     case msg::sign_in:
-      return sign_in(call);
+      return is_privileged ? sign_in(call) : refuse_unprivileged(call);
     case msg::sign_out:
-      return sign_out(call);
+      return is_privileged ? sign_out(call) : refuse_unprivileged(call);
     default:
       return call.refuse(onc::AcceptStatus::procedure_unavailable);
   }
-}
-
-// Only processes of this node have a say in where its bricks listen.
-bool PortmapProgram::is_from_here(const IncomingCall& call) const {
-  const PeerAddress& peer = call.connection().peer();
-  return peer.is_local || offload_brief([&] { return node_.is_own_address(peer.host); });
 }
 
 void PortmapProgram::expect_new_bricks() {
@@ -54,7 +58,7 @@ void PortmapProgram::port_by_brick(IncomingCall& call) {
 void PortmapProgram::sign_in(IncomingCall& call) {
   const auto request = arguments_of<msg::SignInRequest>(call);
   if (!request) return call.refuse(onc::AcceptStatus::garbage_arguments);
-  if (!is_from_here(call) || request->port < 1 || request->port > UINT16_MAX)
+  if (request->port < 1 || request->port > UINT16_MAX)
     return call.reply_message(msg::SignReply{.op_ret = -1, .op_errno = EINVAL});
   const auto port = static_cast<std::uint16_t>(request->port);
   portmap_.sign_in(&call.connection(), request->brick, port, request->pid);
@@ -68,7 +72,7 @@ void PortmapProgram::sign_out(IncomingCall& call) {
   const auto request = arguments_of<msg::SignOutRequest>(call);
   if (!request) return call.refuse(onc::AcceptStatus::garbage_arguments);
   msg::SignReply reply;
-  if (!is_from_here(call) || !portmap_.sign_out(request->brick)) {
+  if (!portmap_.sign_out(request->brick)) {
     reply.op_ret = -1;
     reply.op_errno = EINVAL;
   }

@@ -5,7 +5,6 @@
 #include <set>
 
 #include "glusterd/portmap.h"
-#include "glusterd/this_node.h"
 #include "rpc/connection.h"
 
 namespace ashlar::glusterd {
@@ -16,10 +15,9 @@ class PortmapProgram final : public Program {
   /// A brick of this path listens on that port now. May suspend.
   using SignedIn = std::function<void(const std::string& brick, std::uint16_t port)>;
 
-  PortmapProgram(Portmap& portmap, const ThisNode& node, SignedIn signed_in)
+  PortmapProgram(Portmap& portmap, SignedIn signed_in)
       : Program(msg::programs::portmap, "Gluster Portmap"),
         portmap_(portmap),
-        node_(node),
         signed_in_(std::move(signed_in)) {}
 
   void serve(IncomingCall& call) override;
@@ -35,10 +33,8 @@ class PortmapProgram final : public Program {
   void port_by_brick(IncomingCall& call);
   void sign_in(IncomingCall& call);
   void sign_out(IncomingCall& call);
-  bool is_from_here(const IncomingCall& call) const;
 
   Portmap& portmap_;
-  const ThisNode& node_;
   const SignedIn signed_in_;
   std::set<std::string> ever_here_;
   Nanos expects_until_{0};

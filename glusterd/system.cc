@@ -1,4 +1,6 @@
 // system::, for tools and helpers.   source  `spec/cli.md` §23
+#include <fmt/format.h>
+
 #include "glusterd/operation.h"
 
 namespace ashlar::glusterd {
@@ -10,7 +12,12 @@ std::unexpected<Refusal> unknown() { return refuse(""); }
 
 Outcome<Json> getspec(Services& services, const Fields& fields) {
   TRY(const std::string key, fields.text("key"));
-  const Spec spec = find_volfile(services.cluster, key, true, {0, op_version_max});
+  const Spec spec = find_volfile(services.cluster, key, !fields.is_remote(), {0, op_version_max});
+  if (!spec && spec.error() == EACCES) {
+    return refuse(
+        fmt::format("The volfile {} contains credentials; ask for it as root on the server.", key),
+        EACCES);
+  }
   if (!spec) return unknown();
   return Json{{"spec", *spec}};
 }

@@ -38,14 +38,21 @@ std::string client_file(const Volume& volume, const VolfileId& id, bool is_trust
   return client_volfile_name(volume, has_secret, transport_of(volume, id));
 }
 
+// The file name decides, not the kind of key: the key of a brick can spell any file of the volume.
+VolfilePlace place_of_file(const Volume& volume, std::string file) {
+  const bool is_public = file == client_volfile_name(volume, false, VolumeTransport::tcp) ||
+                         file == client_volfile_name(volume, false, VolumeTransport::rdma);
+  return {.directory = directory_of(volume), .file = std::move(file), .is_public = is_public};
+}
+
 std::vector<VolfilePlace> places_of(const Volume& volume, const VolfileId& id, bool is_trusted) {
   const auto only = [&](std::string file) {
-    return std::vector<VolfilePlace>{{directory_of(volume), std::move(file)}};
+    return std::vector<VolfilePlace>{place_of_file(volume, std::move(file))};
   };
   switch (id.kind) {
     case VolfileKind::brick:
-      return {{directory_of(volume), fmt::format("{}.{}.vol", volume.name, id.brick)},
-              {directory_of(volume), client_file(volume, id, is_trusted)}};
+      return {place_of_file(volume, fmt::format("{}.{}.vol", volume.name, id.brick)),
+              place_of_file(volume, client_file(volume, id, is_trusted))};
     case VolfileKind::client:
       return only(client_file(volume, id, is_trusted));
     case VolfileKind::gfproxy_client:

@@ -241,13 +241,16 @@ Result<std::size_t> NearRings::receive(std::span<const iovec> into) {
       const std::vector<iovec> pieces = first_of(into, in_.bytes_left());
       const ssize_t got = ::readv(link_->fd(), pieces.data(), static_cast<int>(pieces.size()));
       if (got >= 0) {
+        has_read_socket_ = true;
         in_.skip(static_cast<std::size_t>(got));
         return static_cast<std::size_t>(got);
       }
       if (errno == EINTR) continue;
       if (errno != EAGAIN) return fail(last_errno(), "transport");
     } else {
-      is_over_ = is_over_ || (has_news && has_ended());
+      // An end that came together with the last bytes on the socket is not reported again.
+      const bool may_have_ended = std::exchange(has_read_socket_, false) || has_news;
+      is_over_ = is_over_ || (may_have_ended && has_ended());
       // What was sent before the end is in the ring.
       if (in_.has_more()) continue;
       if (is_over_) return 0;

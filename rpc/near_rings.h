@@ -127,10 +127,11 @@ class NearRings final : private Lookout {
   event* bell_;
   const Socket* link_ = nullptr;
   FdWatch* watch_ = nullptr;
-  bool is_receiving_ = false;  ///< Somebody waits for the next part.
-  bool is_over_ = false;       ///< The other one will send no more than is in the ring.
-  bool is_full_ = false;       ///< The ring out takes no more.
-  std::size_t on_socket_ = 0;  ///< Bytes that were announced, and have yet to go over it.
+  bool is_receiving_ = false;    ///< Somebody waits for the next part.
+  bool is_over_ = false;         ///< The other one will send no more than is in the ring.
+  bool has_read_socket_ = true;  ///< Since the last check for the end of the stream.
+  bool is_full_ = false;         ///< The ring out takes no more.
+  std::size_t on_socket_ = 0;    ///< Bytes that were announced, and have yet to go over it.
 };
 
 }  // namespace ashlar

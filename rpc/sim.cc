@@ -60,7 +60,6 @@ class SimTransport final : public Transport {
         in_(is_server ? link_->to_server : link_->to_client),
         out_(is_server ? link_->to_client : link_->to_server) {
     peer_ = {.host = "127.0.0.1", .port = port, .text = fmt::format("sim:{}", link_->name)};
-    peer_.is_local = true;
   }
   ~SimTransport() override { link_->shut(); }
 

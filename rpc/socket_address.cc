@@ -32,7 +32,6 @@ PeerAddress peer_address(const SocketAddress& address) {
   PeerAddress peer;
   if (address.storage.ss_family == AF_UNIX) {
     peer.text = "unix";
-    peer.is_local = true;
     return peer;
   }
   char host[INET6_ADDRSTRLEN] = {};
@@ -50,7 +49,6 @@ PeerAddress peer_address(const SocketAddress& address) {
   }
   peer.host = host;
   peer.text = fmt::format("{}:{}", peer.host, peer.port);
-  peer.is_local = address.is_loopback();
   return peer;
 }
 

@@ -22,23 +22,23 @@ SocketStream::SocketStream(RealLane& lane, Socket socket, PeerAddress peer, Side
 Result<std::size_t> SocketStream::receive(std::span<const iovec> into) {
   std::size_t asked = 0;
   for (const iovec& piece : into) asked += piece.iov_len;
+  // After a short read the socket has no more data, but it may hold the end of the stream or an
+  // error that came with the last bytes, and epoll does not report that again. One more read finds
+  // out. It comes after the messages just received have been handled, so that it delays none.
+  if (std::exchange(was_read_short_, false)) this_fiber::yield();
   for (;;) {
     if (rings_) return rings_->receive(into);
     Line& line = *line_;
-    if (line.may_have_data) {
-      const ssize_t got = ::readv(line.socket.fd(), into.data(), static_cast<int>(into.size()));
-      if (got >= 0) {
-        // Fewer bytes than asked for mean that the socket is empty: epoll tells when more come.
-        line.may_have_data = static_cast<std::size_t>(got) == asked;
-        return static_cast<std::size_t>(got);
-      }
-      const int problem = errno_now();
-      if (problem == EINTR) continue;
-      if (problem != EAGAIN) return fail(static_cast<Errno>(problem), "transport");
-      line.may_have_data = false;
+    line.watch.has_news();  // the read below sees all that has been reported so far
+    const ssize_t got = ::readv(line.socket.fd(), into.data(), static_cast<int>(into.size()));
+    if (got >= 0) {
+      was_read_short_ = static_cast<std::size_t>(got) < asked;
+      return static_cast<std::size_t>(got);
     }
+    const int problem = errno_now();
+    if (problem == EINTR) continue;
+    if (problem != EAGAIN) return fail(static_cast<Errno>(problem), "transport");
     if (line.watch.wait_readable() == Wake::canceled) return fail(Errno::canceled, "transport");
-    line.may_have_data = true;
   }
 }
 
@@ -99,7 +99,12 @@ Result<Void> SocketStream::fetch_near_link(const msg::NearLink& link) {
 }
 
 void SocketStream::use_near_link() {
-  near_of_peer_ = Socket();
+  // A link proves that the peer may look into this process, but only if the peer has really taken
+  // its end. It has then read the token from it.
+  if (const Socket offered = std::exchange(near_of_peer_, Socket()); offered.is_open()) {
+    char byte = 0;
+    if (::recv(offered.fd(), &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0) near_ = Socket();
+  }
   if (!near_.is_open()) return;
   first_ = std::exchange(line_, std::make_unique<Line>(lane_, std::move(near_)));
   first_->watch.wake_readers();

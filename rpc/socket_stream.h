@@ -37,7 +37,6 @@ class SocketStream final : public Transport {
         : socket(std::move(connected)), watch(lane, socket.fd()) {}
     Socket socket;
     FdWatch watch;
-    bool may_have_data = true;
   };
 
   RealLane& lane_;
@@ -47,6 +46,7 @@ class SocketStream final : public Transport {
   Socket near_;                  ///< This side's end of the near link, until it is used.
   Socket near_of_peer_;
   int near_process_ = 0;
+  bool was_read_short_ = false;
   std::unique_ptr<NearRings> rings_;         ///< In use, with line_.
   std::unique_ptr<NearRings> coming_rings_;  ///< Until they are used.
 };

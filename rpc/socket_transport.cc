@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include "core/real_lane.h"
+#include "rpc/peer_user.h"
 #include "rpc/socket_address.h"
 #include "rpc/socket_stream.h"
 
@@ -63,7 +65,12 @@ class SocketListener final : public Listener {
           ::accept4(socket_.fd(), address.get(), &address.size, SOCK_NONBLOCK | SOCK_CLOEXEC));
       if (taken.fd() >= 0) {
         tune(taken, address.storage.ss_family, options_);
-        return std::make_unique<SocketStream>(lane_, std::move(taken), peer_address(address),
+        PeerAddress peer = peer_address(address);
+        if (address.storage.ss_family == AF_UNIX || options_.identifies_tcp_peers) {
+          const std::optional<uid_t> user = peer_user(taken);
+          peer.is_privileged = user && (*user == 0 || *user == ::geteuid());
+        }
+        return std::make_unique<SocketStream>(lane_, std::move(taken), std::move(peer),
                                               SocketStream::Side::accepting);
       }
       const int problem = errno_now();
@@ -144,10 +151,14 @@ Result<Socket> bind_and_listen(const Endpoint& endpoint, const SocketAddress& ad
   const int family = address.storage.ss_family;
   Socket socket(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (socket.fd() < 0) return socket_failed(last_errno(), "make a socket for", endpoint);
-  if (family == AF_UNIX)
+  if (family == AF_UNIX) {
     ::unlink(endpoint.path.c_str());  // of an earlier process that did not end in order
-  else
+    // bind() gives the file this mode less the umask, so it is never more open than wanted.
+    if (::fchmod(socket.fd(), options.socket_mode) != 0)
+      return socket_failed(last_errno(), "set the mode of", endpoint);
+  } else {
     set_option(socket, SOL_SOCKET, SO_REUSEADDR, 1);
+  }
   if (family == AF_INET6) set_option(socket, IPPROTO_IPV6, IPV6_V6ONLY, 0);
   if (::bind(socket.fd(), address.get(), address.size) != 0)
     return socket_failed(last_errno(), "listen at", endpoint);

@@ -62,6 +62,10 @@ struct TransportOptions {
   enum class LocalPort : std::uint8_t { unprivileged, privileged, any };
   LocalPort local_port = LocalPort::unprivileged;
   Nanos connect_timeout = std::chrono::seconds(30);
+  /// The mode of a unix socket that is listened at; the umask can only restrict it.
+  std::uint32_t socket_mode = 0600;
+  /// A listener finds out PeerAddress::is_privileged for TCP connections too.
+  bool identifies_tcp_peers = false;
   /// Connections but those over unix sockets speak TLS with it; null: none does. With rdma it is refused.
   std::shared_ptr<TlsCredentials> tls = {};
 };
@@ -77,7 +81,9 @@ struct PeerAddress {
   std::string host;        ///< Numeric address; empty for unix sockets.
   std::uint16_t port = 0;  ///< 0 for unix sockets.
   std::string text;        ///< For logs: "10.0.0.1:49151".
-  bool is_local = false;   ///< A unix socket, or an address of this machine's loopback.
+  /// Of an accepted connection: according to the kernel, the peer is a process on this host that
+  /// runs as root or as the same user as this process.
+  bool is_privileged = false;
   /// With TLS: the common name in the certificate that the peer has shown to be its own.
   std::optional<std::string> certified_name = {};
 };

@@ -65,10 +65,7 @@ Result<Void> Monitor::listen() {
     ::unlink(path.c_str());  // of a glusterd that was killed
     return Void{};
   }));
-  const mode_t before = ::umask(0077);  // the operator's alone
-  const Result<Void> listening = server_.listen(Endpoint::unix_socket(path));
-  ::umask(before);
-  if (!listening) return listening;
+  TRY_VOID(server_.listen(Endpoint::unix_socket(path)));
   if (settings_.monitoring_port == 0) return Void{};
   return server_.listen(Endpoint::tcp(settings_.monitoring_address, settings_.monitoring_port));
 }

@@ -43,7 +43,7 @@ struct Parts {
         monitor(lane, settings, cluster, pool, bricks, self_heal, rebalances, quorum),
         hooks(settings.working_directory + "/hooks/1"),
         graph_check(lane, settings),
-        handshake(settings, cluster, node),
+        handshake(settings, cluster),
         history(settings.log_directory + "/cmd_history.log"),
         services{.lane = lane,
                  .settings = settings,

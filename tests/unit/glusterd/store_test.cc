@@ -4,6 +4,7 @@
 #include "glusterd/checksum.h"
 #include "glusterd/volfile_set.h"
 #include "glusterd/volume_text.h"
+#include "volfiles/volfile_names.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -386,6 +387,19 @@ TEST(VolfilePlaces, FollowTheKeyForms) {
   EXPECT_EQ(first("nosuch"), "");
   EXPECT_EQ(first("dist./../../etc/passwd"), "");
   EXPECT_EQ(first("client.dist"), "");
+}
+
+TEST(VolfilePlaces, OnlyFilesWithoutThePasswordArePublic) {
+  ClusterState state = two_volumes();
+  const Volume& volume = state.volumes.at("rep3").volume;
+  ASSERT_FALSE(volume.password.empty());
+  const VolfileSet files = make_volfiles(volume, state.node, "/var/lib/glusterd");
+  for (const std::string& key : std::vector<std::string>{
+           "rep3", "rep3.tcp", "rep3.tcp-fuse", "rep3.gfproxyd", "shd/rep3", "gfproxyd/rep3",
+           "gfproxy-client/rep3", brick_volfile_id(volume, volume.bricks.front())}) {
+    for (const VolfilePlace& place : volfile_places(state.volumes, key, false))
+      EXPECT_NE(place.is_public, files.at(place.file).contains(volume.password)) << key;
+  }
 }
 
 }  // namespace

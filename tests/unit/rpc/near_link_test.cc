@@ -62,5 +62,17 @@ TEST(NearLink, LeavesOtherSocketsAlone) {
             Errno::badf);
 }
 
+/// Only a peer that can take a descriptor out of the server may make it look into processes.
+TEST(NearLink, IsNotUsedOnThePeersWordAlone) {
+  with_server([](Connection& connection, RpcServer& server) {
+    ASSERT_TRUE(
+        connection.ask<msg::NearLink>(msg::programs::near, msg::near_offer, msg::Empty{}, never));
+    ASSERT_TRUE(
+        connection.ask<msg::Empty>(msg::programs::near, msg::near_use, msg::Empty{}, never));
+    server.for_each([](Connection& other) { EXPECT_FALSE(other.transport().has_near_link()); });
+    EXPECT_TRUE(answers(connection, 8));
+  });
+}
+
 }  // namespace
 }  // namespace ashlar

@@ -95,6 +95,9 @@ std::optional<Result<DictReply>> Locks::clear(const Call& call, Inode* inode,
   if (!inode || !ClearCommand::is_one(name)) return {};
   Result<ClearCommand> command = ClearCommand::parse(name);
   if (!command) return raise(command.error().code, command.error().detail);
+  // An interrupt cancels only requests of the caller's own client.
+  if (!command->is_interrupt && call.uid != 0)
+    return raise(Errno::perm, "only root may clear locks");
   if (InodeLocks* locks = find_locks(*inode)) {
     if (command->kind == ClearCommand::Kind::inode)
       clear_in_domains<RangeExtent>(*locks, *command);

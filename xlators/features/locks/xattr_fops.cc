@@ -26,6 +26,9 @@ Result<Fgetxattr::Reply> Locks::fop(Call& call, Fgetxattr& op) {
 Result<Setxattr::Reply> Locks::fop(Call& call, Setxattr& op) {
   Inode* inode = op.loc.inode.get();
   if (op.dict.contains(enforce_key)) return mark(call, op, inode, true);
+  const bool is_migration =
+      op.dict.contains(begin_migration_key) || op.dict.contains(end_migration_key);
+  if (is_migration && call.uid != 0) return raise(Errno::perm, "only root may migrate locks");
   if (inode && op.dict.contains(begin_migration_key)) return begin_migration(call, *inode);
   if (inode && op.dict.contains(end_migration_key))
     return end_migration(*inode, op.dict.contains(migrated_key));

@@ -10,6 +10,7 @@ namespace {
 
 constexpr std::uint32_t proc_release = 41, proc_releasedir = 42, proc_compound = 49;
 constexpr std::uint32_t procedures_max = 57;
+constexpr std::string_view clear_locks_prefix = "glusterfs.clrlk";
 /// From this version on, clients always name the owner of a lock (`spec/wire.md` §8.7).
 constexpr std::int64_t op_version_with_owners = 70000;
 
@@ -109,6 +110,11 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   if constexpr (is_lock_fop<F>) {
     if (session.op_version >= op_version_with_owners && call.lk_owner.is_null())
       return fail(Errno::inval, "server");
+  }
+  if constexpr (AnyOf<F, Getxattr, Fgetxattr>) {
+    // Any client can claim to be root, but only root on a node has the volume's credentials.
+    if (!session.is_trusted && op.name_.starts_with(clear_locks_prefix))
+      return fail(Errno::perm, "server", "only root on a node of the pool may clear locks");
   }
   add_victim(server, op);
   server.map_identity(session, call);

@@ -18,6 +18,7 @@ TransportOptions transport_options(const Options& options) {
   out.user_timeout_s = static_cast<int>(options.user_timeout.count);
   out.window_bytes = static_cast<int>(std::min<std::uint64_t>(options.window.bytes, 1 << 30));
   out.listen_backlog = options.listen_backlog;
+  out.socket_mode = 0666;  // as with TCP, the auth options decide which clients are admitted
   return out;
 }
 

@@ -141,5 +141,18 @@ TEST_F(ClearTest, InterruptsWhatTheCallersClientWaitsFor) {
   });
 }
 
+TEST_F(ClearTest, OnlyRootClearsLocksButAnyUserInterrupts) {
+  with_brick([&] {
+    Call user = call_of(bob);
+    user.uid = 1000;
+    ASSERT_TRUE(lk(call_of(alice), fd, Flock::write, {0, 5}, LockCmd::setlk));
+    const auto cleared =
+        send(user, Getxattr{.loc = Loc::of(file), .name_ = "glusterfs.clrlk.tposix.kall"});
+    EXPECT_EQ(code(cleared), Errno::perm);
+    EXPECT_EQ(code(lk(user, fd, Flock::write, {0, 5}, LockCmd::setlk)), Errno::again);
+    EXPECT_EQ(interrupt(user, "0,0-5"), "No locks cleared.");
+  });
+}
+
 }  // namespace
 }  // namespace ashlar

@@ -1,0 +1,65 @@
+"""A small program with libgfapi that a test drives line by line, as any user and with any volfile key."""
+
+import subprocess
+
+PROGRAM = """
+import ctypes, errno, os, sys
+from ctypes import c_size_t, c_void_p
+lib = ctypes.CDLL("libgfapi.so.0", use_errno=True)
+lib.glfs_new.restype = c_void_p
+def outcome(status):
+    return "ok" if status >= 0 else errno.errorcode[ctypes.get_errno()]
+fs = c_void_p(lib.glfs_new(sys.argv[2].encode()))
+lib.glfs_set_volfile_server(fs, b"tcp", sys.argv[1].encode(), 24007)
+lib.glfs_set_logging(fs, b"/dev/null", 0)
+print(outcome(lib.glfs_init(fs)), flush=True)
+for line in sys.stdin:
+    verb, *words = line.encode().split()
+    buffer = ctypes.create_string_buffer(1 << 16)
+    if verb == b"mkdir":
+        answer = outcome(lib.glfs_mkdir(fs, words[0], 0o755))
+    elif verb == b"mkdir-in-child":
+        child = os.fork()
+        if child == 0:
+            os._exit(lib.glfs_mkdir(fs, words[0], 0o755) != 0)
+        answer = "failed" if os.waitpid(child, 0)[1] else "ok"
+    elif verb == b"getxattr":
+        answer = outcome(lib.glfs_getxattr(fs, *words, buffer, c_size_t(len(buffer))))
+    elif verb == b"setxattr":
+        answer = outcome(lib.glfs_setxattr(fs, *words, c_size_t(len(words[2])), 0))
+    elif verb == b"has-password":
+        lib.glfs_get_volfile(fs, buffer, c_size_t(len(buffer)))
+        assert b"protocol/client" in buffer.value
+        answer = "yes" if b"option password" in buffer.value else "no"
+    print(answer, flush=True)
+os._exit(0)
+"""
+
+
+def as_uid(uid):
+    """The words before a command that make it run as that user."""
+    return ["setpriv", "--reuid", str(uid), "--regid", str(uid), "--clear-groups"]
+
+
+class GfapiClient:
+    """Runs on `node`. `status` is "ok", or the name of the errno of glfs_init."""
+
+    def __init__(self, node, server, key, uid=0):
+        words = [*as_uid(uid), "/usr/bin/python3", "-c", PROGRAM, server.address, key]
+        self._process = node.start(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.status = self._answer()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self._process.communicate(timeout=60)
+
+    def ask(self, *words):
+        print(*words, file=self._process.stdin, flush=True)
+        return self._answer()
+
+    def _answer(self):
+        line = self._process.stdout.readline()
+        assert line, "the program with libgfapi has ended"
+        return line.strip()
