@@ -197,6 +197,20 @@ class Options(MountHelper):
         self.refuse(1, "Invalid option blue", "s:v", self.mount_point, "-o", "blue")
         self.refuse(1, "option -x is not known", "-x", "s:v", self.mount_point)
 
+    def test_unknown_ones_are_skipped_in_a_sloppy_mount(self):
+        done = self.run_helper("s:v", self.mount_point, "-s", "-o", "colour=red,acl")
+        self.assertEqual(done.returncode, 0)
+        self.assertIn("colour is not known", done.stderr)
+        self.assertIn("--acl", self.called())
+
+    def test_the_last_of_ro_and_rw_counts(self):
+        self.assertEqual(self.options("ro,rw"), [])
+        self.assertEqual(self.options("rw,ro"), ["--read-only"])
+        self.assertIn("--read-only", self.mount("s:/snaps/snap/v", "rw"))
+
+    def test_a_remount_needs_a_mounted_volume(self):
+        self.refuse(32, "no volume is mounted on", "s:v", self.mount_point, "-o", "remount,ro")
+
     def test_several_o_words_add_up(self):
         done = self.run_helper("s:v", self.mount_point, "-o", "acl", "-oselinux", "-r", "-n")
         self.assertEqual(done.returncode, 0)
