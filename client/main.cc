@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <netdb.h>
+#include <signal.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -77,6 +78,7 @@ int run(int argc, char** argv) {
     std::fputs(arguments->answer.c_str(), stdout);
     return 0;
   }
+  ::signal(SIGUSR2, SIG_IGN);  // monitoring scripts for GlusterFS send it to ask for metrics
   listen_where_the_name_leads(*arguments);
   Daemon daemon;
   Result<Void> ready = prepare(*arguments);

@@ -17,7 +17,9 @@ ServiceNames names_of_brick(const BrickNames& brick) {
           .pid_file = brick.pid_file,
           .socket = brick.socket,
           .log_file = brick.log_file,
-          .identity = {{"--brick-name", brick.path}, {"--volfile-id", brick.volfile_id}}};
+          .identity = {{"--brick-name", brick.path}, {"--volfile-id", brick.volfile_id}},
+          // It syncs its file system first. The command line waits two minutes for an answer.
+          .stop_wait = std::chrono::seconds(90)};
 }
 
 }  // namespace

@@ -1,4 +1,5 @@
 // glusterd: the management daemon.
+#include <signal.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -56,6 +57,9 @@ int run(const std::vector<std::string>& arguments) {
   }
   const Settings& settings = parsed->settings;
   ::umask(022);
+  // Scripts for GlusterFS send these to all of its processes, to ask for statedumps and metrics.
+  ::signal(SIGUSR1, SIG_IGN);
+  ::signal(SIGUSR2, SIG_IGN);
   Daemon daemon;
   Result<Void> started = open_log(settings);
   if (started) started = daemon.start(settings.stays_in_foreground);

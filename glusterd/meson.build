@@ -65,3 +65,8 @@ install_data(
 configure_file(input: 'glusterd.service.in', output: 'glusterd.service',
   configuration: {'SBIN_DIR': get_option('prefix') / get_option('sbindir')},
   install_dir: get_option('prefix') / 'lib' / 'systemd' / 'system')
+libexec_dir = get_option('prefix') / get_option('libexecdir') / 'ashlar'
+configure_file(input: 'glusterfsd.service.in', output: 'glusterfsd.service',
+  configuration: {'LIBEXEC_DIR': libexec_dir},
+  install_dir: get_option('prefix') / 'lib' / 'systemd' / 'system')
+install_data('stop-bricks', install_dir: libexec_dir, install_mode: 'rwxr-xr-x')

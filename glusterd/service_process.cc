@@ -133,7 +133,8 @@ void ServiceProcess::stop() {
   disconnect();
   if (pid && !wait_gone(*pid, terminate_wait)) {
     ::kill(*pid, SIGTERM);
-    if (!wait_gone(*pid, end_wait)) {
+    ::kill(*pid, SIGCONT);  // a suspended process could not handle it
+    if (!wait_gone(*pid, service_.stop_wait)) {
       log_.error("{} does not end; killing process {}", service_.label, *pid);
       ::kill(*pid, SIGKILL);
       wait_gone(*pid, end_wait);

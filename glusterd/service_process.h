@@ -27,6 +27,8 @@ struct ServiceNames {
   std::string log_file;
   /// Options and their values that no other process has on its command line.
   std::vector<std::pair<std::string, std::string>> identity;
+  /// How long the process may take to stop before it is killed.
+  Nanos stop_wait = std::chrono::seconds(5);
 };
 
 /// The unix socket between glusterd and the process with that pid file.
