@@ -28,7 +28,13 @@ class Gate final : public EveryFopXlator<Gate> {
     if (before) {
       if (const Errno code = before(F::name); code != Errno::ok) return raise(code);
     }
+    if constexpr (AnyOf<F, Read, Rchecksum, Write>)
+      if (const Errno code = on_bytes ? on_bytes(F::name, op.offset, size_of(op)) : Errno::ok;
+          code != Errno::ok)
+        return raise(code);
     Result<typename F::Reply> reply = next(call, op);
+    if constexpr (std::same_as<F, Read>)
+      if (reply && on_read) on_read(op, *reply);
     if (after) {
       if (const Errno code = after(F::name); code != Errno::ok) return raise(code);
     }
@@ -39,6 +45,15 @@ class Gate final : public EveryFopXlator<Gate> {
   std::vector<std::string> seen;
   /// May suspend. ok: the fop goes on; else it fails with this.
   std::function<Errno(std::string_view)> before, after;
+  /// As `before`, for reads, checksums and writes: the fop, its offset and its size.
+  std::function<Errno(std::string_view, std::uint64_t, std::uint64_t)> on_bytes;
+  /// May change the reply of a read.
+  std::function<void(const Read&, Read::Reply&)> on_read;
+
+ private:
+  static std::uint64_t size_of(const Read& op) { return op.size; }
+  static std::uint64_t size_of(const Rchecksum& op) { return op.len; }
+  static std::uint64_t size_of(const Write& op) { return op.data.size(); }
 };
 
 /// The bricks of one replica or disperse group (protocol/server, index, locks, posix on real directories), on
@@ -90,6 +105,8 @@ class SimGroup {
     spec.push_back({"/brick",
                     "features/index",
                     {{"index-base", path + "/.glusterfs/indices"},
+                     {"mount-id", "boot-" + std::to_string(one.boots)},
+                     {"record-clean-stop", "off"},
                      {"xattrop-dirty-watchlist", "trusted.afr.dirty"},
                      {"xattrop-pending-watchlist", "trusted.afr.vol-"}},
                     {"locks"}});
@@ -110,6 +127,11 @@ class SimGroup {
     network.cut(host(brick));
     std::unique_ptr<Graph> graph = std::move(bricks_[brick]->graph);
     if (graph) graph->stop();
+  }
+  /// As stop(), but the brick starts unverified. The test removes what the brick is to lose.
+  void cut_power(std::size_t brick) {
+    stop(brick);
+    ++bricks_[brick]->boots;
   }
   void stop_all() {
     for (std::size_t brick = 0; brick < size(); ++brick) stop(brick);
@@ -155,6 +177,7 @@ class SimGroup {
   struct Brick {
     TemporaryBrick directory;
     std::unique_ptr<Graph> graph;
+    std::size_t boots = 0;
   };
 
   SimLane& lane_;
