@@ -230,10 +230,8 @@ Result<typename F::Reply> Distribute::on_file(Call& call, F& op) {
         if (kept != Kept::done && attempt < attempts_max) {
           const bool may_be_back = kept == Kept::moved && landings.empty();  // no append twice
           TRY(const bool has_moved, is_elsewhere(call, inode, child, may_be_back));
-          if (has_moved) {
-            done_before = *std::move(reply);
-            continue;
-          }
+          if (has_moved) done_before = *reply;
+          if (has_moved) continue;
         }
       }
     }
