@@ -2,6 +2,7 @@
 #include "client/libgfapi/attributes.h"
 
 #include <sys/sysmacros.h>
+#include <unistd.h>
 
 #include "client/libgfapi/instance.h"
 #include "xlators/mount/front/posix_forms.h"
@@ -120,6 +121,9 @@ Result<Iatt> attributes_of(Request& request, const FdPtr& fd) {
 Result<Void> apply(Request& request, const Iatt& object, const Change& change) {
   const Loc loc = Loc::of(request.inode(object.gfid, object.type()));
   if (change.valid & setattr_valid::size) {
+    // Translators that split files truncate the parts through descriptors, which bricks do not check.
+    Access may_write{.loc = loc, .mask = W_OK};
+    if (object.is_regular()) TRY_VOID(request.send(may_write));
     Truncate cut{.loc = loc, .offset = change.to.size};
     TRY_VOID(request.send(cut));
   }

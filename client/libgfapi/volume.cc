@@ -5,6 +5,7 @@
 
 #include "client/libgfapi/open_file.h"
 #include "client/places.h"
+#include "rpc/caller_flags.h"
 #include "xlators/mount/front/handover.h"
 
 namespace ashlar::gfapi {
@@ -237,7 +238,7 @@ void Volume::adopt(const std::vector<glfs_fd*>& files) {
     // The reference belongs to a graph that is the parent's: it is forgotten, not given back.
     new (&file->fd) FdPtr();
     const InodePtr inode = graph_->inodes().intern(gfid, type);
-    Call call{.pid = client_pid_};
+    Call call = caller_flags::for_housekeeping({.pid = client_pid_});
     Result<FdPtr> fd = front::open_by_gfid(*graph_, call, inode, file->flags, file->is_dir);
     if (!fd) {
       log_.error("{}, open before the fork, cannot be opened again: {}", gfid.text(),

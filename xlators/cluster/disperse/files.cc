@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "rpc/caller_flags.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
@@ -46,7 +47,7 @@ Result<Open::Reply> Disperse::fop(Call& call, Open& op) {
   if ((op.flags & O_ACCMODE) == O_WRONLY && call.uid != 0) {
     Access may_write{.loc = op.loc, .mask = W_OK};
     TRY_VOID(ask_one(call, may_write));
-    opener.uid = 0;
+    opener = caller_flags::for_housekeeping(call);
   }
   TRY(Open::Reply reply, open(opener, request, op.flags, request.flags));
   if (op.flags & O_TRUNC) TRY_VOID(resize(call, reply.fd, 0));

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <functional>
 
+#include "rpc/caller_flags.h"
 #include "rpc/rename_keys.h"
 #include "rpc/victim_keys.h"
 #include "xlators/cluster/disperse/disperse.h"
@@ -129,7 +130,7 @@ Answers<F> Disperse::send(ChildSet targets, Call& call, F& op) {
     if ((targets != group_.all() || !is_calm()) && returning(op) && (op.mode & 07777) == S_ISVTX)
       // A brick would give the name to what heal has set aside of the file, whose data is on another subvolume by now.
       return group_.ask_all<F>(targets, [&](std::size_t child) -> Result<typename F::Reply> {
-        Call own;
+        Call own = caller_flags::for_housekeeping();
         TRY_VOID(AnonymousInodes(group_).drop(own, child, *returning(op)));
         return group_.wind(child, call, op);
       });

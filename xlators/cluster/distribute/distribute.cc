@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "core/leaf_offset.h"
+#include "rpc/caller_flags.h"
 #include "xlators/cluster/distribute/rebalance.h"
 
 namespace ashlar::distribute {
@@ -24,12 +25,7 @@ std::vector<std::string> split(std::string_view list) {
 
 }  // namespace
 
-Call Distribute::as_root(const Call& call) {
-  Call own = call;
-  own.uid = own.gid = 0;
-  own.groups.clear();
-  return own;
-}
+Call Distribute::as_root(const Call& call) { return caller_flags::for_housekeeping(call); }
 
 void Distribute::later(const Call& caller, std::vector<Child> needed,
                        std::function<Result<Void>(Call&)> work) {

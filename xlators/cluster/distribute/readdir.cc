@@ -13,6 +13,7 @@
 #include <algorithm>
 
 #include "core/leaf_offset.h"
+#include "rpc/caller_flags.h"
 #include "xlators/cluster/distribute/directory_fops.h"
 
 namespace ashlar::distribute {
@@ -233,7 +234,7 @@ Result<bool> Distribute::is_listed_linkto(const InodePtr& directory, Child child
                                           const DirEntry& entry) {
   if (!entry.dict.contains(xattrs_.linkto)) return false;
   if (entry.stat.is_valid()) return looks_like_linkto(entry.stat);
-  Call own;
+  Call own = caller_flags::for_housekeeping();
   Lookup look{.loc = Loc::of(directory, entry.name), .xdata = with_own_keys({})};
   const Result<Lookup::Reply> found = at(child, own, look);
   if (!found && may_pass(found.error().code)) return std::unexpected(found.error());
@@ -244,7 +245,7 @@ Result<bool> Distribute::is_listed_linkto(const InodePtr& directory, Child child
 Result<bool> Distribute::is_left_link(const InodePtr& directory, Child child,
                                       const DirEntry& entry) {
   if (left_links_.empty() || !left_links_.contains({directory->gfid(), entry.name})) return false;
-  Call own;
+  Call own = caller_flags::for_housekeeping();
   TRY(const Place place, find(own, Loc::of(directory, entry.name), {}));
   return place.is_dir() ? entry.d_type != DT_DIR : place.cached != child;
 }

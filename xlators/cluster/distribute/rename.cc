@@ -22,6 +22,7 @@
 // perhaps, too. Nothing is lost. When DH is lost at the moment, the client mends so itself.
 #include <algorithm>
 
+#include "rpc/rename_check_keys.h"
 #include "rpc/rename_keys.h"
 #include "xlators/cluster/distribute/distribute.h"
 
@@ -44,6 +45,7 @@ struct Distribute::Move {
     Rename request{.from = old_name, .to = new_name, .xdata = op.xdata};
     request.from.inode = inode;
     request.to.inode = victim_inode;
+    if (replaces_elsewhere()) request.xdata.set_uint(rename_check_keys::replaced_uid, to.stat.uid);
     return request;
   }
   Child victim() const { return *to.cached; }  ///< DC.
@@ -192,7 +194,7 @@ Result<Rename::Reply> Distribute::carry_out(Call& call, const Move& move) {
   Rename data = move.data();
   Result<Rename::Reply> reply = at(move.source, call, data);
   if (!reply && reply.error() == Errno::acces && move.replaces_elsewhere()) {
-    // In a sticky directory the brick goes by the owner of the linkto file: a mover's, or the file's former one.
+    // In a sticky directory a GlusterFS brick goes by the owner of the linkto file: a mover's, or the file's former one.
     TRY_VOID(give_linkto(call, move.source, move.to.stat));
     data = move.data();
     reply = at(move.source, call, data);
@@ -244,8 +246,10 @@ Result<Rename::Reply> Distribute::carry_over(Call& call, const Move& move) {
     }
     return reply;
   }
-  Link second{.from = Loc::of(move.inode), .to = move.new_name, .xdata = move.op.xdata};
+  Link second{.from = Loc::of(move.inode), .to = move.new_name, .xdata = data.xdata};
   second.to.inode = move.inode;
+  // The other steps are housekeeping, so the brick checks the whole rename with this one.
+  second.xdata.set_gfid(rename_check_keys::old_parent, move.old_name.pargfid());
   second.xdata.set_text(keys::internal_fop, "yes");
   second.xdata.set_text(words::force_replace, "yes");
   Result<Link::Reply> linked = at(move.source, call, second);

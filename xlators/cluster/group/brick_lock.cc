@@ -1,5 +1,6 @@
 #include "xlators/cluster/group/brick_lock.h"
 
+#include "rpc/caller_flags.h"
 #include "rpc/joined_keys.h"
 
 namespace ashlar::cluster {
@@ -89,7 +90,7 @@ BrickLock BrickLock::make(ChildGroup& group, InodePtr inode, Extent extent, cons
                  .fd = {},
                  .extent = std::move(extent),
                  .domain = group.domain(),
-                 .call = {}};
+                 .call = caller_flags::for_housekeeping()};
   lock.call.pid = caller.pid;
   lock.call.lk_owner = new_owner(group.lane());
   return lock;

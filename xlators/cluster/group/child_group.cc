@@ -4,6 +4,7 @@
 #include <fcntl.h>
 
 #include "core/keys.h"
+#include "rpc/caller_flags.h"
 
 namespace ashlar::cluster {
 namespace {
@@ -70,7 +71,7 @@ Result<FdPtr> ChildGroup::child_fd(std::size_t child, const FdPtr& fd) {
   if (!open) return raise(Errno::badf, "the fd was not opened through this graph");
   if (open->fds[child]) return open->fds[child];
   const FdPtr keep = fd;
-  Call own;
+  Call own = caller_flags::for_housekeeping();
   const Loc loc = Loc::of(fd->inode());
   if (fd->inode()->is_dir()) {
     Opendir op{.loc = loc};

@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "core/reply_attributes.h"
+#include "rpc/caller_flags.h"
 #include "rpc/setattr_keys.h"
 #include "xlators/cluster/group/places.h"
 
@@ -120,12 +121,7 @@ void Stripe::dump(StateDump& out) const {
   out.value("coalesce", options_.coalesces ? 1 : 0);
 }
 
-Call Stripe::as_root(const Call& call) {
-  Call own = call;
-  own.uid = own.gid = 0;
-  own.groups.clear();
-  return own;
-}
+Call Stripe::as_root(const Call& call) { return caller_flags::for_housekeeping(call); }
 
 // --- What is known of a file --------------------------------------------------------------------
 

@@ -1,10 +1,12 @@
 // features/access-control: who may do what, by owner, mode and POSIX access control lists.
 //
 // Place     brick graph, below locks; one child. Storage runs everything as root.
-// Promise   callers with pid >= 0 that are neither root nor super-uid get EACCES or EPERM where the
-//           kernel would give it to them for a local file system. New objects inherit the default
-//           list of their directory, whoever makes them. What is known of an inode is asked of the
-//           child once and follows every change that passes here.
+// Promise   a caller gets EACCES or EPERM where the kernel would return it on a local file system
+//           (rules.h). Root, super-uid, internal callers and a client's housekeeping are exempt, and
+//           checks that the client's kernel has made for a privileged process are not repeated
+//           (rpc/caller_flags.h). New objects inherit the default ACL of their directory. The
+//           permissions of an inode are read from the child once and follow every change that
+//           passes here.
 // Leaves    reads and writes to those who opened the file, as the kernel does; the NFS server's
 //           question which rights it has (it gets "all" or EACCES).
 // Cost      root: nothing, but for new objects in a directory not seen before 1 lookup
@@ -15,7 +17,9 @@
 #include <memory>
 
 #include "core/xlator.h"
-#include "permissions.h"
+#include "rpc/caller_flags.h"
+#include "rpc/rename_check_keys.h"
+#include "rules.h"
 
 namespace ashlar {
 namespace {
@@ -23,36 +27,37 @@ namespace {
 using acl::Permissions;
 using PermissionsPtr = std::shared_ptr<const Permissions>;
 
-/// fmode_t's "opened to be executed", which travels in the flags of open.
-constexpr std::int32_t open_to_execute = 0x20;
-/// Virtual names of the lists in text form.
-constexpr std::string_view acl_text_prefixes[] = {"glusterfs.posix.acl",
-                                                  "glusterfs.posix.default_acl"};
 constexpr KeyName mode_key{"mode"};
+constexpr std::uint32_t change_names = acl::write | acl::execute;
 
-bool names_acl(std::string_view name) {
-  return name == keys::acl_access.text || name == keys::acl_default.text ||
-         std::ranges::any_of(acl_text_prefixes,
-                             [&](std::string_view prefix) { return name.starts_with(prefix); });
-}
-bool names_acl(const Dict& dict) {
-  return std::ranges::any_of(
-      dict, [](const Dict::Entry& entry) { return names_acl(entry.first.text()); });
-}
-
-/// Whether set-user-id and set-group-id bits, and nothing else, go.
-bool drops_set_id(const Permissions& before, const Iatt& after) {
-  constexpr std::uint32_t set_id = S_ISUID | S_ISGID, all = 07777;
-  const std::uint32_t changed = (before.mode ^ after.mode) & all;
-  return (changed & ~set_id) == 0 && (changed & after.mode) == 0;
+template <class F>
+InodePtr inode_of(const F& op) {
+  if constexpr (FdFop<F>)
+    return op.fd ? op.fd->inode() : InodePtr();
+  else
+    return op.loc.inode;
 }
 
-std::uint32_t rights_to_open(std::int32_t flags) {
-  std::uint32_t rights = 0;
-  const std::int32_t access = flags & O_ACCMODE;
-  if (access != O_WRONLY) rights |= (flags & open_to_execute) ? acl::execute : acl::read;
-  if (access != O_RDONLY || (flags & (O_TRUNC | O_APPEND)) != 0) rights |= acl::write;
-  return rights;
+template <class F>
+acl::Handle handle_of(const F& op) {
+  if constexpr (FdFop<F>)
+    if (op.fd)
+      return (op.fd->flags() & O_ACCMODE) == O_RDONLY ? acl::Handle::read_only
+                                                      : acl::Handle::writable;
+  return acl::Handle::none;
+}
+
+/// The extended attributes that a request sets or removes. A removal without a name lists them in its xdata.
+template <class F>
+std::vector<std::string_view> changed_xattrs(const F& op) {
+  std::vector<std::string_view> names;
+  const Dict* listed = &op.xdata;
+  if constexpr (AnyOf<F, Setxattr, Fsetxattr>)
+    listed = &op.dict;
+  else if (!op.name_.empty())
+    return {op.name_};
+  for (const auto& [key, value] : *listed) names.push_back(key.text());
+  return names;
 }
 
 std::optional<Acl> acl_in(const Dict& xdata, KeyName key) {
@@ -78,76 +83,62 @@ class AccessControl final : public Xlator {
   // By name
 
   Result<Lookup::Reply> fop(Call& call, Lookup& op) override;
-  Result<Create::Reply> fop(Call& call, Create& op) override { return make(call, op, S_IFREG); }
-  Result<Mknod::Reply> fop(Call& call, Mknod& op) override { return make(call, op, S_IFREG); }
-  Result<Mkdir::Reply> fop(Call& call, Mkdir& op) override { return make(call, op, S_IFDIR); }
+  Result<Create::Reply> fop(Call& call, Create& op) override;
+  Result<Mknod::Reply> fop(Call& call, Mknod& op) override;
+  Result<Mkdir::Reply> fop(Call& call, Mkdir& op) override {
+    return next_if(prepare_new(call, op), call, op);
+  }
   Result<Symlink::Reply> fop(Call& call, Symlink& op) override {
-    return next_if(check(call, op.loc.parent, acl::write | acl::execute), call, op);
+    return next_if(check_rights(call, op.loc.parent, change_names), call, op);
   }
   Result<Put::Reply> fop(Call& call, Put& op) override {
-    return next_if(check(call, op.loc.parent, acl::write | acl::execute), call, op);
+    TRY_VOID(prepare_new(call, op));
+    if ((op.flag & O_EXCL) == 0) TRY_VOID(check_existing(call, op.loc, O_RDWR, op.xdata));
+    return next(call, op);
   }
-  Result<Link::Reply> fop(Call& call, Link& op) override {
-    TRY_VOID(check(call, op.from.inode, acl::write));
-    return next_if(check(call, op.to.parent, acl::write | acl::execute), call, op);
-  }
+  Result<Link::Reply> fop(Call& call, Link& op) override;
   Result<Unlink::Reply> fop(Call& call, Unlink& op) override {
     return next_if(check_removal(call, op.loc), call, op);
   }
   Result<Rmdir::Reply> fop(Call& call, Rmdir& op) override {
     return next_if(check_removal(call, op.loc), call, op);
   }
-  Result<Rename::Reply> fop(Call& call, Rename& op) override {
-    TRY_VOID(check_removal(call, op.from));
-    return next_if(check_removal(call, op.to), call, op);
-  }
+  Result<Rename::Reply> fop(Call& call, Rename& op) override;
 
   // By inode or fd
 
   Result<Access::Reply> fop(Call& call, Access& op) override;
   Result<Open::Reply> fop(Call& call, Open& op) override {
-    return next_if(check(call, op.loc.inode, rights_to_open(op.flags)), call, op);
+    return next_if(check_open(call, op.loc.inode, op.flags), call, op);
   }
   Result<Opendir::Reply> fop(Call& call, Opendir& op) override {
-    return next_if(check(call, op.loc.inode, acl::read), call, op);
+    return next_if(check_rights(call, op.loc.inode, acl::read), call, op);
   }
-  Result<Readdir::Reply> fop(Call& call, Readdir& op) override {
-    return next_if(check(call, inode_of(op.fd), acl::read), call, op);
-  }
-  Result<Readdirp::Reply> fop(Call& call, Readdirp& op) override {
-    return next_if(check(call, inode_of(op.fd), acl::read), call, op);
-  }
+  Result<Readdir::Reply> fop(Call& call, Readdir& op) override { return list(call, op); }
+  Result<Readdirp::Reply> fop(Call& call, Readdirp& op) override { return list(call, op); }
   Result<Truncate::Reply> fop(Call& call, Truncate& op) override {
-    return next_if(check(call, op.loc.inode, acl::write), call, op);
+    return next_if(check_rights(call, op.loc.inode, acl::write), call, op);
   }
-  Result<Stat::Reply> fop(Call& call, Stat& op) override { return look(call, op, op.loc.inode); }
-  Result<Fstat::Reply> fop(Call& call, Fstat& op) override {
-    return look(call, op, inode_of(op.fd));
-  }
-  Result<Setattr::Reply> fop(Call& call, Setattr& op) override {
-    return set_attributes(call, op, op.loc.inode);
-  }
+  Result<Stat::Reply> fop(Call& call, Stat& op) override { return look(call, op); }
+  Result<Fstat::Reply> fop(Call& call, Fstat& op) override { return look(call, op); }
+  Result<Setattr::Reply> fop(Call& call, Setattr& op) override { return set_attributes(call, op); }
   Result<Fsetattr::Reply> fop(Call& call, Fsetattr& op) override {
-    return set_attributes(call, op, inode_of(op.fd));
+    return set_attributes(call, op);
   }
 
   // Extended attributes
 
-  Result<Getxattr::Reply> fop(Call& call, Getxattr& op) override {
-    if (names_acl(op.name_)) return next(call, op);  // whoever reaches a file may see its lists
-    return next_if(check(call, op.loc.inode, acl::read), call, op);
-  }
-  Result<Setxattr::Reply> fop(Call& call, Setxattr& op) override {
-    return change_xattrs(call, op, op.loc.inode, names_acl(op.dict));
-  }
+  Result<Getxattr::Reply> fop(Call& call, Getxattr& op) override { return get_xattrs(call, op); }
+  Result<Fgetxattr::Reply> fop(Call& call, Fgetxattr& op) override { return get_xattrs(call, op); }
+  Result<Setxattr::Reply> fop(Call& call, Setxattr& op) override { return change_xattrs(call, op); }
   Result<Fsetxattr::Reply> fop(Call& call, Fsetxattr& op) override {
-    return change_xattrs(call, op, inode_of(op.fd), names_acl(op.dict));
+    return change_xattrs(call, op);
   }
   Result<Removexattr::Reply> fop(Call& call, Removexattr& op) override {
-    return change_xattrs(call, op, op.loc.inode, names_acl(op.name_));
+    return change_xattrs(call, op);
   }
   Result<Fremovexattr::Reply> fop(Call& call, Fremovexattr& op) override {
-    return change_xattrs(call, op, inode_of(op.fd), names_acl(op.name_));
+    return change_xattrs(call, op);
   }
 
   Result<Void> reconfigure(const OptionMap& map) override {
@@ -161,9 +152,9 @@ class AccessControl final : public Xlator {
   };
 
   bool is_exempt(const Call& call) const {
-    return call.is_internal() || call.uid == 0 || call.uid == options_.super_uid;
+    return call.is_internal() || call.uid == 0 || call.uid == options_.super_uid ||
+           caller_flags::has(call, caller_flags::housekeeping);
   }
-  static InodePtr inode_of(const FdPtr& fd) { return fd ? fd->inode() : InodePtr(); }
   template <class F>
   Result<typename F::Reply> next_if(const Result<Void>& allowed, Call& call, F& op) {
     if (!allowed) return std::unexpected(allowed.error());
@@ -182,22 +173,32 @@ class AccessControl final : public Xlator {
 
   // What callers may do
 
-  /// errors  acces · whatever the child gives when asked. May suspend.
-  Result<Void> check(const Call& call, const InodePtr& inode, std::uint32_t rights);
-  Result<Void> check_removal(Call& call, const Loc& loc);
-  /// May also make the request what a kernel would make of it: `stat` and `valid`.
-  Result<Void> check_attributes(const Call& call, Inode& inode, Iatt& stat, std::uint32_t& valid);
+  /// Applies `rule`, a function from Permissions to Errno, unless the caller is exempt.
+  /// errors  that of the rule · whatever the child gives when asked. May suspend.
+  template <class Rule>
+  Result<Void> check(const Call& call, const InodePtr& inode, Rule rule);
+  Result<Void> check_rights(const Call& call, const InodePtr& inode, std::uint32_t rights);
+  Result<Void> check_open(const Call& call, const InodePtr& inode, std::int32_t flags);
+  /// Checks the open of the file, if there is one, that a creation without O_EXCL finds.
+  Result<Void> check_existing(Call& call, const Loc& loc, std::int32_t flags, const Dict& xdata);
+  /// owner  of the object that loses the name; looked up when needed and not given
+  Result<Void> check_removal(Call& call, const Loc& loc, std::optional<std::int64_t> owner = {});
+  Result<Void> check_link_for_rename(Call& call, const Link& op, const Gfid& old_parent);
+  /// Checks the creation of an object, and gives it the mode and ACLs that the kernel would.
   template <class F>
-  Result<typename F::Reply> set_attributes(Call& call, F& op, const InodePtr& inode);
+  Result<Void> prepare_new(const Call& call, F& op);
+  Result<Void> clear_setgid_after_acl(Call& call, const InodePtr& inode, Dict& reply);
+
   template <class F>
-  Result<typename F::Reply> change_xattrs(Call& call, F& op, const InodePtr& inode,
-                                          bool concerns_acl);
+  Result<typename F::Reply> list(Call& call, F& op);
   template <class F>
-  Result<typename F::Reply> look(Call& call, F& op, const InodePtr& inode);
+  Result<typename F::Reply> look(Call& call, F& op);
   template <class F>
-  Result<typename F::Reply> make(Call& call, F& op, std::uint32_t type);
+  Result<typename F::Reply> set_attributes(Call& call, F& op);
   template <class F>
-  Result<Void> inherit(F& op, std::uint32_t type);
+  Result<typename F::Reply> get_xattrs(Call& call, F& op);
+  template <class F>
+  Result<typename F::Reply> change_xattrs(Call& call, F& op);
 
   Options options_;
   std::uint64_t changes_ = 0;  ///< Counts what may have made a lookup's answer old.
@@ -214,6 +215,7 @@ Result<PermissionsPtr> AccessControl::permissions(Inode& inode) {
   Lookup ask{.loc = Loc::of(InodePtr(&inode))};
   ask.xdata.set_int(keys::acl_access, 0);
   ask.xdata.set_int(keys::acl_default, 0);
+  ask.xdata.set_int(keys::unlinked_lookup, 1);
   const std::uint64_t changes = changes_;
   TRY(const Lookup::Reply reply, next(call, ask));
   return learn(inode, reply, changes);
@@ -240,28 +242,109 @@ void AccessControl::forget(Inode& inode) {
   inode.slots().drop(index());
 }
 
-Result<Void> AccessControl::check(const Call& call, const InodePtr& inode, std::uint32_t rights) {
+template <class Rule>
+Result<Void> AccessControl::check(const Call& call, const InodePtr& inode, Rule rule) {
   if (is_exempt(call) || !inode) return Void{};  // without an inode the child has the say
   TRY(const PermissionsPtr found, permissions(*inode));
-  if (!found->permits(call, rights)) return raise(Errno::acces);
+  if (const Errno refusal = rule(*found); refusal != Errno::ok) return raise(refusal);
   return Void{};
 }
 
-/// In a sticky directory only the owner of the directory or of the object may take names away.
-Result<Void> AccessControl::check_removal(Call& call, const Loc& loc) {
+Result<Void> AccessControl::check_rights(const Call& call, const InodePtr& inode,
+                                         std::uint32_t rights) {
+  return check(call, inode,
+               [&](const Permissions& object) { return acl::check_rights(call, object, rights); });
+}
+
+Result<Void> AccessControl::check_open(const Call& call, const InodePtr& inode,
+                                       std::int32_t flags) {
+  return check(call, inode,
+               [&](const Permissions& file) { return acl::check_open(call, file, flags); });
+}
+
+Result<Void> AccessControl::check_existing(Call& call, const Loc& loc, std::int32_t flags,
+                                           const Dict& xdata) {
+  if (is_exempt(call)) return Void{};
+  Lookup ask{.loc = Loc::of(loc.parent, loc.name)};
+  const Result<Lookup::Reply> found = next(call, ask);
+  if (!found && found.error() == Errno::noent) return Void{};
+  if (!found) return std::unexpected(found.error());
+  // A request that is sent again finds the file that it created, whose mode does not matter.
+  if (found->stat.gfid == xdata.get_gfid(keys::gfid_req)) return Void{};
+  // A linkto file says nothing about permissions. Distribute follows it and opens the real file.
+  if (found->stat.mode == (S_IFREG | S_ISVTX)) return raise(Errno::exist);
+  return check_open(call, inodes().intern(found->stat), flags);
+}
+
+Result<Void> AccessControl::check_removal(Call& call, const Loc& loc,
+                                          std::optional<std::int64_t> owner) {
   if (is_exempt(call) || !loc.parent) return Void{};
+  TRY_VOID(check_rights(call, loc.parent, change_names));
   TRY(const PermissionsPtr parent, permissions(*loc.parent));
-  if (!parent->permits(call, acl::write | acl::execute)) return raise(Errno::acces);
-  if ((parent->mode & S_ISVTX) == 0 || parent->uid == call.uid) return Void{};
-  Lookup ask{.loc = loc};
-  const Result<Lookup::Reply> victim = next(call, ask);
-  // What is wrong with the name the removal itself will tell.
-  if (victim && victim->stat.uid != call.uid) return raise(Errno::acces);
+  if (!acl::removes_only_own(call, *parent)) return Void{};
+  if (!owner) {
+    Lookup ask{.loc = Loc::of(loc.parent, loc.name)};
+    const Result<Lookup::Reply> victim = next(call, ask);
+    if (!victim && victim.error() == Errno::noent) return Void{};
+    if (!victim) return std::unexpected(victim.error());
+    owner = victim->stat.uid;
+  }
+  if (*owner != call.uid) return raise(Errno::perm);
   return Void{};
+}
+
+Result<Void> AccessControl::check_link_for_rename(Call& call, const Link& op,
+                                                  const Gfid& old_parent) {
+  if (is_exempt(call) || !op.from.inode) return Void{};
+  TRY(const PermissionsPtr file, permissions(*op.from.inode));
+  TRY_VOID(check_removal(call, Loc{.parent = inodes().intern(old_parent)}, file->uid));
+  return check_removal(call, op.to,
+                       op.xdata.get_int(rename_check_keys::replaced_uid).value_or(call.uid));
+}
+
+Result<Link::Reply> AccessControl::fop(Call& call, Link& op) {
+  if (const auto old_parent = op.xdata.get_gfid(rename_check_keys::old_parent);
+      old_parent && !old_parent->is_null())
+    return next_if(check_link_for_rename(call, op, *old_parent), call, op);
+  // GlusterFS's clients mark the link with which they begin a rename as internal.
+  if (!op.xdata.contains(keys::internal_fop))
+    TRY_VOID(check(call, op.from.inode,
+                   [&](const Permissions& file) { return acl::check_link_source(call, file); }));
+  return next_if(check_rights(call, op.to.parent, change_names), call, op);
+}
+
+Result<Rename::Reply> AccessControl::fop(Call& call, Rename& op) {
+  TRY_VOID(check_removal(call, op.from));
+  TRY_VOID(check_removal(call, op.to, op.xdata.get_int(rename_check_keys::replaced_uid)));
+  if (is_exempt(call) || op.from.parent == op.to.parent) return next(call, op);
+  // A directory that gets another parent must be writable, because its ".." entry changes.
+  Lookup ask{.loc = Loc::of(op.from.parent, op.from.name)};
+  TRY(const Lookup::Reply moved, next(call, ask));
+  if (moved.stat.is_dir()) TRY_VOID(check_rights(call, inodes().intern(moved.stat), acl::write));
+  return next(call, op);
+}
+
+/// Tries an exclusive creation first, so that a new file costs no lookup.
+Result<Create::Reply> AccessControl::fop(Call& call, Create& op) {
+  TRY_VOID(prepare_new(call, op));
+  const std::int32_t flags = op.flags;
+  if (is_exempt(call) || flags == 0 || (flags & O_EXCL) != 0) return next(call, op);
+  op.flags |= O_EXCL;
+  Result<Create::Reply> created = next(call, op);
+  op.flags = flags;
+  if (created || created.error() != Errno::exist) return created;
+  return next_if(check_existing(call, op.loc, flags, op.xdata), call, op);
+}
+
+Result<Mknod::Reply> AccessControl::fop(Call& call, Mknod& op) {
+  TRY_VOID(prepare_new(call, op));
+  const Errno refusal = is_exempt(call) ? Errno::ok : acl::check_mknod(call, op.mode, op.dev);
+  if (refusal != Errno::ok) return raise(refusal);
+  return next(call, op);
 }
 
 Result<Lookup::Reply> AccessControl::fop(Call& call, Lookup& op) {
-  if (op.loc.is_named()) TRY_VOID(check(call, op.loc.parent, acl::execute));
+  if (op.loc.is_named()) TRY_VOID(check_rights(call, op.loc.parent, acl::execute));
   if (is_exempt(call)) {
     TRY(Lookup::Reply reply, next(call, op));
     if (const InodePtr inode = inodes().find(reply.stat.gfid)) note(*inode, reply.stat);
@@ -284,20 +367,32 @@ Result<Lookup::Reply> AccessControl::fop(Call& call, Lookup& op) {
 Result<Access::Reply> AccessControl::fop(Call& call, Access& op) {
   constexpr std::uint32_t all = acl::read | acl::write | acl::execute;
   if (is_exempt(call)) return next(call, op);
-  TRY_VOID(check(call, op.loc.inode, op.mask & all));
+  TRY_VOID(check_rights(call, op.loc.inode, op.mask & all));
   return Access::Reply{};
 }
 
+/// An open directory stays readable whatever becomes of its mode. An anonymous fd was never opened.
 template <class F>
-Result<typename F::Reply> AccessControl::look(Call& call, F& op, const InodePtr& inode) {
+Result<typename F::Reply> AccessControl::list(Call& call, F& op) {
+  if (op.fd && op.fd->is_anonymous()) TRY_VOID(check_rights(call, op.fd->inode(), acl::read));
+  return next(call, op);
+}
+
+template <class F>
+Result<typename F::Reply> AccessControl::look(Call& call, F& op) {
+  const InodePtr inode = inode_of(op);
   TRY(typename F::Reply reply, next(call, op));
   if (inode) note(*inode, reply.stat);
   return reply;
 }
 
 template <class F>
-Result<typename F::Reply> AccessControl::set_attributes(Call& call, F& op, const InodePtr& inode) {
-  if (!is_exempt(call) && inode) TRY_VOID(check_attributes(call, *inode, op.stbuf, op.valid));
+Result<typename F::Reply> AccessControl::set_attributes(Call& call, F& op) {
+  const InodePtr inode = inode_of(op);
+  TRY_VOID(check(call, inode, [&](const Permissions& object) {
+    const FileTime now = call.time == FileTime{} ? lane().wall_time() : call.time;
+    return acl::check_setattr(call, object, now, op.stbuf, op.valid);
+  }));
   TRY(typename F::Reply reply, next(call, op));
   if (!inode) return reply;
   const PermissionsPtr before = known(*inode);
@@ -310,61 +405,64 @@ Result<typename F::Reply> AccessControl::set_attributes(Call& call, F& op, const
   return reply;
 }
 
-Result<Void> AccessControl::check_attributes(const Call& call, Inode& inode, Iatt& stat,
-                                             std::uint32_t& valid) {
-  using namespace setattr_valid;  // NOLINT(google-build-using-namespace): constants of core/fops.h
-  TRY(const PermissionsPtr found, permissions(inode));
-  const bool is_owner = call.uid == found->uid;
-  if (valid & mode) {
-    // A kernel takes these bits away for whoever writes. GlusterFS's bricks refuse that, and with
-    // it the write.
-    const bool is_for_a_write = found->permits(call, acl::write) && drops_set_id(*found, stat);
-    if (!is_owner && !is_for_a_write) return raise(Errno::perm);
-    if (!acl::is_in_group(call, found->gid)) stat.mode &= ~std::uint32_t{S_ISGID};
-  }
-  if ((valid & (atime | mtime | atime_now | mtime_now)) != 0 && !is_owner &&
-      !found->permits(call, acl::write))
-    return raise(Errno::acces);
-  if ((valid & uid) != 0 && stat.uid != found->uid) return raise(Errno::perm);
-  if ((valid & gid) != 0 &&
-      (!is_owner || (stat.gid != found->gid && !acl::is_in_group(call, stat.gid))))
-    return raise(Errno::perm);
-  // Storage changes owners as root, who may keep the bit on a file that its group cannot run.
-  constexpr std::uint32_t runs_as_group = S_ISGID | S_IXGRP;
-  if ((valid & (uid | gid)) != 0 && (valid & mode) == 0 && !S_ISDIR(found->mode) &&
-      (found->mode & runs_as_group) == S_ISGID && !acl::is_in_group(call, found->gid)) {
-    valid |= mode;
-    stat.mode = found->mode & 07777 & ~std::uint32_t{S_ISUID | S_ISGID};
-  }
-  return Void{};
-}
-
 template <class F>
-Result<typename F::Reply> AccessControl::change_xattrs(Call& call, F& op, const InodePtr& inode,
-                                                       bool concerns_acl) {
-  if (!concerns_acl) {
-    TRY_VOID(check(call, inode, acl::write));
-  } else if (!is_exempt(call) && inode) {
-    TRY(const PermissionsPtr found, permissions(*inode));
-    if (call.uid != found->uid) return raise(Errno::perm);
+Result<typename F::Reply> AccessControl::get_xattrs(Call& call, F& op) {
+  const InodePtr inode = inode_of(op);
+  if (is_exempt(call) || !inode) return next(call, op);
+  TRY(const PermissionsPtr object, permissions(*inode));
+  if (!op.name_.empty()) {
+    const Errno refusal =
+        acl::check_xattr(call, *object, op.name_, acl::XattrUse::get, handle_of(op));
+    if (refusal != Errno::ok) return raise(refusal);
+    return next(call, op);
   }
-  Result<typename F::Reply> reply = next(call, op);
-  // Some virtual names set lists too; to ask again is cheap.
-  if (inode) forget(*inode);
+  TRY(typename F::Reply reply, next(call, op));
+  acl::filter_xattrs(call, *object, reply.dict);
   return reply;
 }
 
 template <class F>
-Result<typename F::Reply> AccessControl::make(Call& call, F& op, std::uint32_t type) {
-  TRY_VOID(check(call, op.loc.parent, acl::write | acl::execute));
-  TRY_VOID(inherit(op, type));
-  return next(call, op);
+Result<typename F::Reply> AccessControl::change_xattrs(Call& call, F& op) {
+  constexpr acl::XattrUse use =
+      AnyOf<F, Setxattr, Fsetxattr> ? acl::XattrUse::set : acl::XattrUse::remove;
+  const InodePtr inode = inode_of(op);
+  bool sets_acl = false;
+  TRY_VOID(check(call, inode, [&](const Permissions& object) {
+    for (const std::string_view name : changed_xattrs(op)) {
+      const Errno refusal = acl::check_xattr(call, object, name, use, handle_of(op));
+      if (refusal != Errno::ok) return refusal;
+      sets_acl = sets_acl || (use == acl::XattrUse::set && acl::is_access_acl(name));
+    }
+    return Errno::ok;
+  }));
+  Result<typename F::Reply> reply = next(call, op);
+  // Some virtual names set lists too; to ask again is cheap.
+  if (inode) forget(*inode);
+  if (reply && sets_acl) TRY_VOID(clear_setgid_after_acl(call, inode, reply->xdata));
+  return reply;
+}
+
+/// Storage sets an ACL as root, which keeps set-group-ID. Suspends.
+Result<Void> AccessControl::clear_setgid_after_acl(Call& call, const InodePtr& inode, Dict& reply) {
+  TRY(const PermissionsPtr object, permissions(*inode));
+  if (!acl::acl_clears_setgid(call, *object)) return Void{};
+  Setattr clear{.loc = Loc::of(inode),
+                .stbuf = {.mode = object->mode & 07777 & ~std::uint32_t{S_ISGID}},
+                .valid = setattr_valid::mode};
+  const Result<Setattr::Reply> cleared = next(call, clear);
+  forget(*inode);
+  if (!cleared) return std::unexpected(cleared.error());
+  for (const KeyName key : {keys::poststat, keys::iatt_in_xattr})
+    if (reply.contains(key)) reply.set_iatt(key, cleared->poststat);
+  return Void{};
 }
 
 /// The directory's default list takes the place of the caller's umask. Suspends when the directory
 /// is not known.
 template <class F>
-Result<Void> AccessControl::inherit(F& op, std::uint32_t type) {
+Result<Void> AccessControl::prepare_new(const Call& call, F& op) {
+  constexpr bool is_directory = std::same_as<F, Mkdir>;
+  TRY_VOID(check_rights(call, op.loc.parent, change_names));
   // GlusterFS's clients tell the mode before their umask beside the one after it.
   if (const auto umask = op.xdata.get_int(keys::umask)) {
     op.umask = static_cast<std::uint32_t>(*umask) & 0777;
@@ -375,12 +473,13 @@ Result<Void> AccessControl::inherit(F& op, std::uint32_t type) {
   }
   if (!op.loc.parent) return Void{};
   TRY(const PermissionsPtr parent, permissions(*op.loc.parent));
+  if (!is_exempt(call)) op.mode = acl::mode_of_new(call, *parent, op.mode, is_directory);
   if (!parent->default_acl) return Void{};
   const Acl::Inherited inherited = parent->default_acl->inherit(op.mode);
   op.mode = inherited.mode;
   op.umask = 0;
   op.xdata.set_bytes(keys::acl_access, inherited.access.xattr());
-  if (type == S_IFDIR) op.xdata.set_bytes(keys::acl_default, parent->default_acl->xattr());
+  if (is_directory) op.xdata.set_bytes(keys::acl_default, parent->default_acl->xattr());
   return Void{};
 }
 

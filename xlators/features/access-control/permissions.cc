@@ -8,10 +8,15 @@ bool is_in_group(const Call& call, std::uint32_t gid) {
   return call.gid == gid || std::ranges::find(call.groups, gid) != call.groups.end();
 }
 
+/// The kernel ignores an ACL whose mask is empty, so named users then have the rights of others.
+bool Permissions::has_extended_acl() const {
+  return access && access->has_mask() && (mode & S_IRWXG) != 0;
+}
+
 bool Permissions::permits(const Call& call, std::uint32_t rights) const {
   const auto allows = [rights](std::uint32_t perm) { return (perm & rights) == rights; };
   if (call.uid == uid) return allows(mode >> 6);
-  if (access && access->has_mask()) {
+  if (has_extended_acl()) {
     for (const Acl::Entry& entry : access->entries())
       if (entry.tag == Acl::user && entry.id == call.uid) return allows(entry.perm & (mode >> 3));
     return permits_group(call, rights);

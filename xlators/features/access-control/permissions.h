@@ -30,6 +30,8 @@ struct Permissions {
   bool is_as_in(const Iatt& stat) const {
     return uid == stat.uid && gid == stat.gid && mode == stat.mode;
   }
+  /// True when the access ACL says more than the mode does.
+  bool has_extended_acl() const;
   /// True when the caller has all of these rights.
   bool permits(const Call& call, std::uint32_t rights) const;
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <mutex>
 
+#include "rpc/caller_flags.h"
 #include "xlators/features/shard/shard.h"
 
 namespace ashlar::shard {
@@ -40,7 +41,7 @@ void Shard::store_times(const InodePtr& inode, const FileStatePtr& state) {
   std::lock_guard turn(state->timing);
   const std::optional<FileTime> time = state->written_at;
   if (!time || state->is_time_stored) return;
-  Call call{.time_flags = time_flags::ctime, .time = *time};
+  Call call = caller_flags::for_housekeeping({.time_flags = time_flags::ctime, .time = *time});
   Fsetattr op{.fd = Fd::anonymous(inode, O_RDWR), .valid = setattr_valid::mtime};
   op.stbuf.mtime = *time;
   if (const auto done = next(call, op); !done && !is_absent(done.error().code))

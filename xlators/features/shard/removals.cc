@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "rpc/caller_flags.h"
 #include "rpc/lookup_keys.h"
 
 namespace ashlar::shard {
@@ -223,7 +224,7 @@ void Removals::work() {
 /// Files whose shards must go. cost  1 round trip when there never were any, else 3
 Result<std::vector<Gfid>> Removals::list() {
   std::vector<Gfid> files;
-  Call call;
+  Call call = caller_flags::for_housekeeping();
   // By its name, which heals it on bricks that lack it.
   Lookup look{.loc = Loc::of(store_.directory(), marks_name)};
   const Result<Lookup::Reply> found = owner_.next(call, look);
@@ -257,7 +258,7 @@ Result<bool> Removals::remove_shards_of(const Gfid& file) {
 }
 
 Result<bool> Removals::remove_locked(const Gfid& file) {
-  Call call;
+  Call call = caller_flags::for_housekeeping();
   const Loc loc = Loc::of(marks(), file.text());
   TRY(const std::optional<Seen> mark, look(call, loc));
   if (!mark) return true;
@@ -283,7 +284,7 @@ Result<bool> Removals::remove_locked(const Gfid& file) {
 /// use would lose its shards, so it is asked twice. cost  2 round trips
 Result<std::optional<Iatt>> Removals::base_of(const Gfid& file) {
   for (int attempt = 0; attempt < 2; ++attempt) {
-    Call call;
+    Call call = caller_flags::for_housekeeping();
     Lookup op{.loc = Loc::of(owner_.inodes().intern(file))};
     op.xdata.set_int(keys::unlinked_lookup, 1);
     const Result<Lookup::Reply> found = owner_.next(call, op);

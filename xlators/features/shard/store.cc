@@ -4,16 +4,12 @@
 
 #include <algorithm>
 
+#include "rpc/caller_flags.h"
 #include "rpc/lookup_keys.h"
 
 namespace ashlar::shard {
 
-Call as_root(const Call& call) {
-  Call own = call;
-  own.uid = own.gid = 0;
-  own.groups.clear();
-  return own;
-}
+Call as_root(const Call& call) { return caller_flags::for_housekeeping(call); }
 
 void Store::set_limit(std::size_t shards_max) {
   limit_ = shards_max;

@@ -7,6 +7,7 @@
 //           the feature) get them after a lookup; when that fails the lookup succeeds all the same.
 // source    `spec/wire.md` §1.6.1, `spec/brick.md` §6.2, §6.4
 #include "core/xlator.h"
+#include "rpc/caller_flags.h"
 
 namespace ashlar {
 namespace {
@@ -64,15 +65,16 @@ class Utime final : public EveryFopXlator<Utime> {
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
     call.time = lane().wall_time();
+    call.time_flags &= caller_flags::all;
     if constexpr (SetsAttributes<F>) {
-      call.time_flags = times_changed_by_setattr(op.valid);
+      call.time_flags |= times_changed_by_setattr(op.valid);
       // The caller's "now" was read earlier than ours; both must be the same in the reply.
       if (op.valid & setattr_valid::mtime_now)
         call.time = op.stbuf.mtime;
       else if (op.valid & setattr_valid::atime_now)
         call.time = op.stbuf.atime;
     } else {
-      call.time_flags = times_changed<F>(options_.noatime);
+      call.time_flags |= times_changed<F>(options_.noatime);
     }
     return next(call, op);
   }

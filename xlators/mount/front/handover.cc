@@ -4,6 +4,8 @@
 
 #include <limits>
 
+#include "rpc/caller_flags.h"
+
 namespace ashlar::front {
 namespace {
 
@@ -55,7 +57,7 @@ Result<FdPtr> open_by_gfid(Graph& graph, Call& call, const InodePtr& inode, std:
 
 Result<FdPtr> Handover::file(const FdPtr& old, bool is_dir) {
   const InodePtr inode = next_.inodes().intern(old->gfid(), old->inode()->type());
-  Call call{.pid = old->pid()};
+  Call call = caller_flags::for_housekeeping({.pid = old->pid()});
   if (!is_dir && (old->flags() & O_ACCMODE) != O_RDONLY) {
     Fsync sync{.fd = old};
     sync.xdata.set_int(DictKey(last_fsync), 1);

@@ -1,4 +1,6 @@
 // Operations on attributes: getattr, setattr, readlink, access, statfs.
+#include <unistd.h>
+
 #include "xlators/mount/front/posix_forms.h"
 #include "xlators/mount/fuse/request.h"
 
@@ -38,6 +40,12 @@ Result<Void> getattr(Request& request, fuse_ino_t id, fuse_file_info* info) {
 }
 
 Result<Iatt> truncate(Request& request, fuse_ino_t id, std::uint64_t size, fuse_file_info* info) {
+  if (!info) {
+    // Translators that split files truncate the parts through descriptors, which bricks do not check.
+    TRY(InodePtr inode, request.inode(id));
+    Access may_write{.loc = Loc::of(std::move(inode)), .mask = W_OK};
+    TRY_VOID(request.send(may_write));
+  }
   TRY_VOID(request.drop_setid(id));
   Result<PrePostReply> reply = fail(Errno::badf);
   if (info) {

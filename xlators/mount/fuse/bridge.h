@@ -12,8 +12,8 @@
 #include "core/graph.h"
 #include "core/real_lane.h"
 #include "xlators/mount/front/graph_use.h"
+#include "xlators/mount/fuse/credentials.h"
 #include "xlators/mount/fuse/fuse_api.h"
-#include "xlators/mount/fuse/group_cache.h"
 #include "xlators/mount/fuse/invalidator.h"
 #include "xlators/mount/fuse/listing.h"
 #include "xlators/mount/fuse/mount_options.h"
@@ -106,7 +106,7 @@ class Bridge {
   const Log log_{"fuse"};
   NodeTable nodes_;
   RecentParents parents_;
-  GroupCache groups_;
+  CredentialCache credentials_;
   Invalidator invalidator_;
   /// The request that fuse_session_process_buf is called with; for the operation's first steps.
   const IoBuf* current_request_ = nullptr;

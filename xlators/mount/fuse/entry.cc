@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "rpc/lookup_keys.h"
+#include "rpc/rename_check_keys.h"
 #include "xlators/mount/fuse/request.h"
 
 namespace ashlar::fuse {
@@ -106,6 +107,21 @@ Result<Void> symlink(Request& request, const char* target, fuse_ino_t parent, co
   return request.entry(reply.stat, parent, name);
 }
 
+/// The kernel sends a create when it has found no file, so it has checked the directory only. If
+/// another client has created the file since, the bricks must check that file for every process.
+Result<Create::Reply> create_or_open(Request& request, Create& op) {
+  if (request.call().uid == 0 || (op.flags & O_EXCL) != 0) return request.send(op);
+  Create exclusive = op;
+  exclusive.flags |= O_EXCL;
+  Result<Create::Reply> reply = request.send(exclusive);
+  if (reply || reply.error() != Errno::exist) return reply;
+  request.caller().rely_on_bricks();
+  reply = request.send(op);
+  // After ESTALE the kernel looks the name up again, and then checks the file with all it knows.
+  if (!reply && reply.error() == Errno::acces) return fail(Errno::stale);
+  return reply;
+}
+
 Result<Void> create(Request& request, fuse_ino_t parent, const char* name, mode_t mode,
                     fuse_file_info* info) {
   TRY(Loc loc, request.loc(parent, name));
@@ -121,7 +137,7 @@ Result<Void> create(Request& request, fuse_ino_t parent, const char* name, mode_
             .mode = mode,
             .umask = request.umask(),
             .xdata = request.new_gfid_xdata()};
-  TRY(Create::Reply reply, request.send(op));
+  TRY(Create::Reply reply, create_or_open(request, op));
   info->direct_io = request.options().direct_io == MountOptions::DirectIo::on;
   info->keep_cache = request.options().fopen_keep_cache == MountOptions::KeepCache::on;
   return request.created(reply.stat, parent, name, std::move(reply.fd), *info);
@@ -175,6 +191,7 @@ Result<Iatt> rename_to_free_name(Request& request, Loc from, Loc to) {
   const InodePtr inode = request.graph().inodes().intern(source->gfid, source->type());
   Link link{.from = Loc::of(inode), .to = to};
   link.to.inode = inode;
+  link.xdata.set_gfid(rename_check_keys::old_parent, from.pargfid());
   TRY(Link::Reply linked, request.send(link));
   Unlink op{.loc = std::move(from)};
   Result<Unlink::Reply> unlinked = request.send(op);

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "core/check.h"
+#include "rpc/caller_flags.h"
 #include "xlators/mount/front/posix_forms.h"
 
 namespace ashlar::fuse {
@@ -31,7 +32,7 @@ Request::Request(fuse_req_t request)
   call_.pid = bridge_.options_.client_pid.value_or(context.pid);
   call_.lk_owner = LkOwner::from_number(static_cast<std::uint32_t>(context.pid));
   umask_ = context.umask;
-  call_.groups = bridge_.groups_.get(context.pid, context.uid, context.gid);
+  caller_.identify(context.pid);
   join_graph();
 }
 
@@ -133,23 +134,18 @@ void Request::told(Node& node, const Iatt& stat) const {
 
 Result<Void> Request::drop_setid(fuse_ino_t id) {
   Node* node = bridge_.nodes_.find(id);
-  if (!node || !node->has_setid || call_.uid == 0) return Void{};
+  if (!node || !node->has_setid || caller_.keeps_setid()) return Void{};
   TRY(const InodePtr inode, this->inode(id));
-  Call own = call_;
-  own.uid = own.gid = 0;  // who may write may not always change the mode
-  own.groups = {0};
+  Call own = caller_flags::for_housekeeping(call_);  // a writer need not be the owner
   Stat ask{.loc = Loc::of(inode)};
   const Result<Stat::Reply> now = graph().top().fop(own, ask);
   // A file without a name is nobody's program.
   if (!now && (now.error() == Errno::stale || now.error() == Errno::noent)) return Void{};
   if (!now) return std::unexpected(now.error());
   const std::uint32_t mode = now->stat.mode & 07777;
+  const std::uint32_t cleared = (S_ISUID | S_ISGID) & ~caller_.setid_kept_by_write(now->stat);
   Setattr drop{
-      .loc = Loc::of(inode), .stbuf = {.mode = mode & ~S_ISUID}, .valid = setattr_valid::mode};
-  // Without the group's right to run it, the bit asks for mandatory locks; members may leave it.
-  const bool is_member = call_.gid == now->stat.gid ||
-                         std::ranges::find(call_.groups, now->stat.gid) != call_.groups.end();
-  if ((mode & S_IXGRP) != 0 || !is_member) drop.stbuf.mode &= ~S_ISGID;
+      .loc = Loc::of(inode), .stbuf = {.mode = mode & ~cleared}, .valid = setattr_valid::mode};
   if (drop.stbuf.mode == mode) return Void{};
   TRY_VOID(graph().top().fop(own, drop));
   bridge_.invalidator_.attributes_at_once(id);

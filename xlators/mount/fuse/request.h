@@ -5,6 +5,7 @@
 
 #include "core/graph.h"
 #include "xlators/mount/fuse/bridge.h"
+#include "xlators/mount/fuse/caller.h"
 
 namespace ashlar::fuse {
 
@@ -21,6 +22,7 @@ class Request {
   const MountOptions& options() const { return bridge_.options_; }
   Graph& graph() const { return *use_->graph; }
   Call& call() { return call_; }
+  Caller& caller() { return caller_; }
   std::uint32_t umask() const { return umask_; }
   fuse_req_t raw() const { return request_; }
   /// When it arrived, lane time.
@@ -46,11 +48,15 @@ class Request {
   InodePtr directory_at(fuse_ino_t parent, std::string_view name) const;
 
   /// Sends the fop to the top of the graph; on ESTALE looks the inode up anew and tries once more,
-  /// but for fops with data. Suspends.
+  /// but for fops with data. It also retries after a refusal when Caller::reconsider says so. Suspends.
   template <class F>
   Result<typename F::Reply> send(F& op) {
+    caller_.prepare(graph().top(), op);
     Result<typename F::Reply> reply = send_once(op);
     if constexpr (!requires { op.data; }) {
+      if (!reply && (reply.error() == Errno::acces || reply.error() == Errno::perm) &&
+          caller_.reconsider(graph().top(), op))
+        reply = send_once(op);
       if (!reply && reply.error() == Errno::stale && revalidate(target_inode(op)))
         return send_once(op);
     }
@@ -70,7 +76,7 @@ class Request {
   /// xdata with a fresh gfid for an object that may be made.
   Dict new_gfid_xdata() const;
 
-  /// Before data of the file changes: set-user-id and set-group-id end with that, unless root does it.
+  /// Before data of the file changes: set-user-id and set-group-id end with that, unless the caller has CAP_FSETID.
   /// The kernel leaves it to us, see Bridge::complete_init_reply. Suspends.
   /// cost  nothing for files without these bits
   Result<Void> drop_setid(fuse_ino_t id);
@@ -154,6 +160,7 @@ class Request {
   Nanos asked_;  ///< When the graph was asked for attributes, at the earliest.
   GraphUse* use_ = nullptr;
   Call call_;
+  Caller caller_{bridge_.credentials_, bridge_.options_, call_};
   std::uint32_t umask_ = 0;
   bool replied_ = false;
 };

@@ -80,7 +80,7 @@ Result<Void> check_mount_point(const std::string& path) {
 Bridge::Bridge(RealLane& lane, MountOptions options)
     : lane_(lane),
       options_(std::move(options)),
-      groups_(std::chrono::seconds(options_.gid_timeout_s), options_.resolve_gids) {}
+      credentials_(std::chrono::seconds(options_.gid_timeout_s), options_.resolve_gids) {}
 
 Bridge::~Bridge() { check(session_ == nullptr, "a bridge is closed before it goes away"); }
 

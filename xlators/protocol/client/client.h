@@ -125,8 +125,9 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   std::string volume_id_;
   std::string boot_id_;  ///< Of the brick's host, where the brick tells it.
   bool is_fenced_ = false;
-  bool is_near_ = false;        ///< The brick is on this host.
-  bool has_near_link_ = false;  ///< See rpc/near_link.h.
+  bool accepts_groups_ = false;  ///< The brick reads groups from xdata, see rpc/all_groups.h.
+  bool is_near_ = false;         ///< The brick is on this host.
+  bool has_near_link_ = false;   ///< See rpc/near_link.h.
   Pace near_pace_;
   std::uint64_t near_reads_ = 0;
   std::uint64_t setvolume_count_ = 0;

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "core/process.h"
+#include "rpc/caller_flags.h"
 #include "rpc/near_link.h"
 #include "rpc/secure_access.h"
 #include "xlators/protocol/client/client.h"
@@ -255,6 +256,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
                  fmt::format("the brick belongs to volume {}, not to {}", volume_id, volume_id_));
   if (!volume_id.empty()) volume_id_ = volume_id;
   is_fenced_ = dict.get_int("ashlar.fenced").value_or(0) == 1;
+  accepts_groups_ = dict.get_int(caller_keys::accepts_groups).value_or(0) == 1;
   const std::string boot_id(dict.get_text("ashlar.boot-id").value_or(""));
   if (!boot_id_.empty() && !boot_id.empty() && boot_id != boot_id_) {
     for (const auto& weak : remote_fds_)

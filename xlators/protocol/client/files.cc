@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "core/check.h"
+#include "rpc/caller_flags.h"
 #include "xlators/protocol/client/client.h"
 
 namespace ashlar::client {
@@ -124,15 +125,16 @@ Result<Void> ProtocolClient::reopen(const ConnectionPtr& connection, const Remot
     return raise(Errno::badfd);
   }
   const Loc loc = Loc::of(inodes().intern(fd->gfid));
+  const Call own = caller_flags::for_housekeeping();  // the first open was checked
   NoNumbers numbers;
   std::int64_t number = glfs4::no_fd;
   Result<Void> opened = Void{};
   if (fd->is_dir) {
-    if (auto reply = ask_brick(*connection, Call{}, Opendir{.loc = loc}, numbers, number); !reply)
+    if (auto reply = ask_brick(*connection, own, Opendir{.loc = loc}, numbers, number); !reply)
       opened = std::unexpected(reply.error());
   } else {
     const Open open{.loc = loc, .flags = fd->flags};
-    if (auto reply = ask_brick(*connection, Call{}, open, numbers, number); !reply)
+    if (auto reply = ask_brick(*connection, own, open, numbers, number); !reply)
       opened = std::unexpected(reply.error());
   }
   if (!connection->is_open()) return raise(Errno::notconn);

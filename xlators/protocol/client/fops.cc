@@ -1,6 +1,7 @@
 // Every fop, by one template: sent, awaited, and sent again where that is safe.
 #include <fcntl.h>
 
+#include "rpc/all_groups.h"
 #include "rpc/joined_keys.h"
 #include "rpc/victim_keys.h"
 #include "xlators/protocol/client/client.h"
@@ -150,7 +151,12 @@ Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connecti
     alone.groups = {call.gid};
     out = connection->begin_call(msg::programs::glfs4, F::procedure, alone);
   }
+  // Bricks do not check reads and writes, so the groups in the credential are enough for them.
+  const bool sends_all_groups = !AnyOf<F, Read, Write> && options_.send_gids && accepts_groups_ &&
+                                !all_groups::fit_into_credential(call);
+  if (sends_all_groups) all_groups::add_to(op.xdata, call);
   glfs4::encode_request(out, op, static_cast<glfs4::FdNumbers&>(*this));
+  if (sends_all_groups) op.xdata.erase(caller_keys::groups);
   Connection::CallOptions options{.deadline = call.deadline};
   if constexpr (std::same_as<F, Read>) options.split = split_read;
   if constexpr (AnyOf<F, Xattrop, Fxattrop, Inodelk, Finodelk>)

@@ -1,6 +1,8 @@
 // Every fop that a client asks for, by one template.
 #include <array>
 
+#include "rpc/all_groups.h"
+#include "rpc/rename_check_keys.h"
 #include "rpc/victim_keys.h"
 #include "xlators/protocol/server/joined.h"
 #include "xlators/protocol/server/server.h"
@@ -103,6 +105,12 @@ void add_victim(Server& server, F& op) {
   }
 }
 
+/// The root of a client that has mounted a subdirectory is that directory.
+void map_old_parent(const Session& session, Link& op) {
+  if (session.subdir && op.xdata.get_gfid(rename_check_keys::old_parent) == Gfid::root())
+    op.xdata.set_gfid(rename_check_keys::old_parent, session.subdir->gfid());
+}
+
 template <class F>
 Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& op) {
   if (const Errno wrong = check(op); wrong != Errno::ok) return fail(wrong, "server");
@@ -111,6 +119,8 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
       return fail(Errno::inval, "server");
   }
   add_victim(server, op);
+  if constexpr (std::same_as<F, Link>) map_old_parent(session, op);
+  all_groups::take_from(op.xdata, call);
   server.map_identity(session, call);
   call.client = session.client;
   call.id = server.new_call_id();

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "core/process.h"
+#include "rpc/caller_flags.h"
 #include "xlators/protocol/server/server.h"
 
 namespace ashlar::server {
@@ -120,6 +121,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   log_.info("accepted client {} from {} (version: {}) with subvol {}", session->client->uid(),
             connection.peer().text, session->version, brick->name());
   if (!session->identity.empty()) answer.set_int(DictKey("ashlar.fenced"), 1);
+  answer.set_int(caller_keys::accepts_groups, 1);
   if (!boot_id_.empty()) answer.set_text(DictKey("ashlar.boot-id"), boot_id_);
   ++identities_[session->identity];
   connection.trust();

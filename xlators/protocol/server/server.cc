@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "core/process.h"
+#include "rpc/caller_flags.h"
 
 namespace ashlar::server {
 namespace {
@@ -138,7 +139,10 @@ void Server::check_sessions_again() {
 
 void Server::map_identity(Session& session, Call& call) {
   if (options_.manage_gids) groups_.set_groups(call, options_.gid_timeout);
-  if (must_squash(options_, session.is_trusted, call.pid)) squash(options_, call);
+  const bool is_squashed = must_squash(options_, session.is_trusted, call.pid);
+  if (is_squashed) squash(options_, call);
+  // The client's kernel has checked another identity than the one that counts here.
+  if (is_squashed || options_.manage_gids) call.time_flags &= ~caller_flags::privileges;
 }
 
 // --- Losing a client ----------------------------------------------------------------------------

@@ -136,7 +136,7 @@ Result<Unlink::Reply> Posix::fop(Call& call, Unlink& op) {
     Iatt after = before;
     if (after.nlink > 0) --after.nlink;
     if (victim.is_linked_elsewhere() && settings.options.ctime && victim.object &&
-        call.time_flags) {
+        (call.time_flags & time_flags::ctime) != 0) {
       const Node handle = brick_->handle(victim.gfid);
       victim.object->times.advance(handle, call.time_flags & time_flags::ctime, call.time, true);
       victim.object->times.show_in(handle, after);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "rpc/caller_flags.h"
+#include "rpc/rename_check_keys.h"
 #include "tests/unit/xlators/xlator_test.h"
 #include "xlators/features/access-control/permissions.h"
 
@@ -53,6 +55,10 @@ class AccessControlTest : public XlatorTest {
 
   static Call user(std::uint32_t uid, std::uint32_t gid, std::vector<std::uint32_t> groups = {}) {
     return {.uid = uid, .gid = gid, .groups = std::move(groups), .pid = 100};
+  }
+  static Call flagged(Call call, std::uint32_t flag) {
+    call.time_flags |= flag;
+    return call;
   }
   /// nosys: the child was asked, and has no script.
   template <class F>
@@ -129,7 +135,9 @@ TEST_F(AccessControlTest, OpenNeedsTheRightsOfItsFlags) {
     EXPECT_EQ(open(other, O_RDONLY), passed);
     EXPECT_EQ(open(other, O_RDWR), refused);
     EXPECT_EQ(open(other, O_RDONLY | O_TRUNC), refused);
-    EXPECT_EQ(open(other, O_RDONLY | O_APPEND), refused);
+    EXPECT_EQ(open(other, O_RDONLY | O_APPEND), passed);
+    EXPECT_EQ(open(other, O_RDONLY | O_NOATIME), Errno::perm);
+    EXPECT_EQ(open(user(1000, 1), O_RDONLY | O_NOATIME), passed);
     EXPECT_EQ(open(other, O_RDONLY | 0x20), refused) << "to be executed";
     EXPECT_EQ(outcome(other, Truncate{.loc = Loc::of(file)}), refused);
   });
@@ -225,12 +233,115 @@ TEST_F(AccessControlTest, ChangesOfADirectoryNeedWriteAndSearch) {
   });
 }
 
-TEST_F(AccessControlTest, ALinkNeedsWriteOnTheFileToo) {
+TEST_F(AccessControlTest, HardLinksAreProtected) {
+  dir_stat.mode = S_IFDIR | 0777;
+  const auto link = [&](const Call& call, std::uint32_t mode) {
+    file_stat.mode = mode;
+    Errno result = Errno::ok;
+    with_access_control(
+        [&] { result = outcome(call, Link{.from = Loc::of(file), .to = Loc::of(dir, "b")}); });
+    return result;
+  };
+  EXPECT_EQ(link(user(1000, 1), S_IFREG | 0000), passed) << "the owner needs no rights";
+  EXPECT_EQ(link(user(1, 1), S_IFREG | 0666), passed);
+  for (const std::uint32_t mode :
+       {S_IFREG | 0644, S_IFREG | 0622, S_IFREG | 04666, S_IFREG | 02676, S_IFIFO | 0666})
+    EXPECT_EQ(link(user(1, 1), mode), Errno::perm) << std::oct << mode;
+  EXPECT_EQ(link(flagged(user(1, 1), caller_flags::modes_checked), S_IFIFO | 0600), passed);
+}
+
+TEST_F(AccessControlTest, TheLinkOfARenameIsCheckedAsARename) {
+  file_stat = {.uid = 50, .mode = S_IFREG | 0444};
+  const auto rename = [&](std::uint32_t uid, std::uint32_t dir_mode,
+                          std::optional<std::uint32_t> replaced_uid = {}) {
+    dir_stat.mode = S_IFDIR | dir_mode;
+    Errno result = Errno::ok;
+    with_access_control([&] {
+      Link link{.from = Loc::of(file), .to = Loc::of(dir, "b")};
+      link.xdata.set_gfid(rename_check_keys::old_parent, dir->gfid());
+      if (replaced_uid) link.xdata.set_uint(rename_check_keys::replaced_uid, *replaced_uid);
+      result = outcome(user(uid, 1), link);
+    });
+    return result;
+  };
+  EXPECT_EQ(rename(51, 0777), passed) << "it needs no rights to the file";
+  EXPECT_EQ(rename(50, 0755), refused);
+  EXPECT_EQ(rename(51, 01777), Errno::perm);
+  EXPECT_EQ(rename(50, 01777), passed);
+  EXPECT_EQ(rename(50, 01777, 50), passed);
+  EXPECT_EQ(rename(50, 01777, 51), Errno::perm);
+}
+
+TEST_F(AccessControlTest, ACreateThatFindsAFileIsCheckedAsAnOpen) {
   dir_stat.mode = S_IFDIR | 0777;
   with_access_control([&] {
-    const Link link{.from = Loc::of(file), .to = Loc::of(dir, "b")};
-    EXPECT_EQ(outcome(user(1000, 1), link), passed);
-    EXPECT_EQ(outcome(user(1, 100), link), refused) << "it may only read the file";
+    child->on<Create>([](Call&, Create& op) -> Result<Create::Reply> {
+      if (op.flags & O_EXCL) return fail(Errno::exist);
+      return Create::Reply{};
+    });
+    const auto create = [&](const Call& call, std::int32_t flags) {
+      return outcome(call, Create{.loc = Loc::of(dir, "a"), .flags = O_CREAT | flags});
+    };
+    EXPECT_EQ(create(user(1, 100), O_RDONLY), Errno::ok);
+    EXPECT_EQ(create(user(1, 100), O_WRONLY), refused);
+    EXPECT_EQ(create(user(1, 100), O_RDONLY | O_TRUNC), refused);
+    EXPECT_EQ(create(user(1, 1), O_RDONLY), refused);
+    EXPECT_EQ(create(user(1, 1), O_RDONLY | O_EXCL), Errno::exist);
+  });
+}
+
+TEST_F(AccessControlTest, UsersCannotMakeDevices) {
+  with_access_control([&] {
+    const auto mknod = [&](const Call& call, std::uint32_t type) {
+      return outcome(call, Mknod{.loc = Loc::of(dir, "a"), .dev = 3, .mode = type | 0600});
+    };
+    EXPECT_EQ(mknod(user(1000, 1), S_IFIFO), passed);
+    EXPECT_EQ(mknod(user(1000, 1), S_IFCHR), Errno::perm);
+    EXPECT_EQ(mknod(user(1000, 1), S_IFBLK), Errno::perm);
+    EXPECT_EQ(mknod(flagged(user(1000, 1), caller_flags::modes_checked), S_IFBLK), passed);
+  });
+}
+
+TEST_F(AccessControlTest, AnOpenDirectoryStaysReadable) {
+  with_access_control([&] {
+    EXPECT_EQ(outcome(user(1, 1), Readdir{.fd = FdPtr(new Fd(dir, O_DIRECTORY))}), passed);
+    EXPECT_EQ(outcome(user(1, 1), Readdirp{.fd = Fd::anonymous(dir, O_DIRECTORY)}), refused);
+  });
+}
+
+TEST_F(AccessControlTest, DoesNotRepeatWhatTheClientHasChecked) {
+  const Call by_modes = flagged(user(50, 1), caller_flags::modes_checked);
+  const Call by_acls = flagged(by_modes, caller_flags::acls_checked);
+  const Setattr chown{.stbuf = {.uid = 5}, .valid = setattr_valid::uid};
+  with_access_control([&] {
+    EXPECT_EQ(open(by_modes, O_RDWR), passed);
+    Setattr op = chown;
+    op.loc = Loc::of(file);
+    EXPECT_EQ(outcome(by_modes, op), passed);
+  });
+  file_access = acl_of({{Acl::user_obj, 6},
+                        {Acl::user, 4, 50},
+                        {Acl::group_obj, 4},
+                        {Acl::mask, 4},
+                        {Acl::other, 0}});
+  with_access_control([&] {
+    EXPECT_EQ(open(by_modes, O_RDONLY), passed);
+    EXPECT_EQ(open(by_modes, O_RDWR), refused) << "that kernel has not seen the ACL";
+    EXPECT_EQ(open(by_acls, O_RDWR), passed);
+    EXPECT_EQ(open(flagged(user(50, 1), caller_flags::housekeeping), O_RDWR), passed);
+  });
+}
+
+TEST_F(AccessControlTest, AnAclWithAnEmptyMaskIsIgnored) {
+  file_stat.mode = S_IFREG | 0604;
+  file_access = acl_of({{Acl::user_obj, 6},
+                        {Acl::user, 6, 50},
+                        {Acl::group_obj, 4},
+                        {Acl::mask, 0},
+                        {Acl::other, 4}});
+  with_access_control([&] {
+    EXPECT_EQ(open(user(50, 1), O_RDONLY), passed);
+    EXPECT_EQ(open(user(50, 100), O_RDONLY), refused);
   });
 }
 
@@ -241,9 +352,11 @@ TEST_F(AccessControlTest, InAStickyDirectoryOnlyOwnersRemove) {
     const Loc name = Loc::of(dir, "a");
     EXPECT_EQ(outcome(user(50, 1), Unlink{.loc = name}), passed);
     EXPECT_EQ(outcome(user(1000, 1), Unlink{.loc = name}), passed) << "its directory";
-    EXPECT_EQ(outcome(user(51, 1), Unlink{.loc = name}), refused);
-    EXPECT_EQ(outcome(user(51, 1), Rename{.from = name, .to = Loc::of(dir, "absent")}), refused);
-    EXPECT_EQ(outcome(user(51, 1), Rename{.from = Loc::of(dir, "absent"), .to = name}), refused);
+    EXPECT_EQ(outcome(user(51, 1), Unlink{.loc = name}), Errno::perm);
+    EXPECT_EQ(outcome(user(51, 1), Rename{.from = name, .to = Loc::of(dir, "absent")}),
+              Errno::perm);
+    EXPECT_EQ(outcome(user(51, 1), Rename{.from = Loc::of(dir, "absent"), .to = name}),
+              Errno::perm);
     EXPECT_EQ(outcome(user(51, 1), Unlink{.loc = Loc::of(dir, "absent")}), passed);
     EXPECT_EQ(outcome(user(51, 1), Create{.loc = name}), passed);
   });
@@ -277,7 +390,25 @@ TEST_F(AccessControlTest, AttributesAreTheOwners) {
     EXPECT_EQ(set(user(1000, 1), gid, {.gid = 7}), Errno::perm) << "not one of its groups";
     EXPECT_EQ(set(user(1000, 1), gid, {.gid = 100}), passed) << "its group already";
     EXPECT_EQ(set(user(1, 100), gid, {.gid = 100}), Errno::perm) << "not the owner";
+    EXPECT_EQ(set(user(1, 100), uid, {.uid = 1000}), Errno::perm) << "not the owner";
     EXPECT_EQ(set(user(0, 0), uid, {.uid = 5}), passed);
+  });
+}
+
+TEST_F(AccessControlTest, AWriterMaySetTheCurrentTimeOnly) {
+  file_stat.mode = S_IFREG | 0666;
+  with_access_control([&] {
+    Call writer = user(1, 1);
+    writer.time = {.sec = 1000};
+    const auto set = [&](std::int64_t sec, std::uint32_t more = 0) {
+      return outcome(writer, Setattr{.loc = Loc::of(file),
+                                     .stbuf = {.atime = {.sec = sec}, .mtime = {.sec = sec}},
+                                     .valid = setattr_valid::atime | setattr_valid::mtime | more});
+    };
+    EXPECT_EQ(set(1, setattr_valid::atime_now | setattr_valid::mtime_now), passed);
+    EXPECT_EQ(set(999), passed);
+    EXPECT_EQ(set(900), Errno::perm);
+    EXPECT_EQ(set(1100), Errno::perm);
   });
 }
 
@@ -292,6 +423,7 @@ TEST_F(AccessControlTest, WhoMayWriteMayTakeSetIdBitsAway) {
     EXPECT_EQ(set(0766), passed);
     EXPECT_EQ(set(0777), Errno::perm);
     EXPECT_EQ(set(06777), Errno::perm);
+    EXPECT_EQ(set(06766), Errno::perm) << "no write leaves the mode as it is";
   });
 }
 
@@ -396,9 +528,49 @@ TEST_F(AccessControlTest, XattrsNeedWriteAndListsTheOwner) {
               Errno::perm);
     EXPECT_EQ(outcome(user(1, 1), Getxattr{.loc = Loc::of(file), .name_ = "user.a"}), refused);
     EXPECT_EQ(outcome(user(1, 100), Getxattr{.loc = Loc::of(file), .name_ = "user.a"}), passed);
-    EXPECT_EQ(outcome(user(1, 1), Getxattr{.loc = Loc::of(file)}), refused) << "the list of names";
+    EXPECT_EQ(outcome(user(1, 1), Getxattr{.loc = Loc::of(file)}), passed) << "the list of names";
+    EXPECT_EQ(outcome(user(1, 1), Fgetxattr{.fd = fd, .name_ = "user.a"}), refused);
     const Getxattr acl_asked{.loc = Loc::of(file), .name_ = "system.posix_acl_access"};
     EXPECT_EQ(outcome(user(1, 1), acl_asked), passed);
+  });
+}
+
+TEST_F(AccessControlTest, TrustedAndSecurityXattrsAreNotForUsers) {
+  with_access_control([&] {
+    const Call owner = user(1000, 100);
+    const auto set = [&](const char* name) {
+      Setxattr op{.loc = Loc::of(file)};
+      op.dict.set_bytes(DictKey(std::string_view(name)), "1");
+      return outcome(owner, op);
+    };
+    const auto get = [&](const Call& call, const char* name) {
+      return outcome(call, Getxattr{.loc = Loc::of(file), .name_ = name});
+    };
+    EXPECT_EQ(set("trusted.a"), Errno::perm);
+    EXPECT_EQ(get(owner, "trusted.a"), Errno::nodata);
+    EXPECT_EQ(set("security.capability"), Errno::perm);
+    EXPECT_EQ(get(user(1, 1), "security.capability"), passed);
+    EXPECT_EQ(outcome(owner, Removexattr{.loc = Loc::of(file), .name_ = "security.capability"}),
+              passed);
+    EXPECT_EQ(set("trusted.glusterfs.dht"), passed) << "GlusterFS's clients write it as the user";
+  });
+}
+
+TEST_F(AccessControlTest, AListingHidesWhatTheCallerMayNotRead) {
+  with_access_control([&] {
+    child->on<Getxattr>([](Call&, Getxattr&) -> Result<DictReply> {
+      DictReply reply;
+      reply.dict.set_bytes(DictKey("user.a"), "secret");
+      reply.dict.set_bytes(DictKey("trusted.a"), "secret");
+      return reply;
+    });
+    for (const bool may_read : {false, true}) {
+      Call call = user(1, may_read ? 100 : 1);
+      const auto reply = send(call, Getxattr{.loc = Loc::of(file)});
+      ASSERT_TRUE(reply);
+      EXPECT_EQ(reply->dict.get_bytes("user.a"), may_read ? "secret" : "");
+      EXPECT_FALSE(reply->dict.contains("trusted.a"));
+    }
   });
 }
 
@@ -436,6 +608,15 @@ TEST_F(InheritanceTest, WithoutADefaultListTheUmaskGoesDown) {
     EXPECT_EQ(made.mode, 0666u);
     EXPECT_EQ(made.umask, 022u);
     EXPECT_TRUE(made.xdata.empty());
+  });
+}
+
+TEST_F(InheritanceTest, ANewFileIsNotSetGroupIdForAForeignGroup) {
+  dir_stat.mode = S_IFDIR | 02777;
+  with_access_control([&] {
+    EXPECT_EQ(make(Create{.mode = 02755}, user(1, 1)).mode, 0755u);
+    EXPECT_EQ(make(Create{.mode = 02755}, user(1, 100)).mode, 02755u);
+    EXPECT_EQ(make(Mkdir{.mode = 07755}, user(1, 100)).mode, 01755u);
   });
 }
 

@@ -7,3 +7,5 @@ test('fuse-recent-parents', executable('recent_parents_test', 'recent_parents_te
   include_directories: root_inc, dependencies: [core_dep, gtest_main_dep]))
 test('fuse-keep-cache', executable('keep_cache_test', 'keep_cache_test.cc',
   dependencies: [fuse_bridge_dep, gtest_main_dep]))
+test('fuse-credentials', executable('credentials_test', 'credentials_test.cc',
+  dependencies: [fuse_bridge_dep, gtest_main_dep]))
