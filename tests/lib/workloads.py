@@ -6,6 +6,7 @@ difference; `progress(folder)`, a number that grows while it works. All sources 
 
 import os
 import random
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -37,6 +38,10 @@ class Workload:
 
     def prepare(self):
         """Makes what the application starts from, outside of the volume."""
+
+    def give_to(self, uid):
+        """Lets an ordinary user run and verify the workload."""
+        run(["chown", "-hR", f"{uid}:{uid}", self.source])
 
     def progress(self, folder):
         """Number of files and folders below `folder` on the brick's side."""
@@ -103,6 +108,10 @@ class Rsync(Workload):
         (self.source / "tree").mkdir()
         trees.make_rich_tree(self.source / "tree")
 
+    def give_to(self, uid):
+        (self.source / "tree" / "null").unlink()  # only root can copy a device
+        super().give_to(uid)
+
     def run(self, folder):
         return [*self._rsync, f"{self.source}/tree/", f"{folder}/copy/"]
 
@@ -122,18 +131,18 @@ class Sqlite(Workload):
     def prepare(self):
         self.ledger = self.source / "ledger"
         self.ledger.touch()
+        # An ordinary user may be unable to read the source tree.
+        self.program = shutil.copy(_PROGRAMS / "sqlite_stress.py", self.source)
 
     def run(self, folder):
         count = "200" if is_full() else "40"
-        program = _PROGRAMS / "sqlite_stress.py"
-        return [sys.executable, str(program), str(folder / "db"), str(self.ledger), "4", count]
+        return [sys.executable, str(self.program), str(folder / "db"), str(self.ledger), "4", count]
 
     def progress(self, folder):
         return len(self.ledger.read_text().split()) // 2
 
     def verify(self, folder):
-        program = _PROGRAMS / "sqlite_stress.py"
-        run([sys.executable, program, "--check", folder / "db", self.ledger])
+        run([sys.executable, self.program, "--check", folder / "db", self.ledger])
 
 
 class Fio(Workload):
