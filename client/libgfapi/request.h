@@ -42,7 +42,10 @@ class Request {
   Result<typename F::Reply> send_as(Call& call, F& op) {
     if (lease_id_)
       op.xdata.set_bytes(lease_id_key, std::string(lease_id_->begin(), lease_id_->end()));
-    return graph().top().fop(call, op);
+    TRY_VOID(volume_.setid_files.before(graph().top(), call, op));
+    Result<typename F::Reply> reply = graph().top().fop(call, op);
+    if (reply) volume_.setid_files.learn_from(*reply);
+    return reply;
   }
 
   InodePtr inode(const Gfid& gfid, std::uint32_t type = 0) const {

@@ -102,6 +102,55 @@ static void the_thread_says_who_it_is(void **state) {
   assert_ok(glfs_stat(fs, "secret", &stat));
 }
 
+static void act_as(uid_t uid) {
+  assert_ok(glfs_setfsuid(uid));
+  assert_ok(glfs_setfsgid(uid));
+  assert_ok(glfs_setfsgroups(0, NULL));
+}
+
+static mode_t mode_of(glfs_t *fs, const char *path) {
+  struct stat stat;
+  assert_ok(glfs_stat(fs, path, &stat));
+  return stat.st_mode & 07777;
+}
+
+static void a_users_write_clears_set_id_bits(void **state) {
+  glfs_t *fs = *state;
+  make_file(fs, "program", "p");
+  for (int as_user = 0; as_user < 2; ++as_user) {
+    assert_ok(glfs_chmod(fs, "program", 06777));
+    act_as(as_user ? 1234 : 0);
+    glfs_fd_t *fd = glfs_open(fs, "program", O_WRONLY);
+    assert_non_null(fd);
+    assert_int_equal(glfs_write(fd, "q", 1, 0), 1);
+    assert_ok(glfs_close(fd));
+    act_as(0);
+    assert_int_equal(mode_of(fs, "program"), as_user ? 0777 : 06777);
+  }
+}
+
+static void bricks_check_what_no_kernel_has(void **state) {
+  gid_t groups[500];
+  glfs_t *fs = *state;
+  assert_ok(glfs_mkdir(fs, "open", 0777));
+  assert_ok(glfs_mkdir(fs, "closed", 0755));
+  make_file(fs, "closed/file", "text");
+  assert_ok(glfs_chown(fs, "closed/file", 0, 1499));
+  assert_ok(glfs_chmod(fs, "closed/file", 02664));
+  act_as(1234);
+  assert_errno(EACCES, glfs_truncate(fs, "closed/file", 0));
+  assert_errno(EPERM, glfs_link(fs, "closed/file", "open/link"));
+  assert_int_equal(mode_of(fs, "closed/file"), 02664);
+  for (gid_t i = 0; i < 500; ++i) groups[i] = 1000 + i;
+  assert_ok(glfs_setfsgroups(500, groups));
+  assert_ok(glfs_truncate(fs, "closed/file", 2));
+  /* The new names hash to different subvolumes. */
+  for (char name[] = "open/a"; name[5] < 'k'; ++name[5])
+    assert_errno(EACCES, glfs_rename(fs, "closed/file", name));
+  act_as(0);
+  assert_string_equal(text_of(fs, "closed/file"), "te");
+}
+
 int attribute_tests(void) {
   const struct CMUnitTest tests[] = {
       cmocka_unit_test(attributes_are_set),
@@ -109,6 +158,8 @@ int attribute_tests(void) {
       cmocka_unit_test(xattrs_are_kept),
       cmocka_unit_test(samba_finds_names_in_any_case),
       cmocka_unit_test(the_thread_says_who_it_is),
+      cmocka_unit_test(a_users_write_clears_set_id_bits),
+      cmocka_unit_test(bricks_check_what_no_kernel_has),
   };
   return cmocka_run_group_tests_name("attribute", tests, group_begins, group_ends);
 }

@@ -1,5 +1,5 @@
 # No module: what stands above graphs, whoever shows them: the mount, or libgfapi.
 front_lib = static_library('ashlar-front',
-  files('handover.cc', 'lock_records.cc', 'posix_forms.cc', 'statedump.cc', 'xattr_names.cc'),
+  files('handover.cc', 'lock_records.cc', 'posix_forms.cc', 'setid.cc', 'statedump.cc', 'xattr_names.cc'),
   include_directories: root_inc, override_options: jumbo, dependencies: core_dep)
 front_dep = declare_dependency(link_with: front_lib, include_directories: root_inc, dependencies: core_dep)

@@ -2,7 +2,7 @@
 
 #include <fcntl.h>
 
-#include <algorithm>
+#include <utility>
 
 #include "rpc/caller_flags.h"
 
@@ -58,7 +58,7 @@ void Caller::limit_to_namespace(Xlator& top, Inode* inode) {
   if (!now && (now.error() == Errno::stale || now.error() == Errno::noent)) return;
   if (!now || !credentials_->user_namespace->uids.contains(now->stat.uid))
     call_.time_flags &= ~caller_flags::privileges;
-  else if (credentials_->has_over(CAP_FSETID, now->stat.uid, now->stat.gid))
+  else if (has_fsetid_over(now->stat))
     call_.time_flags |= caller_flags::keeps_setgid;
 }
 
@@ -88,14 +88,6 @@ bool Caller::differs_from(const Call& other) const {
 bool Caller::keeps_setid() {
   refresh();
   return credentials_->is_known ? credentials_->has(CAP_FSETID) : call_.uid == 0;
-}
-
-std::uint32_t Caller::setid_kept_by_write(const Iatt& file) {
-  if (keeps_setid()) return S_ISUID | S_ISGID;
-  // Without execute permission for the group the bit gives no privilege, and members keep it.
-  const bool is_member = call_.gid == file.gid || std::ranges::count(call_.groups, file.gid) > 0 ||
-                         credentials_->has_over(CAP_FSETID, file.uid, file.gid);
-  return is_member && (file.mode & S_IXGRP) == 0 ? S_ISGID : 0;
 }
 
 }  // namespace ashlar::fuse

@@ -57,8 +57,9 @@ class Caller {
   /// From now on the bricks check everything, because the kernel has not seen the object.
   void rely_on_bricks();
 
-  /// Returns the set-ID bits that survive when this caller writes to the file. Suspends.
-  std::uint32_t setid_kept_by_write(const Iatt& file);
+  bool has_fsetid_over(const Iatt& file) const {
+    return credentials_->has_over(CAP_FSETID, file.uid, file.gid);
+  }
   /// True when a write by this caller clears no set-ID bits of any file. Suspends.
   bool keeps_setid();
 

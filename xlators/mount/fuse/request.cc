@@ -5,8 +5,8 @@
 #include <algorithm>
 
 #include "core/check.h"
-#include "rpc/caller_flags.h"
 #include "xlators/mount/front/posix_forms.h"
+#include "xlators/mount/front/setid.h"
 
 namespace ashlar::fuse {
 namespace {
@@ -136,19 +136,9 @@ Result<Void> Request::drop_setid(fuse_ino_t id) {
   Node* node = bridge_.nodes_.find(id);
   if (!node || !node->has_setid || caller_.keeps_setid()) return Void{};
   TRY(const InodePtr inode, this->inode(id));
-  Call own = caller_flags::for_housekeeping(call_);  // a writer need not be the owner
-  Stat ask{.loc = Loc::of(inode)};
-  const Result<Stat::Reply> now = graph().top().fop(own, ask);
-  // A file without a name is nobody's program.
-  if (!now && (now.error() == Errno::stale || now.error() == Errno::noent)) return Void{};
-  if (!now) return std::unexpected(now.error());
-  const std::uint32_t mode = now->stat.mode & 07777;
-  const std::uint32_t cleared = (S_ISUID | S_ISGID) & ~caller_.setid_kept_by_write(now->stat);
-  Setattr drop{
-      .loc = Loc::of(inode), .stbuf = {.mode = mode & ~cleared}, .valid = setattr_valid::mode};
-  if (drop.stbuf.mode == mode) return Void{};
-  TRY_VOID(graph().top().fop(own, drop));
-  bridge_.invalidator_.attributes_at_once(id);
+  const auto has_fsetid = [this](const Iatt& file) { return caller_.has_fsetid_over(file); };
+  TRY(const bool is_changed, front::clear_setid(graph().top(), call_, inode, has_fsetid));
+  if (is_changed) bridge_.invalidator_.attributes_at_once(id);
   return Void{};
 }
 
