@@ -128,6 +128,8 @@ class CheckedByBricksAlone(Side):
     def agree(self, step, found, expected):
         # Where a request has two faults, the kernel now reports the one that is no matter of permissions.
         other_faults = ("ENOENT", "EEXIST", "EISDIR", "ENOTDIR", "ENOTEMPTY", "EINVAL", "ELOOP", "EOPNOTSUPP")
+        if step.operation == "link":
+            other_faults += ("EPERM",)  # the source is a directory
         return found == expected or (expected in ("EACCES", "EPERM") and found in other_faults)
 
     def trees(self):

@@ -45,6 +45,10 @@ class UsersDraw(Draw):
         status = self._status(name)
         return status is not None and stat.S_ISDIR(status.st_mode)
 
+    def _has_set_id(self, name):
+        status = self._status(name)
+        return status is not None and status.st_mode & 0o6000 != 0
+
     def _new_name(self, existing):
         folders = [name for name in existing if name.count("/") < 2 and self._is_folder(name)]
         return os.path.join(self.rng.choice(["", *folders]), self.rng.choice(NAMES))
@@ -98,8 +102,9 @@ class UsersDraw(Draw):
         ]  # fmt: skip
         if self.acls:
             kind = rng.choice((users.ACL_ACCESS, users.ACL_ACCESS, users.ACL_DEFAULT))
-            drawn += [(7, "setxattr", (old, kind, self._acl(), 0)), (1, "getxattr", (old, kind)),
-                      (1, "remove_acl", (old, kind))]  # fmt: skip
+            drawn += [(7, "setxattr", (old, kind, self._acl(), 0)), (1, "getxattr", (old, kind))]
+            if not self._has_set_id(old):  # tmpfs may clear set-group-ID with the ACL; ext4 and XFS do not
+                drawn += [(1, "remove_acl", (old, kind))]
         return drawn
 
     def next(self):
@@ -110,7 +115,11 @@ class UsersDraw(Draw):
         drawn = self._operations(old, new, target)
         _, operation, arguments = self.rng.choices(drawn, [weight for weight, _, _ in drawn])[0]
         names = [name for name in dict.fromkeys((old, new, target)) if name in arguments]
-        return Step(operation, arguments, names, self._user(old), umask=self.rng.choice((0, 0, 0o002, 0o022, 0o077)))
+        user = self._user(old)
+        may_clear_set_id = operation == "fchown" or (operation == "chown" and self._has_set_id(old))
+        if may_clear_set_id and users.CAP_CHOWN in user.capabilities:
+            user = user.having(users.CAP_FOWNER)  # a local file system demands both, a mount only one
+        return Step(operation, arguments, names, user, umask=self.rng.choice((0, 0, 0o002, 0o022, 0o077)))
 
 
 class CloseToOpenDraw(Draw):

@@ -69,6 +69,16 @@ bool may_chown(const Call& call, const Permissions& object, const Iatt& stat, st
   return (valid & setattr_valid::gid) == 0 || stat.gid == object.gid || is_in_group(call, stat.gid);
 }
 
+/// Storage changes owners as root, which keeps set-group-ID on a file that its group cannot execute.
+/// The kernel clears it for a caller outside of the old group. When set-user-ID goes too, the kernel
+/// treats that as a chmod, for which the new group counts as well.
+bool chown_clears_inert_setgid(const Call& call, const Permissions& object, const Iatt& stat,
+                               std::uint32_t valid) {
+  if (S_ISDIR(object.mode) || (object.mode & runs_as_group) != S_ISGID) return false;
+  const bool new_group_counts = (object.mode & S_ISUID) != 0 && (valid & setattr_valid::gid) != 0;
+  return !keeps_setgid(call, object.gid) || (new_group_counts && !keeps_setgid(call, stat.gid));
+}
+
 /// True for `trusted.*` names that belong to applications. Translators keep their own state in that
 /// namespace too, and GlusterFS's clients access it with the identity of the user.
 bool is_trusted_name(std::string_view name) {
@@ -165,9 +175,7 @@ Errno check_setattr(const Call& call, const Permissions& object, FileTime now, I
   }
   if (const Errno dated = check_times(call, object, now, stat, valid); dated != Errno::ok)
     return dated;
-  // Storage changes owners as root, which keeps the bit on a file that its group cannot execute.
-  if (is_chown && !is_chmod && !S_ISDIR(object.mode) && (object.mode & runs_as_group) == S_ISGID &&
-      !keeps_setgid(call, object.gid)) {
+  if (is_chown && !is_chmod && chown_clears_inert_setgid(call, object, stat, valid)) {
     valid |= setattr_valid::mode;
     stat.mode = object.mode & 07777 & ~set_id;
   }

@@ -214,6 +214,7 @@ TEST_F(AccessControlTest, LookupHidesListsThatNobodyAskedFor) {
 
 TEST_F(AccessControlTest, ChangesOfADirectoryNeedWriteAndSearch) {
   dir_stat.mode = S_IFDIR | 0720;
+  file_stat.mode = S_IFREG | 0660;  // both callers may link to it
   with_access_control([&] {
     const Loc name = Loc::of(dir, "a");
     for (const bool may : {false, true}) {
