@@ -110,6 +110,8 @@ class Rsync(Workload):
 
     def give_to(self, uid):
         (self.source / "tree" / "null").unlink()  # only root can copy a device
+        # Users see no trusted.* attributes, and with a filter rsync would try to copy more than user.*.
+        self._rsync = self._rsync[:-1]
         super().give_to(uid)
 
     def run(self, folder):
@@ -131,18 +133,22 @@ class Sqlite(Workload):
     def prepare(self):
         self.ledger = self.source / "ledger"
         self.ledger.touch()
-        # An ordinary user may be unable to read the source tree.
-        self.program = shutil.copy(_PROGRAMS / "sqlite_stress.py", self.source)
+        self.command = [sys.executable, str(_PROGRAMS / "sqlite_stress.py")]
+
+    def give_to(self, uid):
+        # This interpreter and the source tree may both be in root's home directory.
+        self.command = [shutil.which("python3", path=os.defpath), shutil.copy(self.command[1], self.source)]
+        super().give_to(uid)
 
     def run(self, folder):
         count = "200" if is_full() else "40"
-        return [sys.executable, str(self.program), str(folder / "db"), str(self.ledger), "4", count]
+        return [*self.command, str(folder / "db"), str(self.ledger), "4", count]
 
     def progress(self, folder):
         return len(self.ledger.read_text().split()) // 2
 
     def verify(self, folder):
-        run([sys.executable, self.program, "--check", folder / "db", self.ledger])
+        run([*self.command, "--check", folder / "db", self.ledger])
 
 
 class Fio(Workload):
