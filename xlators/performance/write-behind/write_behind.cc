@@ -1,12 +1,12 @@
-// performance/write-behind: writes and closes are answered before the bricks have them.
+// performance/write-behind: writes are answered before the bricks have them.
 //
 // Place     client graph, above features/utime; one child.
 // Promise   what the mount's programs see is as if every write were done when it returns: a fop
-//           on a file with unwritten data waits for it, a read for what it meets. A write that the
-//           bricks refuse fails a later write, fsync or close of the file – which close is answered
-//           early too (flush-behind), unless a failure is known by then, or the file was locked: a
-//           close gives locks back, and whoever tries them next must get them. fsync is answered
-//           when the bricks have synced. O_SYNC and O_DSYNC writes are not answered early.
+//           on a file with unwritten data waits for it, a read for what it meets. A flush (close)
+//           and an fsync wait for the file's writes. A write that the bricks refuse fails a later
+//           write, fsync or flush of the descriptor that made it. O_SYNC and O_DSYNC writes are
+//           not answered early. With flush-behind, a flush is answered early too, unless a failure
+//           is already known or the file was locked, because closing it releases the locks.
 // Cost      a write: none of its round trip is waited for, one fiber, one copy up to 32 KiB.
 //           A fop on a file without unwritten data: one look into a slot.
 // source    `spec/cluster.md` §7.2
@@ -34,7 +34,7 @@ concept PassesBy = AnyOf<F, Getxattr, Fgetxattr, Open, Opendir, Readdir, Statfs,
 class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
  public:
   struct Options {
-    bool flush_behind = true;
+    bool flush_behind = false;
     Size window{.bytes = 1 << 20};
     Size aggregate{.bytes = 128 << 10};
     bool trickling = true;
@@ -115,7 +115,19 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   template <class F>
   Result<Void> settle(const InodePtr& inode);
   Result<Void> settle_all();
+  Result<Flush::Reply> flush(Call& call, Flush& op, WriteQueue& queue);
   void flush_later(const Call& call, const Flush& op);
+  void end_flush(WriteQueue& queue);
+  void data_lost(Fd& fd, std::int32_t pid, const Error& error) override;
+  Result<Void> take_loss(Fd& fd);
+
+  /// Slot of a descriptor whose acknowledged data was discarded. Any descriptor of the file can
+  /// cause that with an fsync or a close, and the writer must still get the error.
+  struct Loss final : Slot {
+    Loss(Error cause, std::int32_t writer) : error(std::move(cause)), pid(writer) {}
+    Error error;
+    std::int32_t pid;  ///< Of the writer.
+  };
 
   /// Somebody looks at files while it lives.
   class Look {
@@ -178,6 +190,19 @@ Result<Void> WriteBehind::settle_all() {
   return Void{};
 }
 
+void WriteBehind::data_lost(Fd& fd, std::int32_t pid, const Error& error) {
+  if (!fd.slots().get<Loss>(index())) fd.slots().put(index(), std::make_unique<Loss>(error, pid));
+}
+
+/// Returns the descriptor's unreported write error, if it has one, and clears it.
+Result<Void> WriteBehind::take_loss(Fd& fd) {
+  const Loss* loss = fd.slots().get<Loss>(index());
+  if (!loss) return Void{};
+  Error error = loss->error;
+  fd.slots().drop(index());
+  return std::unexpected(std::move(error));
+}
+
 // --- Writing ------------------------------------------------------------------------------------
 
 bool WriteBehind::may_answer_early(const Write& op) const {
@@ -189,6 +214,7 @@ bool WriteBehind::may_answer_early(const Write& op) const {
 }
 
 Result<Write::Reply> WriteBehind::fop(Call& call, Write& op) {
+  TRY_VOID(take_loss(*op.fd));
   if (!may_answer_early(op) || call.is_internal()) {
     TRY_VOID(settle<Ftruncate>(op.fd->inode()));
     return next(call, op);
@@ -207,10 +233,12 @@ Result<Read::Reply> WriteBehind::fop(Call& call, Read& op) {
 }
 
 Result<Fsync::Reply> WriteBehind::fop(Call& call, Fsync& op) {
-  WriteQueue* queue = find_queue(op.fd->inode());
-  if (queue && !queue->empty()) {
-    TRY_VOID(options_.resync_after_fsync ? queue->settle() : queue->drain());
-  }
+  const FdPtr fd = op.fd;
+  Result<Void> written;
+  if (WriteQueue* queue = find_queue(fd->inode()); queue && !queue->empty())
+    written = options_.resync_after_fsync ? queue->settle() : queue->drain();
+  TRY_VOID(take_loss(*fd));
+  TRY_VOID(written);
   return next(call, op);
 }
 
@@ -220,13 +248,27 @@ Result<Flush::Reply> WriteBehind::fop(Call& call, Flush& op) {
   const FdPtr fd = op.fd;
   WriteQueue* queue = find_queue(fd->inode());
   const bool must_wait = queue && (queue->has_failed() || queue->was_locked);
+  Result<Flush::Reply> flushed = Flush::Reply{};
   if (options_.flush_behind && !options_.pass_through && !must_wait) {
     flush_later(call, op);
-    return Flush::Reply{};
+  } else if (queue) {
+    queue->flush_began();
+    flushed = flush(call, op, *queue);
+    end_flush(*queue);
+  } else {
+    flushed = next(call, op);
   }
-  if (!queue) return next(call, op);
-  const Result<Void> drained = queue->drain();
-  if (queue->was_locked)
+  const Loss* loss = fd->slots().get<Loss>(index());
+  if (!loss) return flushed;
+  // A child process that inherited the descriptor closes it too, and usually ignores the result.
+  if (loss->pid != call.pid) return std::unexpected(loss->error);
+  return std::unexpected(take_loss(*fd).error());
+}
+
+/// Writes the file's data and then passes the flush on. Suspends.
+Result<Flush::Reply> WriteBehind::flush(Call& call, Flush& op, WriteQueue& queue) {
+  const Result<Void> drained = queue.drain();
+  if (queue.was_locked)
     (void)settle_all();  // see Lk; another file's loss is its own close's to tell
   // The locks of the owner end with the close, whatever became of the data.
   Result<Flush::Reply> flushed = next(call, op);
@@ -237,17 +279,20 @@ Result<Flush::Reply> WriteBehind::fop(Call& call, Flush& op) {
 void WriteBehind::flush_later(const Call& call, const Flush& op) {
   WriteQueue& queue = queue_of(op.fd->inode());
   queue.flush_began();
-  spawn([this, &queue, own = call, flush = op]() mutable {
-    const FdPtr fd = flush.fd;
-    // Nobody is there to hear of a failure; the queue logs the loss when it gives the data up.
-    (void)queue.drain();
-    if (Result<Flush::Reply> flushed = next(own, flush); !flushed)
+  spawn([this, &queue, own = call, late = op]() mutable {
+    const FdPtr fd = late.fd;
+    if (Result<Flush::Reply> flushed = flush(own, late, queue); !flushed)
       log_.warning("<gfid:{}>: flush after close: {}", fd->gfid().text(),
                    describe(flushed.error()));
-    queue.flush_ended();
-    // Most files are not written again. Only a look that is under way may still ask when it ended.
-    if (queue.is_idle() && looks_ == 0) fd->inode()->slots().drop(index());
+    end_flush(queue);
   });
+}
+
+/// May destroy the queue: most files are not written again.
+void WriteBehind::end_flush(WriteQueue& queue) {
+  queue.flush_ended();
+  // A lookup that is under way still needs to know when the last write ended.
+  if (queue.is_idle() && looks_ == 0) queue.inode().slots().drop(index());
 }
 
 /// A flush on its way ends locks of the same owner, so a new one waits for it, and for a lock that is being given

@@ -115,6 +115,7 @@ void WriteQueue::give_up_failed() {
     if (!chunk.has_failed()) continue;
     chunk.is_given_up = true;
     --failures_;
+    outlet_.data_lost(*chunk.op.fd, chunk.call.pid, *chunk.failure);
   }
   changed_.notify_all();
 }

@@ -38,6 +38,8 @@ class Outlet {
   virtual void spawn(Task task) = 0;
   /// A write has ended. Gives how many have, in all queues.
   virtual std::uint64_t count_ended() = 0;
+  /// Acknowledged data that process `pid` wrote through `fd` is discarded because of `error`.
+  virtual void data_lost(Fd& fd, std::int32_t pid, const Error& error) = 0;
   virtual void queue_came(WriteQueue& queue) = 0;
   virtual void queue_goes(WriteQueue& queue) = 0;
   virtual Lane& queue_lane() const = 0;
@@ -90,7 +92,7 @@ class WriteQueue final : public Slot {
   /// The file may be shorter now.
   void forget_size() { known_size_ = 0; }
 
-  /// Flushes that were answered and are still on their way.
+  /// Flushes that are on their way. The queue is not idle while there is one.
   void flush_began() { ++flushes_; }
   void flush_ended();
   /// Suspends until there is none.

@@ -35,6 +35,10 @@ class WriteBehindTest : public XlatorTest {
     });
   }
 
+  void with_flush_behind(std::function<void()> body) {
+    with_file(std::move(body), {{"flush-behind", "on"}});
+  }
+
   void script_data() {
     child->on<Write>([this](Call& call, Write& op) -> Result<Write::Reply> {
       writer = call.uid;
@@ -95,8 +99,8 @@ class WriteBehindTest : public XlatorTest {
     auto reply = send(call, Fsync{.fd = fd});
     return reply ? Errno::ok : reply.error().code;
   }
-  Errno flush() {
-    Call call;
+  Errno flush(std::int32_t pid = 42) {
+    Call call{.pid = pid};
     auto reply = send(call, Flush{.fd = fd});
     return reply ? Errno::ok : reply.error().code;
   }
@@ -325,7 +329,7 @@ TEST_F(WriteBehindTest, NothingIsTruncatedOrReadOverAFailedWrite) {
 }
 
 TEST_F(WriteBehindTest, ACloseIsAnsweredAtOnceAndALockAfterItWaits) {
-  with_file([&] {
+  with_flush_behind([&] {
     write(0, "data");
     const Nanos start = lane.now();
     EXPECT_EQ(flush(), Errno::ok);
@@ -357,20 +361,57 @@ TEST_F(WriteBehindTest, ALockIsGivenBackAfterAllWrites) {
   });
 }
 
-TEST_F(WriteBehindTest, ACloseWaitsWhenAskedTo) {
-  with_file(
-      [&] {
-        write(0, "data");
-        EXPECT_EQ(flush(), Errno::ok);
-        EXPECT_EQ(flushes, 1);
-        EXPECT_EQ(content, "data");
-      },
-      {{"flush-behind", "off"}});
+TEST_F(WriteBehindTest, ACloseWaitsForTheDataAndKeepsNoState) {
+  with_file([&] {
+    write(0, "data");
+    EXPECT_EQ(flush(), Errno::ok);
+    EXPECT_EQ(flushes, 1);
+    EXPECT_EQ(content, "data");
+    EXPECT_EQ(fd->inode()->slots().get<Slot>(graph->top().index()), nullptr);
+  });
+}
+
+TEST_F(WriteBehindTest, ACloseReturnsTheErrorOfAWriteThatIsStillUnderWay) {
+  with_file([&] {
+    failure = Errno::nospc;
+    ASSERT_TRUE(write(0, "lost"));
+    EXPECT_EQ(flush(), Errno::nospc);
+  });
+}
+
+TEST_F(WriteBehindTest, TheWriterGetsAnErrorThatAnotherDescriptorMetFirst) {
+  with_file([&] {
+    const FdPtr other(new Fd(inode(7), O_RDWR));
+    const auto lose_data = [&] {
+      failure = Errno::nospc;
+      ASSERT_TRUE(write(0, "lost"));
+      Call call;
+      EXPECT_FALSE(send(call, Flush{.fd = other}));
+      failure = Errno::ok;
+    };
+    lose_data();
+    EXPECT_EQ(flush(), Errno::nospc);
+    lose_data();
+    EXPECT_EQ(fsync(), Errno::nospc);
+    lose_data();
+    EXPECT_FALSE(write(4, "more"));
+    EXPECT_EQ(flush(), Errno::ok);
+  });
+}
+
+TEST_F(WriteBehindTest, TheCloseOfAChildProcessDoesNotConsumeAnError) {
+  with_file([&] {
+    failure = Errno::nospc;
+    ASSERT_TRUE(write(0, "lost"));
+    EXPECT_EQ(flush(43), Errno::nospc);
+    EXPECT_EQ(flush(), Errno::nospc);
+    EXPECT_EQ(flush(), Errno::ok);
+  });
 }
 
 /// There may be a hundred thousand of them.
 TEST_F(WriteBehindTest, AClosedFileTakesNoMemory) {
-  with_file([&] {
+  with_flush_behind([&] {
     const auto is_remembered = [&] {
       return fd->inode()->slots().get<Slot>(graph->top().index()) != nullptr;
     };
@@ -400,7 +441,7 @@ TEST_F(WriteBehindTest, AClosedFileTakesNoMemory) {
 }
 
 TEST_F(WriteBehindTest, TheEndOfTheGraphWaitsForWrites) {
-  with_file([&] {
+  with_flush_behind([&] {
     write(0, "last words");
     EXPECT_EQ(flush(), Errno::ok);
     EXPECT_EQ(content, "");
@@ -409,7 +450,7 @@ TEST_F(WriteBehindTest, TheEndOfTheGraphWaitsForWrites) {
 }
 
 TEST_F(WriteBehindTest, CatchingUpWaitsForWritesOfClosedFiles) {
-  with_file([&] {
+  with_flush_behind([&] {
     write(0, "last words");
     EXPECT_EQ(flush(), Errno::ok);
     EXPECT_EQ(content, "");
