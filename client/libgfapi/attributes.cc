@@ -189,8 +189,15 @@ int glfs_lstat(glfs_t* fs, const char* path, struct stat* buf) noexcept {
 
 int glfs_fstat(glfs_fd_t* fd, struct stat* buf) noexcept {
   return status_of(serve_file(fd, [&](Request& request, const FdPtr& open) -> Result<Void> {
-    TRY(const Iatt stat, attributes_of(request, open));
-    if (buf) *buf = shown(request.volume(), stat);
+    Result<Iatt> stat = attributes_of(request, open);
+    if (fd->is_dir && is_gone(stat)) {
+      stat = fd->last_attributes;
+      stat->nlink = 0;
+      stat->ino = open->gfid().ino();
+    }
+    if (!stat) return std::unexpected(std::move(stat).error());
+    if (fd->is_dir) fd->last_attributes = *stat;
+    if (buf) *buf = shown(request.volume(), *stat);
     return Void{};
   }));
 }

@@ -11,22 +11,18 @@ namespace {
 /// Of entries, as bricks count them, in one request.
 constexpr std::uint32_t page_bytes = 128 * 1024;
 
-Result<Void> read_page(glfs_fd& directory, bool needs_attributes) {
+/// Always with attributes: without them a brick reports the inode numbers of its own file system.
+Result<Void> read_page(glfs_fd& directory) {
   Listing& listing = directory.listing;
   auto page = directory.instance->serve([&](Request& request) -> Result<Readdirp::Reply> {
     TRY(const FdPtr fd, request.use(directory));
     if (!directory.is_dir) return fail(Errno::notdir);
-    if (needs_attributes) {
-      Readdirp read{.fd = fd, .offset = listing.position, .size = page_bytes};
-      return request.send(read);
-    }
-    Readdir read{.fd = fd, .offset = listing.position, .size = page_bytes};
+    Readdirp read{.fd = fd, .offset = listing.position, .size = page_bytes};
     return request.send(read);
   });
   if (!page) return std::unexpected(page.error());
   listing.entries = std::move(page->entries);
   listing.next = 0;
-  listing.has_attributes = needs_attributes;
   return Void{};
 }
 
@@ -46,9 +42,8 @@ Result<std::optional<DirEntry>> next_entry(glfs_fd& directory, bool needs_attrib
   Listing& listing = directory.listing;
   const std::lock_guard lock(listing.mutex);
   for (;;) {
-    const bool is_used_up = listing.next == listing.entries.size();
-    if (is_used_up || (needs_attributes && !listing.has_attributes)) {
-      TRY_VOID(read_page(directory, needs_attributes));
+    if (listing.next == listing.entries.size()) {
+      TRY_VOID(read_page(directory));
       if (listing.entries.empty()) return std::nullopt;
     }
     DirEntry entry = std::move(listing.entries[listing.next++]);

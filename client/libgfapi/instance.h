@@ -74,12 +74,19 @@ class Instance {
     };
     return session->thread.run(work, caller.thread_user);
   }
-  /// As serve(), for calls that begin with a path or a handle: when what they lead to is replaced meanwhile, once more.
+  /// As serve(), for calls that begin with a path or a handle. If the object is gone by the time it
+  /// is used, the call is repeated for as long as its path leads to a different object each time.
   template <class F>
   std::invoke_result_t<F&, Request&> serve_name(F&& body) {
     return serve([&](Request& request) {
-      auto outcome = body(request);
-      return outcome || outcome.error() != Errno::stale ? std::move(outcome) : body(request);
+      constexpr int attempts_max = 100;
+      for (int attempt = 1;; ++attempt) {
+        const Gfid before = request.last_found();
+        auto outcome = body(request);
+        if (!is_gone(outcome) || attempt == attempts_max) return outcome;
+        const bool is_first_stale = attempt == 1 && outcome.error() == Errno::stale;
+        if (!is_first_stale && request.last_found() == before) return outcome;
+      }
     });
   }
 

@@ -65,7 +65,14 @@ Result<Iatt> look(Request& request, const Iatt& object) {
   return found.stat;
 }
 
-/// As above, also of a file that is open and has lost its names.
+/// An open by path refreshes what the translators have cached of the file with its lookups. An open
+/// by handle needs a lookup of its own for that.
+Result<glfs_fd*> open_handle(Instance& instance, Request& request, const Iatt& object, int flags) {
+  if (object.is_regular()) TRY_VOID(look(request, object));
+  return open_object(instance, request, object, flags);
+}
+
+/// As look(), also of a file that is open and has lost its names.
 Result<Iatt> attributes_now(Request& request, const Iatt& object) {
   Stat ask{.loc = Loc::of(request.inode(object.gfid, object.type()))};
   TRY(const Stat::Reply reply, request.send(ask));
@@ -287,7 +294,7 @@ int glfs_h_removexattrs(glfs_t* fs, glfs_object_t* object, const char* name) noe
 glfs_fd_t* glfs_h_open(glfs_t* fs, glfs_object_t* object, int flags) noexcept {
   return value_of<glfs_fd*>(serve_object(fs, object,
                                          [&](Request& request, const Iatt& target) {
-                                           return open_object(*fs, request, target, flags);
+                                           return open_handle(*fs, request, target, flags);
                                          }),
                             nullptr);
 }

@@ -28,6 +28,7 @@ glfs_fd* glfs_fd::make(ashlar::gfapi::Instance& instance, ashlar::FdPtr opened, 
   file->flags = opened->flags();
   file->fd = std::move(opened);
   file->broken = ashlar::Errno::ok;
+  file->last_attributes = {};
   file->is_dir = is_dir;
   file->offset = 0;
   file->lock_owner = {};

@@ -16,9 +16,8 @@ struct Listing {
   std::mutex mutex;  ///< One reader at a time.
   std::vector<DirEntry> entries;
   std::size_t next = 0;
-  std::uint64_t position = 0;   ///< After the last entry that was given.
-  bool has_attributes = false;  ///< Of `entries`.
-  dirent last{};                ///< What glfs_readdir gives out.
+  std::uint64_t position = 0;  ///< After the last entry that was given.
+  dirent last{};               ///< What glfs_readdir gives out.
 };
 
 }  // namespace ashlar::gfapi
@@ -32,6 +31,9 @@ struct glfs_fd {
   ashlar::FdPtr fd;
   /// Why it could not be opened on a new graph, or after a fork; ok: it could.
   ashlar::Errno broken = ashlar::Errno::ok;
+
+  /// Of a directory, as last seen: fstat answers with them once the directory is removed.
+  ashlar::Iatt last_attributes;
 
   bool is_dir = false;
   std::int32_t flags = 0;

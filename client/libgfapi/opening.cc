@@ -41,7 +41,9 @@ Result<glfs_fd*> open_directory(Instance& instance, Request& request, const Iatt
   if (!object.is_dir()) return fail(Errno::notdir);
   Opendir open{.loc = Loc::of(request.inode(object.gfid, object.type()))};
   TRY(Opendir::Reply reply, request.send(open));
-  return hold(instance, request, std::move(reply.fd), true);
+  glfs_fd* directory = hold(instance, request, std::move(reply.fd), true);
+  directory->last_attributes = object;
+  return directory;
 }
 
 Result<glfs_fd*> open_object(Instance& instance, Request& request, const Iatt& object, int flags) {
@@ -153,7 +155,9 @@ glfs_fd_t* glfs_dup(glfs_fd_t* fd) noexcept {
   return value_of<glfs_fd*>(
       serve_file(fd,
                  [&](Request& request, const FdPtr& open) -> Result<glfs_fd*> {
-                   return hold(*file->instance, request, open, file->is_dir);
+                   glfs_fd* copy = hold(*file->instance, request, open, file->is_dir);
+                   copy->last_attributes = file->last_attributes;
+                   return copy;
                  }),
       nullptr);
 }

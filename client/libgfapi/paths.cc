@@ -40,6 +40,7 @@ class Request::Walk {
       if (found->stat.is_link() && (!is_last || last == Last::follow)) {
         TRY_VOID(follow(found->stat));
       } else if (is_last) {
+        request_.last_found_ = found->stat.gfid;
         return place(name, found->stat);
       } else if (!found->stat.is_dir()) {
         return fail(Errno::notdir);
@@ -75,6 +76,7 @@ class Request::Walk {
 
   Result<Void> follow(const Iatt& link) {
     if (++links_ > links_max) return fail(Errno::loop);
+    request_.last_found_ = link.gfid;
     Readlink read{.loc = Loc::of(request_.inode(link.gfid, link.type())), .size = link_bytes_max};
     TRY(const Readlink::Reply text, request_.send(read));
     if (text.path.empty()) return fail(Errno::noent);

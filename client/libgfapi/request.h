@@ -7,8 +7,11 @@
 #include "client/libgfapi/open_file.h"
 #include "client/libgfapi/volume.h"
 #include "core/lease.h"
+#include "xlators/mount/front/gone.h"
 
 namespace ashlar::gfapi {
+
+using front::is_gone;
 
 /// Where a path leads: a name in a directory, and what has it.
 struct Place {
@@ -70,6 +73,8 @@ class Request {
   /// errors  `nameless`, when the path has no last name, as "/"
   Result<Loc> name_at(const char* path, Errno nameless);
   Loc loc_of(const Place& place) const;
+  /// The final object, or the symbolic link, that a path led to most recently; null if none.
+  const Gfid& last_found() const { return last_found_; }
   /// The way to a directory that is known by its gfid only. Suspends.
   Result<Trail> trail_of(const Gfid& directory);
 
@@ -80,6 +85,7 @@ class Request {
   Volume& volume_;
   front::GraphUse* use_;
   Call call_;
+  Gfid last_found_;
   std::optional<LeaseId> lease_id_;  ///< Of the calling thread, where it matters.
 };
 

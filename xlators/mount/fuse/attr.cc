@@ -17,6 +17,20 @@ Result<Void> attributes_of_aux_dir(Request& request, const Node& node) {
   return Void{};
 }
 
+/// Answers for an object that was removed, unless it is a directory that is not open.
+///
+/// The kernel also asks for a file's attributes to check permissions before an open. ESTALE would
+/// use up the one retry of that call, which the open itself needs (see PathRetries).
+bool answer_for_removed(Request& request, fuse_ino_t id) {
+  Bridge& bridge = request.bridge();
+  const Node* node = bridge.nodes_.find(id);
+  if (!node || !node->stat.is_valid() || (node->is_dir() && node->open_handles == 0)) return false;
+  if (!node->is_dir() && bridge.cache_.has_name(*node))
+    bridge.invalidator_.entry_timeout(node->cached_name.parent, node->cached_name.name);
+  request.attributes_of_removed(*node);
+  return true;
+}
+
 Result<Void> getattr(Request& request, fuse_ino_t id, fuse_file_info* info) {
   if (const Node* node = request.bridge().nodes_.find(id);
       node && node->kind == Node::Kind::aux_gfid_dir)
@@ -30,8 +44,13 @@ Result<Void> getattr(Request& request, fuse_ino_t id, fuse_file_info* info) {
   } else {
     TRY(InodePtr inode, request.inode(id));
     Stat op{.loc = Loc::of(std::move(inode))};
-    reply = request.send(id, op, [](FdPtr fd) { return Fstat{.fd = std::move(fd)}; });
+    // A directory's descriptor tells no more than its inode does.
+    reply = op.loc.inode->is_dir()
+                ? request.send(op)
+                : request.send(id, op, [](FdPtr fd) { return Fstat{.fd = std::move(fd)}; });
   }
+  if (is_gone(reply) && answer_for_removed(request, id)) return Void{};
+  if (is_gone(reply)) return std::unexpected(request.gone_error(id, std::move(reply).error()));
   if (!reply) return std::unexpected(std::move(reply).error());
   request.attributes(reply->stat, id);
   return Void{};
@@ -47,9 +66,12 @@ Result<Iatt> truncate(Request& request, fuse_ino_t id, std::uint64_t size, fuse_
   } else {
     TRY(InodePtr inode, request.inode(id));
     Truncate op{.loc = Loc::of(std::move(inode)), .offset = size};
-    reply = request.send(op);
+    // The kernel truncates without a handle for open(O_TRUNC), too.
+    reply = request.send(id, op,
+                         [&](FdPtr fd) { return Ftruncate{.fd = std::move(fd), .offset = size}; });
   }
   if (!reply) return std::unexpected(std::move(reply).error());
+  if (Node* node = request.bridge().nodes_.find(id)) node->stat.size = size;
   return reply->poststat;
 }
 
@@ -126,9 +148,16 @@ Result<Void> setattr(Request& request, fuse_ino_t id, struct stat* attributes, i
 
 Result<Void> readlink(Request& request, fuse_ino_t id) {
   TRY(InodePtr inode, request.inode(id));
-  Readlink op{.loc = Loc::of(std::move(inode)), .size = 4096};
-  TRY(Readlink::Reply reply, request.send(op));
-  request.with([&](fuse_req_t raw) { fuse_reply_readlink(raw, reply.path.c_str()); });
+  std::optional<std::string> target =
+      request.bridge().retries_.link_target(request.thread(), inode->gfid());
+  if (!target) {
+    Readlink op{.loc = Loc::of(std::move(inode)), .size = 4096};
+    Result<Readlink::Reply> reply = request.send(op);
+    if (is_gone(reply)) return fail(Errno::stale);
+    if (!reply) return std::unexpected(std::move(reply).error());
+    target = std::move(reply->path);
+  }
+  request.with([&](fuse_req_t raw) { fuse_reply_readlink(raw, target->c_str()); });
   return Void{};
 }
 

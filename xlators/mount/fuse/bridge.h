@@ -15,9 +15,11 @@
 #include "xlators/mount/fuse/fuse_api.h"
 #include "xlators/mount/fuse/group_cache.h"
 #include "xlators/mount/fuse/invalidator.h"
+#include "xlators/mount/fuse/kernel_cache.h"
 #include "xlators/mount/fuse/listing.h"
 #include "xlators/mount/fuse/mount_options.h"
 #include "xlators/mount/fuse/node_table.h"
+#include "xlators/mount/fuse/path_retries.h"
 #include "xlators/mount/fuse/receive_buffers.h"
 #include "xlators/mount/fuse/recent_parents.h"
 
@@ -31,6 +33,7 @@ struct Handle {
   std::uint64_t node = 0;
   FdPtr fd;
   bool is_dir = false;
+  bool was_flushed = false;          ///< A process has closed it; a mapping may still write.
   std::shared_ptr<Listing> listing;  ///< Null: nobody has listed it.
   /// Why it could not be opened on a new graph; ok: it could.
   Errno broken = Errno::ok;
@@ -76,21 +79,24 @@ class Bridge {
   Handle* find_handle(std::uint64_t id) const {
     return id == 0 || id > handles_.size() ? nullptr : handles_[id - 1].get();
   }
-  /// Some handle of the node; null: it is not open. cost  looks through all handles
+  /// A handle of the node, a writable one if there is one; null: it is not open. cost  looks through all handles
   const Handle* find_handle_of(std::uint64_t node) const;
   /// `graph` is where fd was opened. Suspends when that is not the graph of inodes_.
   Handle& add_handle(std::uint64_t node, FdPtr fd, bool is_dir, Graph& graph);
   void drop_handle(std::uint64_t id);
 
-  /// A lock was granted: whoever had it before may have changed the file, and others, through another mount. The
-  /// kernel hears so of this file now, of others when they are opened. Suspends.
-  void lock_granted(std::uint64_t node);
-  void check_attributes(std::uint64_t node);
+  // coherence.cc
+  /// A lock was granted, and its previous holder may have changed anything through another mount.
+  /// Returns when the kernel has given up all names, negative entries and attributes. Suspends.
+  void lock_granted();
+  void drop_pages(std::uint64_t node);
   /// The kernel will believe names and attributes for a second or longer, and no lock was granted lately: who gets one
   /// is to see what is there then.
   bool is_believed() const;
-  /// A regular file is opened: whether the kernel may keep its pages.
-  bool may_keep_pages(std::uint64_t node);
+  /// A regular file was just verified and is being opened: invalidates what the kernel has of
+  /// older versions. Returns whether the kernel may keep its pages. Suspends.
+  bool prepare_caches_for_open(std::uint64_t node);
+
   /// Attributes of the object that were asked for until now are not the last word.
   void overtake(const Gfid& gfid);
   /// Nothing that went through this mount, and no upcall, has changed the object since.
@@ -105,6 +111,8 @@ class Bridge {
   const MountOptions options_;
   const Log log_{"fuse"};
   NodeTable nodes_;
+  KernelCache cache_{options_, lane_};
+  PathRetries retries_{*this};
   RecentParents parents_;
   GroupCache groups_;
   Invalidator invalidator_;
@@ -142,7 +150,7 @@ class Bridge {
   bool is_over_ = true;
   Gfid last_gfid_;
   unsigned gfids_left_ = 0;  ///< That begin like the last one.
-  Nanos locked_at_{0};       ///< When a lock was granted last.
+  Mutex revoking_;           ///< Held while a lock revokes the kernel's caches.
   Nanos awaited_others_at_{
       0};              ///< When the lane last had nothing to do while a request was under way.
   Condition changed_;  ///< is_initialised_ or is_over_.

@@ -12,8 +12,11 @@ Result<Void> opendir(Request& request, fuse_ino_t id, fuse_file_info* info) {
     return fail(Errno::perm);
   TRY(InodePtr inode, request.inode(id));
   Opendir op{.loc = Loc::of(std::move(inode))};
-  TRY(Opendir::Reply reply, request.send(op));
-  request.opened(id, std::move(reply.fd), true, *info);
+  Result<Opendir::Reply> reply = request.send(op);
+  if (is_gone(reply)) return std::unexpected(request.gone_error(id, std::move(reply).error()));
+  if (!reply) return std::unexpected(std::move(reply).error());
+  info->fh = request.bridge().add_handle(id, std::move(reply->fd), true, request.graph()).id;
+  request.opened(*info);
   return Void{};
 }
 
@@ -28,35 +31,29 @@ mode_t mode_of(const DirEntry& entry) {
   return entry.d_type != 0 ? static_cast<mode_t>(entry.d_type) << 12 : entry.stat.mode & S_IFMT;
 }
 
-template <class F>
-constexpr bool has_attributes = AnyOf<F, Readdirp>;
-
-template <class F>
+/// Always with attributes: without them a brick reports the inode numbers of its own file system.
 Result<Listing::Batch> read_batch(Graph& graph, Call& call, const FdPtr& fd, std::uint64_t offset,
                                   std::size_t size) {
   const Nanos asked = graph.lane().now();
-  F op{.fd = fd, .offset = offset, .size = static_cast<std::uint32_t>(size)};
+  Readdirp op{.fd = fd, .offset = offset, .size = static_cast<std::uint32_t>(size)};
   TRY(Readdir::Reply reply, graph.top().fop(call, op));
   return Listing::Batch{.entries = std::move(reply.entries),
                         .offset = offset,
                         .at_end = reply.at_end,
-                        .has_attributes = has_attributes<F>,
                         .asked = asked,
                         .graph = &graph};
 }
 
 /// Whether the kernel may have the rest of what was read.
-template <class F>
 bool serves(const Request& request, const Listing::Batch& batch, std::uint64_t offset,
             const Gfid& directory) {
   return batch.offset == offset && (!batch.is_used_up() || batch.at_end) &&
-         (batch.has_attributes || !has_attributes<F>) && batch.graph == &request.graph() &&
-         request.began() - batch.asked <= Listing::age_max &&
+         batch.graph == &request.graph() && request.began() - batch.asked <= Listing::age_max &&
+         batch.asked > request.bridge().cache_.locked_at() &&
          request.bridge().is_unchanged_since(directory, batch.asked);
 }
 
 /// Entries from `offset` on, read ahead or read now. Suspends.
-template <class F>
 Result<std::shared_ptr<Listing>> entries_from(Request& request, fuse_file_info* info,
                                               std::uint64_t offset, std::size_t size) {
   TRY(const FdPtr fd, request.fd(info));
@@ -68,18 +65,17 @@ Result<std::shared_ptr<Listing>> entries_from(Request& request, fuse_file_info* 
   std::shared_ptr<Listing> listing = handle.listing;
   listing->was_read.wait_until([&] { return !listing->is_reading; });
   if (listing->batch && listing->reads_ahead && offset != 0) {
-    if (serves<F>(request, *listing->batch, offset, fd->gfid())) return listing;
+    if (serves(request, *listing->batch, offset, fd->gfid())) return listing;
     // What was read ahead was of no use, unless the kernel went elsewhere.
     listing->reads_ahead = listing->batch->offset != offset;
   }
   if (listing->reads_ahead) size = std::max(size, Listing::bytes_min);
   listing->batch.reset();
-  TRY(listing->batch, read_batch<F>(request.graph(), request.call(), fd, offset, size));
+  TRY(listing->batch, read_batch(request.graph(), request.call(), fd, offset, size));
   return listing;
 }
 
 /// Reads what the kernel will ask for next, while it deals with what it has.
-template <class F>
 void read_ahead(Request& request, const FdPtr& fd, const std::shared_ptr<Listing>& listing,
                 std::size_t size) {
   if (!listing->reads_ahead || !listing->batch->is_used_up() || listing->batch->at_end) return;
@@ -87,7 +83,7 @@ void read_ahead(Request& request, const FdPtr& fd, const std::shared_ptr<Listing
   request.start_beside([listing, fd, size = std::max(size, Listing::bytes_min),
                         offset = listing->batch->offset, call = request.call(),
                         graph = &request.graph()]() mutable {
-    Result<Listing::Batch> read = read_batch<F>(*graph, call, fd, offset, size);
+    Result<Listing::Batch> read = read_batch(*graph, call, fd, offset, size);
     listing->batch.reset();
     if (read)
       listing->batch = std::move(*read);  // otherwise the kernel's own question finds out why
@@ -117,7 +113,7 @@ std::string take_entries(Listing::Batch& batch, std::size_t size, Add add) {
 Result<Void> readdir(Request& request, fuse_ino_t, std::size_t size, off_t offset,
                      fuse_file_info* info) {
   TRY(const std::shared_ptr<Listing> listing,
-      entries_from<Readdir>(request, info, static_cast<std::uint64_t>(offset), size));
+      entries_from(request, info, static_cast<std::uint64_t>(offset), size));
   const std::string text =
       take_entries(*listing->batch, size, [&](const DirEntry& entry, char* room, std::size_t left) {
         struct stat attributes{};
@@ -127,7 +123,7 @@ Result<Void> readdir(Request& request, fuse_ino_t, std::size_t size, off_t offse
                                  static_cast<off_t>(entry.d_off));
       });
   request.bytes(text);
-  if (Result<FdPtr> fd = request.fd(info)) read_ahead<Readdir>(request, *fd, listing, size);
+  if (Result<FdPtr> fd = request.fd(info)) read_ahead(request, *fd, listing, size);
   return Void{};
 }
 
@@ -148,7 +144,7 @@ fuse_entry_param plus_of(Request& request, fuse_ino_t directory, const DirEntry&
 Result<Void> readdirplus(Request& request, fuse_ino_t id, std::size_t size, off_t offset,
                          fuse_file_info* info) {
   TRY(const std::shared_ptr<Listing> listing,
-      entries_from<Readdirp>(request, info, static_cast<std::uint64_t>(offset), size));
+      entries_from(request, info, static_cast<std::uint64_t>(offset), size));
   Listing::Batch& batch = *listing->batch;
   request.tells_as_of(batch.asked);
   NodeTable& nodes = request.bridge().nodes_;
@@ -169,7 +165,7 @@ Result<Void> readdirplus(Request& request, fuse_ino_t id, std::size_t size, off_
       for (const fuse_ino_t node : entered) nodes.forget(node, 1);
   });
   request.bridge().trim_nodes();
-  if (Result<FdPtr> fd = request.fd(info)) read_ahead<Readdirp>(request, *fd, listing, size);
+  if (Result<FdPtr> fd = request.fd(info)) read_ahead(request, *fd, listing, size);
   return Void{};
 }
 

@@ -13,14 +13,6 @@ constexpr std::string_view aux_dir_name = ".gfid";
 /// Of the directory in which --aux-gfid-mount shows objects by gfid (`spec/wire.md` §5.1).
 constexpr Gfid aux_dir_gfid = Gfid::reserved(0x0d);
 
-Result<Void> not_found(Request& request) {
-  if (request.options().negative_timeout_s <= 0) return fail(Errno::noent);
-  fuse_entry_param nothing{};
-  nothing.entry_timeout = request.options().negative_timeout_s;
-  request.with([&](fuse_req_t raw) { fuse_reply_entry(raw, &nothing); });
-  return Void{};
-}
-
 Result<Void> lookup_aux_dir(Request& request) {
   Node& node = request.bridge().nodes_.enter_aux_dir();
   fuse_entry_param entry{};
@@ -54,13 +46,14 @@ Result<Void> lookup(Request& request, fuse_ino_t parent, const char* name) {
   }
   TRY(Loc loc, request.loc(parent, name));
   Lookup op{.loc = std::move(loc), .xdata = request.new_gfid_xdata()};
-  if (request.bridge().is_believed()) op.xdata.set_int(lookup_keys::may_be_old, 1);
-  auto found = request.send(op);
-  if (!found) {
-    if (found.error() == Errno::noent) return not_found(request);
-    return std::unexpected(std::move(found).error());
-  }
-  return request.entry(found->stat, parent, name);
+  Bridge& bridge = request.bridge();
+  const bool is_retry = bridge.retries_.has(request.thread());
+  if (!is_retry && bridge.is_believed()) op.xdata.set_int(lookup_keys::may_be_old, 1);
+  auto found = is_retry ? bridge.retries_.look_up(request, {parent, name}, op) : request.send(op);
+  if (found) return request.entry(found->stat, parent, name);
+  if (found.error() != Errno::noent) return std::unexpected(std::move(found).error());
+  request.no_entry(parent, name);
+  return Void{};
 }
 
 // Forgets come without a reply and in great numbers; they need no graph.
@@ -109,20 +102,14 @@ Result<Void> symlink(Request& request, const char* target, fuse_ino_t parent, co
 Result<Void> create(Request& request, fuse_ino_t parent, const char* name, mode_t mode,
                     fuse_file_info* info) {
   TRY(Loc loc, request.loc(parent, name));
-  int flags = info->flags;
-  if (request.options().kernel_writeback_cache) {
-    // The kernel fills its pages itself: it reads what was opened for writing, and it knows where
-    // the end is.
-    if ((flags & O_ACCMODE) == O_WRONLY) flags = (flags & ~O_ACCMODE) | O_RDWR;
-    flags &= ~O_APPEND;
-  }
+  request.bridge().retries_.end(request.thread());
   Create op{.loc = std::move(loc),
-            .flags = flags,
+            .flags = flags_for_bricks(request.options(), info->flags),
             .mode = mode,
             .umask = request.umask(),
             .xdata = request.new_gfid_xdata()};
   TRY(Create::Reply reply, request.send(op));
-  info->direct_io = request.options().direct_io == MountOptions::DirectIo::on;
+  info->direct_io = bypasses_page_cache(request.options(), info->flags);
   info->keep_cache = request.options().fopen_keep_cache == MountOptions::KeepCache::on;
   return request.created(reply.stat, parent, name, std::move(reply.fd), *info);
 }
@@ -131,6 +118,7 @@ Result<Void> unlink(Request& request, fuse_ino_t parent, const char* name) {
   TRY(Loc loc, request.loc(parent, name));
   Unlink op{.loc = std::move(loc)};
   TRY_VOID(request.send(op));
+  request.bridge().cache_.removed({parent, name});
   request.done();
   return Void{};
 }
@@ -140,6 +128,7 @@ Result<Void> rmdir(Request& request, fuse_ino_t parent, const char* name) {
   loc.inode = request.directory_at(parent, name);
   Rmdir op{.loc = std::move(loc)};
   TRY_VOID(request.send(op));
+  request.bridge().cache_.removed({parent, name});
   request.done();
   return Void{};
 }
@@ -203,6 +192,7 @@ Result<Void> rename(Request& request, fuse_ino_t parent, const char* name, fuse_
     stat = reply.stat;
   }
   note_rename(request.bridge(), stat, new_parent, new_name);
+  request.bridge().cache_.renamed(request.bridge().nodes_, {parent, name}, {new_parent, new_name});
   request.done();
   return Void{};
 }

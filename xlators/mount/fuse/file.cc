@@ -1,4 +1,4 @@
-// Operations on open files: open, read, write, flush, release, fsync.
+// Operations on open files: read, write, flush, release, fsync.
 #include <fcntl.h>
 
 #include "xlators/mount/fuse/request.h"
@@ -6,25 +6,9 @@
 namespace ashlar::fuse {
 namespace {
 
-Result<Void> open(Request& request, fuse_ino_t id, fuse_file_info* info) {
-  const MountOptions& options = request.options();
-  int flags = info->flags & ~(O_CREAT | O_EXCL);
-  if (options.kernel_writeback_cache) {
-    // See create: the kernel reads what was opened for writing.
-    if ((flags & O_ACCMODE) == O_WRONLY) flags = (flags & ~O_ACCMODE) | O_RDWR;
-    flags &= ~O_APPEND;
-  }
-  TRY(InodePtr inode, request.inode(id));
-  Open op{.loc = Loc::of(std::move(inode)), .flags = flags};
-  TRY(Open::Reply reply, request.send(op));
-  info->direct_io = options.direct_io == MountOptions::DirectIo::on;
-  request.bridge().check_attributes(id);
-  request.opened(id, std::move(reply.fd), false, *info);
-  return Void{};
-}
-
-Result<Void> read(Request& request, fuse_ino_t, std::size_t size, off_t offset,
+Result<Void> read(Request& request, fuse_ino_t id, std::size_t size, off_t offset,
                   fuse_file_info* info) {
+  if (Node* node = request.bridge().nodes_.find(id)) node->may_have_pages = true;
   if (info->lock_owner != 0) request.set_lock_owner(info->lock_owner);
   TRY(FdPtr fd, request.fd(info));
   Read op{.fd = std::move(fd),
@@ -33,6 +17,19 @@ Result<Void> read(Request& request, fuse_ino_t, std::size_t size, off_t offset,
           .flag = static_cast<std::uint32_t>(info->flags)};
   TRY(Read::Reply reply, request.send(op));
   request.data(reply.data.size() > size ? reply.data.slice(0, size) : reply.data);
+  return Void{};
+}
+
+/// A mapping can outlive the descriptor that it was made with. No close follows its writes then,
+/// so each of them is flushed. Suspends.
+Result<Void> flush_if_closed(Request& request, const fuse_file_info& info) {
+  const Handle* handle = request.bridge().find_handle(info.fh);
+  if (!handle || !handle->was_flushed || request.options().kernel_writeback_cache) return Void{};
+  // A flush releases the locks of its owner, so the owner is one that has none.
+  request.set_lock_owner(request.bridge().lane_.random());
+  TRY(FdPtr fd, request.fd(&info));
+  Flush op{.fd = std::move(fd)};
+  TRY_VOID(request.send(op));
   return Void{};
 }
 
@@ -48,7 +45,11 @@ Result<Void> write(Request& request, fuse_ino_t id, const IoBuf& received, const
            .offset = static_cast<std::uint64_t>(offset),
            .flag = static_cast<std::uint32_t>(info->flags),
            .data = Payload(received.slice(start, size))};
+  if (Node* node = request.bridge().nodes_.find(id)) node->may_have_pages = true;
   TRY(Write::Reply reply, request.send(op));
+  if (info->writepage) TRY_VOID(flush_if_closed(request, *info));
+  if (Node* node = request.bridge().nodes_.find(id))
+    node->stat.size = std::max(node->stat.size, static_cast<std::uint64_t>(offset) + reply.written);
   request.with([&](fuse_req_t raw) { fuse_reply_write(raw, reply.written); });
   return Void{};
 }
@@ -65,6 +66,7 @@ void write_received(fuse_req_t raw, fuse_ino_t id, const char* data, std::size_t
 Result<Void> flush(Request& request, fuse_ino_t id, fuse_file_info* info) {
   request.set_lock_owner(info->lock_owner);
   TRY(FdPtr fd, request.fd(info));
+  request.bridge().find_handle(info->fh)->was_flushed = true;
   Node* node = request.bridge().nodes_.find(id);
   const bool has_locks = node && node->locks && node->locks->has_owner(request.call().lk_owner);
   // Flush reports late write errors and gives locks back; a file that was only read has neither.
@@ -125,7 +127,7 @@ Result<Void> fsync(Request& request, fuse_ino_t, int datasync, fuse_file_info* i
 }  // namespace
 
 void add_file_operations(fuse_lowlevel_ops& ops) {
-  ops.open = operation<&open>;
+  add_open_operation(ops);
   ops.read = operation<&read>;
   ops.write = &write_received;
   ops.flush = operation<&flush>;

@@ -1,8 +1,32 @@
 #include "xlators/mount/fuse/invalidator.h"
 
+#include <linux/fuse.h>
+#include <sys/uio.h>
+
 #include <algorithm>
+#include <array>
 
 namespace ashlar::fuse {
+namespace {
+
+/// Sends FUSE_NOTIFY_INVAL_ENTRY with FUSE_EXPIRE_ONLY. The message is built here because the
+/// function that libfuse has for it differs between releases.
+int notify_expire_entry(fuse_session* session, std::uint64_t parent, const std::string& name) {
+  struct {
+    std::uint64_t parent;
+    std::uint32_t name_bytes;
+    std::uint32_t flags;
+  } body{.parent = parent, .name_bytes = static_cast<std::uint32_t>(name.size()), .flags = 1};
+  fuse_out_header header{};
+  header.len = static_cast<std::uint32_t>(sizeof header + sizeof body + name.size() + 1);
+  header.error = FUSE_NOTIFY_INVAL_ENTRY;
+  const std::array<iovec, 3> pieces = {{{&header, sizeof header},
+                                        {&body, sizeof body},
+                                        {const_cast<char*>(name.c_str()), name.size() + 1}}};
+  return ::writev(fuse_session_fd(session), pieces.data(), pieces.size()) < 0 ? -errno : 0;
+}
+
+}  // namespace
 
 void Invalidator::start(fuse_session* session) {
   session_ = session;
@@ -21,9 +45,13 @@ void Invalidator::add(Item item) {
   added_.notify_one();
 }
 
+void Invalidator::at_once(const std::deque<Item>& items) {
+  if (!session_ || items.empty()) return;
+  offload([&, session = session_] { tell_kernel(session, can_expire_, items); });
+}
+
 void Invalidator::attributes_at_once(std::uint64_t node) {
-  const std::deque<Item> one = {{.node = node, .what = What::attributes}};
-  if (session_) offload([session = session_, &one] { tell_kernel(session, one); });
+  at_once({{.node = node, .what = What::attributes}});
 }
 
 void Invalidator::run() {
@@ -36,14 +64,15 @@ void Invalidator::run() {
       due_.pop_front();
     }
     under_way_ = count;
-    offload([session = session_, &batch] { tell_kernel(session, batch); }, Priority::low);
+    offload([&, session = session_] { tell_kernel(session, can_expire_, batch); }, Priority::low);
     under_way_ = 0;
   }
 }
 
 // ENOENT means that the kernel does not have it cached any more; the other errors mean that the
 // session is over. Neither leaves stale data behind.
-void Invalidator::tell_kernel(fuse_session* session, const std::deque<Item>& items) {
+void Invalidator::tell_kernel(fuse_session* session, bool can_expire,
+                              const std::deque<Item>& items) {
   for (const Item& item : items) {
     switch (item.what) {
       case What::attributes:
@@ -52,6 +81,15 @@ void Invalidator::tell_kernel(fuse_session* session, const std::deque<Item>& ite
       case What::data:
         fuse_lowlevel_notify_inval_inode(session, item.node, 0, 0);
         break;
+      case What::directory_timeout:
+        if (can_expire) notify_expire_entry(session, item.node, item.name);
+        break;
+      case What::entry_timeout:
+        if (can_expire) {
+          notify_expire_entry(session, item.node, item.name);
+          break;
+        }
+        [[fallthrough]];
       case What::entry:
         fuse_lowlevel_notify_inval_entry(session, item.node, item.name.data(), item.name.size());
         break;

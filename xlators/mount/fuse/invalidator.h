@@ -13,11 +13,31 @@ namespace ashlar::fuse {
 /// that requests to us hold, so the calls are made on threads of the pool, never on the lane.
 class Invalidator {
  public:
+  enum class What : std::uint8_t {
+    attributes,
+    data,               ///< Attributes and pages.
+    entry,              ///< The name is dropped, and whatever is mounted on it is detached.
+    entry_timeout,      ///< The name is looked up again at its next use.
+    directory_timeout,  ///< The same for a directory, whose name must never be dropped.
+  };
+  struct Item {
+    std::uint64_t node = 0;  ///< For a name, its directory.
+    What what = What::attributes;
+    std::string name = {};
+  };
+
   Invalidator() = default;
 
   void start(fuse_session* session);
   /// Drops what is due and ends. Suspends.
   void stop();
+  /// Whether the kernel can end the timeout of a name without dropping it (Linux 6.2). Otherwise
+  /// names of files are dropped instead, and names of directories keep their timeout.
+  void set_can_expire(bool can_expire) { can_expire_ = can_expire; }
+
+  /// Returns when the kernel has handled all items. Suspends. The calling request must not be one
+  /// for which the kernel holds the lock of a directory or a page that the items concern.
+  void at_once(const std::deque<Item>& items);
 
   void attributes(std::uint64_t node) { add({.node = node, .what = What::attributes}); }
   /// The same, and returns when the kernel has heard of it. Suspends; it waits for no lock.
@@ -26,23 +46,21 @@ class Invalidator {
   void entry(std::uint64_t parent, std::string name) {
     add({.node = parent, .what = What::entry, .name = std::move(name)});
   }
+  void entry_timeout(std::uint64_t parent, std::string name) {
+    add({.node = parent, .what = What::entry_timeout, .name = std::move(name)});
+  }
   /// Invalidations that the kernel has not taken yet.
   std::size_t pending() const { return due_.size() + under_way_; }
 
  private:
-  enum class What : std::uint8_t { attributes, data, entry };
-  struct Item {
-    std::uint64_t node = 0;
-    What what = What::attributes;
-    std::string name = {};
-  };
   static constexpr std::size_t batch_max = 64;
 
   void add(Item item);
   void run();
-  static void tell_kernel(fuse_session* session, const std::deque<Item>& items);
+  static void tell_kernel(fuse_session* session, bool can_expire, const std::deque<Item>& items);
 
   fuse_session* session_ = nullptr;
+  bool can_expire_ = false;
   std::deque<Item> due_;
   std::size_t under_way_ = 0;
   Condition added_;

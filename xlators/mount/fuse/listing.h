@@ -22,7 +22,6 @@ struct Listing {
     std::size_t next = 0;      ///< The first that the kernel does not have.
     std::uint64_t offset = 0;  ///< Where the kernel is then.
     bool at_end = false;       ///< Nothing follows the last one.
-    bool has_attributes = false;
     Nanos asked{0};
     const Graph* graph = nullptr;
 

@@ -100,10 +100,29 @@ Result<Void> wait_for_lock(Request& request, const fuse_file_info& info, const F
   }
 }
 
+/// Drops the kernel's pages of a file that was just locked, unless the file is provably unchanged.
+/// Suspends; cost 1 round trip if its pages were current until now.
+void revalidate_pages(Request& request, fuse_ino_t id, const fuse_file_info& info) {
+  Bridge& bridge = request.bridge();
+  Node* node = bridge.nodes_.find(id);
+  if (!node || !node->may_have_pages) return;
+  if (Result<FdPtr> fd = request.fd(&info); fd && node->pages.are_pages_current()) {
+    Fstat op{.fd = *std::move(fd)};
+    // The lock is held by now, so a failure only means that the pages are not kept.
+    const Result<Fstat::Reply> now = request.send(op);
+    if (node = bridge.nodes_.find(id); node && now) {
+      node->pages.told(now->stat);
+      if (node->pages.are_pages_current()) return;
+    }
+  }
+  bridge.drop_pages(id);
+}
+
 Result<Void> set_lock(Request& request, fuse_ino_t id, const fuse_file_info& info, Flock lock,
                       bool wait) {
   request.set_lock_owner(info.lock_owner);
   lock.lk_owner = request.call().lk_owner;
+  if (Node* node = request.bridge().nodes_.find(id)) node->was_locked = true;
   if (wait && lock.type != Flock::unlock) {
     TRY_VOID(wait_for_lock(request, info, lock));
   } else {
@@ -112,7 +131,10 @@ Result<Void> set_lock(Request& request, fuse_ino_t id, const fuse_file_info& inf
     TRY_VOID(request.send(op));
   }
   note(request, id, info, lock);
-  if (lock.type != Flock::unlock) request.bridge().lock_granted(id);
+  if (lock.type != Flock::unlock) {
+    request.bridge().lock_granted();
+    revalidate_pages(request, id, info);
+  }
   request.done();
   return Void{};
 }

@@ -18,7 +18,8 @@ struct MountOptions {
   double attribute_timeout_s = 1;
   double entry_timeout_s = 1;
   double negative_timeout_s = 0;
-  /// on: every file bypasses the page cache; automatic and off: only those opened with O_DIRECT.
+  /// on: every file bypasses the page cache; off: only those opened with O_DIRECT; automatic: also
+  /// those opened for appending only.
   DirectIo direct_io = DirectIo::automatic;
   bool use_readdirp = true;
   bool acl = false;

@@ -15,6 +15,13 @@
 
 namespace ashlar::fuse {
 
+/// A name in a directory that the kernel knows by number.
+struct EntryName {
+  std::uint64_t parent = 0;
+  std::string name;
+  friend auto operator<=>(const EntryName&, const EntryName&) = default;
+};
+
 /// An inode that the kernel knows by number (nodeid).
 struct Node {
   enum class Kind : std::uint8_t { ordinary, aux_gfid_dir };
@@ -27,14 +34,23 @@ struct Node {
   std::string name;
   std::unique_ptr<front::LockRecords> locks;  ///< Granted to processes of this mount; null: none.
   PageVersion pages;                          ///< Of a regular file.
-  /// When the kernel was told last, because of a lock, that its attributes are old.
-  Nanos doubted_at{0};
+  /// The attributes that the kernel was given last. The size follows this mount's writes, as the
+  /// kernel's does.
+  Iatt stat;
+  /// The version (PageVersion::number) at which the kernel's attributes were last known current.
+  std::uint64_t attributes_version = 0;
+  EntryName cached_name;   ///< The name that the kernel was last allowed to cache, see KernelCache.
+  std::uint32_t pins = 0;  ///< System calls that are about to open it, see PathRetries.
   std::uint32_t open_handles = 0;
   Kind kind = Kind::ordinary;
-  bool has_setid = false;   ///< The kernel was told of a set-user-id or set-group-id bit.
+  bool has_setid = false;       ///< The kernel was told of a set-user-id or set-group-id bit.
+  bool may_have_pages = false;  ///< It was read or written through this mount.
+  bool was_locked = false;      ///< A process of this mount has requested a lock on it.
   bool is_resolved = true;  ///< False after a graph switch, until the new graph has looked it up.
   Node* lru_before = nullptr;
   Node* lru_after = nullptr;
+
+  bool is_dir() const { return !inode || inode->is_dir(); }
 };
 
 /// The kernel's view of inodes: nodeid ↔ Node ↔ gfid. Number 1 is the root, which is never

@@ -1,5 +1,6 @@
 #include "xlators/mount/fuse/request.h"
 
+#include <fcntl.h>
 #include <sys/sysmacros.h>
 
 #include <algorithm>
@@ -23,6 +24,7 @@ int kernel_errno(Errno code) {
 Request::Request(fuse_req_t request)
     : request_(request),
       bridge_(*static_cast<Bridge*>(fuse_req_userdata(request))),
+      thread_(fuse_req_ctx(request)->pid),
       began_(bridge_.lane_.now()),
       asked_(began_) {
   const fuse_ctx& context = *fuse_req_ctx(request);
@@ -73,7 +75,10 @@ Result<InodePtr> Request::inode(fuse_ino_t id) {
     return graph().inodes().intern(inode->gfid(), inode->type());
   if (node->is_resolved) return inode;
   Lookup lookup{.loc = Loc::of(inode)};
-  TRY(Lookup::Reply found, graph().top().fop(call_, lookup));
+  Result<Lookup::Reply> found = graph().top().fop(call_, lookup);
+  // The request itself decides what a removed object means: it may still be open.
+  if (is_gone(found)) return inode;
+  if (!found) return std::unexpected(std::move(found).error());
   if (Node* still = bridge_.nodes_.find(id); still && still->inode == inode)
     still->is_resolved = true;
   return inode;
@@ -89,8 +94,15 @@ Result<FdPtr> Request::fd(const fuse_file_info* info) const {
   return handle->fd;
 }
 
-FdPtr Request::open_fd(fuse_ino_t id) const {
+Error Request::gone_error(fuse_ino_t id, Error error) const {
+  const Node* node = bridge_.nodes_.find(id);
+  if (node && node->is_dir() && bridge_.retries_.has(thread_)) return error;
+  return Error(Errno::stale);
+}
+
+FdPtr Request::open_fd(fuse_ino_t id, bool must_be_writable) const {
   const Handle* handle = bridge_.find_handle_of(id);
+  if (handle && must_be_writable && (handle->fd->flags() & O_ACCMODE) == O_RDONLY) return nullptr;
   const bool is_usable =
       handle && handle->broken == Errno::ok && &handle->fd->inode()->table() == &graph().inodes();
   return is_usable ? handle->fd : nullptr;
@@ -122,13 +134,18 @@ Dict Request::new_gfid_xdata() const {
 void Request::fail(Errno code) {
   if (replied_) return;
   replied_ = true;
+  if (code == Errno::stale) bridge_.retries_.begin(thread_);
   fuse_reply_err(request_, kernel_errno(code));
 }
 
-/// The kernel is about to learn these attributes.
-void Request::told(Node& node, const Iatt& stat) const {
-  node.pages.told(stat, asked_);
+/// The kernel is about to learn these attributes. Returns how long it may cache them, in seconds.
+double Request::told(Node& node, const Iatt& stat) const {
+  const double timeout_s = bridge_.cache_.grant_attributes(node, stat, asked_);
+  node.pages.told(stat);
+  if (!node.stat.is_valid()) node.attributes_version = node.pages.number();
+  node.stat = stat;
   node.has_setid = stat.is_regular() && (stat.mode & (S_ISUID | S_ISGID)) != 0;
+  return timeout_s;
 }
 
 Result<Void> Request::drop_setid(fuse_ino_t id) {
@@ -163,13 +180,12 @@ Result<fuse_entry_param> Request::enter(const Iatt& stat, fuse_ino_t parent,
                         fmt::format("the attributes of {} have no gfid or no type", name));
   Node& node = bridge_.nodes_.enter(bridge_.inodes_->intern(stat));
   if (node.id != NodeTable::root_id) bridge_.nodes_.place(node, parent, name);
-  told(node, stat);
   fuse_entry_param entry{};
   entry.ino = node.id;
   entry.generation = node.generation;
   entry.attr = bridge_.to_stat(stat, node.id == NodeTable::root_id);
-  entry.attr_timeout = options().attribute_timeout_s;
-  entry.entry_timeout = options().entry_timeout_s;
+  entry.attr_timeout = told(node, stat);
+  entry.entry_timeout = bridge_.cache_.grant_name(node, {parent, std::string(name)}, asked_);
   return entry;
 }
 
@@ -179,6 +195,14 @@ Result<Void> Request::entry(const Iatt& stat, fuse_ino_t parent, std::string_vie
   if (fuse_reply_entry(request_, &entry) != 0) bridge_.nodes_.forget(entry.ino, 1);
   bridge_.trim_nodes();
   return Void{};
+}
+
+void Request::no_entry(fuse_ino_t parent, std::string_view name) {
+  fuse_entry_param nothing{};
+  nothing.entry_timeout = bridge_.cache_.grant_absence({parent, std::string(name)}, asked_);
+  if (nothing.entry_timeout <= 0) return fail(Errno::noent);
+  replied_ = true;
+  fuse_reply_entry(request_, &nothing);
 }
 
 Result<Void> Request::created(const Iatt& stat, fuse_ino_t parent, std::string_view name, FdPtr fd,
@@ -203,30 +227,35 @@ void Request::note_parent(const Gfid& parent, const Iatt* told) {
 }
 
 bool Request::answer_from_names(fuse_ino_t id) {
-  const Node* node = bridge_.nodes_.find(id);
+  Node* node = bridge_.nodes_.find(id);
   if (!node || !node->inode || !node->inode->is_dir()) return false;
-  const std::chrono::duration<double> timeout(options().attribute_timeout_s);
-  Nanos told{0};
-  const Iatt* stat = bridge_.parents_.find(
-      node->inode->gfid(), began_ - std::chrono::duration_cast<Nanos>(timeout), told);
+  using Seconds = std::chrono::duration<double>;
+  const auto timeout = std::chrono::duration_cast<Nanos>(Seconds(options().attribute_timeout_s));
+  const Nanos oldest = std::max(began_ - timeout, bridge_.cache_.locked_at());
+  const Iatt* stat = bridge_.parents_.find(node->inode->gfid(), oldest, asked_);
   if (!stat) return false;
   replied_ = true;
   const struct stat attributes = bridge_.to_stat(*stat, id == NodeTable::root_id);
-  const std::chrono::duration<double> left = timeout - (began_ - told);
-  fuse_reply_attr(request_, &attributes, std::max(0.0, left.count()));
+  const double left_s = told(*node, *stat) - Seconds(began_ - asked_).count();
+  fuse_reply_attr(request_, &attributes, std::max(0.0, left_s));
   return true;
 }
 
 void Request::attributes(const Iatt& stat, fuse_ino_t id) {
   replied_ = true;
-  if (Node* node = bridge_.nodes_.find(id)) told(*node, stat);
+  Node* node = bridge_.nodes_.find(id);
   const struct stat attributes = bridge_.to_stat(stat, id == NodeTable::root_id);
-  fuse_reply_attr(request_, &attributes, options().attribute_timeout_s);
+  fuse_reply_attr(request_, &attributes, node ? told(*node, stat) : 0);
 }
 
-void Request::opened(fuse_ino_t id, FdPtr fd, bool is_dir, fuse_file_info& info) {
-  info.fh = bridge_.add_handle(id, std::move(fd), is_dir, graph()).id;
-  if (!is_dir) info.keep_cache = bridge_.may_keep_pages(id);
+void Request::attributes_of_removed(const Node& node) {
+  replied_ = true;
+  struct stat attributes = bridge_.to_stat(node.stat);
+  attributes.st_nlink = 0;
+  fuse_reply_attr(request_, &attributes, 0);
+}
+
+void Request::opened(const fuse_file_info& info) {
   replied_ = true;
   if (fuse_reply_open(request_, &info) != 0) bridge_.drop_handle(info.fh);
 }
@@ -261,42 +290,6 @@ Gfid Bridge::new_gfid() {
     std::copy_n(last_gfid_.bytes.begin(), 2, gfid.bytes.begin());
   --gfids_left_;
   return last_gfid_ = gfid;
-}
-
-bool Bridge::may_keep_pages(std::uint64_t id) {
-  if (options_.fopen_keep_cache != MountOptions::KeepCache::automatic)
-    return options_.fopen_keep_cache == MountOptions::KeepCache::on;
-  Node* node = nodes_.find(id);
-  if (!node || !drops_changed_pages_) return false;
-  // As long as quick-read and io-cache trust what they have.
-  constexpr double age_max_s = 1;
-  const std::chrono::duration<double> age(std::min(options_.attribute_timeout_s, age_max_s));
-  const Nanos now = lane_.now();
-  const Nanos age_now = std::min(std::chrono::duration_cast<Nanos>(age), now - locked_at_);
-  return node->pages.open(now, lane_.wall_time(), age_now);
-}
-
-bool Bridge::is_believed() const {
-  constexpr Nanos old = std::chrono::seconds(1);
-  return options_.entry_timeout_s >= 1 && options_.attribute_timeout_s >= 1 &&
-         lane_.now() - locked_at_ > 2 * old;
-}
-
-void Bridge::lock_granted(std::uint64_t id) {
-  locked_at_ = lane_.now();
-  if (Node* node = nodes_.find(id)) node->doubted_at = locked_at_;
-  invalidator_.attributes_at_once(id);
-}
-
-void Bridge::check_attributes(std::uint64_t id) {
-  const std::chrono::duration<double> timeout(options_.attribute_timeout_s);
-  if (lane_.now() - locked_at_ > timeout) return;  // the kernel has dropped them by itself
-  Node* node = nodes_.find(id);
-  // Once for each lock: an answer that is under way when the kernel hears so does not count for it, and whoever has
-  // the lock would go on with the old size.
-  if (!node || node->doubted_at >= locked_at_ || node->pages.is_known_since(locked_at_)) return;
-  node->doubted_at = lane_.now();
-  invalidator_.attributes_at_once(id);
 }
 
 namespace {
@@ -339,9 +332,13 @@ Handle& Bridge::add_handle(std::uint64_t node, FdPtr fd, bool is_dir, Graph& gra
 const Handle* Bridge::find_handle_of(std::uint64_t id) const {
   const Node* node = nodes_.find(id);
   if (!node || node->open_handles == 0) return nullptr;
-  const auto found = std::ranges::find_if(
-      handles_, [&](const std::unique_ptr<Handle>& one) { return one && one->node == id; });
-  return found == handles_.end() ? nullptr : found->get();
+  const Handle* found = nullptr;
+  for (const std::unique_ptr<Handle>& handle : handles_) {
+    if (!handle || handle->node != id) continue;
+    found = handle.get();
+    if ((found->fd->flags() & O_ACCMODE) != O_RDONLY) break;
+  }
+  return found;
 }
 
 void Bridge::drop_handle(std::uint64_t id) {

@@ -4,9 +4,12 @@
 #include <vector>
 
 #include "core/graph.h"
+#include "xlators/mount/front/gone.h"
 #include "xlators/mount/fuse/bridge.h"
 
 namespace ashlar::fuse {
+
+using front::is_gone;
 
 /// One request of the kernel, from its arrival to its reply. Lives on the request's fiber.
 class Request {
@@ -22,6 +25,8 @@ class Request {
   Graph& graph() const { return *use_->graph; }
   Call& call() { return call_; }
   std::uint32_t umask() const { return umask_; }
+  /// The thread that made the system call.
+  pid_t thread() const { return thread_; }
   fuse_req_t raw() const { return request_; }
   /// When it arrived, lane time.
   Nanos began() const { return began_; }
@@ -61,12 +66,15 @@ class Request {
   template <class F, class ByFd>
   Result<typename F::Reply> send(fuse_ino_t id, F& op, ByFd by_fd) {
     Result<typename F::Reply> reply = send(op);
-    if (reply || (reply.error() != Errno::stale && reply.error() != Errno::noent)) return reply;
-    FdPtr fd = open_fd(id);
-    if (!fd) return reply;
+    if (!is_gone(reply)) return reply;
+    FdPtr fd = open_fd(id, AnyOf<F, Truncate>);
+    if (!fd) return std::unexpected(gone_error(id, std::move(reply).error()));
     auto other = by_fd(std::move(fd));
     return send(other);
   }
+  /// What the kernel is to be told when the node's object no longer exists: ESTALE, so that it
+  /// looks the path up again. If that led to the same directory, as "." does, `error` stands.
+  Error gone_error(fuse_ino_t id, Error error) const;
   /// xdata with a fresh gfid for an object that may be made.
   Dict new_gfid_xdata() const;
 
@@ -83,10 +91,14 @@ class Request {
   Result<Void> created(const Iatt& stat, fuse_ino_t parent, std::string_view name, FdPtr fd,
                        fuse_file_info& info);
   void attributes(const Iatt& stat, fuse_ino_t id);
+  /// With the last known attributes of an object that was removed, and a link count of 0.
+  void attributes_of_removed(const Node& node);
+  /// With a negative entry, or with ENOENT if the kernel is not to cache it.
+  void no_entry(fuse_ino_t parent, std::string_view name);
   /// With a directory's attributes as the last change of a name in it told. False: not known.
   bool answer_from_names(fuse_ino_t id);
-  /// Both suspend when a graph switch began meanwhile.
-  void opened(fuse_ino_t id, FdPtr fd, bool is_dir, fuse_file_info& info);
+  /// With the handle `info.fh`.
+  void opened(const fuse_file_info& info);
   void data(const Payload& payload);
   void bytes(std::string_view text);
   /// For replies that have no function here: calls fuse_reply_…(raw(), …).
@@ -144,12 +156,13 @@ class Request {
   void join_graph();
   void leave_graph();
   bool revalidate(Inode* inode);
-  void told(Node& node, const Iatt& stat) const;
+  double told(Node& node, const Iatt& stat) const;
   /// Some fd that the kernel has open on the node; null: none.
-  FdPtr open_fd(fuse_ino_t id) const;
+  FdPtr open_fd(fuse_ino_t id, bool must_be_writable) const;
 
   const fuse_req_t request_;
   Bridge& bridge_;
+  const pid_t thread_;
   const Nanos began_;
   Nanos asked_;  ///< When the graph was asked for attributes, at the earliest.
   GraphUse* use_ = nullptr;
@@ -183,7 +196,13 @@ struct Operation<handler, Result<Void> (*)(Request&, Args...)> {
 template <auto handler>
 inline constexpr auto operation = &detail::Operation<handler, decltype(handler)>::run;
 
+/// The flags with which the bricks open a file that a program opens with `flags`.
+int flags_for_bricks(const MountOptions& options, int flags);
+/// Whether the reads and writes of a file that is opened with `flags` bypass the page cache.
+bool bypasses_page_cache(const MountOptions& options, int flags);
+
 /// The table of all operations, by part.
+void add_open_operation(fuse_lowlevel_ops& ops);
 void add_entry_operations(fuse_lowlevel_ops& ops);
 void add_attr_operations(fuse_lowlevel_ops& ops);
 void add_file_operations(fuse_lowlevel_ops& ops);

@@ -209,6 +209,7 @@ void Bridge::on_init(fuse_conn_info& connection) {
   connection.max_background = options_.background_qlen;
   connection.congestion_threshold = options_.congestion_threshold;
   connection.time_gran = std::max(options_.attr_times_granularity_ns, 1u);
+  invalidator_.set_can_expire(connection.proto_minor >= 38);
   has_parallel_dirops_ = (connection.want & FUSE_CAP_PARALLEL_DIROPS) != 0;
   log_.info("the kernel speaks FUSE {}.{}", connection.proto_major, connection.proto_minor);
   is_initialised_ = true;
@@ -272,6 +273,7 @@ void Bridge::close() {
   reader_.close();
   invalidator_.stop();
   requests_.close();
+  retries_.close();
   handles_.clear();
   free_handles_.clear();
   nodes_.clear();

@@ -1,5 +1,6 @@
-// performance/open-behind: a file that is opened for reading, and whose content a cache above has, is
-// opened at the bricks only when an operation needs it, which is mostly never.
+// performance/open-behind: with lazy-open, a file that is opened for reading, and whose content a
+// cache above has, is opened at the bricks only when an operation needs it. The option is off by
+// default, because the bricks then do not keep the file when another client removes it.
 //
 // Place     client graph, one child; above what keeps state of open fds, below quick-read.
 // Promise   an open that is put off succeeds at once; the kernel, or whoever serves the caller,
@@ -35,13 +36,12 @@ concept Removes = AnyOf<F, Unlink, Rename>;
 class OpenBehind final : public EveryFopXlator<OpenBehind> {
  public:
   struct Options {
-    bool lazy_open = true;
+    bool lazy_open = false;
     bool read_after_open = true;
     bool use_anonymous_fd = false;
     bool pass_through = false;
     static constexpr auto keys = std::tuple{
-        key("lazy-open", &Options::lazy_open,
-            "Open at the bricks when an operation needs it; otherwise in the background"),
+        key("lazy-open", &Options::lazy_open, "Open at the bricks only when an operation needs it"),
         key("read-after-open", &Options::read_after_open,
             "Reads wait for the open; otherwise they may go out on an anonymous fd"),
         key("use-anonymous-fd", &Options::use_anonymous_fd,
@@ -62,7 +62,6 @@ class OpenBehind final : public EveryFopXlator<OpenBehind> {
     FdPtr fd(new Fd(op.loc.inode, op.flags, call.pid));
     fd->slots().put(index(), std::make_unique<LateOpen>(unopened_, *fd, call, op));
     ++late_opens_;
-    if (!options_.lazy_open) start_opening(fd);
     return Open::Reply{.fd = std::move(fd)};
   }
 
@@ -123,7 +122,7 @@ class OpenBehind final : public EveryFopXlator<OpenBehind> {
 
  private:
   bool may_be_late(const Open& op) const {
-    if (options_.pass_through || !op.loc.inode) return false;
+    if (!options_.lazy_open || options_.pass_through || !op.loc.inode) return false;
     if (!op.xdata.contains(open_keys::content_is_here)) return false;
     if ((op.flags & O_ACCMODE) != O_RDONLY || op.flags & (O_TRUNC | O_DIRECT)) return false;
     return unopened_.may_add(op.loc.inode) &&

@@ -32,6 +32,8 @@ class KnownFile final : public Slot {
   const Content* content() const { return content_.get(); }
   /// Last seen size in bytes.
   std::optional<std::uint64_t> size() const { return size_; }
+  /// The latest change time that the bricks have reported.
+  const FileTime& newest_ctime() const { return newest_ctime_; }
   /// Since the last content came, this mount has changed the file, and a lookup by name may have
   /// overtaken the change in an xlator below: only one that names the inode is ordered after it.
   bool is_changed_here() const { return is_changed_here_; }

@@ -2,8 +2,9 @@
 //
 // Place     client graph, one child; above open-behind, so that such a file need not be opened.
 // Promise   a reader gets what the file held at most cache-timeout ago, and every change that this
-//           mount made to it; who has taken a lock gets what is there then. A content is believed
-//           for cache-timeout; after that, attributes that show the same mtime, ctime and size make
+//           mount made to it. After a lock, or a lookup without may-be-old (one accompanies every
+//           open), it gets what the file held at that moment. A content is believed for
+//           cache-timeout; after that, attributes that show the same mtime, ctime and size make
 //           it fresh again. Read permission is the kernel's to check: a brick gives the content to
 //           whoever may look the file up.
 // Cost      a read of a cached file: none, and no copy. Of one that is small but not cached, from
@@ -15,6 +16,7 @@
 #include "contents.h"
 #include "core/xlator.h"
 #include "name_hints.h"
+#include "rpc/lookup_keys.h"
 #include "rpc/open_keys.h"
 
 namespace ashlar {
@@ -187,7 +189,7 @@ class QuickRead final : public EveryFopXlator<QuickRead> {
     contents_.changed(&known_or_new(*inode));
   }
 
-  bool wants_content(const InodePtr& inode) const;
+  bool wants_content(const InodePtr& inode, bool may_be_old) const;
   Result<Lookup::Reply> look(Call& call, Lookup& op, bool wants);
   void take(Lookup::Reply& reply, bool wants, const Question& question);
   KnownFile* bring(Call& call, const InodePtr& inode, bool may_ask, bool from_start);
@@ -199,7 +201,10 @@ class QuickRead final : public EveryFopXlator<QuickRead> {
   const Kept* kept_for(const Result<Reply>& outcome, const FdPtr& fd) const {
     const bool is_gone =
         !outcome && (outcome.error() == Errno::noent || outcome.error() == Errno::stale);
-    return is_gone && fd ? fd->slots().get<Kept>(index()) : nullptr;
+    const Kept* kept = is_gone && fd ? fd->slots().get<Kept>(index()) : nullptr;
+    // The lookup that accompanied the open may have found a newer version.
+    const KnownFile* file = kept ? known(*fd->inode()) : nullptr;
+    return file && kept->stat.ctime < file->newest_ctime() ? nullptr : kept;
   }
 
   Options options_;
@@ -210,7 +215,7 @@ class QuickRead final : public EveryFopXlator<QuickRead> {
 
 // --- Lookups ------------------------------------------------------------------------------------
 
-bool QuickRead::wants_content(const InodePtr& inode) const {
+bool QuickRead::wants_content(const InodePtr& inode, bool may_be_old) const {
   if (options_.pass_through || options_.file_size_max.bytes == 0 || options_.timeout_s == 0)
     return false;
   if (!inode) return true;
@@ -218,14 +223,16 @@ bool QuickRead::wants_content(const InodePtr& inode) const {
   const KnownFile* file = known(*inode);
   if (!file) return true;
   if (file->size() && !contents_.may_be_kept(*file->size())) return false;
-  return !contents_.can_be_confirmed(*file) && !contents_.is_fresh(*file, lane().now());
+  if (contents_.can_be_confirmed(*file)) return false;
+  // The attributes of a recently changed file do not prove that its content is the same.
+  return !may_be_old || !contents_.is_fresh(*file, lane().now());
 }
 
 Result<Lookup::Reply> QuickRead::fop(Call& call, Lookup& op) {
   // Whoever asks for it above gets it as if nobody were here.
   if (op.xdata.contains(keys::content)) return next(call, op);
   const InodePtr inode = op.loc.inode ? op.loc.inode : find_inode(hints_.find(op.loc));
-  const bool wants = wants_content(inode);
+  const bool wants = wants_content(inode, op.xdata.contains(lookup_keys::may_be_old));
   const KnownFile* file = inode ? known(*inode) : nullptr;
   if (!wants || op.loc.inode || !file || !file->is_changed_here()) return look(call, op, wants);
   // Named, the lookup comes after our writes. That the name leads to that file is a guess.
@@ -253,6 +260,7 @@ void QuickRead::take(Lookup::Reply& reply, bool wants, const Question& question)
   KnownFile& file = known_or_new(*inode);
   contents_.see(file, reply.stat, question);
   if (!wants) return;
+  if (!contents_.can_be_confirmed(file)) contents_.drop(file);
   if (const auto content = reply.xdata.get_bytes(keys::content)) {
     contents_.keep(file, reply.stat, *content, question);
     reply.xdata.erase(keys::content);
@@ -299,8 +307,8 @@ Result<Read::Reply> QuickRead::fop(Call& call, Read& op) {
 Result<Open::Reply> QuickRead::fop(Call& call, Open& op) {
   const bool only_reads = (op.flags & (O_ACCMODE | O_TRUNC | O_DIRECT)) == O_RDONLY;
   if (options_.pass_through || !only_reads || !op.loc.inode) return every(call, op);
-  const KnownFile* file = bring(call, op.loc.inode, true, true);
-  if (!file) return every(call, op);
+  const KnownFile* file = known(*op.loc.inode);
+  if (!file || !contents_.is_fresh(*file, lane().now())) return every(call, op);
   auto kept = std::make_unique<Kept>(*file->content());
   op.xdata.set_uint(open_keys::content_is_here, 1);
   Result<Open::Reply> reply = every(call, op);

@@ -38,18 +38,26 @@ TEST_F(FuseKeepCache, AFileThatIsAsItWasKeepsItsPages) {
   });
 }
 
-TEST_F(FuseKeepCache, AttributesThatShowAChangeDropThePages) {
+TEST_F(FuseKeepCache, AChangeThatTheOpenFindsDropsThePages) {
   with_file({}, [&] {
     open_keeps();
-    child->on<Stat>([](Call&, Stat&) -> Result<Stat::Reply> {
+    child->on<Lookup>([](Call&, Lookup&) -> Result<Lookup::Reply> {
       Iatt changed = iatt(2);
       changed.ctime.sec = 1;
-      return Stat::Reply{.stat = changed};
+      return Lookup::Reply{.stat = changed};
     });
-    fuse_getattr_in in{};
-    EXPECT_EQ(kernel->ask(FUSE_GETATTR, file, K::bytes_of(in)).error, 0);
     EXPECT_FALSE(open_keeps());
     EXPECT_TRUE(open_keeps());
+  });
+}
+
+TEST_F(FuseKeepCache, PagesOfAFileThatWasJustChangedAreNotKept) {
+  with_file({}, [&] {
+    Iatt young = iatt(2);
+    young.ctime.sec = lane.wall_time().sec + 60;
+    child->on<Lookup>([&](Call&, Lookup&) { return Lookup::Reply{.stat = young}; });
+    EXPECT_FALSE(open_keeps());
+    EXPECT_FALSE(open_keeps()) << "a second write might have left the times as they are";
   });
 }
 

@@ -1,5 +1,6 @@
 test('fuse',
   executable('fuse_test', 'entry_test.cc', 'file_test.cc', 'listing_test.cc', 'lock_test.cc', 'switch_test.cc',
+    'consistency_test.cc',
     override_options: jumbo, dependencies: [fuse_bridge_dep, gtest_main_dep]))
 test('fuse-page-version', executable('page_version_test', 'page_version_test.cc',
   include_directories: root_inc, dependencies: [core_dep, gtest_main_dep]))

@@ -12,7 +12,8 @@ using Names = std::vector<std::string>;
 
 class OpenBehindTest : public XlatorTest {
  public:
-  void with_script(const OptionMap& options, std::function<void()> body) {
+  void with_script(OptionMap options, std::function<void()> body) {
+    options.emplace("lazy-open", "on");
     with(ashlar_xlator, options, [&] {
       child->on<Open>([this](Call& asking, Open& op) -> Result<Open::Reply> {
         opener = asking;
@@ -46,6 +47,14 @@ class OpenBehindTest : public XlatorTest {
     return reply ? reply->fd : FdPtr();
   }
   Result<Read::Reply> read(const FdPtr& fd) { return send(call, Read{.fd = fd, .size = 10}); }
+  /// Leaves the open that the read has started under way.
+  void abandon_read(const FdPtr& fd) {
+    hold = true;
+    Nursery reader;
+    reader.spawn([&] { EXPECT_FALSE(read(fd)); });
+    this_fiber::sleep_for(Nanos(10));
+    reader.close();
+  }
 
   Call call{.uid = 7, .pid = 4711};
   Call opener;
@@ -173,11 +182,20 @@ TEST_F(OpenBehindTest, AFailedOpenFailsTheFopAndIsTriedAgain) {
   });
 }
 
+TEST_F(OpenBehindTest, NoOpenIsDeferredByDefault) {
+  with(ashlar_xlator, {}, [&] {
+    child->on<Open>([](Call&, Open& op) -> Result<Open::Reply> {
+      return Open::Reply{.fd = FdPtr(new Fd(op.loc.inode, op.flags))};
+    });
+    EXPECT_TRUE(open(9));
+    EXPECT_EQ(child->seen, Names{"open"});
+  });
+}
+
 TEST_F(OpenBehindTest, ClosingWhileTheOpenIsUnderWayClosesBelow) {
-  with_script({{"lazy-open", "off"}}, [&] {
-    hold = true;
+  with_script({}, [&] {
     FdPtr fd = open(9);
-    this_fiber::sleep_for(Nanos(10));
+    abandon_read(fd);
     EXPECT_EQ(child->seen, Names{"open"});
     fd = {};
     hold = false;
@@ -188,10 +206,8 @@ TEST_F(OpenBehindTest, ClosingWhileTheOpenIsUnderWayClosesBelow) {
 }
 
 TEST_F(OpenBehindTest, StopsWhileAnOpenIsUnderWay) {
-  with_script({{"lazy-open", "off"}}, [&] {
-    hold = true;
-    open(9);
-    this_fiber::sleep_for(Nanos(10));
+  with_script({}, [&] {
+    abandon_read(open(9));
     EXPECT_EQ(child->seen, Names{"open"});
   });
 }

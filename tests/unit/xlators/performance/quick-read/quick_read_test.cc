@@ -1,5 +1,6 @@
 #include <fcntl.h>
 
+#include "rpc/lookup_keys.h"
 #include "tests/unit/xlators/xlator_test.h"
 #include "xlators/performance/quick-read/contents.h"
 #include "xlators/performance/quick-read/name_hints.h"
@@ -241,6 +242,24 @@ TEST_F(QuickReadTest, AContentThatIsTooYoungIsReadAgain) {
     EXPECT_EQ(asked_for, 65536);
     EXPECT_EQ(read(), "YOUNGER");
     EXPECT_EQ(seen(), (Names{"lookup", "lookup"}));
+  });
+}
+
+TEST_F(QuickReadTest, ALookupReplacesAYoungContentUnlessItMayBeOld) {
+  with_file({}, [&] {
+    change("younger");
+    ASSERT_TRUE(lookup());
+    data = "YOUNGER";  // with the same size and times
+    Lookup relaxed{.loc = Loc::of(inode(1, S_IFDIR), "f")};
+    relaxed.xdata.set_int(lookup_keys::may_be_old, 1);
+    ASSERT_TRUE(send(call, relaxed));
+    EXPECT_EQ(read(), "younger");
+    ASSERT_TRUE(lookup());
+    EXPECT_EQ(read(), "YOUNGER");
+    data = "Younger";
+    gives = false;
+    ASSERT_TRUE(lookup());
+    EXPECT_EQ(read(), "Younger");
   });
 }
 

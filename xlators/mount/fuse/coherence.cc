@@ -1,0 +1,49 @@
+// What an open and a granted lock make the kernel forget (docs/consistency.md).
+#include <mutex>
+
+#include "xlators/mount/fuse/bridge.h"
+
+namespace ashlar::fuse {
+
+bool Bridge::is_believed() const {
+  return options_.entry_timeout_s >= 1 && options_.attribute_timeout_s >= 1 &&
+         !cache_.are_locks_in_use();
+}
+
+/// Returns when the kernel has no page of the file that it read before the call. Suspends.
+void Bridge::drop_pages(std::uint64_t id) {
+  const Node* before = nodes_.find(id);
+  if (!before) return;
+  const std::uint64_t version = before->pages.number();
+  const bool is_settled = before->pages.is_settled(lane_.wall_time());
+  if (before->may_have_pages) invalidator_.at_once({{.node = id, .what = Invalidator::What::data}});
+  if (Node* node = nodes_.find(id); node && is_settled) node->pages.pages_dropped(version);
+}
+
+bool Bridge::prepare_caches_for_open(std::uint64_t id) {
+  Node* node = nodes_.find(id);
+  // Of two overlapping replies the kernel applies the first that it sees, which may be the older
+  // one. Its attributes are therefore in doubt after any change, even one that it was told of.
+  if (node && node->attributes_version != node->pages.number()) {
+    const std::uint64_t version = node->pages.number();
+    invalidator_.attributes_at_once(id);
+    if (node = nodes_.find(id); node) node->attributes_version = version;
+  }
+  if (options_.fopen_keep_cache != MountOptions::KeepCache::automatic)
+    return options_.fopen_keep_cache == MountOptions::KeepCache::on;
+  if (!node || !drops_changed_pages_ || options_.attribute_timeout_s <= 0) return false;
+  if (node->pages.are_pages_current()) return true;
+  // The kernel drops the pages only some time after the reply. A second open may keep them as soon
+  // as they count as current, so they have to be gone by then.
+  if (node->pages.is_settled(lane_.wall_time())) drop_pages(id);
+  return false;
+}
+
+void Bridge::lock_granted() {
+  cache_.lock_granted();
+  // A lock that finds nothing left to revoke still has to wait for an earlier revocation.
+  const std::lock_guard turn(revoking_);
+  invalidator_.at_once(cache_.revoke_all());
+}
+
+}  // namespace ashlar::fuse

@@ -1,0 +1,131 @@
+// The open of a regular file, which is where close-to-open consistency is enforced.
+//
+// The kernel opens by inode number and may have taken that number, the size and the pages from its
+// caches. So a lookup of the file's name accompanies every open. It reaches all replicas, and on
+// its way it refreshes what the translators have cached. If the name leads elsewhere by now, or the
+// size has changed, the open fails with ESTALE, which makes the kernel look the path up again and
+// repeat the call (see PathRetries). A size cannot be handed to the kernel in any other way, and
+// appends, sendfile(2) and page faults use it without asking.
+#include <fcntl.h>
+
+#include "xlators/mount/fuse/request.h"
+
+namespace ashlar::fuse {
+namespace {
+
+/// The names through which the kernel may have reached the file: at most two, see KernelCache.
+std::vector<Loc> names_to_verify(Request& request, const Node& node, const InodePtr& inode) {
+  std::vector<EntryName> names = {{.parent = node.parent, .name = node.name}};
+  if (request.bridge().cache_.has_name(node) && node.cached_name != names.front())
+    names.push_back(node.cached_name);
+  std::vector<Loc> locs;
+  for (const EntryName& name : names) {
+    const Node* parent = request.bridge().nodes_.find(name.parent);
+    if (!parent || !parent->inode || !parent->inode->is_dir()) continue;
+    locs.push_back(
+        Loc::of(request.graph().inodes().intern(parent->inode->gfid(), S_IFDIR), name.name, inode));
+  }
+  return locs;
+}
+
+/// The file's attributes as of now. Suspends.
+/// errors  noent, stale: one of the names no longer leads to the file
+Result<Iatt> verify_file(Graph& graph, Call call, const InodePtr& inode, std::vector<Loc> names) {
+  std::optional<Iatt> stat;
+  for (Loc& name : names) {
+    Lookup op{.loc = std::move(name)};
+    const Result<Lookup::Reply> found = graph.top().fop(call, op);
+    if (is_gone(found)) return std::unexpected(found.error());
+    // The caller may be unable to search a directory that it did not come through.
+    if (found) stat = found->stat;
+  }
+  if (stat) return *stat;
+  Lookup op{.loc = Loc::of(inode)};
+  TRY(const Lookup::Reply found, graph.top().fop(call, op));
+  return found.stat;
+}
+
+/// Opens the file and checks that the kernel's view of it is current. Suspends.
+/// is_retry  the kernel will not try again, so only the file itself has to exist
+/// errors    noent, stale: the kernel's view is out of date · those of the open
+/// cost      1 round trip, for the lookup and the open side by side
+Result<FdPtr> open_verified(Request& request, fuse_ino_t id, int flags, bool is_retry) {
+  Bridge& bridge = request.bridge();
+  TRY(const InodePtr inode, request.inode(id));
+  std::vector<Loc> names;
+  if (const Node* node = bridge.nodes_.find(id); node && !is_retry)
+    names = names_to_verify(request, *node, inode);
+  Result<Iatt> stat = fail(Errno::canceled);
+  Nursery verifier;
+  verifier.spawn([&, call = request.call()] {
+    stat = verify_file(request.graph(), call, inode, std::move(names));
+  });
+  Open op{.loc = Loc::of(inode), .flags = flags};
+  Result<Open::Reply> opened = request.send(op);
+  verifier.join();
+  if (!stat) return std::unexpected(std::move(stat).error());
+  if (!opened) return std::unexpected(std::move(opened).error());
+  Node* node = bridge.nodes_.find(id);
+  if (!node) return fail(Errno::stale);
+  node->pages.told(*stat);
+  // With its write-back cache on, the kernel ignores the sizes that it is given.
+  const bool is_resized = stat->size != node->stat.size && !bridge.options_.kernel_writeback_cache;
+  const bool has_new_rights =
+      stat->mode != node->stat.mode || stat->uid != node->stat.uid || stat->gid != node->stat.gid;
+  if ((is_resized || has_new_rights) && !is_retry) return fail(Errno::stale);
+  return std::move(opened->fd);
+}
+
+Result<FdPtr> open_unverified(Request& request, fuse_ino_t id, int flags) {
+  TRY(InodePtr inode, request.inode(id));
+  Open op{.loc = Loc::of(std::move(inode)), .flags = flags};
+  TRY(Open::Reply opened, request.send(op));
+  return std::move(opened.fd);
+}
+
+Result<Void> open_file(Request& request, fuse_ino_t id, fuse_file_info* info) {
+  Bridge& bridge = request.bridge();
+  const int flags = flags_for_bricks(request.options(), info->flags & ~(O_CREAT | O_EXCL));
+  const PathRetries::Attempt attempt = bridge.retries_.take(request.thread(), id, flags);
+  info->fh = attempt.handle;
+  if (info->fh == 0) {
+    Result<FdPtr> fd = attempt.was_looked_up
+                           ? open_unverified(request, id, flags)
+                           : open_verified(request, id, flags, attempt.was_refused);
+    // A retry without a lookup opens no name, but a link in /proc/PID/fd.
+    if (is_gone(fd) && attempt.was_refused) return fail(Errno::noent);
+    if (is_gone(fd)) {
+      bridge.retries_.begin_open(request.thread(), id, flags);
+      return fail(Errno::stale);
+    }
+    if (!fd) return std::unexpected(std::move(fd).error());
+    info->fh = bridge.add_handle(id, *std::move(fd), false, request.graph()).id;
+  }
+  info->direct_io = bypasses_page_cache(request.options(), info->flags);
+  info->keep_cache = bridge.prepare_caches_for_open(id);
+  request.opened(*info);
+  return Void{};
+}
+
+}  // namespace
+
+int flags_for_bricks(const MountOptions& options, int flags) {
+  if (!options.kernel_writeback_cache) return flags;
+  // The kernel fills its pages itself: it reads what was opened for writing, and it knows where
+  // the end is.
+  if ((flags & O_ACCMODE) == O_WRONLY) flags = (flags & ~O_ACCMODE) | O_RDWR;
+  return flags & ~O_APPEND;
+}
+
+/// The page cache splits a write at page boundaries, and another client's append could land
+/// between the parts. A write-only descriptor cannot be mapped, so it loses nothing by the bypass.
+bool bypasses_page_cache(const MountOptions& options, int flags) {
+  if (options.direct_io != MountOptions::DirectIo::automatic)
+    return options.direct_io == MountOptions::DirectIo::on;
+  return (flags & (O_ACCMODE | O_APPEND)) == (O_WRONLY | O_APPEND) &&
+         !options.kernel_writeback_cache;
+}
+
+void add_open_operation(fuse_lowlevel_ops& ops) { ops.open = operation<&open_file>; }
+
+}  // namespace ashlar::fuse
