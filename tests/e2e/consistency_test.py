@@ -215,6 +215,11 @@ def an_open_sees_what_was_closed(box, kind):
     for size in (100, 5 * MIB):
         for read in (_by_read, _by_mmap, _by_sendfile):
             _check_changes(writer, f"{read.__name__}{size}", size, lambda name, read=read: read(reader / name))
+    for data in (b"first", b"second", b"third"):
+        (writer / "tree" / "inner").mkdir(parents=True)
+        _write(writer / "tree" / "inner" / "file", data)
+        assert _by_read(reader / "tree" / "inner" / "file") == data
+        shutil.rmtree(writer / "tree")
     with _library(volume) as library:
         _check_changes(writer, "library", 100, lambda name: library("read", name))
         for number in range(20):
