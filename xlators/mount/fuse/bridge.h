@@ -88,7 +88,7 @@ class Bridge {
   // coherence.cc
   /// A lock was granted, and its previous holder may have changed anything through another mount.
   /// Returns when the kernel has given up all names, negative entries and attributes. Suspends.
-  void lock_granted();
+  void lock_granted(std::uint64_t node);
   void drop_pages(std::uint64_t node);
   /// The kernel will believe names and attributes for a second or longer, and no lock was granted lately: who gets one
   /// is to see what is there then.

@@ -21,14 +21,8 @@ void Bridge::drop_pages(std::uint64_t id) {
 }
 
 bool Bridge::prepare_caches_for_open(std::uint64_t id) {
-  Node* node = nodes_.find(id);
-  // Of two overlapping replies the kernel applies the first that it sees, which may be the older
-  // one. Its attributes are therefore in doubt after any change, even one that it was told of.
-  if (node && node->attributes_version != node->pages.number()) {
-    const std::uint64_t version = node->pages.number();
-    invalidator_.attributes_at_once(id);
-    if (node = nodes_.find(id); node) node->attributes_version = version;
-  }
+  const Node* node = nodes_.find(id);
+  if (node && cache_.take_outdated_attributes(*node)) invalidator_.attributes_at_once(id);
   if (options_.fopen_keep_cache != MountOptions::KeepCache::automatic)
     return options_.fopen_keep_cache == MountOptions::KeepCache::on;
   if (!node || !drops_changed_pages_ || options_.attribute_timeout_s <= 0) return false;
@@ -39,11 +33,14 @@ bool Bridge::prepare_caches_for_open(std::uint64_t id) {
   return false;
 }
 
-void Bridge::lock_granted() {
+void Bridge::lock_granted(std::uint64_t id) {
   cache_.lock_granted();
   // A lock that finds nothing left to revoke still has to wait for an earlier revocation.
   const std::lock_guard turn(revoking_);
-  invalidator_.at_once(cache_.revoke_all());
+  invalidator_.at_once(cache_.begin_revocation());
+  cache_.end_revocation();
+  // This also makes the kernel discard older replies that it has not applied yet, cached or not.
+  invalidator_.attributes_at_once(id);
 }
 
 }  // namespace ashlar::fuse

@@ -51,7 +51,7 @@ void Invalidator::at_once(const std::deque<Item>& items) {
 }
 
 void Invalidator::attributes_at_once(std::uint64_t node) {
-  at_once({{.node = node, .what = What::attributes}});
+  if (session_) tell_kernel(session_, can_expire_, {{.node = node, .what = What::attributes}});
 }
 
 void Invalidator::run() {

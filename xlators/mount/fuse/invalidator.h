@@ -40,7 +40,8 @@ class Invalidator {
   void at_once(const std::deque<Item>& items);
 
   void attributes(std::uint64_t node) { add({.node = node, .what = What::attributes}); }
-  /// The same, and returns when the kernel has heard of it. Suspends; it waits for no lock.
+  /// The same without suspending, for a node that the calling request keeps in use. The kernel
+  /// waits for no lock in this case.
   void attributes_at_once(std::uint64_t node);
   void data(std::uint64_t node) { add({.node = node, .what = What::data}); }
   void entry(std::uint64_t parent, std::string name) {

@@ -36,16 +36,31 @@ double KernelCache::grant_absence(EntryName name, Nanos asked) {
   return timeout_s;
 }
 
-double KernelCache::grant_attributes(const Node& node, const Iatt& stat, Nanos asked) {
+double KernelCache::grant_attributes(Node& node, const Iatt& stat, Nanos asked) {
   const double timeout_s = options_.attribute_timeout_s;
+  node.has_new_size |= node.stat.is_regular() && node.stat.size != stat.size;
   if (timeout_s <= 0 || asked <= locked_at_) return 0;
   // The kernel discards a reply if the inode is invalidated before it applies the reply, and the
   // caller then continues with the old size. A reply that is not cached needs no invalidation.
-  const bool is_resized = node.stat.is_regular() && node.stat.size != stat.size;
-  if (is_resized && are_locks_in_use()) return 0;
+  if (std::exchange(node.has_new_size, false) && are_locks_in_use()) return 0;
   sweep();
-  attributes_[node.id] = end_of(timeout_s);
+  AttributeGrant& grant = attributes_[node.id];
+  if (grant.until <= lane_.now()) grant = {.version = FileVersion::of(stat)};
+  grant.has_other_versions |= grant.version != FileVersion::of(stat);
+  grant.until = end_of(timeout_s);
   return timeout_s;
+}
+
+bool KernelCache::take_outdated_attributes(const Node& node) {
+  const auto is_outdated = [&](const AttributeGrants& grants) {
+    const auto found = grants.find(node.id);
+    return found != grants.end() && found->second.until > lane_.now() &&
+           (found->second.has_other_versions || found->second.version != node.pages.version());
+  };
+  if (!is_outdated(attributes_) && !is_outdated(being_revoked_)) return false;
+  attributes_.erase(node.id);
+  being_revoked_.erase(node.id);
+  return true;
 }
 
 bool KernelCache::has_name(const Node& node) const {
@@ -63,7 +78,7 @@ void KernelCache::renamed(NodeTable& nodes, const EntryName& from, const EntryNa
     node->cached_name = to;
 }
 
-std::deque<Invalidator::Item> KernelCache::revoke_all() {
+std::deque<Invalidator::Item> KernelCache::begin_revocation() {
   using What = Invalidator::What;
   const Nanos now = lane_.now();
   std::deque<Invalidator::Item> items;
@@ -72,8 +87,9 @@ std::deque<Invalidator::Item> KernelCache::revoke_all() {
       items.push_back({.node = name.parent,
                        .what = grant.is_dir ? What::directory_timeout : What::entry_timeout,
                        .name = name.name});
-  for (const auto& [node, until] : std::exchange(attributes_, {}))
-    if (until > now) items.push_back({.node = node, .what = What::attributes});
+  being_revoked_ = std::exchange(attributes_, {});
+  for (const auto& [node, grant] : being_revoked_)
+    if (grant.until > now) items.push_back({.node = node, .what = What::attributes});
   sweep_at_ = 0;
   return items;
 }
@@ -84,7 +100,7 @@ void KernelCache::sweep() {
   if (names_.size() + attributes_.size() < std::max(sweep_at_, records_min)) return;
   const Nanos now = lane_.now();
   std::erase_if(names_, [&](const auto& record) { return record.second.until <= now; });
-  std::erase_if(attributes_, [&](const auto& record) { return record.second <= now; });
+  std::erase_if(attributes_, [&](const auto& record) { return record.second.until <= now; });
   sweep_at_ = 2 * (names_.size() + attributes_.size());
 }
 

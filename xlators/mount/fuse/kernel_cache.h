@@ -24,7 +24,10 @@ class KernelCache {
   /// The timeout of a negative entry.
   double grant_absence(EntryName name, Nanos asked);
   /// The timeout of `stat`, which is about to replace the node's attributes.
-  double grant_attributes(const Node& node, const Iatt& stat, Nanos asked);
+  double grant_attributes(Node& node, const Iatt& stat, Nanos asked);
+  /// Whether the kernel may have cached attributes of another version than the one that was
+  /// reported last. If so, the caller must invalidate them before it suspends.
+  bool take_outdated_attributes(const Node& node);
 
   /// Whether the kernel may still reach the node through Node::cached_name without a lookup.
   bool has_name(const Node& node) const;
@@ -37,8 +40,10 @@ class KernelCache {
   Nanos locked_at() const { return locked_at_; }
   /// A lock was granted within the last two seconds.
   bool are_locks_in_use() const { return locked_at_ >= lane_.now() - std::chrono::seconds(2); }
-  /// Forgets all records and returns the notifications that revoke them.
-  std::deque<Invalidator::Item> revoke_all();
+  /// Returns the notifications that revoke everything. One revocation runs at a time.
+  std::deque<Invalidator::Item> begin_revocation();
+  /// The kernel has handled those notifications.
+  void end_revocation() { being_revoked_ = {}; }
 
  private:
   struct Grant {
@@ -46,14 +51,23 @@ class KernelCache {
     std::uint64_t node = 0;  ///< 0 for a negative entry.
     bool is_dir = false;
   };
+  /// Of two overlapping replies the kernel keeps the first that it sees, which may be the older
+  /// one. So every version that was handed out since the last invalidation counts.
+  struct AttributeGrant {
+    Nanos until{0};
+    FileVersion version;
+    bool has_other_versions = false;
+  };
+  using AttributeGrants = std::unordered_map<std::uint64_t, AttributeGrant>;
+
   Nanos end_of(double timeout_s) const;
   void sweep();
 
   const MountOptions& options_;
   const Lane& lane_;
   std::map<EntryName, Grant> names_;
-  std::unordered_map<std::uint64_t, Nanos> attributes_;  ///< When they expire, by node.
-  std::size_t sweep_at_ = 0;                             ///< A number of records.
+  AttributeGrants attributes_, being_revoked_;  ///< By node.
+  std::size_t sweep_at_ = 0;  ///< A number of records.
   Nanos locked_at_ = Nanos::min();
 };
 

@@ -132,7 +132,7 @@ Result<Void> set_lock(Request& request, fuse_ino_t id, const fuse_file_info& inf
   }
   note(request, id, info, lock);
   if (lock.type != Flock::unlock) {
-    request.bridge().lock_granted();
+    request.bridge().lock_granted(id);
     revalidate_pages(request, id, info);
   }
   request.done();

@@ -37,8 +37,6 @@ struct Node {
   /// The attributes that the kernel was given last. The size follows this mount's writes, as the
   /// kernel's does.
   Iatt stat;
-  /// The version (PageVersion::number) at which the kernel's attributes were last known current.
-  std::uint64_t attributes_version = 0;
   EntryName cached_name;   ///< The name that the kernel was last allowed to cache, see KernelCache.
   std::uint32_t pins = 0;  ///< System calls that are about to open it, see PathRetries.
   std::uint32_t open_handles = 0;
@@ -46,6 +44,7 @@ struct Node {
   bool has_setid = false;       ///< The kernel was told of a set-user-id or set-group-id bit.
   bool may_have_pages = false;  ///< It was read or written through this mount.
   bool was_locked = false;      ///< A process of this mount has requested a lock on it.
+  bool has_new_size = false;  ///< The kernel may not have applied it yet, see KernelCache.
   bool is_resolved = true;  ///< False after a graph switch, until the new graph has looked it up.
   Node* lru_before = nullptr;
   Node* lru_after = nullptr;

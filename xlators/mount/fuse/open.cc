@@ -63,6 +63,11 @@ Result<FdPtr> open_verified(Request& request, fuse_ino_t id, int flags, bool is_
   Open op{.loc = Loc::of(inode), .flags = flags};
   Result<Open::Reply> opened = request.send(op);
   verifier.join();
+  if (is_retry && opened && is_gone(stat)) {  // removed, but still open elsewhere
+    Fstat ask{.fd = opened->fd};
+    TRY(const Fstat::Reply reply, request.send(ask));
+    stat = reply.stat;
+  }
   if (!stat) return std::unexpected(std::move(stat).error());
   if (!opened) return std::unexpected(std::move(opened).error());
   Node* node = bridge.nodes_.find(id);

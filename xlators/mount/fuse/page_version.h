@@ -5,6 +5,15 @@
 
 namespace ashlar::fuse {
 
+/// The attributes that change with a file's data.
+struct FileVersion {
+  FileTime ctime, mtime;
+  std::uint64_t size = 0;
+
+  static FileVersion of(const Iatt& stat) { return {stat.ctime, stat.mtime, stat.size}; }
+  friend bool operator==(const FileVersion&, const FileVersion&) = default;
+};
+
 /// Decides whether the kernel's cached pages of a file belong to its current version.
 ///
 /// The kernel drops pages by itself when it sees a new size or mtime (FUSE_AUTO_INVAL_DATA). That
@@ -23,10 +32,8 @@ class PageVersion {
 
   /// The bricks reported these attributes.
   void told(const Iatt& stat) {
-    if (stat.ctime == ctime_ && stat.mtime == mtime_ && stat.size == size_) return;
-    ctime_ = stat.ctime;
-    mtime_ = stat.mtime;
-    size_ = stat.size;
+    if (FileVersion::of(stat) == version_) return;
+    version_ = FileVersion::of(stat);
     advance();
   }
   /// A change through this mount ended, or an upcall arrived, at `now` (lane time).
@@ -36,12 +43,14 @@ class PageVersion {
   }
   bool is_overtaken_since(Nanos time) const { return overtaken_ >= time; }
 
+  /// The version that was reported last.
+  const FileVersion& version() const { return version_; }
   /// Grows with every change that is seen.
   std::uint64_t number() const { return number_; }
   /// All cached pages belong to the version that was reported last.
   bool are_pages_current() const { return are_pages_current_; }
   /// Any write after `wall_now` will change the file's times.
-  bool is_settled(FileTime wall_now) const { return ctime_.sec + settle_s < wall_now.sec; }
+  bool is_settled(FileTime wall_now) const { return version_.ctime.sec + settle_s < wall_now.sec; }
   /// The kernel has dropped all pages, beginning when version `number` was known and settled.
   void pages_dropped(std::uint64_t number) { are_pages_current_ = number == number_; }
 
@@ -51,8 +60,7 @@ class PageVersion {
     are_pages_current_ = false;
   }
 
-  FileTime ctime_, mtime_;
-  std::uint64_t size_ = 0;
+  FileVersion version_;
   std::uint64_t number_ = 0;
   bool are_pages_current_ = false;
   Nanos overtaken_ = Nanos::min();

@@ -142,7 +142,6 @@ void Request::fail(Errno code) {
 double Request::told(Node& node, const Iatt& stat) const {
   const double timeout_s = bridge_.cache_.grant_attributes(node, stat, asked_);
   node.pages.told(stat);
-  if (!node.stat.is_valid()) node.attributes_version = node.pages.number();
   node.stat = stat;
   node.has_setid = stat.is_regular() && (stat.mode & (S_ISUID | S_ISGID)) != 0;
   return timeout_s;
