@@ -323,6 +323,7 @@ def what_is_open_survives_removal(box, kind):
         assert os.read(fd, 10) == b"data"
         assert os.lseek(fd, 0, os.SEEK_HOLE) == 4
         assert os.fstat(fd).st_nlink == 0
+        assert _by_read(f"/proc/self/fd/{fd}") == b"data"
     for remover in (here, other):
         for name in ("removed", "replaced", "new"):
             (remover / name).mkdir()

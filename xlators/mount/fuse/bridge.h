@@ -79,8 +79,9 @@ class Bridge {
   Handle* find_handle(std::uint64_t id) const {
     return id == 0 || id > handles_.size() ? nullptr : handles_[id - 1].get();
   }
-  /// A handle of the node, a writable one if there is one; null: it is not open. cost  looks through all handles
-  const Handle* find_handle_of(std::uint64_t node) const;
+  /// Some handle of the node that can do what an open with `flags` could, or any if there are no
+  /// flags; null: there is none. cost  looks through all handles
+  const Handle* find_handle_of(std::uint64_t node, std::optional<int> flags) const;
   /// `graph` is where fd was opened. Suspends when that is not the graph of inodes_.
   Handle& add_handle(std::uint64_t node, FdPtr fd, bool is_dir, Graph& graph);
   void drop_handle(std::uint64_t id);

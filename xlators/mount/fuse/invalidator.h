@@ -10,7 +10,7 @@
 namespace ashlar::fuse {
 
 /// Tells the kernel, in the background, what its caches must drop. The kernel may wait for locks
-/// that requests to us hold, so the calls are made on threads of the pool, never on the lane.
+/// that requests to us hold, so calls that can wait are made on threads of the pool.
 class Invalidator {
  public:
   enum class What : std::uint8_t {

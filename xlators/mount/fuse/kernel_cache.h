@@ -67,7 +67,7 @@ class KernelCache {
   const Lane& lane_;
   std::map<EntryName, Grant> names_;
   AttributeGrants attributes_, being_revoked_;  ///< By node.
-  std::size_t sweep_at_ = 0;  ///< A number of records.
+  std::size_t sweep_at_ = 0;                    ///< A number of records.
   Nanos locked_at_ = Nanos::min();
 };
 

@@ -44,7 +44,7 @@ struct Node {
   bool has_setid = false;       ///< The kernel was told of a set-user-id or set-group-id bit.
   bool may_have_pages = false;  ///< It was read or written through this mount.
   bool was_locked = false;      ///< A process of this mount has requested a lock on it.
-  bool has_new_size = false;  ///< The kernel may not have applied it yet, see KernelCache.
+  bool has_new_size = false;    ///< The kernel may not have applied it yet, see KernelCache.
   bool is_resolved = true;  ///< False after a graph switch, until the new graph has looked it up.
   Node* lru_before = nullptr;
   Node* lru_after = nullptr;

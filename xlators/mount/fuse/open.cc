@@ -63,11 +63,6 @@ Result<FdPtr> open_verified(Request& request, fuse_ino_t id, int flags, bool is_
   Open op{.loc = Loc::of(inode), .flags = flags};
   Result<Open::Reply> opened = request.send(op);
   verifier.join();
-  if (is_retry && opened && is_gone(stat)) {  // removed, but still open elsewhere
-    Fstat ask{.fd = opened->fd};
-    TRY(const Fstat::Reply reply, request.send(ask));
-    stat = reply.stat;
-  }
   if (!stat) return std::unexpected(std::move(stat).error());
   if (!opened) return std::unexpected(std::move(opened).error());
   Node* node = bridge.nodes_.find(id);
@@ -97,8 +92,12 @@ Result<Void> open_file(Request& request, fuse_ino_t id, fuse_file_info* info) {
     Result<FdPtr> fd = attempt.was_looked_up
                            ? open_unverified(request, id, flags)
                            : open_verified(request, id, flags, attempt.was_refused);
-    // A retry without a lookup opens no name, but a link in /proc/PID/fd.
-    if (is_gone(fd) && attempt.was_refused) return fail(Errno::noent);
+    if (is_gone(fd) && attempt.was_refused) {
+      // A retry without a lookup opens no name, but a link in /proc/PID/fd. The bricks cannot open
+      // a removed file again, so the new handle shares the descriptor of an existing one.
+      fd = request.open_fd(id, flags);
+      if (!*fd) return fail(Errno::noent);
+    }
     if (is_gone(fd)) {
       bridge.retries_.begin_open(request.thread(), id, flags);
       return fail(Errno::stale);

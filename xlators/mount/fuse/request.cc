@@ -100,9 +100,8 @@ Error Request::gone_error(fuse_ino_t id, Error error) const {
   return Error(Errno::stale);
 }
 
-FdPtr Request::open_fd(fuse_ino_t id, bool must_be_writable) const {
-  const Handle* handle = bridge_.find_handle_of(id);
-  if (handle && must_be_writable && (handle->fd->flags() & O_ACCMODE) == O_RDONLY) return nullptr;
+FdPtr Request::open_fd(fuse_ino_t id, std::optional<int> flags) const {
+  const Handle* handle = bridge_.find_handle_of(id, flags);
   const bool is_usable =
       handle && handle->broken == Errno::ok && &handle->fd->inode()->table() == &graph().inodes();
   return is_usable ? handle->fd : nullptr;
@@ -293,6 +292,13 @@ Gfid Bridge::new_gfid() {
 
 namespace {
 
+/// Whether a descriptor that is open with `has` can stand in for one that is open with `wanted`.
+bool can_serve(int has, int wanted) {
+  const int access = has & O_ACCMODE;
+  if (access != O_RDWR && access != (wanted & O_ACCMODE)) return false;
+  return (wanted & O_ACCMODE) == O_RDONLY || (has & O_APPEND) == 0 || (wanted & O_APPEND) != 0;
+}
+
 /// False also when nobody knows.
 bool is_file(const Node* node) { return node && node->inode && !node->inode->is_dir(); }
 
@@ -328,16 +334,13 @@ Handle& Bridge::add_handle(std::uint64_t node, FdPtr fd, bool is_dir, Graph& gra
   return handle;
 }
 
-const Handle* Bridge::find_handle_of(std::uint64_t id) const {
+const Handle* Bridge::find_handle_of(std::uint64_t id, std::optional<int> flags) const {
   const Node* node = nodes_.find(id);
   if (!node || node->open_handles == 0) return nullptr;
-  const Handle* found = nullptr;
-  for (const std::unique_ptr<Handle>& handle : handles_) {
-    if (!handle || handle->node != id) continue;
-    found = handle.get();
-    if ((found->fd->flags() & O_ACCMODE) != O_RDONLY) break;
-  }
-  return found;
+  const auto found = std::ranges::find_if(handles_, [&](const std::unique_ptr<Handle>& one) {
+    return one && one->node == id && (!flags || can_serve(one->fd->flags(), *flags));
+  });
+  return found == handles_.end() ? nullptr : found->get();
 }
 
 void Bridge::drop_handle(std::uint64_t id) {

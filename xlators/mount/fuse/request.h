@@ -1,5 +1,8 @@
 #pragma once
 
+#include <fcntl.h>
+
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -45,6 +48,8 @@ class Request {
   Result<InodePtr> inode(fuse_ino_t id);
   /// errors  badf
   Result<FdPtr> fd(const fuse_file_info* info) const;
+  /// Some fd that the kernel has open on the node, see Bridge::find_handle_of; null: none.
+  FdPtr open_fd(fuse_ino_t id, std::optional<int> flags) const;
   /// A name in a directory. errors  as inode(); nametoolong
   Result<Loc> loc(fuse_ino_t parent, std::string_view name);
   /// The directory that the kernel has there, null where it knows none.
@@ -67,7 +72,7 @@ class Request {
   Result<typename F::Reply> send(fuse_ino_t id, F& op, ByFd by_fd) {
     Result<typename F::Reply> reply = send(op);
     if (!is_gone(reply)) return reply;
-    FdPtr fd = open_fd(id, AnyOf<F, Truncate>);
+    FdPtr fd = open_fd(id, AnyOf<F, Truncate> ? std::optional(O_WRONLY) : std::nullopt);
     if (!fd) return std::unexpected(gone_error(id, std::move(reply).error()));
     auto other = by_fd(std::move(fd));
     return send(other);
@@ -157,8 +162,6 @@ class Request {
   void leave_graph();
   bool revalidate(Inode* inode);
   double told(Node& node, const Iatt& stat) const;
-  /// Some fd that the kernel has open on the node; null: none.
-  FdPtr open_fd(fuse_ino_t id, bool must_be_writable) const;
 
   const fuse_req_t request_;
   Bridge& bridge_;
