@@ -1,13 +1,11 @@
 #include "xlators/storage/posix/change_records.h"
 
 #include <fcntl.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 #include <unistd.h>
 #include <xxhash.h>
 
-#include <atomic>
 #include <cstring>
 
 #include "core/file_read.h"
@@ -24,59 +22,66 @@ static_assert(ChangeRecords::places_max * sizeof(Gfid) == ChangeRecords::place_b
 
 std::string path_of(const Gfid& gfid) { return std::string(directory) + "/" + gfid.text(); }
 
-/// A record that was cut short while it was written over an older one must not be taken for whole.
-std::uint64_t hash_of(ChangeRecord record, std::span<const std::byte> saved) {
+/// A record that was cut short while it was written over an older one must not be taken for whole,
+/// nor one whose place has another owner, as a power loss can leave it.
+std::uint64_t hash_of(ChangeRecord record, std::span<const std::byte> saved, std::uint64_t seed) {
   record.hash = 0;
-  return XXH64(saved.data(), saved.size(), XXH64(&record, sizeof record, 0));
+  return XXH64(saved.data(), saved.size(), XXH64(&record, sizeof record, seed));
 }
 
-bool is_whole(const ChangeRecord& record, std::span<const std::byte> saved) {
-  return record.magic == ChangeRecord::format && record.hash == hash_of(record, saved);
+std::uint64_t seed_of(const Gfid& gfid) { return XXH64(gfid.bytes.data(), gfid.bytes.size(), 0); }
+
+/// Earlier versions wrote their records with the seed 0.
+bool is_whole(const Gfid& gfid, const ChangeRecord& record, std::span<const std::byte> saved) {
+  return record.magic == ChangeRecord::format &&
+         (record.hash == hash_of(record, saved, seed_of(gfid)) ||
+          record.hash == hash_of(record, saved, 0));
 }
 
 }  // namespace
 
-struct ChangeRecords::Place {
-  static constexpr std::size_t saved_max = place_bytes - sizeof(ChangeRecord);
-  ChangeRecord record;
-  std::array<std::byte, saved_max> saved;
-};
-
-ChangeRecords::~ChangeRecords() {
-  if (!places_.empty()) ::munmap(gfids_.data(), file_bytes);
-}
-
-void ChangeRecords::open(int private_dir) {
+Errno ChangeRecords::open(int private_dir) {
   static_assert(sizeof(Place) == place_bytes);
   private_dir_ = private_dir;
   const int fd = ::openat(private_dir, directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return;  // never needed
+  if (fd < 0) return errno == ENOENT ? Errno::ok : last_errno();
   const OpenDir open_dir(::fdopendir(fd));
-  while (const dirent* entry = open_dir ? ::readdir(open_dir.get()) : nullptr)
+  if (!open_dir) {
+    ::close(fd);
+    return Errno::nomem;
+  }
+  for (errno = 0; const dirent* entry = ::readdir(open_dir.get()); errno = 0)
     if (const auto gfid = Gfid::parse(entry->d_name)) files_.insert(*gfid);
-  map(0);
+  if (errno != 0) return last_errno();
+  const Errno loaded = load_places(false);
+  return loaded == Errno::noent ? Errno::ok : loaded;
 }
 
-/// cost  4 syscalls, once; with O_CREAT the file is made
-bool ChangeRecords::map(int flags) {
-  const int fd = ::openat(private_dir_, places_path, O_RDWR | O_CLOEXEC | O_NOFOLLOW | flags, 0600);
-  if (fd < 0) return false;
-  // With its blocks allocated, no later write to the memory can fail for lack of space.
-  void* memory = ::posix_fallocate(fd, 0, file_bytes) == 0
-                     ? ::mmap(nullptr, file_bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0)
-                     : MAP_FAILED;
-  ::close(fd);
-  if (memory == MAP_FAILED) return false;
-  gfids_ = {static_cast<Gfid*>(memory), places_max};
-  places_ = {reinterpret_cast<Place*>(static_cast<std::byte*>(memory) + place_bytes), places_max};
+Errno ChangeRecords::load_places(bool may_create) {
+  const Result<std::vector<std::byte>> content =
+      places_file_.open(private_dir_, places_path, file_bytes, may_create);
+  if (!content) return content.error().code;
+  std::lock_guard lock(mutex_);
+  places_.resize(places_max);
+  std::memcpy(places_.data(), content->data() + place_bytes, places_max * place_bytes);
   for (std::uint32_t i = places_max; i > 0; --i) {
-    const Gfid& gfid = gfids_[i - 1];
+    Gfid gfid;
+    std::memcpy(gfid.bytes.data(), content->data() + (i - 1) * sizeof(Gfid), sizeof(Gfid));
     if (gfid.is_null())
       free_.push_back(i - 1);
     else
       taken_.emplace(gfid, i - 1);
   }
-  return true;
+  return Errno::ok;
+}
+
+Errno ChangeRecords::store_owner(std::uint32_t place, const Gfid& gfid) const {
+  return places_file_.write(place * sizeof(Gfid), std::as_bytes(std::span(gfid.bytes)));
+}
+
+Errno ChangeRecords::store_place(std::uint32_t place, std::size_t bytes) const {
+  return places_file_.write((1 + place) * place_bytes,
+                            std::as_bytes(std::span(&places_[place], 1)).first(bytes));
 }
 
 std::vector<Gfid> ChangeRecords::all() const {
@@ -92,64 +97,85 @@ bool ChangeRecords::is_in_file(const Gfid& gfid) const {
   return files_.contains(gfid);
 }
 
-ChangeRecords::Place* ChangeRecords::find(const Gfid& gfid) const {
+std::optional<std::uint32_t> ChangeRecords::find(const Gfid& gfid) const {
   std::lock_guard lock(mutex_);
   const auto taken = taken_.find(gfid);
-  return taken == taken_.end() ? nullptr : &places_[taken->second];
+  return taken == taken_.end() ? std::nullopt : std::optional(taken->second);
 }
 
-ChangeRecords::Place* ChangeRecords::find_or_take(const Gfid& gfid) {
-  std::lock_guard lock(mutex_);
-  if (const auto taken = taken_.find(gfid); taken != taken_.end()) return &places_[taken->second];
-  if (places_.empty() && !std::exchange(is_tried_, true)) {
+std::optional<std::uint32_t> ChangeRecords::take(const Gfid& gfid) {
+  std::call_once(places_created_, [this] {
+    if (places_file_.is_open()) return;
     ::mkdirat(private_dir_, directory, 0700);  // it may be there
-    map(O_CREAT);                              // a full disk: then each record is a file, or fails
-  }
-  if (free_.empty()) return nullptr;
+    load_places(true);                         // a full disk: then each record is a file, or fails
+  });
+  std::unique_lock lock(mutex_);
+  if (free_.empty()) return std::nullopt;
   const std::uint32_t place = free_.back();
   free_.pop_back();
+  lock.unlock();
+  const bool is_stored = store_owner(place, gfid) == Errno::ok;
+  lock.lock();
+  if (!is_stored) {
+    free_.push_back(place);
+    return std::nullopt;
+  }
   taken_.emplace(gfid, place);
-  gfids_[place] = gfid;
-  return &places_[place];
+  return place;
 }
 
 void ChangeRecords::give_back(const Gfid& gfid) {
-  std::lock_guard lock(mutex_);
-  const auto taken = taken_.find(gfid);
-  if (taken == taken_.end()) return;
+  std::unique_lock lock(mutex_);
+  auto taken = taken_.extract(gfid);
+  if (!taken) return;
+  lock.unlock();
+  const std::uint32_t place = taken.mapped();
   // First, and in this order: the next owner may be killed before it has a record of its own.
-  places_[taken->second].record.magic = 0;
-  std::atomic_signal_fence(std::memory_order_seq_cst);
-  gfids_[taken->second] = Gfid::null();
-  free_.push_back(taken->second);
-  taken_.erase(taken);
+  places_[place].record.magic = 0;
+  const bool is_free = store_place(place, sizeof(ChangeRecord::magic)) == Errno::ok &&
+                       store_owner(place, Gfid::null()) == Errno::ok;
+  lock.lock();
+  if (is_free)
+    free_.push_back(place);
+  else
+    taken_.insert(std::move(taken));  // the object's next record must overwrite the stale one
 }
 
 /// What lies in a file stays there until it is removed, so that a file is always newer than a place.
 Errno ChangeRecords::write(const Gfid& gfid, ChangeRecord& record,
                            std::span<const std::byte> saved) {
-  record.hash = hash_of(record, saved);
-  Place* place = nullptr;
-  if (saved.size() <= Place::saved_max && !is_in_file(gfid)) place = find_or_take(gfid);
+  record.hash = hash_of(record, saved, seed_of(gfid));
+  std::optional<std::uint32_t> place;
+  if (saved.size() <= Place::saved_max && !is_in_file(gfid)) {
+    place = find(gfid);
+    if (!place) place = take(gfid);
+  }
   if (!place) {
     const Errno written = write_file(gfid, record, saved);
     if (written == Errno::ok) give_back(gfid);
     return written;
   }
-  place->record = record;
-  if (!saved.empty()) std::memcpy(place->saved.data(), saved.data(), saved.size());
-  return Errno::ok;
+  Place& copy = places_[*place];
+  copy.record = record;
+  if (!saved.empty()) std::memcpy(copy.saved.data(), saved.data(), saved.size());
+  const Errno stored = store_place(*place, sizeof record + saved.size());
+  if (stored != Errno::ok) copy.record.magic = 0;
+  return stored;
 }
 
-std::optional<ChangeRecord> ChangeRecords::read(const Gfid& gfid,
-                                                std::vector<std::byte>& saved) const {
-  if (is_in_file(gfid))
-    if (std::optional<ChangeRecord> record = read_file(gfid, saved)) return record;
-  const Place* place = find(gfid);
-  if (!place || place->record.saved_bytes > Place::saved_max) return std::nullopt;
-  saved.assign(place->saved.data(), place->saved.data() + place->record.saved_bytes);
-  if (!is_whole(place->record, saved)) return std::nullopt;
-  return place->record;
+Result<std::optional<ChangeRecord>> ChangeRecords::load(const Gfid& gfid,
+                                                        std::vector<std::byte>& saved) const {
+  if (is_in_file(gfid)) {
+    TRY(const std::optional<ChangeRecord> record, read_file(gfid, saved));
+    if (record) return record;
+  }
+  const std::optional<std::uint32_t> place = find(gfid);
+  if (!place) return std::nullopt;
+  const Place& copy = places_[*place];
+  if (copy.record.saved_bytes > Place::saved_max) return std::nullopt;
+  saved.assign(copy.saved.data(), copy.saved.data() + copy.record.saved_bytes);
+  if (!is_whole(gfid, copy.record, saved)) return std::nullopt;
+  return copy.record;
 }
 
 void ChangeRecords::remove(const Gfid& gfid) {
@@ -184,24 +210,26 @@ Errno ChangeRecords::write_file(const Gfid& gfid, const ChangeRecord& record,
   return static_cast<std::size_t>(put) == sizeof record + saved.size() ? Errno::ok : Errno::nospc;
 }
 
-std::optional<ChangeRecord> ChangeRecords::read_file(const Gfid& gfid,
-                                                     std::vector<std::byte>& saved) const {
+Result<std::optional<ChangeRecord>> ChangeRecords::read_file(const Gfid& gfid,
+                                                             std::vector<std::byte>& saved) const {
   const Descriptor file(
       ::openat(private_dir_, path_of(gfid).c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW));
-  if (!file) return std::nullopt;
+  if (!file && errno == ENOENT) return std::nullopt;
+  if (!file) return fail(last_errno());
   ChangeRecord record;
   const ssize_t got =
       read_fully(file.get(), reinterpret_cast<std::byte*>(&record), sizeof record, 0);
+  if (got < 0) return fail(static_cast<Errno>(-got));
   if (got != sizeof record || record.magic != ChangeRecord::format) return std::nullopt;
   struct stat st;
-  if (::fstat(file.get(), &st) != 0 ||
-      record.saved_bytes > static_cast<std::uint64_t>(st.st_size) - sizeof record)
+  if (::fstat(file.get(), &st) != 0) return fail(last_errno());
+  if (record.saved_bytes > static_cast<std::uint64_t>(st.st_size) - sizeof record)
     return std::nullopt;
   saved.resize(record.saved_bytes);
-  if (read_fully(file.get(), saved.data(), saved.size(), sizeof record) !=
-      static_cast<ssize_t>(saved.size()))
+  const ssize_t got_saved = read_fully(file.get(), saved.data(), saved.size(), sizeof record);
+  if (got_saved < 0) return fail(static_cast<Errno>(-got_saved));
+  if (got_saved != static_cast<ssize_t>(saved.size()) || !is_whole(gfid, record, saved))
     return std::nullopt;
-  if (!is_whole(record, saved)) return std::nullopt;
   return record;
 }
 

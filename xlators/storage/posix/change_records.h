@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "core/gfid.h"
+#include "core/record_file.h"
 #include "core/result.h"
 
 namespace ashlar::posix {
@@ -30,7 +31,7 @@ struct ChangeRecord {
 };
 
 /// One record for each object whose last change may have to be taken back. They survive this process, whenever it is
-/// killed. Small ones lie in a file that is mapped into memory, so that noting them costs no system call; large ones,
+/// killed. Small ones have a place in one preallocated file, of which a copy is kept in memory; large ones,
 /// and those that find no place there, in files of their own: .glusterfs/last-changes/GFID.
 ///
 /// Any thread; the callers agree on who writes and reads the record of one object.
@@ -39,37 +40,49 @@ class ChangeRecords {
   static constexpr std::size_t places_max = 256, place_bytes = 4096;
 
   ChangeRecords() = default;
-  ~ChangeRecords();
   ChangeRecords(const ChangeRecords&) = delete;
   ChangeRecords& operator=(const ChangeRecords&) = delete;
 
   /// Finds the records that the last process left below `private_dir`, which stays open. Blocks.
-  void open(int private_dir);
+  Errno open(int private_dir);
   std::vector<Gfid> all() const;
 
-  /// Replaces the object's record. cost  none, or 3 syscalls for a file
+  /// Replaces the object's record. cost  1 or 2 syscalls, or 3 for a file
   /// errors  whatever the system gives; nospc: there is a part of it
   Errno write(const Gfid& gfid, ChangeRecord& record, std::span<const std::byte> saved);
   /// Empty where there is none, or where it was cut short: then its change had not begun.
-  std::optional<ChangeRecord> read(const Gfid& gfid, std::vector<std::byte>& saved) const;
-  /// There may be none. cost  none, or 1 syscall for a file
+  /// errors  those of reading a record that has a file of its own
+  Result<std::optional<ChangeRecord>> load(const Gfid& gfid, std::vector<std::byte>& saved) const;
+  /// As load(), for callers that may treat an unreadable record as a missing one.
+  std::optional<ChangeRecord> read(const Gfid& gfid, std::vector<std::byte>& saved) const {
+    return load(gfid, saved).value_or(std::nullopt);
+  }
+  /// There may be none. cost  none if so, else 2 syscalls, or 1 for a file
   void remove(const Gfid& gfid);
 
  private:
-  struct Place;
-  bool map(int flags);
-  Place* find(const Gfid& gfid) const;
-  Place* find_or_take(const Gfid& gfid);
+  struct Place {
+    static constexpr std::size_t saved_max = place_bytes - sizeof(ChangeRecord);
+    ChangeRecord record;
+    std::array<std::byte, saved_max> saved;
+  };
+
+  Errno load_places(bool may_create);
+  std::optional<std::uint32_t> find(const Gfid& gfid) const;
+  std::optional<std::uint32_t> take(const Gfid& gfid);
+  Errno store_owner(std::uint32_t place, const Gfid& gfid) const;
+  Errno store_place(std::uint32_t place, std::size_t bytes) const;
   bool is_in_file(const Gfid& gfid) const;
   void give_back(const Gfid& gfid);
   Errno write_file(const Gfid& gfid, const ChangeRecord& record, std::span<const std::byte> saved);
-  std::optional<ChangeRecord> read_file(const Gfid& gfid, std::vector<std::byte>& saved) const;
+  Result<std::optional<ChangeRecord>> read_file(const Gfid& gfid,
+                                                std::vector<std::byte>& saved) const;
 
   int private_dir_ = -1;
-  mutable std::mutex mutex_;  ///< What is below; not the places themselves.
-  std::span<Gfid> gfids_;     ///< Whose each place is; null: free.
-  std::span<Place> places_;
-  bool is_tried_ = false;  ///< To make the file of places.
+  RecordFile places_file_;
+  std::once_flag places_created_;
+  mutable std::mutex mutex_;  ///< Guards the members below, but not the content of a place.
+  std::vector<Place> places_;
   std::vector<std::uint32_t> free_;
   std::unordered_map<Gfid, std::uint32_t, GfidHash> taken_;
   std::unordered_set<Gfid, GfidHash> files_;
