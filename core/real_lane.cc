@@ -16,6 +16,10 @@
 namespace ashlar {
 namespace {
 
+/// When all of these threads are blocked, the lane stalls. A frozen file system blocks one for each
+/// request that changes it, so the limit is far above that of the pool.
+constexpr std::size_t standbys_max = 1024;
+
 Nanos clock_value(clockid_t clock) {
   timespec time;
   ::clock_gettime(clock, &time);
@@ -337,7 +341,7 @@ void RealLane::stand_by() {
     if (!taken) return;
     if (standby_spare_ > 0)
       watcher_wanted_.notify_one();
-    else if (standbys_.size() < threads_max)
+    else if (standbys_.size() < standbys_max)
       add_standby_locked();
     Runner runner{.thread = ::gettid(), .stay = Stay::while_calls};
     runner_->owns_lane = false;
