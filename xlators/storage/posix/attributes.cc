@@ -39,18 +39,22 @@ Errno change(const Node& node, const struct stat& before, const Iatt& wanted, st
 }
 
 /// The same in mdata (`spec/brick.md` §6.3).
-void change_mdata(const Call& call, const Node& node, MdataCache& times, const Iatt& wanted,
-                  std::uint32_t valid) {
+Errno change_mdata(const Call& call, const Node& node, MdataCache& times, const Iatt& wanted,
+                   std::uint32_t valid) {
   namespace what = setattr_valid;
   std::uint32_t flags = call.time_flags & time_flags::ctime;
-  if (valid & what::ctime) {
-    times.advance(node, time_flags::ctime, wanted.ctime, true);
-  } else if (valid & (what::atime | what::mtime)) {
-    times.set_exactly(node, valid & what::atime ? std::optional(wanted.atime) : std::nullopt,
-                      valid & what::mtime ? std::optional(wanted.mtime) : std::nullopt, call.time);
+  if (valid & (what::atime | what::mtime)) {
+    const Errno set =
+        times.set_exactly(node, valid & what::atime ? std::optional(wanted.atime) : std::nullopt,
+                          valid & what::mtime ? std::optional(wanted.mtime) : std::nullopt,
+                          valid & what::ctime ? wanted.ctime : call.time);
+    if (set != Errno::ok) return set;
     flags &= valid & (what::mode | what::uid | what::gid) ? ~0u : 0u;
   }
-  if (flags) times.advance(node, flags, call.time, true);
+  if (valid & what::ctime)
+    if (const Errno set = times.advance(node, time_flags::ctime, wanted.ctime); set != Errno::ok)
+      return set;
+  return flags ? times.advance(node, flags, call.time) : Errno::ok;
 }
 
 }  // namespace
@@ -63,22 +67,22 @@ Result<StatReply> Posix::stat_target(Call&, F& op, Target& target) {
     StatReply reply{.stat = target.iatt()};
     if (has_questions(op.xdata) || op.xdata.contains(keys::mdata)) {
       Node node = target.node().borrow();
-      reply.xdata = answer({*brick_, settings, op.xdata}, node, target.before(), target.gfid(),
-                           target.object().times.value());
+      TRY(reply.xdata, answer({*brick_, settings, op.xdata}, node, target.before(), target.gfid(),
+                              target.object().times.value()));
     }
     return reply;
   });
 }
 
 /// cost  1 syscall; the first time 1 more for mdata
-Result<Stat::Reply> Posix::fop(Call& call, Stat& op) {
+Result<Stat::Reply> Posix::serve(Call& call, Stat& op) {
   TRY(InodePtr inode, inode_of(call, op.loc));
   Target target(*this, std::move(inode));
   return stat_target(call, op, target);
 }
 
 /// cost  as stat
-Result<Fstat::Reply> Posix::fop(Call& call, Fstat& op) {
+Result<Fstat::Reply> Posix::serve(Call& call, Fstat& op) {
   if (!op.fd) return raise(Errno::badf);
   Target target(*this, op.fd);
   return stat_target(call, op, target);
@@ -99,34 +103,37 @@ Result<PrePostReply> Posix::set_attributes(Call& call, F& op, Target& target) {
                                                : settings.file_mode(op.stbuf.mode & 07777);
     const Errno changed = change(target.node(), target.before(), op.stbuf, op.valid, mode);
     if (changed != Errno::ok) return fail(changed, name());
-    if (settings.options.ctime)
-      change_mdata(call, target.node(), target.object().times, op.stbuf, op.valid);
+    if (settings.options.ctime) {
+      const Errno timed =
+          change_mdata(call, target.node(), target.object().times, op.stbuf, op.valid);
+      if (timed != Errno::ok) return fail(timed, name());
+    }
     TRY(reply.poststat, target.iatt_now());
     if (has_questions(op.xdata)) {
       Node node = target.node().borrow();
-      reply.xdata = answer({*brick_, settings, op.xdata}, node, target.before(), target.gfid(),
-                           target.object().times.value());
+      TRY(reply.xdata, answer({*brick_, settings, op.xdata}, node, target.before(), target.gfid(),
+                              target.object().times.value()));
     }
     return reply;
   });
 }
 
 /// cost  3 syscalls for one kind of attribute (stat, change, stat); times also the mdata xattr
-Result<Setattr::Reply> Posix::fop(Call& call, Setattr& op) {
+Result<Setattr::Reply> Posix::serve(Call& call, Setattr& op) {
   TRY(InodePtr inode, inode_of(call, op.loc));
   Target target(*this, std::move(inode));
   return set_attributes(call, op, target);
 }
 
 /// cost  as setattr
-Result<Fsetattr::Reply> Posix::fop(Call& call, Fsetattr& op) {
+Result<Fsetattr::Reply> Posix::serve(Call& call, Fsetattr& op) {
   if (!op.fd) return raise(Errno::badf);
   Target target(*this, op.fd);
   return set_attributes(call, op, target);
 }
 
 /// Whether the brick process may: permissions of users are access-control's. cost  2 syscalls
-Result<Access::Reply> Posix::fop(Call& call, Access& op) {
+Result<Access::Reply> Posix::serve(Call& call, Access& op) {
   TRY(InodePtr inode, inode_of(call, op.loc));
   Target target(*this, std::move(inode));
   return offload_brief([&]() -> Result<Access::Reply> {
@@ -142,7 +149,7 @@ Result<Access::Reply> Posix::fop(Call& call, Access& op) {
 }
 
 /// cost  2 syscalls
-Result<Readlink::Reply> Posix::fop(Call& call, Readlink& op) {
+Result<Readlink::Reply> Posix::serve(Call& call, Readlink& op) {
   TRY(InodePtr inode, inode_of(call, op.loc));
   Target target(*this, std::move(inode));
   return offload_brief([&]() -> Result<Readlink::Reply> {
@@ -172,7 +179,7 @@ std::uint64_t reserved_blocks(const struct statvfs& st, const Settings& settings
 }  // namespace
 
 /// cost  1 syscall
-Result<Statfs::Reply> Posix::fop(Call&, Statfs&) {
+Result<Statfs::Reply> Posix::serve(Call&, Statfs&) {
   const Settings& settings = *settings_;
   return offload_brief([&]() -> Result<Statfs::Reply> {
     struct statvfs st;

@@ -7,23 +7,28 @@
 
 #include <algorithm>
 
+#include "xlators/storage/posix/xattr_room.h"
+
 namespace ashlar::posix {
 namespace {
 
 /// The names in the directory of the object with that inode number.
-void find_names(const Brick& brick, const Gfid& parent, ino_t ino,
-                std::vector<DirectoryPlace>& places) {
+Errno find_names(const Brick& brick, const Gfid& parent, ino_t ino,
+                 std::vector<DirectoryPlace>& places) {
   Result<SharedFd> directory = brick.open_directory(parent);
-  if (!directory) return;  // a count that outlived its parent
+  // A count may outlive its parent.
+  if (!directory)
+    return is_storage_error(directory.error().code) ? directory.error().code : Errno::ok;
   const int fd = ::openat((*directory)->get(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return;
+  if (fd < 0) return last_errno();
   OpenDir dir(::fdopendir(fd));
   if (!dir) {
     ::close(fd);
-    return;
+    return Errno::nomem;
   }
-  while (const dirent* entry = ::readdir(dir.get()))
+  for (errno = 0; const dirent* entry = ::readdir(dir.get()); errno = 0)
     if (entry->d_ino == ino) places.push_back({.parent = parent, .name = entry->d_name});
+  return last_errno();
 }
 
 /// A crash within a rename or unlink leaves the reference to a name that is not the object's.
@@ -56,6 +61,13 @@ Gfid2Path gfid2path(const Gfid& parent, std::string_view name) {
   return result;
 }
 
+Errno add_gfid2path(const Brick& brick, const Node& node, const Gfid& parent,
+                    std::string_view name) {
+  const Gfid2Path reference = gfid2path(parent, name);
+  const Errno room = check_xattr_room(brick, node, reference.key, reference.value.size());
+  return room == Errno::ok ? node.set_xattr(reference.key.c_str(), reference.value, 0) : room;
+}
+
 std::string pgfid_key(const Gfid& parent) { return names::pgfid + parent.text(); }
 
 Errno add_to_pgfid(const Node& node, const Gfid& parent, int difference) {
@@ -86,11 +98,13 @@ Result<std::string> gfid_to_path(const Brick& brick, const Node& node, const str
   for (const std::string& name : present) {
     if (!name.starts_with(names::gfid2path)) continue;
     Result<std::string> value = node.get_xattr(name.c_str());
+    if (!value && is_storage_error(value.error().code)) return value;
     if (!value || value->size() <= Gfid::text_length + 1) continue;
     const auto parent = Gfid::parse(value->substr(0, Gfid::text_length));
     if (!parent || (*value)[Gfid::text_length] != '/') continue;
     const std::string last = value->substr(Gfid::text_length + 1);
     Result<std::string> directory = brick.volume_path(*parent);
+    if (!directory && is_storage_error(directory.error().code)) return directory;
     if (!directory || !leads_to(brick, *parent, last, st)) continue;
     if (!paths.empty()) paths += separator;
     paths += below(*directory, last);
@@ -136,7 +150,9 @@ Result<std::vector<DirectoryPlace>> places_by_pgfid(const Brick& brick, const No
   for (const std::string& name : present) {
     if (!name.starts_with(names::pgfid)) continue;
     const auto parent = Gfid::parse(std::string_view(name).substr(std::strlen(names::pgfid)));
-    if (parent && !parent->is_null()) find_names(brick, *parent, st.st_ino, places);
+    if (!parent || parent->is_null()) continue;
+    if (const Errno found = find_names(brick, *parent, st.st_ino, places); found != Errno::ok)
+      return brick.fail(found);
   }
   return places;
 }
@@ -145,13 +161,14 @@ Result<std::string> ancestry_path(const Brick& brick, const Node& node, const st
                                   const Gfid& gfid) {
   if (S_ISDIR(st.st_mode)) {
     Result<std::string> path = brick.volume_path(gfid);
-    if (!path) return brick.fail(Errno::nodata);
+    if (!path && !is_storage_error(path.error().code)) return brick.fail(Errno::nodata);
     return path;
   }
   TRY(const std::vector<DirectoryPlace> places, places_by_pgfid(brick, node, st));
   std::string paths;
   for (const DirectoryPlace& place : places) {
     Result<std::string> directory = brick.volume_path(place.parent);
+    if (!directory && is_storage_error(directory.error().code)) return directory;
     if (!directory) continue;
     if (!paths.empty()) paths += ':';
     paths += below(*directory, place.name);

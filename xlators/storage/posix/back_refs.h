@@ -15,6 +15,10 @@ struct Gfid2Path {
   std::string value;  ///< <pgfid>/<name>
 };
 Gfid2Path gfid2path(const Gfid& parent, std::string_view name);
+/// Records a further name of the object in gfid2path.
+/// errors  nospc: there is no room, and the name is only missing from the object's list of paths
+Errno add_gfid2path(const Brick& brick, const Node& node, const Gfid& parent,
+                    std::string_view name);
 /// "trusted.pgfid.<pgfid>"
 std::string pgfid_key(const Gfid& parent);
 /// Adds `difference` to the count of links below `parent`; at 0 the xattr goes. The caller holds

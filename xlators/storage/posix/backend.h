@@ -14,6 +14,7 @@
 #include "core/iatt.h"
 #include "core/log.h"
 #include "core/result.h"
+#include "xlators/storage/posix/change_counter.h"
 #include "xlators/storage/posix/change_records.h"
 
 /// The brick as the kernel sees it: descriptors, handles, attributes. Nothing here knows lanes or
@@ -56,6 +57,10 @@ inline constexpr const char* acl_access = "system.posix_acl_access";
 inline constexpr const char* acl_default = "system.posix_acl_default";
 }  // namespace names
 
+/// The disk, the file system or the process has failed or is out of resources. Such an error says
+/// nothing about the object, so it must never be taken for "absent".
+bool is_storage_error(Errno code);
+
 /// "cd/<gfid>": the handle of `gfid` below the first-level directory (`spec/brick.md` §3.1).
 struct HandleName {
   std::array<char, 40> text;
@@ -93,6 +98,9 @@ class Node {
   ssize_t get_xattr(const char* name, void* value, std::size_t size) const;
   /// The whole value, whatever its size. errors  nodata: none of that name
   Result<std::string> get_xattr(const char* name) const;
+  /// Whether the xattr exists. cost  1 syscall
+  Result<bool> has_xattr(const char* name) const;
+  /// Removes optional xattrs if this one needs their room (see xattr_room.h).
   /// flags  XATTR_CREATE, XATTR_REPLACE or 0
   Errno set_xattr(const char* name, std::string_view value, int flags) const;
   Errno remove_xattr(const char* name) const;
@@ -108,6 +116,7 @@ class Node {
   Errno sync(bool is_data_only) const;
 
  private:
+  Errno set_xattr_once(const char* name, std::string_view value, int flags) const;
   ssize_t list_into(char* names, std::size_t size) const;
   std::string path() const;
 
@@ -129,6 +138,8 @@ Iatt attributes_of(const struct stat& st, const Gfid& gfid);
 inline bool is_directory_handle(const struct stat& st) {
   return S_ISLNK(st.st_mode) && st.st_nlink == 1;
 }
+/// Of an object that was found by name: an interrupted creation or removal has left it so.
+inline bool lacks_handle(const struct stat& st) { return !S_ISDIR(st.st_mode) && st.st_nlink == 1; }
 inline bool is_linkto(const struct stat& st) {
   return S_ISREG(st.st_mode) && (st.st_mode & 07777) == S_ISVTX;
 }
@@ -147,11 +158,12 @@ struct BrickConfig {
   std::string name;  ///< Of the xlator, for errors.
   std::string directory;
   std::string volume_id;  ///< Empty: not checked.
+  std::string boot_id;
   bool mandate_attribute = true;
   std::int64_t uid = -1, gid = -1;
 };
 
-/// The open brick directory and its handles. Immutable after open(), but for the records of changes.
+/// The open brick directory and its handles. Immutable after open(), but for the records and counts of changes.
 class Brick {
  public:
   /// The start-up sequence of `spec/brick.md` §7. Blocks.
@@ -169,11 +181,25 @@ class Brick {
   ChangeRecords& changes() const { return *changes_; }
   int first_level(const Gfid& gfid) const { return first_level_[gfid.bytes[0]].get(); }
 
+  /// See xattr_limit_of().
+  std::size_t xattr_limit() const { return xattr_limit_; }
+
+  // durability.cc
+  /// Makes all earlier changes of names, attributes and xattrs on the file system durable.
+  Errno commit_metadata() const;
+  /// Makes new and renamed directories durable, where the fsync of a file below them does not.
+  Errno commit_directories() const;
+  /// See rpc/cache_epoch_keys.h.
+  const std::string& cache_epoch() const { return cache_epoch_; }
+  /// Syncs the file system and records that the cache epoch may continue after a reboot.
+  Errno sync_for_stop() const;
+
   /// The handle itself, not what a directory's handle points at.
   Node handle(const Gfid& gfid) const;
   std::string handle_path(const Gfid& gfid) const;
   Node unlinked(const Gfid& gfid) const;
   /// Hard-links the object `name` in `dirfd`, whose attributes are `st`, to its handle.
+  /// A handle whose object has no name, as a power loss can leave one, is replaced.
   /// errors  exist: the handle is another object's
   /// cost  1 syscall; 3 when the second-level directory is new
   Result<Void> link_handle(int dirfd, const char* name, const Gfid& gfid, dev_t dev,
@@ -221,6 +247,7 @@ class Brick {
   Result<Void> prepare_landfill(const Log& log);
   Result<Void> prepare_unlink(const Log& log);
   Result<Void> own_root();
+  void begin_cache_epoch(const Log& log);
   Result<Descriptor> open_deep_directory(const Gfid& gfid) const;
   Errno make_second_level(const Gfid& gfid) const;
 
@@ -232,6 +259,10 @@ class Brick {
   std::array<std::string, 256> first_level_path_;
   std::string unlink_path_;
   dev_t device_ = 0;
+  std::int64_t file_system_ = 0;  ///< f_type of statfs(2).
+  std::size_t xattr_limit_ = 0;
+  std::string cache_epoch_;
+  mutable ChangeCounter directory_changes_;
   std::unique_ptr<ChangeRecords> changes_ = std::make_unique<ChangeRecords>();
 };
 

@@ -2,12 +2,14 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <sys/resource.h>
+#include <sys/vfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
 #include "rpc/disperse_keys.h"
 #include "xlators/storage/posix/backend.h"
 #include "xlators/storage/posix/last_change.h"
+#include "xlators/storage/posix/xattr_room.h"
 
 namespace ashlar::posix {
 namespace {
@@ -51,7 +53,11 @@ Result<std::unique_ptr<Brick>> Brick::open(BrickConfig config, const Log& log) {
   TRY_VOID(brick->prepare_landfill(log));
   TRY_VOID(brick->prepare_unlink(log));
   TRY_VOID(brick->own_root());
-  brick->changes_->open(brick->private_dir());
+  brick->begin_cache_epoch(log);
+  if (const Errno opened = brick->changes_->open(brick->private_dir()); opened != Errno::ok)
+    return brick->fail(opened, "cannot read " + brick->path() + "/.glusterfs/last-changes" +
+                                   because(opened) +
+                                   "; repair the file system or replace the brick");
   mend_changes(*brick, log);
   return brick;
 }
@@ -70,6 +76,10 @@ Result<Void> Brick::check_directory() {
   struct stat st;
   if (!*shared_root_ || ::fstat(root_.get(), &st) != 0) return fail(last_errno(), directory);
   device_ = st.st_dev;
+  struct statfs file_system{};
+  if (::fstatfs(root(), &file_system) != 0) return fail(last_errno(), directory);
+  file_system_ = file_system.f_type;
+  xattr_limit_ = xattr_limit_of(root());
   return Void{};
 }
 

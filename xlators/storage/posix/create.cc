@@ -6,6 +6,7 @@
 #include "rpc/create_keys.h"
 #include "xlators/storage/posix/back_refs.h"
 #include "xlators/storage/posix/entry.h"
+#include "xlators/storage/posix/xattr_room.h"
 #include "xlators/storage/posix/xattrs.h"
 
 namespace ashlar::posix {
@@ -15,6 +16,21 @@ void warn_unless_set(const Birth& birth, const char* what, Errno outcome) {
   if (outcome != Errno::ok)
     birth.log.warning("cannot set {} on {}/{}: {}", what, birth.parent.text(), birth.name,
                       describe(outcome));
+}
+
+/// A refusal of the xattr is only logged, because requests also carry keys that are no xattrs of
+/// this object. A disk error fails the creation: the object would lack its ACL, layout or linkto.
+Result<Void> set_initial_xattr(const Birth& birth, const Node& node, const std::string& name,
+                               std::string_view value, int flags) {
+  Errno set = birth.call.is_internal() ? Errno::ok
+                                       : check_xattr_room(birth.brick, node, name, value.size());
+  if (set == Errno::ok) set = node.set_xattr(name.c_str(), value, flags);
+  // A counter is counted down later.
+  const bool is_counter = name.starts_with(names::counter) || name == names::disperse_counter;
+  if (is_storage_error(set) || (set != Errno::ok && is_counter))
+    return birth.brick.fail(set, "cannot set " + name);
+  warn_unless_set(birth, name.c_str(), set);
+  return Void{};
 }
 
 struct ParentXattr {
@@ -41,12 +57,7 @@ Result<Void> set_requested_xattrs(const Birth& birth, const Node& node, int flag
   const auto checked_key = birth.xdata.get_text(keys::preop_parent_key);
   for (const auto& [key, value] : birth.xdata) {
     if (is_creation_key(key.text()) || key.text() == checked_key) continue;
-    const std::string xattr(key.text());
-    const Errno set = node.set_xattr(xattr.c_str(), on_disk(value), flags);
-    // A counter is counted down later.
-    if (set != Errno::ok && (xattr.starts_with(names::counter) || xattr == names::disperse_counter))
-      return birth.brick.fail(set);
-    warn_unless_set(birth, xattr.c_str(), set);
+    TRY_VOID(set_initial_xattr(birth, node, std::string(key.text()), on_disk(value), flags));
   }
   return Void{};
 }
@@ -61,6 +72,7 @@ Result<Void> check_parent_xattr(const Node& parent, const Dict& xdata, std::stri
   if (!expected) return Void{};
   Result<std::string> present = parent.get_xattr(expected->name.c_str());
   if (present && *present == expected->value) return Void{};
+  if (!present && is_storage_error(present.error().code)) return fail(present.error().code, origin);
   Error error(present ? Errno::io : present.error().code, origin);
   if (present || error.code == Errno::nodata) error.code = Errno::io;
   error.xdata.set_int(keys::preop_check_failed, 1);
@@ -88,7 +100,7 @@ Result<Void> dress(const Birth& birth, const Node& node, std::uint32_t mode, con
   }
   for (const char* acl : {names::acl_access, names::acl_default})
     if (const auto value = birth.xdata.get_bytes(acl); value && !S_ISLNK(mode))
-      optional(acl, node.set_xattr(acl, *value, 0));
+      TRY_VOID(set_initial_xattr(birth, node, acl, *value, 0));
   if (!S_ISDIR(mode)) {
     if (birth.settings.options.update_link_count_parent)
       optional("trusted.pgfid", add_to_pgfid(node, birth.parent, 1));
@@ -103,14 +115,27 @@ Result<Void> dress(const Birth& birth, const Node& node, std::uint32_t mode, con
   const Errno identified = node.set_xattr(names::gfid, bytes, XATTR_CREATE);
   if (identified != Errno::ok) return birth.brick.fail(identified);
   if (!birth.settings.options.ctime) return Void{};
-  // What is known may be of an earlier object with this gfid.
-  if (birth.xdata.contains(names::mdata))
-    object.times.forget();
-  else
-    object.times.know({});
   const std::uint32_t flags =
       birth.call.time_flags & (time_flags::ctime | time_flags::mtime | time_flags::atime);
-  if (flags) optional(names::mdata, object.times.advance(node, flags, birth.call.time, false));
+  // What is known may be of an earlier object with this gfid. A failed write is retried later.
+  if (birth.xdata.contains(names::mdata)) {
+    object.times.forget();
+    if (flags) optional(names::mdata, object.times.advance(node, flags, birth.call.time));
+    optional(names::mdata, object.times.flush(node));
+  } else {
+    object.times.know({});
+    if (flags) optional(names::mdata, object.times.merge(node, Mdata::all(birth.call.time)));
+  }
+  return Void{};
+}
+
+Result<Void> link_new_handle(const Birth& birth, const Node& node, int dirfd, Object& object,
+                             struct stat& st) {
+  if (const Errno found = node.stat(st); found != Errno::ok) return birth.brick.fail(found);
+  const std::string name(birth.name);
+  TRY_VOID(birth.brick.link_handle(dirfd, name.c_str(), birth.gfid, st.st_dev, st.st_ino));
+  // The link has changed the backend's ctime, which clients see if the object has no mdata.
+  if (object.times.value() || node.stat(st) != Errno::ok) ++st.st_nlink;
   return Void{};
 }
 
@@ -119,7 +144,7 @@ Result<Void> dress(const Birth& birth, const Node& node, std::uint32_t mode, con
 /// cost  a new file of root with default options: 9 syscalls (fstat parent, open, gfid2path, gfid,
 ///       mdata, link handle, fstat, fstat parent; the descriptor stays), 1 more for another owner,
 ///       2 more for the first handle of a second-level directory
-Result<Create::Reply> Posix::fop(Call& call, Create& op) {
+Result<Create::Reply> Posix::serve(Call& call, Create& op) {
   TRY_VOID(check_entry(op.loc));
   TRY_VOID(check_space(call, op.xdata));
   TRY(const Gfid gfid, requested_gfid(call, op.xdata));
@@ -127,8 +152,8 @@ Result<Create::Reply> Posix::fop(Call& call, Create& op) {
   NewObject made(*this, gfid);
   const Settings& settings = *settings_;
   const std::int32_t flags = op.flags ? op.flags : O_CREAT | O_RDWR | O_EXCL;
-  const int open_flags = (flags & ~(O_TRUNC | O_DIRECTORY)) | O_CREAT | O_EXCL | O_NOFOLLOW |
-                         O_CLOEXEC | (settings.options.o_direct ? O_DIRECT : 0);
+  const int open_flags = (flags & ~(O_TRUNC | O_DIRECTORY | sync_open_flags)) | O_CREAT | O_EXCL |
+                         O_NOFOLLOW | O_CLOEXEC | (settings.options.o_direct ? O_DIRECT : 0);
   Create::Reply reply;
   Descriptor file;
   struct stat st{};
@@ -144,10 +169,8 @@ Result<Create::Reply> Posix::fop(Call& call, Create& op) {
     const Node node = Node::of_fd(file.get());
     TRY_VOID(
         dress(birth, node, mode | S_IFREG, ownership_below(parent.before(), call), made.object));
-    if (node.stat(st) != Errno::ok) return fail(last_errno(), name());
-    TRY_VOID(brick_->link_handle(parent.fd(), op.loc.name.c_str(), gfid, st.st_dev, st.st_ino));
+    TRY_VOID(link_new_handle(birth, node, parent.fd(), made.object, st));
     undo.keep();
-    ++st.st_nlink;  // the handle
     reply.stat = attributes_of(st, gfid);
     if (settings.options.ctime) made.object.times.show_in(node, reply.stat);
     TRY(reply.postparent, parent.parent_after(call));
@@ -167,12 +190,12 @@ Result<Create::Reply> Posix::fop(Call& call, Create& op) {
 Result<Create::Reply> Posix::create_existing(Call& call, Create& op) {
   Lookup lookup{.loc = Loc::of(op.loc.parent, op.loc.name)};
   lookup.xdata.set_gfid(keys::gfid_req, op.xdata.get_gfid(keys::gfid_req).value_or(Gfid::null()));
-  TRY(Lookup::Reply found, fop(call, lookup));
+  TRY(Lookup::Reply found, serve(call, lookup));
   const InodePtr inode = inodes().intern(found.stat);
   Open open{.loc = Loc::of(inode), .flags = op.flags & ~(O_CREAT | O_EXCL)};
-  TRY(Open::Reply opened, fop(call, open));
+  TRY(Open::Reply opened, serve(call, open));
   Fstat fstat{.fd = opened.fd};
-  TRY(Fstat::Reply now, fop(call, fstat));
+  TRY(Fstat::Reply now, serve(call, fstat));
   return Create::Reply{.fd = std::move(opened.fd),
                        .stat = now.stat,
                        .preparent = found.postparent,
@@ -183,7 +206,7 @@ Result<Create::Reply> Posix::create_existing(Call& call, Create& op) {
 
 /// cost  a directory of root with default options: 8 syscalls (fstat parent, mkdir, open, gfid,
 ///       mdata, symlink handle, fstat, fstat parent; the descriptor stays, cached)
-Result<Mkdir::Reply> Posix::fop(Call& call, Mkdir& op) {
+Result<Mkdir::Reply> Posix::serve(Call& call, Mkdir& op) {
   TRY_VOID(check_entry(op.loc));
   TRY_VOID(check_space(call, op.xdata));
   TRY(const Gfid gfid, requested_gfid(call, op.xdata));
@@ -230,7 +253,7 @@ Result<Mkdir::Reply> Posix::fop(Call& call, Mkdir& op) {
 
 /// cost  8 syscalls (fstat parent, symlink, gfid2path, gfid, mdata, fstat, link handle, fstat
 ///       parent), 1 more for another owner than root
-Result<Symlink::Reply> Posix::fop(Call& call, Symlink& op) {
+Result<Symlink::Reply> Posix::serve(Call& call, Symlink& op) {
   TRY_VOID(check_entry(op.loc));
   TRY_VOID(check_space(call, op.xdata));
   if (op.linkname.empty()) return raise(Errno::noent);
@@ -251,10 +274,8 @@ Result<Symlink::Reply> Posix::fop(Call& call, Symlink& op) {
     const Birth birth{*brick_, settings, log_, call, op.xdata, gfid, parent.gfid(), op.loc.name};
     TRY_VOID(
         dress(birth, node, S_IFLNK | 0777, ownership_below(parent.before(), call), made.object));
-    if (node.stat(st) != Errno::ok) return fail(last_errno(), name());
-    TRY_VOID(brick_->link_handle(parent.fd(), op.loc.name.c_str(), gfid, st.st_dev, st.st_ino));
+    TRY_VOID(link_new_handle(birth, node, parent.fd(), made.object, st));
     undo.keep();
-    ++st.st_nlink;
     reply.stat = attributes_of(st, gfid);
     if (settings.options.ctime) made.object.times.show_in(node, reply.stat);
     TRY(reply.postparent, parent.parent_after(call));
@@ -267,28 +288,28 @@ Result<Symlink::Reply> Posix::fop(Call& call, Symlink& op) {
 
 // --- Fops that no release-10 brick serves either ------------------------------------------------
 
-Result<Icreate::Reply> Posix::fop(Call&, Icreate&) {
+Result<Icreate::Reply> Posix::serve(Call&, Icreate&) {
   return raise(Errno::nosys, "no GlusterFS 10 brick makes inodes without a name; use create");
 }
 
-Result<Namelink::Reply> Posix::fop(Call&, Namelink&) {
+Result<Namelink::Reply> Posix::serve(Call&, Namelink&) {
   return raise(Errno::nosys, "no GlusterFS 10 brick names such inodes; use link");
 }
 
 /// As create, write, fsetxattr, flush: not atomic (`spec/brick.md` §9.11).
-Result<Put::Reply> Posix::fop(Call& call, Put& op) {
+Result<Put::Reply> Posix::serve(Call& call, Put& op) {
   Create create{.loc = op.loc,
                 .flags = O_CREAT | O_RDWR | static_cast<std::int32_t>(op.flag & O_EXCL),
                 .mode = op.mode,
                 .umask = op.umask,
                 .xdata = op.xdata};
-  TRY(Create::Reply created, fop(call, create));
+  TRY(Create::Reply created, serve(call, create));
   Write write{.fd = created.fd, .offset = op.offset, .data = op.data};
   Fsetxattr set{.fd = created.fd, .dict = op.xattr};
   Fstat stat{.fd = created.fd};
-  if (!op.data.empty()) TRY_VOID(fop(call, write));
-  if (!op.xattr.empty()) TRY_VOID(fop(call, set));
-  TRY(Fstat::Reply now, fop(call, stat));
+  if (!op.data.empty()) TRY_VOID(serve(call, write));
+  if (!op.xattr.empty()) TRY_VOID(serve(call, set));
+  TRY(Fstat::Reply now, serve(call, stat));
   return Put::Reply{
       .stat = now.stat, .preparent = created.preparent, .postparent = created.postparent};
 }

@@ -30,7 +30,8 @@ bool is_zero(std::span<const unsigned char> data) {
          (data[0] == 0 && std::memcmp(data.data(), data.data() + 1, data.size() - 1) == 0);
 }
 
-/// Writes all of it. Bytes written, or minus errno when none were.
+/// Writes all of it. Returns the bytes written, or minus errno when none were. As with write(2), an
+/// error after some bytes gives a short count, and the write of the rest reports the error.
 ssize_t write_fully(int fd, std::vector<iovec> parts, std::uint64_t offset) {
   std::size_t done = 0;
   std::size_t first = 0;
@@ -62,9 +63,9 @@ bool is_aligned(const std::vector<iovec>& parts) {
 
 Errno check_overwrite(const Node& node, const Dict& xdata) {
   if (xdata.contains("glusterfs.avoid.overwrite")) {
-    char byte;
-    const ssize_t got = node.get_xattr(names::protect_writes, &byte, 1);
-    if (got >= 0 || got == -ERANGE) return Errno::busy;
+    const Result<bool> is_protected = node.has_xattr(names::protect_writes);
+    if (!is_protected) return is_protected.error().code;
+    if (*is_protected) return Errno::busy;
   }
   if (const DictValue* mark = xdata.find(names::protect_writes))
     return node.set_xattr(names::protect_writes, on_disk(*mark), 0);
@@ -81,7 +82,7 @@ bool is_within_allocated(const struct stat& st, std::uint64_t offset, std::uint6
 
 /// cost  from the page cache 2 syscalls (fstat, preadv2) on the lane's thread; else 1 more, in the
 ///       pool unless the disk is quick. The bytes go straight into the reply's buffer.
-Result<Read::Reply> Posix::fop(Call& call, Read& op) {
+Result<Read::Reply> Posix::serve(Call& call, Read& op) {
   if (!op.fd) return raise(Errno::badf);
   if (op.size == 0) return raise(Errno::inval, "a read asks for no bytes");
   const std::size_t size = std::min<std::size_t>(op.size, transfer_bytes_max);
@@ -122,7 +123,10 @@ Result<Read::Reply> Posix::fop(Call& call, Read& op) {
     TRY_VOID(offload(read_rest, call.priority));
   const std::uint32_t stamped = call.time_flags & time_flags::atime;
   if (stamped && settings.options.ctime)
-    offload_brief([&] { target.object().times.advance(target.node(), stamped, call.time, true); });
+    offload_brief([&] {
+      target.object().times.advance(target.node(), stamped, call.time);
+      reply.stat = target.iatt(st);
+    });
   reply.data = Payload(buffer.slice(0, done));
   reply.at_end = done < size || op.offset + done >= static_cast<std::uint64_t>(st.st_size);
   return reply;
@@ -158,10 +162,10 @@ ssize_t repeat_append(int fd, const Write& op, std::vector<iovec> parts) {
 
 }  // namespace
 
-/// cost  3 syscalls (fstat, pwritev, fstat; see also write_counted), on the lane's thread when the file is not synchronous,
-///       nor direct on a slow disk; the data is not copied, unless O_DIRECT needs it aligned. mdata is
+/// cost  3 syscalls (fstat, pwritev, fstat; see also write_counted), on the lane's thread unless the write is large,
+///       or direct on a slow disk; the data is not copied, unless O_DIRECT needs it aligned. mdata is
 ///       written later, see MdataCache.
-Result<Write::Reply> Posix::fop(Call& call, Write& op) {
+Result<Write::Reply> Posix::serve(Call& call, Write& op) {
   if (!op.fd) return raise(Errno::badf);
   if (op.offset > static_cast<std::uint64_t>(INT64_MAX) - op.data.size()) return raise(Errno::fbig);
   Target target(*this, op.fd);
@@ -172,7 +176,6 @@ Result<Write::Reply> Posix::fop(Call& call, Write& op) {
   const bool is_atomic = wants_append || counted || op.xdata.contains(keys::write_update_atomic);
   const std::int32_t open_flags = target.open_flags();
   const bool is_direct = (open_flags & O_DIRECT) != 0 || settings.options.o_direct;
-  const bool syncs = (op.flag & (O_SYNC | O_DSYNC)) != 0 && (open_flags & O_DSYNC) == 0;
   std::vector<iovec> parts;
   op.data.append_iovecs(parts);
   IoBuf copy;
@@ -202,6 +205,7 @@ Result<Write::Reply> Posix::fop(Call& call, Write& op) {
           write_counted(*brick_, target.gfid(), target.node(), target.before(), *counted, op.offset,
                         op.data.size(), put_data);
       ++turns;
+      target.object().xattr_changes.note_change();
       if (!done) return done;
       reply.written = static_cast<std::uint32_t>(op.data.size());
     } else {
@@ -210,19 +214,13 @@ Result<Write::Reply> Posix::fop(Call& call, Write& op) {
       reply.written = static_cast<std::uint32_t>(put);
     }
     TRY(reply.poststat, target.iatt_after(call));
-    if (syncs) {
-      target.object().times.flush(target.node());  // what fails here is tried again later
-      if (const Errno synced = target.node().sync(false); synced != Errno::ok)
-        return fail(synced, name());
-    }
     if (wants_append) {
       const bool is_append = reply.prestat.size == op.offset || (open_flags & O_APPEND) != 0;
       reply.xdata.set_uint(keys::write_is_append, is_append ? 1 : 0);
     }
     return Void{};
   };
-  const bool waits = syncs || (open_flags & O_DSYNC) != 0 || op.data.size() > brief_bytes_max;
-  if (waits)
+  if (op.data.size() > brief_bytes_max)
     TRY_VOID(offload(write, call.priority));
   else if (is_direct)
     TRY_VOID(offload_paced(direct_write_pace_, write, call.priority));
@@ -235,7 +233,7 @@ Result<Write::Reply> Posix::fop(Call& call, Write& op) {
 // --- copy_file_range ----------------------------------------------------------------------------
 
 /// In the pool: it may copy much. cost  5 syscalls
-Result<CopyFileRange::Reply> Posix::fop(Call& call, CopyFileRange& op) {
+Result<CopyFileRange::Reply> Posix::serve(Call& call, CopyFileRange& op) {
   if (!op.from || !op.to) return raise(Errno::badf);
   if (std::max(op.off_in, op.off_out) > static_cast<std::uint64_t>(INT64_MAX) - op.size)
     return raise(Errno::inval);
@@ -318,7 +316,7 @@ std::string piece_checksums(std::span<const unsigned char> data, std::string_vie
 }
 
 /// In the pool. cost  2 syscalls and the digest
-Result<Rchecksum::Reply> Posix::fop(Call& call, Rchecksum& op) {
+Result<Rchecksum::Reply> Posix::serve(Call& call, Rchecksum& op) {
   if (!op.fd) return raise(Errno::badf);
   const std::size_t size = op.len;
   if (size > transfer_bytes_max || op.offset > static_cast<std::uint64_t>(INT64_MAX) - size)

@@ -59,6 +59,10 @@ Result<Void> set_requested_xattrs(const Birth& birth, const Node& node, int flag
 /// cost  2 to 4 syscalls and 1 for each xattr of the request
 Result<Void> dress(const Birth& birth, const Node& node, std::uint32_t mode, const Ownership& owner,
                    Object& object);
+/// Links the new object, which is no directory, to its handle. `st` gets its attributes after that.
+/// cost  2 syscalls; 3 for an object without mdata
+Result<Void> link_new_handle(const Birth& birth, const Node& node, int dirfd, Object& object,
+                             struct stat& st);
 /// glusterfs.preop.parent.key, create_keys::parent_xattr: the parent's xattr is as the request says.
 /// errors  io with glusterfs.preop.check.failed
 Result<Void> check_parent_xattr(const Node& parent, const Dict& xdata, std::string_view origin);

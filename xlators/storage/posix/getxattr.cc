@@ -5,6 +5,7 @@
 
 #include "core/near_file.h"
 #include "core/process.h"
+#include "rpc/cache_epoch_keys.h"
 #include "rpc/census_keys.h"
 #include "xlators/storage/posix/acl_text.h"
 #include "xlators/storage/posix/back_refs.h"
@@ -42,9 +43,9 @@ Result<std::string> find_real_filename(const XattrQuestion& question) {
     ::close(fd);
     return fail(Errno::nomem);
   }
-  while (const dirent* entry = ::readdir(dir.get()))
+  for (errno = 0; const dirent* entry = ::readdir(dir.get()); errno = 0)
     if (::strcasecmp(entry->d_name, wanted.c_str()) == 0) return std::string(entry->d_name);
-  return fail(Errno::nodata);
+  return fail(errno == 0 ? Errno::nodata : last_errno());
 }
 
 /// Where the object lies on the backend: below the brick by its path if one is known, else by its
@@ -79,6 +80,7 @@ std::optional<Result<DictValue>> ask_virtual(const XattrQuestion& question) {
   if (name.starts_with(real_filename)) return text(find_real_filename(question));
   if (name == keys::open_fd_count.text)
     return DictValue(std::uint64_t{question.open_fds > 0 ? 1u : 0u});
+  if (name == cache_epoch_keys::epoch.text) return text(question.brick.cache_epoch());
   if (is_pathinfo(name)) return text(pathinfo(question));
   if (name == "trusted.glusterfs.node-uuid") {
     if (question.settings.options.glusterd_uuid.empty()) return text(fail(Errno::nodata));
@@ -94,6 +96,14 @@ std::optional<Result<DictValue>> ask_virtual(const XattrQuestion& question) {
   return {};
 }
 
+/// Times that are due to be written count as written.
+Result<std::string> read_stored(const Target& target, const std::string& name) {
+  if (name == names::mdata)
+    if (const std::optional<Mdata> times = target.object().times.unwritten())
+      return times->encode();
+  return target.node().get_xattr(name.c_str());
+}
+
 Result<Dict> read_one(const XattrQuestion& question) {
   Dict dict;
   const bool is_hidden = (is_georep(question.name) && question.pid != pids::gsyncd) ||
@@ -106,24 +116,19 @@ Result<Dict> read_one(const XattrQuestion& question) {
     return dict;
   }
   const std::string name(question.name);
-  if (name == names::mdata) {
-    // What is due to be written counts as written.
-    question.target.object().times.flush(question.target.node());
-  }
-  Result<std::string> value = question.target.node().get_xattr(name.c_str());
+  Result<std::string> value = read_stored(question.target, name);
   if (!value) return std::unexpected(value.error());
   dict.set_bytes(DictKey(name), *std::move(value));
   return dict;
 }
 
 Result<Dict> read_all(const XattrQuestion& question) {
-  const Node& node = question.target.node();
-  question.target.object().times.flush(node);  // as above
-  TRY(const std::vector<std::string> present, node.list_xattrs());
+  TRY(std::vector<std::string> present, question.target.node().list_xattrs());
+  if (question.target.object().times.is_dirty()) present.emplace_back(names::mdata);
   Dict dict;
   for (const std::string& name : present) {
     if (is_hidden_in_list(name, question.pid)) continue;
-    if (Result<std::string> value = node.get_xattr(name.c_str()); value)
+    if (Result<std::string> value = read_stored(question.target, name); value)
       dict.set_bytes(DictKey(name), *std::move(value));
     else if (value.error().code != Errno::nodata)
       return std::unexpected(value.error());
@@ -145,15 +150,15 @@ Result<DictReply> Posix::get_xattrs(Call& call, F& op, Target& target) {
     DictReply reply{.dict = *std::move(dict)};
     if (has_questions(op.xdata)) {
       Node node = target.node().borrow();
-      reply.xdata = answer({*brick_, settings, op.xdata}, node, target.before(), target.gfid(),
-                           target.object().times.value());
+      TRY(reply.xdata, answer({*brick_, settings, op.xdata}, node, target.before(), target.gfid(),
+                              target.object().times.value()));
     }
     return reply;
   });
 }
 
 /// cost  2 syscalls; a listing 2 and 1 for each xattr; get_real_filename reads the directory
-Result<Getxattr::Reply> Posix::fop(Call& call, Getxattr& op) {
+Result<Getxattr::Reply> Posix::serve(Call& call, Getxattr& op) {
   if (call.pid == pids::rebalance && op.name_.starts_with(census_keys::prefix)) {
     Result<std::string> told = offload([&] { return take_census(*brick_, op.name_); });
     if (!told) return raise(told.error().code);
@@ -181,7 +186,7 @@ Result<Fgetxattr::Reply> Posix::tell_near_file(Target& target) {
 }
 
 /// cost  as getxattr
-Result<Fgetxattr::Reply> Posix::fop(Call& call, Fgetxattr& op) {
+Result<Fgetxattr::Reply> Posix::serve(Call& call, Fgetxattr& op) {
   if (!op.fd) return raise(Errno::badf);
   Target target(*this, op.fd);
   if (op.name_ == NearFile::key.text) return tell_near_file(target);

@@ -91,6 +91,11 @@ Result<Void> Brick::link_handle(int dirfd, const char* name, const Gfid& gfid, d
   if (::fstatat(first_level(gfid), handle_name.c_str(), &st, AT_SYMLINK_NOFOLLOW) != 0)
     return fail(last_errno());
   if (st.st_dev == dev && st.st_ino == ino) return Void{};
+  if (st.st_nlink == 1 && !S_ISLNK(st.st_mode)) {
+    if (const Errno removed = remove_handle(gfid); removed != Errno::ok) return fail(removed);
+    if (link() != 0) return fail(last_errno());
+    return Void{};
+  }
   return fail(Errno::exist, "the handle of gfid " + gfid.text() +
                                 " belongs to another object than " + name +
                                 ": two objects carry one gfid; remove trusted.gfid of the copy");
@@ -113,11 +118,13 @@ Result<Void> Brick::link_directory_handle(const Gfid& gfid, const Gfid& parent,
   if (outcome == Errno::exist) {
     Result<std::string> present = read_link(first_level(gfid), handle_name.c_str());
     if (present && *present == text) return Void{};
+    if (!present && is_storage_error(present.error().code)) return fail(present.error().code);
     // Left behind by a rename on another brick, or dangling: the directory is here now.
     if (const Errno removed = remove_handle(gfid); removed != Errno::ok) return fail(removed);
     outcome = link();
   }
   if (outcome != Errno::ok) return fail(outcome);
+  directory_changes_.note_change();
   return Void{};
 }
 
@@ -133,7 +140,8 @@ Errno Brick::retire_handle(const Gfid& gfid, bool is_open) const {
   if (::renameat(first_level(gfid), HandleName(gfid).c_str(), unlink_dir(), text.c_str()) == 0 ||
       errno == ENOENT)
     return Errno::ok;
-  return last_errno();
+  // A full file system must still delete files. Open descriptors work without the handle.
+  return errno == ENOSPC || errno == EDQUOT ? remove_handle(gfid) : last_errno();
 }
 
 Result<Void> Brick::give_handle_back(const Gfid& gfid, bool is_open, int dirfd,
@@ -164,6 +172,7 @@ Result<Void> Brick::name_again(const Gfid& gfid, int dirfd, const std::string& n
 Errno Brick::remove_directory_handle(const Gfid& gfid, const Gfid& parent,
                                      std::string_view name) const {
   Result<std::string> text = read_link(first_level(gfid), HandleName(gfid).c_str());
+  if (!text && is_storage_error(text.error().code)) return text.error().code;
   if (!text || *text != directory_handle_text(parent, name)) return Errno::ok;
   return remove_handle(gfid);
 }

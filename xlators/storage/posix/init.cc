@@ -1,10 +1,9 @@
 // Life of the brick: start, options, and what runs beside the fops (spec/brick.md §7, §15).
 #include <fcntl.h>
-#include <signal.h>
 #include <sys/statvfs.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "core/process.h"
 #include "xlators/storage/posix/back_refs.h"
 #include "xlators/storage/posix/posix.h"
 
@@ -14,7 +13,6 @@ namespace {
 using std::chrono::seconds;
 
 constexpr seconds reserve_interval{5};
-constexpr seconds farewell{30};
 
 /// Whether only the reserve is left (`spec/brick.md` §15).
 bool is_reserve_reached(int fd, const Settings& settings, const Log& log) {
@@ -27,29 +25,6 @@ bool is_reserve_reached(int fd, const Settings& settings, const Log& log) {
   return settings.reserve_percent > 0 &&
          static_cast<double>(st.f_bfree) <=
              static_cast<double>(st.f_blocks) * settings.reserve_percent / 100;
-}
-
-std::string local_time_text() {
-  const time_t now = ::time(nullptr);
-  tm parts;
-  char text[32];
-  ::localtime_r(&now, &parts);
-  const std::size_t length = ::strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S", &parts);
-  return std::string(text, length);
-}
-
-/// Writes a time stamp and reads it back.
-Errno write_health_stamp(const Brick& brick) {
-  const Descriptor file(::openat(brick.private_dir(), "health_check",
-                                 O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0644));
-  if (!file) return last_errno();
-  const std::string stamp = local_time_text();
-  const ssize_t put = ::pwrite(file.get(), stamp.data(), stamp.size(), 0);
-  if (put < 0) return last_errno();
-  char back[64];
-  const ssize_t got = ::pread(file.get(), back, sizeof back, 0);
-  if (got < 0) return last_errno();
-  return std::string_view(back, static_cast<std::size_t>(got)) == stamp ? Errno::ok : Errno::io;
 }
 
 }  // namespace
@@ -67,10 +42,12 @@ Result<Void> Posix::init() {
     return raise(Errno::inval, "storage/posix is the bottom of a brick: it has no subvolumes");
   TRY_VOID(apply(first_));
   const Options& options = settings_->options;
+  const std::string boot = boot_id(lane());
   Result<std::unique_ptr<Brick>> brick = offload([&] {
     return Brick::open({.name = name(),
                         .directory = options.directory,
                         .volume_id = options.volume_id,
+                        .boot_id = boot,
                         .mandate_attribute = options.mandate_attribute,
                         .uid = options.brick_uid,
                         .gid = options.brick_gid},
@@ -92,8 +69,12 @@ void Posix::start_background() {
 }
 
 void Posix::fini() {
-  if (brick_) flush_times();
+  if (!brick_) return;
+  flush_times();
   unflushed_.clear();
+  if (is_failed_) return;
+  if (const Errno synced = offload([this] { return brick_->sync_for_stop(); }); synced != Errno::ok)
+    log_.warning("cannot sync {} at shutdown: {}", brick_->path(), describe(synced));
 }
 
 Result<Void> Posix::reconfigure(const OptionMap& map) {
@@ -161,11 +142,14 @@ void Posix::flush_times() {
     offload(
         [&] {
           for (Due& due : batch) {
-            const bool is_dir = due.object && due.inode->is_dir();
-            if (is_dir && !due.fd)
-              if (Result<SharedFd> opened = brick_->open_directory(due.object->gfid()); opened)
-                due.fd = *std::move(opened);
-            if (is_dir && !due.fd) continue;  // gone, or it will be found again by a lookup
+            if (due.inode->is_dir() && !due.fd) {
+              Result<SharedFd> opened = brick_->open_directory(due.object->gfid());
+              // Otherwise the directory is gone, or a lookup will find it again.
+              if (!opened && is_storage_error(opened.error().code))
+                due.outcome = opened.error().code;
+              if (!opened) continue;
+              due.fd = *std::move(opened);
+            }
             due.outcome = due.object->times.flush(due.fd ? Node::of_fd(due.fd->get())
                                                          : brick_->handle(due.object->gfid()));
           }
@@ -180,7 +164,7 @@ void Posix::flush_times() {
   }
 }
 
-// --- Reserve, health, landfill ------------------------------------------------------------------
+// --- Reserve and landfill ----------------------------------------------------------------------
 
 void Posix::reserve_loop() {
   while (!this_fiber::stopping()) {
@@ -199,56 +183,6 @@ void Posix::reserve_loop() {
   }
 }
 
-Result<Void> Posix::check_health() {
-  struct Check {
-    bool is_done = false;
-    Errno outcome = Errno::ok;
-    Condition done;
-  };
-  auto check = std::make_shared<Check>();
-  nursery_.spawn([this, check] {
-    check->outcome = offload([this] { return write_health_stamp(*brick_); }, Priority::high);
-    check->is_done = true;
-    check->done.notify_all();
-  });
-  const seconds timeout(settings_->options.health_check_timeout.count);
-  const Nanos deadline = timeout.count() > 0 ? lane().now() + timeout : never;
-  const Wake wake = check->done.wait_until([&] { return check->is_done; }, deadline);
-  if (wake == Wake::canceled) return Void{};
-  if (wake == Wake::timed_out)
-    return raise(Errno::timedout, "the health check of " + brick_->path() + " took longer than " +
-                                      std::to_string(timeout.count()) + " s");
-  const bool is_transient = check->outcome == Errno::again || check->outcome == Errno::intr ||
-                            check->outcome == Errno::nospc || check->outcome == Errno::dquot;
-  if (check->outcome == Errno::ok || is_transient) return Void{};
-  return raise(check->outcome, "the health check of " + brick_->path() + " failed");
-}
-
-void Posix::health_loop() {
-  while (!this_fiber::stopping()) {
-    const seconds interval(settings_->options.health_check_interval.count);
-    if (settings_changed_.wait(interval.count() > 0 ? lane().now() + interval : never) !=
-        Wake::timed_out)
-      continue;
-    Result<Void> healthy = check_health();
-    if (healthy) continue;
-    fail_brick(healthy.error());
-    return;
-  }
-}
-
-/// The disk is broken: clients must go to other replicas, so the brick goes down.
-void Posix::fail_brick(const Error& error) {
-  is_failed_ = true;
-  log_.error("{}; the brick goes down", describe(error));
-  notify_parents(ChildDown{});
-  for (const int signal : {SIGTERM, SIGKILL}) {
-    if (this_fiber::sleep_for(farewell) == Wake::canceled) return;
-    log_.error("still-alive! {} brick process", signal == SIGTERM ? "ending the" : "killing the");
-    ::kill(::getpid(), signal);
-  }
-}
-
 void Posix::janitor_loop() {
   // An object that lies in the landfill alone takes its handle along; another one forgets this
   // name.
@@ -256,7 +190,11 @@ void Posix::janitor_loop() {
     Result<Gfid> gfid = read_gfid(Node::of_name(dirfd, entry));
     if (!gfid) return;
     const bool is_last_link = !S_ISDIR(st.st_mode) && st.st_nlink <= 2;
-    const bool is_dangling = S_ISDIR(st.st_mode) && !brick_->open_directory(*gfid);
+    bool is_dangling = false;
+    if (S_ISDIR(st.st_mode)) {
+      const Result<SharedFd> opened = brick_->open_directory(*gfid);
+      is_dangling = !opened && !is_storage_error(opened.error().code);
+    }
     if (is_last_link || is_dangling) brick_->remove_handle(*gfid);  // a stale handle harms nobody
     if (!is_last_link && !S_ISDIR(st.st_mode)) forget_name_below(*brick_, dirfd, entry, st);
   };

@@ -17,7 +17,9 @@ Errno replace_linkto(const Brick& brick, int dirfd, const std::string& name) {
   struct stat st;
   if (const Errno outcome = node.stat(st); outcome != Errno::ok) return outcome;
   if (!is_linkto(st)) return Errno::exist;
-  if (Result<Gfid> gfid = read_gfid(node); gfid)
+  const Result<Gfid> gfid = read_gfid(node);
+  if (!gfid && gfid.error() != Errno::nodata) return gfid.error().code;
+  if (gfid)
     if (const Errno removed = brick.remove_handle(*gfid); removed != Errno::ok) return removed;
   return ::unlinkat(dirfd, name.c_str(), 0) == 0 ? Errno::ok : last_errno();
 }
@@ -36,7 +38,7 @@ Errno make_replacing(const Brick& brick, int dirfd, const std::string& name, con
 }  // namespace
 
 /// cost  a regular file: as create, and a close; others: 9 syscalls
-Result<Mknod::Reply> Posix::fop(Call& call, Mknod& op) {
+Result<Mknod::Reply> Posix::serve(Call& call, Mknod& op) {
   TRY_VOID(check_entry(op.loc));
   TRY_VOID(check_space(call, op.xdata));
   TRY(const Gfid gfid, requested_gfid(call, op.xdata));
@@ -65,6 +67,7 @@ Result<Mknod::Reply> Posix::fop(Call& call, Mknod& op) {
       is_linked = may_exist && ::linkat(brick_->first_level(gfid), HandleName(gfid).c_str(),
                                         parent.fd(), name_below.c_str(), 0) == 0;
       if (is_linked) return Errno::ok;
+      if (may_exist && is_storage_error(last_errno())) return last_errno();
       if (may_be_open) {
         const Result<Void> named = brick_->name_again(gfid, parent.fd(), name_below);
         is_named_again = named.has_value();
@@ -90,13 +93,10 @@ Result<Mknod::Reply> Posix::fop(Call& call, Mknod& op) {
     if (!is_linked && !is_named_again) {
       TRY_VOID(
           dress(birth, node, type | mode, ownership_below(parent.before(), call), made.object));
-      if (node.stat(st) != Errno::ok) return fail(last_errno(), name());
-      TRY_VOID(brick_->link_handle(parent.fd(), name_below.c_str(), gfid, st.st_dev, st.st_ino));
-      ++st.st_nlink;
+      TRY_VOID(link_new_handle(birth, node, parent.fd(), made.object, st));
     } else {
-      const Gfid2Path reference = gfid2path(parent.gfid(), name_below);
       if (settings.options.gfid2path)
-        node.set_xattr(reference.key.c_str(), reference.value, 0);  // a hint: may be missing
+        add_gfid2path(*brick_, node, parent.gfid(), name_below);  // a hint: may be missing
       if (settings.options.update_link_count_parent) {
         std::lock_guard lock(made.object.update);
         add_to_pgfid(node, parent.gfid(), 1);  // mended by lookup
@@ -119,7 +119,7 @@ Result<Mknod::Reply> Posix::fop(Call& call, Mknod& op) {
 
 /// cost  6 syscalls (fstat parent, stat handle, link, gfid2path, fstat, fstat parent); by heal 1 more, or
 ///       those of Brick::name_again
-Result<Link::Reply> Posix::fop(Call& call, Link& op) {
+Result<Link::Reply> Posix::serve(Call& call, Link& op) {
   TRY_VOID(check_entry(op.to));
   TRY_VOID(check_space(call, op.xdata));
   TRY(const InodePtr inode, inode_of(call, op.from));
@@ -159,9 +159,7 @@ Result<Link::Reply> Posix::fop(Call& call, Link& op) {
       add_to_pgfid(file.node(), parent.gfid(), 1);  // mended by lookup
     }
     if (settings.options.gfid2path && user_links + 1 <= gfid2path_links_max) {
-      const Gfid2Path reference = gfid2path(parent.gfid(), op.to.name);
-      const Errno noted = file.node().set_xattr(reference.key.c_str(), reference.value, 0);
-      // ext4 has room for about 40. A name that is not noted only lacks in the answer to "which paths?".
+      const Errno noted = add_gfid2path(*brick_, file.node(), parent.gfid(), op.to.name);
       if (noted != Errno::ok && noted != Errno::nospc)
         return fail(noted, name(), "cannot note the link in gfid2path");
     }

@@ -57,8 +57,11 @@ Result<Void> heal_handle(const NamedLookup& lookup, int dirfd, const Found& foun
                              found.st.st_ino);
   }
   Result<DirectoryPlace> place = brick.directory_place(found.gfid);
+  if (!place && is_storage_error(place.error().code)) return std::unexpected(place.error());
   if (place && place->parent == lookup.parent() && place->name == lookup.name()) return Void{};
-  if (place && brick.open_directory(found.gfid)) {
+  const Result<SharedFd> other = place ? brick.open_directory(found.gfid) : fail(Errno::noent);
+  if (!other && is_storage_error(other.error().code)) return std::unexpected(other.error());
+  if (other) {
     lookup.log.error("directories {}/{} and {} carry gfid {}; remove trusted.gfid of the copy",
                      place->parent.text(), place->name, describe(lookup.op.loc), found.gfid.text());
     return Void{};
@@ -99,7 +102,7 @@ Result<Void> identify(const NamedLookup& lookup, int dirfd, Found& found) {
   }
   const bool is_unknown = found.gfid.is_null();
   if (lookup.settings.options.ctime && !found.is_mdata_known) {
-    found.mdata = read_mdata(node);
+    TRY(found.mdata, read_mdata(node));
     found.is_mdata_known = true;
   }
   if (is_unknown) {
@@ -109,17 +112,25 @@ Result<Void> identify(const NamedLookup& lookup, int dirfd, Found& found) {
     found.gfid = *gfid;
     if (found.gfid.is_null()) return Void{};
     TRY_VOID(heal_handle(lookup, dirfd, found));
-    if (found.st.st_nlink == 1 && !S_ISDIR(found.st.st_mode)) found.st.st_nlink = 2;
+    // The new link has changed the link count and the backend's ctime.
+    if (lacks_handle(found.st))
+      if (const Errno again = node.stat(found.st); again != Errno::ok) return fail(again);
     if (lookup.settings.options.update_link_count_parent && !S_ISDIR(found.st.st_mode)) {
       constexpr char one[] = {0, 0, 0, 1};
-      // There already in the common case; a missing count is mended by the next lookup.
-      node.set_xattr(pgfid_key(lookup.parent()).c_str(), {one, sizeof one}, XATTR_CREATE);
+      const std::string key = pgfid_key(lookup.parent());
+      TRY(const bool has_count, node.has_xattr(key.c_str()));
+      // If this fails, the next lookup tries again.
+      if (!has_count) node.set_xattr(key.c_str(), {one, sizeof one}, XATTR_CREATE);
     }
   }
-  if (lookup.op.xdata.contains("glusterfs.clean.writexattr"))
-    node.remove_xattr(names::protect_writes);  // absent in the common case
-  found.xattrs = answer({lookup.brick, lookup.settings, lookup.op.xdata}, node, found.st,
-                        found.gfid, found.mdata);
+  if (lookup.op.xdata.contains("glusterfs.clean.writexattr")) {
+    // Looking first keeps a lookup from blocking on a frozen file system.
+    TRY(const bool is_protected, node.has_xattr(names::protect_writes));
+    const Errno removed = is_protected ? node.remove_xattr(names::protect_writes) : Errno::ok;
+    if (is_storage_error(removed)) return fail(removed);
+  }
+  TRY(found.xattrs, answer({lookup.brick, lookup.settings, lookup.op.xdata}, node, found.st,
+                           found.gfid, found.mdata));
   return Void{};
 }
 
@@ -127,7 +138,7 @@ Result<Void> identify(const NamedLookup& lookup, int dirfd, Found& found) {
 
 /// cost  a name that there is not: 2 syscalls, 3 for distribute; known objects without questions: 2; with questions 5 and 1 for each answer;
 ///       unknown ones 8 and 1 for each answer
-Result<Lookup::Reply> Posix::fop(Call& call, Lookup& op) {
+Result<Lookup::Reply> Posix::serve(Call& call, Lookup& op) {
   return op.loc.is_named() ? lookup_named(call, op) : lookup_nameless(call, op);
 }
 
@@ -147,7 +158,7 @@ Result<Lookup::Reply> Posix::lookup_named(Call&, Lookup& op) {
   };
   const std::uint64_t before = notes_;
   TRY_VOID(offload_brief(work));
-  Object* known = find_by_ino(found.st, before);
+  Object* known = lacks_handle(found.st) ? nullptr : find_by_ino(found.st, before);
   if (known) {
     found.gfid = known->gfid();
     found.mdata = known->times.value();
@@ -167,7 +178,8 @@ Result<Lookup::Reply> Posix::lookup_named(Call&, Lookup& op) {
     if (!identified) {
       Error error = std::move(identified).error();
       error.origin = name();
-      if (!error.detail.empty()) log_.error("lookup of {}: {}", describe(op.loc), error.detail);
+      if (!error.detail.empty() && !is_storage_error(error.code))
+        log_.error("lookup of {}: {}", describe(op.loc), error.detail);
       return std::unexpected(std::move(error));
     }
   } else if (op.xdata.contains(keys::mdata) && found.mdata) {
@@ -199,8 +211,8 @@ Result<Lookup::Reply> Posix::lookup_nameless(Call&, Lookup& op) {
     }
     reply.stat = target.iatt();
     Node node = target.node().borrow();
-    reply.xdata = answer({*brick_, settings, op.xdata}, node, target.before(), target.gfid(),
-                         target.object().times.value());
+    TRY(reply.xdata, answer({*brick_, settings, op.xdata}, node, target.before(), target.gfid(),
+                            target.object().times.value()));
     return Void{};
   };
   auto look_among_unlinked = [&]() -> Result<Void> {
@@ -209,9 +221,14 @@ Result<Lookup::Reply> Posix::lookup_nameless(Call&, Lookup& op) {
     if (const Errno outcome = grave.stat(st); outcome != Errno::ok) return fail(outcome, name());
     reply.stat = attributes_of(st, target.gfid());
     reply.stat.nlink = 0;
+    if (settings.options.ctime) {
+      MdataCache& times = target.object().times;
+      if (const Errno loaded = times.load(grave); loaded != Errno::ok) return fail(loaded, name());
+      times.show_in(grave, reply.stat);
+    }
     // Among them is who lacks changes of the file, which may still be read.
-    reply.xdata = answer({*brick_, settings, op.xdata}, grave, st, target.gfid(),
-                         target.object().times.value());
+    TRY(reply.xdata, answer({*brick_, settings, op.xdata}, grave, st, target.gfid(),
+                            target.object().times.value()));
     return Void{};
   };
   Result<Void> found = offload_brief([&]() -> Result<Void> {
@@ -230,7 +247,8 @@ Result<Lookup::Reply> Posix::lookup_nameless(Call&, Lookup& op) {
   if (!found) {
     Error error = std::move(found).error();
     error.origin = name();
-    if (!error.detail.empty()) log_.error("lookup of {}: {}", describe(op.loc), error.detail);
+    if (!error.detail.empty() && !is_storage_error(error.code))
+      log_.error("lookup of {}: {}", describe(op.loc), error.detail);
     return std::unexpected(std::move(error));
   }
   drop_torn_content(op.loc.gfid(), writes_before, reply.xdata);

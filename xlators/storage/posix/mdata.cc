@@ -24,6 +24,18 @@ FileTime take_time(std::string_view& in) {
   return time;
 }
 
+/// The times of an object that gets its first mdata. A change of content gives all replicas the
+/// same times. Any other change must not move the times that clients have seen so far.
+Result<Mdata> first_mdata(const Node& node, std::uint32_t flags, const FileTime& time) {
+  if (flags & time_flags::mtime) return Mdata::all(time);
+  struct stat st{};
+  if (const Errno found = node.stat(st); found != Errno::ok) return fail(found);
+  const Iatt backend = attributes_of(st, {});
+  return Mdata{.ctime = flags & time_flags::ctime ? time : backend.ctime,
+               .mtime = backend.mtime,
+               .atime = flags & time_flags::atime ? time : backend.atime};
+}
+
 }  // namespace
 
 std::string Mdata::encode() const {
@@ -69,62 +81,80 @@ void Mdata::show_in(Iatt& iatt) const {
   iatt.atime = atime;
 }
 
-std::optional<Mdata> read_mdata(const Node& node) {
+Result<std::optional<Mdata>> read_mdata(const Node& node) {
   char disk[Mdata::disk_bytes + 1];
   const ssize_t got = node.get_xattr(names::mdata, disk, sizeof disk);
-  if (got < 0) return {};
+  if (got == -ENODATA || got == -ERANGE || got == -EOPNOTSUPP) return std::nullopt;
+  if (got < 0) return fail(static_cast<Errno>(-got));
   return Mdata::decode({disk, static_cast<std::size_t>(got)});
 }
 
-void MdataCache::load_locked(const Node& node) {
-  if (known_) return;
-  value_ = read_mdata(node);
-  known_ = true;
+Errno MdataCache::load(const Node& node) {
+  std::unique_lock lock(mutex_);
+  return load_locked(node, lock);
 }
 
-Errno MdataCache::store_locked(const Node& node) {
-  const Errno outcome = node.set_xattr(names::mdata, value_->encode(), 0);
-  dirty_ = outcome != Errno::ok && outcome != Errno::noent;
-  return outcome;
+Errno MdataCache::load_locked(const Node& node, std::unique_lock<std::mutex>& lock) {
+  while (!known_) {
+    const std::uint32_t forgotten_before = forgotten_;
+    lock.unlock();
+    const Result<std::optional<Mdata>> stored = read_mdata(node);
+    lock.lock();
+    if (!stored) return stored.error().code;
+    if (known_ || forgotten_ != forgotten_before) continue;
+    value_ = *stored;
+    known_ = true;
+  }
+  return Errno::ok;
 }
 
 void MdataCache::show_in(const Node& node, Iatt& iatt) {
-  std::lock_guard lock(mutex_);
-  load_locked(node);
-  if (value_) value_->show_in(iatt);
+  std::unique_lock lock(mutex_);
+  if (load_locked(node, lock) == Errno::ok && value_) value_->show_in(iatt);
 }
 
-Errno MdataCache::advance(const Node& node, std::uint32_t flags, const FileTime& time, bool later) {
-  std::lock_guard lock(mutex_);
-  load_locked(node);
-  Mdata next = value_.value_or(Mdata::all(time));
-  next.advance(flags, time);
-  if (value_ && *value_ == next) return Errno::ok;
-  value_ = next;
-  dirty_ = true;
-  return later ? Errno::ok : store_locked(node);
+Errno MdataCache::advance(const Node& node, std::uint32_t flags, const FileTime& time) {
+  std::unique_lock lock(mutex_);
+  if (const Errno loaded = load_locked(node, lock); loaded != Errno::ok) return loaded;
+  if (!value_) {
+    lock.unlock();
+    const Result<Mdata> first = first_mdata(node, flags, time);
+    lock.lock();
+    if (!first) return first.error().code;
+    if (!known_) return Errno::ok;  // the xattr has just been replaced
+    if (!value_) {
+      value_ = *first;
+      dirty_ = true;
+    }
+  }
+  const Mdata before = *value_;
+  value_->advance(flags, time);
+  dirty_ = dirty_ || *value_ != before;
+  return Errno::ok;
 }
 
 Errno MdataCache::set_exactly(const Node& node, const std::optional<FileTime>& atime,
                               const std::optional<FileTime>& mtime, const FileTime& now) {
-  std::lock_guard lock(mutex_);
-  load_locked(node);
+  std::unique_lock lock(mutex_);
+  if (const Errno loaded = load_locked(node, lock); loaded != Errno::ok) return loaded;
   if (!value_) return Errno::ok;
   if (atime) value_->atime = *atime;
   if (mtime) value_->mtime = *mtime;
   value_->ctime = std::max(value_->ctime, now);
   dirty_ = true;
-  return store_locked(node);
+  lock.unlock();
+  return flush(node);
 }
 
 Errno MdataCache::merge(const Node& node, const Mdata& other) {
-  std::lock_guard lock(mutex_);
-  load_locked(node);
+  std::unique_lock lock(mutex_);
+  if (const Errno loaded = load_locked(node, lock); loaded != Errno::ok) return loaded;
   Mdata next = value_.value_or(other);
   next.merge(other);
   value_ = next;
   dirty_ = true;
-  return store_locked(node);
+  lock.unlock();
+  return flush(node);
 }
 
 void MdataCache::know(const std::optional<Mdata>& value) {
@@ -144,12 +174,31 @@ void MdataCache::know_if_unknown(const std::optional<Mdata>& value) {
 void MdataCache::forget() {
   std::lock_guard lock(mutex_);
   known_ = dirty_ = false;
+  ++forgotten_;
   value_.reset();
 }
 
 Errno MdataCache::flush(const Node& node) {
+  if (!is_dirty()) return Errno::ok;
+  std::lock_guard writing(writing_);
+  const std::optional<Mdata> written = unwritten();
+  if (!written) return Errno::ok;
+  const Errno outcome = node.set_xattr(names::mdata, written->encode(), 0);
   std::lock_guard lock(mutex_);
-  return dirty_ ? store_locked(node) : Errno::ok;
+  if ((outcome == Errno::ok || outcome == Errno::noent) && value_ == written) dirty_ = false;
+  return outcome;
+}
+
+Errno MdataCache::replace(const Node& node, std::string_view disk, int flags) {
+  std::lock_guard writing(writing_);
+  const Errno outcome = node.set_xattr(names::mdata, disk, flags);
+  if (outcome == Errno::ok) forget();
+  return outcome;
+}
+
+std::optional<Mdata> MdataCache::unwritten() {
+  std::lock_guard lock(mutex_);
+  return dirty_ ? value_ : std::nullopt;
 }
 
 bool MdataCache::is_dirty() {

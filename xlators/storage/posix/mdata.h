@@ -30,8 +30,8 @@ struct Mdata {
   friend bool operator==(const Mdata&, const Mdata&) = default;
 };
 
-/// What is known of one object's mdata. Any thread may use it; each call is atomic, and holds a
-/// lock while it reads or writes the xattr.
+/// What is known of one object's mdata. Any thread may use it; the calls without a Node never
+/// wait for the disk, so the lane may make them.
 ///
 /// Changed times reach the disk at once, at the next fsync of the object, or within
 /// flush_interval_s: writing them with each write(2) would cost as much as the write does. A brick
@@ -40,16 +40,20 @@ class MdataCache {
  public:
   static constexpr int flush_interval_s = 1;
 
-  /// The object's times over the backend's. cost  1 syscall the first time, then none
+  /// Reads the xattr unless it is known. After an error it stays unknown. cost  1 syscall, or none
+  Errno load(const Node& node);
+  /// The object's times over the backend's. Call load() first to learn of a read error.
   void show_in(const Node& node, Iatt& iatt);
-  /// The flagged fields move forward; an object without mdata gets one. The xattr is written later
-  /// when `later`. cost  1 syscall if it is not known yet, 1 unless later
-  Errno advance(const Node& node, std::uint32_t flags, const FileTime& time, bool later);
+  /// The flagged fields move forward; an object without mdata gets one. flush() writes the xattr.
+  /// cost  as load(); 1 syscall more for an object without mdata
+  Errno advance(const Node& node, std::uint32_t flags, const FileTime& time);
   /// utimes: sets exactly what is given, ctime forward; nothing on an object without mdata.
   Errno set_exactly(const Node& node, const std::optional<FileTime>& atime,
                     const std::optional<FileTime>& mtime, const FileTime& now);
   /// Per field the later one of what is there and `other`; makes it when there is none.
   Errno merge(const Node& node, const Mdata& other);
+  /// Writes the xattr as given. `flags`: as setxattr(2) takes them.
+  Errno replace(const Node& node, std::string_view disk, int flags);
   /// The object is new: it has this mdata, or none. Writes nothing.
   void know(const std::optional<Mdata>& value);
   /// As know, unless something is known already: what was read may be older than what is known.
@@ -63,18 +67,22 @@ class MdataCache {
   bool is_known();
   /// Empty when absent or unknown.
   std::optional<Mdata> value();
+  /// The value if the xattr does not have it yet.
+  std::optional<Mdata> unwritten();
 
  private:
-  void load_locked(const Node& node);
-  Errno store_locked(const Node& node);
+  /// Releases the lock while it reads.
+  Errno load_locked(const Node& node, std::unique_lock<std::mutex>& lock);
 
-  std::mutex mutex_;
+  std::mutex writing_;           ///< Orders writes of the xattr. Taken before mutex_.
+  std::mutex mutex_;             ///< Guards the members below. Never held during a system call.
+  std::uint32_t forgotten_ = 0;  ///< Counts forget(), which invalidates a read in progress.
   bool known_ = false;
   bool dirty_ = false;
   std::optional<Mdata> value_;
 };
 
 /// The mdata xattr of the object. Empty when it has none, or one that is none.
-std::optional<Mdata> read_mdata(const Node& node);
+Result<std::optional<Mdata>> read_mdata(const Node& node);
 
 }  // namespace ashlar::posix

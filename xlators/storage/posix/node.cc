@@ -5,9 +5,11 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 
 #include "xlators/storage/posix/backend.h"
+#include "xlators/storage/posix/xattr_room.h"
 
 namespace ashlar::posix {
 namespace {
@@ -34,6 +36,13 @@ ssize_t or_minus_errno(ssize_t outcome) { return outcome < 0 ? -errno : outcome;
 Errno as_errno(long outcome) { return outcome < 0 ? last_errno() : Errno::ok; }
 
 }  // namespace
+
+bool is_storage_error(Errno code) {
+  // XFS and ext4 report corrupt metadata as EUCLEAN and bad checksums as EBADMSG.
+  constexpr std::array codes = {EIO,       ENOSPC,    EDQUOT, EROFS,  EUCLEAN, EBADMSG,
+                                EREMOTEIO, ESHUTDOWN, ENOMEM, EMFILE, ENFILE};
+  return std::ranges::find(codes, static_cast<int>(code)) != codes.end();
+}
 
 Descriptor::~Descriptor() {
   // EIO of a close tells of data that an fsync before would have told of; nobody is left to hear.
@@ -101,7 +110,20 @@ Result<std::string> Node::get_xattr(const char* name) const {
   }
 }
 
+Result<bool> Node::has_xattr(const char* name) const {
+  const ssize_t got = get_xattr(name, nullptr, 0);
+  if (got < 0 && got != -ENODATA) return fail(static_cast<Errno>(-got));
+  return got >= 0;
+}
+
 Errno Node::set_xattr(const char* name, std::string_view value, int flags) const {
+  Errno outcome = set_xattr_once(name, value, flags);
+  while (outcome == Errno::nospc && make_xattr_room(*this, name))
+    outcome = set_xattr_once(name, value, flags);
+  return outcome;
+}
+
+Errno Node::set_xattr_once(const char* name, std::string_view value, int flags) const {
   if (fd_ >= 0) return as_errno(::fsetxattr(fd_, name, value.data(), value.size(), flags));
   if (has_xattrat.load(std::memory_order_relaxed)) {
     XattrArgs args{.value = reinterpret_cast<std::uint64_t>(value.data()),
@@ -141,7 +163,8 @@ Result<std::vector<std::string>> Node::list_xattrs() const {
     list.resize(65536);
     got = list_into(list.data(), list.size());
   }
-  if (got < 0) return fail(static_cast<Errno>(-got));
+  // The block layer reports a medium error as ENODATA, which callers would take for "absent".
+  if (got < 0) return fail(got == -ENODATA ? Errno::io : static_cast<Errno>(-got));
   std::vector<std::string> all;
   std::string_view left(list.data(), static_cast<std::size_t>(got));
   while (!left.empty()) {

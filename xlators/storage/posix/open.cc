@@ -6,14 +6,14 @@
 namespace ashlar::posix {
 
 /// cost  1 syscall; 2 for an inode whose type is not known yet
-Result<Open::Reply> Posix::fop(Call& call, Open& op) {
+Result<Open::Reply> Posix::serve(Call& call, Open& op) {
   TRY(const InodePtr inode, inode_of(call, op.loc));
   if (op.flags & O_CREAT) TRY_VOID(check_space(call, op.xdata));
   Target target(*this, inode);
   const Settings& settings = *settings_;
   const std::uint32_t known_type = inode->type();
-  const int flags = (op.flags & ~(O_CREAT | O_EXCL | O_DIRECTORY)) | O_NOFOLLOW | O_CLOEXEC |
-                    (settings.options.o_direct ? O_DIRECT : 0);
+  const int flags = (op.flags & ~(O_CREAT | O_EXCL | O_DIRECTORY | sync_open_flags)) | O_NOFOLLOW |
+                    O_CLOEXEC | (settings.options.o_direct ? O_DIRECT : 0);
   Descriptor file;
   auto work = [&]() -> Result<Void> {
     std::uint32_t type = known_type;
@@ -31,7 +31,7 @@ Result<Open::Reply> Posix::fop(Call& call, Open& op) {
     if (!file) return fail(last_errno(), name());
     const std::uint32_t stamped = call.time_flags & time_flags::atime;
     if (stamped && settings.options.ctime)
-      target.object().times.advance(Node::of_fd(file.get()), stamped, call.time, true);
+      target.object().times.advance(Node::of_fd(file.get()), stamped, call.time);
     return Void{};
   };
   TRY_VOID(offload_brief(work));
@@ -39,7 +39,7 @@ Result<Open::Reply> Posix::fop(Call& call, Open& op) {
 }
 
 /// cost  1 syscall; 3 when the directory's descriptor is not cached
-Result<Opendir::Reply> Posix::fop(Call& call, Opendir& op) {
+Result<Opendir::Reply> Posix::serve(Call& call, Opendir& op) {
   TRY(const InodePtr inode, inode_of(call, op.loc));
   Target target(*this, inode);
   const Settings& settings = *settings_;
@@ -52,7 +52,7 @@ Result<Opendir::Reply> Posix::fop(Call& call, Opendir& op) {
     if (!directory) return fail(last_errno(), name());
     const std::uint32_t stamped = call.time_flags & time_flags::atime;
     if (stamped && settings.options.ctime)
-      target.object().times.advance(target.node(), stamped, call.time, true);
+      target.object().times.advance(target.node(), stamped, call.time);
     return Void{};
   };
   TRY_VOID(offload_brief(work));
@@ -61,7 +61,7 @@ Result<Opendir::Reply> Posix::fop(Call& call, Opendir& op) {
 }
 
 /// cost  none
-Result<Flush::Reply> Posix::fop(Call&, Flush& op) {
+Result<Flush::Reply> Posix::serve(Call&, Flush& op) {
   if (!op.fd) return raise(Errno::badf);
   return Flush::Reply{};
 }

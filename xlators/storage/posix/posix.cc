@@ -6,7 +6,10 @@
 
 namespace ashlar::posix {
 
-Object::~Object() { posix_.note_going(*this); }
+Object::~Object() {
+  posix_.fds_.drop(*this);  // first, because the file still has a name and may need a sync
+  posix_.note_going(*this);
+}
 
 // --- FdCache ------------------------------------------------------------------------------------
 
@@ -32,7 +35,7 @@ void FdCache::put(Object& object, SharedFd fd) {
 void FdCache::drop(Object& object) {
   if (!object.fd) return;
   used_.erase(object.fd_place);
-  object.fd.reset();
+  posix_.close_cached(object, std::exchange(object.fd, nullptr));
 }
 
 void FdCache::drop_all() {
@@ -55,7 +58,10 @@ void Posix::note_unlinked(Inode& inode, Object& object) {
 
 void Posix::released(Inode& inode, Object& object, Descriptor descriptor) {
   // The fd that goes is still counted.
-  if (!object.is_unlinked || inode.open_fds() > 1) return;
+  if (!object.is_unlinked || inode.open_fds() > 1) {
+    if (descriptor) close_later(std::make_shared<const Descriptor>(std::move(descriptor)));
+    return;
+  }
   object.is_unlinked = false;
   fds_.drop(object);
   auto remove = [brick = brick_.get(), name = inode.gfid().text(),
@@ -68,6 +74,28 @@ void Posix::released(Inode& inode, Object& object, Descriptor descriptor) {
     remove();
   else
     nursery_.spawn([remove = std::move(remove)]() mutable { offload(remove, Priority::least); });
+}
+
+void Posix::close_later(SharedFd fd) {
+  if (nursery_.is_closing() || !this_fiber::exists()) return;
+  closing_.push_back(std::move(fd));
+  if (std::exchange(is_closer_running_, true)) return;
+  nursery_.spawn([this] {
+    while (!closing_.empty()) {
+      std::vector<SharedFd> batch = std::exchange(closing_, {});
+      offload_brief([&] { batch.clear(); });
+    }
+    is_closer_running_ = false;
+  });
+}
+
+void Posix::close_cached(Object& object, SharedFd fd) {
+  const bool needs_sync = std::exchange(object.is_written_anonymously, false) &&
+                          !object.writers.empty() && !object.is_going;
+  if (needs_sync && !nursery_.is_closing() && this_fiber::exists())
+    sync_and_close(object, std::move(fd));
+  else
+    close_later(std::move(fd));
 }
 
 // --- Posix, on the lane -------------------------------------------------------------------------
@@ -93,8 +121,8 @@ void Posix::note_ino(Object& object, const struct stat& st) {
 }
 
 void Posix::note_going(Object& object) {
-  fds_.drop(object);
   object.is_going = true;
+  fds_.drop(object);
   auto known = by_ino_.find(object.backend_ino);
   if (known != by_ino_.end() && known->second == &object) by_ino_.erase(known);
   object.backend_ino = 0;
@@ -111,7 +139,12 @@ Going::~Going() {
     return;
   }
   posix_.fds_.drop(*object_);  // opened by another fop meanwhile
-  posix_.brick_->changes().remove(object_->gfid());
+  if (!object_->is_unlinked) posix_.writeback_errors_.forget(object_->gfid());
+}
+
+void Going::gone() {
+  is_gone_ = true;
+  if (object_) posix_.brick_->changes().remove(object_->gfid());
 }
 
 void Posix::forget_all() {
@@ -130,7 +163,7 @@ Result<InodePtr> Posix::inode_of(Call& call, const Loc& loc) {
   if (loc.inode) return loc.inode;
   if (!loc.is_named()) return raise(Errno::inval, "the request names no object");
   Lookup lookup{.loc = loc};
-  TRY(Lookup::Reply found, fop(call, lookup));
+  TRY(Lookup::Reply found, serve(call, lookup));
   return inodes().intern(found.stat);
 }
 
@@ -165,7 +198,7 @@ Iatt Posix::note_found(const Found& found) {
   if (found.gfid.is_null()) return iatt;
   InodePtr inode = inodes().intern(iatt);
   Object& object = object_of(*inode);
-  note_ino(object, found.st);
+  if (!found.may_lack_handle) note_ino(object, found.st);
   if (!settings_->options.ctime) return iatt;
   if (found.is_mdata_known) object.times.know_if_unknown(found.mdata);
   if (const auto known = object.times.value()) known->show_in(iatt);
@@ -186,7 +219,7 @@ void Posix::add_fd_counts(const Dict& request, const Inode* inode, Dict& reply) 
     reply.set_uint(keys::open_active_fd_count, count);
 }
 
-Result<Ipc::Reply> Posix::fop(Call&, Ipc& op) {
+Result<Ipc::Reply> Posix::serve(Call&, Ipc& op) {
   return raise(Errno::opnotsupp, "no xlator of this brick takes IPC " + std::to_string(op.op));
 }
 

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <fcntl.h>
+
 #include <atomic>
 #include <list>
 #include <memory>
@@ -11,6 +13,7 @@
 #include "xlators/storage/posix/backend.h"
 #include "xlators/storage/posix/mdata.h"
 #include "xlators/storage/posix/options.h"
+#include "xlators/storage/posix/writeback_errors.h"
 
 // storage/posix: GlusterFS's on-disk format, at the bottom of every brick.
 //
@@ -21,6 +24,10 @@
 namespace ashlar::posix {
 
 class Posix;
+
+/// The brick does not pass these flags to the kernel. It syncs after each change instead, so that
+/// the sync covers the xattrs that the change sets.
+inline constexpr std::int32_t sync_open_flags = O_SYNC | O_DSYNC;
 
 /// What is kept with an inode.
 class Object final : public Slot {
@@ -37,6 +44,7 @@ class Object final : public Slot {
   /// Odd while one is under way. Whoever reads beside them must not give a client the data of one with the version of
   /// another.
   std::atomic<std::uint32_t> counted_writes = 0;
+  ChangeCounter xattr_changes;
 
   // On the lane.
   SharedFd fd;                              ///< See FdCache.
@@ -46,6 +54,8 @@ class Object final : public Slot {
   bool is_going = false;                    ///< Its last name goes, or has gone: see note_going.
   bool is_queued = false;                   ///< In Posix::unflushed_.
   bool is_unlinked = false;                 ///< Lies in .glusterfs/unlink.
+  bool is_written_anonymously = false;      ///< Through `fd`.
+  UnsyncedWriters writers;
   /// Of a directory: held while a name goes or moves, so that it is still the object looked at. Of a file:
   /// while a name goes, so that the last one is known to be it. Directories come first.
   Mutex names;
@@ -60,6 +70,7 @@ class Object final : public Slot {
 class FdCache {
  public:
   static constexpr std::size_t capacity_max = 1024;
+  explicit FdCache(Posix& posix) : posix_(posix) {}
   /// A share of the descriptors that the process may have.
   void fit_to_limit();
   SharedFd get(Object& object);
@@ -70,6 +81,7 @@ class FdCache {
   std::size_t size() const { return used_.size(); }
 
  private:
+  Posix& posix_;
   std::size_t capacity_ = capacity_max;
   std::list<Object*> used_;  ///< Most recently used first.
 };
@@ -142,6 +154,7 @@ class Target {
 
  private:
   Result<Void> find(bool with_stat);
+  Result<Void> locate(bool with_stat);
   Result<Void> open_as_directory();
 
   Posix& posix_;
@@ -182,7 +195,7 @@ class Going {
   Going(const Going&) = delete;
   Going& operator=(const Going&) = delete;
   /// The name has gone, whatever fails after it. Any thread.
-  void gone() { is_gone_ = true; }
+  void gone();
 
  private:
   Posix& posix_;
@@ -195,82 +208,103 @@ struct Found {
   struct stat st{};
   Gfid gfid;
   std::optional<Mdata> mdata;
-  bool is_mdata_known = false;  ///< mdata was read, or is known to be absent.
-  Dict xattrs;                  ///< Answers to the request's keys.
+  bool is_mdata_known = false;   ///< mdata was read, or is known to be absent.
+  bool may_lack_handle = false;  ///< The next lookup by name must check the handle.
+  Dict xattrs;                   ///< Answers to the request's keys.
 };
 
-class Posix final : public Xlator {
+class Posix final : public EveryFopXlator<Posix> {
  public:
   using Options = posix::Options;
-  Posix(Setup setup, Options options) : Xlator(std::move(setup)), first_(std::move(options)) {}
+  Posix(Setup setup, Options options)
+      : EveryFopXlator<Posix>(std::move(setup)), first_(std::move(options)) {}
 
   Result<Void> init() override;
   void fini() override;
   Result<Void> reconfigure(const OptionMap& options) override;
   void dump(StateDump& out) const override;
 
-  using Xlator::fop;
-  // lookup.cc
-  Result<Lookup::Reply> fop(Call& call, Lookup& op) override;
-  // create.cc
-  Result<Create::Reply> fop(Call& call, Create& op) override;
-  Result<Mknod::Reply> fop(Call& call, Mknod& op) override;
-  Result<Mkdir::Reply> fop(Call& call, Mkdir& op) override;
-  Result<Symlink::Reply> fop(Call& call, Symlink& op) override;
-  Result<Link::Reply> fop(Call& call, Link& op) override;
-  Result<Put::Reply> fop(Call& call, Put& op) override;
-  Result<Icreate::Reply> fop(Call& call, Icreate& op) override;
-  Result<Namelink::Reply> fop(Call& call, Namelink& op) override;
-  // remove.cc
-  Result<Unlink::Reply> fop(Call& call, Unlink& op) override;
-  Result<Rmdir::Reply> fop(Call& call, Rmdir& op) override;
-  // rename.cc
-  Result<Rename::Reply> fop(Call& call, Rename& op) override;
-  // attributes.cc
-  Result<Stat::Reply> fop(Call& call, Stat& op) override;
-  Result<Fstat::Reply> fop(Call& call, Fstat& op) override;
-  Result<Setattr::Reply> fop(Call& call, Setattr& op) override;
-  Result<Fsetattr::Reply> fop(Call& call, Fsetattr& op) override;
-  Result<Access::Reply> fop(Call& call, Access& op) override;
-  Result<Readlink::Reply> fop(Call& call, Readlink& op) override;
-  Result<Statfs::Reply> fop(Call& call, Statfs& op) override;
-  // open.cc
-  Result<Open::Reply> fop(Call& call, Open& op) override;
-  Result<Opendir::Reply> fop(Call& call, Opendir& op) override;
-  Result<Flush::Reply> fop(Call& call, Flush& op) override;
-  // data.cc
-  Result<Read::Reply> fop(Call& call, Read& op) override;
-  Result<Write::Reply> fop(Call& call, Write& op) override;
-  Result<CopyFileRange::Reply> fop(Call& call, CopyFileRange& op) override;
-  Result<Rchecksum::Reply> fop(Call& call, Rchecksum& op) override;
-  // sync.cc
-  Result<Fsync::Reply> fop(Call& call, Fsync& op) override;
-  Result<Fsyncdir::Reply> fop(Call& call, Fsyncdir& op) override;
-  // space.cc
-  Result<Truncate::Reply> fop(Call& call, Truncate& op) override;
-  Result<Ftruncate::Reply> fop(Call& call, Ftruncate& op) override;
-  Result<Fallocate::Reply> fop(Call& call, Fallocate& op) override;
-  Result<Discard::Reply> fop(Call& call, Discard& op) override;
-  Result<Zerofill::Reply> fop(Call& call, Zerofill& op) override;
-  Result<Seek::Reply> fop(Call& call, Seek& op) override;
-  // readdir.cc
-  Result<Readdir::Reply> fop(Call& call, Readdir& op) override;
-  Result<Readdirp::Reply> fop(Call& call, Readdirp& op) override;
-  // getxattr.cc
-  Result<Getxattr::Reply> fop(Call& call, Getxattr& op) override;
-  Result<Fgetxattr::Reply> fop(Call& call, Fgetxattr& op) override;
-  // setxattr.cc
-  Result<Setxattr::Reply> fop(Call& call, Setxattr& op) override;
-  Result<Fsetxattr::Reply> fop(Call& call, Fsetxattr& op) override;
-  Result<Removexattr::Reply> fop(Call& call, Removexattr& op) override;
-  Result<Fremovexattr::Reply> fop(Call& call, Fremovexattr& op) override;
-  // xattrop.cc
-  Result<Xattrop::Reply> fop(Call& call, Xattrop& op) override;
-  Result<Fxattrop::Reply> fop(Call& call, Fxattrop& op) override;
-  // posix.cc
-  Result<Ipc::Reply> fop(Call& call, Ipc& op) override;
+  // dispatch.cc
+  template <class F>
+  Result<typename F::Reply> every(Call& call, F& op);
 
  private:
+  /// Fops that write to the disk at one time. On a frozen file system each blocks a thread, and
+  /// reads need the remaining threads.
+  static constexpr std::size_t changes_max = 48;
+
+  template <class F>
+  Result<typename F::Reply> serve_and_sync(Call& call, F& op);
+  void note_writer(const Call& call, const FdPtr& fd);
+  void log_storage_error(std::string_view fop_name, const std::string& object,
+                         const Error& error) const;
+
+  /// Fops that translators above must serve, such as locks.
+  template <class F>
+  Result<typename F::Reply> serve(Call& call, F& op) {
+    return Xlator::fop(call, op);
+  }
+  // lookup.cc
+  Result<Lookup::Reply> serve(Call& call, Lookup& op);
+  // create.cc
+  Result<Create::Reply> serve(Call& call, Create& op);
+  Result<Mknod::Reply> serve(Call& call, Mknod& op);
+  Result<Mkdir::Reply> serve(Call& call, Mkdir& op);
+  Result<Symlink::Reply> serve(Call& call, Symlink& op);
+  Result<Link::Reply> serve(Call& call, Link& op);
+  Result<Put::Reply> serve(Call& call, Put& op);
+  Result<Icreate::Reply> serve(Call& call, Icreate& op);
+  Result<Namelink::Reply> serve(Call& call, Namelink& op);
+  // remove.cc
+  Result<Unlink::Reply> serve(Call& call, Unlink& op);
+  Result<Rmdir::Reply> serve(Call& call, Rmdir& op);
+  // rename.cc
+  Result<Rename::Reply> serve(Call& call, Rename& op);
+  // attributes.cc
+  Result<Stat::Reply> serve(Call& call, Stat& op);
+  Result<Fstat::Reply> serve(Call& call, Fstat& op);
+  Result<Setattr::Reply> serve(Call& call, Setattr& op);
+  Result<Fsetattr::Reply> serve(Call& call, Fsetattr& op);
+  Result<Access::Reply> serve(Call& call, Access& op);
+  Result<Readlink::Reply> serve(Call& call, Readlink& op);
+  Result<Statfs::Reply> serve(Call& call, Statfs& op);
+  // open.cc
+  Result<Open::Reply> serve(Call& call, Open& op);
+  Result<Opendir::Reply> serve(Call& call, Opendir& op);
+  Result<Flush::Reply> serve(Call& call, Flush& op);
+  // data.cc
+  Result<Read::Reply> serve(Call& call, Read& op);
+  Result<Write::Reply> serve(Call& call, Write& op);
+  Result<CopyFileRange::Reply> serve(Call& call, CopyFileRange& op);
+  Result<Rchecksum::Reply> serve(Call& call, Rchecksum& op);
+  // sync.cc
+  Result<Fsync::Reply> serve(Call& call, Fsync& op);
+  Result<Fsyncdir::Reply> serve(Call& call, Fsyncdir& op);
+  // space.cc
+  Result<Truncate::Reply> serve(Call& call, Truncate& op);
+  Result<Ftruncate::Reply> serve(Call& call, Ftruncate& op);
+  Result<Fallocate::Reply> serve(Call& call, Fallocate& op);
+  Result<Discard::Reply> serve(Call& call, Discard& op);
+  Result<Zerofill::Reply> serve(Call& call, Zerofill& op);
+  Result<Seek::Reply> serve(Call& call, Seek& op);
+  // readdir.cc
+  Result<Readdir::Reply> serve(Call& call, Readdir& op);
+  Result<Readdirp::Reply> serve(Call& call, Readdirp& op);
+  // getxattr.cc
+  Result<Getxattr::Reply> serve(Call& call, Getxattr& op);
+  Result<Fgetxattr::Reply> serve(Call& call, Fgetxattr& op);
+  // setxattr.cc
+  Result<Setxattr::Reply> serve(Call& call, Setxattr& op);
+  Result<Fsetxattr::Reply> serve(Call& call, Fsetxattr& op);
+  Result<Removexattr::Reply> serve(Call& call, Removexattr& op);
+  Result<Fremovexattr::Reply> serve(Call& call, Fremovexattr& op);
+  // xattrop.cc
+  Result<Xattrop::Reply> serve(Call& call, Xattrop& op);
+  Result<Fxattrop::Reply> serve(Call& call, Fxattrop& op);
+  // posix.cc
+  Result<Ipc::Reply> serve(Call& call, Ipc& op);
+
+  friend class FdCache;
   friend class Going;
   friend class Object;
   friend class OpenFile;
@@ -298,6 +332,12 @@ class Posix final : public Xlator {
   void queue_if_dirty(Inode& inode, Object& object);
   /// Closes the descriptor, and what else a release takes, beside the lane.
   void released(Inode& inode, Object& object, Descriptor descriptor);
+  /// Closes the descriptor beside the lane, because close(2) can block on a frozen file system.
+  void close_later(SharedFd fd);
+  /// Closes a descriptor that has left the cache.
+  void close_cached(Object& object, SharedFd fd);
+  /// Syncs the descriptor in the background, records a failure for its writers, and closes it.
+  void sync_and_close(Object& object, SharedFd fd);
   /// What a fop with a Loc acts on: its inode, looked up by name when it has none. Suspends.
   Result<InodePtr> inode_of(Call& call, const Loc& loc);
   /// errors  what a name below a parent must not be (`spec/brick.md` §9.1)
@@ -317,10 +357,12 @@ class Posix final : public Xlator {
   void flush_loop();
   void flush_times();
   void reserve_loop();
+  void janitor_loop();
+
+  // health.cc
   void health_loop();
   Result<Void> check_health();
   void fail_brick(const Error& error);
-  void janitor_loop();
 
   Result<Lookup::Reply> lookup_named(Call& call, Lookup& op);
   Result<Lookup::Reply> lookup_nameless(Call& call, Lookup& op);
@@ -347,7 +389,11 @@ class Posix final : public Xlator {
   std::vector<std::unique_ptr<const Settings>> all_settings_;  ///< Kept: work in flight reads them.
   const Settings* settings_ = nullptr;
   std::unique_ptr<Brick> brick_;
-  FdCache fds_;
+  FdCache fds_{*this};
+  std::vector<SharedFd> closing_;  ///< A fiber empties it while is_closer_running_.
+  bool is_closer_running_ = false;
+  WritebackErrors writeback_errors_;
+  Semaphore change_permits_{changes_max};
   std::unordered_map<ino_t, Object*> by_ino_;
   std::uint64_t notes_ = 0;  ///< How often an inode number was noted.
   std::vector<InodePtr> unflushed_;

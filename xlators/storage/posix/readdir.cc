@@ -118,8 +118,8 @@ struct Known {
 };
 
 /// cost  a known entry without questions 1 syscall; an unknown file or directory 5, others 3
-bool look_at(const XattrRequest& request, int dirfd, const DirEntry& entry, const Known& known,
-             Found& found) {
+Result<Void> examine(const XattrRequest& request, int dirfd, const DirEntry& entry,
+                     const Known& known, Found& found) {
   Node node = Node::of_name(dirfd, entry.name);
   found.gfid = known.gfid;
   found.mdata = known.mdata;
@@ -127,21 +127,36 @@ bool look_at(const XattrRequest& request, int dirfd, const DirEntry& entry, cons
   const bool reads_mdata = request.settings.options.ctime && !found.is_mdata_known;
   const bool needs_more = found.gfid.is_null() || reads_mdata || has_questions(request.keys);
   const bool can_open = entry.d_type == DT_REG || entry.d_type == DT_DIR;
-  if (needs_more && can_open && node.open_for_xattrs() != Errno::ok) return false;
-  if (node.stat(found.st) != Errno::ok) return false;
+  Errno outcome = needs_more && can_open ? node.open_for_xattrs() : Errno::ok;
+  if (outcome == Errno::ok) outcome = node.stat(found.st);
+  if (outcome != Errno::ok) return fail(outcome);
+  // Only a lookup checks the handle of a directory.
+  found.may_lack_handle =
+      lacks_handle(found.st) || (S_ISDIR(found.st.st_mode) && found.gfid.is_null());
+  if (lacks_handle(found.st)) ++found.st.st_nlink;
   if (found.gfid.is_null()) {
-    Result<Gfid> gfid = read_gfid(node);
     // Without a gfid it is no entry of the volume yet: the client looks it up, which heals it.
-    if (!gfid) return false;
-    found.gfid = *gfid;
+    TRY(found.gfid, read_gfid(node));
   }
   if (reads_mdata) {
-    found.mdata = read_mdata(node);
+    TRY(found.mdata, read_mdata(node));
     found.is_mdata_known = true;
   }
-  if (!request.keys.empty())
-    found.xattrs = answer(request, node, found.st, found.gfid, found.mdata);
-  return true;
+  if (!request.keys.empty()) {
+    TRY(found.xattrs, answer(request, node, found.st, found.gfid, found.mdata));
+  }
+  return Void{};
+}
+
+/// Returns false if the entry must be listed without attributes. One unreadable object does not
+/// fail the listing; the client's lookup of that name gets the error.
+bool look_at(const XattrRequest& request, const Log& log, int dirfd, const DirEntry& entry,
+             const Known& known, Found& found) {
+  const Result<Void> examined = examine(request, dirfd, entry, known, found);
+  if (!examined && is_storage_error(examined.error().code))
+    log.error("readdirp cannot read the attributes of {} on {}: {}", entry.name,
+              request.brick.path(), describe(examined.error()));
+  return examined.has_value();
 }
 
 /// GlusterFS's sharding lists a directory through an fd that it never opened.
@@ -155,7 +170,7 @@ Result<FdPtr> opened(Xlator& storage, Call& call, const FdPtr& fd) {
 }  // namespace
 
 /// cost  see read_names
-Result<Readdir::Reply> Posix::fop(Call& call, Readdir& op) {
+Result<Readdir::Reply> Posix::serve(Call& call, Readdir& op) {
   TRY(op.fd, opened(*this, call, op.fd));
   if (!op.fd) return raise(Errno::badf);
   auto* directory = op.fd->slots().get<OpenFile>(index());
@@ -172,11 +187,11 @@ Result<Readdir::Reply> Posix::fop(Call& call, Readdir& op) {
 }
 
 /// cost  the names, then for each entry see look_at; more than 32 entries are looked at in the pool
-Result<Readdirp::Reply> Posix::fop(Call& call, Readdirp& op) {
+Result<Readdirp::Reply> Posix::serve(Call& call, Readdirp& op) {
   if (op.fd && op.xdata.contains("glusterfs.ancestry.dentry")) return list_ancestry(call, op);
   TRY(op.fd, opened(*this, call, op.fd));
   Readdir plain{.fd = op.fd, .offset = op.offset, .size = op.size, .xdata = op.xdata};
-  TRY(Readdirp::Reply reply, fop(call, plain));
+  TRY(Readdirp::Reply reply, serve(call, plain));
   const Settings& settings = *settings_;
   const int dirfd = op.fd->slots().get<OpenFile>(index())->fd();
   const std::uint64_t before = notes_;
@@ -190,18 +205,24 @@ Result<Readdirp::Reply> Posix::fop(Call& call, Readdirp& op) {
   }
   std::vector<Found> found(reply.entries.size());
   std::vector<char> is_there(reply.entries.size());
+  const bool is_root = op.fd->inode()->is_root();
+  Gfid parent;
   auto look = [&] {
     const XattrRequest request{*brick_, settings, op.xdata};
     for (std::size_t i = 0; i < found.size(); ++i) {
       const DirEntry& entry = reply.entries[i];
-      if (entry.name == "..") continue;  // its attributes are nobody's business below a subdir
-      is_there[i] = look_at(request, dirfd, entry, known[i], found[i]);
+      if (entry.name == "..") {  // its attributes are nobody's business below a subdir
+        parent =
+            is_root ? Gfid::root() : read_gfid(Node::of_name(dirfd, "..")).value_or(Gfid::null());
+        continue;
+      }
+      is_there[i] = look_at(request, log_, dirfd, entry, known[i], found[i]);
       // The inode number is another file system's that is mounted there, or the name another
       // object's by now.
       const bool is_another = found[i].st.st_dev != brick_->device() ||
                               found[i].st.st_ino != static_cast<ino_t>(entry.d_ino);
       if (is_there[i] && is_another && !known[i].gfid.is_null())
-        is_there[i] = look_at(request, dirfd, entry, {}, found[i]);
+        is_there[i] = look_at(request, log_, dirfd, entry, {}, found[i]);
     }
   };
   if (found.size() > brief_entries_max)
@@ -221,10 +242,11 @@ Result<Readdirp::Reply> Posix::fop(Call& call, Readdirp& op) {
     offload_brief([&] {
       const XattrRequest request{*brick_, settings, op.xdata};
       for (std::size_t i : outdated)
-        is_there[i] = look_at(request, dirfd, reply.entries[i], {}, found[i]);
+        is_there[i] = look_at(request, log_, dirfd, reply.entries[i], {}, found[i]);
     });
   for (std::size_t i = 0; i < found.size(); ++i) {
     DirEntry& entry = reply.entries[i];
+    if (entry.name == ".." && !parent.is_null()) entry.d_ino = parent.ino();
     if (!is_there[i]) continue;
     entry.stat = note_found(found[i]);
     entry.d_ino = entry.stat.ino;
@@ -242,22 +264,25 @@ Result<Readdirp::Reply> Posix::list_ancestry(Call& call, Readdirp& op) {
   const Settings& settings = *settings_;
   const XattrRequest request{*brick_, settings, op.xdata};
   Readdirp::Reply reply{.at_end = true};
-  auto add = [&](const Gfid& gfid, const std::string& entry_name, Node node) {
+  auto add = [&](const Gfid& gfid, const std::string& entry_name, Node node) -> Result<Void> {
     struct stat st;
-    if (node.stat(st) != Errno::ok) return;
+    if (const Errno found = node.stat(st); found != Errno::ok) return fail(found, name());
     DirEntry entry{.d_ino = gfid.ino(), .d_type = IFTODT(st.st_mode), .name = entry_name};
     entry.stat = attributes_of(st, gfid);
     entry.d_off = reply.entries.size() + 1;
-    if (const auto mdata = settings.options.ctime ? read_mdata(node) : std::nullopt)
-      mdata->show_in(entry.stat);
-    entry.dict = answer(request, node, st, gfid, {});
+    if (settings.options.ctime) {
+      TRY(const std::optional<Mdata> mdata, read_mdata(node));
+      if (mdata) mdata->show_in(entry.stat);
+    }
+    TRY(entry.dict, answer(request, node, st, gfid, {}));
     reply.entries.push_back(std::move(entry));
+    return Void{};
   };
   auto add_directories = [&](const Gfid& gfid) -> Result<Void> {
     TRY(const std::vector<Ancestor> way, ancestors_of_directory(*brick_, gfid));
     for (const Ancestor& step : way) {
       TRY(const SharedFd directory, brick_->open_directory(step.gfid));
-      add(step.gfid, step.name, Node::of_fd(directory->get()));
+      TRY_VOID(add(step.gfid, step.name, Node::of_fd(directory->get())));
     }
     return Void{};
   };
@@ -269,7 +294,7 @@ Result<Readdirp::Reply> Posix::list_ancestry(Call& call, Readdirp& op) {
     for (std::size_t i = 0; i < places.size(); ++i) {
       if (i == 0 || places[i].parent != places[i - 1].parent)
         TRY_VOID(add_directories(places[i].parent));
-      add(target.gfid(), places[i].name, target.node().borrow());
+      TRY_VOID(add(target.gfid(), places[i].name, target.node().borrow()));
     }
     return Void{};
   };

@@ -32,17 +32,14 @@ Errno check_unlink_conditions(const Dict& xdata, const Node& node, const Victim&
     return Errno::busy;
   if (xdata.get_int(unlink_keys::keeps_last).value_or(0) != 0 && !victim.is_linked_elsewhere())
     return Errno::busy;
-  const auto leads_elsewhere = [&] {
-    char byte;
-    const ssize_t got = node.get_xattr(names::linkto, &byte, 1);
-    return got >= 0 || got == -ERANGE;
-  };
-  if (xdata.get_int("unlink-only-if-dht-linkto-file").value_or(0) != 0)
-    return is_linkto(victim.st) && leads_elsewhere() ? Errno::ok : Errno::busy;
+  const bool must_be_linkto = xdata.get_int("unlink-only-if-dht-linkto-file").value_or(0) != 0;
   // Of a file that moves, or was to, there may be two copies: when one goes, the other one would bring it back.
-  if (xdata.get_int(unlink_keys::no_linkto).value_or(0) != 0 && leads_elsewhere())
-    return Errno::busy;
-  return Errno::ok;
+  const bool must_lack_linkto = xdata.get_int(unlink_keys::no_linkto).value_or(0) != 0;
+  if (!must_be_linkto && !must_lack_linkto) return Errno::ok;
+  const Result<bool> has_linkto = node.has_xattr(names::linkto);
+  if (!has_linkto) return has_linkto.error().code;
+  const bool is_allowed = must_be_linkto ? is_linkto(victim.st) && *has_linkto : !*has_linkto;
+  return is_allowed ? Errno::ok : Errno::busy;
 }
 
 /// A name of several goes: what tells of it goes too. cost  1 syscall, 3 with pgfid
@@ -60,7 +57,7 @@ void forget_link(const Settings& settings, const Node& node, Object& object, con
 
 /// cost  8 syscalls (fstat parent, stat twice, xattr linkto, handle, unlink, fstat parent; the gfid's xattr unless the
 ///       object is known); with other links 3 more
-Result<Unlink::Reply> Posix::fop(Call& call, Unlink& op) {
+Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
   TRY_VOID(check_entry(op.loc));
   std::lock_guard lock(object_of(*op.loc.parent).names);
   Target parent(*this, op.loc.parent);
@@ -135,11 +132,13 @@ Result<Unlink::Reply> Posix::fop(Call& call, Unlink& op) {
     if (!victim.is_linked_elsewhere()) going.gone();
     Iatt after = before;
     if (after.nlink > 0) --after.nlink;
-    if (victim.is_linked_elsewhere() && settings.options.ctime && victim.object &&
-        call.time_flags) {
+    if (victim.is_linked_elsewhere() && victim.object) {
       const Node handle = brick_->handle(victim.gfid);
-      victim.object->times.advance(handle, call.time_flags & time_flags::ctime, call.time, true);
-      victim.object->times.show_in(handle, after);
+      // The name is gone, so a failure here only leaves the attributes from before in the reply.
+      if (struct stat now; handle.stat(now) == Errno::ok) after = attributes_of(now, victim.gfid);
+      const std::uint32_t flags = call.time_flags & time_flags::ctime;
+      if (settings.options.ctime && flags) victim.object->times.advance(handle, flags, call.time);
+      if (settings.options.ctime) victim.object->times.show_in(handle, after);
     }
     reply.xdata.set_uint(keys::get_link_count,
                          op.xdata.contains(keys::get_link_count) ? before.nlink : 0);
@@ -165,7 +164,7 @@ Result<Unlink::Reply> Posix::fop(Call& call, Unlink& op) {
 
 /// cost  plain: 7 syscalls (fstat parent, stat, gfid's xattr unless known, rmdir, read and remove
 ///       the handle, fstat parent)
-Result<Rmdir::Reply> Posix::fop(Call& call, Rmdir& op) {
+Result<Rmdir::Reply> Posix::serve(Call& call, Rmdir& op) {
   TRY_VOID(check_entry(op.loc));
   std::lock_guard lock(object_of(*op.loc.parent).names);
   Target parent(*this, op.loc.parent);

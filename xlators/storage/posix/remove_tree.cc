@@ -35,8 +35,10 @@ Errno remove_tree(int dirfd, const char* name, bool also_itself,
   if (!levels.back().dir) return last_errno();
   while (!levels.empty()) {
     const int at = ::dirfd(levels.back().dir.get());
+    errno = 0;
     const dirent* entry = ::readdir(levels.back().dir.get());
     if (!entry) {
+      if (errno != 0) note(-1);
       const std::string done = std::move(levels.back().name);
       levels.pop_back();
       if (levels.empty() && !also_itself) break;

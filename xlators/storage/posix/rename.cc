@@ -21,6 +21,13 @@ struct Party {
   }
 };
 
+Result<Void> look_for(Party& party, int dirfd, const std::string& name) {
+  const Errno found = Node::of_name(dirfd, name).stat(party.st);
+  if (found != Errno::ok && found != Errno::noent) return fail(found);
+  party.exists = found == Errno::ok;
+  return Void{};
+}
+
 Result<Void> find_gfid(Party& party, int dirfd, const std::string& name) {
   if (!party.exists || !party.gfid.is_null()) return Void{};
   Result<Gfid> gfid = gfid_of_name(dirfd, name, party.st, nullptr);
@@ -53,10 +60,9 @@ struct Move {
 /// reference too many, which gfid_to_path finds out, and not a file without one. cost  1 syscall
 void note_new_name(const Move& move) {
   if (!move.object || move.source.is_dir() || !move.settings.options.gfid2path) return;
-  const Gfid2Path path = gfid2path(move.to_parent, move.op.to.name);
-  const Errno noted =
-      move.brick.handle(move.source.gfid).set_xattr(path.key.c_str(), path.value, 0);
-  if (noted != Errno::ok)
+  const Errno noted = add_gfid2path(move.brick, move.brick.handle(move.source.gfid), move.to_parent,
+                                    move.op.to.name);
+  if (noted != Errno::ok && noted != Errno::nospc)
     move.log.warning("cannot note the new name of {} in gfid2path: {}", move.source.gfid.text(),
                      describe(noted));
 }
@@ -164,7 +170,7 @@ Result<struct stat> carry_out(const Move& move, std::string_view origin) {
 /// cost  a known file to a new name in the same directory: 8 syscalls (fstat parent, stat both
 ///       names, rename, 2 xattrs, stat, fstat parent); over a known file 2 more, into another
 ///       directory 2 more, for each unknown one of both 1 more
-Result<Rename::Reply> Posix::fop(Call& call, Rename& op) {
+Result<Rename::Reply> Posix::serve(Call& call, Rename& op) {
   TRY_VOID(check_entry(op.from));
   TRY_VOID(check_entry(op.to));
   // Always in the same order, lest two renames wait for each other.
@@ -190,8 +196,7 @@ Result<Rename::Reply> Posix::fop(Call& call, Rename& op) {
     const Errno found = Node::of_name(from.fd(), op.from.name).stat(source.st);
     if (found != Errno::ok) return fail(found, name());
     source.exists = true;
-    victim.exists = Node::of_name(to_dir, op.to.name).stat(victim.st) == Errno::ok;
-    return Void{};
+    return look_for(victim, to_dir, op.to.name);
   };
   TRY_VOID(offload_brief(look));
   const int from_dir = from.fd();
@@ -220,8 +225,7 @@ Result<Rename::Reply> Posix::fop(Call& call, Rename& op) {
     other_names = std::unique_lock(object_of(*other_file).names);
   }
   if (other_file && victim.user_links() > 1)
-    offload_brief(
-        [&] { victim.exists = Node::of_name(to_dir, op.to.name).stat(victim.st) == Errno::ok; });
+    TRY_VOID(offload_brief([&] { return look_for(victim, to_dir, op.to.name); }));
   InodePtr replaced;
   if (victim.exists && victim.gfid != source.gfid && !victim.gfid.is_null() &&
       (victim.is_dir() || victim.user_links() <= 1))
@@ -242,7 +246,7 @@ Result<Rename::Reply> Posix::fop(Call& call, Rename& op) {
     if (object && settings.options.ctime) {
       const Node node = Node::of_name(to_dir, op.to.name);
       const std::uint32_t flags = call.time_flags & time_flags::ctime;
-      if (flags) object->times.advance(node, flags, call.time, true);
+      if (flags) object->times.advance(node, flags, call.time);
       object->times.show_in(node, reply.stat);
     }
     if (victim.exists && !victim.is_dir() && victim.gfid == source.gfid)

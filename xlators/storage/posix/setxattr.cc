@@ -9,6 +9,7 @@
 #include "xlators/storage/posix/acl_text.h"
 #include "xlators/storage/posix/last_change.h"
 #include "xlators/storage/posix/posix.h"
+#include "xlators/storage/posix/xattr_room.h"
 #include "xlators/storage/posix/xattrs.h"
 
 namespace ashlar::posix {
@@ -34,8 +35,20 @@ struct XattrChange {
   int flags;
   bool is_by_fd;
   bool has_ctime;
+  bool is_internal;
   Dict& reply;
 };
+
+/// Heal and rebalance may use the reserve, because they must copy whatever the source has.
+Errno set_stored(const XattrChange& change, const std::string& name, std::string_view value,
+                 int flags) {
+  const Node& node = change.target.node();
+  if (change.is_internal || change.brick.xattr_limit() == 0)
+    return node.set_xattr(name.c_str(), value, flags);
+  std::lock_guard lock(change.target.object().update);
+  const Errno room = check_xattr_room(change.brick, node, name, value.size());
+  return room == Errno::ok ? node.set_xattr(name.c_str(), value, flags) : room;
+}
 
 Errno set_acl_text(const XattrChange& change, std::string_view key, const DictValue& value) {
   if (is_linkto(change.target.before())) return Errno::ok;
@@ -43,7 +56,7 @@ Errno set_acl_text(const XattrChange& change, std::string_view key, const DictVa
       key.starts_with("glusterfs.posix.acl") ? names::acl_access : names::acl_default;
   Result<std::string> disk = acl_from_text(on_disk(value));
   if (!disk) return disk.error().code;
-  const Errno set = change.target.node().set_xattr(name, *disk, 0);
+  const Errno set = set_stored(change, name, *disk, 0);
   if (set == Errno::ok) change.reply.set_bytes(DictKey(std::string_view(name)), *std::move(disk));
   return set;
 }
@@ -53,9 +66,7 @@ Errno set_mdata(const XattrChange& change, const std::string& disk) {
   const auto mdata = Mdata::decode(disk);
   if (!mdata) return Errno::inval;
   if (!change.is_by_fd) return times.merge(change.target.node(), *mdata);
-  const Errno set = change.target.node().set_xattr(names::mdata, disk, change.flags);
-  times.forget();
-  return set;
+  return times.replace(change.target.node(), disk, change.flags);
 }
 
 Errno set_one(const XattrChange& change, std::string_view key, const DictValue& value) {
@@ -72,7 +83,7 @@ Errno set_one(const XattrChange& change, std::string_view key, const DictValue& 
     return take_back(change.brick, change.target.gfid(), change.target.node(), on_disk(value));
   }
   if (key == names::mdata && change.has_ctime) return set_mdata(change, on_disk(value));
-  return change.target.node().set_xattr(std::string(key).c_str(), on_disk(value), change.flags);
+  return set_stored(change, std::string(key), on_disk(value), change.flags);
 }
 
 Errno set_all(const XattrChange& change) {
@@ -109,14 +120,18 @@ Result<XdataReply> Posix::set_xattrs(Call& call, F& op, Target& target) {
   constexpr bool is_by_fd = FdFop<F>;
   TRY_VOID(check_space(call, op.xdata));
   const Settings& settings = *settings_;
-  const bool is_durable = is_by_fd && op.xdata.contains("trusted.glusterfs.durable-op");
   auto set = [&]() -> Result<XdataReply> {
     TRY_VOID(target.resolve());
     XdataReply reply;
     const Iatt before = target.iatt();
-    const XattrChange change{
-        *brick_,    target, op.dict, static_cast<int>(op.flags), is_by_fd, settings.options.ctime,
-        reply.xdata};
+    const XattrChange change{*brick_,
+                             target,
+                             op.dict,
+                             static_cast<int>(op.flags),
+                             is_by_fd,
+                             settings.options.ctime,
+                             call.is_internal(),
+                             reply.xdata};
     if (const DictValue* given = op.dict.find(keys::set_ctime_mdata)) {
       const auto* mdata = std::get_if<MdataIatt>(given);
       if (!mdata) return fail(Errno::inval, name(), "set-ctime-mdata holds no times");
@@ -131,24 +146,23 @@ Result<XdataReply> Posix::set_xattrs(Call& call, F& op, Target& target) {
         outcome = drop_others(change);
       if (outcome != Errno::ok) return fail(outcome, name());
     }
-    if (is_durable && target.node().is_open() && ::fsync(target.fd()) != 0)
-      return fail(last_errno(), name());
+    target.object().xattr_changes.note_change();
     TRY(const Iatt after, target.iatt_after(call, call.time_flags & time_flags::ctime));
     add_attributes(before, after, reply.xdata);
     return reply;
   };
-  return is_durable ? offload(set, call.priority) : offload_brief(set);
+  return offload_brief(set);
 }
 
 /// cost  2 syscalls and 1 for each xattr
-Result<Setxattr::Reply> Posix::fop(Call& call, Setxattr& op) {
+Result<Setxattr::Reply> Posix::serve(Call& call, Setxattr& op) {
   TRY(InodePtr inode, inode_of(call, op.loc));
   Target target(*this, std::move(inode));
   return set_xattrs(call, op, target);
 }
 
-/// cost  as setxattr; with durable-op in the pool, with an fsync
-Result<Fsetxattr::Reply> Posix::fop(Call& call, Fsetxattr& op) {
+/// cost  as setxattr; with durable-op an fsync more
+Result<Fsetxattr::Reply> Posix::serve(Call& call, Fsetxattr& op) {
   if (!op.fd) return raise(Errno::badf);
   Target target(*this, op.fd);
   return set_xattrs(call, op, target);
@@ -187,6 +201,7 @@ Result<XdataReply> Posix::remove_xattrs(Call& call, F& op, Target& target) {
     } else if (const Errno removed = remove_one(target, op.name_); removed != Errno::ok) {
       return fail(removed, name());
     }
+    target.object().xattr_changes.note_change();
     TRY(const Iatt after, target.iatt_after(call));
     add_attributes(before, after, reply.xdata);
     return reply;
@@ -194,14 +209,14 @@ Result<XdataReply> Posix::remove_xattrs(Call& call, F& op, Target& target) {
 }
 
 /// cost  3 syscalls; in bulk 2 and 1 for each name
-Result<Removexattr::Reply> Posix::fop(Call& call, Removexattr& op) {
+Result<Removexattr::Reply> Posix::serve(Call& call, Removexattr& op) {
   TRY(InodePtr inode, inode_of(call, op.loc));
   Target target(*this, std::move(inode));
   return remove_xattrs(call, op, target);
 }
 
 /// cost  as removexattr
-Result<Fremovexattr::Reply> Posix::fop(Call& call, Fremovexattr& op) {
+Result<Fremovexattr::Reply> Posix::serve(Call& call, Fremovexattr& op) {
   if (!op.fd) return raise(Errno::badf);
   Target target(*this, op.fd);
   return remove_xattrs(call, op, target);

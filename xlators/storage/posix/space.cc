@@ -55,7 +55,7 @@ Result<PrePostReply> change_allocation(const Brick& brick, const Call& call, F& 
 }  // namespace
 
 /// cost  3 syscalls
-Result<Truncate::Reply> Posix::fop(Call& call, Truncate& op) {
+Result<Truncate::Reply> Posix::serve(Call& call, Truncate& op) {
   if (!is_range(op.offset, 0)) return raise(Errno::inval);
   TRY(InodePtr inode, inode_of(call, op.loc));
   Target target(*this, std::move(inode));
@@ -75,7 +75,7 @@ Result<Truncate::Reply> Posix::fop(Call& call, Truncate& op) {
 }
 
 /// cost  3 syscalls
-Result<Ftruncate::Reply> Posix::fop(Call& call, Ftruncate& op) {
+Result<Ftruncate::Reply> Posix::serve(Call& call, Ftruncate& op) {
   if (!op.fd) return raise(Errno::badf);
   if (!is_range(op.offset, 0)) return raise(Errno::inval);
   Target target(*this, op.fd);
@@ -90,7 +90,7 @@ Result<Ftruncate::Reply> Posix::fop(Call& call, Ftruncate& op) {
 }
 
 /// In the pool. cost  3 syscalls
-Result<Fallocate::Reply> Posix::fop(Call& call, Fallocate& op) {
+Result<Fallocate::Reply> Posix::serve(Call& call, Fallocate& op) {
   if (!op.fd) return raise(Errno::badf);
   if (!is_range(op.offset, op.size)) return raise(Errno::fbig);
   if ((op.flags & ~std::uint32_t{FALLOC_FL_KEEP_SIZE}) != 0)
@@ -112,7 +112,7 @@ Result<Fallocate::Reply> Posix::fop(Call& call, Fallocate& op) {
 }
 
 /// In the pool. cost  3 syscalls
-Result<Discard::Reply> Posix::fop(Call& call, Discard& op) {
+Result<Discard::Reply> Posix::serve(Call& call, Discard& op) {
   if (!op.fd) return raise(Errno::badf);
   if (!is_range(op.offset, op.size)) return raise(Errno::inval);
   Target target(*this, op.fd);
@@ -125,24 +125,22 @@ Result<Discard::Reply> Posix::fop(Call& call, Discard& op) {
 }
 
 /// In the pool. cost  3 syscalls; where the file system cannot, one write for each 64 KiB
-Result<Zerofill::Reply> Posix::fop(Call& call, Zerofill& op) {
+Result<Zerofill::Reply> Posix::serve(Call& call, Zerofill& op) {
   if (!op.fd) return raise(Errno::badf);
   if (!is_range(op.offset, op.size)) return raise(Errno::inval);
   Target target(*this, op.fd);
-  const bool syncs = (target.open_flags() & O_DSYNC) != 0;
   return change_allocation(*brick_, call, op, target, [&]() -> Errno {
     Errno outcome = Errno::ok;
     if (::fallocate(target.fd(), FALLOC_FL_ZERO_RANGE, static_cast<off_t>(op.offset),
                     static_cast<off_t>(op.size)) != 0)
       outcome = last_errno();
     if (outcome == Errno::opnotsupp) outcome = write_zeros(target.fd(), op.offset, op.size);
-    if (outcome == Errno::ok && syncs && ::fsync(target.fd()) != 0) outcome = last_errno();
     return outcome;
   });
 }
 
 /// cost  2 syscalls
-Result<Seek::Reply> Posix::fop(Call&, Seek& op) {
+Result<Seek::Reply> Posix::serve(Call&, Seek& op) {
   if (!op.fd) return raise(Errno::badf);
   if (op.what != SeekWhat::data && op.what != SeekWhat::hole)
     return raise(Errno::opnotsupp, "seek looks for data or holes only");

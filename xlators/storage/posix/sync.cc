@@ -1,45 +1,93 @@
 // fsync and fsyncdir (spec/brick.md §12, §11.3).
-#include <unistd.h>
-
 #include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {
+namespace {
+
+Errno flush_times_of(const Target& target) {
+  const Errno flushed = target.object().times.flush(target.node());
+  return flushed == Errno::noent ? Errno::ok : flushed;
+}
+
+/// The gfid, the handle and the xattrs of the cluster translators are needed to retrieve the data,
+/// but fdatasync on ext4 does not commit them. While they are unsynced, this does a full fsync.
+Errno sync_file(const Target& target, bool is_data_only) {
+  ChangeCounter& xattrs = target.object().xattr_changes;
+  const std::optional<std::uint64_t> changes = xattrs.unsynced();
+  const Errno synced = target.node().sync(is_data_only && !changes);
+  if (synced == Errno::ok && changes) xattrs.note_synced(*changes);
+  return synced;
+}
+
+}  // namespace
 
 /// In the pool. Times not written yet go to the disk with the data.
-/// cost  3 syscalls, 1 more when times are due
+/// cost  3 syscalls, 1 more when times are due; on btrfs a transaction commit if directories are new
 ///
 /// batch-fsync makes no difference here: requests of many fibers wait in the pool at the same time,
 /// and the file system's journal joins them.
-Result<Fsync::Reply> Posix::fop(Call& call, Fsync& op) {
+Result<Fsync::Reply> Posix::serve(Call& call, Fsync& op) {
   if (!op.fd) return raise(Errno::badf);
   Target target(*this, op.fd);
-  return offload(
-      [&]() -> Result<Fsync::Reply> {
-        TRY_VOID(target.resolve_open());
-        Fsync::Reply reply{.prestat = target.iatt()};
-        const Errno flushed = target.object().times.flush(target.node());
-        if (flushed != Errno::ok && flushed != Errno::noent) return fail(flushed, name());
-        const Errno synced = target.node().sync(op.datasync != 0);
-        if (synced != Errno::ok) return fail(synced, name());
-        TRY(reply.poststat, target.iatt_now());
-        return reply;
-      },
-      call.priority);
+  Fsync::Reply reply;
+  auto resolve = [&]() -> Result<Iatt> {
+    TRY_VOID(target.resolve_open());
+    return target.iatt();
+  };
+  TRY(reply.prestat, offload_brief(resolve));
+  // A failure of the other steps fails this request, but it does not mean that data was lost.
+  Errno other_steps = Errno::ok;
+  auto sync = [&] {
+    other_steps = flush_times_of(target);
+    const Errno synced = sync_file(target, op.datasync);
+    if (other_steps == Errno::ok) other_steps = brick_->commit_directories();
+    return synced;
+  };
+  const Errno synced =
+      writeback_errors_.run_sync(target.gfid(), target.object().writers, op.fd->is_anonymous(),
+                                 [&] { return offload(sync, call.priority); });
+  const Errno earlier = writeback_errors_.take(target.gfid(), writer_of(call));
+  if (synced != Errno::ok) return raise(synced);
+  if (earlier != Errno::ok) return raise(earlier, "the write-back of earlier writes failed");
+  if (other_steps != Errno::ok) return raise(other_steps);
+  TRY(reply.poststat, offload_brief([&] { return target.iatt_now(); }));
+  return reply;
+}
+
+/// Without an open descriptor the kernel may evict the inode, and a write-back error with it.
+void Posix::sync_and_close(Object& object, SharedFd fd) {
+  nursery_.spawn([this, gfid = object.gfid(), writers = std::exchange(object.writers, {}),
+                  fd = std::move(fd)]() mutable {
+    auto sync = [&] {
+      const Errno synced = Node::of_fd(fd->get()).sync(true);
+      fd.reset();
+      return synced;
+    };
+    const Errno synced = writeback_errors_.run_sync(gfid, writers, true,
+                                                    [&] { return offload(sync, Priority::low); });
+    if (synced != Errno::ok)
+      log_.error("write-back of <gfid:{}> failed: {}", gfid.text(), describe(synced));
+  });
 }
 
 /// In the pool. Release 10 answers without a sync; POSIX programs that ask for one mean it.
-/// cost  2 syscalls, 1 more when times are due
-Result<Fsyncdir::Reply> Posix::fop(Call& call, Fsyncdir& op) {
+///
+/// An fsync of the directory itself covers its names, but not the gfids, owners and handles of the
+/// objects that they lead to. So this commits all metadata of the file system, which is also the
+/// way to make a symbolic link, a device or a pipe durable.
+/// cost  4 syscalls, 1 more when times are due
+Result<Fsyncdir::Reply> Posix::serve(Call& call, Fsyncdir& op) {
   if (!op.fd) return raise(Errno::badf);
   Target target(*this, op.fd);
   return offload(
       [&]() -> Result<Fsyncdir::Reply> {
         TRY_VOID(target.resolve());
         if (!target.is_dir()) return fail(Errno::notdir, name());
-        const Errno flushed = target.object().times.flush(target.node());
-        if (flushed != Errno::ok && flushed != Errno::noent) return fail(flushed, name());
-        const Errno synced = target.node().sync(op.datasync != 0);
-        if (synced != Errno::ok) return fail(synced, name());
+        const Errno flushed = flush_times_of(target);
+        Errno outcome = brick_->commit_metadata();
+        if (outcome == Errno::ok) outcome = target.node().sync(op.datasync);
+        if (outcome == Errno::ok) outcome = flushed;
+        if (outcome != Errno::ok) return fail(outcome, name());
         return Fsyncdir::Reply{};
       },
       call.priority);

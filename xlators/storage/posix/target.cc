@@ -42,6 +42,14 @@ Result<Void> Target::open_as_directory() {
 }
 
 Result<Void> Target::find(bool with_stat) {
+  TRY_VOID(locate(with_stat));
+  if (!with_stat || !settings_.options.ctime) return Void{};
+  const Errno loaded = object_.times.load(node_);
+  if (loaded != Errno::ok) return fail(loaded, posix_.name());
+  return Void{};
+}
+
+Result<Void> Target::locate(bool with_stat) {
   if (is_badf_) return fail(Errno::badf, posix_.name(), "the fd was not opened on this brick");
   if (file_) {
     node_ = Node::of_fd(file_->fd());
@@ -112,7 +120,7 @@ Result<Iatt> Target::iatt_now() const {
 
 Result<Iatt> Target::iatt_after(const Call& call, std::uint32_t flags) const {
   flags &= time_flags::ctime | time_flags::mtime | time_flags::atime;
-  if (flags && settings_.options.ctime) object_.times.advance(node_, flags, call.time, true);
+  if (flags && settings_.options.ctime) object_.times.advance(node_, flags, call.time);
   return iatt_now();
 }
 

@@ -108,13 +108,14 @@ Result<DictReply> Posix::apply_xattrop(Call&, F& op, Target& target) {
           return fail(Errno::inval, name(),
                       "xattrop of " + std::string(key.text()) + " with a value that is no bytes");
         Result<Void> applied = apply_one(target.node(), op.flags, key, bytes->bytes, reply.dict);
+        target.object().xattr_changes.note_change();
         if (!applied) return fail(applied.error().code, name(), std::move(applied.error().detail));
       }
     }
     if (needs_stat) {
       Node node = target.node().borrow();
-      reply.xdata = answer({*brick_, settings, op.xdata}, node, target.before(), target.gfid(),
-                           target.object().times.value());
+      TRY(reply.xdata, answer({*brick_, settings, op.xdata}, node, target.before(), target.gfid(),
+                              target.object().times.value()));
       if (op.xdata.contains(keys::mode_in_xattr) && S_ISREG(target.before().st_mode))
         reply.xdata.set_int(keys::mode_in_xattr, target.before().st_mode);
       if (op.xdata.contains(disperse_keys::whole_writes)) {
@@ -131,14 +132,14 @@ Result<DictReply> Posix::apply_xattrop(Call&, F& op, Target& target) {
 }
 
 /// cost  2 syscalls for each key, 1 for those that are only read; with xdata 1 more
-Result<Xattrop::Reply> Posix::fop(Call& call, Xattrop& op) {
+Result<Xattrop::Reply> Posix::serve(Call& call, Xattrop& op) {
   TRY(InodePtr inode, inode_of(call, op.loc));
   Target target(*this, std::move(inode));
   return apply_xattrop(call, op, target);
 }
 
 /// cost  as xattrop
-Result<Fxattrop::Reply> Posix::fop(Call& call, Fxattrop& op) {
+Result<Fxattrop::Reply> Posix::serve(Call& call, Fxattrop& op) {
   if (!op.fd) return raise(Errno::badf);
   Target target(*this, op.fd);
   return apply_xattrop(call, op, target);

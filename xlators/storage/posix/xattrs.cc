@@ -49,10 +49,22 @@ bool asks_for_xattr(std::string_view key) {
   return has_namespace(key) || is_pattern(key);
 }
 
-void add_value(const Node& node, std::string_view name, Dict& reply) {
-  // Gone since it was listed: as if it had never been there.
-  if (Result<std::string> value = node.get_xattr(std::string(name).c_str()); value)
+Result<Void> add_value(const Node& node, const std::string& name, Dict& reply) {
+  Result<std::string> value = node.get_xattr(name.c_str());
+  if (value)
     reply.set_bytes(DictKey(name), *std::move(value));
+  else if (value.error() != Errno::nodata)  // it may have been removed since it was listed
+    return fail(value.error().code, {}, "cannot read the xattr " + name);
+  return Void{};
+}
+
+/// Adds the value of a virtual xattr, if the object has one.
+Result<Void> add_text(std::string_view key, Result<std::string> text, Dict& reply) {
+  if (text)
+    reply.set_text(DictKey(key), *std::move(text));
+  else if (is_storage_error(text.error().code))
+    return std::unexpected(std::move(text).error());
+  return Void{};
 }
 
 void add_content(Node& node, const struct stat& st, const DictValue* limit, Dict& reply) {
@@ -73,15 +85,15 @@ void add_content(Node& node, const struct stat& st, const DictValue* limit, Dict
   reply.set_bytes(keys::content, std::move(bytes));
 }
 
-void add_acl_text(std::string_view key, const Node& node, const struct stat& st, Dict& reply) {
+Result<Void> add_acl_text(std::string_view key, const Node& node, const struct stat& st,
+                          Dict& reply) {
   const bool is_default = key.starts_with("glusterfs.posix.default_acl");
-  if (S_ISLNK(st.st_mode) || (is_default && !S_ISDIR(st.st_mode))) return;
-  if (Result<std::string> text = read_acl_text(node, is_default); text)
-    reply.set_text(DictKey(key), *std::move(text));
+  if (S_ISLNK(st.st_mode) || (is_default && !S_ISDIR(st.st_mode))) return Void{};
+  return add_text(key, read_acl_text(node, is_default), reply);
 }
 
-void add_special(const XattrRequest& request, const Dict::Entry& entry, Node& node,
-                 const struct stat& st, const Gfid& gfid, Dict& reply) {
+Result<Void> add_special(const XattrRequest& request, const Dict::Entry& entry, Node& node,
+                         const struct stat& st, const Gfid& gfid, Dict& reply) {
   const std::string_view key = entry.first.text();
   if (key == keys::content.text) {
     add_content(node, st, &entry.second, reply);
@@ -90,26 +102,38 @@ void add_special(const XattrRequest& request, const Dict::Entry& entry, Node& no
   } else if (key == keys::request_link_count.text) {
     reply.set(keys::request_link_count, entry.second);
   } else if (key == "glusterfs.ancestry.path") {
-    if (Result<std::string> path = ancestry_path(request.brick, node, st, gfid); path)
-      reply.set_text(DictKey(key), *std::move(path));
+    return add_text(key, ancestry_path(request.brick, node, st, gfid), reply);
   } else if (key.starts_with("glusterfs.posix.acl") ||
              key.starts_with("glusterfs.posix.default_acl")) {
-    add_acl_text(key, node, st, reply);
+    return add_acl_text(key, node, st, reply);
   }
+  return Void{};
 }
 
-void add_listed(const Dict& wanted, const Node& node, Dict& reply) {
-  Result<std::vector<std::string>> present = node.list_xattrs();
-  if (!present) return;
-  for (const std::string& name : *present) {
+/// The names to look for. If the object has more than the kernel can list, these are the names
+/// that the request spells out, so that a user's xattrs cannot make the object unreachable.
+Result<std::vector<std::string>> candidate_names(const Dict& wanted, const Node& node) {
+  Result<std::vector<std::string>> names = node.list_xattrs();
+  if (names || (names.error() != Errno::toobig && names.error() != Errno::opnotsupp)) return names;
+  std::vector<std::string> spelled_out;
+  if (names.error() == Errno::opnotsupp) return spelled_out;
+  for (const auto& [key, value] : wanted)
+    if (!is_pattern(key.text())) spelled_out.emplace_back(key.text());
+  return spelled_out;
+}
+
+Result<Void> add_listed(const Dict& wanted, const Node& node, Dict& reply) {
+  TRY(const std::vector<std::string> candidates, candidate_names(wanted, node));
+  for (const std::string& name : candidates) {
     if (!has_namespace(name) || is_identity(name) || name == names::mdata) continue;
     const bool is_wanted = std::ranges::any_of(wanted, [&](const Dict::Entry& entry) {
       const std::string_view key = entry.first.text();
       if (key == keys::list_xattr.text) return is_listed_by_list_xattr(name);
       return key == name || (is_pattern(key) && matches(std::string(key).c_str(), name));
     });
-    if (is_wanted) add_value(node, name, reply);
+    if (is_wanted) TRY_VOID(add_value(node, name, reply));
   }
+  return Void{};
 }
 
 }  // namespace
@@ -152,8 +176,8 @@ bool has_questions(const Dict& keys) {
   });
 }
 
-Dict answer(const XattrRequest& request, Node& node, const struct stat& st, const Gfid& gfid,
-            const std::optional<Mdata>& mdata) {
+Result<Dict> answer(const XattrRequest& request, Node& node, const struct stat& st,
+                    const Gfid& gfid, const std::optional<Mdata>& mdata) {
   Dict reply;
   std::size_t asked = 0;
   for (const Dict::Entry& entry : request.keys) {
@@ -161,11 +185,9 @@ Dict answer(const XattrRequest& request, Node& node, const struct stat& st, cons
     if (asks_for_xattr(key))
       ++asked;
     else
-      add_special(request, entry, node, st, gfid, reply);
+      TRY_VOID(add_special(request, entry, node, st, gfid, reply));
   }
-  if (asked > 0) {
-    add_listed(request.keys, node, reply);
-  }
+  if (asked > 0) TRY_VOID(add_listed(request.keys, node, reply));
   const bool wants_mdata =
       request.keys.contains(keys::mdata) || request.keys.contains(keys::list_xattr);
   if (wants_mdata && mdata) reply.set_bytes(keys::mdata, mdata->encode());

@@ -33,8 +33,9 @@ struct XattrRequest {
 /// cost  none for keys that need none; else 1 syscall to list the names and 1 for each that is
 /// asked
 ///       for and there; glusterfs.content 1 more
-Dict answer(const XattrRequest& request, Node& node, const struct stat& st, const Gfid& gfid,
-            const std::optional<Mdata>& mdata);
+/// errors  an xattr that cannot be read fails the request; it is never left out as if absent
+Result<Dict> answer(const XattrRequest& request, Node& node, const struct stat& st,
+                    const Gfid& gfid, const std::optional<Mdata>& mdata);
 /// False when answer() would do nothing but spend time.
 bool has_questions(const Dict& keys);
 

@@ -75,6 +75,26 @@ TEST_F(PosixCrashTest, ARemovedDirectoryMayBeMadeAgain) {
   });
 }
 
+TEST_F(PosixCrashTest, AListingDoesNotKeepALookupFromRepairingAHandle) {
+  std::vector<Gfid> gfids;
+  serve([&] { gfids = {create(root(), "f")->gfid(), mkdir(root(), "d")->gfid()}; });
+  for (const Gfid& gfid : gfids) ASSERT_EQ(::unlink(handle(gfid).c_str()), 0);
+  serve([&] {
+    must(Readdirp{.fd = must(Opendir{.loc = Loc::of(root())}).fd});
+    EXPECT_EQ(lookup(root(), "f").stat.nlink, 1u);
+    lookup(root(), "d");
+    for (const Gfid& gfid : gfids) EXPECT_TRUE(exists(handle(gfid)));
+  });
+}
+
+TEST_F(PosixCrashTest, AHandleWithoutANameDoesNotBlockItsGfid) {
+  Gfid gfid;
+  serve([&] { gfid = create(root(), "f")->gfid(); });
+  ASSERT_EQ(::unlink(path("f").c_str()), 0);
+  serve([&] { must(Create{.loc = Loc::of(root(), "f"), .mode = 0644, .xdata = with_gfid(gfid)}); });
+  EXPECT_EQ(stat_of(handle(gfid)).st_ino, stat_of(path("f")).st_ino);
+}
+
 /// Killed when a place had got its next owner, and not yet its record.
 TEST_F(PosixCrashTest, APlaceTellsNothingOfWhoHadItBefore) {
   const std::string directory = path("records");

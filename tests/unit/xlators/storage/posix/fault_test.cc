@@ -1,0 +1,291 @@
+// storage/posix over system calls that fail or block. The linker redirects them to the wrappers here.
+#include <sys/mman.h>
+
+#include <atomic>
+
+#include "core/file_read.h"
+#include "rpc/cache_epoch_keys.h"
+#include "tests/unit/xlators/storage/posix/posix_test.h"
+
+namespace {
+
+struct Faults {
+  std::atomic<int> syncs_to_fail = 0;
+  std::atomic<int> full_syncs = 0, data_syncs = 0;
+  std::atomic<const char*> unreadable_xattr = nullptr;
+  std::atomic<const char*> unwritable_xattr = nullptr;
+  std::atomic<int> list_errno = 0;
+  std::atomic<bool> is_frozen = false, is_blocked = false;
+} faults;
+
+int fail_with(int code) {
+  errno = code;
+  return -1;
+}
+
+bool takes_sync_fault() {
+  if (faults.syncs_to_fail == 0) return false;
+  --faults.syncs_to_fail;
+  return true;
+}
+
+bool is_named(const char* name, const char* faulty) {
+  return faulty && std::string_view(name) == faulty;
+}
+
+}  // namespace
+
+// NOLINTBEGIN(bugprone-reserved-identifier): the linker's --wrap prescribes these names.
+extern "C" {
+int __real_fsync(int fd);
+int __real_fdatasync(int fd);
+ssize_t __real_fgetxattr(int fd, const char* name, void* value, size_t size);
+ssize_t __real_flistxattr(int fd, char* list, size_t size);
+int __real_fsetxattr(int fd, const char* name, const void* value, size_t size, int flags);
+
+int __wrap_fsync(int fd) {
+  ++faults.full_syncs;
+  return takes_sync_fault() ? fail_with(EIO) : __real_fsync(fd);
+}
+int __wrap_fdatasync(int fd) {
+  ++faults.data_syncs;
+  return takes_sync_fault() ? fail_with(EIO) : __real_fdatasync(fd);
+}
+ssize_t __wrap_fgetxattr(int fd, const char* name, void* value, size_t size) {
+  return is_named(name, faults.unreadable_xattr) ? fail_with(EIO)
+                                                 : __real_fgetxattr(fd, name, value, size);
+}
+ssize_t __wrap_flistxattr(int fd, char* list, size_t size) {
+  return faults.list_errno ? fail_with(faults.list_errno) : __real_flistxattr(fd, list, size);
+}
+int __wrap_fsetxattr(int fd, const char* name, const void* value, size_t size, int flags) {
+  if (faults.is_frozen) {
+    faults.is_blocked = true;
+    faults.is_frozen.wait(true);
+  }
+  return is_named(name, faults.unwritable_xattr) ? fail_with(ENOSPC)
+                                                 : __real_fsetxattr(fd, name, value, size, flags);
+}
+}
+// NOLINTEND(bugprone-reserved-identifier)
+
+namespace ashlar::posix {
+namespace {
+
+constexpr const char* blame = "trusted.afr.vol-client-1";
+
+class PosixFaultTest : public PosixTest {
+ public:
+  void TearDown() override {
+    faults.syncs_to_fail = faults.list_errno = 0;
+    faults.unreadable_xattr = faults.unwritable_xattr = nullptr;
+    PosixTest::TearDown();
+  }
+  void become(const std::string& client, int connection = 0) {
+    call.client = ClientPtr(new Client(client + "-RECON_NO:-" + std::to_string(connection)));
+  }
+  static Dict with(const char* key, std::string value = "") {
+    Dict dict;
+    dict.set_bytes(DictKey(std::string_view(key)), std::move(value));
+    return dict;
+  }
+  static void wait_for(const std::function<bool()>& holds) {
+    for (int i = 0; i < 3000 && !holds(); ++i) this_fiber::sleep_for(std::chrono::milliseconds(10));
+    EXPECT_TRUE(holds());
+  }
+  std::string cache_epoch() {
+    const Getxattr ask{.loc = Loc::of(root()), .name_ = std::string(cache_epoch_keys::epoch.text)};
+    return std::string(must(ask).dict.get_text(cache_epoch_keys::epoch).value_or(""));
+  }
+};
+
+/// In /proc/self/mem, an unmapped page after a mapped one behaves like a bad sector.
+TEST(FileRead, AnErrorAfterGoodBytesIsAnError) {
+  const auto page = static_cast<std::size_t>(::getpagesize());
+  std::vector<std::byte> buffer(2 * page);
+  auto* memory =
+      static_cast<char*>(::mmap(nullptr, 2 * page, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0));
+  ASSERT_EQ(::munmap(memory + page, page), 0);
+  const Descriptor file(::open("/proc/self/mem", O_RDONLY));
+  const auto offset = reinterpret_cast<std::uintptr_t>(memory);
+  EXPECT_EQ(read_fully(file.get(), buffer.data(), page, offset), static_cast<ssize_t>(page));
+  EXPECT_EQ(read_fully(file.get(), buffer.data(), 2 * page, offset), -EIO);
+  ::munmap(memory, page);
+}
+
+TEST_F(PosixFaultTest, AWriteBackErrorReachesEachWriterOnce) {
+  serve([&] {
+    const FdPtr fd = Fd::anonymous(create(root(), "f")->inode(), O_RDWR);
+    for (const char* writer : {"a", "b"}) {
+      become(writer);
+      write(fd, writer);
+    }
+    become("reader");
+    faults.syncs_to_fail = 1;
+    EXPECT_EQ(error_of(Fsync{.fd = fd}), Errno::io);
+    EXPECT_EQ(error_of(Fsync{.fd = fd}), Errno::ok);
+    for (const char* writer : {"a", "b"}) {
+      become(writer, 1);
+      const FdPtr reopened = must(Open{.loc = Loc::of(fd->inode()), .flags = O_RDWR}).fd;
+      EXPECT_EQ(error_of(Fsync{.fd = reopened}), Errno::io) << writer;
+      EXPECT_EQ(error_of(Fsync{.fd = reopened}), Errno::ok) << writer;
+    }
+  });
+}
+
+TEST_F(PosixFaultTest, AWriterWhoseDataWasSyncedGetsNoLaterError) {
+  serve([&] {
+    const FdPtr fd = Fd::anonymous(create(root(), "f")->inode(), O_RDWR);
+    become("a");
+    write(fd, "a");
+    become("b");
+    must(Fsync{.fd = fd});
+    write(fd, "b");
+    faults.syncs_to_fail = 1;
+    EXPECT_EQ(error_of(Fsync{.fd = fd}), Errno::io);
+    become("a");
+    EXPECT_EQ(error_of(Fsync{.fd = fd}), Errno::ok);
+  });
+}
+
+TEST_F(PosixFaultTest, AWriteBackErrorOutlivesTheCachedDescriptor) {
+  serve([&] {
+    const Gfid gfid = create(root(), "f")->gfid();
+    const auto anonymous = [&] { return Fd::anonymous(graph->inodes().intern(gfid), O_RDWR); };
+    write(anonymous(), "lost");
+    faults.syncs_to_fail = 1;
+    graph->inodes().forget(gfid);
+    wait_for([] { return faults.syncs_to_fail == 0; });
+    EXPECT_EQ(error_of(Fsync{.fd = anonymous()}), Errno::io);
+  });
+}
+
+TEST_F(PosixFaultTest, FdatasyncCoversChangedXattrs) {
+  serve([&] {
+    const FdPtr fd = create(root(), "f");
+    const auto is_full_sync = [&] {
+      const int before = faults.full_syncs;
+      must(Fsync{.fd = fd, .datasync = true});
+      return faults.full_syncs > before;
+    };
+    EXPECT_TRUE(is_full_sync()) << "the gfid and the handle are new";
+    write(fd, "data");
+    EXPECT_FALSE(is_full_sync());
+    must(Fxattrop{.fd = fd, .flags = XattropFlags::add32, .dict = with(blame, {0, 0, 0, 1})});
+    EXPECT_TRUE(is_full_sync());
+  });
+}
+
+TEST_F(PosixFaultTest, EveryChangeOnASynchronousFdReportsAFailedSync) {
+  serve([&] {
+    const InodePtr inode = create(root(), "f")->inode();
+    const FdPtr fd = must(Open{.loc = Loc::of(inode), .flags = O_RDWR | O_DSYNC}).fd;
+    faults.syncs_to_fail = 3;
+    EXPECT_EQ(error_of(Write{.fd = fd, .data = Payload(IoBuf::copy_of("x"))}), Errno::io);
+    EXPECT_EQ(error_of(Zerofill{.fd = fd, .size = 10}), Errno::io);
+    EXPECT_EQ(error_of(Ftruncate{.fd = fd, .offset = 1}), Errno::io);
+    EXPECT_EQ(write(fd, "x").written, 1u);
+  });
+}
+
+TEST_F(PosixFaultTest, AnUnreadableXattrIsNotAbsent) {
+  serve([&] {
+    const FdPtr fd = create(root(), "f");
+    must(Fsetxattr{.fd = fd, .dict = with(blame, "1")});
+    const Lookup look{.loc = Loc::of(root(), "f"), .xdata = with(blame)};
+    faults.unreadable_xattr = blame;
+    EXPECT_EQ(error_of(look), Errno::io);
+    EXPECT_EQ(error_of(Fstat{.fd = fd, .xdata = with(blame)}), Errno::io);
+    const FdPtr directory = must(Opendir{.loc = Loc::of(root())}).fd;
+    const auto entries = must(Readdirp{.fd = directory, .xdata = with(blame)}).entries;
+    const auto listed = std::ranges::find(entries, "f", &DirEntry::name);
+    ASSERT_NE(listed, entries.end());
+    EXPECT_FALSE(listed->stat.is_valid());
+    faults.unreadable_xattr = nullptr;
+    for (const int code : {EIO, ENODATA}) {
+      faults.list_errno = code;
+      EXPECT_EQ(error_of(look), Errno::io);
+    }
+    faults.list_errno = E2BIG;
+    EXPECT_EQ(must(look).xdata.get_bytes(blame), "1");
+  });
+}
+
+TEST_F(PosixFaultTest, UnreadableTimesAreNeitherReplacedNorCachedAsAbsent) {
+  call.time_flags = time_flags::ctime | time_flags::mtime | time_flags::atime;
+  call.time = {.sec = 1000};
+  Gfid gfid;
+  serve([&] { gfid = create(root(), "f")->gfid(); });
+  call.time_flags = 0;
+  serve([&] {
+    const FdPtr fd = must(Open{.loc = Loc::of(graph->inodes().intern(gfid, S_IFREG))}).fd;
+    faults.unreadable_xattr = names::mdata;
+    EXPECT_EQ(error_of(Lookup{.loc = Loc::of(root(), "f")}), Errno::io);
+    EXPECT_EQ(error_of(Fstat{.fd = fd}), Errno::io);
+    faults.unreadable_xattr = nullptr;
+    EXPECT_EQ(must(Fstat{.fd = fd}).stat.mtime.sec, 1000);
+  });
+}
+
+TEST_F(PosixFaultTest, AnUnreadableProtectionStopsAnOverwrite) {
+  serve([&] {
+    const FdPtr fd = create(root(), "f");
+    faults.unreadable_xattr = names::protect_writes;
+    EXPECT_EQ(error_of(Write{.fd = fd,
+                             .data = Payload(IoBuf::copy_of("x")),
+                             .xdata = with("glusterfs.avoid.overwrite")}),
+              Errno::io);
+    EXPECT_EQ(read(fd), "");
+  });
+}
+
+TEST_F(PosixFaultTest, ALinktoFileIsNotCreatedWithoutItsXattr) {
+  serve([&] {
+    Dict xdata = with(names::linkto, "vol-client-1");
+    xdata.set_gfid(keys::gfid_req, fresh());
+    faults.unwritable_xattr = names::linkto;
+    EXPECT_EQ(
+        error_of(Mknod{.loc = Loc::of(root(), "f"), .mode = S_IFREG | S_ISVTX, .xdata = xdata}),
+        Errno::nospc);
+    EXPECT_FALSE(exists(path("f")));
+  });
+}
+
+TEST_F(PosixFaultTest, ReadsGoOnWhileTheTimesCannotBeWritten) {
+  serve([&] {
+    const FdPtr fd = create(root(), "f");
+    call.time_flags = time_flags::ctime | time_flags::mtime;
+    call.time = {.sec = 1000};
+    faults.is_frozen = true;
+    write(fd, "data");
+    call.time_flags = 0;
+    wait_for([] { return faults.is_blocked.load(); });
+    EXPECT_EQ(lookup(root(), "f").stat.mtime.sec, 1000);
+    EXPECT_EQ(read(fd), "data");
+    must(Fgetxattr{.fd = fd});
+    faults.is_frozen = false;
+    faults.is_frozen.notify_all();
+  });
+}
+
+TEST_F(PosixFaultTest, TheCacheEpochChangesOnlyAfterAnUncleanStopOnAnotherMount) {
+  const std::string directory = path(".glusterfs");
+  const char* const name = "trusted.ashlar.cache-epoch";
+  const auto epoch_after = [&](const std::string& record) {
+    EXPECT_EQ(::setxattr(directory.c_str(), name, record.data(), record.size(), 0), 0);
+    std::string epoch;
+    serve([&] { epoch = cache_epoch(); });
+    return epoch;
+  };
+  std::string running;
+  serve([&] { running = xattr(directory, name); });
+  const std::string this_mount = running.substr(running.find('\n'));
+  const std::string stopped = xattr(directory, name);
+  EXPECT_NE(stopped, running);
+  EXPECT_EQ(epoch_after("old" + stopped.substr(stopped.find('\n'))), "old");
+  EXPECT_EQ(epoch_after("old" + this_mount), "old");
+  EXPECT_NE(epoch_after("old\nanother mount"), "old");
+}
+
+}  // namespace
+}  // namespace ashlar::posix

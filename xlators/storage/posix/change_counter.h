@@ -1,0 +1,27 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <optional>
+
+namespace ashlar::posix {
+
+/// Tracks whether some kind of change has happened since the last sync that covered it. A new
+/// counter reports a change, because an earlier process may have left one. Any thread.
+class ChangeCounter {
+ public:
+  /// Call this after the change.
+  void note_change() { ++changes_; }
+  /// Call this before a sync. If there is a value, pass it to note_synced() when the sync succeeds.
+  std::optional<std::uint64_t> unsynced() const {
+    const std::uint64_t changes = changes_;
+    return changes == synced_ ? std::nullopt : std::optional(changes);
+  }
+  void note_synced(std::uint64_t changes) { synced_ = changes; }
+
+ private:
+  std::atomic<std::uint64_t> changes_ = 1;
+  std::atomic<std::uint64_t> synced_ = 0;
+};
+
+}  // namespace ashlar::posix

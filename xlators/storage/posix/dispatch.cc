@@ -1,0 +1,96 @@
+// What all fops have in common: admission, synchronous writes, and the logging of disk errors.
+#include <fcntl.h>
+
+#include "xlators/storage/posix/posix.h"
+
+namespace ashlar::posix {
+namespace {
+
+template <class F>
+concept ChangesData = AnyOf<F, Write, Ftruncate, Fallocate, Discard, Zerofill, CopyFileRange>;
+template <class F>
+concept WritesToDisk = InodeWrite<F> || EntryWrite<F> || AnyOf<F, Put, Fsync, Fsyncdir>;
+
+template <class F>
+const FdPtr& changed_fd(const F& op) {
+  if constexpr (std::same_as<F, CopyFileRange>)
+    return op.to;
+  else
+    return op.fd;
+}
+
+/// Whether the change must be durable before the reply.
+template <class F>
+bool is_synchronous(const F& op) {
+  if constexpr (std::same_as<F, Fsetxattr>) {
+    return op.xdata.contains("trusted.glusterfs.durable-op");
+  } else {
+    std::int32_t flags = changed_fd(op)->flags();
+    if constexpr (std::same_as<F, Write>) flags |= static_cast<std::int32_t>(op.flag);
+    return (flags & sync_open_flags) != 0;
+  }
+}
+
+template <class F>
+std::string describe_object(const F& op) {
+  if constexpr (LocFop<F>) {
+    return describe(op.loc);
+  } else if constexpr (AnyOf<F, Rename, Link>) {
+    return describe(op.from) + " to " + describe(op.to);
+  } else {
+    Inode* inode = target_inode(op);
+    return inode ? describe(Loc::of(InodePtr(inode))) : "the brick";
+  }
+}
+
+}  // namespace
+
+template <class F>
+Result<typename F::Reply> Posix::every(Call& call, F& op) {
+  if constexpr (WritesToDisk<F>) {
+    const Shield shield;
+    change_permits_.acquire();
+  }
+  Result<typename F::Reply> reply = serve_and_sync(call, op);
+  if constexpr (WritesToDisk<F>) change_permits_.release();
+  if (!reply && is_storage_error(reply.error().code) &&
+      !reply.error().xdata.contains(keys::preop_check_failed))
+    log_storage_error(F::name, describe_object(op), reply.error());
+  return reply;
+}
+
+template <class F>
+Result<typename F::Reply> Posix::serve_and_sync(Call& call, F& op) {
+  if constexpr (ChangesData<F>) note_writer(call, changed_fd(op));
+  Result<typename F::Reply> reply = serve(call, op);
+  // A sync that ran meanwhile has removed the writer, but may not have covered this change.
+  if constexpr (ChangesData<F>) note_writer(call, changed_fd(op));
+  if constexpr (ChangesData<F> || std::same_as<F, Fsetxattr>) {
+    if (reply && is_synchronous(op)) {
+      Fsync sync{.fd = changed_fd(op)};
+      TRY_VOID(serve(call, sync));
+    }
+  }
+  return reply;
+}
+
+void Posix::note_writer(const Call& call, const FdPtr& fd) {
+  if (!fd) return;
+  Object& object = object_of(*fd->inode());
+  object.writers.add(writer_of(call));
+  if (fd->is_anonymous()) object.is_written_anonymously = true;
+}
+
+void Posix::log_storage_error(std::string_view fop_name, const std::string& object,
+                              const Error& error) const {
+  if (error == Errno::nospc || error == Errno::dquot)
+    log_.warning("{} of {} on {} failed: {}", fop_name, object, brick_->path(), describe(error));
+  else
+    log_.error("{} of {} on {} failed: {}", fop_name, object, brick_->path(), describe(error));
+}
+
+#define ASHLAR_INSTANTIATE(F) template Result<F::Reply> Posix::every(Call&, F&);
+ASHLAR_EACH_FOP(ASHLAR_INSTANTIATE)
+#undef ASHLAR_INSTANTIATE
+
+}  // namespace ashlar::posix

@@ -1,0 +1,123 @@
+// The health check, which takes a brick with a failed disk offline.
+#include <fcntl.h>
+#include <signal.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "xlators/storage/posix/posix.h"
+
+namespace ashlar::posix {
+namespace {
+
+using std::chrono::seconds;
+
+constexpr seconds farewell{30};
+constexpr const char* health_file = "health_check";
+
+std::string local_time_text() {
+  const time_t now = ::time(nullptr);
+  tm parts;
+  char text[32];
+  ::localtime_r(&now, &parts);
+  const std::size_t length = ::strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S", &parts);
+  return std::string(text, length);
+}
+
+/// Writes a time stamp and reads it back. Truncating the file first avoids a bad sector in it.
+Errno write_health_stamp(const Brick& brick) {
+  const Descriptor file(::openat(brick.private_dir(), health_file,
+                                 O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0644));
+  if (!file) return last_errno();
+  const std::string stamp = local_time_text();
+  const ssize_t put = ::pwrite(file.get(), stamp.data(), stamp.size(), 0);
+  if (put < 0) return last_errno();
+  if (static_cast<std::size_t>(put) < stamp.size()) return Errno::nospc;
+  char back[64];
+  const ssize_t got = ::pread(file.get(), back, sizeof back, 0);
+  if (got < 0) return last_errno();
+  return std::string_view(back, static_cast<std::size_t>(got)) == stamp ? Errno::ok : Errno::io;
+}
+
+/// Reads the last stamp past the page cache. That works on a frozen file system, and hangs on a
+/// disk that does not respond.
+Errno read_health_stamp(const Brick& brick, IoBuf& buffer) {
+  const Descriptor file(::openat(brick.private_dir(), health_file,
+                                 O_RDONLY | O_DIRECT | O_NOATIME | O_CLOEXEC | O_NOFOLLOW));
+  // No stamp has been written yet, or the file system has no direct I/O.
+  if (!file) return errno == ENOENT || errno == EINVAL ? Errno::ok : last_errno();
+  return ::pread(file.get(), buffer.data(), buffer.size(), 0) < 0 ? last_errno() : Errno::ok;
+}
+
+/// Disk access that may never return.
+struct Probe {
+  std::optional<Errno> outcome;
+  Condition done;
+
+  static std::shared_ptr<Probe> start(Nursery& nursery, std::function<Errno()> work) {
+    auto probe = std::make_shared<Probe>();
+    nursery.spawn([probe, work = std::move(work)] {
+      probe->outcome = offload(work, Priority::high);
+      probe->done.notify_all();
+    });
+    return probe;
+  }
+  /// Returns timedout or canceled if the probe is still running. Suspends.
+  Errno wait(seconds timeout) {
+    const Nanos deadline = timeout.count() > 0 ? Lane::current().now() + timeout : never;
+    const Wake wake = done.wait_until([this] { return outcome.has_value(); }, deadline);
+    return outcome.value_or(wake == Wake::canceled ? Errno::canceled : Errno::timedout);
+  }
+};
+
+}  // namespace
+
+Result<Void> Posix::check_health() {
+  constexpr std::size_t direct_read_bytes = std::size_t{64} * 1024;
+  const seconds timeout(settings_->options.health_check_timeout.count);
+  const auto write = Probe::start(nursery_, [this] { return write_health_stamp(*brick_); });
+  Errno outcome = write->wait(timeout);
+  while (outcome == Errno::timedout && !write->outcome) {
+    outcome = Probe::start(nursery_, [this] {
+                IoBuf buffer = IoBuf::allocate(direct_read_bytes);
+                return read_health_stamp(*brick_, buffer);
+              })->wait(timeout);
+    if (outcome != Errno::ok) break;
+    log_.warning("the file system of {} serves reads but blocks writes; it may be frozen",
+                 brick_->path());
+    outcome = write->wait(timeout);
+  }
+  if (outcome == Errno::timedout)
+    return raise(Errno::timedout, "the health check of " + brick_->path() + " took longer than " +
+                                      std::to_string(timeout.count()) + " s");
+  for (const Errno harmless :
+       {Errno::ok, Errno::canceled, Errno::again, Errno::intr, Errno::nospc, Errno::dquot})
+    if (outcome == harmless) return Void{};
+  return raise(outcome, "the health check of " + brick_->path() + " failed");
+}
+
+void Posix::health_loop() {
+  while (!this_fiber::stopping()) {
+    const seconds interval(settings_->options.health_check_interval.count);
+    if (settings_changed_.wait(interval.count() > 0 ? lane().now() + interval : never) !=
+        Wake::timed_out)
+      continue;
+    Result<Void> healthy = check_health();
+    if (healthy) continue;
+    fail_brick(healthy.error());
+    return;
+  }
+}
+
+/// The disk is broken: clients must go to other replicas, so the brick goes down.
+void Posix::fail_brick(const Error& error) {
+  is_failed_ = true;
+  log_.error("{}; the brick goes down", describe(error));
+  notify_parents(ChildDown{});
+  for (const int signal : {SIGTERM, SIGKILL}) {
+    if (this_fiber::sleep_for(farewell) == Wake::canceled) return;
+    log_.error("still-alive! {} brick process", signal == SIGTERM ? "ending the" : "killing the");
+    ::kill(::getpid(), signal);
+  }
+}
+
+}  // namespace ashlar::posix

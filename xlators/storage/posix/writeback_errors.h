@@ -1,0 +1,53 @@
+#pragma once
+
+#include <functional>
+#include <unordered_map>
+#include <unordered_set>
+#include <vector>
+
+#include "core/call.h"
+#include "core/gfid.h"
+#include "core/sync.h"
+
+namespace ashlar::posix {
+
+/// Identifies a client across its connections.
+using Writer = std::size_t;
+Writer writer_of(const Call& call);
+
+/// The clients that have changed a file's data since its last sync.
+class UnsyncedWriters {
+ public:
+  void add(Writer writer);
+  void add(const UnsyncedWriters& others);
+  bool empty() const { return writers_.empty(); }
+  const std::vector<Writer>& all() const { return writers_; }
+
+ private:
+  std::vector<Writer> writers_;
+};
+
+/// Delivers a failed write-back to every client whose data it may have lost. On the lane.
+///
+/// The kernel reports such a failure once per open file description. That is not enough here:
+/// anonymous fds of all clients share one cached descriptor, and a client that reconnects gets a
+/// new one.
+class WritebackErrors {
+ public:
+  /// Runs `sync`, which syncs the file and may suspend. If it fails, the error is kept for all
+  /// `writers`, including those that are added meanwhile. If it succeeds, it has covered the
+  /// writers that were there when it began, and they are removed.
+  /// is_shared  other clients use the descriptor too; such syncs of one file run one at a time
+  Errno run_sync(const Gfid& gfid, UnsyncedWriters& writers, bool is_shared,
+                 const std::function<Errno()>& sync);
+  /// Returns and clears the error that this client has not been given yet; ok if there is none.
+  Errno take(const Gfid& gfid, Writer writer);
+  void forget(const Gfid& gfid) { unreported_.erase(gfid); }
+
+ private:
+  std::unordered_map<Gfid, std::unordered_map<Writer, Errno>, GfidHash> unreported_;
+  std::unordered_set<Gfid, GfidHash> shared_syncs_;
+  Condition shared_sync_ended_;
+};
+
+}  // namespace ashlar::posix
