@@ -67,6 +67,10 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   Result<Void> open_fds(const F& op);
   template <class F>
   bool may_replay(const F& op) const;
+  template <class F>
+  void note_change(const F& op);
+  /// Empty if the brick has none. errors  the brick did not answer
+  Result<std::string> ask_cache_epoch(const ConnectionPtr& connection, Nanos deadline);
   std::int64_t number(Fd& fd) override;
 
   // settle.h
@@ -87,8 +91,20 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   void reopen_all(const ConnectionPtr& connection);
   void forget_numbers();
   void drop_locks(const Gfid& gfid, const LkOwner& owner);
-  void note_lock_request(const Fd& fd) { fd.inode()->slots().get_or_make<LockedOnce>(index()); }
-  bool may_have_locks(const Fd& fd) const { return fd.inode()->slots().get<LockedOnce>(index()); }
+  RemoteInode& remote(Inode& inode) { return inode.slots().get_or_make<RemoteInode>(index()); }
+  void note_lock_request(const Fd& fd) { remote(*fd.inode()).was_locked = true; }
+  bool may_have_locks(const Fd& fd) const {
+    const auto* known = fd.inode()->slots().get<RemoteInode>(index());
+    return known && known->was_locked;
+  }
+
+  // unsynced.cc
+  void note_unsynced(const InodePtr& inode);
+  /// A sync has succeeded that began after `changes` changes. errors  io: earlier ones were lost
+  Result<Void> note_synced(Fd& fd, std::uint64_t changes);
+  /// After a handshake: finds out whether the brick still has all acknowledged changes. Suspends.
+  Result<Void> check_cache_epoch(const ConnectionPtr& connection, Nanos deadline);
+  void note_lost_cache();
 
   // near_files.cc
   std::optional<Read::Reply> read_near(const Call& call, const Read& op);
@@ -129,6 +145,8 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   bool has_near_link_ = false;  ///< See rpc/near_link.h.
   Pace near_pace_;
   std::uint64_t near_reads_ = 0;
+  /// The brick's boot id and cache epoch at the last complete handshake; empty where unknown.
+  std::string checked_boot_id_, cache_epoch_;
   std::uint64_t setvolume_count_ = 0;
   std::uint64_t connection_count_ = 0;
   Nanos connected_at_{0}, lost_at_{0};

@@ -209,6 +209,7 @@ Result<Void> ProtocolClient::greet(Connection& connection) {
   }
   connection.set_flavor(onc::Flavor::glusterfs_v3);
   TRY_VOID(set_volume(connection));
+  TRY_VOID(check_cache_epoch(ConnectionPtr(&connection), lane().now() + handshake_time));
   ++connection_count_;
   session_ = ConnectionPtr(&connection);
   connected_at_ = lane().now();
@@ -256,10 +257,6 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
   if (!volume_id.empty()) volume_id_ = volume_id;
   is_fenced_ = dict.get_int("ashlar.fenced").value_or(0) == 1;
   const std::string boot_id(dict.get_text("ashlar.boot-id").value_or(""));
-  if (!boot_id_.empty() && !boot_id.empty() && boot_id != boot_id_) {
-    for (const auto& weak : remote_fds_)
-      if (const RemoteFdPtr fd = weak.lock(); fd && fd->has_unsynced) fd->lost_unsynced = true;
-  }
   boot_id_ = boot_id;
   is_near_ =
       options_.transport_type != "sim" && !boot_id.empty() && boot_id == ashlar::boot_id(lane());

@@ -1,6 +1,7 @@
 // Every fop, by one template: sent, awaited, and sent again where that is safe.
 #include <fcntl.h>
 
+#include "rpc/cache_epoch_keys.h"
 #include "rpc/joined_keys.h"
 #include "rpc/victim_keys.h"
 #include "xlators/protocol/client/client.h"
@@ -112,7 +113,11 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
     TRY_VOID(open_fds(op));
     if constexpr (std::same_as<F, Read>)
       if (auto reply = read_near(call, op)) return *std::move(reply);
+    [[maybe_unused]] std::uint64_t changes = 0;
+    if constexpr (AnyOf<F, Fsync, Fsyncdir>) changes = remote(*op.fd->inode()).changes;
     Result<typename F::Reply> outcome = exchange(connection, call, op);
+    if constexpr (AnyOf<F, Fsync, Fsyncdir>)
+      if (outcome) TRY_VOID(note_synced(*op.fd, changes));
     if (outcome || connection->is_open()) {
       if constexpr (AnyOf<F, Removexattr, Fremovexattr>) {
         // The first one was carried out.
@@ -136,6 +141,18 @@ Result<Lookup::Reply> ProtocolClient::look(const ConnectionPtr& connection, Call
                                            const Loc& loc) {
   Lookup lookup{.loc = Loc::of(loc.parent, loc.name)};
   return exchange(connection, call, lookup);
+}
+
+Result<std::string> ProtocolClient::ask_cache_epoch(const ConnectionPtr& connection,
+                                                    Nanos deadline) {
+  Call call{.deadline = deadline};
+  Getxattr ask{.loc = Loc::of(inodes().root()), .name_ = std::string(cache_epoch_keys::epoch.text)};
+  const Result<Getxattr::Reply> answer = exchange(connection, call, ask);
+  if (answer) return std::string(answer->dict.get_text(cache_epoch_keys::epoch).value_or(""));
+  const Errno code = answer.error().code;
+  if (!connection->is_open() || code == Errno::timedout || code == Errno::notconn)
+    return raise(code);
+  return std::string();
 }
 
 /// One request and its reply. cost  1 round trip
@@ -206,16 +223,25 @@ Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call,
   } else if constexpr (std::same_as<F, Flush>) {
     drop_locks(op.fd->gfid(), call.lk_owner);
   }
-  if constexpr (changes_data<F>)
-    if (RemoteFd* known = remote(*op.fd)) known->has_unsynced = true;
-  if constexpr (std::same_as<F, Fsync>) {
-    RemoteFd* known = remote(*op.fd);
-    if (!known) return Void{};
-    known->has_unsynced = false;
-    if (std::exchange(known->lost_unsynced, false))
-      return raise(Errno::io, "the brick's host went down before earlier writes were on disk");
-  }
+  note_change(op);
   return Void{};
+}
+
+/// Counts an acknowledged change that is not durable yet.
+template <class F>
+void ProtocolClient::note_change(const F& op) {
+  if constexpr (changes_data<F>) {
+    if ((op.fd->flags() & O_DSYNC) == 0) note_unsynced(op.fd->inode());
+  } else if constexpr (std::same_as<F, CopyFileRange>) {
+    note_unsynced(op.to->inode());
+  } else if constexpr (std::same_as<F, Truncate>) {
+    note_unsynced(op.loc.inode);
+  } else if constexpr (AnyOf<F, Rename, Link>) {
+    if constexpr (std::same_as<F, Rename>) note_unsynced(op.from.parent);
+    note_unsynced(op.to.parent);
+  } else if constexpr (EntryWrite<F>) {
+    note_unsynced(op.loc.parent);
+  }
 }
 
 }  // namespace ashlar::client

@@ -31,8 +31,17 @@ class HeldLocks {
   std::vector<Held> held_;
 };
 
-/// Slot of an inode for which a POSIX lock was once asked: closing one of its files may end locks.
-struct LockedOnce final : Slot {};
+/// What the client keeps about an inode on this brick.
+struct RemoteInode final : Slot {
+  /// A POSIX lock was once requested: closing one of its files may end locks.
+  bool was_locked = false;
+  /// Acknowledged changes of the file's data or the directory's names, through any fd.
+  std::uint64_t changes = 0;
+  std::uint64_t synced_changes = 0;  ///< How many of them a sync has made durable.
+  Nanos changed_at{0};
+  /// The brick may have lost some of them: the next sync through any fd must fail.
+  bool lost_unsynced = false;
+};
 
 /// What the client knows of a file that it opened on the brick. Lives in the fd's slot; whoever
 /// suspends while using one holds a reference.
@@ -44,9 +53,7 @@ struct RemoteFd {
   std::int64_t number = glfs4::no_fd;
   bool is_bad = false;  ///< Never usable again: EBADFD.
   bool is_closed = false;
-  /// Writes were acknowledged that no fsync has made durable.
-  bool has_unsynced = false;
-  /// The brick's host went down with such writes: the next fsync must say so.
+  /// As in RemoteInode, so that each fd that was open at the time reports the loss.
   bool lost_unsynced = false;
   HeldLocks locks;
   /// Where reads go while it is good, see near_files.cc.

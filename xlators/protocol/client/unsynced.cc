@@ -1,0 +1,63 @@
+// Changes that the brick has acknowledged but not synced, and what fsync says when it has lost them
+// (docs/reconnect.md).
+#include "xlators/protocol/client/client.h"
+
+namespace ashlar::client {
+namespace {
+
+/// The brick's kernel writes changes back long before they reach this age. Without a limit, a crash
+/// would fail the next fsync of every file that this client has ever written and not synced.
+constexpr Nanos written_back_after = std::chrono::minutes(10);
+
+}  // namespace
+
+void ProtocolClient::note_unsynced(const InodePtr& inode) {
+  RemoteInode& known = remote(*inode);
+  ++known.changes;
+  known.changed_at = lane().now();
+}
+
+Result<Void> ProtocolClient::note_synced(Fd& fd, std::uint64_t changes) {
+  RemoteInode& known = remote(*fd.inode());
+  known.synced_changes = std::max(known.synced_changes, changes);
+  bool is_lost = std::exchange(known.lost_unsynced, false);
+  if (RemoteFd* file = remote(fd)) is_lost |= std::exchange(file->lost_unsynced, false);
+  if (!is_lost) return Void{};
+  log_.error(
+      "fsync of <gfid:{}> fails: the host or the file system of brick {} went down before earlier "
+      "changes were on disk",
+      fd.gfid().text(), options_.remote_subvolume);
+  return raise(Errno::io,
+               "the brick's host or file system went down before earlier changes were on disk");
+}
+
+/// GlusterFS's bricks send no boot id and have no epoch. Older bricks of this project have only the
+/// boot id, which also changes with an orderly reboot.
+Result<Void> ProtocolClient::check_cache_epoch(const ConnectionPtr& connection, Nanos deadline) {
+  if (boot_id_.empty()) return Void{};
+  TRY(std::string epoch, ask_cache_epoch(connection, deadline));
+  const bool has_epochs = !epoch.empty() && !cache_epoch_.empty();
+  if (has_epochs ? epoch != cache_epoch_
+                 : !checked_boot_id_.empty() && boot_id_ != checked_boot_id_)
+    note_lost_cache();
+  cache_epoch_ = std::move(epoch);
+  checked_boot_id_ = boot_id_;
+  return Void{};
+}
+
+void ProtocolClient::note_lost_cache() {
+  for (const auto& weak : remote_fds_) {
+    const RemoteFdPtr fd = weak.lock();
+    const InodePtr inode = fd ? inodes().find(fd->gfid) : InodePtr();
+    const auto* known = inode ? inode->slots().get<RemoteInode>(index()) : nullptr;
+    if (known && known->changes != known->synced_changes) fd->lost_unsynced = true;
+  }
+  inodes().for_each([this](Inode& inode) {
+    auto* known = inode.slots().get<RemoteInode>(index());
+    if (!known || known->changes == known->synced_changes) return;
+    known->synced_changes = known->changes;
+    if (lost_at_ - known->changed_at < written_back_after) known->lost_unsynced = true;
+  });
+}
+
+}  // namespace ashlar::client
