@@ -14,6 +14,7 @@
 #include "client/service.h"
 #include "core/daemon.h"
 #include "core/io_slabs.h"
+#include "core/log_writer.h"
 
 namespace ashlar {
 namespace {
@@ -95,6 +96,7 @@ int run(int argc, char** argv) {
   }
   // It forks no more.
   if (!arguments->is_brick()) io_slabs::share();
+  if (arguments->is_brick()) log_writer::start();
   // Permissions come with each request, and the bricks apply the umask.
   ::umask(0);
   int status = 1;

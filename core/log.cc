@@ -15,6 +15,7 @@
 
 #include "core/iatt.h"
 #include "core/log_unmuted.h"
+#include "core/log_writer.h"
 
 namespace ashlar {
 namespace {
@@ -77,6 +78,7 @@ std::string line_of(LogLevel level, std::string_view name, std::string_view text
 }
 
 void emit(Sink& s, std::string_view line) {
+  if (log_writer::write(s.fd, line)) return;
   while (!line.empty()) {
     const ssize_t written = ::write(s.fd, line.data(), line.size());
     // A log that cannot be written must not stop the file system; there is nowhere else to say so.

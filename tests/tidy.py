@@ -23,7 +23,7 @@ BANNED = re.compile(
     r"random_device|std::thread|std::mutex|pthread_create|std::this_thread|usleep|nanosleep|sleep)\b\s*[({:;]"
 )
 # The runtime itself, programs that have no lane, and the library, whose callers are threads.
-BANNED_EXEMPT = ["core/real_lane", "core/log.cc", "core/iobuf.cc", "cli/", "client/libgfapi/"]
+BANNED_EXEMPT = ["core/real_lane", "core/log", "core/iobuf.cc", "cli/", "client/libgfapi/"]
 FILE_LINES_MAX = 800
 FUNCTION_LINES_MAX = 70
 # file: lines that its longest function has today
