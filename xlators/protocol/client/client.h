@@ -101,7 +101,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   // unsynced.cc
   void note_unsynced(const InodePtr& inode);
   /// A sync has succeeded that began after `changes` changes. errors  io: earlier ones were lost
-  Result<Void> note_synced(Fd& fd, std::uint64_t changes);
+  Result<Void> note_synced(Fd& fd, bool is_directory, std::uint64_t changes);
   /// After a handshake: finds out whether the brick still has all acknowledged changes. Suspends.
   Result<Void> check_cache_epoch(const ConnectionPtr& connection, Nanos deadline);
   void note_lost_cache();

@@ -117,7 +117,7 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
     if constexpr (AnyOf<F, Fsync, Fsyncdir>) changes = remote(*op.fd->inode()).changes;
     Result<typename F::Reply> outcome = exchange(connection, call, op);
     if constexpr (AnyOf<F, Fsync, Fsyncdir>)
-      if (outcome) TRY_VOID(note_synced(*op.fd, changes));
+      if (outcome) TRY_VOID(note_synced(*op.fd, std::same_as<F, Fsyncdir>, changes));
     if (outcome || connection->is_open()) {
       if constexpr (AnyOf<F, Removexattr, Fremovexattr>) {
         // The first one was carried out.

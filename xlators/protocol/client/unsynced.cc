@@ -17,9 +17,12 @@ void ProtocolClient::note_unsynced(const InodePtr& inode) {
   known.changed_at = lane().now();
 }
 
-Result<Void> ProtocolClient::note_synced(Fd& fd, std::uint64_t changes) {
+Result<Void> ProtocolClient::note_synced(Fd& fd, bool is_directory, std::uint64_t changes) {
   RemoteInode& known = remote(*fd.inode());
   known.synced_changes = std::max(known.synced_changes, changes);
+  // Translators sync directories through anonymous fds to order their own steps. The loss is for
+  // the application to hear of.
+  if (fd.is_anonymous() && is_directory) return Void{};
   bool is_lost = std::exchange(known.lost_unsynced, false);
   if (RemoteFd* file = remote(fd)) is_lost |= std::exchange(file->lost_unsynced, false);
   if (!is_lost) return Void{};

@@ -245,6 +245,7 @@ Result<Lookup::Reply> Posix::lookup_nameless(Call&, Lookup& op) {
     return outcome;
   });
   if (!found) {
+    forget_ino(target.object());
     Error error = std::move(found).error();
     error.origin = name();
     if (!error.detail.empty() && !is_storage_error(error.code))

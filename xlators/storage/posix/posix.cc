@@ -123,6 +123,10 @@ void Posix::note_ino(Object& object, const struct stat& st) {
 void Posix::note_going(Object& object) {
   object.is_going = true;
   fds_.drop(object);
+  forget_ino(object);
+}
+
+void Posix::forget_ino(Object& object) {
   auto known = by_ino_.find(object.backend_ino);
   if (known != by_ino_.end() && known->second == &object) by_ino_.erase(known);
   object.backend_ino = 0;

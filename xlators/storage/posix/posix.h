@@ -317,6 +317,8 @@ class Posix final : public EveryFopXlator<Posix> {
   /// `since`, a value of notes_: then `st` may be of the number's owner before.
   Object* find_by_ino(const struct stat& st, std::uint64_t since) const;
   void note_ino(Object& object, const struct stat& st);
+  /// The next lookup by name then identifies the object anew, and repairs its handle.
+  void forget_ino(Object& object);
   /// The object's last name is about to go. From the moment it has gone, the backend may give its
   /// inode number to another object, so the number tells nothing any more.
   void note_going(Object& object);

@@ -87,6 +87,18 @@ TEST_F(PosixCrashTest, AListingDoesNotKeepALookupFromRepairingAHandle) {
   });
 }
 
+TEST_F(PosixCrashTest, AHandleThatALookupByGfidMissesIsRepairedByName) {
+  Gfid gfid;
+  serve([&] { gfid = mkdir(root(), "d")->gfid(); });
+  serve([&] {
+    const InodePtr directory = inode_of(lookup(root(), "d").stat);
+    ASSERT_EQ(::unlink(handle(gfid).c_str()), 0);
+    EXPECT_EQ(error_of(Lookup{.loc = Loc::of(directory)}), Errno::noent);
+    lookup(root(), "d");
+    EXPECT_TRUE(exists(handle(gfid)));
+  });
+}
+
 TEST_F(PosixCrashTest, AHandleWithoutANameDoesNotBlockItsGfid) {
   Gfid gfid;
   serve([&] { gfid = create(root(), "f")->gfid(); });

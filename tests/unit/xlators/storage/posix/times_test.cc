@@ -48,7 +48,7 @@ class PosixTimesTest : public PosixTest {
     Dict wants_iatt;
     wants_iatt.set_int(keys::iatt_in_xattr, 1);
     const Dict removed = must(Unlink{.loc = Loc::of(root(), "h"), .xdata = wants_iatt}).xdata;
-    expect_everywhere("f", std::get<Iatt>(*removed.find(keys::iatt_in_xattr)));
+    expect_everywhere("f", removed.get_iatt(keys::iatt_in_xattr).value_or(Iatt{}));
     stamp(flags & time_flags::atime);
     expect_everywhere("f", must(Read{.fd = made.fd, .offset = 100, .size = 1}).stat);
   }
