@@ -1,8 +1,11 @@
 // Healing: what its kinds have in common, and which kinds an object needs.
 #include "xlators/cluster/replicate/heal.h"
 
+#include <fcntl.h>
+
 #include <set>
 
+#include "rpc/recovery_keys.h"
 #include "xlators/cluster/replicate/unverified.h"
 
 namespace ashlar::replicate {
@@ -90,7 +93,9 @@ std::optional<Direction> Healer::direction(const Inspection& found, ChangeType t
 
 Needs Healer::needs(const SeenByAll& seen, ChildSet whom) const {
   const Witnesses witnesses = witnesses_of(seen);
-  const auto is_counted = [&](ChangeType type) { return is_due(witnesses, type, whom); };
+  const auto is_counted = [&](ChangeType type) {
+    return is_due(witnesses, type, whom) || has_fault(witnesses, type);
+  };
   Needs needs{.data = is_counted(ChangeType::data),
               .metadata = is_counted(ChangeType::metadata),
               .entry = is_counted(ChangeType::entry)};
@@ -185,6 +190,24 @@ Result<Healed> Healer::heal_object(const Call& call, const InodePtr& inode) {
 }
 
 // --- Counters -----------------------------------------------------------------------------------
+
+/// Syncs an object of the file type `type` on `children`, with its attributes and, for a directory, its
+/// names. This precedes undo(): otherwise a power loss could take the repair, and leave no blame.
+/// Returns the children that succeeded. cost  1 round trip. Suspends.
+ChildSet Healer::make_durable(Call& call, const InodePtr& inode, std::uint32_t type,
+                              ChildSet children) {
+  if (!group_.options().ensure_durability) return children;
+  if (type == S_IFREG)
+    return succeeded(group_.wind_all(children, call, Fsync{.fd = Fd::anonymous(inode, O_RDWR)}));
+  if (type == S_IFDIR)
+    return succeeded(group_.wind_all(children, call,
+                                     Fsyncdir{.fd = Fd::anonymous(inode, O_RDONLY | O_DIRECTORY)}));
+  // Other types cannot be opened, so the brick syncs its file system. GlusterFS's bricks cannot do that.
+  Setxattr op{.loc = Loc::of(group_.inodes().root())};
+  op.dict.set_int(recovery_keys::checkpoint, 1);
+  const Answers<Setxattr> answers = group_.wind_all(children, call, op);
+  return succeeded(answers) | failed_with(answers, Errno::opnotsupp);
+}
 
 /// Of `torn`, those that a client would believe that reaches only a quorum of which nobody blames them.
 ChildSet Healer::believable(ChildSet torn, const Witnesses& witnesses, ChangeType type) const {
