@@ -52,9 +52,10 @@ Errno change_mdata(const Call& call, const Node& node, MdataCache& times, const 
     flags &= valid & (what::mode | what::uid | what::gid) ? ~0u : 0u;
   }
   if (valid & what::ctime)
-    if (const Errno set = times.advance(node, time_flags::ctime, wanted.ctime); set != Errno::ok)
+    if (const Errno set = times.advance_and_flush(node, time_flags::ctime, wanted.ctime);
+        set != Errno::ok)
       return set;
-  return flags ? times.advance(node, flags, call.time) : Errno::ok;
+  return flags ? times.advance_and_flush(node, flags, call.time) : Errno::ok;
 }
 
 }  // namespace

@@ -213,7 +213,7 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
       if (put < 0) return fail(static_cast<Errno>(-put), name());
       reply.written = static_cast<std::uint32_t>(put);
     }
-    TRY(reply.poststat, target.iatt_after(call));
+    TRY(reply.poststat, target.iatt_after_io(call, call.time_flags));
     if (wants_append) {
       const bool is_append = reply.prestat.size == op.offset || (open_flags & O_APPEND) != 0;
       reply.xdata.set_uint(keys::write_is_append, is_append ? 1 : 0);

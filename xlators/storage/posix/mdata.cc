@@ -133,6 +133,11 @@ Errno MdataCache::advance(const Node& node, std::uint32_t flags, const FileTime&
   return Errno::ok;
 }
 
+Errno MdataCache::advance_and_flush(const Node& node, std::uint32_t flags, const FileTime& time) {
+  const Errno advanced = advance(node, flags, time);
+  return advanced == Errno::ok ? flush(node) : advanced;
+}
+
 Errno MdataCache::set_exactly(const Node& node, const std::optional<FileTime>& atime,
                               const std::optional<FileTime>& mtime, const FileTime& now) {
   std::unique_lock lock(mutex_);

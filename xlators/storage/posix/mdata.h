@@ -33,9 +33,10 @@ struct Mdata {
 /// What is known of one object's mdata. Any thread may use it; the calls without a Node never
 /// wait for the disk, so the lane may make them.
 ///
-/// Changed times reach the disk at once, at the next fsync of the object, or within
-/// flush_interval_s: writing them with each write(2) would cost as much as the write does. A brick
-/// that is killed may so lose the last second of times that nobody asked to be synced.
+/// Most changes write the xattr at once. The times of reads and writes follow at the object's next
+/// fsync or xattrop, or within flush_interval_s, because writing them with each write(2) would cost
+/// as much as the write does. A killed brick can lose those, but on a redundant volume the file is
+/// then still marked dirty.
 class MdataCache {
  public:
   static constexpr int flush_interval_s = 1;
@@ -47,6 +48,8 @@ class MdataCache {
   /// The flagged fields move forward; an object without mdata gets one. flush() writes the xattr.
   /// cost  as load(); 1 syscall more for an object without mdata
   Errno advance(const Node& node, std::uint32_t flags, const FileTime& time);
+  /// As advance(), and writes the xattr at once. If that fails, the times stay due to be written.
+  Errno advance_and_flush(const Node& node, std::uint32_t flags, const FileTime& time);
   /// utimes: sets exactly what is given, ctime forward; nothing on an object without mdata.
   Errno set_exactly(const Node& node, const std::optional<FileTime>& atime,
                     const std::optional<FileTime>& mtime, const FileTime& now);

@@ -147,6 +147,8 @@ class Target {
   /// Times as the call has them, then what it is now. `flags`: those of the object.
   Result<Iatt> iatt_after(const Call& call, std::uint32_t flags) const;
   Result<Iatt> iatt_after(const Call& call) const { return iatt_after(call, call.time_flags); }
+  /// As iatt_after, but the times are written later; see MdataCache.
+  Result<Iatt> iatt_after_io(const Call& call, std::uint32_t flags) const;
   /// iatt_after for a parent directory, whose flags stand three bits higher.
   Result<Iatt> parent_after(const Call& call) const {
     return iatt_after(call, call.time_flags >> 3);

@@ -137,7 +137,8 @@ Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
       // The name is gone, so a failure here only leaves the attributes from before in the reply.
       if (struct stat now; handle.stat(now) == Errno::ok) after = attributes_of(now, victim.gfid);
       const std::uint32_t flags = call.time_flags & time_flags::ctime;
-      if (settings.options.ctime && flags) victim.object->times.advance(handle, flags, call.time);
+      if (settings.options.ctime && flags)
+        victim.object->times.advance_and_flush(handle, flags, call.time);
       if (settings.options.ctime) victim.object->times.show_in(handle, after);
     }
     reply.xdata.set_uint(keys::get_link_count,

@@ -246,7 +246,7 @@ Result<Rename::Reply> Posix::serve(Call& call, Rename& op) {
     if (object && settings.options.ctime) {
       const Node node = Node::of_name(to_dir, op.to.name);
       const std::uint32_t flags = call.time_flags & time_flags::ctime;
-      if (flags) object->times.advance(node, flags, call.time);
+      if (flags) object->times.advance_and_flush(node, flags, call.time);
       object->times.show_in(node, reply.stat);
     }
     if (victim.exists && !victim.is_dir() && victim.gfid == source.gfid)

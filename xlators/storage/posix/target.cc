@@ -119,6 +119,13 @@ Result<Iatt> Target::iatt_now() const {
 }
 
 Result<Iatt> Target::iatt_after(const Call& call, std::uint32_t flags) const {
+  TRY(const Iatt after, iatt_after_io(call, flags));
+  // The change is done. If this fails, the destructor queues the times for another attempt.
+  if (flags & (time_flags::ctime | time_flags::mtime)) object_.times.flush(node_);
+  return after;
+}
+
+Result<Iatt> Target::iatt_after_io(const Call& call, std::uint32_t flags) const {
   flags &= time_flags::ctime | time_flags::mtime | time_flags::atime;
   if (flags && settings_.options.ctime) object_.times.advance(node_, flags, call.time);
   return iatt_now();

@@ -34,6 +34,13 @@ bool is_zero(std::string_view bytes) {
   return bytes.find_first_not_of('\0') == std::string_view::npos;
 }
 
+bool changes_counters(const Dict& operands) {
+  return std::ranges::any_of(operands, [](const Dict::Entry& entry) {
+    const auto* operand = std::get_if<DictBytes>(&entry.second);
+    return operand && !is_zero(operand->bytes);
+  });
+}
+
 /// One key of an xattrop. The caller holds the object's update lock. cost  2 syscalls; 1 for a read
 Result<Void> apply_one(const Node& node, XattropFlags type, const DictKey& key,
                        std::string_view operand, Dict& reply) {
@@ -97,6 +104,8 @@ Result<DictReply> Posix::apply_xattrop(Call&, F& op, Target& target) {
     DictReply reply;
     {
       std::lock_guard lock(target.object().update);
+      // The dirty mark covers the times of writes, so they go first. A failure is retried later.
+      if (changes_counters(op.dict)) target.object().times.flush(target.node());
       if (const auto targets = op.xdata.get_int(disperse_keys::write_targets))
         if (const auto step = op.dict.get_bytes(disperse_keys::version))
           note_count(*brick_, target.gfid(), target.node(), *step,

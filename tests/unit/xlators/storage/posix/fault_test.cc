@@ -253,7 +253,7 @@ TEST_F(PosixFaultTest, ALinktoFileIsNotCreatedWithoutItsXattr) {
 
 TEST_F(PosixFaultTest, ReadsGoOnWhileTheTimesCannotBeWritten) {
   serve([&] {
-    const FdPtr fd = create(root(), "f");
+    const FdPtr fd = Fd::anonymous(create(root(), "f")->inode(), O_RDWR);
     call.time_flags = time_flags::ctime | time_flags::mtime;
     call.time = {.sec = 1000};
     faults.is_frozen = true;

@@ -1,10 +1,11 @@
 // An unchanged object has the same attributes, whichever request fetches them.
 #include "tests/unit/xlators/storage/posix/posix_test.h"
+#include "xlators/storage/posix/mdata.h"
 
 namespace ashlar::posix {
 namespace {
 
-class PosixTimesTest : public PosixTest {
+class PosixSameTimesTest : public PosixTest {
  public:
   void stamp(std::uint32_t flags) {
     call.time_flags = flags;
@@ -48,21 +49,21 @@ class PosixTimesTest : public PosixTest {
     Dict wants_iatt;
     wants_iatt.set_int(keys::iatt_in_xattr, 1);
     const Dict removed = must(Unlink{.loc = Loc::of(root(), "h"), .xdata = wants_iatt}).xdata;
-    expect_everywhere("f", removed.get_iatt(keys::iatt_in_xattr).value_or(Iatt{}));
+    expect_everywhere("f", *removed.get_iatt(keys::iatt_in_xattr));
     stamp(flags & time_flags::atime);
     expect_everywhere("f", must(Read{.fd = made.fd, .offset = 100, .size = 1}).stat);
   }
 };
 
-TEST_F(PosixTimesTest, RepliesAgreeWithLookupsForAnObjectWithMdata) {
+TEST_F(PosixSameTimesTest, RepliesAgreeWithLookupsForAnObjectWithMdata) {
   serve([&] { check_replies(time_flags::ctime | time_flags::mtime | time_flags::atime); });
 }
 
-TEST_F(PosixTimesTest, RepliesAgreeWithLookupsForAnObjectWithoutMdata) {
+TEST_F(PosixSameTimesTest, RepliesAgreeWithLookupsForAnObjectWithoutMdata) {
   serve([&] { check_replies(0); });
 }
 
-TEST_F(PosixTimesTest, ChmodKeepsTheMtimeOfAnObjectWithoutMdata) {
+TEST_F(PosixSameTimesTest, ChmodKeepsTheMtimeOfAnObjectWithoutMdata) {
   serve([&] {
     const InodePtr inode = create(root(), "f")->inode();
     const timespec old[2] = {{.tv_sec = 1000}, {.tv_sec = 2000}};
@@ -78,7 +79,29 @@ TEST_F(PosixTimesTest, ChmodKeepsTheMtimeOfAnObjectWithoutMdata) {
   });
 }
 
-TEST_F(PosixTimesTest, AnOpenDirectoryThatLostItsNameHasNoLinks) {
+TEST_F(PosixSameTimesTest, TimesAreOnTheDiskBeforeAMarkCanBeRemoved) {
+  serve([&] {
+    const FdPtr fd = create(root(), "f");
+    const auto stored_ctime = [&](const std::string& name) {
+      return Mdata::decode(xattr(path(name), names::mdata)).value_or(Mdata{}).ctime;
+    };
+    stamp(time_flags::ctime | time_flags::mtime);
+    write(fd, "data");
+    Dict mark;
+    mark.set_bytes(DictKey("trusted.afr.dirty"), std::string{0, 0, 0, 1});
+    must(Fxattrop{.fd = fd, .flags = XattropFlags::add32, .dict = mark});
+    EXPECT_EQ(stored_ctime("f"), call.time);
+    stamp(time_flags::ctime);
+    must(Fsetattr{.fd = fd, .stbuf = {.mode = 0600}, .valid = setattr_valid::mode});
+    EXPECT_EQ(stored_ctime("f"), call.time);
+    stamp(time_flags::ctime | time_flags::ctime << 3);
+    must(Rename{.from = Loc::of(root(), "f"), .to = Loc::of(root(), "g")});
+    EXPECT_EQ(stored_ctime("g"), call.time);
+    EXPECT_EQ(stored_ctime("."), call.time);
+  });
+}
+
+TEST_F(PosixSameTimesTest, AnOpenDirectoryThatLostItsNameHasNoLinks) {
   serve([&] {
     const FdPtr replaced = must(Opendir{.loc = Loc::of(mkdir(root(), "a"))}).fd;
     const FdPtr removed = must(Opendir{.loc = Loc::of(mkdir(root(), "b"))}).fd;
@@ -92,7 +115,7 @@ TEST_F(PosixTimesTest, AnOpenDirectoryThatLostItsNameHasNoLinks) {
   });
 }
 
-TEST_F(PosixTimesTest, DotDotHasTheInodeNumberOfTheVolume) {
+TEST_F(PosixSameTimesTest, DotDotHasTheInodeNumberOfTheVolume) {
   serve([&] {
     const InodePtr outer = mkdir(root(), "a");
     const auto parent_ino = [&](const InodePtr& directory) {
