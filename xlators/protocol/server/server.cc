@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "core/process.h"
+#include "rpc/caller_flags.h"
 
 namespace ashlar::server {
 namespace {
@@ -18,6 +19,7 @@ TransportOptions transport_options(const Options& options) {
   out.user_timeout_s = static_cast<int>(options.user_timeout.count);
   out.window_bytes = static_cast<int>(std::min<std::uint64_t>(options.window.bytes, 1 << 30));
   out.listen_backlog = options.listen_backlog;
+  out.socket_mode = 0666;  // as with TCP, the auth options decide which clients are admitted
   return out;
 }
 
@@ -138,7 +140,10 @@ void Server::check_sessions_again() {
 
 void Server::map_identity(Session& session, Call& call) {
   if (options_.manage_gids) groups_.set_groups(call, options_.gid_timeout);
-  if (must_squash(options_, session.is_trusted, call.pid)) squash(options_, call);
+  const bool is_squashed = must_squash(options_, session.is_trusted, call.pid);
+  if (is_squashed) squash(options_, call);
+  // The client's kernel has checked another identity than the one that counts here.
+  if (is_squashed || options_.manage_gids) call.time_flags &= ~caller_flags::privileges;
 }
 
 // --- Losing a client ----------------------------------------------------------------------------
