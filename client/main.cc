@@ -15,6 +15,7 @@
 #include "client/service.h"
 #include "core/daemon.h"
 #include "core/io_slabs.h"
+#include "core/log_writer.h"
 
 namespace ashlar {
 namespace {
@@ -97,6 +98,7 @@ int run(int argc, char** argv) {
   }
   // It forks no more.
   if (!arguments->is_brick()) io_slabs::share();
+  if (arguments->is_brick()) log_writer::start();
   // Permissions come with each request, and the bricks apply the umask.
   ::umask(0);
   int status = 1;
