@@ -135,7 +135,7 @@ const Refusal refusals[] = {
     {"Address", "auth.allow", "10.0.0.*,not;an;address",
      "option auth.allow: 'not;an;address' is not an address, a host name or a pattern of them"},
     {"AddressOfADirectory", "auth.allow", "/(10.0.0.1|a b$)",
-     "option auth.allow: 'ab$' is not an address, a host name or a pattern of them"},
+     "option auth.allow: 'b$' is not an address, a host name or a pattern of them"},
     {"BooleanOfAnXlator", "diagnostics.latency-measurement", "maybe",
      "option latency-measurement maybe: 'maybe' is not a valid boolean value"},
     {"Enumeration", "cluster.quorum-type", "foo",
