@@ -70,15 +70,17 @@ void Replicate::heal_in_background(const InodePtr& inode, Needs needs) {
 }
 
 /// Enough bricks are there, and no copy is good: one came back, and another missed something before it was healed. That lasts as
-/// long as heal does, and a caller would rather wait than fail. Not for a file's data, where only split brains get so far.
+/// long as heal does, and a caller would rather wait than fail. For a file's data only split brains get so far, and only a
+/// favorite-child policy ends these.
 /// cost  as the heal, and a round trip each `pause`. Suspends.
 bool Replicate::heal_first(ChangeType type, const Call& call, const InodePtr& inode) {
   constexpr Nanos patience = std::chrono::seconds(10), pause = std::chrono::milliseconds(10);
   const InodePtr keep = inode;
   const bool is_metadata = type == ChangeType::metadata;
-  if (!is_metadata && !keep->is_dir()) return false;
+  const bool is_data = !is_metadata && !keep->is_dir();
+  if (is_data && group_.options().favorite_child == "none") return false;
   if (call.pid == pids::heal_info || call.pid == pids::self_heal) return false;
-  const Needs needs{.metadata = is_metadata, .entry = !is_metadata};
+  const Needs needs{.data = is_data, .metadata = is_metadata, .entry = !is_metadata && !is_data};
   const Nanos end = lane().now() + patience;
   while (lane().now() < end && group_.quorum().may_heal(group_.up())) {
     heal_in_background(keep, needs);

@@ -198,6 +198,7 @@ std::optional<Direction> find_direction(const Witnesses& witnesses, ChangeType t
         if (!lacks_some(matrix.accusers_of(i))) direction.sources.add(i);
     if (type != ChangeType::entry)
       direction.sources = despite_lost_words(matrix, quorum, direction.sources, useful());
+    if (useful().empty()) direction.sources = {};  // an arbiter alone cannot end a split brain
     direction.sinks = locked - direction.sources;
   }
   return direction;

@@ -32,8 +32,8 @@ Result<typename F::Reply> Replicate::open(Call& call, F& op, std::int32_t flags)
 
 /// cost  1 round trip; truncating is a change of its own. Suspends.
 Result<Open::Reply> Replicate::fop(Call& call, Open& op) {
-  if ((op.flags & O_ACCMODE) != O_WRONLY && op.loc.inode)
-    TRY_VOID(copies_.good_for(ChangeType::data, call, op.loc.inode));
+  // Writers hear of a split brain here, as write-behind would hide the failure of their writes.
+  if (op.loc.inode) TRY_VOID(copies_.good_for(ChangeType::data, call, op.loc.inode));
   Open request = op;
   request.flags &= ~O_TRUNC;
   TRY(Open::Reply reply, open(call, request, op.flags));

@@ -98,6 +98,7 @@ void GoodCopies::learn(Inode& inode, const SeenByAll& seen, std::uint64_t asked_
 void GoodCopies::learn(Inode& inode, const Readable& readable, std::uint64_t asked_at) {
   if (asked_at != epoch()) return doubt(inode, readable);
   InodeState& known = state(inode);
+  if (!readable.data.empty()) known.merged_in = 0;
   known.readable = readable;
   known.generation = group_.generation();
   known.known_until = never;
@@ -219,6 +220,7 @@ Result<ChildSet> GoodCopies::good_now(ChangeType type, const Call& caller, const
   }
   const ChildSet good = readable.of(type) & group_.up();
   if (!good.empty()) return good;
+  if (type == ChangeType::entry && is_merged(*inode)) return group_.all() - group_.arbiters();
   const InodeState& known = state(*inode);
   if (known.choice && group_.lane().now() < known.choice_ends &&
       group_.up().contains(*known.choice))

@@ -44,6 +44,11 @@ class GoodCopies {
            (state.known_until == never || group_.lane().now() < state.known_until);
   }
 
+  /// Whether all copies of the directory can be used although each is blamed, see InodeState::merged_in.
+  bool is_merged(Inode& directory) const {
+    return state(directory).merged_in == group_.generation();
+  }
+
   /// Adds to a lookup's xdata what assess() needs.
   void request(Dict& xdata) const;
   Seen read(const Lookup::Reply& reply) const;

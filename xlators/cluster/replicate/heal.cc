@@ -5,7 +5,6 @@
 
 #include <set>
 
-#include "rpc/recovery_keys.h"
 #include "xlators/cluster/replicate/unverified.h"
 
 namespace ashlar::replicate {
@@ -199,14 +198,10 @@ ChildSet Healer::make_durable(Call& call, const InodePtr& inode, std::uint32_t t
   if (!group_.options().ensure_durability) return children;
   if (type == S_IFREG)
     return succeeded(group_.wind_all(children, call, Fsync{.fd = Fd::anonymous(inode, O_RDWR)}));
-  if (type == S_IFDIR)
-    return succeeded(group_.wind_all(children, call,
-                                     Fsyncdir{.fd = Fd::anonymous(inode, O_RDONLY | O_DIRECTORY)}));
-  // Other types cannot be opened, so the brick syncs its file system. GlusterFS's bricks cannot do that.
-  Setxattr op{.loc = Loc::of(group_.inodes().root())};
-  op.dict.set_int(recovery_keys::checkpoint, 1);
-  const Answers<Setxattr> answers = group_.wind_all(children, call, op);
-  return succeeded(answers) | failed_with(answers, Errno::opnotsupp);
+  // Other types cannot be opened. The sync of any directory commits all earlier metadata of its brick.
+  const InodePtr directory = type == S_IFDIR ? inode : group_.inodes().root();
+  const Fsyncdir op{.fd = Fd::anonymous(directory, O_RDONLY | O_DIRECTORY)};
+  return succeeded(group_.wind_all(children, call, op));
 }
 
 /// Of `torn`, those that a client would believe that reaches only a quorum of which nobody blames them.

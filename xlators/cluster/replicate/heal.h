@@ -53,7 +53,7 @@ class Healer final : public HealWork {
                                const HealRequest& request = {});
   Result<Healed> heal_entries(const Call& caller, const InodePtr& directory);
   /// One name: made, removed or replaced where it is not what it should be. Suspends.
-  /// errors  io: gfid or type split brain
+  /// errors  a child's
   Result<Healed> heal_name(const Call& caller, const InodePtr& parent, const std::string& entry,
                            const HealRequest& request = {});
   /// An object that is known by its gfid only, and that some children lack: heals the names that lead to it,
@@ -201,6 +201,10 @@ class Healer final : public HealWork {
   Inspection look_at_name(Call& call, const Loc& place, ChildSet present);
   Result<Healed> settle_name(Call& call, const Loc& place, const Inspection& found,
                              const Inspection& directory, const HealRequest& request);
+  ChildSet with_unique_object(Call& call, const Loc& place, const Inspection& found,
+                              const Inspection& directory, ChildSet authorities);
+  Result<bool> remove_if_empty(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
+  void report_conflict(const Loc& place, const Inspection& directory, std::string_view what);
   Result<Void> note_name(Call& call, const Loc& place, const Inspection& directory);
   Result<Void> give_gfid(Call& call, const Loc& place, const Inspection& found,
                          const HealRequest& request);
@@ -213,6 +217,8 @@ class Healer final : public HealWork {
                                            const HealRequest& request) const;
   Result<Void> recreate(Call& call, std::size_t child, const Loc& place, std::size_t source,
                         const Inspection& found, ChildSet having);
+  Result<Void> remove_name(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
+  Result<Void> advance_ctime(Call& call, std::size_t child, const Lookup::Reply& right);
   Dict first_counters(std::size_t child, const Inspection& found, ChildSet having) const;
   Result<Void> make(Call& call, std::size_t child, const Loc& place, std::size_t source,
                     const Iatt& stat, bool is_there, Dict xdata);

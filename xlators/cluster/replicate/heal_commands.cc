@@ -65,8 +65,8 @@ std::string Replicate::resolve(Call& call, const InodePtr& inode, const HealRequ
   if (!healed) return describe(healed.error());
   if (*healed == Healed::undone) return "Not all bricks of the replica took part; try again";
   if (*healed != Healed::split_brain) return {};
-  if (is_metadata && request.op != HealOp::source_brick)
-    return "Use source-brick option to heal metadata split-brain";
+  if (request.op == HealOp::source_brick) return "An arbiter has no data; choose another brick";
+  if (is_metadata) return "Use source-brick option to heal metadata split-brain";
   return request.op == HealOp::bigger_file ? "No bigger file" : "No difference in mtime";
 }
 

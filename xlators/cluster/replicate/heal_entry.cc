@@ -15,6 +15,11 @@ namespace {
 /// So long clients wait for a directory that is healed.
 constexpr std::size_t names_at_once = 16;
 
+/// For the names of one directory, `split_brain` promises that every other name is healed.
+Healed worse_for_names(Healed a, Healed b) {
+  return a == Healed::undone || b == Healed::undone ? Healed::undone : worse(a, b);
+}
+
 }  // namespace
 
 struct Healer::EntryPlan {
@@ -33,6 +38,7 @@ Result<Healed> Healer::heal_entries(const Call& caller, const InodePtr& director
   if (present.empty()) return Healed::undone;
   locks_.close(*directory, ChangeType::entry);
   Call call = own_call(caller);
+  const std::uint32_t generation = group_.generation();
   const Extent whole = Extent::whole(ChangeType::entry);
   BrickLock turn = BrickLock::of_healers(group_, directory, whole, call);
   if (!lock_all(turn, present, true)) return Healed::undone;
@@ -56,6 +62,11 @@ Result<Healed> Healer::heal_entries(const Call& caller, const InodePtr& director
       if (make_durable(call, directory, S_IFDIR, done) != present ||
           !undo(call, directory, {ChangeType::entry, ChangeType::data}, plan->before, {}))
         outcome = Healed::undone;
+      // The other object of a name in split brain may be on a child that is down.
+      if (outcome == Healed::healed && has_fault(plan->before, ChangeType::entry) &&
+          (present != group_.all() ||
+           !clear_fault(group_, directory, ChangeType::entry, plan->before)))
+        outcome = Healed::undone;
       unlock_all(lock, present);
     } else if (outcome == Healed::healed) {
       outcome = Healed::undone;
@@ -64,6 +75,8 @@ Result<Healed> Healer::heal_entries(const Call& caller, const InodePtr& director
   unlock_all(turn, present);
   copies_.forget(*directory);
   if (!crawled) return std::unexpected(crawled.error());
+  if (outcome == Healed::split_brain && present == group_.all())
+    copies_.state(*directory).merged_in = generation;
   return outcome;
 }
 
@@ -87,7 +100,10 @@ std::optional<Healer::EntryPlan> Healer::plan_entries(Call& call, const InodePtr
   plan.newest = right.front();
   for (const std::size_t child : right)
     if (found.seen[child]->stat.mtime > found.seen[plan.newest]->stat.mtime) plan.newest = child;
-  const bool asks_for_all = is_due(plan.before, ChangeType::data, present);
+  // Where copies blame each other, the notes of changed names may be as incomplete as the copies.
+  const bool asks_for_all =
+      is_due(plan.before, ChangeType::data, present) || has_fault(plan.before, ChangeType::entry) ||
+      direction->sources.empty() || !contesting(plan.before, direction->sources).empty();
   if (!asks_for_all && !is_due(plan.before, ChangeType::entry, present)) {
     outcome = Healed::clean;
     return std::nullopt;
@@ -122,14 +138,14 @@ Result<Void> Healer::crawl(Call& call, const InodePtr& directory, EntryPlan& pla
       };
     TRY(const Healed healed, heal_some(call, directory, std::span(names).subspan(begin, count),
                                        plan.present, drop_note));
-    outcome = worse(outcome, healed);
+    outcome = worse_for_names(outcome, healed);
   }
   return Void{};
 }
 
 /// Names of one directory under one lock, at the same time; but names that share an object one after the other, as healing one
 /// changes what is found of the others. `when_healed`, if given, runs under the lock for each name that is durably as it should be.
-/// cost  5 round trips and more. Suspends. errors  a child's, but for io: that is a split brain
+/// cost  5 round trips and more. Suspends. errors  a child's, but for io, which leaves only that name undone
 Result<Healed> Healer::heal_some(Call& call, const InodePtr& directory,
                                  std::span<const std::string> names, ChildSet present,
                                  const std::function<void(const std::string&)>& when_healed) {
@@ -151,7 +167,7 @@ Result<Healed> Healer::heal_some(Call& call, const InodePtr& directory,
   std::vector<std::string> healed;
   const auto settle = [&](std::size_t i) {
     const auto outcome = settle_name(call, Loc::of(directory, names[i]), found[i], parent, {});
-    if (outcome && *outcome != Healed::undone) healed.push_back(names[i]);
+    if (outcome && *outcome <= Healed::healed) healed.push_back(names[i]);
     return outcome;
   };
   std::vector<std::size_t> alone, together;
@@ -179,7 +195,7 @@ Result<Healed> Healer::heal_some(Call& call, const InodePtr& directory,
   for (const Result<Healed>& outcome : outcomes) {
     if (!outcome && outcome.error() != Errno::io) return std::unexpected(outcome.error());
     if (!outcome) group_.log().warning("not healed: {}", describe(outcome.error()));
-    worst = worse(worst, outcome.value_or(Healed::split_brain));
+    worst = worse_for_names(worst, outcome.value_or(Healed::undone));
   }
   return worst;
 }

@@ -27,13 +27,15 @@ Result<std::string> Healer::describe_state(const Call& caller, const InodePtr& i
   const Inspection found = look(call, Loc::of(inode), xdata, group_.up());
   if (succeeded(found.answers).empty()) return std::unexpected(telling_error(found.answers));
   const Needs needs = this->needs(found.seen, group_.all());
-  bool is_pending = false, is_split = false, has_many_dirty = false;
+  bool is_pending = false, has_many_dirty = false;
+  bool is_split = has_fault(found.witnesses, ChangeType::entry);
   for (const ChangeType type : all_types) {
     is_pending = is_pending || has_pending(found.witnesses, type);
     for (const auto& witness : found.witnesses)
       has_many_dirty =
           has_many_dirty || (witness && witness->dirty[type] + witness->faults[type] > 1);
-    if (type == ChangeType::entry) continue;
+    // On a directory the data word only asks for a full crawl.
+    if (type == ChangeType::data && !needs.data) continue;
     const auto direction = direction_of(group_, found.witnesses, type);
     is_split = is_split || (direction && direction->is_split_brain());
   }

@@ -94,7 +94,7 @@ std::optional<Healer::Plan> Healer::plan_metadata(Call& call, const InodePtr& in
     const bool may_ask = request.op == HealOp::none || request.op == HealOp::source_brick;
     if (!winner && may_ask)
       winner = pick_winner(group_.options().favorite_child, request, found.seen, group_.all(),
-                           unfinished);
+                           unfinished, ChangeType::metadata);
     outcome = Healed::split_brain;
     if (!winner) return std::nullopt;
     if (!absolve(call, inode, ChangeType::metadata, *winner, found.witnesses)) return std::nullopt;

@@ -31,13 +31,14 @@ Result<Healed> Healer::heal_name(const Call& caller, const InodePtr& parent,
 
 /// cost  1 round trip. Suspends.
 Healer::Inspection Healer::look_at_name(Call& call, const Loc& place, ChildSet present) {
-  Dict without_gfid;
-  without_gfid.set_int(keys::gfidless_lookup, 1);
-  return look(call, place, without_gfid, present);
+  Dict xdata;
+  xdata.set_int(keys::gfidless_lookup, 1);
+  xdata.set_int(keys::mdata, 1);
+  return look(call, place, xdata, present);
 }
 
 /// Under a lock of the name. The sources of the directory are believed: what none of them has is to
-/// go. errors  io: split brain · what a source says
+/// go. errors  a child's
 Result<Healed> Healer::settle_name(Call& call, const Loc& place, const Inspection& found,
                                    const Inspection& directory, const HealRequest& request) {
   const auto direction = this->direction(directory, ChangeType::entry);
@@ -60,6 +61,10 @@ Result<Healed> Healer::settle_name(Call& call, const Loc& place, const Inspectio
   if (const ChildSet removers = removed_last_word(call, found, directory, direction->sources);
       !removers.empty())
     authorities = removers;
+  ChildSet rivals;
+  if (authorities == direction->sources && present == group_.all())
+    rivals = with_unique_object(call, place, found, directory, authorities);
+  authorities |= rivals;
   if (present != group_.all()) {
     const ChildSet right = authorities & having;
     if (!may_settle(found, right) || has_lost_copy(call, found, directory, right) ||
@@ -70,7 +75,7 @@ Result<Healed> Healer::settle_name(Call& call, const Loc& place, const Inspectio
   }
   if ((authorities & having).empty()) {
     for (const std::size_t child : having)
-      TRY_VOID(anonymous_.remove(call, child, place, found.seen[child]->stat));
+      TRY_VOID(remove_name(call, child, place, found.seen[child]->stat));
     return having.empty() ? Healed::clean : Healed::healed;
   }
   // What a creation left that was cut short goes where another brick has more.
@@ -82,17 +87,30 @@ Result<Healed> Healer::settle_name(Call& call, const Loc& place, const Inspectio
     TRY_VOID(give_gfid(call, place, found, request));
     return settle_name(call, place, look_at_name(call, place, present), directory, request);
   }
+  const ChildSet without_gfid = (authorities & having) - made;
+  for (const std::size_t child : without_gfid) {
+    const Iatt& stat = found.seen[child]->stat;
+    TRY(const bool is_removed, remove_if_empty(call, child, place, stat));
+    if (is_removed) continue;
+    report_conflict(place, directory,
+                    "a brick has content without a gfid under this name; move it away");
+    // The copies with a gfid can still be served, unless even the type is in doubt.
+    return stat.type() == found.seen[made.front()]->stat.type() ? Healed::undone
+                                                                : Healed::split_brain;
+  }
   authorities -= having - made;
   auto source = choose_object(found, made, request);
   if (!source && direction->has_witness(direction->sources)) source = end_doubt(found, authorities);
-  if (!source && !direction->sources.empty()) source = end_rename(found, direction->sources);
+  if (!source && !direction->sources.empty())
+    source = end_rename(found, direction->sources | rivals);
   if (!source && !direction->sources.empty()) {
     const ChildSet rest = made - failed_directories(call, found, directory);
     source = rest.empty() ? made.front() : choose_object(found, rest, request);
   }
-  if (!source)
-    return group_.raise(Errno::io, fmt::format("{}: the bricks have different objects of this name",
-                                               describe(place)));
+  if (!source) {
+    report_conflict(place, directory, "the bricks have different objects of this name");
+    return Healed::split_brain;
+  }
   const Iatt stat = found.seen[*source]->stat;
   ChildSet with_object;
   for (const std::size_t child : having) {
@@ -104,11 +122,57 @@ Result<Healed> Healer::settle_name(Call& call, const Loc& place, const Inspectio
       TRY_VOID(remove_stand_in(call, child, place, other));
   }
   for (const std::size_t child : present - with_object) {
-    if (having.contains(child) && found.seen[child]->stat.gfid != stat.gfid)
-      TRY_VOID(anonymous_.remove(call, child, place, found.seen[child]->stat));
+    if ((having - without_gfid).contains(child) && found.seen[child]->stat.gfid != stat.gfid)
+      TRY_VOID(remove_name(call, child, place, found.seen[child]->stat));
     TRY_VOID(recreate(call, child, place, *source, found, with_object));
   }
   return with_object == present ? Healed::clean : Healed::healed;
+}
+
+/// Those outside `authorities` whose object must not be discarded, because no authority has it by any name and their blame
+/// does not show that it was removed. cost  none, or 3 round trips for each authority and such child. Suspends.
+ChildSet Healer::with_unique_object(Call& call, const Loc& place, const Inspection& found,
+                                    const Inspection& directory, ChildSet authorities) {
+  const ChildSet having = succeeded(found.answers);
+  const ChildSet contesters = contesting(directory.witnesses, authorities);
+  // A known split brain is not decided by the blame for other names.
+  const bool may_be_split =
+      has_fault(directory.witnesses, ChangeType::entry) && !(having & authorities).empty();
+  const ChildSet wholly_blamed = accused(directory.witnesses, ChangeType::data);
+  ChildSet unique;
+  for (const std::size_t child : having - authorities - group_.arbiters()) {
+    const bool is_contesting = contesters.contains(child);
+    if (!is_contesting && (!may_be_split || wholly_blamed.contains(child))) continue;
+    const Iatt& stat = found.seen[child]->stat;
+    bool is_accounted_for = false;
+    for (const std::size_t authority : authorities)
+      is_accounted_for = is_accounted_for ||
+                         (!is_contesting && has_noted(call, authority, place)) ||
+                         (!stat.gfid.is_null() &&
+                          anonymous_.has_name(call, authority, group_.inodes().intern(stat)));
+    if (!is_accounted_for) unique.add(child);
+  }
+  return unique;
+}
+
+/// An interrupted creation leaves an empty object without a gfid. One with content was put there by other means.
+/// cost  0 or 1 round trip. Suspends. errors  the child's
+Result<bool> Healer::remove_if_empty(Call& call, std::size_t child, const Loc& place,
+                                     const Iatt& stat) {
+  if (stat.is_regular() && stat.size > 0) return false;
+  if (!stat.is_dir()) {
+    TRY_VOID(group_.wind(child, call, Unlink{.loc = place}));
+    return true;
+  }
+  const Result<Rmdir::Reply> removed = group_.wind(child, call, Rmdir{.loc = place});
+  if (!removed && removed.error() != Errno::notempty) return std::unexpected(removed.error());
+  return removed.has_value();
+}
+
+/// Makes heal info list the directory as in split brain. cost  0 or 1 round trip. Suspends.
+void Healer::report_conflict(const Loc& place, const Inspection& directory, std::string_view what) {
+  group_.log().warning("{} is in split brain: {}", describe(place), what);
+  mark_fault(group_, place.parent, ChangeType::entry, directory.witnesses);
 }
 
 /// A directory of distribute has one gfid on all its groups: only who sees them all can choose it.
@@ -227,7 +291,8 @@ std::optional<std::size_t> Healer::choose_object(const Inspection& found, ChildS
   ChildSet with_data;
   for (const std::size_t child : candidates)
     if (!first.is_regular() || found.seen[child]->stat.size > 0) with_data.add(child);
-  if (with_data.size() > 1 || candidates.empty()) return std::nullopt;
+  const auto gfid = [&](std::size_t child) { return found.seen[child]->stat.gfid; };
+  if (most_alike(with_data, gfid) != with_data || candidates.empty()) return std::nullopt;
   return with_data.empty() ? candidates.front() : with_data.front();
 }
 
@@ -246,7 +311,7 @@ Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, s
   const bool is_there = there.has_value();
   if (is_there && anonymous_.are_used()) {
     TRY(const bool is_moved, anonymous_.bring_back(call, child, inode, place));
-    if (is_moved) return Void{};
+    if (is_moved) return advance_ctime(call, child, **found.answers[source]);
   }
   // What is made is empty, whatever the brick has under another name of a directory.
   Dict counters;
@@ -256,7 +321,36 @@ Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, s
     if (told != having) return group_.raise(Errno::notconn);
   }
   copies_.forget(*inode);
-  return make(call, child, place, source, stat, is_there, std::move(counters));
+  TRY_VOID(make(call, child, place, source, stat, is_there, std::move(counters)));
+  return is_there ? advance_ctime(call, child, **found.answers[source]) : Void{};
+}
+
+/// cost  as AnonymousInodes::remove; 2 round trips more for a file with other names. Suspends. errors  the children's
+Result<Void> Healer::remove_name(Call& call, std::size_t child, const Loc& place,
+                                 const Iatt& stat) {
+  TRY_VOID(anonymous_.remove(call, child, place, stat));
+  if (stat.is_dir() || stat.nlink < 2 || stat.gfid.is_null()) return Void{};
+  Lookup look{.loc = Loc::of(group_.inodes().intern(stat))};
+  look.xdata.set_int(keys::mdata, 1);
+  const auto others = group_.wind_all(group_.up() - ChildSet::of(child), call, look);
+  for (const std::size_t other : succeeded(others))
+    if ((*others[other])->stat.ctime > stat.ctime)
+      TRY_VOID(advance_ctime(call, child, **others[other]));
+  return Void{};
+}
+
+/// A link, unlink or rename changes the ctime of its object, but blames only the directory. So the heal of the name
+/// brings that time. cost  1 round trip. Suspends. errors  the child's
+Result<Void> Healer::advance_ctime(Call& call, std::size_t child, const Lookup::Reply& right) {
+  if (!right.xdata.contains(keys::mdata)) return Void{};  // each brick has times of its own
+  const Setattr op{.loc = Loc::of(group_.inodes().intern(right.stat)),
+                   .stbuf = right.stat,
+                   .valid = setattr_valid::ctime};
+  const Result<Setattr::Reply> set = group_.wind(child, call, op);
+  // The name that was removed may have been the last one by then.
+  if (!set && set.error() != Errno::noent && set.error() != Errno::stale)
+    return std::unexpected(set.error());
+  return Void{};
 }
 
 /// A new copy blames itself from its first moment: who asked the others before they blamed it, and asks it now, must not take

@@ -45,6 +45,9 @@ struct InodeState final : Slot {
   /// Set by replica.split-brain-choice: where to read from although nobody knows who is right.
   std::optional<std::size_t> choice;
   Nanos choice_ends{0};
+  /// Of a directory whose copies keep blaming each other because of names in split brain: the generation of Group in which
+  /// heal gave every copy all other names.
+  std::uint32_t merged_in = 0;
   bool waits_for_heal = false;  ///< In the queue of background heals.
   bool is_split_brain = false;  ///< As the last of these found.
 

@@ -123,13 +123,33 @@ bool Replicate::is_rare(const Lookup& op, const Answers<Lookup>& answers) const 
          !group_.quorum().is_met(having);
 }
 
-void Replicate::heal_name_if_possible(Call& call, const Lookup& op,
-                                      const Answers<Lookup>& answers) {
-  if (!healer_.can_begin()) return;
-  if ((succeeded(answers) | without_object(answers) | without_gfid(answers)) != group_.up()) return;
+Healed Replicate::heal_name_if_possible(Call& call, const Lookup& op,
+                                        const Answers<Lookup>& answers) {
+  if (!healer_.can_begin()) return Healed::undone;
+  if ((succeeded(answers) | without_object(answers) | without_gfid(answers)) != group_.up())
+    return Healed::undone;
   const Result<Healed> healed =
       healer_.heal_name(call, op.loc.parent, op.loc.name, HealRequest::read(group_, op.xdata));
   if (!healed) log_.debug("{} is not healed: {}", describe(op.loc), describe(healed.error()));
+  return healed.value_or(Healed::undone);
+}
+
+/// A name has left its split brain. The operator's command waits for the new copies, and for the
+/// directory to leave heal info. cost  as heal. Suspends.
+void Replicate::finish_resolution(Call& call, const Lookup& op, Lookup::Reply& reply) {
+  reply.xdata.set_text(DictKey(heal_names::gfid_message), "GFID split-brain resolved");
+  for (const InodePtr& inode : {op.loc.parent, inodes().intern(reply.stat)})
+    if (const Result<Healed> healed = healer_.heal(call, inode); !healed)
+      log_.warning("<gfid:{}> is left to the self-heal daemon: {}", inode->gfid().text(),
+                   describe(healed.error()));
+}
+
+Error Replicate::name_in_split_brain(const Loc& name) const {
+  return raise(Errno::io, fmt::format("{}: the bricks have different objects of this name: resolve "
+                                      "the gfid split brain; "
+                                      "if sizes or times are equal, use source-brick",
+                                      describe(name)))
+      .error();
 }
 
 /// Each child may be behind with another name of the file, so that no count of names is that of most: those with more names
@@ -185,7 +205,8 @@ Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
     answers = look_up(call, op);
   }
   if (op.loc.is_named() && !without_gfid(answers).empty()) {
-    heal_name_if_possible(call, op, answers);
+    if (heal_name_if_possible(call, op, answers) == Healed::split_brain)
+      return std::unexpected(name_in_split_brain(op.loc));
     asked_at = copies_.epoch();
     answers = look_up(call, op);
   }
@@ -195,7 +216,9 @@ Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
   if (differ(op, answers)) {
     const ChildSet having = succeeded(answers);
     had_gfids = same_object(answers, having.front()) != having;
-    heal_name_if_possible(call, op, answers);
+    const Healed healed = heal_name_if_possible(call, op, answers);
+    if (healed == Healed::split_brain && !has_entry_lock(answers))
+      return std::unexpected(name_in_split_brain(op.loc));
     TRY(const SeenByAll parent, copies_.look_at_quorum(call, op.loc.parent));
     good_before = assess(parent, {}).data;
     asked_at = copies_.epoch();
@@ -211,8 +234,7 @@ Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
   TRY(Lookup::Reply reply, unify(call, op, answers, good_before, asked_at));
   if (good_before.empty() && have_odd_names(op, answers))
     reply.stat.nlink = std::max(reply.stat.nlink, names_min);
-  if (had_gfids && op.xdata.contains(heal_names::op))
-    reply.xdata.set_text(DictKey(heal_names::gfid_message), "GFID split-brain resolved");
+  if (had_gfids && op.xdata.contains(heal_names::op)) finish_resolution(call, op, reply);
   return reply;
 }
 
@@ -244,10 +266,7 @@ Result<ChildSet> Replicate::believe(Call& call, const Lookup& op, const Answers<
   }
   if (is_believed) having &= believed;
   const bool is_ambiguous = !same_object(answers, having.front()).contains(having);
-  if (is_ambiguous && !has_entry_lock(answers))
-    return raise(Errno::io, fmt::format("{}: the bricks have different objects of this name: "
-                                        "resolve the gfid split brain",
-                                        describe(op.loc)));
+  if (is_ambiguous && !has_entry_lock(answers)) return std::unexpected(name_in_split_brain(op.loc));
   return having;
 }
 

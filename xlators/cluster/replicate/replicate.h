@@ -106,7 +106,9 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   bool differ(const Lookup& op, const Answers<Lookup>& answers) const;
   bool is_rare(const Lookup& op, const Answers<Lookup>& answers) const;
   std::uint32_t heal_other_names(const Call& call, const Answers<Lookup>& answers);
-  void heal_name_if_possible(Call& call, const Lookup& op, const Answers<Lookup>& answers);
+  Healed heal_name_if_possible(Call& call, const Lookup& op, const Answers<Lookup>& answers);
+  void finish_resolution(Call& call, const Lookup& op, Lookup::Reply& reply);
+  Error name_in_split_brain(const Loc& name) const;
   Result<Void> find_witness(const Call& call, const InodePtr& directory);
   Error miss(Call& call, const Lookup& op, const Answers<Lookup>& answers);
   Result<ChildSet> believe(Call& call, const Lookup& op, const Answers<Lookup>& answers,

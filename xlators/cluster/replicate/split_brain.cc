@@ -4,64 +4,46 @@
 namespace ashlar::replicate {
 namespace {
 
-/// The one copy whose `value` is larger than that of every other.
+/// Those of `copies` with the largest `value`.
 template <class Value>
-std::optional<std::size_t> only_largest(const SeenByAll& seen, ChildSet copies, Value value) {
-  std::optional<std::size_t> best;
-  bool is_tie = false;
+ChildSet largest(const SeenByAll& seen, ChildSet copies, Value value) {
+  ChildSet best;
   for (const std::size_t child : copies) {
-    if (!best || value(seen[child]->stat) > value(seen[*best]->stat)) {
-      best = child;
-      is_tie = false;
-    } else if (value(seen[child]->stat) == value(seen[*best]->stat)) {
-      is_tie = true;
-    }
+    if (!best.empty() && value(seen[child]->stat) > value(seen[best.front()]->stat)) best = {};
+    if (best.empty() || value(seen[child]->stat) == value(seen[best.front()]->stat))
+      best.add(child);
   }
-  return is_tie ? std::nullopt : best;
+  return best;
 }
 
-/// The first copy that more than half of the group is like.
+/// The first of `copies` that more than half of the group is like, among `voters`.
 template <class IsAlike>
-std::optional<std::size_t> majority(const SeenByAll& seen, ChildSet copies, IsAlike is_alike) {
+std::optional<std::size_t> majority(const SeenByAll& seen, ChildSet copies, ChildSet voters,
+                                    IsAlike is_alike) {
   for (const std::size_t child : copies) {
     std::size_t count = 0;
-    for (const std::size_t other : copies) count += is_alike(seen[child]->stat, seen[other]->stat);
+    for (const std::size_t other : voters) count += is_alike(child, other);
     if (count * 2 > seen.size()) return child;
   }
   return std::nullopt;
 }
 
-std::optional<std::size_t> by_size(const SeenByAll& seen, ChildSet copies) {
-  if (copies.empty() || seen[copies.front()]->stat.is_dir()) return std::nullopt;
-  return only_largest(seen, copies, [](const Iatt& stat) { return stat.size; });
-}
-std::optional<std::size_t> by_mtime(const SeenByAll& seen, ChildSet copies) {
-  return only_largest(seen, copies, [](const Iatt& stat) { return stat.mtime; });
-}
-std::optional<std::size_t> by_ctime(const SeenByAll& seen, ChildSet copies) {
-  return only_largest(seen, copies, [](const Iatt& stat) { return stat.ctime; });
-}
-
-/// What both kinds have in common; `handled` false: ask further.
-std::optional<std::size_t> pick(std::string_view policy, const HealRequest& request,
-                                const SeenByAll& seen, ChildSet copies) {
-  switch (request.op) {
-    case HealOp::none:
-      break;
-    case HealOp::bigger_file:
-      return by_size(seen, copies);
-    case HealOp::latest_mtime:
-      return by_mtime(seen, copies);
-    case HealOp::source_brick:
-      if (request.child && copies.contains(*request.child)) return request.child;
-      return std::nullopt;
-    default:
-      return std::nullopt;
-  }
-  if (policy == "size") return by_size(seen, copies);
-  if (policy == "mtime") return by_mtime(seen, copies);
-  if (policy == "ctime") return by_ctime(seen, copies);
-  return std::nullopt;
+/// The copies that the request, or else the policy, ranks first. There are several on a tie.
+ChildSet rank_first(std::string_view policy, const HealRequest& request, const SeenByAll& seen,
+                    ChildSet copies) {
+  if (copies.empty()) return {};
+  if (request.op == HealOp::source_brick)
+    return request.child ? copies & ChildSet::of(*request.child) : ChildSet();
+  const auto wants = [&](HealOp op, std::string_view name) {
+    return request.op == HealOp::none ? policy == name : request.op == op;
+  };
+  if (wants(HealOp::bigger_file, "size") && !seen[copies.front()]->stat.is_dir())
+    return largest(seen, copies, [](const Iatt& stat) { return stat.size; });
+  if (wants(HealOp::latest_mtime, "mtime"))
+    return largest(seen, copies, [](const Iatt& stat) { return stat.mtime; });
+  if (wants(HealOp::none, "ctime"))
+    return largest(seen, copies, [](const Iatt& stat) { return stat.ctime; });
+  return {};
 }
 
 }  // namespace
@@ -75,22 +57,65 @@ HealRequest HealRequest::read(const Group& group, const Dict& xdata) {
 }
 
 std::optional<std::size_t> pick_winner(std::string_view policy, const HealRequest& request,
-                                       const SeenByAll& seen, ChildSet copies,
-                                       ChildSet unfinished) {
+                                       const SeenByAll& seen, ChildSet copies, ChildSet unfinished,
+                                       ChangeType type) {
   if (request.op != HealOp::source_brick) copies -= unfinished;
-  if (request.op != HealOp::none || policy != "majority")
-    return pick(policy, request, seen, copies);
-  return majority(seen, copies, [](const Iatt& a, const Iatt& b) {
-    return a.mtime.sec == b.mtime.sec && a.size == b.size;
-  });
+  const auto blames = [&](std::size_t a, std::size_t b) {
+    return a != b && seen[a]->witness.pending[b][type] != 0;
+  };
+  if (request.op == HealOp::none && policy == "majority") {
+    const auto agree = [&](std::size_t a, std::size_t b) { return !blames(a, b) && !blames(b, a); };
+    if (const auto side = majority(seen, copies, answered(seen) - unfinished, agree)) return side;
+    return majority(seen, copies, copies, [&](std::size_t a, std::size_t b) {
+      return seen[a]->stat.mtime.sec == seen[b]->stat.mtime.sec &&
+             seen[a]->stat.size == seen[b]->stat.size;
+    });
+  }
+  // Copies that took the same changes rank alike. Only copies that blame each other make a tie.
+  const ChildSet first = rank_first(policy, request, seen, copies);
+  for (const std::size_t child : first) {
+    bool is_blamed = false;
+    for (const std::size_t other : first) is_blamed = is_blamed || blames(other, child);
+    if (!is_blamed) return child;
+  }
+  return std::nullopt;
 }
 
 std::optional<std::size_t> pick_object(std::string_view policy, const HealRequest& request,
                                        const SeenByAll& seen, ChildSet copies) {
-  if (request.op != HealOp::none || policy != "majority")
-    return pick(policy, request, seen, copies);
-  if (seen.size() == 2) return std::nullopt;
-  return majority(seen, copies, [](const Iatt& a, const Iatt& b) { return a.gfid == b.gfid; });
+  const auto is_same = [&](std::size_t a, std::size_t b) {
+    return seen[a]->stat.gfid == seen[b]->stat.gfid;
+  };
+  if (request.op == HealOp::none && policy == "majority")
+    return majority(seen, copies, answered(seen), is_same);
+  // An arbiter that is named stands for the copies of its object.
+  if (request.op == HealOp::source_brick && request.child && seen[*request.child])
+    for (const std::size_t child : copies)
+      if (is_same(child, *request.child)) return child;
+  const ChildSet first = rank_first(policy, request, seen, copies);
+  for (const std::size_t child : first)
+    if (!is_same(child, first.front())) return std::nullopt;
+  return first.empty() ? std::nullopt : std::optional(first.front());
+}
+
+ChildSet contesting(const Witnesses& witnesses, ChildSet sources) {
+  const auto blames = [&](std::size_t a, std::size_t b) {
+    return witnesses[a]->pending[b][ChangeType::entry] != 0;
+  };
+  const ChildSet present = present_in(witnesses);
+  ChildSet children;
+  if (present.size() != witnesses.size() || has_dirty(witnesses, ChangeType::entry))
+    return children;
+  for (const std::size_t child : present - sources) {
+    ChildSet accusers, blamed;
+    for (const std::size_t other : present - ChildSet::of(child)) {
+      if (blames(other, child)) accusers.add(other);
+      if (blames(child, other)) blamed.add(other);
+    }
+    if (!accusers.empty() && blamed.contains(accusers) && accusers.size() * 2 <= witnesses.size())
+      children.add(child);
+  }
+  return children;
 }
 
 }  // namespace ashlar::replicate

@@ -199,6 +199,8 @@ void Tenure::learn(const Answers<Xattrop>& answers, std::uint32_t own_marks) {
     if (witnesses[child]->dirty[type()] > own_marks) has_found_doubt_ = true;
   }
   good_ = members() - accused(witnesses, type()) - distrusted_;
+  if (good_->empty() && type() == ChangeType::entry && copies_.is_merged(*inode()))
+    good_ = members();
   owes_since_before_ = owes_since_before_ || has_pending(witnesses, type());
 }
 
