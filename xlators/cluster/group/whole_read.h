@@ -14,14 +14,20 @@ template <class Send>
 Result<Read::Reply> read_whole(const Read& op, std::string_view origin, Send send) {
   constexpr int empty_reads_max = 3;  // a file can grow between a brick's read and its stat
   Payload data;
+  Read::Reply reply;
   for (int empty_reads = 0; empty_reads < empty_reads_max;) {
     Read rest = op;
     rest.offset += data.size();
     rest.size -= static_cast<std::uint32_t>(data.size());
-    TRY(Read::Reply reply, send(rest));
-    if (reply.data.empty()) ++empty_reads;
-    data.append(reply.data);
-    if (data.size() < op.size && !reply.at_end) continue;
+    Result<Read::Reply> part = send(rest);
+    // O_DIRECT cannot continue from the unaligned offset at which a growing file ended a moment ago.
+    const bool is_unaligned = !part && part.error() == Errno::inval && !data.empty();
+    if (!is_unaligned) {
+      TRY(reply, std::move(part));
+      if (reply.data.empty()) ++empty_reads;
+      data.append(reply.data);
+      if (data.size() < op.size && !reply.at_end) continue;
+    }
     reply.data = std::move(data);
     return reply;
   }

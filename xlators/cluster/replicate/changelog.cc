@@ -51,7 +51,9 @@ Witness Witness::read(const CounterNames& names, const Dict& xattrs) {
     witness.pending[child] =
         Counter::decode(xattrs.get_bytes(names.pending[child]).value_or(std::string_view()));
   witness.dirty = Counter::decode(xattrs.get_bytes(names.dirty).value_or(std::string_view()));
-  for (const ChangeType type : all_types) {
+  for (const ChangeType type : {ChangeType::data, ChangeType::entry}) {
+    // A count that heal and a client have both taken back is negative, and holds no fault.
+    if (static_cast<std::int32_t>(witness.dirty[type]) < 0) continue;
     witness.faults[type] = witness.dirty[type] / fault_unit * fault_unit;
     witness.dirty[type] %= fault_unit;
   }

@@ -1,6 +1,8 @@
 // The children of a replica group: names of their counters, arbiters, quorum.
 #include "xlators/cluster/replicate/group.h"
 
+#include "xlators/cluster/group/whole_read.h"
+
 namespace ashlar::replicate {
 namespace {
 
@@ -42,6 +44,14 @@ Result<Void> Group::configure(const Options& options) {
   for (const std::string& id : ids) names_.pending.push_back(std::string(counter_prefix) + id);
   arbiters_ = options.arbiter_count > 0 ? ChildSet::of(2) : ChildSet();
   return Void{};
+}
+
+Result<Read::Reply> Group::read(std::size_t child, Call& call, const Read& op) {
+  Result<Read::Reply> reply =
+      read_whole(op, domain(), [&](const Read& part) { return wind(child, call, part); });
+  // This is how a medium error reaches a reader that uses O_DIRECT.
+  if (!reply && reply.error() == Errno::nodata) reply.error().code = Errno::io;
+  return reply;
 }
 
 }  // namespace ashlar::replicate

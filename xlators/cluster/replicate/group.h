@@ -20,6 +20,10 @@ class Group : public ChildGroup {
   std::string_view anonymous_id() const override {
     return options_.use_anonymous_inode ? std::string_view(options_.volume_id) : std::string_view();
   }
+  /// Reads from one child; fewer bytes than asked for mean the end of the file.
+  /// cost  1 round trip, seldom more. Suspends. errors  the child's; io for a medium error
+  Result<Read::Reply> read(std::size_t child, Call& call, const Read& op);
+
   /// Those that never have data.
   ChildSet arbiters() const { return arbiters_; }
   ChildSet local() const { return local_; }

@@ -101,9 +101,10 @@ std::optional<Healer::EntryPlan> Healer::plan_entries(Call& call, const InodePtr
   for (const std::size_t child : right)
     if (found.seen[child]->stat.mtime > found.seen[plan.newest]->stat.mtime) plan.newest = child;
   // Where copies blame each other, the notes of changed names may be as incomplete as the copies.
-  const bool asks_for_all =
-      is_due(plan.before, ChangeType::data, present) || has_fault(plan.before, ChangeType::entry) ||
-      direction->sources.empty() || !contesting(plan.before, direction->sources).empty();
+  const bool asks_for_all = is_due(plan.before, ChangeType::data, present) ||
+                            has_fault(plan.before, ChangeType::entry) ||
+                            accused(plan.before, ChangeType::entry).contains(direction->sources) ||
+                            !contesting(plan.before, direction->sources).empty();
   if (!asks_for_all && !is_due(plan.before, ChangeType::entry, present)) {
     outcome = Healed::clean;
     return std::nullopt;

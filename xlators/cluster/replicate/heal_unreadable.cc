@@ -2,7 +2,6 @@
 // No copy is blamed for that, so copies with different bad blocks complete each other.
 #include "xlators/cluster/group/copy_attributes.h"
 #include "xlators/cluster/replicate/heal.h"
-#include "xlators/cluster/replicate/read_fully.h"
 
 namespace ashlar::replicate {
 namespace {
@@ -129,9 +128,9 @@ Result<Void> Healer::find_unreadable(Call& call, const FdPtr& fd, std::size_t ch
 Result<Payload> Healer::read_from_any(Call& call, const FdPtr& fd, ChildSet copies, Part part) {
   for (const std::size_t child : copies) {
     Result<Read::Reply> read =
-        read_fully(group_, child, call, Read{.fd = fd, .offset = part.offset, .size = part.size});
+        group_.read(child, call, Read{.fd = fd, .offset = part.offset, .size = part.size});
     if (!read && !is_damage(read.error().code)) return std::unexpected(read.error());
-    if (read && (read->data.size() == part.size || read->at_end)) return std::move(read->data);
+    if (read) return std::move(read->data);
   }
   if (copies.size() < 2 || part.size <= sector_bytes)
     return group_.raise(Errno::io,

@@ -1,6 +1,5 @@
 // Reads: from one good child; from another one when that fails.
 #include "xlators/cluster/replicate/faults.h"
-#include "xlators/cluster/replicate/read_fully.h"
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {
@@ -25,7 +24,7 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
     ++group_[child].reading;
     Result<typename F::Reply> reply = [&] {
       if constexpr (std::same_as<F, Read>)
-        return read_fully(group_, child, call, op);
+        return group_.read(child, call, op);
       else
         return group_.wind(child, call, op);
     }();

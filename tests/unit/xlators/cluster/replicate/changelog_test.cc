@@ -53,6 +53,15 @@ TEST(Counter, NegatesWithWrapping) {
             std::string("\xff\xff\xff\xff\0\0\0\0\0\0\0\0", 12));
 }
 
+TEST(Witness, SeparatesFaultMarksFromTheDirtyCountUnlessThatIsNegative) {
+  const CounterNames names{.pending = {}, .dirty = "dirty"};
+  Dict xattrs;
+  names.set_dirty(xattrs, {{Witness::fault_unit + 2, Witness::fault_unit, 0u - 1}});
+  const Witness witness = Witness::read(names, xattrs);
+  EXPECT_EQ(witness.faults, Counter::of(ChangeType::data, Witness::fault_unit));
+  EXPECT_EQ(witness.dirty, (Counter{{2, Witness::fault_unit, 0u - 1}}));
+}
+
 // --- Quorum -------------------------------------------------------------------------------------
 
 TEST(Quorum, AutomaticNeedsMoreThanHalfOrHalfWithTheFirst) {
