@@ -324,10 +324,11 @@ def what_is_open_survives_removal(box, kind):
         assert os.lseek(fd, 0, os.SEEK_HOLE) == 4
         assert os.fstat(fd).st_nlink == 0
         assert _by_read(f"/proc/self/fd/{fd}") == b"data"
-    for remover in (here, other):
+    for remover, holder in ((other, here), (other, other)):
         for name in ("removed", "replaced", "new"):
-            (remover / name).mkdir()
-        with _opened(here / "removed") as removed, _opened(here / "replaced") as replaced:
+            (remover / name / "inner").mkdir(parents=True)
+            (remover / name / "inner").rmdir()
+        with _opened(holder / "removed") as removed, _opened(holder / "replaced") as replaced:
             before = os.fstat(replaced)
             (remover / "removed").rmdir()
             (remover / "new").rename(remover / "replaced")

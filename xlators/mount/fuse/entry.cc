@@ -139,11 +139,19 @@ Result<Void> unlink(Request& request, fuse_ino_t parent, const char* name) {
   return Void{};
 }
 
+/// The directory with this name was renamed, replaced or removed. The attributes that the last
+/// change of a name in it returned (RecentParents) no longer describe it.
+void outdate_directory(Bridge& bridge, fuse_ino_t parent, std::string_view name) {
+  if (const Node* node = bridge.nodes_.find_directory(parent, name))
+    bridge.overtake(node->inode->gfid());
+}
+
 Result<Void> rmdir(Request& request, fuse_ino_t parent, const char* name) {
   TRY(Loc loc, request.loc(parent, name));
   loc.inode = request.directory_at(parent, name);
   Rmdir op{.loc = std::move(loc)};
   TRY_VOID(request.send(op));
+  outdate_directory(request.bridge(), parent, name);
   request.bridge().cache_.removed({parent, name});
   request.done();
   return Void{};
@@ -208,6 +216,8 @@ Result<Void> rename(Request& request, fuse_ino_t parent, const char* name, fuse_
     TRY(Rename::Reply reply, request.send(op));
     stat = reply.stat;
   }
+  outdate_directory(request.bridge(), parent, name);
+  outdate_directory(request.bridge(), new_parent, new_name);
   note_rename(request.bridge(), stat, new_parent, new_name);
   request.bridge().cache_.renamed(request.bridge().nodes_, {parent, name}, {new_parent, new_name});
   request.done();
