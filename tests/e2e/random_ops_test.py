@@ -140,7 +140,7 @@ class CheckedByBricksAlone(Side):
 def compare_decisions_of_bricks(box, volume_options=(), **form):
     options = (("server.root-squash", "on"), *volume_options)
     volume, for_root = box.mounted_volume(f"acl,no-root-squash,{FRESH}", options, **form)
-    for_users = volume.node.mount(volume.node, volume.name, f"acl,{FRESH}")
+    for_users = volume.node.mount(volume.node, volume.name, f"acl,gid-timeout=0,{FRESH}")
     for seed, local, inside in folders_for_users(box, for_root, for_users):
         comparison = Comparison(Side([local], acls=True), CheckedByBricksAlone(inside, acls=True), seed)
         comparison.run(UsersDraw(seed, local, capabilities=False), STEPS_OF_USERS)

@@ -14,6 +14,8 @@ UIDS = (5001, 5002, 5003)
 GIDS = (5001, 5002, STAFF, GUESTS)
 CAPABILITIES = (users.CAP_CHOWN, users.CAP_DAC_OVERRIDE, users.CAP_DAC_READ_SEARCH, users.CAP_FOWNER,
                 users.CAP_FSETID, users.CAP_MKNOD)  # fmt: skip
+ON_DESCRIPTORS = ("open_slot", "pwrite", "pread", "ftruncate", "fstat", "fallocate", "fchmod", "fchown", "fsetxattr",
+                  "fgetxattr")  # fmt: skip
 
 
 class UsersDraw(Draw):
@@ -53,9 +55,10 @@ class UsersDraw(Draw):
         folders = [name for name in existing if name.count("/") < 2 and self._is_folder(name)]
         return os.path.join(self.rng.choice(["", *folders]), self.rng.choice(NAMES))
 
-    def _user(self, name):
+    def _user(self, operation, name):
         rng, status = self.rng, self._status(name)
-        if rng.random() < 0.08:
+        # Root may have a mount of its own, so it shares no descriptors with the users.
+        if rng.random() < 0.08 and operation not in ON_DESCRIPTORS:
             return ROOT
         owners = [user for user in USERS if status and user.uid == status.st_uid]
         user = rng.choice(owners if owners and rng.random() < 0.4 else USERS)
@@ -115,7 +118,7 @@ class UsersDraw(Draw):
         drawn = self._operations(old, new, target)
         _, operation, arguments = self.rng.choices(drawn, [weight for weight, _, _ in drawn])[0]
         names = [name for name in dict.fromkeys((old, new, target)) if name in arguments]
-        user = self._user(old)
+        user = self._user(operation, old)
         may_clear_set_id = operation == "fchown" or (operation == "chown" and self._has_set_id(old))
         if may_clear_set_id and users.CAP_CHOWN in user.capabilities:
             user = user.having(users.CAP_FOWNER)  # a local file system demands both, a mount only one
