@@ -63,7 +63,9 @@ Result<Iatt> truncate(Request& request, fuse_ino_t id, std::uint64_t size, fuse_
     // Translators that split files truncate the parts through descriptors, which bricks do not check.
     TRY(InodePtr inode, request.inode(id));
     Access may_write{.loc = Loc::of(std::move(inode)), .mask = W_OK};
-    TRY_VOID(request.send(may_write));
+    const Result<Access::Reply> allowed = request.send(may_write);
+    // A removed file is truncated below through a descriptor that is open for writing.
+    if (!allowed && !is_gone(allowed)) return std::unexpected(allowed.error());
   }
   TRY_VOID(request.drop_setid(id));
   Result<PrePostReply> reply = fail(Errno::badf);
