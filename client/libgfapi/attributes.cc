@@ -108,7 +108,7 @@ Result<Change> change_of(const struct glfs_stat* stat, FileTime now) {
 }
 
 Result<Iatt> attributes_of(Request& request, const FdPtr& fd) {
-  if (fd->inode()->is_dir()) {
+  if (fd->inode()->is_dir() || (fd->flags() & O_PATH)) {
     Stat ask{.loc = Loc::of(fd->inode())};
     TRY(const Stat::Reply reply, request.send(ask));
     return reply.stat;

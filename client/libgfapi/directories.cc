@@ -17,6 +17,7 @@ Result<Void> read_page(glfs_fd& directory) {
   auto page = directory.instance->serve([&](Request& request) -> Result<Readdirp::Reply> {
     TRY(const FdPtr fd, request.use(directory));
     if (!directory.is_dir) return fail(Errno::notdir);
+    if (directory.flags & O_PATH) return fail(Errno::badf);
     Readdirp read{.fd = fd, .offset = listing.position, .size = page_bytes};
     return request.send(read);
   });

@@ -77,7 +77,7 @@ std::size_t scatter(const Payload& data, std::span<const iovec> to) {
 Result<Read::Reply> read_range(Request& request, const FdPtr& fd, std::uint64_t offset,
                                std::size_t size) {
   // A cache would not ask how the file is open.
-  if ((fd->flags() & O_ACCMODE) == O_WRONLY) return fail(Errno::badf);
+  if ((fd->flags() & O_ACCMODE) == O_WRONLY || (fd->flags() & O_PATH)) return fail(Errno::badf);
   if (size == 0) return Read::Reply{};
   if (size <= piece_bytes) {
     Read read{.fd = fd, .offset = offset, .size = static_cast<std::uint32_t>(size)};

@@ -35,6 +35,21 @@ Result<Void> cut_to_nothing(Request& request, const FdPtr& fd) {
   return Void{};
 }
 
+/// O_PATH: the descriptor names the object, whatever its type and mode, and gives no access to its data. Samba opens
+/// every entry of a listing in this way. A directory that the caller may list is opened for listing.
+Result<glfs_fd*> open_path(Instance& instance, Request& request, const Iatt& object, int flags) {
+  if (object.is_dir()) {
+    Result<glfs_fd*> directory = open_directory(instance, request, object);
+    if (directory || directory.error().code != Errno::acces) return directory;
+  } else if (flags & O_DIRECTORY) {
+    return fail(Errno::notdir);
+  }
+  const InodePtr inode = request.inode(object.gfid, object.type());
+  glfs_fd* file = hold(instance, request, Fd::anonymous(inode, O_PATH), object.is_dir());
+  file->last_attributes = object;
+  return file;
+}
+
 }  // namespace
 
 Result<glfs_fd*> open_directory(Instance& instance, Request& request, const Iatt& object) {
@@ -47,6 +62,7 @@ Result<glfs_fd*> open_directory(Instance& instance, Request& request, const Iatt
 }
 
 Result<glfs_fd*> open_object(Instance& instance, Request& request, const Iatt& object, int flags) {
+  if (flags & O_PATH) return open_path(instance, request, object, flags);
   if (object.is_dir()) {
     if ((flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC)) return fail(Errno::isdir);
     return open_directory(instance, request, object);

@@ -213,6 +213,10 @@ void Volume::move_files(Graph& from, Graph& next) {
 
 void Volume::move_file(Graph& from, Graph& next, glfs_fd& file) {
   const FdPtr old = file.fd;
+  if (old->flags() & O_PATH) {  // no brick has it open
+    file.fd = Fd::anonymous(next.inodes().intern(old->gfid(), old->inode()->type()), O_PATH);
+    return;
+  }
   front::Handover handover(from, next, log_);
   Result<FdPtr> fd = handover.file(old, file.is_dir);
   if (!files_.contains(&file) || file.fd != old) return;  // closed meanwhile
@@ -241,7 +245,9 @@ void Volume::adopt(const std::vector<glfs_fd*>& files) {
     new (&file->fd) FdPtr();
     const InodePtr inode = graph_->inodes().intern(gfid, type);
     Call call = caller_flags::for_housekeeping({.pid = client_pid_});
-    Result<FdPtr> fd = front::open_by_gfid(*graph_, call, inode, file->flags, file->is_dir);
+    Result<FdPtr> fd = file->flags & O_PATH
+                           ? Fd::anonymous(inode, O_PATH)
+                           : front::open_by_gfid(*graph_, call, inode, file->flags, file->is_dir);
     if (!fd) {
       log_.error("{}, open before the fork, cannot be opened again: {}", gfid.text(),
                  describe(fd.error()));

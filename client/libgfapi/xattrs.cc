@@ -23,7 +23,7 @@ std::string_view bytes_of(const Gfid& gfid) {
 /// Directories are asked by what they are: not all xlators know what to do with their descriptors.
 template <class ByFd, class ByLoc>
 auto send_to(Request& request, const FdPtr& fd, ByFd by_fd, ByLoc by_loc) {
-  if (!fd->inode()->is_dir()) {
+  if (!fd->inode()->is_dir() && !(fd->flags() & O_PATH)) {
     by_fd.fd = fd;
     return request.send(by_fd);
   }

@@ -21,9 +21,9 @@ def volume_and_mount(box):
 def prepare(mount, user):
     """Makes the directories that the clients expect."""
     types = mount / "types"
-    for directory in (types, types / "directory", mount / "large", mount / "work"):
+    for directory in (types, types / "directory", mount / "large", mount / "home"):
         directory.mkdir()
-    os.chown(mount / "work", user, user)
+    os.chown(mount / "home", user, user)
     for name, mode in (("file", 0o644), ("private", 0o600), ("granted", 0o600)):
         (types / name).write_bytes(b"content")
         os.chmod(types / name, mode)
@@ -64,7 +64,7 @@ def work_through_ganesha(box, fsal, has_acls):
     for version in (3, 4):
         settings = ["HAS_ACLS=1"] if has_acls and fsal == "GLUSTER" else []
         server.node.run(["env", *settings, sys.executable, NFS_USER, server.node.address, "/share", version])
-        kept = mount / "work" / f"kept{version}"
+        kept = mount / "home" / f"kept{version}"
         assert kept.read_bytes() == b"kept" and kept.stat().st_uid == USER
     server.stop()
 
@@ -87,14 +87,14 @@ def work_through_samba(box, module):
         assert succeeds(f"get types/{name} {local}/{name}") and (local / name).read_bytes() == b"content", name
     assert not succeeds(f"get types/private {local}/private")
     assert not succeeds(f"put {local}/file types/new")
-    assert succeeds("cd work", "mkdir directory", f"put {local}/file directory/file", "setmode directory/file +r",
+    assert succeeds("cd home", "mkdir directory", f"put {local}/file directory/file", "setmode directory/file +r",
                     "hardlink directory/file directory/hard", "rename directory/file directory/renamed")
-    made = mount / "work" / "directory" / "renamed"
+    made = mount / "home" / "directory" / "renamed"
     assert made.read_bytes() == (local / "file").read_bytes()
     assert (made.stat().st_uid, made.stat().st_nlink) == (NOBODY, 2)
-    assert succeeds("cd work", "setmode directory/hard -r", "del directory/hard", "del directory/renamed",
+    assert succeeds("cd home", "setmode directory/hard -r", "del directory/hard", "del directory/renamed",
                     "rmdir directory")
-    assert os.listdir(mount / "work") == []
+    assert os.listdir(mount / "home") == []
     server.stop()
 
 
@@ -113,20 +113,20 @@ def unpack_compare_and_remove(box, node, mount, arguments):
     run(["tar", "-C", source, "-cf", source / "tree.tar", "tree"])
     point = box.new_mount_point()
     node.run(["mount", *arguments, point], timeout_s=300)
-    user = (mount / "work").stat().st_uid
+    user = (mount / "home").stat().st_uid
     as_user = ["setpriv", f"--reuid={user}", f"--regid={user}", "--clear-groups"]
-    node.run([*as_user, "tar", "-C", point / "work", "-xf", source / "tree.tar"], timeout_s=600)
-    node.run([*as_user, "diff", "-r", "--no-dereference", source / "tree", point / "work" / "tree"], timeout_s=600)
-    assert (mount / "work" / "tree" / "case.py").stat().st_uid == user
-    node.run([*as_user, "rm", "-rf", point / "work" / "tree"], timeout_s=600)
+    node.run([*as_user, "tar", "-C", point / "home", "-xf", source / "tree.tar"], timeout_s=600)
+    node.run([*as_user, "diff", "-r", "--no-dereference", source / "tree", point / "home" / "tree"], timeout_s=600)
+    assert (mount / "home" / "tree" / "case.py").stat().st_uid == user
+    node.run([*as_user, "rm", "-rf", point / "home" / "tree"], timeout_s=600)
     node.run(["umount", point], timeout_s=300)
-    assert os.listdir(mount / "work") == []
+    assert os.listdir(mount / "home") == []
 
 
 def kernel_nfs(box, fsal):
     volume, mount = box.mounted_volume("acl", form=("replica", "3"), bricks=3)
-    (mount / "work").mkdir()
-    os.chown(mount / "work", USER, USER)
+    (mount / "home").mkdir()
+    os.chown(mount / "home", USER, USER)
     server = start_ganesha(box, volume, mount, fsal, True)
     for options in ("vers=3,nolock", "vers=4.1"):
         unpack_compare_and_remove(box, mount.node, mount, ["-t", "nfs", "-o", options, f"{mount.node.address}:/share"])
@@ -135,8 +135,8 @@ def kernel_nfs(box, fsal):
 
 def kernel_cifs(box, module):
     volume, mount = box.mounted_volume("acl", form=("replica", "3"), bricks=3)
-    (mount / "work").mkdir()
-    os.chown(mount / "work", NOBODY, NOBODY)
+    (mount / "home").mkdir()
+    os.chown(mount / "home", NOBODY, NOBODY)
     server = start_samba(box, volume, mount, module)
     options = f"guest,mfsymlinks,uid={NOBODY},gid={NOBODY}"  # SMB 3 has no symbolic links of its own
     unpack_compare_and_remove(box, mount.node, mount, ["-t", "cifs", "-o", options, f"//{mount.node.address}/share"])

@@ -2,8 +2,9 @@
 
     nfs_user.py SERVER EXPORT VERSION
 
-The export has the directory "work", which belongs to USER, the directory "large" with LARGE entries, and the
-directory "types". An assertion or an OSError says what is wrong.
+The export has the directory "home", which belongs to USER, the directory "large" with LARGE entries, and the
+directory "types". An assertion or an OSError says what is wrong. The program follows symbolic links itself,
+because libnfs loses the path of the export when it follows one over NFS 4.
 """
 
 import ctypes as c
@@ -96,29 +97,29 @@ def look_at_prepared_directories(user):
     for name, kind in kinds.items():
         assert stat.S_IFMT(user.lstat(f"/types/{name}").mode) == kind, name
     assert user.readlink("/types/dangling") == "nowhere"
-    assert user.read("/types/link") == b"content"
+    assert user.read("/types/" + user.readlink("/types/link")) == b"content"
     assert is_denied(user.read, "/types/private")
     assert user.listing("/large").keys() == {f"entry-{number}" for number in range(LARGE)}
 
 
 def make_and_remove(user, other):
-    user("mkdir", "/work/directory")
-    user.create("/work/directory/file", b"read-only", 0o644)
-    user("chmod", "/work/directory/file", 0o444)
-    user("link", "/work/directory/file", "/work/directory/hard")
-    user("rename", "/work/directory/file", "/work/directory/renamed")
-    user("symlink", "renamed", "/work/directory/link")
-    user("rename", "/work/directory/link", "/work/directory/moved")
-    found = user.lstat("/work/directory/hard")
+    user("mkdir", "/home/directory")
+    user.create("/home/directory/file", b"read-only", 0o644)
+    user("chmod", "/home/directory/file", 0o444)
+    user("link", "/home/directory/file", "/home/directory/hard")
+    user("rename", "/home/directory/file", "/home/directory/renamed")
+    user("symlink", "renamed", "/home/directory/link")
+    user("rename", "/home/directory/link", "/home/directory/moved")
+    found = user.lstat("/home/directory/hard")
     assert (stat.S_IMODE(found.mode), found.nlink, found.size) == (0o444, 2, 9), (found.mode, found.nlink, found.size)
-    assert other.read("/work/directory/moved") == b"read-only"
-    assert is_denied(other, "unlink", "/work/directory/hard")
-    assert is_denied(other.create, "/work/directory/another", b"", 0o644)
-    assert user.listing("/work/directory").keys() == {"hard", "renamed", "moved"}
+    assert other.read("/home/directory/" + other.readlink("/home/directory/moved")) == b"read-only"
+    assert is_denied(other, "unlink", "/home/directory/hard")
+    assert is_denied(other.create, "/home/directory/another", b"", 0o644)
+    assert user.listing("/home/directory").keys() == {"hard", "renamed", "moved"}
     for name in ("hard", "renamed", "moved"):
-        user("unlink", f"/work/directory/{name}")
-    user("rmdir", "/work/directory")
-    user.create(f"/work/kept{sys.argv[3]}", b"kept", 0o640)
+        user("unlink", f"/home/directory/{name}")
+    user("rmdir", "/home/directory")
+    user.create(f"/home/kept{sys.argv[3]}", b"kept", 0o640)
 
 
 def main():
