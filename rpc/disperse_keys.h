@@ -28,4 +28,29 @@ inline constexpr KeyName settled{"ashlar.writes-settled"};
 /// A SETXATTR of this name takes the last change back, if it led to this version.
 inline constexpr KeyName take_back{"trusted.ec.take-back"};
 
+// Durability of fragments. Values are those of rpc/sync_mark.h.
+
+/// The xattr with the fragment's SyncMark. It differs between bricks, and listings leave it out.
+inline constexpr KeyName sync_mark{"trusted.ec.synced"};
+/// For a regular file, the reply with `whole_writes` also has `sync_mark` and these: the SyncPoint to
+/// which the undo log leads, the fragment's length, and the brick's time in seconds since 1970.
+inline constexpr KeyName undo_base{"ashlar.undo-base"};
+inline constexpr KeyName fragment_length{"ashlar.fragment-length"};
+inline constexpr KeyName brick_time{"ashlar.brick-time"};
+/// In the xdata of a whole write: the SyncPoint to which the brick must be able to roll back.
+inline constexpr KeyName write_base{"ashlar.write-base"};
+/// Requests in the xdata of an FXATTROP, each with a SyncPoint. `mark_synced`: an fsync has succeeded
+/// in this state. `mark_failed`: the fragment may be wrong, but can return to this state (an empty
+/// value: to none). `mark_unreadable`: a read has failed in this state. `roll_back`: return to this
+/// state, and take the data version `new_version`.
+inline constexpr KeyName mark_synced{"ashlar.mark-synced"};
+inline constexpr KeyName mark_failed{"ashlar.mark-failed"};
+inline constexpr KeyName mark_unreadable{"ashlar.mark-unreadable"};
+inline constexpr KeyName roll_back{"ashlar.roll-back"};
+inline constexpr KeyName new_version{"ashlar.new-version"};
+/// Also such a request, with any value: heal has repaired what could not be read.
+inline constexpr KeyName mark_readable{"ashlar.mark-readable"};
+/// In the xdata of an xattrop: heal has rebuilt and synced the fragment, so its SyncMark is removed.
+inline constexpr KeyName rebuilt{"ashlar.rebuilt"};
+
 }  // namespace ashlar::disperse_keys

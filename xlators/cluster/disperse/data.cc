@@ -27,6 +27,10 @@ Result<Read::Reply> Disperse::fop(Call& call, Read& op) {
   const std::uint64_t begin = group_.align_down(op.offset);
   const std::uint64_t end = std::min(wanted_end, size);
   TRY(const StripeIo::Got got, io_.read(call, *tenure, fd, begin, group_.align_up(end)));
+  if (!(tenure->damaged() | tenure->unreadable()).empty()) {
+    tenure->request_heal(ChangeType::data);
+    heal_in_background(inode);
+  }
   reply.data = Payload(got.data.slice(op.offset - begin, end - op.offset));
   reply.stat = got.stat;
   group_.show_size(reply.stat, size);
@@ -34,7 +38,8 @@ Result<Read::Reply> Disperse::fop(Call& call, Read& op) {
   return reply;
 }
 
-/// The writes of a file go one after the other. cost  see StripeIo::write. Suspends.
+/// The writes of a file go one after the other.
+/// cost  see StripeIo::write; with O_SYNC or O_DSYNC also Tenure::sync. Suspends.
 Result<Write::Reply> Disperse::fop(Call& call, Write& op) {
   if (!op.fd) return raise(Errno::badf);
   if (op.data.empty()) return raise(Errno::inval, "a write of nothing");
@@ -53,9 +58,12 @@ Result<Write::Reply> Disperse::fop(Call& call, Write& op) {
   const std::uint64_t before = tenure->size();
   const std::uint64_t offset = appends ? before : op.offset;
   const std::uint64_t after = std::max(before, offset + op.data.size());
+  const auto flags = op.flag & ~static_cast<std::uint32_t>(O_SYNC);
   TRY(PrePostReply done,
       io_.write(call, *tenure, fd,
-                {.offset = offset, .data = op.data, .size = after, .flags = op.flag}));
+                {.offset = offset, .data = op.data, .size = after, .flags = flags}));
+  if (((static_cast<std::uint32_t>(fd->flags()) | op.flag) & O_DSYNC) != 0)
+    TRY_VOID(sync_under(*tenure, call, fd));
   group_.show_size(done.prestat, before);
   group_.show_size(done.poststat, after);
   return Write::Reply{.written = static_cast<std::uint32_t>(op.data.size()),

@@ -114,6 +114,10 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
                                const Dict& xdata = {});
   /// For who has joined it: a second time, it might wait for itself.
   Result<StatReply> attributes_under(const Tenure& tenure, const FdPtr& fd, const Dict& xdata = {});
+  struct Known {
+    ChildSet whole;                     ///< Have every change; empty: too few fit together.
+    std::optional<std::uint64_t> size;  ///< Nothing when it cannot be told without a lock.
+  };
   Lookup request_of(const Lookup& op) const;
   Answers<Lookup> ask(Call& call, const Lookup& op, ChildSet children, ChildSet tellers);
   Answers<Lookup> look_up(Call& call, const Lookup& op);
@@ -124,13 +128,13 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   bool has_undecided_attributes(const Answers<Lookup>& answers, ChildSet having) const;
   std::uint32_t count_links(const Call& call, const Loc& loc, const Answers<Lookup>& answers,
                             ChildSet having);
+  ChildSet with_common_attributes(const Answers<Lookup>& answers, ChildSet having) const;
+  bool has_stray_copy(const Answers<Lookup>& answers, ChildSet whole, std::uint64_t size) const;
+  Result<Void> complete_size(Call& call, const Lookup& op, const Known& known,
+                             std::uint64_t asked_at, Lookup::Reply& reply);
   Result<ChildSet> believe(Call& call, const Lookup& op, Answers<Lookup>& answers);
   Result<Lookup::Reply> unify(Call& call, const Lookup& op, Answers<Lookup>& answers,
                               std::uint64_t asked_at);
-  struct Known {
-    ChildSet whole;                     ///< Have every change; empty: too few fit together.
-    std::optional<std::uint64_t> size;  ///< Nothing when it cannot be told without a lock.
-  };
   Known learn(Inode& inode, const Answers<Lookup>& answers, ChildSet having,
               std::uint64_t asked_at);
   void note_index(const Answers<Lookup>& answers, std::uint64_t asked_at, Nanos began);
@@ -143,12 +147,14 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   std::optional<Result<Lookup::Reply>> ask_few(Call& call, const Lookup& op);
   std::optional<Result<Lookup::Reply>> agree(const Lookup& op, const Answers<Lookup>& answers,
                                              ChildSet asked);
+  void check_later(const Loc& loc, const InodePtr& inode);
 
   // files.cc
   template <class F>
   Result<typename F::Reply> open(Call& call, F& op, std::int32_t flags, std::int32_t brick_flags);
   template <class F>
   Result<typename F::Reply> on_open_children(Call& call, F& op);
+  Result<Fsync::Reply> sync_under(Tenure& tenure, Call& call, const FdPtr& fd);
   bool may_list() const override { return group_.is_enough(group_.up()); }
   Result<ChildSet> whole_listings(const Call& call, const InodePtr& directory) override;
   std::size_t choose_listing(ChildSet whole, const Inode& directory) const override;
@@ -193,7 +199,8 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   bool waits_for_all_ = true;  ///< Children that have not reported yet.
   std::uint64_t calm_epoch_ = 0;
   Nanos calm_at_{0};  ///< When all bricks were last asked, and said that their indices are empty.
-  bool finds_names_ = false;  ///< The last lookup by name found something.
+  std::vector<Loc> unchecked_;  ///< See check_later().
+  bool finds_names_ = false;    ///< The last lookup by name found something.
 };
 
 }  // namespace ashlar::disperse

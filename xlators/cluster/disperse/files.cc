@@ -8,9 +8,9 @@ namespace ashlar::disperse {
 namespace {
 
 /// Stripes are read before they are written in part, appended data has its place, and fragments are
-/// no multiples of a page.
+/// no multiples of a page. The client syncs after a synchronous write.
 std::int32_t flags_on_bricks(std::int32_t flags) {
-  flags &= ~(O_APPEND | O_TRUNC | O_DIRECT);
+  flags &= ~(O_APPEND | O_TRUNC | O_DIRECT | O_SYNC);
   if ((flags & O_ACCMODE) == O_WRONLY) flags = (flags & ~O_ACCMODE) | O_RDWR;
   return flags;
 }
@@ -97,27 +97,58 @@ Result<Flush::Reply> Disperse::fop(Call& call, Flush& op) {
   return on_open_children(call, op);
 }
 
-/// A brick that cannot sync is behind from then on. cost  1 round trip under a tenure. Suspends.
+/// The caller holds `tenure.writing`. cost  see Tenure::sync. Suspends.
+Result<Fsync::Reply> Disperse::sync_under(Tenure& tenure, Call& call, const FdPtr& fd) {
+  TRY(Fsync::Reply reply, tenure.sync(call, fd));
+  if (!group_.is_quorum(tenure.members())) return raise(Errno::notconn);
+  return reply;
+}
+
+/// Fragments are useless without their version and size, so fdatasync is a full fsync too.
+/// cost  see Tenure::sync. Suspends.
 Result<Fsync::Reply> Disperse::fop(Call& call, Fsync& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr fd = op.fd;
   Shield shield;
   TRY(TenurePtr joined, tenures_.join(fd->inode(), fd, call, false));
   const Share tenure(tenures_, std::move(joined));
-  TRY_VOID(tenure->settle());
-  Answers<Fsync> answers = group_.wind_all(tenure->members(), call, op);
-  const ChildSet done = succeeded(answers);
-  if (!group_.is_quorum(done)) return std::unexpected(group_.telling(answers));
-  TRY_VOID(tenure->confirm(done, ChangeType::data));
-  Fsync::Reply reply = std::move(**answers[done.front()]);
-  group_.show_size(reply.prestat, tenure->size());
-  group_.show_size(reply.poststat, tenure->size());
+  std::lock_guard no_writes(tenure->writing);
+  Result<Fsync::Reply> reply = sync_under(*tenure, call, fd);
+  if (auto earlier = std::exchange(tenures_.state(*fd->inode()).sync_error, std::nullopt))
+    return std::unexpected(*std::move(earlier));
+  if (!reply) return reply;
+  if (tenure->sync_error()) return std::unexpected(*tenure->sync_error());
+  group_.show_size(reply->prestat, tenure->size());
+  group_.show_size(reply->poststat, tenure->size());
   return reply;
 }
 
+/// A brick that cannot sync is behind from then on. cost  1 round trip; 3 more when a brick fails. Suspends.
 Result<Fsyncdir::Reply> Disperse::fop(Call& call, Fsyncdir& op) {
   if (!op.fd) return raise(Errno::badf);
-  return on_open_children(call, op);
+  const Fsyncdir full{.fd = op.fd};
+  Shield shield;
+  Answers<Fsyncdir> answers = group_.wind_all(group_.up(), call, full);
+  if (succeeded(answers) == group_.all()) return Fsyncdir::Reply{};
+  const InodePtr directory = full.fd->inode();
+  group_.log_disk_errors("a sync", directory->gfid(), answers);
+  Result<TenurePtr> joined = tenures_.join(directory, {}, call, false);
+  if (!joined) {
+    const bool is_removed = joined.error() == Errno::noent || joined.error() == Errno::stale;
+    if (is_removed && group_.is_enough(succeeded(answers))) return Fsyncdir::Reply{};
+    return std::unexpected(std::move(joined.error()));
+  }
+  const Share tenure(tenures_, *std::move(joined));
+  for (;;) {
+    const ChildSet members = tenure->members(), done = succeeded(answers) & members;
+    if (!group_.is_quorum(done)) {
+      if (!with_disk_error(answers).empty()) tenure->leave_in_doubt(ChangeType::entry);
+      return std::unexpected(group_.telling(answers));
+    }
+    if (done == members) return Fsyncdir::Reply{};
+    TRY_VOID(tenure->confirm(done, ChangeType::entry));
+    answers = group_.wind_all(tenure->members(), call, full);  // for the new version
+  }
 }
 
 // --- The volume ---------------------------------------------------------------------------------
@@ -163,6 +194,7 @@ Result<ChildSet> Disperse::whole_listings(const Call& call, const InodePtr& dire
 }
 
 std::size_t Disperse::choose_listing(ChildSet whole, const Inode& directory) const {
+  if (!(whole - group_.unverified()).empty()) whole -= group_.unverified();
   return whole.contains(GfidHash()(directory.gfid()) % group_.size())
              ? GfidHash()(directory.gfid()) % group_.size()
              : whole.front();
@@ -180,7 +212,8 @@ void Disperse::check_listing(const Inode& directory, const Call&, std::size_t ch
     const InodePtr inode = inodes().find(entry.stat.gfid);
     const auto* state = inode ? inode->slots().get<InodeState>(group_.index()) : nullptr;
     const bool is_known = state && tenures_.is_known(*state);
-    const bool is_right = is_known ? state->whole.contains(child) : is_calm();
+    const bool is_right = !group_.unverified().contains(child) &&
+                          (is_known ? state->whole.contains(child) : is_calm());
     if (!is_right || (entry.stat.is_regular() && (!has_size || (state && state->tenure))))
       entry.stat = {};
     else if (entry.stat.is_regular())

@@ -41,8 +41,9 @@ std::string Group::config() const {
 ChildSet Group::choose(ChildSet children, std::size_t wanted, const Gfid& gfid) {
   const std::size_t first = options_.read_policy == "round-robin" ? turn_++ : GfidHash()(gfid);
   ChildSet chosen;
-  for (std::size_t i = 0; i < size() && chosen.size() < wanted; ++i)
-    if (const std::size_t child = (first + i) % size(); children.contains(child)) chosen.add(child);
+  for (const ChildSet some : {children - unverified_, children & unverified_})
+    for (std::size_t i = 0; i < size() && chosen.size() < wanted; ++i)
+      if (const std::size_t child = (first + i) % size(); some.contains(child)) chosen.add(child);
   return chosen;
 }
 
@@ -56,7 +57,10 @@ void Group::note_whole_writers(ChildSet seen, const Sessions& sessions) {
 
 void Group::show_size(Iatt& stat, std::uint64_t size) const {
   stat.size = size;
-  stat.blocks *= codec_.width();
+  // Each brick's file system adds blocks of its own for xattrs, extent maps and preallocation. They
+  // are left out, so that the number does not depend on the brick that answers.
+  constexpr std::uint64_t block_bytes = 512;
+  stat.blocks = std::min(stat.blocks, fragment_bytes(size) / block_bytes) * codec_.width();
 }
 
 Error Group::telling(Error error, ChildSet lacking) const {

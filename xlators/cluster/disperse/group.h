@@ -1,5 +1,6 @@
 #pragma once
 
+#include "rpc/recovery_keys.h"
 #include "xlators/cluster/disperse/codec.h"
 #include "xlators/cluster/disperse/options.h"
 #include "xlators/cluster/group/child_group.h"
@@ -7,6 +8,18 @@
 namespace ashlar::disperse {
 
 using namespace cluster;
+
+/// The brick's file system has failed or is full.
+inline bool is_disk_error(Errno code) {
+  return code == Errno::io || code == Errno::nospc || code == Errno::dquot || code == Errno::rofs;
+}
+template <class A>
+ChildSet with_disk_error(const A& answers) {
+  ChildSet children;
+  for (const std::size_t child : failed(answers))
+    if (is_disk_error(answers[child]->error().code)) children.add(child);
+  return children;
+}
 
 /// The children of a disperse group, and how a file lies on them: child i has fragment i. Of each
 /// stripe of a file a fragment has one chunk. source  `spec/cluster.md` §4.1
@@ -42,6 +55,14 @@ class Group : public ChildGroup {
   }
   Error telling(Error error, ChildSet lacking) const;
 
+  /// Logs the failures that come from the bricks' disks, which the caller may never see.
+  template <class A>
+  void log_disk_errors(std::string_view what, const Gfid& gfid, const A& answers) const {
+    for (const std::size_t child : with_disk_error(answers))
+      log().warning("<gfid:{}>: {} failed on {}: {}", gfid.text(), what,
+                    (*this)[child].xlator->name(), describe(answers[child]->error()));
+  }
+
   std::uint64_t stripe_bytes() const { return codec_.stripe_bytes(); }
   std::uint64_t align_down(std::uint64_t offset) const { return offset - offset % stripe_bytes(); }
   std::uint64_t align_up(std::uint64_t offset) const {
@@ -49,6 +70,8 @@ class Group : public ChildGroup {
   }
   /// Where a fragment has what the file has at `offset`, which is a stripe's.
   std::uint64_t in_fragment(std::uint64_t offset) const { return offset / codec_.width(); }
+  /// How long each fragment of a file of this size is.
+  std::uint64_t fragment_bytes(std::uint64_t size) const { return in_fragment(align_up(size)); }
   /// The value of keys::config.
   std::string config() const;
 
@@ -57,7 +80,22 @@ class Group : public ChildGroup {
   ChildSet whole_writers() const { return same_session(whole_writers_, writer_sessions_); }
   void note_whole_writers(ChildSet seen, const Sessions& sessions);
 
-  /// `wanted` of `children`, which has as many: for the same inode mostly the same ones.
+  /// Bricks that may have lost recent changes, according to their last answers.
+  ChildSet unverified() const { return unverified_; }
+  /// Reads that from the answers to requests that had recovery_keys::request().
+  template <class A>
+  void note_unverified(const A& answers) {
+    for (const std::size_t child : succeeded(answers)) unverified_.remove(child);
+    for (const std::size_t child : succeeded(answers) | failed(answers))
+      if (recovery_keys::unverified_in(xdata_of(*answers[child]))) unverified_.add(child);
+  }
+  /// The verified ones of `children` if these are enough, else all of them.
+  ChildSet prefer_verified(ChildSet children) const {
+    return is_enough(children - unverified_) ? children - unverified_ : children;
+  }
+
+  /// `wanted` of `children`, which has as many: for the same inode mostly the same ones, and verified
+  /// bricks before others.
   ChildSet choose(ChildSet children, std::size_t wanted, const Gfid& gfid);
   std::size_t choose_one(ChildSet children, const Gfid& gfid) {
     return choose(children, 1, gfid).front();
@@ -69,7 +107,7 @@ class Group : public ChildGroup {
   Options options_;
   Codec codec_{2};
   std::size_t turn_ = 0;  ///< For read-policy round-robin.
-  ChildSet whole_writers_;
+  ChildSet whole_writers_, unverified_;
   Sessions writer_sessions_{};
 };
 

@@ -32,7 +32,10 @@ Healer::Inspection Healer::inspect(Call& call, const InodePtr& inode) {
   Lookup look{.loc = Loc::of(inode)};
   look.xdata.set_text(ashlar::keys::inodelk_dom_count, group_.domain());
   Marks::request(look.xdata);
+  recovery_keys::request(look.xdata);
+  for (const KeyName key : {keys::sync_mark, ashlar::keys::mdata}) look.xdata.set_int(key, 1);
   Inspection found{.answers = group_.wind_all(group_.up(), call, look), .marks = {}};
+  group_.note_unverified(found.answers);
   found.marks.resize(group_.size());
   found.having = succeeded(found.answers);
   found.lacking = without_object(found.answers);
@@ -40,9 +43,14 @@ Healer::Inspection Healer::inspect(Call& call, const InodePtr& inode) {
     const Lookup::Reply& reply = **found.answers[child];
     Marks& marks = found.marks[child];
     marks = Marks::read(reply.xdata);
-    const Iatt& first = (*found.answers[found.having.front()])->stat;
-    found.differs_in_access = found.differs_in_access || reply.stat.uid != first.uid ||
-                              reply.stat.gid != first.gid || reply.stat.mode != first.mode;
+    found.differs_in_access |= !have_same_status(reply, **found.answers[found.having.front()]);
+    if (const auto bytes = reply.xdata.get_bytes(keys::sync_mark)) {
+      const SyncMark mark = SyncMark::decode(*bytes);
+      if (mark.has_failed) found.damaged.add(child);
+      if (mark.is_unreadable) found.unreadable.add(child);
+    }
+    if (reply.stat.is_regular() && reply.stat.size < group_.fragment_bytes(marks.size))
+      found.damaged.add(child);
     found.type = reply.stat.type();
     found.dirty_max = std::max({found.dirty_max, marks.dirty.data, marks.dirty.metadata});
     found.is_busy =
@@ -56,13 +64,15 @@ Healer::Inspection Healer::inspect(Call& call, const InodePtr& inode) {
 /// volume where nothing was ever made, and all marks are zero.
 bool Healer::needs_heal(const Inspection& found) const {
   if (!found.lacking.empty() || found.alike != found.having) return true;
+  if (!(found.damaged | found.unreadable).empty()) return true;
   if (found.differs_in_access && !found.is_busy) return true;
   return found.dirty_max > (found.is_busy ? 1u : 0u);
 }
 
 /// Another healer was quicker: when the lock came, all bricks had everything, and no mark was left.
 bool Healer::was_healed(const Tenure& tenure, const Inspection& found) {
-  if (found.differs_in_access || !tenure.is_complete()) return false;
+  if (found.differs_in_access || !tenure.is_complete() || !tenure.unreadable().empty())
+    return false;
   for (const std::size_t child : tenure.locked())
     if (!tenure.marks_of(child).dirty.is_zero()) return false;
   return true;
@@ -101,6 +111,9 @@ Result<Healed> Healer::heal_all(Call& call, const InodePtr& inode) {
   if (found.type == S_IFREG && is_alike && !found.lacking.empty()) return Healed::undone;
   inode->set_type(found.type);
   if (!group_.is_enough(found.alike)) TRY_VOID(let_new_ones_count(call, inode));
+  // Damage has no index entry of its own, and must stay listed if this heal fails.
+  if (!found.damaged.empty()) TRY_VOID(note_for_heal(call, inode, found));
+  const Result<Void> scrubbed = found.unreadable.empty() ? Void{} : scrub(call, inode);
   const Healed outcome = found.lacking.empty() ? Healed::clean : Healed::undone;
   const auto heal_type = [&]() -> Result<Healed> {
     if (inode->is_dir()) return heal_names(call, inode, found);
@@ -110,6 +123,7 @@ Result<Healed> Healer::heal_all(Call& call, const InodePtr& inode) {
     return heal_data(call, inode);
   };
   TRY(const Healed healed, heal_type());
+  TRY_VOID(scrubbed);
   return worse(outcome, healed);
 }
 
@@ -180,7 +194,7 @@ Result<Healed> Healer::alone_with(Call& call, const InodePtr& inode,
 /// Those that have every change of the data, or of the names, whatever they lack beside.
 ChildSet Healer::with_data(const Tenure& tenure) const {
   ChildSet right;
-  for (const std::size_t child : tenure.locked()) {
+  for (const std::size_t child : (tenure.locked() & tenure.told()) - tenure.damaged()) {
     const Marks& marks = tenure.marks_of(child);
     if (marks.version.data == tenure.version().data && marks.size == tenure.size())
       right.add(child);
@@ -201,12 +215,15 @@ Result<Answers<Setattr>> Healer::mend_attributes(Call& call, const Tenure& tenur
                                                  const Answers<Lookup>& answers, ChildSet filled) {
   const ChildSet having = succeeded(answers);
   const auto of = [&](std::size_t child) -> const Lookup::Reply& { return **answers[child]; };
-  ChildSet right;
-  for (const std::size_t child : having& tenure.members()) {
+  ChildSet voters = having & tenure.members(), right;
+  if (!(voters - group_.unverified()).empty()) voters -= group_.unverified();
+  for (const std::size_t child : voters) {
     ChildSet same;
-    for (const std::size_t other : having& tenure.members())
-      if (have_same_attributes(of(child), of(other))) same.add(other);
-    if (same.size() > right.size()) right = same;
+    for (const std::size_t other : voters)
+      if (have_same_attributes(of(child), of(other)) && have_same_status(of(child), of(other)))
+        same.add(other);
+    const bool is_later = !right.empty() && of(child).stat.ctime > of(right.front()).stat.ctime;
+    if (same.size() > right.size() || (same.size() == right.size() && is_later)) right = same;
   }
   if (right.empty()) return std::unexpected(group_.telling(answers));
   const Lookup::Reply& source = of(right.front());
@@ -224,7 +241,8 @@ Result<Answers<Setattr>> Healer::mend_attributes(Call& call, const Tenure& tenur
 /// take the last change back, which others may have by now. Gives those that had something to hear.
 /// cost  0 or 1 round trip. Suspends. errors  notconn: a brick did not hear it
 Result<ChildSet> Healer::count_up(Call& call, const Tenure& tenure, ChildSet having,
-                                  ChildSet right) {
+                                  const Content& content) {
+  const ChildSet right = content.right & having;
   ChildSet told = having & tenure.remembering();
   std::vector<Dict> counters(group_.size());
   for (const std::size_t child : having) {
@@ -234,12 +252,13 @@ Result<ChildSet> Healer::count_up(Call& call, const Tenure& tenure, ChildSet hav
     if (!right.contains(child)) step.data = growth = 0;
     counters[child].set_bytes(keys::version, encode(step));
     if (growth != 0) counters[child].set_bytes(keys::size, encode(growth));
-    if (!step.is_zero() || growth != 0) told.add(child);
+    if (!step.is_zero() || growth != 0 || content.filled.contains(child)) told.add(child);
   }
   const auto answers = group_.ask_all<Xattrop>(told, [&](std::size_t child) {
     Xattrop op{.loc = Loc::of(tenure.inode()), .flags = XattropFlags::add64};
     op.dict = counters[child];
     op.xdata.set_int(keys::settled, 1);
+    if (content.filled.contains(child)) op.xdata.set_int(keys::rebuilt, 1);
     return group_.wind(child, call, op);
   });
   if (succeeded(answers) != told) return std::unexpected(group_.telling(answers));
@@ -252,8 +271,9 @@ Result<ChildSet> Healer::count_up(Call& call, const Tenure& tenure, ChildSet hav
 Result<Healed> Healer::finish(Call& call, Tenure& tenure, const Answers<Lookup>& answers,
                               const Content& content) {
   TRY(const Answers<Setattr> mended, mend_attributes(call, tenure, answers, content.filled));
-  const ChildSet having = succeeded(answers) - failed(mended), right = content.right & having;
-  TRY(const ChildSet told, count_up(call, tenure, having, right));
+  const ChildSet having = (succeeded(answers) & tenure.told()) - failed(mended);
+  TRY(const ChildSet told, count_up(call, tenure, having, content));
+  const ChildSet right = (content.right & having) - (tenure.unreadable() - content.filled);
   Counters dirty;
   for (const std::size_t child : having) {
     dirty.data |= tenure.marks_of(child).dirty.data;

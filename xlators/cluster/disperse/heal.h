@@ -38,6 +38,7 @@ class Healer final : public HealWork {
                                const std::string& entry) override {
     return heal_name(call, directory, entry);
   }
+  Result<Void> verify_object(const Call& caller, const InodePtr& inode) override;
   Xattrop zeros(const InodePtr& inode) const override;
   Result<std::size_t> clean_up(Call& call) override { return anonymous_.clean(call); }
 
@@ -49,7 +50,9 @@ class Healer final : public HealWork {
     ChildSet having, lacking;
     std::uint64_t dirty_max = 0;
     bool is_busy = false;            ///< Somebody has it locked.
-    bool differs_in_access = false;  ///< In owner or mode.
+    bool differs_in_access = false;  ///< In owner, mode or time of modification.
+    ChildSet damaged;                ///< Have a short fragment, or one that is marked as failed.
+    ChildSet unreadable;             ///< Have a fragment on which a read has failed.
     ChildSet alike;  ///< Most of those that have it, with the same version and size.
     std::uint32_t type = 0;
   };
@@ -77,7 +80,8 @@ class Healer final : public HealWork {
                         const Content& content);
   Result<Answers<Setattr>> mend_attributes(Call& call, const Tenure& tenure,
                                            const Answers<Lookup>& answers, ChildSet filled);
-  Result<ChildSet> count_up(Call& call, const Tenure& tenure, ChildSet having, ChildSet right);
+  Result<ChildSet> count_up(Call& call, const Tenure& tenure, ChildSet having,
+                            const Content& content);
   Result<Healed> heal_all(Call& call, const InodePtr& inode);
   Result<Healed> heal_attributes(Call& call, const InodePtr& inode);
 
@@ -99,6 +103,7 @@ class Healer final : public HealWork {
   // heal_names.cc
   Result<Healed> heal_names(Call& call, const InodePtr& directory, const Inspection& found);
   Result<OddNames> odd_names(Call& call, const InodePtr& directory, ChildSet bricks);
+  Result<bool> has_odd_names(Call& call, const InodePtr& directory, ChildSet bricks);
   Result<Healed> for_each(const OddNames& names,
                           const std::function<Result<Healed>(const std::string&)>& work);
   Result<Healed> settle_name(Call& call, const Tenure& tenure, const Loc& place);
@@ -111,6 +116,16 @@ class Healer final : public HealWork {
   Result<Void> remove_unmade(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
   Result<Void> make(Call& call, std::size_t child, const Loc& place, std::size_t source,
                     const Lookup::Reply& right, ChildSet having);
+
+  // heal_verify.cc
+  Result<Void> note_for_heal(Call& call, const InodePtr& inode, const Inspection& found);
+  Result<Void> mark_differences(Call& call, Tenure& tenure);
+  Result<Void> verify_file(Call& call, const InodePtr& inode);
+  Result<Void> scrub(Call& call, const InodePtr& inode);
+  Result<Void> scrub_range(Call& call, Tenure& tenure, std::uint64_t offset, std::uint64_t bytes);
+  Result<Void> rewrite(Call& call, const Tenure& tenure, std::size_t child, std::uint64_t offset,
+                       const IoBuf& data);
+  Result<Void> clear_unreadable(Call& call, Tenure& tenure, ChildSet repaired);
 
   // heal_new.cc
   Result<bool> is_empty(Call& call, const InodePtr& inode, const Newcomers& found);

@@ -70,6 +70,11 @@ void Disperse::heal_name_in_background(const Loc& place) {
                      const auto healed = healer_.heal_name(call, place.parent, place.name);
                      if (!healed)
                        log_.info("{} is not healed: {}", describe(place), describe(healed.error()));
+                     if (healed != Healed::healed) return;
+                     // What heal has just made is still empty; a lookup notices that.
+                     Call own;
+                     Lookup look{.loc = Loc::of(place.parent, place.name)};
+                     (void)fop(own, look);
                    });
 }
 

@@ -8,6 +8,7 @@ namespace ashlar::disperse {
 /// Who gets what. Sinks are marked, and are sent from then on what clients write.
 struct Healer::DataPlan {
   ChildSet sinks;
+  Sessions sessions{};                  ///< A sink that comes back may have lost what it was sent.
   std::uint64_t version = 0;            ///< Of the sources, when it began.
   std::vector<std::uint64_t> versions;  ///< Of the sinks.
   std::vector<std::uint64_t> lengths;   ///< Of the sinks' fragments; behind it there is a hole.
@@ -70,7 +71,8 @@ Result<Void> Healer::plan_data(Call& call, Tenure& tenure, const FdPtr& fd, Data
         Errno::io, fmt::format("<gfid:{}>: only {} whole fragments are there, and "
                                "{} are needed",
                                tenure.inode()->gfid().text(), sources.size(), group_.needed()));
-  plan.sinks = succeeded(stats) - sources;
+  plan.sinks = (succeeded(stats) & tenure.told()) - sources;
+  plan.sessions = group_.sessions();
   plan.version = tenure.version().data;
   const Answers<Xattrop> marked =
       group_.ask_all<Xattrop>(plan.sinks, [&](std::size_t sink) -> Result<DictReply> {
@@ -82,6 +84,12 @@ Result<Void> Healer::plan_data(Call& call, Tenure& tenure, const FdPtr& fd, Data
         return group_.wind(sink, call, op);
       });
   plan.sinks = succeeded(marked);
+  // The old content of a damaged fragment is dropped, because a bad sector cannot be overwritten in
+  // part. Its mark must be on the disk before that.
+  const ChildSet damaged = plan.sinks & (tenure.damaged() | tenure.unreadable());
+  plan.sinks -= failed(group_.wind_all(damaged, call, Fsync{.fd = fd}));
+  plan.sinks -= failed(group_.wind_all(damaged & plan.sinks, call, Ftruncate{.fd = fd}));
+  for (const std::size_t sink : damaged) plan.lengths[sink] = 0;
   const ChildSet cut = too_long | plan.sinks;
   const Ftruncate op{.fd = fd, .offset = due};
   plan.sinks -= failed(group_.wind_all(cut, call, op));
@@ -92,7 +100,7 @@ Result<Void> Healer::plan_data(Call& call, Tenure& tenure, const FdPtr& fd, Data
 /// cost  2 round trips. Suspends. errors  again: no sink is left
 Result<Void> Healer::mend(Call& call, Tenure& tenure, const FdPtr& fd, DataPlan& plan,
                           std::uint64_t begin, std::uint64_t end) {
-  plan.sinks &= tenure.healing();
+  plan.sinks &= group_.same_session(tenure.healing(), plan.sessions);
   if (plan.sinks.empty()) return group_.raise(Errno::again, "the bricks that are healed went away");
   TRY(const StripeIo::Got got, io_.read(call, tenure, fd, begin, end));
   const std::uint64_t bytes = group_.in_fragment(end - begin);
@@ -112,6 +120,7 @@ Result<Void> Healer::mend(Call& call, Tenure& tenure, const FdPtr& fd, DataPlan&
     return group_.wind(sink, call,
                        Write{.fd = fd, .offset = offset, .data = Payload(fragments[sink])});
   });
+  group_.log_disk_errors("heal", tenure.inode()->gfid(), answers);
   for (const std::size_t sink : targets)
     if (!*answers[sink] || (*answers[sink])->written != bytes) plan.sinks.remove(sink);
   return Void{};
@@ -119,6 +128,7 @@ Result<Void> Healer::mend(Call& call, Tenure& tenure, const FdPtr& fd, DataPlan&
 
 /// Who missed some of what was written meanwhile stays behind.
 Result<Healed> Healer::finish_data(Call& call, Tenure& tenure, const FdPtr& fd, DataPlan& plan) {
+  plan.sinks = group_.same_session(plan.sinks, plan.sessions);
   const ChildSet all = plan.sinks;
   const std::uint64_t written = tenure.version().data - plan.version;
   for (const std::size_t sink : all)
@@ -128,7 +138,9 @@ Result<Healed> Healer::finish_data(Call& call, Tenure& tenure, const FdPtr& fd, 
   if (!plan.sinks.empty()) {
     const Ftruncate cut{.fd = fd, .offset = group_.in_fragment(group_.align_up(tenure.size()))};
     plan.sinks &= succeeded(group_.wind_all(plan.sinks, call, cut));
-    plan.sinks &= succeeded(group_.wind_all(plan.sinks, call, Fsync{.fd = fd}));
+    const Answers<Fsync> synced = group_.wind_all(plan.sinks, call, Fsync{.fd = fd});
+    group_.log_disk_errors("heal", tenure.inode()->gfid(), synced);
+    plan.sinks &= succeeded(synced);
   }
   return finish(call, tenure, ask_attributes(call, tenure),
                 {.right = with_data(tenure) | plan.sinks, .filled = plan.sinks});

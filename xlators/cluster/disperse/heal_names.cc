@@ -83,6 +83,11 @@ Result<Healer::OddNames> Healer::odd_names(Call& call, const InodePtr& directory
   return odd;
 }
 
+Result<bool> Healer::has_odd_names(Call& call, const InodePtr& directory, ChildSet bricks) {
+  TRY(const OddNames names, odd_names(call, directory, bricks));
+  return names.size() > 0;
+}
+
 /// Several names at a time, as each of them waits for bricks most of the while; but what becomes of one that is tangled
 /// depends on what became of the others. Gives the worst outcome. Suspends.
 Result<Healed> Healer::for_each(const OddNames& names,
@@ -191,7 +196,7 @@ Result<Healed> Healer::settle_name(Call& call, const Tenure& tenure, const Loc& 
   if ((having | without_object(answers)) != tenure.locked())
     return std::unexpected(group_.telling(answers));
   const auto stat = [&](std::size_t child) -> const Iatt& { return (*answers[child])->stat; };
-  const ChildSet members = tenure.members();
+  const ChildSet members = group_.prefer_verified(tenure.members());
   if (!group_.is_enough(members)) return Healed::undone;
   ChildSet unmade;
   for (const std::size_t child : having)

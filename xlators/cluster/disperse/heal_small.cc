@@ -28,6 +28,10 @@ Result<std::optional<Healer::Fragments>> Healer::look_at_fragments(Call& call, T
   const std::uint64_t data_bytes = group_.align_up(tenure.size());
   Fragments there{.bytes = group_.in_fragment(data_bytes)};
   const ChildSet whole = with_data(tenure);
+  // Such a fragment has the right version, so it must be marked before it is written to.
+  for (const std::size_t child : tenure.damaged())
+    if (tenure.marks_of(child).version.data == tenure.version().data) return std::nullopt;
+  if (!(tenure.unreadable() - whole).empty()) return std::nullopt;
   const bool is_wanted = there.bytes > 0 && whole != tenure.locked();
   const ChildSet tellers = is_wanted && there.bytes <= content_max
                                ? group_.choose(tenure.members(), group_.needed(), inode->gfid())
@@ -73,19 +77,22 @@ ChildSet Healer::fill(Call& call, const InodePtr& inode, const Fragments& there,
     group_.codec().encode(there.data.data(), there.bytes / chunk_bytes, sinks, out);
   // A hole is one of the file, though a fragment may be all zeros where the file is not.
   const bool is_empty = is_all_zeros(there.data);
-  return succeeded(group_.ask_all<Write>(sinks, [&](std::size_t sink) -> Result<Write::Reply> {
-    const IoBuf& fragment = fragments[sink];
-    const std::uint64_t length = (*there.answers[sink])->stat.size;
-    const bool is_hole = length == 0 && is_empty, has_data = !is_hole && there.bytes > 0;
-    if (length > there.bytes || (is_hole && there.bytes > 0))
-      TRY_VOID(group_.wind(sink, call, Ftruncate{.fd = fd, .offset = there.bytes}));
-    if (!has_data && length != there.bytes) TRY_VOID(group_.wind(sink, call, Fsync{.fd = fd}));
-    if (!has_data) return Write::Reply{};
-    TRY(Write::Reply put,
-        group_.wind(sink, call, Write{.fd = fd, .flag = O_DSYNC, .data = Payload(fragment)}));
-    if (put.written != there.bytes) return group_.raise(Errno::nospc);
-    return put;
-  }));
+  const Answers<Write> answers =
+      group_.ask_all<Write>(sinks, [&](std::size_t sink) -> Result<Write::Reply> {
+        const IoBuf& fragment = fragments[sink];
+        const std::uint64_t length = (*there.answers[sink])->stat.size;
+        const bool is_hole = length == 0 && is_empty, has_data = !is_hole && there.bytes > 0;
+        if (length > there.bytes || (is_hole && there.bytes > 0))
+          TRY_VOID(group_.wind(sink, call, Ftruncate{.fd = fd, .offset = there.bytes}));
+        if (!has_data && length != there.bytes) TRY_VOID(group_.wind(sink, call, Fsync{.fd = fd}));
+        if (!has_data) return Write::Reply{};
+        TRY(Write::Reply put,
+            group_.wind(sink, call, Write{.fd = fd, .flag = O_SYNC, .data = Payload(fragment)}));
+        if (put.written != there.bytes) return group_.raise(Errno::nospc);
+        return put;
+      });
+  group_.log_disk_errors("heal", inode->gfid(), answers);
+  return succeeded(answers);
 }
 
 /// Content and attributes. Empty: it takes the long way.

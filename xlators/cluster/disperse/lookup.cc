@@ -64,7 +64,11 @@ ChildSet Disperse::tellers_of_content(const Lookup& op) {
 void Disperse::put_together(const Lookup& op, const Answers<Lookup>& answers, ChildSet whole,
                             std::uint64_t size, Dict& reply) const {
   if (size > content_limit(op)) return;
-  const std::uint64_t bytes = group_.in_fragment(group_.align_up(size));
+  // Only the answers to a lock tell whether the fragments of these are sound.
+  whole -= group_.unverified();
+  for (const std::size_t child : whole)
+    if (Marks::read((*answers[child])->xdata).dirty.data != 0) return;
+  const std::uint64_t bytes = group_.fragment_bytes(size);
   std::string data(bytes * group_.needed(), '\0');
   if (!io_.join(answers, whole, bytes, reinterpret_cast<std::byte*>(data.data()))) return;
   data.resize(size);
@@ -85,6 +89,7 @@ Lookup Disperse::request_of(const Lookup& op) const {
   request.xdata.set_text(ashlar::keys::link_count,
                          std::string(ashlar::keys::xattrop_index_count.text));
   Marks::request(request.xdata);
+  recovery_keys::request(request.xdata);
   return request;
 }
 
@@ -92,12 +97,14 @@ Lookup Disperse::request_of(const Lookup& op) const {
 Answers<Lookup> Disperse::ask(Call& call, const Lookup& op, ChildSet children, ChildSet tellers) {
   const Lookup request = request_of(op);
   const std::uint64_t limit = content_limit(op);
-  return group_.ask_all<Lookup>(children, [&](std::size_t child) {
+  Answers<Lookup> answers = group_.ask_all<Lookup>(children, [&](std::size_t child) {
     Lookup part = request;
     if (tellers.contains(child))
       part.xdata.set_uint(ashlar::keys::content, group_.in_fragment(group_.align_up(limit)));
     return group_.wind(child, call, std::move(part));
   });
+  group_.note_unverified(answers);
+  return answers;
 }
 
 /// cost  1 round trip. Suspends.
@@ -122,9 +129,10 @@ Disperse::Known Disperse::learn(Inode& inode, const Answers<Lookup>& answers, Ch
     return {};
   }
   tenures_.learn(state, known.whole, asked_at);
-  if (const TenurePtr tenure = tenures_.present(inode))
-    known.size = tenure->size();
-  else if (inode.type() != S_IFREG || !is_busy(answers))
+  if (const TenurePtr tenure = tenures_.present(inode)) known.size = tenure->size();
+  // Without enough verified bricks the file may have to be rolled back, which takes the lock.
+  else if (inode.type() != S_IFREG ||
+           (!is_busy(answers) && group_.is_enough(known.whole - group_.unverified())))
     known.size = marks[known.whole.front()].size;
   return known;
 }
@@ -171,7 +179,9 @@ Result<StatReply> Disperse::attributes_under(const Tenure& tenure, const FdPtr& 
                                              const Dict& xdata) {
   Call own;
   Result<StatReply> reply = raise(Errno::notconn);
-  for (const std::size_t child : tenure.members()) {
+  for (ChildSet left = tenure.members(); !left.empty();) {
+    const std::size_t child = group_.choose_one(left, tenure.inode()->gfid());
+    left.remove(child);
     reply = fd ? group_.wind(child, own, Fstat{.fd = fd, .xdata = xdata})
                : group_.wind(child, own, Stat{.loc = Loc::of(tenure.inode()), .xdata = xdata});
     if (reply || !is_childs_own(reply.error().code)) break;
@@ -199,6 +209,7 @@ Result<ChildSet> Disperse::believe(Call& call, const Lookup& op, Answers<Lookup>
       right = (*tenure)->members();
       answers = look_up(call, op);
     }
+    right = group_.prefer_verified(right);
     const ChildSet having = succeeded(answers) & right;
     const ChildSet lacking = without_object(answers) & right;
     const ChildSet same = alike(answers, having);
@@ -210,8 +221,12 @@ Result<ChildSet> Disperse::believe(Call& call, const Lookup& op, Answers<Lookup>
     if (having.empty() && (is_last ? !lacking.empty() : group_.is_enough(lacking)))
       return std::unexpected(telling_absence(answers));
     if (!is_last) continue;
-    // A change was cut short: what is on enough bricks counts.
-    if (group_.is_enough(same)) return same;
+    // A change was cut short, or a brick has lost the name: what is on enough bricks counts.
+    if (group_.is_enough(same)) {
+      (*tenure)->request_heal(ChangeType::entry);
+      heal_name_in_background(op.loc);
+      return same;
+    }
     if (group_.is_enough(lacking)) return std::unexpected(telling_absence(answers));
   }
   // It is on too few bricks to stay, and on too many to be gone.
@@ -235,6 +250,7 @@ Result<ChildSet> Disperse::believe(Call& call, const Lookup& op, Answers<Lookup>
 std::uint32_t Disperse::count_links(const Call& call, const Loc& loc,
                                     const Answers<Lookup>& answers, ChildSet having) {
   const auto links = [&](std::size_t child) { return (*answers[child])->stat.nlink; };
+  having = group_.prefer_verified(having);
   if (most_alike(having, links) == having) return links(having.front());
   if (loc.parent)
     if (const auto right = whole(call, loc.parent); right && !(having & *right).empty())
@@ -283,6 +299,58 @@ bool Disperse::has_undecided_attributes(const Answers<Lookup>& answers, ChildSet
   }));
 }
 
+/// Versions do not cover every difference: a brick may have lost times that it had not written yet,
+/// or an attribute may have been changed on the brick itself. The majority is right; of equally many,
+/// those with the later change.
+ChildSet Disperse::with_common_attributes(const Answers<Lookup>& answers, ChildSet having) const {
+  if (!(having - group_.unverified()).empty()) having -= group_.unverified();
+  const auto attributes = [&](std::size_t child) {
+    const Iatt& stat = (*answers[child])->stat;
+    return std::tuple(stat.ctime, stat.mtime, stat.mode, stat.uid, stat.gid);
+  };
+  ChildSet best;
+  while (!having.empty()) {
+    const ChildSet same = most_alike(having, attributes);
+    having -= same;
+    if (same.size() < best.size()) break;
+    if (best.empty() || attributes(same.front()) > attributes(best.front())) best = same;
+  }
+  return best;
+}
+
+/// Bricks with the same version differ all the same. Nothing changes the object meanwhile.
+bool Disperse::has_stray_copy(const Answers<Lookup>& answers, ChildSet whole,
+                              std::uint64_t size) const {
+  for (const std::size_t child : whole) {
+    const Lookup::Reply& reply = **answers[child];
+    if (reply.stat.is_regular() && reply.stat.size < group_.fragment_bytes(size)) return true;
+    if (!have_same_status(reply, **answers[whole.front()])) return true;
+  }
+  return false;
+}
+
+/// Turns the attributes of a fragment into those of the file. cost  0, or that of attributes(). Suspends.
+Result<Void> Disperse::complete_size(Call& call, const Lookup& op, const Known& known,
+                                     std::uint64_t asked_at, Lookup::Reply& reply) {
+  if (known.size) {
+    group_.show_size(reply.stat, *known.size);
+    return Void{};
+  }
+  const Result<StatReply> now = attributes(call, inodes().intern(reply.stat));
+  if (now) {
+    reply.stat = now->stat;
+    return Void{};
+  }
+  // A brick that was away, or has just come, may have more of the file.
+  const bool may_change = group_.up() != group_.all() || tenures_.epoch() != asked_at;
+  const bool has_agreed_size = !known.whole.empty() && now.error() == Errno::io;
+  if (may_change && !has_agreed_size) return std::unexpected(now.error());
+  // The file can be seen and removed, though not read.
+  log_.info("{}: {}", describe(op.loc), describe(now.error()));
+  group_.show_size(reply.stat, Marks::read(reply.xdata).size);
+  return Void{};
+}
+
 Result<Lookup::Reply> Disperse::unify(Call& call, const Lookup& op, Answers<Lookup>& answers,
                                       std::uint64_t asked_at) {
   ChildSet having = succeeded(answers);
@@ -311,24 +379,16 @@ Result<Lookup::Reply> Disperse::unify(Call& call, const Lookup& op, Answers<Look
     having &= succeeded(answers);
     if (!group_.is_enough(having)) return std::unexpected(group_.telling(answers));
   }
-  const auto [whole, size] = learn(*inode, answers, having, asked_at);
+  const Known known = learn(*inode, answers, having, asked_at);
+  const auto& [whole, size] = known;
   const ChildSet best = size ? whole & having : with_latest_attributes(answers, having);
-  if ((size || whole.empty()) && whole != having && !call.is_internal()) heal_in_background(inode);
-  Lookup::Reply reply = **answers[group_.choose_one(best.empty() ? having : best, inode->gfid())];
+  const bool is_behind = (size || whole.empty()) && whole != having;
+  const bool is_stray = size && !is_busy(answers) && has_stray_copy(answers, whole, *size);
+  if ((is_behind || is_stray) && !call.is_internal()) heal_in_background(inode);
+  const ChildSet tellers = with_common_attributes(answers, best.empty() ? having : best);
+  Lookup::Reply reply = **answers[group_.choose_one(tellers, inode->gfid())];
   const std::uint32_t links = count_links(call, op.loc, answers, having);
-  if (reply.stat.is_regular() && size) {
-    group_.show_size(reply.stat, *size);
-  } else if (reply.stat.is_regular()) {
-    if (const Result<StatReply> now = attributes(call, inode)) {
-      reply.stat = now->stat;
-    } else if (group_.up() != group_.all() || tenures_.epoch() != asked_at) {
-      return std::unexpected(now.error());  // who was away, or has just come, may have more of it
-    } else {
-      // Nobody can come who has more of it: it can be seen and removed, though not read.
-      log_.info("{}: {}", describe(op.loc), describe(now.error()));
-      group_.show_size(reply.stat, Marks::read(reply.xdata).size);
-    }
-  }
+  if (reply.stat.is_regular()) TRY_VOID(complete_size(call, op, known, asked_at, reply));
   if (!reply.stat.is_dir()) reply.stat.nlink = links;
   drop_answers(reply.xdata);
   if (op.xdata.contains(lookup_keys::fewest_links)) {

@@ -21,7 +21,8 @@ TenurePtr Disperse::tenure_of_name(const Loc& loc) {
 
 /// Names are mostly there, or mostly not, as the last one was.
 bool Disperse::may_ask_few(const Call& call, const Lookup& op) {
-  if (group_.up() != group_.all() || call.is_internal()) return false;
+  if (group_.up() != group_.all() || !group_.unverified().empty() || call.is_internal())
+    return false;
   if (op.loc.is_named() && !finds_names_) return tenure_of_name(op.loc) != nullptr;
   return is_calm() && op.xdata.contains(lookup_keys::may_be_old);
 }
@@ -48,6 +49,26 @@ std::optional<Result<Lookup::Reply>> Disperse::ask_few(Call& call, const Lookup&
   return agree(op, answers, asked);
 }
 
+/// The bricks that were not asked may have lost the name or a part of the fragment without knowing
+/// it. A sample of these lookups is therefore repeated on all bricks, which starts heal if necessary.
+void Disperse::check_later(const Loc& loc, const InodePtr& inode) {
+  constexpr std::size_t checks_per_second_max = 32;
+  InodeState& state = tenures_.state(*inode);
+  if (unchecked_.size() >= checks_per_second_max || lane().now() < state.checked_after) return;
+  state.checked_after = lane().now() + std::chrono::seconds(10);
+  unchecked_.emplace_back(loc).inode = inode;
+  if (unchecked_.size() > 1) return;
+  nursery_.spawn([this] {
+    this_fiber::sleep_for(std::chrono::seconds(1));
+    for (const Loc& place : std::exchange(unchecked_, {})) {
+      if (this_fiber::stopping()) return;
+      Call own{.priority = Priority::least};
+      Lookup look{.loc = place};
+      (void)fop(own, look);  // the object may be gone by now
+    }
+  });
+}
+
 /// Empty where these differ, wait for heal, or somebody works on the file.
 std::optional<Result<Lookup::Reply>> Disperse::agree(const Lookup& op,
                                                      const Answers<Lookup>& answers,
@@ -58,6 +79,7 @@ std::optional<Result<Lookup::Reply>> Disperse::agree(const Lookup& op,
     const Lookup::Reply& other = **answers[child];
     const auto counts = [&](KeyName key) { return other.xdata.get_int(key).value_or(0) != 0; };
     if (other.stat.gfid != reply.stat.gfid || !Marks::read(other.xdata).fits(marks)) return {};
+    if (other.stat.is_regular() && other.stat.size < group_.fragment_bytes(marks.size)) return {};
     if (counts(ashlar::keys::link_count) || counts(ashlar::keys::inodelk_count)) return {};
   }
   if (marks.is_healing() || (op.loc.inode && op.loc.gfid() != reply.stat.gfid)) return {};
@@ -65,6 +87,7 @@ std::optional<Result<Lookup::Reply>> Disperse::agree(const Lookup& op,
   InodeState& state = tenures_.state(*inode);
   if (state.tenure || (tenures_.is_known(state) && state.whole != group_.all())) return {};
   if (!tenures_.is_known(state)) tenures_.learn(state, group_.all(), calm_epoch_, calm_at_);
+  check_later(op.loc, inode);
   drop_answers(reply.xdata);
   if (reply.stat.is_regular()) {
     group_.show_size(reply.stat, marks.size);

@@ -1,6 +1,7 @@
 #include "xlators/cluster/disperse/marks.h"
 
 #include "core/keys.h"
+#include "rpc/recovery_keys.h"
 
 namespace ashlar::disperse {
 namespace {
@@ -61,6 +62,13 @@ cluster::ChildSet most_that_fit(cluster::ChildSet having, const std::vector<Mark
   return best;
 }
 
+bool have_same_status(const Lookup::Reply& a, const Lookup::Reply& b) {
+  const bool has_times =
+      a.xdata.contains(ashlar::keys::mdata) && b.xdata.contains(ashlar::keys::mdata);
+  return a.stat.mode == b.stat.mode && a.stat.uid == b.stat.uid && a.stat.gid == b.stat.gid &&
+         (!has_times || a.stat.mtime == b.stat.mtime);
+}
+
 bool is_own_xattr(std::string_view name) { return name.starts_with(own_prefix); }
 
 void drop_own_xattrs(Dict& dict) {
@@ -73,7 +81,8 @@ void drop_own_xattrs(Dict& dict) {
 void drop_answers(Dict& dict) {
   drop_own_xattrs(dict);
   for (const KeyName key :
-       {ashlar::keys::content, ashlar::keys::inodelk_count, ashlar::keys::link_count})
+       {ashlar::keys::content, ashlar::keys::inodelk_count, ashlar::keys::link_count,
+        recovery_keys::unverified_since, recovery_keys::token})
     dict.erase(key);
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/dict.h"
+#include "core/fops.h"
 #include "rpc/disperse_keys.h"
 #include "xlators/cluster/group/child_set.h"
 
@@ -53,6 +54,9 @@ struct Marks {
 /// Of `having`, most that have equal parts of an object; `marks`: by child. What heal has just made has no version, nor has
 /// what was never changed: both are empty, and do not count beside others that have one. Nor do those that are being healed.
 cluster::ChildSet most_that_fit(cluster::ChildSet having, const std::vector<Marks>& marks);
+
+/// Owner and mode, and the time of modification where clients set it, and both lookups asked for it.
+bool have_same_status(const Lookup::Reply& a, const Lookup::Reply& b);
 
 bool is_own_xattr(std::string_view name);
 void drop_own_xattrs(Dict& dict);

@@ -33,13 +33,16 @@ Result<StripeIo::Got> StripeIo::read(Call& call, Tenure& tenure, const FdPtr& fd
   Error last(Errno::notconn);
   while (!group_.is_enough(good)) {
     const std::size_t missing = group_.needed() - good.size();
-    const ChildSet asked = group_.choose(tenure.members() - tried, missing, gfid);
+    const ChildSet left = tenure.members() - tried;
+    ChildSet asked = group_.choose(left - tenure.unreadable(), missing, gfid);
+    if (asked.size() < missing) asked |= group_.choose(left - asked, missing - asked.size(), gfid);
     if (asked.size() < missing) return std::unexpected(std::move(last));
     const Answers<Read> answers = group_.wind_all(asked, call, op);
     tried |= asked;
     for (const std::size_t child : asked) {
       if (!*answers[child]) {
-        last = answers[child]->error();
+        if (last != Errno::io) last = answers[child]->error();
+        if (answers[child]->error() == Errno::io) tenure.note_unreadable(child);
         continue;
       }
       const Read::Reply& reply = **answers[child];
@@ -49,6 +52,7 @@ Result<StripeIo::Got> StripeIo::read(Call& call, Tenure& tenure, const FdPtr& fd
                   fmt::format("<gfid:{}>: {} has {} of {} bytes from {}", gfid.text(),
                               group_[child].xlator->name(), reply.data.size(), bytes, op.offset));
         group_.log().warning("{}", last.detail);
+        tenure.note_unreadable(child);
         continue;
       }
       if (good.empty()) got.stat = reply.stat;
@@ -156,8 +160,10 @@ Result<PrePostReply> StripeIo::write(Call& call, Tenure& tenure, const FdPtr& fd
     tenure.resized(change.size);
     return PrePostReply{};
   }
-  const ChildSet targets = tenure.members() | tenure.healing();
   const std::uint64_t bytes = group_.in_fragment(pieces.end - pieces.begin);
+  TRY(const std::optional<SyncPoint> base,
+      tenure.base_for_write(group_.in_fragment(pieces.begin), bytes, change.size));
+  const ChildSet members = tenure.members(), targets = members | tenure.healing();
   std::vector<IoBuf> fragments(group_.size());
   std::vector<std::byte*> out(group_.size());
   for (const std::size_t child : targets) {
@@ -174,11 +180,12 @@ Result<PrePostReply> StripeIo::write(Call& call, Tenure& tenure, const FdPtr& fd
   if (is_whole) {
     op.xdata.set_uint(keys::write_step, step);
     op.xdata.set_uint(keys::write_size, change.size);
-    op.xdata.set_uint(keys::write_targets, tenure.members().bits());
+    op.xdata.set_uint(keys::write_targets, members.bits());
   }
   const Answers<Write> answers = group_.ask_all<Write>(targets, [&](std::size_t child) {
     Write part = op;
     part.data = Payload(fragments[child]);
+    if (base && members.contains(child)) part.xdata.set_bytes(keys::write_base, base->encode());
     return group_.wind(child, call, std::move(part));
   });
   Result<PrePostReply> reply = settle(tenure, answers, bytes, change.size, step);
@@ -196,6 +203,7 @@ Result<PrePostReply> StripeIo::settle(Tenure& tenure, const Answers<Write>& answ
     if ((*answers[child])->written == bytes) done.add(child);
   tenure.exclude(tenure.healing() - done);
   const ChildSet counting = done & tenure.members();
+  group_.log_disk_errors("a write", tenure.inode()->gfid(), answers);
   if (!group_.is_quorum(counting)) {
     const Error error = group_.telling(answers);
     if (tenure.has_whole_writes())
@@ -216,13 +224,15 @@ Result<PrePostReply> StripeIo::settle(Tenure& tenure, const Answers<Write>& answ
 
 Result<PrePostReply> StripeIo::cut(Call& call, Tenure& tenure, const FdPtr& fd,
                                    std::uint64_t size) {
-  const Ftruncate op{.fd = fd, .offset = group_.in_fragment(group_.align_up(size))};
+  const Ftruncate op{.fd = fd, .offset = group_.fragment_bytes(size)};
+  TRY_VOID(tenure.prepare_cut(op.offset));
   const ChildSet targets = tenure.members() | tenure.healing();
   Answers<Ftruncate> answers = group_.wind_all(targets, call, op);
   const ChildSet done = succeeded(answers) & tenure.members();
+  group_.log_disk_errors("a truncation", tenure.inode()->gfid(), answers);
   if (done.empty()) return std::unexpected(group_.telling(answers));
   tenure.exclude(targets - succeeded(answers));
-  TRY_VOID(tenure.confirm(done, ChangeType::data));
+  if (!tenure.confirm(done, ChangeType::data)) return std::unexpected(group_.telling(answers));
   return std::move(**answers[done.front()]);
 }
 

@@ -1,6 +1,8 @@
 // One tenure: lock, look, mark, count up, unmark, unlock.
 #include "xlators/cluster/disperse/tenure.h"
 
+#include <functional>
+
 #include "rpc/joined_keys.h"
 #include "xlators/cluster/group/effects.h"
 
@@ -27,6 +29,7 @@ Tenure::Tenure(Group& group, const InodePtr& inode, const FdPtr& fd, const Call&
   remember_fd(fd);
   lock_.width = XattropFlags::add64;
   lock_.along.set_int(keys::whole_writes, 1);
+  recovery_keys::request(lock_.along);
 }
 
 void Tenure::remember_fd(const FdPtr& fd) {
@@ -37,12 +40,14 @@ Result<Void> Tenure::begin(bool writes) {
   Shield shield;
   sessions_ = group_.sessions();
   generation_ = group_.generation();
-  if (!group_.is_quorum(group_.up())) return group_.raise(Errno::notconn);
+  const bool has_bricks = writes ? group_.is_quorum(group_.up()) : group_.is_enough(group_.up());
+  if (!has_bricks) return group_.raise(Errno::notconn);
   const Counters dirty{.data = writes ? 1u : 0u, .metadata = 0};
   lock_.counters = questions(dirty);
   lock_.undo.set_bytes(keys::dirty, encode(Counters{}.minus(dirty)));
   LockOutcome outcome = wait_lock(group_, lock_, group_.up());
   locked_ = outcome.granted;
+  lacking_ = outcome.lacking;
   last_use = group_.lane().now();
   if (!group_.is_enough(locked_)) {
     cluster::take_back(group_, lock_, outcome);
@@ -50,6 +55,8 @@ Result<Void> Tenure::begin(bool writes) {
     return std::unexpected(group_.telling(outcome.error, outcome.lacking));
   }
   const Result<Void> begun = look(dirty, std::move(outcome.counted));
+  // A writer has left its undo logs behind. Reading does not depend on the outcome.
+  if (begun && has_undo_log_) (void)sync_internally();
   if (begun) return begun;
   unlock(group_, lock_, locked_);
   locked_ = {};
@@ -78,7 +85,10 @@ bool Tenure::take(const Answers<Create>& answers, const Create& op) {
     members_ = locked_;
     version_ = first_version;
     seen_.assign(group_.size(), Marks{.version = version_, .dirty = marks_, .size = 0});
+    fragments_.resize(group_.size());
     has_whole_writes_ = true;
+    base_ = current_point();
+    is_synced_ = true;
     return true;
   }
   Dict counters;
@@ -112,54 +122,77 @@ Dict Tenure::questions(const Counters& dirty) const {
   return counters;
 }
 
+Tenure::Seen Tenure::read_answers(const Answers<Xattrop>& answers) {
+  group_.note_unverified(answers);
+  Seen seen{.marks = {}, .answered = succeeded(answers), .whole_writers = {}, .last_targets = {}};
+  seen.marks.resize(group_.size());
+  seen.last_targets.resize(group_.size());
+  told_ = seen.answered;
+  healing_ = remembering_ = damaged_ = unreadable_ = {};
+  for (const std::size_t child : told_) {
+    const Xattrop::Reply& reply = **answers[child];
+    const Marks& marks = seen_[child] = Marks::read(reply.dict);
+    seen.marks[child] = marks;
+    fragments_[child] = Fragment::read(reply.xdata, point_of(marks.version.data, marks.size));
+    if (marks.is_healing())
+      healing_.add(child);
+    else if (!fragments_[child].is_sound())
+      damaged_.add(child);
+    if (fragments_[child].is_unreadable) unreadable_.add(child);
+    if (reply.xdata.get_int(keys::whole_writes).value_or(0) != 0) seen.whole_writers.add(child);
+    if (const auto targets = reply.xdata.get_int(keys::last_targets))
+      seen.last_targets[child] = ChildSet::from_bits(static_cast<std::uint32_t>(*targets));
+    if (!seen.last_targets[child].empty()) remembering_.add(child);
+  }
+  return seen;
+}
+
+void Tenure::admit(ChildSet members, const Seen& seen) {
+  const Marks& marks = seen_[members.front()];
+  members_ = members;
+  version_ = marks.version;
+  size_ = stored_size_ = marks.size;
+  has_whole_writes_ = seen.whole_writers.contains(members);
+  has_loose_ends_ = marks.dirty.data > marks_.data;
+  for (const std::size_t child : members) {
+    has_found_marks_ |= seen_[child].dirty.metadata != 0 || seen_[child].dirty.data > marks_.data;
+    has_loose_ends_ |= fragments_[child].is_long;
+  }
+  group_.note_whole_writers(seen.whole_writers, sessions_);
+  find_base();
+}
+
 /// `answers`: of those that have told it with the lock; the others are asked.
 Result<Void> Tenure::look(const Counters& dirty, Answers<Xattrop> answers) {
   Dict counters = questions(dirty);
   answers.resize(group_.size());
   seen_.resize(group_.size());
-  for (bool may_take_back = true;; may_take_back = false) {
+  fragments_.resize(group_.size());
+  marks_.data += dirty.data;
+  // Each repair is tried once, and those that discard less come first.
+  const std::array<std::function<bool(const Seen&)>, 4> repairs = {
+      [this](const Seen&) { return roll_forward(); },
+      [this](const Seen& seen) { return take_back_last_change(seen); },
+      [this](const Seen&) { return roll_back(); },
+      [this](const Seen&) { return align_versions(); }};
+  for (auto repair = repairs.begin();; ++repair) {
     const ChildSet silent = locked_ - succeeded(answers);
     Answers<Xattrop> others = count(silent, counters, lock_.along);
     for (const std::size_t child : silent) answers[child] = std::move(others[child]);
-    Seen seen{.marks = {}, .answered = succeeded(answers), .whole_writers = {}, .last_targets = {}};
-    seen.marks.resize(group_.size());
-    seen.last_targets.resize(group_.size());
-    for (const std::size_t child : seen.answered) {
-      const Xattrop::Reply& reply = **answers[child];
-      seen.marks[child] = seen_[child] = Marks::read(reply.dict);
-      if (seen.marks[child]->is_healing()) healing_.add(child);
-      if (reply.xdata.get_int(keys::whole_writes).value_or(0) != 0) seen.whole_writers.add(child);
-      if (const auto targets = reply.xdata.get_int(keys::last_targets))
-        seen.last_targets[child] = ChildSet::from_bits(static_cast<std::uint32_t>(*targets));
-    }
-    marks_.data += dirty.data;
-    told_ = seen.answered;
-    remembering_ = {};
-    for (const std::size_t child : told_)
-      if (!seen.last_targets[child].empty()) remembering_.add(child);
-    if (!group_.is_enough(seen.answered)) return std::unexpected(group_.telling(answers));
-    const ChildSet best = most_that_fit(seen.answered, seen_);
+    const Seen seen = read_answers(answers);
+    if (!group_.is_enough(told_)) return std::unexpected(group_.telling(answers));
+    const ChildSet best = most_that_fit(sound(), seen_);
     if (group_.is_enough(best)) {
-      const Marks& marks = *seen.marks[best.front()];
-      members_ = best;
-      version_ = marks.version;
-      size_ = stored_size_ = marks.size;
-      has_whole_writes_ = seen.whole_writers.contains(best);
-      has_loose_ends_ = marks.dirty.data > marks_.data;
-      for (const std::size_t child : best)
-        has_found_marks_ |=
-            seen_[child].dirty.metadata != 0 || seen_[child].dirty.data > marks_.data;
-      group_.note_whole_writers(seen.whole_writers, sessions_);
+      admit(best, seen);
       return Void{};
     }
-    if (!may_take_back || !take_back_last_change(seen))
+    repair = std::find_if(repair, repairs.end(), [&](const auto& one) { return one(seen); });
+    if (repair == repairs.end())
       return group_.raise(Errno::io, fmt::format("<gfid:{}>: of {} bricks that are there, {} have "
                                                  "parts that fit together, and {} are needed",
-                                                 lock_.inode->gfid().text(), seen.answered.size(),
+                                                 lock_.inode->gfid().text(), told_.size(),
                                                  best.size(), group_.needed()));
     counters = questions({});
-    marks_.data -= dirty.data;  // counted again above
-    healing_ = {};
     answers = Answers<Xattrop>(group_.size());
   }
 }
@@ -168,8 +201,10 @@ Result<Void> Tenure::look(const Counters& dirty, Answers<Xattrop> answers) {
 /// One that might have been answered stays: nobody knows what bricks have that are away.
 bool Tenure::take_back_last_change(const Seen& seen) {
   const auto version = [&](std::size_t child) { return seen.marks[child]->version; };
+  // The result would not be enough either, and could only be rolled back further.
+  if (!damaged_.empty() && !group_.is_enough(sound())) return false;
   ChildSet newest;
-  for (const std::size_t child : seen.answered) {
+  for (const std::size_t child : seen.answered - damaged_) {
     if (seen.marks[child]->is_healing()) continue;
     if (newest.empty() || version(child) > version(newest.front())) newest = {};
     if (newest.empty() || version(child) == version(newest.front())) newest.add(child);
@@ -215,6 +250,10 @@ void Tenure::wrote(ChildSet done, std::uint64_t size, std::uint64_t step) {
   stored_size_ = size;
   version_.data += step;
   behind_data_ = group_.all() - done;
+  if (size > 0) return;
+  // Every brick can return to an empty file without a sync.
+  base_ = current_point();
+  unsynced_since_.reset();
 }
 
 Result<Void> Tenure::prepare_writes() {
@@ -269,8 +308,13 @@ Result<Void> Tenure::stamp(ChangeType type) {
   const ChildSet counting = type == ChangeType::data ? targets | healing() : targets;
   const ChildSet told = succeeded(count(counting, counters, xdata));
   exclude(targets - told);
+  for (const std::size_t child : told) {
+    seen_[child].version.data += step.data;
+    seen_[child].version.metadata += step.metadata;
+  }
   version_.data += step.data;
   version_.metadata += step.metadata;
+  if (step.data != 0) is_synced_ = false;
   const ChildSet behind = group_.all() - targets;
   if (step.data != 0) behind_data_ = behind;
   if (step.metadata != 0) behind_metadata_ = behind;
@@ -328,6 +372,8 @@ Result<Void> Tenure::settle() {
 
 void Tenure::end() {
   Shield shield;
+  // Bricks can drop their undo logs only when a later state is durable.
+  if (has_undo_log_ && !is_in_doubt_ && !sync_internally()) is_in_doubt_ = true;
   if (!settle()) is_in_doubt_ = true;
   const bool may_unmark = is_complete() && !is_in_doubt_ && !marks_.is_zero();
   if (may_unmark || leaves_records_) {
@@ -350,13 +396,16 @@ void Tenure::end() {
 Result<Void> Tenure::end_healed(const Counters& kinds) {
   Shield shield;
   const ChildSet targets = locked();
+  Dict xdata;
+  if (std::exchange(leaves_records_, false)) xdata.set_int(keys::settled, 1);
+  has_undo_log_ = false;  // end() runs without the lock
   const Answers<Xattrop> answers = group_.ask_all<Xattrop>(targets, [&](std::size_t child) {
     const Counters& had = seen_[child].dirty;
     const Counters gone{.data = kinds.data != 0 ? had.data : 0,
                         .metadata = kinds.metadata != 0 ? had.metadata : 0};
     Dict counters;
     counters.set_bytes(keys::dirty, encode(Counters{}.minus(gone)));
-    return cluster::count(group_, child, lock_, counters, {}, true);
+    return cluster::count(group_, child, lock_, counters, xdata, true);
   });
   for (const std::size_t child : targets)
     if (is_unlocked(*answers[child])) locked_.remove(child);

@@ -3,6 +3,7 @@
 #include <list>
 #include <memory>
 
+#include "xlators/cluster/disperse/fragment.h"
 #include "xlators/cluster/disperse/group.h"
 #include "xlators/cluster/disperse/marks.h"
 #include "xlators/cluster/group/brick_lock.h"
@@ -15,7 +16,8 @@ namespace ashlar::disperse {
 /// Promise  before a change is answered that some brick lacks, the version is higher on all that have
 ///          it: whoever looks next knows who is behind. Before the first write, and before any change
 ///          that some brick will lack, the bricks note the object for heal; the note goes when every
-///          brick has everything.
+///          brick has everything. Members' fragments are what their version says, also after a power
+///          loss, and can return to the state of the last sync.
 class Tenure {
  public:
   Tenure(Group& group, const InodePtr& inode, const FdPtr& fd, const Call& caller);
@@ -113,6 +115,37 @@ class Tenure {
   /// Held while data is written: one write after the other, so that a brick that misses one is behind.
   Mutex writing;
 
+  // --- Durability (tenure_sync.cc); the caller holds `writing` ----------------------------------
+
+  /// Makes the file durable on the members, with its version and size. A member that fails is behind
+  /// from then on. cost  2 round trips, 1 if nothing was written since the last sync. Suspends.
+  /// errors  the bricks', when fewer than are needed succeed; unsynced writes are then rolled back
+  Result<Fsync::Reply> sync(Call& call, const FdPtr& fd);
+  /// Before a write at `offset` of the fragments: the state to which bricks must be able to roll back.
+  /// cost  0, or that of sync() when there is no such state or it is old. Suspends.
+  Result<std::optional<SyncPoint>> base_for_write(std::uint64_t offset, std::uint64_t bytes,
+                                                  std::uint64_t new_size);
+  /// Before fragments are cut to `length`. cost  0, or that of sync() if synced bytes go. Suspends.
+  Result<Void> prepare_cut(std::uint64_t length);
+  /// The error of a sync that no application asked for.
+  const std::optional<Error>& sync_error() const { return sync_error_; }
+
+  // --- Damage -----------------------------------------------------------------------------------
+
+  /// Bricks whose fragment is short, or may not be what its version says. They are no members.
+  ChildSet damaged() const { return damaged_; }
+  /// Bricks on which a read has failed. They stay members, because other parts may be needed.
+  ChildSet unreadable() const { return unreadable_; }
+  /// Marks the fragment for heal. cost  1 or 2 round trips, once. Suspends.
+  void note_unreadable(std::size_t child);
+  /// Lists the object for heal, unless it is listed. cost  0 or 1 round trip. Suspends.
+  void request_heal(ChangeType type);
+  /// Fragments that are suspect after a power loss stay out of use until heal or a rollback has repaired
+  /// them, even when their brick is verified. cost  0 or 1 round trip. Suspends. errors  the bricks'
+  Result<Void> mark_suspects();
+  /// As mark_suspects(), for fragments that no rollback can repair.
+  Result<Void> condemn(ChildSet children);
+
   // --- Whoever shares it ------------------------------------------------------------------------
 
   void remember_fd(const FdPtr& fd);
@@ -136,16 +169,41 @@ class Tenure {
                          bool is_last = false);
   Dict questions(const Counters& dirty) const;
   Result<Void> look(const Counters& dirty, Answers<Xattrop> answers);
+  Seen read_answers(const Answers<Xattrop>& answers);
+  void admit(ChildSet members, const Seen& seen);
   bool take_back_last_change(const Seen& seen);
   ChildSet ask_to_take_back(ChildSet targets, const Counters& version);
   bool must_stamp(ChangeType type) const;
   Result<Void> stamp(ChangeType type);
 
+  // tenure_sync.cc
+  SyncPoint current_point() const { return point_of(version_.data, size_); }
+  SyncPoint point_of(std::uint64_t version, std::uint64_t size) const;
+  FdPtr own_fd() const;
+  Answers<Fxattrop> request(ChildSet targets, const Dict& xdata, const Counters& dirty = {});
+  void find_base();
+  Result<Void> sync_internally();
+  Result<Void> record_sync(Call& call, const FdPtr& fd);
+  Result<Void> mark_failed(ChildSet children);
+  void note_failed_sync(const Answers<Fsync>& answers);
+
+  // tenure_recovery.cc
+  ChildSet sound() const;
+  ChildSet unknown() const;
+  std::uint64_t highest_data_version() const;
+  bool roll_forward();
+  std::optional<SyncPoint> choose_rollback() const;
+  ChildSet able_to_reach(const SyncPoint& point) const;
+  bool roll_back();
+  bool align_versions();
+
   Group& group_;
   BrickLock lock_;
   Sessions sessions_{};
   ChildSet locked_, told_, members_, healing_, failed_, remembering_;
+  ChildSet lacking_, damaged_, unreadable_;
   std::vector<Marks> seen_;
+  std::vector<Fragment> fragments_;
   std::uint32_t generation_ = 0;
 
   Mutex marking_;                           // one xattrop that others must wait for at a time
@@ -159,6 +217,12 @@ class Tenure {
   bool has_written_ = false;     // data, by whole writes
   bool leaves_records_ = false;  // bricks remember how to take the last change back
   bool is_in_doubt_ = false;
+
+  std::optional<SyncPoint> base_;        // durable on all members
+  std::optional<Nanos> unsynced_since_;  // the first write after base_
+  bool is_synced_ = false;               // members are marked as synced in the current state
+  bool has_undo_log_ = false;            // a write since base_ has replaced synced bytes
+  std::optional<Error> sync_error_;
 };
 
 using TenurePtr = std::shared_ptr<Tenure>;

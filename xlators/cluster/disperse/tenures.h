@@ -15,6 +15,8 @@ struct InodeState final : Slot {
   ChildSet whole;           ///< Have every change, as far as was seen.
   std::uint64_t epoch = 0;  ///< Of Tenures when the bricks were asked for that; 0: never, or void.
   Nanos learned{0};         ///< When they answered.
+  std::optional<Error> sync_error;  ///< Of an internal sync; the next fsync reports it.
+  Nanos checked_after{0};  ///< A lookup that few bricks answer is not checked on all before then.
   bool is_healed_now = false;
   bool is_wanted = false;  ///< Somebody waited for the lock when it had just come with the file.
   bool waits_for_heal = false;  ///< In the queue of background heals.

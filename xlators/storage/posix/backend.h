@@ -15,6 +15,7 @@
 #include "core/log.h"
 #include "core/result.h"
 #include "xlators/storage/posix/change_records.h"
+#include "xlators/storage/posix/undo_logs.h"
 
 /// The brick as the kernel sees it: descriptors, handles, attributes. Nothing here knows lanes or
 /// inodes; everything may run on any thread, and may block as the system calls it makes.
@@ -164,6 +165,7 @@ class Brick {
   int landfill() const { return landfill_.get(); }
   dev_t device() const { return device_; }
   ChangeRecords& changes() const { return *changes_; }
+  UndoLogs& undo_logs() const { return *undo_logs_; }
   int first_level(const Gfid& gfid) const { return first_level_[gfid.bytes[0]].get(); }
 
   /// The handle itself, not what a directory's handle points at.
@@ -230,6 +232,7 @@ class Brick {
   std::string unlink_path_;
   dev_t device_ = 0;
   std::unique_ptr<ChangeRecords> changes_ = std::make_unique<ChangeRecords>();
+  std::unique_ptr<UndoLogs> undo_logs_ = std::make_unique<UndoLogs>();
 };
 
 /// Removes everything below `name` in `dirfd` and, if `also_itself`, that directory too. Calls

@@ -52,6 +52,7 @@ Result<std::unique_ptr<Brick>> Brick::open(BrickConfig config, const Log& log) {
   TRY_VOID(brick->prepare_unlink(log));
   TRY_VOID(brick->own_root());
   brick->changes_->open(brick->private_dir());
+  brick->undo_logs_->open(brick->private_dir());
   mend_changes(*brick, log);
   return brick;
 }

@@ -7,7 +7,9 @@
 #include <cstring>
 
 #include "core/file_read.h"
+#include "core/lane.h"
 #include "rpc/disperse_keys.h"
+#include "rpc/recovery_keys.h"
 #include "xlators/storage/posix/xattrop.h"
 
 namespace ashlar::posix {
@@ -20,9 +22,10 @@ using Version = ChangeRecord::Version;
 
 std::string_view text_of(const Version& version) { return {version.data(), version.size()}; }
 
-Version read_version(const Node& node) {
+Result<Version> read_version(const Node& node) {
   Version version{};
-  if (node.get_xattr(version_xattr, version.data(), version.size()) < 0) version = {};
+  const ssize_t got = node.get_xattr(version_xattr, version.data(), version.size());
+  if (got < 0 && got != -ENODATA) return fail(static_cast<Errno>(-got));
   return version;
 }
 
@@ -39,15 +42,22 @@ std::string big_endian(std::uint64_t number) {
   return bytes;
 }
 
-std::uint64_t read_size(const Node& node) {
+Result<std::uint64_t> read_size(const Node& node) {
   unsigned char bytes[8];
-  if (node.get_xattr(size_xattr, bytes, sizeof bytes) != sizeof bytes) return 0;
+  const ssize_t got = node.get_xattr(size_xattr, bytes, sizeof bytes);
+  if (got < 0 && got != -ENODATA) return fail(static_cast<Errno>(-got));
+  if (got != sizeof bytes) return 0;
   std::uint64_t size = 0;
   for (const unsigned char byte : bytes) size = size << 8 | byte;
   return size;
 }
 
+/// A fragment that has lost its end in a power loss is never extended, because that would hide the loss.
 Errno restore_data(int fd, const ChangeRecord& record, std::span<const std::byte> saved) {
+  struct stat st;
+  if (::fstat(fd, &st) != 0) return last_errno();
+  const auto length = static_cast<std::uint64_t>(st.st_size);
+  if (length < record.offset) saved = {};
   std::size_t done = 0;
   while (done < saved.size()) {
     const ssize_t put = ::pwrite(fd, saved.data() + done, saved.size() - done,
@@ -56,6 +66,7 @@ Errno restore_data(int fd, const ChangeRecord& record, std::span<const std::byte
     if (put < 0) return last_errno();
     done += static_cast<std::size_t>(put);
   }
+  if (length <= record.length) return Errno::ok;
   return ::ftruncate(fd, static_cast<off_t>(record.length)) == 0 ? Errno::ok : last_errno();
 }
 
@@ -72,17 +83,25 @@ std::optional<CountedWrite> CountedWrite::of(const Dict& xdata) {
   const auto size = xdata.get_int(disperse_keys::write_size);
   if (!step || !size) return std::nullopt;
   const auto targets = xdata.get_int(disperse_keys::write_targets).value_or(0);
+  const UnsyncedWrite unsynced{
+      .base = SyncPoint::decode(xdata.get_bytes(disperse_keys::write_base)),
+      .token = static_cast<std::uint64_t>(xdata.get_int(recovery_keys::token).value_or(0)),
+      .now_s = static_cast<std::uint64_t>(Lane::current().wall_time().sec)};
   return CountedWrite{.step = static_cast<std::uint64_t>(*step),
                       .size = static_cast<std::uint64_t>(*size),
-                      .targets = static_cast<std::uint64_t>(targets)};
+                      .targets = static_cast<std::uint64_t>(targets),
+                      .unsynced = unsynced};
 }
 
 Result<Void> write_counted(const Brick& brick, const Gfid& gfid, const Node& file,
                            const struct stat& st, const CountedWrite& wanted, std::uint64_t offset,
                            std::uint64_t bytes, const std::function<ssize_t()>& write) {
   const auto length = static_cast<std::uint64_t>(st.st_size);
-  ChangeRecord record{.before = read_version(file),
-                      .size_before = read_size(file),
+  TRY(const Version version, read_version(file));
+  TRY(const std::uint64_t size, read_size(file));
+  TRY_VOID(prepare_unsynced_write(brick, gfid, file, wanted.unsynced, offset, bytes));
+  ChangeRecord record{.before = version,
+                      .size_before = size,
                       .size_after = wanted.size,
                       .offset = offset,
                       .length = length,
@@ -113,18 +132,28 @@ Result<Void> write_counted(const Brick& brick, const Gfid& gfid, const Node& fil
   return brick.fail(outcome);
 }
 
+Result<Void> set_data_version(const Node& file, std::uint64_t version, std::uint64_t size) {
+  TRY(Version counters, read_version(file));
+  std::ranges::copy(big_endian(version), counters.begin());
+  Errno outcome = file.set_xattr(size_xattr, big_endian(size), 0);
+  if (outcome == Errno::ok) outcome = file.set_xattr(version_xattr, text_of(counters), 0);
+  if (outcome != Errno::ok) return fail(outcome);
+  return Void{};
+}
+
 void note_count(const Brick& brick, const Gfid& gfid, const Node& node, std::string_view step,
                 std::uint64_t targets) {
-  ChangeRecord record{.before = read_version(node), .targets = targets};
+  const Result<Version> version = read_version(node);
+  ChangeRecord record{.before = version.value_or(Version{}), .targets = targets};
   record.after = counted_up(record.before, step);
   // Without it the client cannot take the count back, and asks heal instead.
-  if (brick.changes().write(gfid, record, {}) != Errno::ok) settle_change(brick, gfid);
+  if (!version || brick.changes().write(gfid, record, {}) != Errno::ok) settle_change(brick, gfid);
 }
 
 std::optional<std::uint64_t> last_targets(const Brick& brick, const Gfid& gfid, const Node& node) {
   std::vector<std::byte> saved;
   const std::optional<ChangeRecord> record = brick.changes().read(gfid, saved);
-  if (!record || record->after != read_version(node)) return std::nullopt;
+  if (!record || read_version(node) != record->after) return std::nullopt;
   return record->targets;
 }
 
@@ -135,6 +164,10 @@ Errno take_back(const Brick& brick, const Gfid& gfid, const Node& node, std::str
     return Errno::nodata;
   Errno outcome = Errno::ok;
   if (record->has_data != 0) {
+    // A power loss can bring back the record of a write that was synced and settled afterwards.
+    const Result<std::optional<SyncMark>> mark = read_sync_mark(node);
+    if (!mark) return mark.error().code;
+    if (*mark && (*mark)->synced) return Errno::nodata;
     const Descriptor file = open_file(brick, gfid);
     outcome = file ? restore_data(file.get(), *record, saved) : last_errno();
     if (outcome == Errno::ok)
@@ -158,9 +191,11 @@ void mend_changes(const Brick& brick, const Log& log) {
       continue;
     }
     const Node node = Node::of_fd(file.get());
-    const Version version = read_version(node);
+    const Result<Version> version = read_version(node);
     Errno mended = Errno::ok;
-    if (version == record->before) {
+    if (!version) {
+      mended = version.error().code;
+    } else if (version == record->before) {
       mended = restore_data(file.get(), *record, saved);
       if (mended == Errno::ok) settle_change(brick, gfid);
     } else if (version == record->after) {

@@ -2,7 +2,8 @@ posix_sources = files(
   'acl_text.cc', 'attributes.cc', 'back_refs.cc', 'brick.cc', 'change_records.cc', 'create.cc', 'data.cc', 'getxattr.cc',
   'handle.cc', 'init.cc', 'link.cc', 'lookup.cc', 'mdata.cc', 'node.cc', 'open.cc', 'options.cc', 'posix.cc',
   'readdir.cc', 'remove.cc', 'remove_tree.cc', 'rename.cc', 'setxattr.cc', 'space.cc', 'sync.cc',
-  'target.cc', 'xattrop.cc', 'xattrs.cc', 'last_change.cc', 'census.cc')
+  'target.cc', 'xattrop.cc', 'xattrs.cc', 'last_change.cc', 'census.cc',
+  'fragment_sync.cc', 'undo_logs.cc')
 posix_deps = [core_dep, dependency('libxxhash'), dependency('libcrypto')]
 
 posix_lib = static_library('posix', posix_sources,

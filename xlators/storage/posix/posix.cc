@@ -112,6 +112,7 @@ Going::~Going() {
   }
   posix_.fds_.drop(*object_);  // opened by another fop meanwhile
   posix_.brick_->changes().remove(object_->gfid());
+  posix_.brick_->undo_logs().remove(object_->gfid());
 }
 
 void Posix::forget_all() {

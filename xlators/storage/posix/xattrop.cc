@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "rpc/disperse_keys.h"
+#include "xlators/storage/posix/fragment_sync.h"
 #include "xlators/storage/posix/last_change.h"
 #include "xlators/storage/posix/posix.h"
 #include "xlators/storage/posix/xattrs.h"
@@ -58,6 +59,32 @@ Result<Void> apply_one(const Node& node, XattropFlags type, const DictKey& key,
   return Void{};
 }
 
+/// What cluster/disperse asks for before the counters change. The caller holds the update lock.
+Result<Void> prepare_fragment(const Brick& brick, const Target& target, const Dict& counters,
+                              const Dict& xdata) {
+  if (const auto targets = xdata.get_int(disperse_keys::write_targets))
+    if (const auto step = counters.get_bytes(disperse_keys::version))
+      note_count(brick, target.gfid(), target.node(), *step, static_cast<std::uint64_t>(*targets));
+  if (xdata.contains(disperse_keys::rebuilt))
+    TRY_VOID(forget_sync_mark(brick, target.gfid(), target.node()));
+  if (!xdata.contains(disperse_keys::settled)) return Void{};
+  settle_change(brick, target.gfid());
+  return drop_obsolete_undo_log(brick, target.gfid(), target.node());
+}
+
+/// What cluster/disperse asks about when it locks an object.
+Result<Void> describe_last_change(const Brick& brick, const Target& target, std::int64_t now_s,
+                                  Dict& reply) {
+  reply.set_int(disperse_keys::whole_writes, 1);
+  std::lock_guard lock(target.object().update);
+  if (const auto targets = last_targets(brick, target.gfid(), target.node()))
+    reply.set_uint(disperse_keys::last_targets, *targets);
+  if (!S_ISREG(target.before().st_mode)) return Void{};
+  reply.set_int(disperse_keys::fragment_length, target.before().st_size);
+  return describe_fragment(brick, target.gfid(), target.node(), static_cast<std::uint64_t>(now_s),
+                           reply);
+}
+
 }  // namespace
 
 Result<std::size_t> xattrop_value_bytes(XattropFlags type, std::string_view operand) {
@@ -88,8 +115,17 @@ std::string xattrop_result(XattropFlags type, std::string_view current, std::str
 }
 
 template <class F>
-Result<DictReply> Posix::apply_xattrop(Call&, F& op, Target& target) {
+Result<DictReply> Posix::apply_xattrop(Call& call, F& op, Target& target) {
+  if (has_sync_request(op.xdata))
+    TRY_VOID(offload(
+        [&]() -> Result<Void> {
+          std::lock_guard lock(target.object().update);
+          TRY_VOID(target.resolve_open());
+          return run_sync_request(*brick_, target.gfid(), target.node(), op.xdata);
+        },
+        call.priority));
   const Settings& settings = *settings_;
+  const std::int64_t now_s = lane().wall_time().sec;
   Result<DictReply> outcome = offload_brief([&]() -> Result<DictReply> {
     // Questions and the type's mode need attributes; counters alone need none.
     const bool needs_stat = !op.xdata.empty();
@@ -97,11 +133,7 @@ Result<DictReply> Posix::apply_xattrop(Call&, F& op, Target& target) {
     DictReply reply;
     {
       std::lock_guard lock(target.object().update);
-      if (const auto targets = op.xdata.get_int(disperse_keys::write_targets))
-        if (const auto step = op.dict.get_bytes(disperse_keys::version))
-          note_count(*brick_, target.gfid(), target.node(), *step,
-                     static_cast<std::uint64_t>(*targets));
-      if (op.xdata.contains(disperse_keys::settled)) settle_change(*brick_, target.gfid());
+      TRY_VOID(prepare_fragment(*brick_, target, op.dict, op.xdata));
       for (const auto& [key, value] : op.dict) {
         const auto* bytes = std::get_if<DictBytes>(&value);
         if (!bytes || !has_namespace(key.text()) || is_identity(key.text()))
@@ -117,12 +149,8 @@ Result<DictReply> Posix::apply_xattrop(Call&, F& op, Target& target) {
                            target.object().times.value());
       if (op.xdata.contains(keys::mode_in_xattr) && S_ISREG(target.before().st_mode))
         reply.xdata.set_int(keys::mode_in_xattr, target.before().st_mode);
-      if (op.xdata.contains(disperse_keys::whole_writes)) {
-        reply.xdata.set_int(disperse_keys::whole_writes, 1);
-        std::lock_guard lock(target.object().update);
-        if (const auto targets = last_targets(*brick_, target.gfid(), target.node()))
-          reply.xdata.set_uint(disperse_keys::last_targets, *targets);
-      }
+      if (op.xdata.contains(disperse_keys::whole_writes))
+        TRY_VOID(describe_last_change(*brick_, target, now_s, reply.xdata));
     }
     return reply;
   });

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 
+#include "rpc/disperse_keys.h"
 #include "xlators/storage/posix/acl_text.h"
 #include "xlators/storage/posix/back_refs.h"
 
@@ -38,7 +39,8 @@ bool is_pattern(std::string_view key) { return key.find_first_of("*?[") != std::
 
 bool is_listed_by_list_xattr(std::string_view name) {
   return !is_identity(name) && name != "security.selinux" && !is_gfid2path(name) &&
-         !is_georep(name) && !name.starts_with("trusted.glusterfs.quota.");
+         !is_georep(name) && !name.starts_with("trusted.glusterfs.quota.") &&
+         name != disperse_keys::sync_mark.text;
 }
 
 /// True for keys whose answers are xattrs on the disk.
@@ -134,7 +136,7 @@ bool is_georep(std::string_view name) {
 
 bool is_hidden_in_list(std::string_view name, std::int32_t pid) {
   return is_identity(name) || is_gfid2path(name) || is_georep(name) ||
-         (name == names::mdata && pid >= 0);
+         name == disperse_keys::sync_mark.text || (name == names::mdata && pid >= 0);
 }
 
 bool is_creation_key(std::string_view name) {

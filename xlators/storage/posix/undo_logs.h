@@ -1,0 +1,55 @@
+#pragma once
+
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <unordered_map>
+
+#include "core/gfid.h"
+#include "core/result.h"
+#include "rpc/sync_mark.h"
+
+namespace ashlar::posix {
+
+/// The synced bytes that writes have replaced in fragments of dispersed files. They are on the disk,
+/// in .glusterfs/undo/GFID, before the write begins, so that all bricks can return to the same state
+/// after a power loss.
+///
+/// Any thread; the callers agree on who uses the log of one file. Everything may block.
+class UndoLogs {
+ public:
+  /// Finds the logs that the last process left below `private_dir`, which stays open.
+  void open(int private_dir);
+
+  /// The state to which the file's log leads back; empty if it has none.
+  /// cost  none, except at the first use of a log of the last process. errors  those of reading it
+  Result<std::optional<SyncPoint>> base_of(const Gfid& gfid);
+  /// Makes sure that the log holds what `fd` had at `base` in this range. A log for another base is
+  /// replaced. cost  none for a range that is saved already or lies behind `base`, else 1 sync
+  Result<Void> save(const Gfid& gfid, int fd, const SyncPoint& base, std::uint64_t offset,
+                    std::uint64_t bytes);
+  /// Writes the saved bytes back to `fd`, if the log leads to `base`. The log stays.
+  Result<Void> restore(const Gfid& gfid, int fd, const SyncPoint& base);
+  /// There may be none.
+  void remove(const Gfid& gfid);
+
+ private:
+  struct Index {
+    bool is_loaded = false;
+    std::optional<SyncPoint> base;
+    std::map<std::uint64_t, std::uint64_t> saved;  ///< From begin to end; ranges never touch.
+    std::uint64_t file_bytes = 0;
+    bool has_durable_name = false;
+  };
+
+  /// Null if there is no log.
+  Result<std::shared_ptr<Index>> find(const Gfid& gfid);
+  Result<int> open_for_writing(const Gfid& gfid, Index& index) const;
+
+  int private_dir_ = -1;
+  std::mutex mutex_;  ///< Protects the map, not the indexes.
+  std::unordered_map<Gfid, std::shared_ptr<Index>, GfidHash> logs_;
+};
+
+}  // namespace ashlar::posix
