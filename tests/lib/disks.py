@@ -17,6 +17,7 @@ FORMS = {
     "replica3": (("replica", "3"), 3),
     "arbiter": (("replica", "3", "arbiter", "1"), 3),
     "disperse": (("disperse", "3", "redundancy", "1"), 3),
+    "disperse6": (("disperse", "6", "redundancy", "2"), 6),
     "stripe": (("stripe", "2"), 2),
     "striped-replica": (("stripe", "2", "replica", "2"), 4),
     "2x3": (("replica", "3"), 6),

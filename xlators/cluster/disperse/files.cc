@@ -117,7 +117,7 @@ Result<Fsync::Reply> Disperse::fop(Call& call, Fsync& op) {
   if (auto earlier = std::exchange(tenures_.state(*fd->inode()).sync_error, std::nullopt))
     return std::unexpected(*std::move(earlier));
   if (!reply) return reply;
-  if (tenure->sync_error()) return std::unexpected(*tenure->sync_error());
+  if (auto earlier = tenure->take_sync_error()) return std::unexpected(*std::move(earlier));
   group_.show_size(reply->prestat, tenure->size());
   group_.show_size(reply->poststat, tenure->size());
   return reply;

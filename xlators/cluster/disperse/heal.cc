@@ -112,7 +112,7 @@ Result<Healed> Healer::heal_all(Call& call, const InodePtr& inode) {
   inode->set_type(found.type);
   if (!group_.is_enough(found.alike)) TRY_VOID(let_new_ones_count(call, inode));
   // Damage has no index entry of its own, and must stay listed if this heal fails.
-  if (!found.damaged.empty()) TRY_VOID(note_for_heal(call, inode, found));
+  if (!found.damaged.empty() && found.dirty_max == 0) TRY_VOID(note_for_heal(call, inode, found));
   const Result<Void> scrubbed = found.unreadable.empty() ? Void{} : scrub(call, inode);
   const Healed outcome = found.lacking.empty() ? Healed::clean : Healed::undone;
   const auto heal_type = [&]() -> Result<Healed> {
@@ -220,20 +220,30 @@ Result<Answers<Setattr>> Healer::mend_attributes(Call& call, const Tenure& tenur
   for (const std::size_t child : voters) {
     ChildSet same;
     for (const std::size_t other : voters)
-      if (have_same_attributes(of(child), of(other)) && have_same_status(of(child), of(other)))
-        same.add(other);
-    const bool is_later = !right.empty() && of(child).stat.ctime > of(right.front()).stat.ctime;
-    if (same.size() > right.size() || (same.size() == right.size() && is_later)) right = same;
+      if (have_same_attributes(of(child), of(other))) same.add(other);
+    if (same.size() > right.size()) right = same;
   }
   if (right.empty()) return std::unexpected(group_.telling(answers));
-  const Lookup::Reply& source = of(right.front());
+  Lookup::Reply source = of(with_latest_times(answers, right).front());
+  // A brick never sets its ctime back, so all get the latest one.
+  const FileTime ctime = source.stat.ctime;
+  if (source.xdata.contains(ashlar::keys::mdata))
+    source.stat.ctime = of(with_latest_times(answers, having).front()).stat.ctime;
   ChildSet sinks = filled & having;
-  for (const std::size_t child : having - right)
-    if (!have_same_attributes(source, of(child)) || of(child).stat.mtime != source.stat.mtime)
+  for (const std::size_t child : having) {
+    const bool has_other_mtime =
+        !right.contains(child) && of(child).stat.mtime != source.stat.mtime;
+    if (has_other_mtime || !have_same_attributes(source, of(child)) ||
+        !have_same_status(source, of(child)))
       sinks.add(child);
+  }
   return group_.ask_all<Setattr>(sinks, [&](std::size_t sink) -> Result<Setattr::Reply> {
     TRY_VOID(copy_all_attributes(group_, call, tenure.inode(), source, sink, of(sink)));
-    return Setattr::Reply{};
+    if (source.stat.ctime == ctime) return Setattr::Reply{};
+    return group_.wind(
+        sink, call,
+        Setattr{
+            .loc = Loc::of(tenure.inode()), .stbuf = source.stat, .valid = setattr_valid::ctime});
   });
 }
 

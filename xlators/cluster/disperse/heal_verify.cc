@@ -7,9 +7,8 @@
 
 namespace ashlar::disperse {
 
-/// Puts the object into the index of each brick that has it. cost  0 or 1 round trip. Suspends.
+/// Puts the object into the index of each brick that has it. cost  1 round trip. Suspends.
 Result<Void> Healer::note_for_heal(Call& call, const InodePtr& inode, const Inspection& found) {
-  if (found.dirty_max > (found.is_busy ? 1u : 0u)) return Void{};
   const bool has_content = found.type == S_IFREG || found.type == S_IFDIR;
   Xattrop note{.loc = Loc::of(inode), .flags = XattropFlags::add64};
   note.dict.set_bytes(keys::dirty, encode(Counters{.data = has_content ? 1u : 0u, .metadata = 1}));

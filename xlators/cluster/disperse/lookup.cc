@@ -90,6 +90,7 @@ Lookup Disperse::request_of(const Lookup& op) const {
                          std::string(ashlar::keys::xattrop_index_count.text));
   Marks::request(request.xdata);
   recovery_keys::request(request.xdata);
+  request.xdata.set_int(ashlar::keys::mdata, 1);
   return request;
 }
 
@@ -299,23 +300,14 @@ bool Disperse::has_undecided_attributes(const Answers<Lookup>& answers, ChildSet
   }));
 }
 
-/// Versions do not cover every difference: a brick may have lost times that it had not written yet,
-/// or an attribute may have been changed on the brick itself. The majority is right; of equally many,
-/// those with the later change.
+/// Versions do not cover every difference: a brick may have lost a change, or an attribute may have been
+/// changed on the brick itself.
 ChildSet Disperse::with_common_attributes(const Answers<Lookup>& answers, ChildSet having) const {
   if (!(having - group_.unverified()).empty()) having -= group_.unverified();
-  const auto attributes = [&](std::size_t child) {
-    const Iatt& stat = (*answers[child])->stat;
-    return std::tuple(stat.ctime, stat.mtime, stat.mode, stat.uid, stat.gid);
-  };
-  ChildSet best;
-  while (!having.empty()) {
-    const ChildSet same = most_alike(having, attributes);
-    having -= same;
-    if (same.size() < best.size()) break;
-    if (best.empty() || attributes(same.front()) > attributes(best.front())) best = same;
-  }
-  return best;
+  return with_latest_times(answers, most_alike(having, [&](std::size_t child) {
+                             const Iatt& stat = (*answers[child])->stat;
+                             return std::tuple(stat.mode, stat.uid, stat.gid);
+                           }));
 }
 
 /// Bricks with the same version differ all the same. Nothing changes the object meanwhile.

@@ -66,7 +66,21 @@ bool have_same_status(const Lookup::Reply& a, const Lookup::Reply& b) {
   const bool has_times =
       a.xdata.contains(ashlar::keys::mdata) && b.xdata.contains(ashlar::keys::mdata);
   return a.stat.mode == b.stat.mode && a.stat.uid == b.stat.uid && a.stat.gid == b.stat.gid &&
-         (!has_times || a.stat.mtime == b.stat.mtime);
+         (!has_times || (a.stat.mtime == b.stat.mtime && a.stat.ctime == b.stat.ctime));
+}
+
+cluster::ChildSet with_latest_times(const cluster::Answers<Lookup>& answers,
+                                    cluster::ChildSet children) {
+  FileTime latest;
+  cluster::ChildSet best;
+  for (const std::size_t child : children) {
+    const Lookup::Reply& reply = **answers[child];
+    if (!reply.xdata.contains(ashlar::keys::mdata)) continue;
+    if (reply.stat.ctime > latest) best = {};
+    latest = std::max(latest, reply.stat.ctime);
+    if (reply.stat.ctime == latest) best.add(child);
+  }
+  return best.empty() ? children : best;
 }
 
 bool is_own_xattr(std::string_view name) { return name.starts_with(own_prefix); }

@@ -7,9 +7,8 @@
 #include <vector>
 
 #include "core/dict.h"
-#include "core/fops.h"
 #include "rpc/disperse_keys.h"
-#include "xlators/cluster/group/child_set.h"
+#include "xlators/cluster/group/answers.h"
 
 namespace ashlar::disperse {
 
@@ -55,8 +54,13 @@ struct Marks {
 /// what was never changed: both are empty, and do not count beside others that have one. Nor do those that are being healed.
 cluster::ChildSet most_that_fit(cluster::ChildSet having, const std::vector<Marks>& marks);
 
-/// Owner and mode, and the time of modification where clients set it, and both lookups asked for it.
+/// Owner and mode, and the times of modification and change where both replies have those that clients set.
 bool have_same_status(const Lookup::Reply& a, const Lookup::Reply& b);
+
+/// A brick that is killed loses the times that it had not written yet, and one that is away misses the
+/// ctime of a new name. All of `children` where clients do not set times.
+cluster::ChildSet with_latest_times(const cluster::Answers<Lookup>& answers,
+                                    cluster::ChildSet children);
 
 bool is_own_xattr(std::string_view name);
 void drop_own_xattrs(Dict& dict);

@@ -127,8 +127,8 @@ class Tenure {
                                                   std::uint64_t new_size);
   /// Before fragments are cut to `length`. cost  0, or that of sync() if synced bytes go. Suspends.
   Result<Void> prepare_cut(std::uint64_t length);
-  /// The error of a sync that no application asked for.
-  const std::optional<Error>& sync_error() const { return sync_error_; }
+  /// Returns, once, the error of a sync that no application asked for.
+  std::optional<Error> take_sync_error() { return std::exchange(sync_error_, std::nullopt); }
 
   // --- Damage -----------------------------------------------------------------------------------
 

@@ -35,7 +35,7 @@ void Tenure::find_base() {
   is_synced_ = true;
   for (const std::size_t child : members_) {
     const Fragment& one = fragments_[child];
-    is_synced_ &= one.durable == current_point();
+    is_synced_ &= one.durable == current_point() && !one.has_undo_log;
     has_recent_base &= one.base == first.base && !one.durable && !one.is_unverified;
     has_undo_log_ |= one.has_undo_log;
     age_s = std::max(age_s, one.first_write_age_s);
@@ -102,7 +102,7 @@ void Tenure::note_failed_sync(const Answers<Fsync>& answers) {
   ChildSet at_risk;
   for (const std::size_t child : with_disk_error(answers)) {
     const Fragment& one = fragments_[child];
-    if (unsynced_since_ || (!one.durable && one.last_write_age_s < written_back_age_s))
+    if (unsynced_since_ || (!base_ && !one.durable && one.last_write_age_s < written_back_age_s))
       at_risk.add(child);
   }
   // A brick that cannot store the mark becomes unverified at its next checkpoint.
@@ -135,8 +135,7 @@ Result<Void> Tenure::record_sync(Call& call, const FdPtr& fd) {
 Result<Void> Tenure::mark_failed(ChildSet children) {
   const auto answers = group_.ask_all<Fxattrop>(children, [&](std::size_t child) {
     const Fragment& one = fragments_[child];
-    const bool has_written = members_.contains(child) && unsynced_since_;
-    const std::optional<SyncPoint>& base = has_written ? base_ : one.base;
+    const std::optional<SyncPoint>& base = members_.contains(child) && base_ ? base_ : one.base;
     Dict xdata;
     xdata.set_bytes(keys::mark_failed, base ? base->encode() : "");
     return *std::move(request(ChildSet::of(child), xdata, {.data = 1})[child]);

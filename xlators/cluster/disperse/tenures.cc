@@ -116,7 +116,7 @@ void Tenures::keep(const TenurePtr& tenure, InodeState& state) {
   Shield shield;
   tenure->changed.wait_until([&] { return tenure->users == 0; });
   tenure->end();
-  if (tenure->sync_error()) state.sync_error = tenure->sync_error();
+  if (auto error = tenure->take_sync_error()) state.sync_error = std::move(error);
   if (tenure->has_lost_members()) forget(*tenure->inode());
   std::erase(all_, tenure);
   state.tenure = {};

@@ -116,14 +116,12 @@ std::string xattrop_result(XattropFlags type, std::string_view current, std::str
 
 template <class F>
 Result<DictReply> Posix::apply_xattrop(Call& call, F& op, Target& target) {
-  if (has_sync_request(op.xdata))
-    TRY_VOID(offload(
-        [&]() -> Result<Void> {
-          std::lock_guard lock(target.object().update);
-          TRY_VOID(target.resolve_open());
-          return run_sync_request(*brick_, target.gfid(), target.node(), op.xdata);
-        },
-        call.priority));
+  const auto sync_request = [&]() -> Result<Void> {
+    std::lock_guard lock(target.object().update);
+    TRY_VOID(target.resolve_open());
+    return run_sync_request(*brick_, target.gfid(), target.node(), op.xdata);
+  };
+  if (has_sync_request(op.xdata)) TRY_VOID(offload(sync_request, call.priority));
   const Settings& settings = *settings_;
   const std::int64_t now_s = lane().wall_time().sec;
   Result<DictReply> outcome = offload_brief([&]() -> Result<DictReply> {

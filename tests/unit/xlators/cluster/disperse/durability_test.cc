@@ -1,0 +1,534 @@
+// Power loss, failed syncs and damaged fragments: what was synced reads back, and no read is wrong.
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+
+#include <filesystem>
+#include <fstream>
+#include <map>
+
+#include "rpc/lookup_keys.h"
+#include "rpc/sync_mark.h"
+#include "tests/unit/xlators/cluster/group/group_test.h"
+#include "tests/unit/xlators/cluster/group/sim_heal.h"
+
+namespace ashlar::durability {
+namespace {
+
+using namespace std::chrono_literals;
+
+const SimGroup::Plan small_group{.bricks = 3, .redundancy = 1, .has_times = true};
+const SimGroup::Plan large_group{.bricks = 6, .redundancy = 2, .has_times = true};
+
+std::string noise(std::size_t size) {
+  std::string bytes(size, '\0');
+  for (char& byte : bytes) byte = static_cast<char>(Lane::current().random());
+  return bytes;
+}
+
+/// A fragment as it lies on a brick.
+struct Image {
+  std::string data;
+  std::map<std::string, std::string> xattrs;
+
+  static Image of(const std::string& path) {
+    std::ifstream in(path, std::ios::binary);
+    Image image{.data = std::string(std::istreambuf_iterator<char>(in), {}), .xattrs = {}};
+    for (const char* name : {"trusted.ec.version", "trusted.ec.size", "trusted.ec.synced"}) {
+      std::string value(128, '\0');
+      const ssize_t size = ::lgetxattr(path.c_str(), name, value.data(), value.size());
+      image.xattrs[name] = value.substr(0, size < 0 ? 0 : static_cast<std::size_t>(size));
+    }
+    return image;
+  }
+  void restore_xattrs(const std::string& path) const {
+    for (const auto& [name, value] : xattrs)
+      if (value.empty())
+        ::lremovexattr(path.c_str(), name.c_str());
+      else
+        EXPECT_EQ(::lsetxattr(path.c_str(), name.c_str(), value.data(), value.size(), 0), 0);
+  }
+};
+
+void put_data(const std::string& path, const std::string& data) {
+  std::ofstream(path, std::ios::binary | std::ios::trunc) << data;
+}
+
+/// What a brick loses of the changes after `synced`.
+enum class Loss : std::uint8_t { nothing, data, data_as_zeros, xattrs, everything, count };
+
+void lose(const std::string& path, const Image& synced, Loss loss) {
+  std::string data = synced.data;
+  if (loss == Loss::data_as_zeros) data.resize(std::max(data.size(), Image::of(path).data.size()));
+  if (loss != Loss::nothing && loss != Loss::xattrs) put_data(path, data);
+  if (loss == Loss::xattrs || loss == Loss::everything) synced.restore_xattrs(path);
+}
+
+/// A group with one client, and a file that is synced.
+struct Scene {
+  explicit Scene(SimGroup& bricks, OptionMap options = {})
+      : group(bricks), graph(group.start_client(std::move(options))), client(*graph, 1) {
+    this_fiber::sleep_for(1s);
+    make_file(client, "f", content);
+    fd = open_file(client, "f");
+    EXPECT_TRUE(sync());
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      synced.push_back(Image::of(path(brick)));
+  }
+  Scene(const Scene&) = delete;
+  Scene& operator=(const Scene&) = delete;
+  ~Scene() { stop_client(); }
+
+  std::string path(std::size_t brick, const std::string& name = "f") const {
+    return group.path(brick) + "/" + name;
+  }
+  Result<Fsync::Reply> sync() { return client.send(Fsync{.fd = fd, .datasync = 1}); }
+  /// Returns the content after the write.
+  std::string write(std::size_t offset, std::size_t size) {
+    const std::string bytes = noise(size);
+    EXPECT_TRUE(client.write(fd, offset, bytes));
+    std::string after = content;
+    after.resize(std::max(after.size(), offset + size));
+    return after.replace(offset, size, bytes);
+  }
+  void fail(std::string_view fop, std::size_t brick, Errno code) {
+    SimGroup::gate(*graph, brick).before = [=](std::string_view name) {
+      return name == fop ? code : Errno::ok;
+    };
+  }
+  void cut_power_of_all() {
+    for (std::size_t brick = 0; brick < group.size(); ++brick) group.cut_power(brick);
+  }
+  void stop_client() {
+    fd = {};
+    if (graph) std::exchange(graph, nullptr)->stop();
+  }
+
+  SimGroup& group;
+  std::unique_ptr<Graph> graph;
+  GroupClient client;
+  std::string content = noise(9000);
+  FdPtr fd;
+  std::vector<Image> synced;
+};
+
+/// By a new client that heals nothing.
+Result<std::string> read_anew(SimGroup& group, const std::string& name = "f") {
+  auto graph = group.start_client({{"background-heals", "0"}});
+  GroupClient client(*graph, 2);
+  this_fiber::sleep_for(1s);
+  Result<std::string> content = client.content(name);
+  graph->stop();
+  return content;
+}
+
+void verify_and_heal(SimGroup& group) {
+  auto daemon = GroupTest::start_daemon(group);
+  this_fiber::sleep_for(12s);
+  daemon->stop();
+  for (std::size_t brick = 0; brick < group.size(); ++brick)
+    EXPECT_EQ(index_of(group.path(brick)), std::vector<std::string>()) << brick;
+}
+
+/// Every brick serves this content with the others.
+void expect_on_all_bricks(SimGroup& group, const std::string& content) {
+  const std::size_t redundancy = group.size() / 3;
+  for (std::size_t first = 0; first < group.size(); first += redundancy) {
+    for (std::size_t brick = first; brick < first + redundancy; ++brick) group.stop(brick);
+    EXPECT_TRUE(read_anew(group) == content) << "without brick " << first;
+    group.start_all();
+  }
+}
+
+struct Unsynced {
+  const char* name;
+  std::size_t offset, size;
+};
+constexpr std::array<Unsynced, 3> unsynced_writes = {
+    {{"an append", 9000, 5000}, {"a small overwrite", 100, 300}, {"a large overwrite", 0, 12288}}};
+
+class DurabilityTest : public GroupTest {};
+
+TEST(SyncMark, SurvivesEncodingAndIsShortForANewFile) {
+  const SyncMark mark{.base = SyncPoint{.version = 1},
+                      .synced = {},
+                      .first_write_s = 1'800'000'000,
+                      .last_write_s = 1'800'000'005};
+  EXPECT_LE(mark.encode().size(), 12u);
+  const SyncMark again = SyncMark::decode(mark.encode());
+  EXPECT_EQ(again.base, mark.base);
+  EXPECT_EQ(again.last_write_s, mark.last_write_s);
+  EXPECT_FALSE(again.synced || again.has_failed);
+  EXPECT_TRUE(SyncMark::decode(mark.encode().substr(0, 9)).has_failed);
+}
+
+TEST_F(DurabilityTest, OneBrickLosesPowerAndNoWriteIsLost) {
+  for (const SimGroup::Plan& plan : {small_group, large_group})
+    for (const Unsynced& write : unsynced_writes)
+      for (const Loss loss : {Loss::data, Loss::data_as_zeros, Loss::xattrs})
+        REQUIRE_BRICKS(simulate(1, plan, [&](SimGroup& group) {
+          SCOPED_TRACE(write.name);
+          Scene scene(group);
+          const std::string after = scene.write(write.offset, write.size);
+          group.cut_power(1);
+          scene.stop_client();
+          lose(scene.path(1), scene.synced[1], loss);
+          group.start(1);
+          EXPECT_TRUE(read_anew(group) == after);
+          verify_and_heal(group);
+          expect_on_all_bricks(group, after);
+        }));
+}
+
+/// Each brick loses something else. With `away`, that brick returns only after the first read.
+void lose_power_everywhere(SimGroup& group, const Unsynced& write,
+                           std::optional<std::size_t> away) {
+  Scene scene(group);
+  const std::string after = scene.write(write.offset, write.size);
+  scene.cut_power_of_all();
+  scene.stop_client();
+  std::string losses;
+  for (std::size_t brick = 0; brick < group.size(); ++brick) {
+    const std::uint64_t loss = Lane::current().random() % static_cast<std::uint64_t>(Loss::count);
+    lose(scene.path(brick), scene.synced[brick], static_cast<Loss>(loss));
+    losses += std::to_string(loss);
+    if (brick != away) group.start(brick);
+  }
+  SCOPED_TRACE(fmt::format("{}, losses {}", write.name, losses));
+  if (away) this_fiber::sleep_for(1s);
+  const Result<std::string> read = read_anew(group);
+  ASSERT_TRUE(read) << describe(read.error());
+  // Where no brick has the appended data but all have its length, it reads as zeros.
+  std::string with_hole = scene.content;
+  with_hole.resize(after.size());
+  EXPECT_TRUE(*read == scene.content || *read == after || *read == with_hole) << read->size();
+  group.start_all();
+  verify_and_heal(group);
+  expect_on_all_bricks(group, *read);
+}
+
+TEST_F(DurabilityTest, AllBricksLosePowerAndSyncedDataStays) {
+  for (std::uint64_t seed = 1; seed <= 24; ++seed)
+    REQUIRE_BRICKS(simulate(seed, seed % 4 == 0 ? large_group : small_group, [&](SimGroup& group) {
+      lose_power_everywhere(group, unsynced_writes[seed % 3], std::nullopt);
+    }));
+}
+
+TEST_F(DurabilityTest, SyncedDataIsReadAlthoughABrickDoesNotReturn) {
+  for (std::uint64_t seed = 31; seed <= 54; ++seed)
+    REQUIRE_BRICKS(simulate(seed, seed % 4 == 0 ? large_group : small_group, [&](SimGroup& group) {
+      lose_power_everywhere(group, unsynced_writes[seed % 3], seed / 3 % 3);
+    }));
+}
+
+TEST_F(DurabilityTest, UnsyncedDataThatReachedAllDisksIsKept) {
+  REQUIRE_BRICKS(simulate(2, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    const std::string content = noise(5000);
+    make_file(scene.client, "new", content);
+    this_fiber::sleep_for(2s);
+    scene.cut_power_of_all();
+    scene.stop_client();
+    group.start(0);
+    group.start(1);
+    EXPECT_EQ(read_anew(group, "new").error(), Errno::io) << "two fragments cannot be checked";
+    EXPECT_TRUE(read_anew(group) == scene.content);
+    group.start(2);
+    EXPECT_TRUE(read_anew(group, "new") == content);
+  }));
+}
+
+TEST_F(DurabilityTest, FilesFromBeforeTheCheckpointAndAfterTheRestartNeedNoCheck) {
+  REQUIRE_BRICKS(simulate(3, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    make_file(scene.client, "old", "old content");
+    this_fiber::sleep_for(5min);
+    scene.cut_power_of_all();
+    group.start(0);
+    group.start(1);
+    settle();
+    make_file(scene.client, "new", "new content");
+    this_fiber::sleep_for(2s);
+    EXPECT_EQ(read_anew(group, "old").value_or("?"), "old content");
+    EXPECT_EQ(read_anew(group, "new").value_or("?"), "new content");
+  }));
+}
+
+TEST_F(DurabilityTest, ASuspectFragmentIsNeitherReadNorMadeCurrentByASync) {
+  REQUIRE_BRICKS(simulate(4, small_group, [](SimGroup& group) {
+    Scene scene(group, {{"background-heals", "0"}});
+    scene.content = scene.write(9000, 5000);
+    group.cut_power(1);
+    lose(scene.path(1), scene.synced[1], Loss::data_as_zeros);
+    group.start(1);
+    settle();
+    scene.fd = open_file(scene.client, "f");
+    scene.content = scene.write(14000, 100);
+    EXPECT_TRUE(scene.sync());
+    scene.stop_client();
+    group.stop(0);
+    EXPECT_FALSE(read_anew(group));
+    group.start(0);
+    EXPECT_TRUE(read_anew(group) == scene.content);
+  }));
+}
+
+TEST_F(DurabilityTest, ATruncationSurvivesOrIsUndoneAsAWhole) {
+  for (const std::uint64_t size : {0u, 3000u, 4096u, 30000u})
+    REQUIRE_BRICKS(simulate(size, small_group, [&](SimGroup& group) {
+      Scene scene(group);
+      ASSERT_TRUE(scene.client.send(Ftruncate{.fd = scene.fd, .offset = size}));
+      scene.cut_power_of_all();
+      scene.stop_client();
+      if (size == 0 || size > scene.content.size())
+        lose(scene.path(0), scene.synced[0], Loss::everything);
+      group.start(0);
+      group.start(1);
+      std::string after = scene.content;
+      after.resize(size);
+      const Result<std::string> read = read_anew(group);
+      EXPECT_TRUE(read == after || read == scene.content) << size;
+    }));
+}
+
+TEST_F(DurabilityTest, UndoLogsGoWhenTheFileIsUnlocked) {
+  REQUIRE_BRICKS(simulate(5, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    const std::string logs = group.path(0) + "/.glusterfs/undo";
+    EXPECT_FALSE(std::filesystem::exists(logs)) << "a new file needs none";
+    scene.write(9000, 10);
+    EXPECT_FALSE(std::filesystem::is_empty(logs));
+    this_fiber::sleep_for(3s);
+    EXPECT_TRUE(std::filesystem::is_empty(logs));
+  }));
+}
+
+TEST_F(DurabilityTest, NewFilesAndSequentialWritesAreNotSynced) {
+  REQUIRE_BRICKS(simulate(6, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    Gate& gate = SimGroup::gate(*scene.graph, 0);
+    gate.seen.clear();
+    make_file(scene.client, "new", "");
+    const FdPtr fd = open_file(scene.client, "new");
+    for (std::size_t i = 0; i < 10; ++i) {
+      ASSERT_TRUE(scene.client.write(fd, i * 700, noise(700)));
+      ASSERT_TRUE(scene.client.send(Flush{.fd = fd}));
+    }
+    this_fiber::sleep_for(3s);
+    EXPECT_EQ(std::ranges::count(gate.seen, "fsync"), 0);
+  }));
+}
+
+TEST_F(DurabilityTest, AVerifiedBrickDecidesAboutNamesAndAttributes) {
+  REQUIRE_BRICKS(simulate(7, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    const Loc file = Loc::of(scene.fd->inode());
+    const InodePtr root = scene.client.root();
+    ASSERT_TRUE(scene.client.send(Rename{.from = Loc::of(root, "f"), .to = Loc::of(root, "g")}));
+    Setattr change{.loc = file, .valid = setattr_valid::mode};
+    change.stbuf.mode = 0600;
+    ASSERT_TRUE(scene.client.send(change));
+    this_fiber::sleep_for(3s);
+    scene.stop_client();
+    group.cut_power(0);
+    std::filesystem::rename(scene.path(0, "g"), scene.path(0));
+    ASSERT_EQ(::chmod(scene.path(0).c_str(), 0644), 0);
+    group.start(0);
+    EXPECT_EQ(read_anew(group).error(), Errno::noent);
+    verify_and_heal(group);
+    for (std::size_t brick = 0; brick < group.size(); ++brick) {
+      struct stat st{};
+      EXPECT_FALSE(std::filesystem::exists(scene.path(brick))) << brick;
+      EXPECT_EQ(::stat(scene.path(brick, "g").c_str(), &st), 0) << brick;
+      EXPECT_EQ(st.st_mode & 0777, 0600u) << brick;
+    }
+  }));
+}
+
+/// Writes by GlusterFS's clients leave no mark.
+TEST_F(DurabilityTest, VerificationFindsAWrongFragmentByTheCode) {
+  for (const bool are_all_unverified : {false, true})
+    REQUIRE_BRICKS(simulate(8, large_group, [&](SimGroup& group) {
+      Scene scene(group);
+      scene.stop_client();
+      if (are_all_unverified) scene.cut_power_of_all();
+      group.cut_power(1);
+      put_data(scene.path(1), noise(scene.synced[1].data.size()));
+      group.start_all();
+      verify_and_heal(group);
+      EXPECT_TRUE(Image::of(scene.path(1)).data == scene.synced[1].data);
+    }));
+}
+
+TEST_F(DurabilityTest, ADirectoryWhoseVersionHalfOfTheBricksLostStaysUsable) {
+  REQUIRE_BRICKS(simulate(9, large_group, [](SimGroup& group) {
+    Scene scene(group);
+    this_fiber::sleep_for(3s);
+    const Image before = Image::of(group.path(0));
+    group.stop(5);
+    make_file(scene.client, "g", "");
+    this_fiber::sleep_for(3s);
+    scene.cut_power_of_all();
+    scene.stop_client();
+    for (const std::size_t brick : {3u, 4u}) before.restore_xattrs(group.path(brick));
+    group.start_all();
+    verify_and_heal(group);
+    EXPECT_EQ(read_anew(group, "g").value_or("?"), "");
+    for (std::size_t brick = 1; brick < group.size(); ++brick)
+      EXPECT_EQ(Image::of(group.path(brick)).xattrs, Image::of(group.path(0)).xattrs) << brick;
+  }));
+}
+
+// --- Failed syncs -------------------------------------------------------------------------------
+
+TEST_F(DurabilityTest, ABrickThatFailsASyncIsBehind) {
+  REQUIRE_BRICKS(simulate(10, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    const std::string after = scene.write(9000, 5000);
+    scene.fail("fsync", 2, Errno::io);
+    EXPECT_TRUE(scene.sync());
+    lose(scene.path(2), scene.synced[2], Loss::data_as_zeros);
+    scene.stop_client();
+    EXPECT_FALSE(index_of(group.path(0)).empty());
+    verify_and_heal(group);
+    expect_on_all_bricks(group, after);
+  }));
+}
+
+TEST_F(DurabilityTest, ASyncThatFailsEverywhereReportsTheCauseAndRollsBack) {
+  REQUIRE_BRICKS(simulate(11, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    scene.write(9000, 5000);
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      scene.fail("fsync", brick, Errno::nospc);
+    EXPECT_EQ(scene.sync().error(), Errno::nospc);
+    lose(scene.path(0), scene.synced[0], Loss::data_as_zeros);
+    scene.stop_client();
+    expect_on_all_bricks(group, scene.content);
+  }));
+}
+
+TEST_F(DurabilityTest, TheErrorOfAnInternalSyncReachesTheNextFsync) {
+  REQUIRE_BRICKS(simulate(12, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    scene.write(100, 10);
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      scene.fail("fsync", brick, Errno::io);
+    this_fiber::sleep_for(3s);
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      scene.fail("fsync", brick, Errno::ok);
+    EXPECT_EQ(scene.sync().error(), Errno::io);
+    EXPECT_TRUE(scene.sync());
+  }));
+}
+
+TEST_F(DurabilityTest, ASynchronousWriteIsSyncedWithItsVersion) {
+  for (const std::int32_t flag : {O_SYNC, O_DSYNC})
+    REQUIRE_BRICKS(simulate(13, small_group, [&](SimGroup& group) {
+      Scene scene(group);
+      const auto made = scene.client.create(scene.client.root(), "log", O_RDWR | flag);
+      ASSERT_TRUE(made && scene.client.write(made->fd, 0, "record"));
+      scene.cut_power_of_all();
+      group.start(0);
+      group.start(1);
+      EXPECT_EQ(read_anew(group, "log").value_or("?"), "record");
+    }));
+}
+
+TEST_F(DurabilityTest, ABrickThatFailsToSyncADirectoryIsBehind) {
+  REQUIRE_BRICKS(simulate(14, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    const auto opened = scene.client.send(Opendir{.loc = Loc::of(scene.client.root())});
+    ASSERT_TRUE(opened);
+    scene.fail("fsyncdir", 2, Errno::io);
+    EXPECT_TRUE(scene.client.send(Fsyncdir{.fd = opened->fd}));
+    EXPECT_NE(Image::of(group.path(2)).xattrs, Image::of(group.path(0)).xattrs);
+    scene.fail("fsyncdir", 1, Errno::io);
+    EXPECT_EQ(scene.client.send(Fsyncdir{.fd = opened->fd}).error(), Errno::io);
+  }));
+}
+
+// --- Damage -------------------------------------------------------------------------------------
+
+TEST_F(DurabilityTest, AReadErrorIsServedByOthersAndRepairedInPlace) {
+  REQUIRE_BRICKS(simulate(15, small_group, [](SimGroup& group) {
+    Scene scene(group, {{"background-heals", "0"}});
+    std::size_t bad = 0;
+    for (; bad < group.size(); ++bad) {
+      scene.fail("read", bad, Errno::io);
+      EXPECT_TRUE(scene.client.content("f") == scene.content);
+      this_fiber::sleep_for(3s);
+      scene.fail("read", bad, Errno::ok);
+      if (SyncMark::decode(Image::of(scene.path(bad)).xattrs["trusted.ec.synced"]).is_unreadable)
+        break;
+    }
+    ASSERT_LT(bad, group.size());
+    EXPECT_FALSE(index_of(group.path(bad)).empty());
+    const auto heal = [&] {
+      return scene.client.send(
+          Getxattr{.loc = Loc::of(scene.fd->inode()), .name_ = "trusted.ec.heal"});
+    };
+    // With a second fragment unreadable, heal must neither succeed nor give the first one up.
+    scene.fail("read", bad, Errno::io);
+    scene.fail("read", (bad + 1) % 3, Errno::io);
+    EXPECT_EQ(heal().error(), Errno::io);
+    EXPECT_FALSE(index_of(group.path(bad)).empty());
+    scene.fail("read", (bad + 1) % 3, Errno::ok);
+    put_data(scene.path(bad), noise(scene.synced[bad].data.size()));
+    EXPECT_TRUE(heal());
+    EXPECT_TRUE(Image::of(scene.path(bad)).data == scene.synced[bad].data);
+    EXPECT_TRUE(index_of(group.path(bad)).empty());
+  }));
+}
+
+TEST_F(DurabilityTest, ALookupRepairsWhatABrickHasLost) {
+  const std::map<std::string, void (*)(const std::string&)> accidents = {
+      {"short", [](const std::string& path) { std::filesystem::resize_file(path, 0); }},
+      {"missing", [](const std::string& path) { std::filesystem::remove(path); }},
+      {"stray mode", [](const std::string& path) { ::chmod(path.c_str(), 0777); }}};
+  for (const auto& accident : accidents)
+    for (std::size_t brick = 0; brick < 3; ++brick)
+      REQUIRE_BRICKS(simulate(16, small_group, [&](SimGroup& group) {
+        SCOPED_TRACE(accident.first);
+        Scene scene(group);
+        scene.fd = {};
+        this_fiber::sleep_for(3s);
+        accident.second(scene.path(brick));
+        // As a mount does it: after the first lookup, one brick answers for all.
+        ASSERT_TRUE(scene.client.send(Lookup{.loc = Loc::of(scene.client.root())}));
+        Lookup look{.loc = Loc::of(scene.client.root(), "f")};
+        look.xdata.set_int(lookup_keys::may_be_old, 1);
+        ASSERT_TRUE(scene.client.send(look));
+        this_fiber::sleep_for(5s);
+        struct stat st{};
+        EXPECT_EQ(::stat(scene.path(brick).c_str(), &st), 0);
+        EXPECT_EQ(st.st_mode & 0777, 0644u);
+        EXPECT_TRUE(Image::of(scene.path(brick)).data == scene.synced[brick].data);
+      }));
+}
+
+TEST_F(DurabilityTest, AWriteDoesNotFillAShortFragmentWithZeros) {
+  REQUIRE_BRICKS(simulate(17, small_group, [](SimGroup& group) {
+    Scene scene(group, {{"background-heals", "0"}});
+    this_fiber::sleep_for(3s);
+    std::filesystem::resize_file(scene.path(1), 512);
+    const std::string after = scene.write(20480, 1024);
+    scene.stop_client();
+    verify_and_heal(group);
+    expect_on_all_bricks(group, after);
+  }));
+}
+
+TEST_F(DurabilityTest, QuorumCountStopsChangesButNotReads) {
+  REQUIRE_BRICKS(simulate(18, large_group, [](SimGroup& group) {
+    Scene scene(group, {{"quorum-count", "6"}});
+    group.stop(0);
+    settle();
+    EXPECT_TRUE(scene.client.read(scene.fd, 0, 1 << 20) == scene.content);
+    EXPECT_EQ(scene.client.write(scene.fd, 0, "x").error(), Errno::notconn);
+    EXPECT_EQ(scene.client.create("g").error(), Errno::notconn);
+  }));
+}
+
+}  // namespace
+}  // namespace ashlar::durability
