@@ -32,8 +32,9 @@ struct Image {
   std::map<std::string, std::string> xattrs;
 
   static Image of(const std::string& path) {
-    std::ifstream in(path, std::ios::binary);
-    Image image{.data = std::string(std::istreambuf_iterator<char>(in), {}), .xattrs = {}};
+    Image image;
+    if (std::ifstream in(path, std::ios::binary); !std::filesystem::is_directory(path))
+      image.data.assign(std::istreambuf_iterator<char>(in), {});
     for (const char* name : {"trusted.ec.version", "trusted.ec.size", "trusted.ec.synced"}) {
       std::string value(128, '\0');
       const ssize_t size = ::lgetxattr(path.c_str(), name, value.data(), value.size());
@@ -96,12 +97,15 @@ struct Scene {
       return name == fop ? code : Errno::ok;
     };
   }
+  /// All at once: the client must not sync the last bricks when it loses the first.
   void cut_power_of_all() {
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      group.network.cut(SimGroup::host(brick));
     for (std::size_t brick = 0; brick < group.size(); ++brick) group.cut_power(brick);
   }
   void stop_client() {
     fd = {};
-    if (graph) std::exchange(graph, nullptr)->stop();
+    if (!std::exchange(is_stopped, true)) graph->stop();
   }
 
   SimGroup& group;
@@ -110,6 +114,7 @@ struct Scene {
   std::string content = noise(9000);
   FdPtr fd;
   std::vector<Image> synced;
+  bool is_stopped = false;
 };
 
 /// By a new client that heals nothing.
@@ -404,6 +409,7 @@ TEST_F(DurabilityTest, ASyncThatFailsEverywhereReportsTheCauseAndRollsBack) {
     EXPECT_EQ(scene.sync().error(), Errno::nospc);
     lose(scene.path(0), scene.synced[0], Loss::data_as_zeros);
     scene.stop_client();
+    EXPECT_TRUE(read_anew(group) == scene.content);
     expect_on_all_bricks(group, scene.content);
   }));
 }
