@@ -57,10 +57,13 @@ void Group::note_whole_writers(ChildSet seen, const Sessions& sessions) {
 
 void Group::show_size(Iatt& stat, std::uint64_t size) const {
   stat.size = size;
-  // Each brick's file system adds blocks of its own for xattrs, extent maps and preallocation. They
-  // are left out, so that the number does not depend on the brick that answers.
-  constexpr std::uint64_t block_bytes = 512;
-  stat.blocks = std::min(stat.blocks, fragment_bytes(size) / block_bytes) * codec_.width();
+  // Each brick's file system adds a few blocks of its own for xattrs and extent maps. They are left
+  // out, so that the number does not depend on the brick that answers. More comes from fallocate.
+  constexpr std::uint64_t block_bytes = 512, page_bytes = 4096, own_blocks_max = 32;
+  const std::uint64_t pages = (fragment_bytes(size) + page_bytes - 1) / page_bytes;
+  const std::uint64_t data_blocks = pages * (page_bytes / block_bytes);
+  if (stat.blocks <= data_blocks + own_blocks_max) stat.blocks = std::min(stat.blocks, data_blocks);
+  stat.blocks *= codec_.width();
 }
 
 Error Group::telling(Error error, ChildSet lacking) const {

@@ -29,9 +29,7 @@ Result<Void> store_mark(const Node& file, const SyncMark& mark) {
   return checked(file.set_xattr(sync_mark_xattr, mark.encode(), 0));
 }
 
-Result<Void> sync_fragment(const Node& file) {
-  return checked(::fsync(file.fd()) == 0 ? Errno::ok : last_errno());
-}
+Result<Void> sync_fragment(const Node& file) { return checked(file.sync(false)); }
 
 Result<Void> store_mark_durably(const Node& file, const SyncMark& mark) {
   TRY_VOID(store_mark(file, mark));
