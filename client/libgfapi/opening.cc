@@ -41,7 +41,9 @@ Result<glfs_fd*> open_directory(Instance& instance, Request& request, const Iatt
   if (!object.is_dir()) return fail(Errno::notdir);
   Opendir open{.loc = Loc::of(request.inode(object.gfid, object.type()))};
   TRY(Opendir::Reply reply, request.send(open));
-  return hold(instance, request, std::move(reply.fd), true);
+  glfs_fd* directory = hold(instance, request, std::move(reply.fd), true);
+  directory->last_attributes = object;
+  return directory;
 }
 
 Result<glfs_fd*> open_object(Instance& instance, Request& request, const Iatt& object, int flags) {
@@ -54,10 +56,16 @@ Result<glfs_fd*> open_object(Instance& instance, Request& request, const Iatt& o
   if (!object.is_regular()) return fail(Errno::inval);
   const InodePtr inode = request.inode(object.gfid, object.type());
   TRY_VOID(check_rights(request, inode, flags));
+  // A descriptor that is open only for reading cannot truncate the file.
+  const bool is_read_only = (flags & O_ACCMODE) == O_RDONLY;
+  if (is_read_only && (flags & O_TRUNC)) {
+    Truncate cut{.loc = Loc::of(inode)};
+    TRY_VOID(request.send(cut));
+  }
   Open open{.loc = Loc::of(inode), .flags = flags & ~flags_not_sent};
   TRY(Open::Reply reply, request.send(open));
   // As the kernel does it on a mount: open, then cut.
-  if (flags & O_TRUNC) TRY_VOID(cut_to_nothing(request, reply.fd));
+  if (!is_read_only && (flags & O_TRUNC)) TRY_VOID(cut_to_nothing(request, reply.fd));
   return hold(instance, request, std::move(reply.fd), false);
 }
 
@@ -153,7 +161,9 @@ glfs_fd_t* glfs_dup(glfs_fd_t* fd) noexcept {
   return value_of<glfs_fd*>(
       serve_file(fd,
                  [&](Request& request, const FdPtr& open) -> Result<glfs_fd*> {
-                   return hold(*file->instance, request, open, file->is_dir);
+                   glfs_fd* copy = hold(*file->instance, request, open, file->is_dir);
+                   copy->last_attributes = file->last_attributes;
+                   return copy;
                  }),
       nullptr);
 }

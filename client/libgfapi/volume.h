@@ -8,6 +8,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "client/libgfapi/setid_files.h"
 #include "client/volfile_source.h"
 #include "core/graph.h"
 #include "core/real_lane.h"
@@ -84,11 +85,14 @@ class Volume {
   const LkOwner& lock_owner() const { return lock_owner_; }
   /// errors  as glusterd answers. Suspends the first time.
   Result<Gfid> id();
+  /// See VolfileSource::pinned_id.
+  const Gfid& pinned_id() const { return source_.pinned_id(); }
 
   Trail working_directory;
   /// The program has taken a lease: from now on bricks hear for which of its owners each fop is. Before, all are
   /// the program's, and its writes are gathered as those of other programs.
   bool has_leases = false;
+  SetidFiles setid_files;
   std::list<WaitingLock> waiting_locks;
 
  private:

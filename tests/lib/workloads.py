@@ -6,6 +6,7 @@ difference; `progress(folder)`, a number that grows while it works. All sources 
 
 import os
 import random
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -37,6 +38,10 @@ class Workload:
 
     def prepare(self):
         """Makes what the application starts from, outside of the volume."""
+
+    def give_to(self, uid):
+        """Lets an ordinary user run and verify the workload."""
+        run(["chown", "-hR", f"{uid}:{uid}", self.source])
 
     def progress(self, folder):
         """Number of files and folders below `folder` on the brick's side."""
@@ -103,6 +108,12 @@ class Rsync(Workload):
         (self.source / "tree").mkdir()
         trees.make_rich_tree(self.source / "tree")
 
+    def give_to(self, uid):
+        (self.source / "tree" / "null").unlink()  # only root can copy a device
+        # Users see no trusted.* attributes, and with a filter rsync would try to copy more than user.*.
+        self._rsync = self._rsync[:-1]
+        super().give_to(uid)
+
     def run(self, folder):
         return [*self._rsync, f"{self.source}/tree/", f"{folder}/copy/"]
 
@@ -122,18 +133,22 @@ class Sqlite(Workload):
     def prepare(self):
         self.ledger = self.source / "ledger"
         self.ledger.touch()
+        self.command = [sys.executable, str(_PROGRAMS / "sqlite_stress.py")]
+
+    def give_to(self, uid):
+        # This interpreter and the source tree may both be in root's home directory.
+        self.command = [shutil.which("python3", path=os.defpath), shutil.copy(self.command[1], self.source)]
+        super().give_to(uid)
 
     def run(self, folder):
         count = "200" if is_full() else "40"
-        program = _PROGRAMS / "sqlite_stress.py"
-        return [sys.executable, str(program), str(folder / "db"), str(self.ledger), "4", count]
+        return [*self.command, str(folder / "db"), str(self.ledger), "4", count]
 
     def progress(self, folder):
         return len(self.ledger.read_text().split()) // 2
 
     def verify(self, folder):
-        program = _PROGRAMS / "sqlite_stress.py"
-        run([sys.executable, program, "--check", folder / "db", self.ledger])
+        run([*self.command, "--check", folder / "db", self.ledger])
 
 
 class Fio(Workload):

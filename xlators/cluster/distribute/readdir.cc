@@ -13,6 +13,7 @@
 #include <algorithm>
 
 #include "core/leaf_offset.h"
+#include "rpc/caller_flags.h"
 #include "xlators/cluster/distribute/directory_fops.h"
 
 namespace ashlar::distribute {
@@ -232,7 +233,7 @@ void Distribute::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& ent
 /// errors  notconn, io: it may be a file that moves, or the linkto file of one that is listed elsewhere
 Result<bool> Distribute::is_listed_linkto(const InodePtr& directory, Child child, DirEntry& entry) {
   if (!entry.dict.contains(xattrs_.linkto)) return false;
-  Call own;
+  Call own = caller_flags::for_housekeeping();
   Lookup look{.loc = Loc::of(directory, entry.name), .xdata = with_own_keys({})};
   if (!entry.stat.is_valid()) {
     const Result<Lookup::Reply> found = at(child, own, look);
@@ -250,7 +251,7 @@ Result<bool> Distribute::is_listed_linkto(const InodePtr& directory, Child child
 Result<bool> Distribute::is_left_link(const InodePtr& directory, Child child,
                                       const DirEntry& entry) {
   if (left_links_.empty() || !left_links_.contains({directory->gfid(), entry.name})) return false;
-  Call own;
+  Call own = caller_flags::for_housekeeping();
   TRY(const Place place, find(own, Loc::of(directory, entry.name), {}));
   return place.is_dir() ? entry.d_type != DT_DIR : place.cached != child;
 }

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "core/process.h"
+#include "rpc/caller_flags.h"
 #include "xlators/protocol/server/server.h"
 
 namespace ashlar::server {
@@ -20,12 +21,6 @@ constexpr Nanos fence_time = std::chrono::seconds(20);
 std::string identity_of(std::string_view uid) {
   const std::size_t end = uid.find("-RECON_NO:");
   return end == std::string_view::npos ? "" : std::string(uid.substr(0, end));
-}
-
-std::string normal_path(std::string path) {
-  if (!path.starts_with('/')) path.insert(path.begin(), '/');
-  while (path.size() > 1 && path.back() == '/') path.pop_back();
-  return path;
 }
 
 }  // namespace
@@ -120,6 +115,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   log_.info("accepted client {} from {} (version: {}) with subvol {}", session->client->uid(),
             connection.peer().text, session->version, brick->name());
   if (!session->identity.empty()) answer.set_int(DictKey("ashlar.fenced"), 1);
+  answer.set_int(caller_keys::accepts_groups, 1);
   if (!boot_id_.empty()) answer.set_text(DictKey("ashlar.boot-id"), boot_id_);
   ++identities_[session->identity];
   connection.trust();
