@@ -60,7 +60,11 @@ bool Tenure::roll_forward() {
   }
   Dict xdata;
   xdata.set_bytes(keys::mark_synced, point.encode());
-  const ChildSet synced = succeeded(group_.wind_all(candidates, lock_.call, Fsync{.fd = fd}));
+  const Answers<Fsync> answers = group_.wind_all(candidates, lock_.call, Fsync{.fd = fd});
+  // A brick reports the loss of this client's writes only once.
+  if (!group_.is_enough(succeeded(answers)) && !with_disk_error(answers).empty())
+    sync_error_ = group_.telling(answers);
+  const ChildSet synced = succeeded(answers) | with_earlier_loss(answers);
   if (group_.is_enough(synced)) request(synced, xdata);
   return true;
 }

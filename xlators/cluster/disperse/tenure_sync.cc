@@ -95,12 +95,20 @@ Result<Fsync::Reply> Tenure::sync(Call& call, const FdPtr& fd) {
   return std::move(**answers[done.front()]);
 }
 
+/// These bricks have synced what they have now; their error is about writes from before a crash.
+ChildSet Tenure::with_earlier_loss(const Answers<Fsync>& answers) {
+  ChildSet children;
+  for (const std::size_t child : failed(answers))
+    if (answers[child]->error().xdata.contains(recovery_keys::earlier_loss)) children.add(child);
+  return children;
+}
+
 /// The kernel forgets a failed write-back, and the next sync would succeed. The mark remembers it.
 void Tenure::note_failed_sync(const Answers<Fsync>& answers) {
   group_.log_disk_errors("a sync", lock_.inode->gfid(), answers);
   if (!has_whole_writes_ || is_synced_) return;
   ChildSet at_risk;
-  for (const std::size_t child : with_disk_error(answers)) {
+  for (const std::size_t child : with_disk_error(answers) - with_earlier_loss(answers)) {
     const Fragment& one = fragments_[child];
     if (unsynced_since_ || (!base_ && !one.durable && one.last_write_age_s < written_back_age_s))
       at_risk.add(child);

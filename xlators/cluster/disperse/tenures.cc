@@ -33,6 +33,7 @@ Result<TenurePtr> Tenures::join(const InodePtr& inode, const FdPtr& fd, const Ca
     const std::uint64_t asked_at = epoch();
     Result<Void> begun = tenure->begin(writes);
     state.epoch = 0;  // what was seen without the lock is older
+    if (auto error = tenure->take_sync_error()) state.sync_error = std::move(error);
     if (!begun) {
       state.tenure = {};
       state.changed.notify_all();

@@ -428,6 +428,22 @@ TEST_F(DurabilityTest, TheErrorOfAnInternalSyncReachesTheNextFsync) {
   }));
 }
 
+TEST_F(DurabilityTest, AnErrorThatRecoveryHasSeenReachesTheNextFsync) {
+  REQUIRE_BRICKS(simulate(19, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    scene.write(9000, 5000);
+    scene.cut_power_of_all();
+    group.start_all();
+    settle();
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      scene.fail("fsync", brick, Errno::nospc);
+    EXPECT_TRUE(scene.client.content("f") == scene.content);
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      scene.fail("fsync", brick, Errno::ok);
+    EXPECT_EQ(scene.sync().error(), Errno::nospc);
+  }));
+}
+
 TEST_F(DurabilityTest, ASynchronousWriteIsSyncedWithItsVersion) {
   for (const std::int32_t flag : {O_SYNC, O_DSYNC})
     REQUIRE_BRICKS(simulate(13, small_group, [&](SimGroup& group) {
