@@ -41,8 +41,9 @@ std::string Group::config() const {
 ChildSet Group::choose(ChildSet children, std::size_t wanted, const Gfid& gfid) {
   const std::size_t first = options_.read_policy == "round-robin" ? turn_++ : GfidHash()(gfid);
   ChildSet chosen;
-  for (std::size_t i = 0; i < size() && chosen.size() < wanted; ++i)
-    if (const std::size_t child = (first + i) % size(); children.contains(child)) chosen.add(child);
+  for (const ChildSet some : {children - unverified_, children & unverified_})
+    for (std::size_t i = 0; i < size() && chosen.size() < wanted; ++i)
+      if (const std::size_t child = (first + i) % size(); some.contains(child)) chosen.add(child);
   return chosen;
 }
 
@@ -56,6 +57,12 @@ void Group::note_whole_writers(ChildSet seen, const Sessions& sessions) {
 
 void Group::show_size(Iatt& stat, std::uint64_t size) const {
   stat.size = size;
+  // Each brick's file system adds a few blocks of its own for xattrs and extent maps. They are left
+  // out, so that the number does not depend on the brick that answers. More comes from fallocate.
+  constexpr std::uint64_t block_bytes = 512, page_bytes = 4096, own_blocks_max = 32;
+  const std::uint64_t pages = (fragment_bytes(size) + page_bytes - 1) / page_bytes;
+  const std::uint64_t data_blocks = pages * (page_bytes / block_bytes);
+  if (stat.blocks <= data_blocks + own_blocks_max) stat.blocks = std::min(stat.blocks, data_blocks);
   stat.blocks *= codec_.width();
 }
 

@@ -1,6 +1,7 @@
 #include "xlators/cluster/disperse/marks.h"
 
 #include "core/keys.h"
+#include "rpc/recovery_keys.h"
 
 namespace ashlar::disperse {
 namespace {
@@ -61,6 +62,27 @@ cluster::ChildSet most_that_fit(cluster::ChildSet having, const std::vector<Mark
   return best;
 }
 
+bool have_same_status(const Lookup::Reply& a, const Lookup::Reply& b) {
+  const bool has_times =
+      a.xdata.contains(ashlar::keys::mdata) && b.xdata.contains(ashlar::keys::mdata);
+  return a.stat.mode == b.stat.mode && a.stat.uid == b.stat.uid && a.stat.gid == b.stat.gid &&
+         (!has_times || (a.stat.mtime == b.stat.mtime && a.stat.ctime == b.stat.ctime));
+}
+
+cluster::ChildSet with_latest_times(const cluster::Answers<Lookup>& answers,
+                                    cluster::ChildSet children) {
+  FileTime latest;
+  cluster::ChildSet best;
+  for (const std::size_t child : children) {
+    const Lookup::Reply& reply = **answers[child];
+    if (!reply.xdata.contains(ashlar::keys::mdata)) continue;
+    if (reply.stat.ctime > latest) best = {};
+    latest = std::max(latest, reply.stat.ctime);
+    if (reply.stat.ctime == latest) best.add(child);
+  }
+  return best.empty() ? children : best;
+}
+
 bool is_own_xattr(std::string_view name) { return name.starts_with(own_prefix); }
 
 void drop_own_xattrs(Dict& dict) {
@@ -73,7 +95,8 @@ void drop_own_xattrs(Dict& dict) {
 void drop_answers(Dict& dict) {
   drop_own_xattrs(dict);
   for (const KeyName key :
-       {ashlar::keys::content, ashlar::keys::inodelk_count, ashlar::keys::link_count})
+       {ashlar::keys::content, ashlar::keys::inodelk_count, ashlar::keys::link_count,
+        recovery_keys::unverified_since, recovery_keys::token})
     dict.erase(key);
 }
 

@@ -1,5 +1,6 @@
 // Changes that the brick has acknowledged but not synced, and what fsync says when it has lost them
 // (docs/reconnect.md).
+#include "rpc/recovery_keys.h"
 #include "xlators/protocol/client/client.h"
 
 namespace ashlar::client {
@@ -30,8 +31,10 @@ Result<Void> ProtocolClient::note_synced(Fd& fd, bool is_directory, std::uint64_
       "fsync of <gfid:{}> fails: the host or the file system of brick {} went down before earlier "
       "changes were on disk",
       fd.gfid().text(), options_.remote_subvolume);
-  return raise(Errno::io,
-               "the brick's host or file system went down before earlier changes were on disk");
+  auto lost = raise(
+      Errno::io, "the brick's host or file system went down before earlier changes were on disk");
+  lost.error().xdata.set_int(recovery_keys::earlier_loss, 1);
+  return lost;
 }
 
 /// GlusterFS's bricks send no boot id and have no epoch. Older bricks of this project have only the

@@ -16,6 +16,7 @@
 #include "core/result.h"
 #include "xlators/storage/posix/change_counter.h"
 #include "xlators/storage/posix/change_records.h"
+#include "xlators/storage/posix/undo_logs.h"
 
 /// The brick as the kernel sees it: descriptors, handles, attributes. Nothing here knows lanes or
 /// inodes; everything may run on any thread, and may block as the system calls it makes.
@@ -179,6 +180,7 @@ class Brick {
   int landfill() const { return landfill_.get(); }
   dev_t device() const { return device_; }
   ChangeRecords& changes() const { return *changes_; }
+  UndoLogs& undo_logs() const { return *undo_logs_; }
   int first_level(const Gfid& gfid) const { return first_level_[gfid.bytes[0]].get(); }
 
   /// See xattr_limit_of().
@@ -264,6 +266,7 @@ class Brick {
   std::string cache_epoch_;
   mutable ChangeCounter directory_changes_;
   std::unique_ptr<ChangeRecords> changes_ = std::make_unique<ChangeRecords>();
+  std::unique_ptr<UndoLogs> undo_logs_ = std::make_unique<UndoLogs>();
 };
 
 /// Removes everything below `name` in `dirfd` and, if `also_itself`, that directory too. Calls

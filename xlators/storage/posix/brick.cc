@@ -58,6 +58,7 @@ Result<std::unique_ptr<Brick>> Brick::open(BrickConfig config, const Log& log) {
     return brick->fail(opened, "cannot read " + brick->path() + "/.glusterfs/last-changes" +
                                    because(opened) +
                                    "; repair the file system or replace the brick");
+  brick->undo_logs_->open(brick->private_dir());
   mend_changes(*brick, log);
   return brick;
 }

@@ -3,7 +3,7 @@ posix_sources = files(
   'handle.cc', 'init.cc', 'link.cc', 'lookup.cc', 'mdata.cc', 'node.cc', 'open.cc', 'options.cc', 'posix.cc',
   'readdir.cc', 'remove.cc', 'remove_tree.cc', 'rename.cc', 'setxattr.cc', 'space.cc', 'sync.cc',
   'target.cc', 'xattrop.cc', 'xattrs.cc', 'last_change.cc', 'census.cc', 'dispatch.cc',
-  'durability.cc', 'health.cc', 'writeback_errors.cc', 'xattr_room.cc')
+  'durability.cc', 'health.cc', 'writeback_errors.cc', 'xattr_room.cc', 'fragment_sync.cc', 'undo_logs.cc')
 posix_deps = [core_dep, dependency('libxxhash'), dependency('libcrypto')]
 
 posix_lib = static_library('posix', posix_sources,

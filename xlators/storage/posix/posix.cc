@@ -148,7 +148,9 @@ Going::~Going() {
 
 void Going::gone() {
   is_gone_ = true;
-  if (object_) posix_.brick_->changes().remove(object_->gfid());
+  if (!object_) return;
+  posix_.brick_->changes().remove(object_->gfid());
+  posix_.brick_->undo_logs().remove(object_->gfid());
 }
 
 void Posix::forget_all() {
