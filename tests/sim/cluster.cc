@@ -41,6 +41,7 @@ bool Cluster::start() {
 void Cluster::stop() {
   end(clients_);
   end(*daemon_);
+  for (const auto& brick : bricks_) brick->file_system.reset();
   for (std::size_t brick = 0; brick < bricks_.size(); ++brick) kill_brick(brick);
 }
 

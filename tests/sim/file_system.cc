@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "core/check.h"
+#include "core/lane.h"
 
 namespace ashlar::sim {
 namespace {
@@ -181,6 +182,7 @@ void FileSystem::fail_write_back(File& file, std::size_t cached_bytes) {
             ::ftruncate(file.fd, static_cast<off_t>(data.size())) == 0,
         "a file on a brick can be written");
   file.needs_commit = true;
+  discarded_at_ = Lane::current().now();
   const struct stat failed = stat_of(file.fd);
   for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fd")) {
     const int fd = std::stoi(entry.path().filename());
@@ -197,6 +199,7 @@ void FileSystem::before_close(int fd) {
 /// A syncfs that fails discards nothing, because no client would learn which files it affected.
 int FileSystem::sync_all() {
   if (errors_.write_back != 0) return errors_.write_back;
+  if (survived_) return 0;  // the brick is being torn down after a power loss
   const OwnCalls own;
   const TreeImage image = TreeImage::of(brick_);
   for (const auto& [name, ino] : image.names)

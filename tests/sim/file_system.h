@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "core/fiber.h"
 #include "core/random_stream.h"
 #include "tests/sim/tree_image.h"
 
@@ -37,6 +38,8 @@ class FileSystem {
   FileSystem& operator=(const FileSystem&) = delete;
 
   void set_errors(const Errors& errors);
+  /// When a failed write-back last discarded data, on the lane's clock.
+  std::optional<Nanos> discarded_at() const { return discarded_at_; }
 
   /// Commits the journal now, and again after `changes` more changes of metadata unless that is 0.
   /// A commit copies the whole directory, so commits are recorded only from this call to the next
@@ -87,6 +90,7 @@ class FileSystem {
   const std::string brick_;
   RandomStream random_;
   Errors errors_;
+  std::optional<Nanos> discarded_at_;
   std::map<ino_t, File> files_;
   std::map<int, int> unreported_;  ///< For each descriptor, the errno of its next sync.
   /// The state after a power loss at this moment; present while one is expected.

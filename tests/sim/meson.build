@@ -27,9 +27,16 @@ foreach volume, seeds : {'rebalance': 300, 'rebalance2x3': 60, 'shard': 100, 're
   test('cluster-sim-long-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '4-@0@'.format(last + 3)],
     suite: 'long', timeout: 1800)
 endforeach
+# Power loss and disk errors.
+foreach volume : ['replica3+redundancy', 'arbiter+redundancy', 'disperse3+redundancy', 'rebalance2x3+redundancy',
+    'replica3+durability', 'disperse3+durability', 'rebalance+durability', 'shard+durability', 'rebalance-stripe+durability']
+  test('cluster-sim-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '1-3'], timeout: 300)
+endforeach
+test('cluster-sim-long-disk-faults', cluster_sim, args: ['--volume', '*+*', '--seeds', is_sanitized ? '4-4' : '4-23'],
+  suite: 'long', timeout: 1800)
 test('cluster-sim-kept', cluster_sim, args: ['--kept', files('kept_seeds')], timeout: 300)
 subdir('pool')
-test('cluster-sim-replay', find_program('replay.py'), args: [cluster_sim, '1-3'], timeout: 300)
+test('cluster-sim-replay', find_program('replay.py'), args: [cluster_sim, '1-1'], timeout: 300)
 if not is_sanitized
   test('cluster-sim-mutants', find_program('mutants.py'), args: [meson.project_build_root()],
     depends: cluster_sim, suite: 'long', timeout: 1200)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Proves that the simulators bite: breaks translators, the core library and glusterd's pools on purpose, one place at a time
-(tests/sim/mutants/*.patch), and demands that the simulator finds out.
+"""Proves that the simulators bite: breaks translators, the core library and glusterd's pools on purpose, one place
+at a time (tests/sim/mutants/*.patch), and demands that the simulator finds out.
 
     tests/sim/mutants.py BUILD-DIRECTORY [NAME...]      # all, or those named
 
@@ -23,7 +23,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 # Where a mutant must be caught, and within how many seeds. The patch may name another volume ahead of its change, as
-# "volume: disperse3-disks".
+# "volume: disperse3-disks", and another number of seeds on the next line, as "seeds: 60".
 VOLUMES = {"replicate": ("replica3", 150), "distribute": ("distribute", 400), "disperse": ("disperse3", 400),
            "shard": ("shard", 150), "glusterd": ("pool", 60), "index": ("replica3+redundancy", 60),
            "core": ("distribute+durability", 60)}
@@ -39,7 +39,8 @@ def hunt_of(patch):
     """(volume, seeds) where it must be caught."""
     volume, seeds = VOLUMES[folder_of(patch)]
     named = re.match(r"volume: (\S+)", patch.read_text())
-    return (named.group(1) if named else volume), seeds
+    counted = re.search(r"^seeds: (\d+)$", patch.read_text(), re.M)
+    return (named.group(1) if named else volume), (int(counted.group(1)) if counted else seeds)
 
 
 def compile_command(build, source):

@@ -4,7 +4,9 @@
 // If a brick begins to use another call to write, truncate or sync a file, add that call here.
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/uio.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -80,6 +82,13 @@ int lstat64(const char* path, struct stat64* st) noexcept {
 
 int fstatat64(int dirfd, const char* path, struct stat64* st, int flags) noexcept {
   return hide_real_times(ASHLAR_ORIGINAL(fstatat64)(dirfd, path, st, flags), st);
+}
+
+/// A brick chooses its way to sync by the type of its file system, and must choose for the model.
+int fstatfs64(int fd, struct statfs64* st) noexcept {
+  if (ASHLAR_ORIGINAL(fstatfs64)(fd, st) != 0) return -1;
+  if (FileSystem::of(fd)) st->f_type = XFS_SUPER_MAGIC;
+  return 0;
 }
 
 // --- Data ---------------------------------------------------------------------------------------

@@ -44,6 +44,16 @@ bool Worker::may_see_old_attributes() const {
   });
 }
 
+/// Between a brick's failed sync and the blame for it, that replica is still read (docs/replicate.md).
+bool Worker::may_see_discarded_data() const {
+  constexpr Nanos blame_delay_max = 20ms;
+  if (!cluster_.shape().has_disk_faults() || cluster_.shape().is_dispersed()) return false;
+  return std::ranges::any_of(cluster_.volume().bricks(), [&](std::size_t brick) {
+    const std::optional<Nanos> at = cluster_.file_system(brick).discarded_at();
+    return at && cluster_.lane().now() - *at < blame_delay_max;
+  });
+}
+
 void Worker::act() {
   if (!opened_.empty() && draw(2) == 0) return use(opened_[draw(opened_.size())]);
   if (does_more() && draw(12) == 0) return make_special();
@@ -257,7 +267,7 @@ void Worker::look() {
         (object->mode != (stat.mode & 07777) && !may_be_old))
       return false;
     return object->is_dir || object->is_link ||
-           (stat.size == object->blocks * block_bytes() &&
+           ((stat.size == object->blocks * block_bytes() || may_see_discarded_data()) &&
             (may_miscount || stat.nlink == state.links(stat.gfid) ||
              (may_have_old_name && stat.nlink == state.links(stat.gfid) + 1)));
   };
@@ -285,7 +295,7 @@ void Worker::list() {
     return may_lack ? std::ranges::includes(there, names) : there == names;
   };
   domain_->seen(fits, fmt::format("{} lists {}: {}", user_, directory, fmt::join(names, " ")));
-  if (may_see_old_attributes()) return;
+  if (may_see_old_attributes() || may_see_discarded_data()) return;
   // The kernel believes the attributes that come with the names.
   for (const DirEntry& entry : *listed) {
     if (!entry.stat.is_regular()) continue;

@@ -35,6 +35,7 @@ class Worker {
 
   void burst(Domain& domain, RandomStream random);
   bool may_see_old_attributes() const;
+  bool may_see_discarded_data() const;
   void act();
   void make(bool is_dir);
   void make_special();

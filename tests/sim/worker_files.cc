@@ -157,6 +157,7 @@ void Worker::clear(const Opened& file) {
 void Worker::read(const Opened& file) {
   const auto found = session_->read(file.fd);
   said("read " + file.what, found ? nullptr : &found.error());
+  if (may_see_discarded_data()) return;
   if (!found) {
     const bool may_fail = is_uncertain(found.error().code) && !cluster_.must_serve_reads;
     if (!may_fail && !may_be_nameless(file.gfid))
