@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <netdb.h>
+#include <signal.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -14,6 +15,7 @@
 #include "client/service.h"
 #include "core/daemon.h"
 #include "core/io_slabs.h"
+#include "core/log_writer.h"
 
 namespace ashlar {
 namespace {
@@ -77,6 +79,7 @@ int run(int argc, char** argv) {
     std::fputs(arguments->answer.c_str(), stdout);
     return 0;
   }
+  ::signal(SIGUSR2, SIG_IGN);  // monitoring scripts for GlusterFS send it to ask for metrics
   listen_where_the_name_leads(*arguments);
   Daemon daemon;
   Result<Void> ready = prepare(*arguments);
@@ -95,6 +98,7 @@ int run(int argc, char** argv) {
   }
   // It forks no more.
   if (!arguments->is_brick()) io_slabs::share();
+  if (arguments->is_brick()) log_writer::start();
   // Permissions come with each request, and the bricks apply the umask.
   ::umask(0);
   int status = 1;

@@ -14,7 +14,9 @@
 #include <mutex>
 
 #include "core/iatt.h"
+#include "core/log_text.h"
 #include "core/log_unmuted.h"
+#include "core/log_writer.h"
 
 namespace ashlar {
 namespace {
@@ -73,10 +75,12 @@ std::string line_of(LogLevel level, std::string_view name, std::string_view text
                      utc_text({.sec = now.tv_sec, .nsec = static_cast<std::uint32_t>(now.tv_nsec)}),
                      level_letters[static_cast<std::size_t>(level)], id,
                      base_name(where.file_name()), where.line(),
-                     plain_function(where.function_name()), name, text);
+                     plain_function(where.function_name()), escape_for_log(name),
+                     escape_for_log(text));
 }
 
 void emit(Sink& s, std::string_view line) {
+  if (log_writer::write(s.fd, line)) return;
   while (!line.empty()) {
     const ssize_t written = ::write(s.fd, line.data(), line.size());
     // A log that cannot be written must not stop the file system; there is nowhere else to say so.
@@ -86,6 +90,19 @@ void emit(Sink& s, std::string_view line) {
 }
 
 }  // namespace
+
+std::string escape_for_log(std::string_view text) {
+  std::string escaped;
+  escaped.reserve(text.size());
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte < 0x20 || byte == 0x7f)
+      escaped += fmt::format("\\x{:02x}", byte);
+    else
+      escaped += c;
+  }
+  return escaped;
+}
 
 bool parse_log_level(std::string_view text, LogLevel& out) {
   std::string upper(text);

@@ -5,6 +5,7 @@
 
 #include "client/libgfapi/open_file.h"
 #include "client/places.h"
+#include "rpc/caller_flags.h"
 #include "xlators/mount/front/handover.h"
 
 namespace ashlar::gfapi {
@@ -53,7 +54,8 @@ Result<Void> Volume::bring_up() {
     return std::unexpected(text.error());
   }
   volfile_ = *std::move(text);
-  Result<GraphSpec> spec = graph_spec(volfile_, arguments_.volfile_id, arguments_);
+  Result<GraphSpec> spec =
+      graph_spec(volfile_, arguments_.volfile_id, arguments_, source_.pinned_id());
   if (!spec) return fail(Errno::inval, "gfapi", describe(spec.error()));
   TRY(graph_, make_graph(*spec));
   use_ = std::make_unique<front::GraphUse>();
@@ -164,7 +166,8 @@ void Volume::take_volfile(const std::string& text) {
 }
 
 Result<Void> Volume::use_volfile(const std::string& text) {
-  TRY(const GraphSpec spec, graph_spec(text, arguments_.volfile_id, arguments_));
+  TRY(const GraphSpec spec,
+      graph_spec(text, arguments_.volfile_id, arguments_, source_.pinned_id()));
   TRY(const bool is_in_place, graph_->reconfigure(spec));
   return is_in_place ? Void{} : switch_graph(spec);
 }
@@ -237,7 +240,7 @@ void Volume::adopt(const std::vector<glfs_fd*>& files) {
     // The reference belongs to a graph that is the parent's: it is forgotten, not given back.
     new (&file->fd) FdPtr();
     const InodePtr inode = graph_->inodes().intern(gfid, type);
-    Call call{.pid = client_pid_};
+    Call call = caller_flags::for_housekeeping({.pid = client_pid_});
     Result<FdPtr> fd = front::open_by_gfid(*graph_, call, inode, file->flags, file->is_dir);
     if (!fd) {
       log_.error("{}, open before the fork, cannot be opened again: {}", gfid.text(),

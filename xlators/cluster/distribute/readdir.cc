@@ -13,6 +13,7 @@
 #include <algorithm>
 
 #include "core/leaf_offset.h"
+#include "rpc/caller_flags.h"
 #include "xlators/cluster/distribute/directory_fops.h"
 
 namespace ashlar::distribute {
@@ -50,12 +51,6 @@ Result<Opendir::Reply> Distribute::fop(Call& call, Opendir& op) {
       state.others[child] = answers[child]->fd;
   }
   return reply;
-}
-
-/// cost  1 round trip
-Result<Fsyncdir::Reply> Distribute::fop(Call& call, Fsyncdir& op) {
-  if (is_single() || !op.fd) return next(call, op);
-  return merge_all(call, op);
 }
 
 /// cost  1 round trip, and 1 for each further subvolume that its entries do not fill
@@ -206,12 +201,10 @@ void Distribute::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& ent
   for (DirEntry& entry : entries) {
     xattrs_.drop_from(entry.dict);
     if (!entry.stat.is_valid() || is_dot(entry.name)) continue;
-    const InodePtr inode = inodes().intern(entry.stat);
     if (entry.stat.is_dir()) {
-      // Of a directory that was not looked up nobody knows whether all its copies are there: the
-      // caller must look it up, which heals them.
-      normalise(entry.stat);
-      if (!state_of(*inode).layout) entry.stat = {};
+      // One copy does not tell the directory's times. The caller must look it up, which also heals
+      // the copies.
+      entry.stat = {};
       continue;
     }
     note_file(entry.stat, child);
@@ -232,7 +225,7 @@ void Distribute::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& ent
 /// errors  notconn, io: it may be a file that moves, or the linkto file of one that is listed elsewhere
 Result<bool> Distribute::is_listed_linkto(const InodePtr& directory, Child child, DirEntry& entry) {
   if (!entry.dict.contains(xattrs_.linkto)) return false;
-  Call own;
+  Call own = caller_flags::for_housekeeping();
   Lookup look{.loc = Loc::of(directory, entry.name), .xdata = with_own_keys({})};
   if (!entry.stat.is_valid()) {
     const Result<Lookup::Reply> found = at(child, own, look);
@@ -250,7 +243,7 @@ Result<bool> Distribute::is_listed_linkto(const InodePtr& directory, Child child
 Result<bool> Distribute::is_left_link(const InodePtr& directory, Child child,
                                       const DirEntry& entry) {
   if (left_links_.empty() || !left_links_.contains({directory->gfid(), entry.name})) return false;
-  Call own;
+  Call own = caller_flags::for_housekeeping();
   TRY(const Place place, find(own, Loc::of(directory, entry.name), {}));
   return place.is_dir() ? entry.d_type != DT_DIR : place.cached != child;
 }

@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "core/reply_attributes.h"
+#include "rpc/caller_flags.h"
 #include "rpc/setattr_keys.h"
 #include "xlators/cluster/group/places.h"
 
@@ -120,12 +121,7 @@ void Stripe::dump(StateDump& out) const {
   out.value("coalesce", options_.coalesces ? 1 : 0);
 }
 
-Call Stripe::as_root(const Call& call) {
-  Call own = call;
-  own.uid = own.gid = 0;
-  own.groups.clear();
-  return own;
-}
+Call Stripe::as_root(const Call& call) { return caller_flags::for_housekeeping(call); }
 
 // --- What is known of a file --------------------------------------------------------------------
 
@@ -320,9 +316,13 @@ Result<typename F::Reply> Stripe::every(Call& call, F& op) {
     };
     TRY(Answers<F> answers, to_all());
     if (!*answers[0]) return std::move(*answers[0]);
-    for (const std::size_t child : failed(answers))
-      if (!is_absent(answers[child]->error().code) && answers[child]->error() != Errno::nodata)
-        return std::move(*answers[child]);
+    for (const std::size_t child : failed(answers)) {
+      const Errno code = answers[child]->error().code;
+      // A piece that is missing at a sync may have been lost with its writes.
+      const bool is_harmless =
+          !AnyOf<F, Fsync, Fsyncdir> && (is_absent(code) || code == Errno::nodata);
+      if (!is_harmless) return std::move(*answers[child]);
+    }
     typename F::Reply reply = std::move(**answers[0]);
     if constexpr (requires { reply.poststat; }) {
       if (!state) return reply;

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "rpc/lookup_keys.h"
+#include "rpc/rename_check_keys.h"
 #include "xlators/mount/fuse/request.h"
 
 namespace ashlar::fuse {
@@ -12,14 +13,6 @@ namespace {
 constexpr std::string_view aux_dir_name = ".gfid";
 /// Of the directory in which --aux-gfid-mount shows objects by gfid (`spec/wire.md` §5.1).
 constexpr Gfid aux_dir_gfid = Gfid::reserved(0x0d);
-
-Result<Void> not_found(Request& request) {
-  if (request.options().negative_timeout_s <= 0) return fail(Errno::noent);
-  fuse_entry_param nothing{};
-  nothing.entry_timeout = request.options().negative_timeout_s;
-  request.with([&](fuse_req_t raw) { fuse_reply_entry(raw, &nothing); });
-  return Void{};
-}
 
 Result<Void> lookup_aux_dir(Request& request) {
   Node& node = request.bridge().nodes_.enter_aux_dir();
@@ -54,13 +47,14 @@ Result<Void> lookup(Request& request, fuse_ino_t parent, const char* name) {
   }
   TRY(Loc loc, request.loc(parent, name));
   Lookup op{.loc = std::move(loc), .xdata = request.new_gfid_xdata()};
-  if (request.bridge().is_believed()) op.xdata.set_int(lookup_keys::may_be_old, 1);
-  auto found = request.send(op);
-  if (!found) {
-    if (found.error() == Errno::noent) return not_found(request);
-    return std::unexpected(std::move(found).error());
-  }
-  return request.entry(found->stat, parent, name);
+  Bridge& bridge = request.bridge();
+  const bool is_retry = bridge.retries_.has(request.thread());
+  if (!is_retry && bridge.is_believed()) op.xdata.set_int(lookup_keys::may_be_old, 1);
+  auto found = is_retry ? bridge.retries_.look_up(request, {parent, name}, op) : request.send(op);
+  if (found) return request.entry(found->stat, parent, name);
+  if (found.error() != Errno::noent) return std::unexpected(std::move(found).error());
+  request.no_entry(parent, name);
+  return Void{};
 }
 
 // Forgets come without a reply and in great numbers; they need no graph.
@@ -106,23 +100,32 @@ Result<Void> symlink(Request& request, const char* target, fuse_ino_t parent, co
   return request.entry(reply.stat, parent, name);
 }
 
+/// The kernel sends a create when it has found no file, so it has checked the directory only. If
+/// another client has created the file since, the bricks must check that file for every process.
+Result<Create::Reply> create_or_open(Request& request, Create& op) {
+  if (request.call().uid == 0 || (op.flags & O_EXCL) != 0) return request.send(op);
+  Create exclusive = op;
+  exclusive.flags |= O_EXCL;
+  Result<Create::Reply> reply = request.send(exclusive);
+  if (reply || reply.error() != Errno::exist) return reply;
+  request.caller().rely_on_bricks();
+  reply = request.send(op);
+  // After ESTALE the kernel looks the name up again, and then checks the file with all it knows.
+  if (!reply && reply.error() == Errno::acces) return fail(Errno::stale);
+  return reply;
+}
+
 Result<Void> create(Request& request, fuse_ino_t parent, const char* name, mode_t mode,
                     fuse_file_info* info) {
   TRY(Loc loc, request.loc(parent, name));
-  int flags = info->flags;
-  if (request.options().kernel_writeback_cache) {
-    // The kernel fills its pages itself: it reads what was opened for writing, and it knows where
-    // the end is.
-    if ((flags & O_ACCMODE) == O_WRONLY) flags = (flags & ~O_ACCMODE) | O_RDWR;
-    flags &= ~O_APPEND;
-  }
+  request.bridge().retries_.end(request.thread());
   Create op{.loc = std::move(loc),
-            .flags = flags,
+            .flags = flags_for_bricks(request.options(), info->flags),
             .mode = mode,
             .umask = request.umask(),
             .xdata = request.new_gfid_xdata()};
-  TRY(Create::Reply reply, request.send(op));
-  info->direct_io = request.options().direct_io == MountOptions::DirectIo::on;
+  TRY(Create::Reply reply, create_or_open(request, op));
+  info->direct_io = bypasses_page_cache(request.options(), info->flags);
   info->keep_cache = request.options().fopen_keep_cache == MountOptions::KeepCache::on;
   return request.created(reply.stat, parent, name, std::move(reply.fd), *info);
 }
@@ -131,8 +134,16 @@ Result<Void> unlink(Request& request, fuse_ino_t parent, const char* name) {
   TRY(Loc loc, request.loc(parent, name));
   Unlink op{.loc = std::move(loc)};
   TRY_VOID(request.send(op));
+  request.bridge().cache_.removed({parent, name});
   request.done();
   return Void{};
+}
+
+/// The directory with this name was renamed, replaced or removed. The attributes that the last
+/// change of a name in it returned (RecentParents) no longer describe it.
+void outdate_directory(Bridge& bridge, fuse_ino_t parent, std::string_view name) {
+  if (const Node* node = bridge.nodes_.find_directory(parent, name))
+    bridge.overtake(node->inode->gfid());
 }
 
 Result<Void> rmdir(Request& request, fuse_ino_t parent, const char* name) {
@@ -140,6 +151,8 @@ Result<Void> rmdir(Request& request, fuse_ino_t parent, const char* name) {
   loc.inode = request.directory_at(parent, name);
   Rmdir op{.loc = std::move(loc)};
   TRY_VOID(request.send(op));
+  outdate_directory(request.bridge(), parent, name);
+  request.bridge().cache_.removed({parent, name});
   request.done();
   return Void{};
 }
@@ -175,6 +188,7 @@ Result<Iatt> rename_to_free_name(Request& request, Loc from, Loc to) {
   const InodePtr inode = request.graph().inodes().intern(source->gfid, source->type());
   Link link{.from = Loc::of(inode), .to = to};
   link.to.inode = inode;
+  link.xdata.set_gfid(rename_check_keys::old_parent, from.pargfid());
   TRY(Link::Reply linked, request.send(link));
   Unlink op{.loc = std::move(from)};
   Result<Unlink::Reply> unlinked = request.send(op);
@@ -202,7 +216,10 @@ Result<Void> rename(Request& request, fuse_ino_t parent, const char* name, fuse_
     TRY(Rename::Reply reply, request.send(op));
     stat = reply.stat;
   }
+  outdate_directory(request.bridge(), parent, name);
+  outdate_directory(request.bridge(), new_parent, new_name);
   note_rename(request.bridge(), stat, new_parent, new_name);
+  request.bridge().cache_.renamed(request.bridge().nodes_, {parent, name}, {new_parent, new_name});
   request.done();
   return Void{};
 }

@@ -1,6 +1,8 @@
 // Every fop that a client asks for, by one template.
 #include <array>
 
+#include "rpc/all_groups.h"
+#include "rpc/rename_check_keys.h"
 #include "rpc/victim_keys.h"
 #include "xlators/protocol/server/joined.h"
 #include "xlators/protocol/server/server.h"
@@ -10,6 +12,7 @@ namespace {
 
 constexpr std::uint32_t proc_release = 41, proc_releasedir = 42, proc_compound = 49;
 constexpr std::uint32_t procedures_max = 57;
+constexpr std::string_view clear_locks_prefix = "glusterfs.clrlk";
 /// From this version on, clients always name the owner of a lock (`spec/wire.md` §8.7).
 constexpr std::int64_t op_version_with_owners = 70000;
 
@@ -103,6 +106,12 @@ void add_victim(Server& server, F& op) {
   }
 }
 
+/// The root of a client that has mounted a subdirectory is that directory.
+void map_old_parent(const Session& session, Link& op) {
+  if (session.subdir && op.xdata.get_gfid(rename_check_keys::old_parent) == Gfid::root())
+    op.xdata.set_gfid(rename_check_keys::old_parent, session.subdir->gfid());
+}
+
 template <class F>
 Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& op) {
   if (const Errno wrong = check(op); wrong != Errno::ok) return fail(wrong, "server");
@@ -110,7 +119,14 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
     if (session.op_version >= op_version_with_owners && call.lk_owner.is_null())
       return fail(Errno::inval, "server");
   }
+  if constexpr (AnyOf<F, Getxattr, Fgetxattr>) {
+    // Any client can claim to be root, but only root on a node has the volume's credentials.
+    if (!session.is_trusted && op.name_.starts_with(clear_locks_prefix))
+      return fail(Errno::perm, "server", "only root on a node of the pool may clear locks");
+  }
   add_victim(server, op);
+  if constexpr (std::same_as<F, Link>) map_old_parent(session, op);
+  all_groups::take_from(op.xdata, call);
   server.map_identity(session, call);
   call.client = session.client;
   call.id = server.new_call_id();

@@ -34,6 +34,13 @@ bool is_zero(std::string_view bytes) {
   return bytes.find_first_not_of('\0') == std::string_view::npos;
 }
 
+bool changes_counters(const Dict& operands) {
+  return std::ranges::any_of(operands, [](const Dict::Entry& entry) {
+    const auto* operand = std::get_if<DictBytes>(&entry.second);
+    return operand && !is_zero(operand->bytes);
+  });
+}
+
 /// One key of an xattrop. The caller holds the object's update lock. cost  2 syscalls; 1 for a read
 Result<Void> apply_one(const Node& node, XattropFlags type, const DictKey& key,
                        std::string_view operand, Dict& reply) {
@@ -97,6 +104,8 @@ Result<DictReply> Posix::apply_xattrop(Call&, F& op, Target& target) {
     DictReply reply;
     {
       std::lock_guard lock(target.object().update);
+      // The dirty mark covers the times of writes, so they go first. A failure is retried later.
+      if (changes_counters(op.dict)) target.object().times.flush(target.node());
       if (const auto targets = op.xdata.get_int(disperse_keys::write_targets))
         if (const auto step = op.dict.get_bytes(disperse_keys::version))
           note_count(*brick_, target.gfid(), target.node(), *step,
@@ -108,13 +117,14 @@ Result<DictReply> Posix::apply_xattrop(Call&, F& op, Target& target) {
           return fail(Errno::inval, name(),
                       "xattrop of " + std::string(key.text()) + " with a value that is no bytes");
         Result<Void> applied = apply_one(target.node(), op.flags, key, bytes->bytes, reply.dict);
+        target.object().xattr_changes.note_change();
         if (!applied) return fail(applied.error().code, name(), std::move(applied.error().detail));
       }
     }
     if (needs_stat) {
       Node node = target.node().borrow();
-      reply.xdata = answer({*brick_, settings, op.xdata}, node, target.before(), target.gfid(),
-                           target.object().times.value());
+      TRY(reply.xdata, answer({*brick_, settings, op.xdata}, node, target.before(), target.gfid(),
+                              target.object().times.value()));
       if (op.xdata.contains(keys::mode_in_xattr) && S_ISREG(target.before().st_mode))
         reply.xdata.set_int(keys::mode_in_xattr, target.before().st_mode);
       if (op.xdata.contains(disperse_keys::whole_writes)) {
@@ -131,14 +141,14 @@ Result<DictReply> Posix::apply_xattrop(Call&, F& op, Target& target) {
 }
 
 /// cost  2 syscalls for each key, 1 for those that are only read; with xdata 1 more
-Result<Xattrop::Reply> Posix::fop(Call& call, Xattrop& op) {
+Result<Xattrop::Reply> Posix::serve(Call& call, Xattrop& op) {
   TRY(InodePtr inode, inode_of(call, op.loc));
   Target target(*this, std::move(inode));
   return apply_xattrop(call, op, target);
 }
 
 /// cost  as xattrop
-Result<Fxattrop::Reply> Posix::fop(Call& call, Fxattrop& op) {
+Result<Fxattrop::Reply> Posix::serve(Call& call, Fxattrop& op) {
   if (!op.fd) return raise(Errno::badf);
   Target target(*this, op.fd);
   return apply_xattrop(call, op, target);
