@@ -99,10 +99,12 @@ template <ReadOfOne F>
 Result<typename F::Reply> Disperse::ask_one(Call& call, F& op) {
   const InodePtr inode(target_inode(op));
   if (!inode) return raise(Errno::inval, "the request names no object");
+  FdPtr fd;
+  if constexpr (FdFop<F>) fd = op.fd;
   ChildSet tried;
   Error last(Errno::notconn);
   for (;;) {
-    TRY(const ChildSet known, whole(call, inode));
+    TRY(const ChildSet known, whole(call, inode, fd));
     const ChildSet left = known - tried;
     if (left.empty()) return std::unexpected(std::move(last));
     const std::size_t child = group_.choose_one(left, inode->gfid());

@@ -107,7 +107,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   // lookup.cc
   /// Children that have every change of the inode, as far as is known; never empty.
   /// cost  0 when it was seen lately; else 1 to 3 round trips. Suspends. errors  as Tenure::begin
-  Result<ChildSet> whole(const Call& caller, const InodePtr& inode);
+  Result<ChildSet> whole(const Call& caller, const InodePtr& inode, const FdPtr& fd = {});
   /// Attributes as they are in the volume, and the xattrs that `xdata` asks for. cost  1 to 3 round trips. Suspends.
   /// errors  as Tenure::begin
   Result<StatReply> attributes(const Call& caller, const InodePtr& inode, const FdPtr& fd = {},

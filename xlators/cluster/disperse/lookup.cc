@@ -143,7 +143,7 @@ bool Disperse::is_calm() const {
   return calm_epoch_ == tenures_.epoch() && lane().now() - calm_at_ < std::chrono::seconds(1);
 }
 
-Result<ChildSet> Disperse::whole(const Call& caller, const InodePtr& inode) {
+Result<ChildSet> Disperse::whole(const Call& caller, const InodePtr& inode, const FdPtr& fd) {
   if (const TenurePtr tenure = tenures_.present(*inode);
       tenure && group_.is_enough(tenure->members()))
     return tenure->members();
@@ -154,8 +154,8 @@ Result<ChildSet> Disperse::whole(const Call& caller, const InodePtr& inode) {
   const Answers<Lookup> answers = look_up(own, Lookup{.loc = Loc::of(inode)});
   const Known known = learn(*inode, answers, succeeded(answers), asked_at);
   if (!known.whole.empty() && asked_at == tenures_.epoch()) return known.whole;
-  // Somebody changes it just now.
-  TRY(TenurePtr joined, tenures_.join(inode, {}, own, false));
+  // Another client is changing it, or it has no name and only the descriptor reaches it.
+  TRY(TenurePtr joined, tenures_.join(inode, fd, own, false));
   const Share tenure(tenures_, std::move(joined));
   return tenure->members();
 }

@@ -71,12 +71,12 @@ TEST_F(FuseFiles, SetidBitsEndWithTheFirstWriteOfAnOrdinaryUser) {
     EXPECT_TRUE(handshake.flags & FUSE_HANDLE_KILLPRIV_V2);
     script_opens(*child);
     child->on<Lookup>([&](Call&, Lookup&) { return Lookup::Reply{.stat = iatt(2, mode)}; });
-    child->on<Stat>([&](Call&, Stat&) { return Stat::Reply{.stat = iatt(2, mode)}; });
-    child->on<Setattr>([&](Call& call, Setattr& op) {
+    child->on<Fstat>([&](Call&, Fstat&) { return Fstat::Reply{.stat = iatt(2, mode)}; });
+    child->on<Fsetattr>([&](Call& call, Fsetattr& op) {
       EXPECT_EQ(call.uid, 0u);
       EXPECT_EQ(op.valid, setattr_valid::mode);
       mode = S_IFREG | op.stbuf.mode;
-      return Setattr::Reply{};
+      return Fsetattr::Reply{};
     });
     child->on<Write>([&](Call& call, Write& op) {
       EXPECT_EQ(call.uid, 1000u);
