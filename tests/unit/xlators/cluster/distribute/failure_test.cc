@@ -119,7 +119,7 @@ TEST_F(DistributeFailure, ADirectoryWhoseRenameIsInDoubtHasOneNameInTheEnd) {
 
 /// The renamer loses its locks with a connection, and another client, which takes it for dead, finishes the rename.
 TEST_F(DistributeFailure, ARenameThatAnotherClientFinishesIsNotTakenBack) {
-  constexpr int moments = 150;
+  constexpr int moments = 300;
   with(3, [&] {
     PathClient other = client();
     link_suffix = "@renamer";
