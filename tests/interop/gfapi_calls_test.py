@@ -16,6 +16,9 @@ DIFFERENCES = (
     ("stranger", "fchmod|fsetattr|futimens|fsetxattr|fremovexattr|h_creat|h_link|link.*", ".*", "EPERM|EACCES"),
     ("owner|stranger", "fchown", ".*", "EPERM"),
     ("root", "(h_)?access 1", f"file|.*link to file|{SPECIAL}", "EACCES"),
+    ("owner|stranger", ".*xattrs? trusted.test", ".*", "EPERM|ENODATA"),
+    ("owner|stranger", "[fl]?listxattr|h_getxattrs names", ".*", r"\[(b'user.test')?\]"),
+    ("stranger", "l?utimens|h_setattrs times", ".*", "EPERM"),
     # It follows a symbolic link that it should not follow, or the reverse.
     (".*", "open 400000|h_creat", LINK, "ELOOP"),
     (".*", "h_truncate", LINK, "EINVAL"),
@@ -29,6 +32,7 @@ DIFFERENCES = (
     (".*", "(h_)?rename a directory onto|h_lookupat below|h_mkdir below", ".*", "ENOTDIR"),
     (".*", "h_rename a file onto", "directory", "EISDIR"),
     (".*", "(stat|mkdir) below", "dangling link", "ENOENT"),
+    ("stranger", ".*(set|remove)xattrs? user.test", SPECIAL, "EPERM"),
     ("stranger", "open 1000", ".*directory", "EISDIR"),
 )
 
