@@ -188,9 +188,9 @@ def damage(volume, index, name, offset):
     """Makes the sector at this offset of the fragment unreadable."""
     fragment = (volume.bricks[index] / name).read_bytes()
     marker = next(
-        fragment[at : at + 12]
+        fragment[at:at + 12]
         for at in range(offset, offset + 400)
-        if all(0 < byte < 128 and byte not in b"\r\n" for byte in fragment[at : at + 12])
+        if all(0 < byte < 128 and byte not in b"\r\n" for byte in fragment[at:at + 12])
     )
     assert volume.disks[index].damage(marker) > 0
     expect_errno(errno.EIO, (volume.bricks[index] / name).read_bytes)
