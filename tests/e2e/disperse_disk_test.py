@@ -97,7 +97,7 @@ def all_bricks_lose_power(box, form, file_system):
     for name, (offset, size) in writes.items():
         data = os.urandom(size)
         os.pwrite(fds[name], data, offset)
-        written[name] = synced[:offset].ljust(offset, b"\0") + data + synced[offset + size :]
+        written[name] = synced[:offset].ljust(offset, b"\0") + data + synced[offset + size:]
     volume.disks[0].sync()
     volume.disks[1].commit_journal()
     volume.lose_power(*everyone(volume))

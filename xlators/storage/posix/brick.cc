@@ -58,7 +58,10 @@ Result<std::unique_ptr<Brick>> Brick::open(BrickConfig config, const Log& log) {
     return brick->fail(opened, "cannot read " + brick->path() + "/.glusterfs/last-changes" +
                                    because(opened) +
                                    "; repair the file system or replace the brick");
-  brick->undo_logs_->open(brick->private_dir());
+  if (const Errno opened = brick->undo_logs_->open(brick->private_dir()); opened != Errno::ok)
+    return brick->fail(opened, "cannot read " + brick->path() + "/.glusterfs/undo" +
+                                   because(opened) +
+                                   "; repair the file system or replace the brick");
   mend_changes(*brick, log);
   return brick;
 }

@@ -122,14 +122,19 @@ Result<UndoRecord> read_record(int fd, std::uint64_t offset, std::uint64_t end, 
 
 }  // namespace
 
-void UndoLogs::open(int private_dir) {
+Errno UndoLogs::open(int private_dir) {
   private_dir_ = private_dir;
   const int fd = ::openat(private_dir, undo_directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return;  // never needed
+  if (fd < 0) return errno == ENOENT ? Errno::ok : last_errno();
   const OpenDir open_dir(::fdopendir(fd));
-  while (const dirent* entry = open_dir ? ::readdir(open_dir.get()) : nullptr)
+  if (!open_dir) {
+    ::close(fd);
+    return Errno::nomem;
+  }
+  for (errno = 0; const dirent* entry = ::readdir(open_dir.get()); errno = 0)
     if (const auto gfid = Gfid::parse(entry->d_name))
       logs_.emplace(*gfid, std::make_shared<Index>());
+  return last_errno();
 }
 
 Result<std::shared_ptr<UndoLogs::Index>> UndoLogs::find(const Gfid& gfid) {

@@ -20,7 +20,8 @@ namespace ashlar::posix {
 class UndoLogs {
  public:
   /// Finds the logs that the last process left below `private_dir`, which stays open.
-  void open(int private_dir);
+  /// errors  those of reading their directory
+  Errno open(int private_dir);
 
   /// The state to which the file's log leads back; empty if it has none.
   /// cost  none, except at the first use of a log of the last process. errors  those of reading it
