@@ -1,11 +1,13 @@
 #pragma once
 
 #include <sys/stat.h>
+#include <sys/xattr.h>
 
 #include <filesystem>
 #include <string>
 #include <vector>
 
+#include "tests/sim/tree_image.h"
 #include "tests/unit/xlators/temporary_brick.h"
 
 namespace ashlar::sim {
@@ -26,6 +28,10 @@ class BrickDirectory : public TemporaryBrick {
     std::error_code failed;  // then the brick makes its own
     std::filesystem::rename(spares.back(), folders(), failed);
     spares.pop_back();
+    if (failed) return;
+    // A brick keeps state in these xattrs, and one history must not affect the next.
+    for (const auto& [name, value] : xattrs_of(folders()))
+      check(::removexattr(folders().c_str(), name.c_str()) == 0, "an xattr is removed");
   }
   ~BrickDirectory() {
     std::error_code failed;
