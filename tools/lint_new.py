@@ -51,7 +51,8 @@ def tidy_together(sources: list[str], command: list[str], flags: list[str]) -> b
 
     A pass is remembered beside ccache's objects, by the content of the sources and of our headers.
     """
-    argv = [*command, sources[0], "--", *flags, *(word for source in sources[1:] for word in ("-include", source))]
+    includes = [word for source in sources[1:] for word in ("-include", source)]
+    argv = [*command, "--checks=-bugprone-suspicious-include", sources[0], "--", *flags, *includes]
     digest = hashlib.sha256(" ".join(argv).encode())
     inputs = output_of("g++", "-std=c++2b", "-MM", "-MG", "-I.", *sources).split()
     for name in sorted({".clang-tidy", *filter(os.path.isfile, inputs)}):
