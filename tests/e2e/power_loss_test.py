@@ -153,6 +153,27 @@ def all_bricks_lose_power(box, form, file_system, options=()):
     assert os.listdir(mount.path) == ["synced"]
 
 
+def two_bricks_lose_power_in_turn(box, form, file_system, options=()):
+    """The client that wrote before the first loss keeps using the healed brick."""
+    volume, mount = start(box, form, file_system, options)
+    model = box.local("model")
+    for top in (model, mount.path):
+        make_old_files(top)
+    connections = mount.log().count("connected to")
+    volume.disks[0].commit_journal()
+    volume.lose_power(0)
+    volume.restore_power(0)
+    volume.wait_until_healed()
+    volume.set("cluster.self-heal-daemon", "off")
+    wait_for("the client to reconnect", lambda: mount.log().count("connected to") > connections)
+    for top in (model, mount.path):
+        change_without_syncing(top)
+        sync_directory(top / "old")
+    mount.unmount()
+    volume.lose_power(1)
+    trees.assert_same(tree_of(model), fresh_tree(volume))
+
+
 def test_heal_info_shows_an_unverified_brick_until_it_is_compared(box):
     volume, mount = start(box, "replica3", "xfs")
     write(mount / "file", b"content")
@@ -203,6 +224,8 @@ def add_tests():
                 add_test(one_brick_loses_power, form, file_system, is_sharded)
         if form in REDUNDANT:
             add_test(one_brick_loses_power, form, "xfs", row % 2 == 0, commits_journal=False)
+    for form in ("replica3", "arbiter", "disperse"):
+        add_test(two_bricks_lose_power_in_turn, form, "xfs", False)
 
 
 add_tests()

@@ -185,7 +185,6 @@ class Tenure {
   Result<Void> sync_internally();
   Result<Void> record_sync(Call& call, const FdPtr& fd);
   Result<Void> mark_failed(ChildSet children);
-  static ChildSet with_earlier_loss(const Answers<Fsync>& answers);
   void note_failed_sync(const Answers<Fsync>& answers);
 
   // tenure_recovery.cc

@@ -95,14 +95,6 @@ Result<Fsync::Reply> Tenure::sync(Call& call, const FdPtr& fd) {
   return std::move(**answers[done.front()]);
 }
 
-/// These bricks have synced what they have now; their error is about writes from before a crash.
-ChildSet Tenure::with_earlier_loss(const Answers<Fsync>& answers) {
-  ChildSet children;
-  for (const std::size_t child : failed(answers))
-    if (answers[child]->error().xdata.contains(recovery_keys::earlier_loss)) children.add(child);
-  return children;
-}
-
 /// The kernel forgets a failed write-back, and the next sync would succeed. The mark remembers it.
 void Tenure::note_failed_sync(const Answers<Fsync>& answers) {
   group_.log_disk_errors("a sync", lock_.inode->gfid(), answers);

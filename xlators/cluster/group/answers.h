@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "core/fops.h"
+#include "rpc/recovery_keys.h"
 #include "xlators/cluster/group/child_set.h"
 
 // What the children of a group answered to one fop, and which of them.
@@ -39,6 +40,14 @@ ChildSet failed_with(const A& answers, Errno code) {
   ChildSet set;
   for (const std::size_t child : failed(answers))
     if (answers[child]->error() == code) set.add(child);
+  return set;
+}
+/// Children that have synced what they have now; their error is about changes from before a crash.
+template <class A>
+ChildSet with_earlier_loss(const A& answers) {
+  ChildSet set;
+  for (const std::size_t child : failed(answers))
+    if (answers[child]->error().xdata.contains(recovery_keys::earlier_loss)) set.add(child);
   return set;
 }
 /// Children that say for certain that there is no such object.

@@ -58,6 +58,8 @@ class ChildGroup {
   std::uint32_t generation() const { return generation_; }
   /// Of the hidden directory in which heal sets aside what lost its name, a UUID; empty: none is used.
   virtual std::string_view anonymous_id() const { return {}; }
+  /// Whether a sync has succeeded if it has on these children.
+  virtual bool is_enough_for_sync(ChildSet children) const { return children == all(); }
   /// The group's name is the domain of its locks.
   const std::string& domain() const { return self_.name(); }
   Lane& lane() const { return self_.lane(); }
@@ -90,7 +92,17 @@ class ChildGroup {
   /// Sends it to all of `targets` at once. cost  1 round trip. Suspends.
   template <class F>
   Answers<F> wind_all(ChildSet targets, Call& call, const F& op) {
-    return ask_all<F>(targets, [&](std::size_t child) { return wind(child, call, op); });
+    const auto send = [&](std::size_t child) { return wind(child, call, op); };
+    Answers<F> answers = ask_all<F>(targets, send);
+    if constexpr (AnyOf<F, Fsync, Fsyncdir>) {
+      // Recovery and heal repair what a brick lost in a crash. If enough others kept the changes, its
+      // report of that loss must not put it behind again.
+      const ChildSet lost = with_earlier_loss(answers);
+      if (lost.empty() || !is_enough_for_sync(succeeded(answers))) return answers;
+      Answers<F> repeated = ask_all<F>(lost, send);
+      for (const std::size_t child : lost) answers[child] = std::move(repeated[child]);
+    }
+    return answers;
   }
   /// Runs `ask(child)`, which gives a Result<F::Reply>, for all of `targets` at once. Suspends.
   template <class F, class Ask>

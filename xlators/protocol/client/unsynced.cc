@@ -33,7 +33,8 @@ Result<Void> ProtocolClient::note_synced(Fd& fd, bool is_directory, std::uint64_
       fd.gfid().text(), options_.remote_subvolume);
   auto lost = raise(
       Errno::io, "the brick's host or file system went down before earlier changes were on disk");
-  lost.error().xdata.set_int(recovery_keys::earlier_loss, 1);
+  // A brick without an epoch does not recover by itself either, so it must count as failed.
+  if (!cache_epoch_.empty()) lost.error().xdata.set_int(recovery_keys::earlier_loss, 1);
   return lost;
 }
 
