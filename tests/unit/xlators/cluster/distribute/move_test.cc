@@ -736,8 +736,8 @@ TEST_F(FileMove, ASymbolicLinkKeepsXattrsAndTimesWhenItsMoverDies) {
     PathClient user = client();
     const std::string old = name_on(0, "", "old"), name = name_on(1, "", "new");
     Setattr date{.loc = Loc::of(user.inode(user.symlink(old, "somewhere").value().stat)),
-                 .valid = setattr_valid::ctime};  // bricks keep all three times from then on
-    date.stbuf.ctime.sec = 1'000'000;
+                 .valid = setattr_valid::ctime | setattr_valid::mtime};
+    date.stbuf.ctime.sec = date.stbuf.mtime.sec = 1'000'000;
     ASSERT_TRUE(user.send(date));
     ASSERT_TRUE(user.set_xattr(old, "trusted.label", "blue"));
     ASSERT_TRUE(user.rename(old, name));
