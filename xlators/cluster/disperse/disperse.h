@@ -132,6 +132,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   bool has_stray_copy(const Answers<Lookup>& answers, ChildSet whole, std::uint64_t size) const;
   Result<Void> complete_size(Call& call, const Lookup& op, const Known& known,
                              std::uint64_t asked_at, Lookup::Reply& reply);
+  Result<Lookup::Reply> ask_all(Call& call, const Lookup& op);
   Result<ChildSet> believe(Call& call, const Lookup& op, Answers<Lookup>& answers);
   Result<Lookup::Reply> unify(Call& call, const Lookup& op, Answers<Lookup>& answers,
                               std::uint64_t asked_at);

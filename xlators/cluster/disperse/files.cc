@@ -49,7 +49,8 @@ Result<Open::Reply> Disperse::fop(Call& call, Open& op) {
     TRY_VOID(ask_one(call, may_write));
     opener = caller_flags::for_housekeeping(call);
   }
-  TRY(Open::Reply reply, open(opener, request, op.flags, request.flags));
+  const auto attempt = [&] { return open(opener, request, op.flags, request.flags); };
+  TRY(Open::Reply reply, group_.retry_while_undecided(attempt));
   if (op.flags & O_TRUNC) TRY_VOID(resize(call, reply.fd, 0));
   return reply;
 }
@@ -68,7 +69,7 @@ Result<Create::Reply> Disperse::fop(Call& call, Create& op) {
 }
 
 Result<Opendir::Reply> Disperse::fop(Call& call, Opendir& op) {
-  return open(call, op, O_DIRECTORY, O_DIRECTORY);
+  return group_.retry_while_undecided([&] { return open(call, op, O_DIRECTORY, O_DIRECTORY); });
 }
 
 // --- Open on all bricks -------------------------------------------------------------------------

@@ -69,7 +69,10 @@ void Group::show_size(Iatt& stat, std::uint64_t size) const {
 Error Group::telling(Error error, ChildSet lacking) const {
   const bool says_absent = error == Errno::noent || error == Errno::stale;
   if (!says_absent || !is_enough(all() - lacking)) return error;
-  return raise(Errno::notconn, "too few bricks that have the object can be reached").error();
+  Error undecided =
+      raise(Errno::notconn, "too few bricks that have the object can be reached").error();
+  undecided.xdata.set_int(undecided_key, 1);
+  return undecided;
 }
 
 }  // namespace ashlar::disperse

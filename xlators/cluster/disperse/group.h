@@ -55,6 +55,18 @@ class Group : public ChildGroup {
     return telling(telling_absence(answers), without_object(answers));
   }
   Error telling(Error error, ChildSet lacking) const;
+  /// Repeats `attempt` a few times while too few bricks have its object and too few lack it. With a brick
+  /// down, that is how an object looks while another client is removing it. Suspends.
+  template <class Attempt>
+  auto retry_while_undecided(Attempt attempt) const {
+    constexpr std::chrono::milliseconds pause_max(256);
+    for (std::chrono::milliseconds pause(1);; pause *= 4) {
+      auto outcome = attempt();
+      if (outcome || !outcome.error().xdata.erase(undecided_key) || pause > pause_max)
+        return outcome;
+      this_fiber::sleep_for(pause);
+    }
+  }
 
   /// Logs the failures that come from the bricks' disks, which the caller may never see.
   template <class A>
@@ -105,6 +117,9 @@ class Group : public ChildGroup {
   void show_size(Iatt& stat, std::uint64_t size) const;
 
  private:
+  /// In the xdata of an error of telling(), see retry_while_undecided().
+  static constexpr KeyName undecided_key{"ashlar.undecided"};
+
   Options options_;
   Codec codec_{2};
   std::size_t turn_ = 0;  ///< For read-policy round-robin.

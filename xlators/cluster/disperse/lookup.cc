@@ -267,6 +267,10 @@ Result<Lookup::Reply> Disperse::fop(Call& call, Lookup& op) {
     return raise(Errno::noent);
   if (may_ask_few(call, op))
     if (auto answered = ask_few(call, op)) return *std::move(answered);
+  return group_.retry_while_undecided([&] { return ask_all(call, op); });
+}
+
+Result<Lookup::Reply> Disperse::ask_all(Call& call, const Lookup& op) {
   std::uint64_t asked_at = tenures_.epoch();
   Answers<Lookup> answers = look_up(call, op);
   if (op.loc.is_named() && op.loc.parent && !without_gfid(answers).empty()) {

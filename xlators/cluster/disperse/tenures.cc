@@ -7,6 +7,11 @@ namespace ashlar::disperse {
 
 Result<TenurePtr> Tenures::join(const InodePtr& inode, const FdPtr& fd, const Call& caller,
                                 bool writes) {
+  return group_.retry_while_undecided([&] { return join_once(inode, fd, caller, writes); });
+}
+
+Result<TenurePtr> Tenures::join_once(const InodePtr& inode, const FdPtr& fd, const Call& caller,
+                                     bool writes) {
   Shield shield;
   InodeState& state = this->state(*inode);
   for (;;) {

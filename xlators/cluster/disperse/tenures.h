@@ -101,6 +101,8 @@ class Tenures {
   std::size_t size() const { return all_.size(); }
 
  private:
+  Result<TenurePtr> join_once(const InodePtr& inode, const FdPtr& fd, const Call& caller,
+                              bool writes);
   bool is_joinable(const Tenure& tenure) const {
     return tenure.is_ready && !tenure.is_closing && tenure.generation() == group_.generation();
   }

@@ -47,15 +47,27 @@ Result<Gfid> heal_gfid(const NamedLookup& lookup, const Node& node, const Found&
   return *wanted;
 }
 
-/// Makes the handle of an object that an interrupted creation or rename left without one.
-Result<Void> heal_handle(const NamedLookup& lookup, int dirfd, const Found& found) {
-  const Brick& brick = lookup.brick;
-  if (!S_ISDIR(found.st.st_mode)) {
-    // With a second link there is a handle: nothing makes another link before it.
-    if (found.st.st_nlink > 1) return Void{};
-    return brick.link_handle(dirfd, lookup.op.loc.name.c_str(), found.gfid, found.st.st_dev,
-                             found.st.st_ino);
+/// Makes the handle of a file that an interrupted creation or removal left without one. No removal
+/// of the file is under way, but one may have ended since it was found.
+Result<Void> heal_file_handle(const NamedLookup& lookup, int dirfd, Found& found) {
+  const Node node = Node::of_name(dirfd, lookup.name());
+  struct stat st{};
+  Errno outcome = node.stat(st);
+  if (outcome == Errno::ok && st.st_ino == found.st.st_ino && lacks_handle(st)) {
+    TRY(const Gfid gfid, read_gfid(node));  // the inode number may have been reused
+    if (gfid != found.gfid) return Void{};
+    TRY_VOID(
+        lookup.brick.link_handle(dirfd, lookup.op.loc.name.c_str(), gfid, st.st_dev, st.st_ino));
+    outcome = node.stat(st);  // the new link has changed the link count and the ctime
+    if (outcome == Errno::ok && st.st_ino == found.st.st_ino) found.st = st;
   }
+  if (outcome != Errno::ok) return fail(outcome);
+  return Void{};
+}
+
+/// The same for a directory, whose rename may have been interrupted too.
+Result<Void> heal_directory_handle(const NamedLookup& lookup, const Found& found) {
+  const Brick& brick = lookup.brick;
   Result<DirectoryPlace> place = brick.directory_place(found.gfid);
   if (!place && is_storage_error(place.error().code)) return std::unexpected(place.error());
   if (place && place->parent == lookup.parent() && place->name == lookup.name()) return Void{};
@@ -111,10 +123,7 @@ Result<Void> identify(const NamedLookup& lookup, int dirfd, Found& found) {
     if (!gfid) return std::unexpected(gfid.error());
     found.gfid = *gfid;
     if (found.gfid.is_null()) return Void{};
-    TRY_VOID(heal_handle(lookup, dirfd, found));
-    // The new link has changed the link count and the backend's ctime.
-    if (lacks_handle(found.st))
-      if (const Errno again = node.stat(found.st); again != Errno::ok) return fail(again);
+    if (S_ISDIR(found.st.st_mode)) TRY_VOID(heal_directory_handle(lookup, found));
     if (lookup.settings.options.update_link_count_parent && !S_ISDIR(found.st.st_mode)) {
       constexpr char one[] = {0, 0, 0, 1};
       const std::string key = pgfid_key(lookup.parent());
@@ -174,6 +183,13 @@ Result<Lookup::Reply> Posix::lookup_named(Call&, Lookup& op) {
       // The number is another object's by now.
       found = {.st = found.st};
       identified = offload_brief(ask);
+    }
+    if (identified && !found.gfid.is_null() && lacks_handle(found.st)) {
+      // An unlink or a rename takes the handle away before the name.
+      const InodePtr inode = inodes().find(found.gfid);
+      if (!inode || !object_of(*inode).is_going)
+        identified = offload_brief([&] { return heal_file_handle(lookup, parent.fd(), found); });
+      if (lacks_handle(found.st)) ++found.st.st_nlink;
     }
     if (!identified) {
       Error error = std::move(identified).error();
