@@ -287,7 +287,21 @@ def writes_through_a_mapping_are_seen(box, kind):
 @_for_kinds(KINDS, quick_kind="single")
 def a_reader_survives_replacement(box, kind):
     """Statement 7."""
+    _race_with_replacement(_volume(box, kind), 3 if kind == "single" else 8)
+
+
+@_for_kinds(("replica3", "disperse"))
+def a_reader_survives_replacement_with_a_brick_down(box, kind):
+    """Statement 7. The lookups must not give the new file the handle of the replaced one either."""
     volume = _volume(box, kind)
+    volume.kill_brick(index=1)
+    _race_with_replacement(volume, 15)
+    for handle in (volume.bricks[0] / ".glusterfs").glob("??/??/*"):
+        assert handle.is_symlink() or os.getxattr(handle, "trusted.gfid").hex() == handle.name.replace("-", "")
+        assert handle.is_symlink() or handle.stat().st_nlink > 1, handle
+
+
+def _race_with_replacement(volume, seconds):
     writer, reader, uncached = _mount(volume), _mount(volume), _mount(volume, f"acl,{UNCACHED}")
     sizes = (2000, 100_000)
 
@@ -308,7 +322,7 @@ def a_reader_survives_replacement(box, kind):
     replace(0)
     with _library(volume) as library:
         readers = [lambda _, mount=mount: read(mount) for mount in (writer, reader, reader, uncached)]
-        _race(3 if kind == "single" else 8, replace, *readers, lambda _: check(library("read", "file")))
+        _race(seconds, replace, *readers, lambda _: check(library("read", "file")))
 
 
 @_for_kinds(KINDS, quick_kind="distribute")
