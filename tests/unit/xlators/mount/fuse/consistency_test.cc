@@ -20,7 +20,7 @@ class FuseConsistency : public FuseTest {
         may_be_old = op.xdata.contains(lookup_keys::may_be_old);
         if (op.loc.name == "absent") return fail(Errno::noent);
         if (op.loc.inode && op.loc.gfid() != stat().gfid) return fail(Errno::stale);
-        const Lookup::Reply reply{.stat = stat()};
+        Lookup::Reply reply{.stat = stat()};
         if (replacements > 0) --replacements, ++current;
         return reply;
       });
