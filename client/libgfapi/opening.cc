@@ -144,8 +144,15 @@ glfs_fd_t* glfs_open(glfs_t* fs, const char* path, int flags) noexcept {
   if (!fs) return failed(EINVAL), nullptr;
   const bool follows = !(flags & O_NOFOLLOW);
   return value_of<glfs_fd*>(fs->serve_name([&](Request& request) -> Result<glfs_fd*> {
-    TRY(const Iatt object, request.object_at(path, follows));
-    return open_object(*fs, request, object, flags);
+    // During a rename, the name of the replaced file leads to it for a moment after it has gone.
+    constexpr std::chrono::milliseconds pause_max(256);
+    for (std::chrono::milliseconds pause(1);; pause *= 4) {
+      const Gfid before = request.last_found();
+      TRY(const Iatt object, request.object_at(path, follows));
+      Result<glfs_fd*> file = open_object(*fs, request, object, flags);
+      if (!is_gone(file) || object.gfid != before || pause > pause_max) return file;
+      this_fiber::sleep_for(pause);
+    }
   }),
                             nullptr);
 }
