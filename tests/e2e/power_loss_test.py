@@ -1,5 +1,6 @@
 """What survives a power loss, on each volume type and brick file system (docs/durability.md)."""
 
+import errno
 import os
 import random
 import signal
@@ -84,8 +85,12 @@ def fresh_tree(volume):
     return tree
 
 
+def daemon_option(form):
+    return "cluster.disperse-self-heal-daemon" if "disperse" in form else "cluster.self-heal-daemon"
+
+
 def one_brick_loses_power(box, form, file_system, options=(), commits_journal=True):
-    volume, mount = start(box, form, file_system, (*options, ("cluster.self-heal-daemon", "off")))
+    volume, mount = start(box, form, file_system, (*options, (daemon_option(form), "off")))
     model = box.local("model")
     for top in (model, mount.path):
         make_old_files(top)
@@ -100,7 +105,7 @@ def one_brick_loses_power(box, form, file_system, options=(), commits_journal=Tr
     expected = tree_of(model)
     trees.assert_same(expected, fresh_tree(volume))  # before any heal
 
-    volume.set("cluster.self-heal-daemon", "on")
+    volume.set(daemon_option(form), "on")
     volume.wait_until_healed()
     volume.kill_brick(signal.SIGTERM, 1)
     trees.assert_same(expected, fresh_tree(volume))  # now the repaired brick is needed
@@ -164,7 +169,7 @@ def two_bricks_lose_power_in_turn(box, form, file_system, options=()):
     volume.lose_power(0)
     volume.restore_power(0)
     volume.wait_until_healed()
-    volume.set("cluster.self-heal-daemon", "off")
+    volume.set(daemon_option(form), "off")
     wait_for("the client to reconnect", lambda: mount.log().count("connected to") > connections)
     for top in (model, mount.path):
         change_without_syncing(top)
@@ -172,6 +177,26 @@ def two_bricks_lose_power_in_turn(box, form, file_system, options=()):
     mount.unmount()
     volume.lose_power(1)
     trees.assert_same(tree_of(model), fresh_tree(volume))
+
+
+def test_fsync_fails_if_only_a_brick_that_missed_the_write_kept_its_power(box):
+    volume, mount = start(box, "replica2", "xfs")
+    write(mount / "file", content("old", 30_000), sync=os.fsync)
+    connections = mount.log().count("connected to")
+    volume.kill_brick(signal.SIGTERM, 1)
+    write(mount / "file", content("new", 30_000))
+    volume.lose_power(0)
+    volume.restore_power(0)  # starts both bricks
+    volume.wait_until_healed()
+    wait_for("the client to reconnect", lambda: mount.log().count("connected to") >= connections + 2)
+    try:
+        write(mount / "file", b"", sync=os.fsync)
+    except OSError as error:
+        assert error.errno == errno.EIO
+    else:
+        raise AssertionError("fsync succeeded although the only brick with the write lost power")
+    write(mount / "file", content("again", 30_000), sync=os.fsync)
+    assert (mount / "file").read_bytes() == content("again", 30_000)
 
 
 def test_heal_info_shows_an_unverified_brick_until_it_is_compared(box):

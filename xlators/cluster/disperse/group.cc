@@ -1,6 +1,7 @@
 #include "xlators/cluster/disperse/group.h"
 
 #include "xlators/cluster/disperse/marks.h"
+#include "xlators/cluster/disperse/tenures.h"
 
 namespace ashlar::disperse {
 
@@ -64,6 +65,10 @@ void Group::show_size(Iatt& stat, std::uint64_t size) const {
   const std::uint64_t data_blocks = pages * (page_bytes / block_bytes);
   if (stat.blocks <= data_blocks + own_blocks_max) stat.blocks = std::min(stat.blocks, data_blocks);
   stat.blocks *= codec_.width();
+}
+
+ChildSet* Group::missed_changes(Inode& inode) const {
+  return &inode.slots().get_or_make<InodeState>(index()).missed_changes;
 }
 
 Error Group::telling(Error error, ChildSet lacking) const {

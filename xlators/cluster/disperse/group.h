@@ -31,7 +31,8 @@ class Group : public ChildGroup {
 
   /// The same for all volumes: a brick is in one of them.
   std::string_view anonymous_id() const override { return "5a1b8e0c-7d43-4c0a-9e26-d15be25e0001"; }
-  bool is_enough_for_sync(ChildSet children) const override { return is_enough(children); }
+  bool can_restore_from(ChildSet children) const override { return is_enough(children); }
+  ChildSet* missed_changes(Inode& inode) const override;
   const Options& options() const { return options_; }
   const Codec& codec() const { return codec_; }
   /// So many children have a file's data between them; always more than half.

@@ -189,6 +189,7 @@ Result<PrePostReply> StripeIo::write(Call& call, Tenure& tenure, const FdPtr& fd
     return group_.wind(child, call, std::move(part));
   });
   Result<PrePostReply> reply = settle(tenure, answers, bytes, change.size, step);
+  *group_.missed_changes(*tenure.inode()) |= group_.all() - tenure.members();
   if (reply)
     remember(tenure, pieces);
   else

@@ -16,6 +16,7 @@ struct InodeState final : Slot {
   std::uint64_t epoch = 0;  ///< Of Tenures when the bricks were asked for that; 0: never, or void.
   Nanos learned{0};         ///< When they answered.
   std::optional<Error> sync_error;  ///< Of an internal sync; the next fsync reports it.
+  ChildSet missed_changes;          ///< See ChildGroup::missed_changes().
   Nanos checked_after{0};  ///< A lookup that few bricks answer is not checked on all before then.
   bool is_healed_now = false;
   bool is_wanted = false;  ///< Somebody waited for the lock when it had just come with the file.

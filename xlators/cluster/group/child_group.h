@@ -58,8 +58,11 @@ class ChildGroup {
   std::uint32_t generation() const { return generation_; }
   /// Of the hidden directory in which heal sets aside what lost its name, a UUID; empty: none is used.
   virtual std::string_view anonymous_id() const { return {}; }
-  /// Whether a sync has succeeded if it has on these children.
-  virtual bool is_enough_for_sync(ChildSet children) const { return children == all(); }
+  /// Whether a change is safe if only these children have it.
+  virtual bool can_restore_from(ChildSet children) const { return children == all(); }
+  /// The children that missed one of this client's changes to the object since its last sync; null if
+  /// that is not recorded.
+  virtual ChildSet* missed_changes(Inode&) const { return nullptr; }
   /// The group's name is the domain of its locks.
   const std::string& domain() const { return self_.name(); }
   Lane& lane() const { return self_.lane(); }
@@ -92,17 +95,10 @@ class ChildGroup {
   /// Sends it to all of `targets` at once. cost  1 round trip. Suspends.
   template <class F>
   Answers<F> wind_all(ChildSet targets, Call& call, const F& op) {
-    const auto send = [&](std::size_t child) { return wind(child, call, op); };
-    Answers<F> answers = ask_all<F>(targets, send);
-    if constexpr (AnyOf<F, Fsync, Fsyncdir>) {
-      // Recovery and heal repair what a brick lost in a crash. If enough others kept the changes, its
-      // report of that loss must not put it behind again.
-      const ChildSet lost = with_earlier_loss(answers);
-      if (lost.empty() || !is_enough_for_sync(succeeded(answers))) return answers;
-      Answers<F> repeated = ask_all<F>(lost, send);
-      for (const std::size_t child : lost) answers[child] = std::move(repeated[child]);
-    }
-    return answers;
+    if constexpr (AnyOf<F, Fsync, Fsyncdir>)
+      return sync_all(targets, call, op);
+    else
+      return ask_all<F>(targets, [&](std::size_t child) { return wind(child, call, op); });
   }
   /// Runs `ask(child)`, which gives a Result<F::Reply>, for all of `targets` at once. Suspends.
   template <class F, class Ask>
@@ -123,6 +119,30 @@ class ChildGroup {
                 std::array<FdPtr, children_max> fds) const;
 
  private:
+  /// A child that crashed reports once that it has lost unsynced changes. If the children that had all of
+  /// them can restore them, recovery and heal repair that child, and the report must not put it behind
+  /// again. Otherwise the changes are lost, and the success of a child that never had them proves nothing.
+  template <class F>
+  Answers<F> sync_all(ChildSet targets, Call& call, const F& op) {
+    const FdPtr keep = op.fd;
+    ChildSet* const record = missed_changes(*keep->inode());
+    const ChildSet missed = record ? *record : ChildSet();
+    const auto send = [&](std::size_t child) { return wind(child, call, op); };
+    Answers<F> answers = ask_all<F>(targets, send);
+    const ChildSet lost = with_earlier_loss(answers);
+    if (!lost.empty() && !can_restore_from(succeeded(answers) - missed)) {
+      for (const std::size_t child : succeeded(answers) & missed)
+        answers[child] = answers[lost.front()];
+      return answers;
+    }
+    if (!lost.empty()) {
+      Answers<F> repeated = ask_all<F>(lost, send);
+      for (const std::size_t child : lost) answers[child] = std::move(repeated[child]);
+    }
+    if (record && can_restore_from(succeeded(answers))) *record -= missed;
+    return answers;
+  }
+
   /// The caller of the group may see only success or a lost quorum, so the log keeps the cause.
   void log_disk_error(std::size_t child, std::string_view fop, const Error& error) const;
 

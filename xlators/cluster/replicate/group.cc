@@ -2,6 +2,7 @@
 #include "xlators/cluster/replicate/group.h"
 
 #include "xlators/cluster/group/whole_read.h"
+#include "xlators/cluster/replicate/inode_state.h"
 
 namespace ashlar::replicate {
 namespace {
@@ -44,6 +45,10 @@ Result<Void> Group::configure(const Options& options) {
   for (const std::string& id : ids) names_.pending.push_back(std::string(counter_prefix) + id);
   arbiters_ = options.arbiter_count > 0 ? ChildSet::of(2) : ChildSet();
   return Void{};
+}
+
+ChildSet* Group::missed_changes(Inode& inode) const {
+  return &inode.slots().get_or_make<InodeState>(index()).missed_changes;
 }
 
 Result<Read::Reply> Group::read(std::size_t child, Call& call, const Read& op) {

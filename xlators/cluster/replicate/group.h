@@ -20,9 +20,10 @@ class Group : public ChildGroup {
   std::string_view anonymous_id() const override {
     return options_.use_anonymous_inode ? std::string_view(options_.volume_id) : std::string_view();
   }
-  bool is_enough_for_sync(ChildSet children) const override {
-    return !(children - arbiters_).empty() && quorum_.is_met(children);
+  bool can_restore_from(ChildSet children) const override {
+    return !(children - arbiters_).empty();
   }
+  ChildSet* missed_changes(Inode& inode) const override;
   /// Reads from one child; fewer bytes than asked for mean the end of the file.
   /// cost  1 round trip, seldom more. Suspends. errors  the child's; io for a medium error
   Result<Read::Reply> read(std::size_t child, Call& call, const Read& op);

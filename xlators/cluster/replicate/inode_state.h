@@ -48,6 +48,7 @@ struct InodeState final : Slot {
   /// Of a directory whose copies keep blaming each other because of names in split brain: the generation of Group in which
   /// heal gave every copy all other names.
   std::uint32_t merged_in = 0;
+  ChildSet missed_changes;      ///< See ChildGroup::missed_changes().
   bool waits_for_heal = false;  ///< In the queue of background heals.
   bool is_split_brain = false;  ///< As the last of these found.
 

@@ -354,6 +354,10 @@ class Transaction {
       leave_in_doubt();
       return uncertain<F>(group_, answers, safe.error());
     }
+    if constexpr (!std::same_as<F, Fsync>)
+      for (auto& share : shares_)
+        if (share.tenure->type() != ChangeType::metadata)
+          *group_.missed_changes(*share.tenure->inode()) |= group_.all() - (ok - behind_);
     Result<Reply> reply = merge(answers, ok & members());
     if constexpr (NewEntry<F> || std::same_as<F, Link>)
       if (reply) tell_of_refusals<F>(answers, *reply);

@@ -194,7 +194,7 @@ Result<Lookup::Reply> Posix::lookup_named(Call&, Lookup& op) {
     if (!identified) {
       Error error = std::move(identified).error();
       error.origin = name();
-      if (!error.detail.empty() && !is_storage_error(error.code))
+      if (!error.detail.empty() && error != Errno::noent && !is_storage_error(error.code))
         log_.error("lookup of {}: {}", describe(op.loc), error.detail);
       return std::unexpected(std::move(error));
     }
@@ -264,7 +264,7 @@ Result<Lookup::Reply> Posix::lookup_nameless(Call&, Lookup& op) {
     forget_ino(target.object());
     Error error = std::move(found).error();
     error.origin = name();
-    if (!error.detail.empty() && !is_storage_error(error.code))
+    if (!error.detail.empty() && error != Errno::noent && !is_storage_error(error.code))
       log_.error("lookup of {}: {}", describe(op.loc), error.detail);
     return std::unexpected(std::move(error));
   }

@@ -244,7 +244,8 @@ class Posix final : public EveryFopXlator<Posix> {
   /// Fops that translators above must serve, such as locks.
   template <class F>
   Result<typename F::Reply> serve(Call& call, F& op) {
-    return Xlator::fop(call, op);
+    return Xlator::fop(
+        call, op);  // NOLINT(bugprone-parent-virtual-call): the parent would call this again
   }
   // lookup.cc
   Result<Lookup::Reply> serve(Call& call, Lookup& op);
@@ -292,6 +293,7 @@ class Posix final : public EveryFopXlator<Posix> {
   // readdir.cc
   Result<Readdir::Reply> serve(Call& call, Readdir& op);
   Result<Readdirp::Reply> serve(Call& call, Readdirp& op);
+  void repair_handle(Call& call, const Loc& name);
   // getxattr.cc
   Result<Getxattr::Reply> serve(Call& call, Getxattr& op);
   Result<Fgetxattr::Reply> serve(Call& call, Fgetxattr& op);

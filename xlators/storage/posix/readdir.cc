@@ -186,6 +186,13 @@ Result<Readdir::Reply> Posix::serve(Call& call, Readdir& op) {
   return Readdir::Reply{.entries = std::move(names.entries), .at_end = names.at_end};
 }
 
+/// Heal compares listings and then addresses objects by their gfids, so it would never repair a missing
+/// handle. A lookup by name does. The lookup logs its failure, and the next listing tries again.
+void Posix::repair_handle(Call& call, const Loc& name) {
+  Lookup look{.loc = name};
+  (void)lookup_named(call, look);
+}
+
 /// cost  the names, then for each entry see look_at; more than 32 entries are looked at in the pool
 Result<Readdirp::Reply> Posix::serve(Call& call, Readdirp& op) {
   if (op.fd && op.xdata.contains("glusterfs.ancestry.dentry")) return list_ancestry(call, op);
@@ -248,6 +255,8 @@ Result<Readdirp::Reply> Posix::serve(Call& call, Readdirp& op) {
     DirEntry& entry = reply.entries[i];
     if (entry.name == ".." && !parent.is_null()) entry.d_ino = parent.ino();
     if (!is_there[i]) continue;
+    if (found[i].may_lack_handle && call.pid == pids::self_heal && entry.name != ".")
+      repair_handle(call, Loc::of(op.fd->inode(), entry.name));
     entry.stat = note_found(found[i]);
     entry.d_ino = entry.stat.ino;
     entry.d_type = IFTODT(entry.stat.mode);
