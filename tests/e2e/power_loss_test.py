@@ -184,7 +184,7 @@ def test_fsync_fails_if_only_a_brick_that_missed_the_write_kept_its_power(box):
     write(mount / "file", content("old", 30_000), sync=os.fsync)
     connections = mount.log().count("connected to")
     volume.kill_brick(signal.SIGTERM, 1)
-    write(mount / "file", content("new", 30_000))
+    write(mount / "file", content("new", 30_000), at=30_000)  # the client itself syncs overwrites
     volume.lose_power(0)
     volume.restore_power(0)  # starts both bricks
     volume.wait_until_healed()
