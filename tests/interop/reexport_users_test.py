@@ -28,7 +28,9 @@ def prepare(mount, user):
         (types / name).write_bytes(b"content")
         os.chmod(types / name, mode)
     run(["setfacl", "-m", f"u:{user}:r", types / "granted"])
-    for name, text in (("link", "file"), ("dangling", "nowhere"), ("absolute", "/types/file"), ("loop", "/types/loop")):
+    # libnfs misreads the target of a link over NFS 4 if its length is a multiple of 4.
+    links = {"link": "./file", "dangling": "nowhere", "absolute": "/types/file", "loop": "/types/loop"}
+    for name, text in links.items():
         os.symlink(text, types / name)
     for name, kind in (("pipe", stat.S_IFIFO), ("socket", stat.S_IFSOCK)):
         os.mknod(types / name, kind | 0o644)
@@ -49,12 +51,12 @@ def start_ganesha(box, volume, mount, fsal, has_acls):
     return Ganesha(box, mount.node, '"/"', f"{acls} FSAL {{ Name = GLUSTER; {where} }}")
 
 
-def start_samba(box, volume, mount, module):
+def start_samba(box, volume, mount, module, folder=""):
     if module == "glusterfs_fuse":
-        return Samba(box, mount.node, mount.path, "vfs objects = acl_xattr glusterfs_fuse")
+        return Samba(box, mount.node, mount / folder, "vfs objects = acl_xattr glusterfs_fuse")
     lines = ("vfs objects = acl_xattr glusterfs", "kernel share modes = no", f"glusterfs:volume = {volume.name}",
              f"glusterfs:volfile_server = {volume.node.address}", f"glusterfs:logfile = {box.scratch}/gfapi.log")
-    return Samba(box, mount.node, "/", "\n".join(lines))
+    return Samba(box, mount.node, f"/{folder}", "\n".join(lines))
 
 
 def work_through_ganesha(box, fsal, has_acls):
@@ -71,8 +73,10 @@ def work_through_ganesha(box, fsal, has_acls):
 
 def work_through_samba(box, module):
     volume, mount = volume_and_mount(box)
-    prepare(mount, NOBODY)
-    server = start_samba(box, volume, mount, module)
+    top = mount / "shared"  # Samba 4.17 follows no symbolic link in a share whose path is "/"
+    top.mkdir()
+    prepare(top, NOBODY)
+    server = start_samba(box, volume, mount, module, top.name)
     local = box.local("files")
     (local / "file").write_bytes(os.urandom(300_000))
 
@@ -89,12 +93,12 @@ def work_through_samba(box, module):
     assert not succeeds(f"put {local}/file types/new")
     assert succeeds("cd home", "mkdir directory", f"put {local}/file directory/file", "setmode directory/file +r",
                     "hardlink directory/file directory/hard", "rename directory/file directory/renamed")
-    made = mount / "home" / "directory" / "renamed"
+    made = top / "home" / "directory" / "renamed"
     assert made.read_bytes() == (local / "file").read_bytes()
     assert (made.stat().st_uid, made.stat().st_nlink) == (NOBODY, 2)
     assert succeeds("cd home", "setmode directory/hard -r", "del directory/hard", "del directory/renamed",
                     "rmdir directory")
-    assert os.listdir(mount / "home") == []
+    assert os.listdir(top / "home") == []
     server.stop()
 
 

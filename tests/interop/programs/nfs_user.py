@@ -3,8 +3,7 @@
     nfs_user.py SERVER EXPORT VERSION
 
 The export has the directory "home", which belongs to USER, the directory "large" with LARGE entries, and the
-directory "types". An assertion or an OSError says what is wrong. The program follows symbolic links itself,
-because libnfs loses the path of the export when it follows one over NFS 4.
+directory "types". An assertion or an OSError says what is wrong.
 """
 
 import ctypes as c

@@ -244,8 +244,8 @@ class Posix final : public EveryFopXlator<Posix> {
   /// Fops that translators above must serve, such as locks.
   template <class F>
   Result<typename F::Reply> serve(Call& call, F& op) {
-    return Xlator::fop(
-        call, op);  // NOLINT(bugprone-parent-virtual-call): the parent would call this again
+    // NOLINTNEXTLINE(bugprone-parent-virtual-call): the parent would call this again.
+    return Xlator::fop(call, op);
   }
   // lookup.cc
   Result<Lookup::Reply> serve(Call& call, Lookup& op);
