@@ -86,7 +86,7 @@ def work_through_samba(box, module):
 
     listing = server.client("ls types/*").stdout
     assert all(f"  {name} " in listing for name in ("file", "directory", "link", "private", "granted")), listing
-    assert server.client("ls large/*").stdout.count("  entry-") >= LARGE - LARGE // 10
+    assert server.client("timeout 300", "ls large/*").stdout.count("  entry-") >= LARGE - LARGE // 10
     for name in ("link", "granted"):
         assert succeeds(f"get types/{name} {local}/{name}") and (local / name).read_bytes() == b"content", name
     assert not succeeds(f"get types/private {local}/private")
