@@ -66,7 +66,7 @@ def work_through_ganesha(box, fsal, has_acls):
     for version in (3, 4):
         settings = ["HAS_ACLS=1"] if has_acls and fsal == "GLUSTER" else []
         server.node.run(["env", *settings, sys.executable, NFS_USER, server.node.address, "/share", version])
-        kept = mount / "home" / f"kept{version}"
+        kept = mount / "home" / f"kept{version}" / "file"
         assert kept.read_bytes() == b"kept" and kept.stat().st_uid == USER
     server.stop()
 

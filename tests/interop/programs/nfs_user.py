@@ -102,6 +102,9 @@ def look_at_prepared_directories(user):
 
 
 def make_and_remove(user, other):
+    # With ACLs, Ganesha lets libnfs create files only in a new directory (docs/nfs.md).
+    user("mkdir", f"/home/kept{sys.argv[3]}")
+    user.create(f"/home/kept{sys.argv[3]}/file", b"kept", 0o640)
     user("mkdir", "/home/directory")
     user.create("/home/directory/file", b"read-only", 0o644)
     user("chmod", "/home/directory/file", 0o444)
@@ -118,7 +121,6 @@ def make_and_remove(user, other):
     for name in ("hard", "renamed", "moved"):
         user("unlink", f"/home/directory/{name}")
     user("rmdir", "/home/directory")
-    user.create(f"/home/kept{sys.argv[3]}", b"kept", 0o640)
 
 
 def main():
