@@ -142,7 +142,8 @@ def kernel_cifs(box, module):
     (mount / "home").mkdir()
     os.chown(mount / "home", NOBODY, NOBODY)
     server = start_samba(box, volume, mount, module)
-    options = f"guest,mfsymlinks,uid={NOBODY},gid={NOBODY}"  # SMB 3 has no symbolic links of its own
+    # Samba maps an unknown user to its guest. SMB 3 has no symbolic links of its own.
+    options = f"username=unknown,password=none,mfsymlinks,uid={NOBODY},gid={NOBODY}"
     unpack_compare_and_remove(box, mount.node, mount, ["-t", "cifs", "-o", options, f"//{mount.node.address}/share"])
     server.stop()
 

@@ -41,6 +41,14 @@ ChildSet possible_sources(const Group& group, const Witnesses& witnesses, Change
   return direction ? direction->sources : unblamed;
 }
 
+/// Those of `children` that no other replica blames.
+ChildSet unblamed_by_others(const Witnesses& witnesses, ChildSet children, ChangeType type) {
+  for (const std::size_t witness : present_in(witnesses))
+    for (const std::size_t child : children - ChildSet::of(witness))
+      if (witnesses[witness]->pending[child][type] != 0) children.remove(child);
+  return children;
+}
+
 void add_missing_blame(MissingBlame& missing, const Group& group, const SeenByAll& seen,
                        ChangeType type) {
   const Witnesses witnesses = witnesses_of(seen);
@@ -52,6 +60,11 @@ void add_missing_blame(MissingBlame& missing, const Group& group, const SeenByAl
     missing.blamed |= children;
   };
   blame(judgement.distrusted, type);
+  // A power loss can bring back the blame that a replica had for itself before it was healed. Heal
+  // would choose such a replica as its source unless the others blame it.
+  const ChildSet unverified = unverified_among(seen);
+  if (!(sources - unverified - group.arbiters()).empty())
+    blame(unblamed_by_others(witnesses, unverified & self_accused(witnesses, type), type), type);
   if (type != ChangeType::entry) return;
   // On a directory the data word asks heal to compare all names, not only those in the index of
   // changed names. An unverified brick may have lost other names, and entries of that index.

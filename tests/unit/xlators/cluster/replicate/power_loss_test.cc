@@ -68,6 +68,18 @@ TEST_F(PowerLossTest, ReadsAvoidTheUnverifiedReplicaAndTheDaemonRepairsIt) {
       });
 }
 
+TEST_F(PowerLossTest, AReplicaThatRegainsItsBlameForItselfIsNotTheSource) {
+  with_file({}, [](SimGroup& group, GroupClient&) {
+    group.cut_power(0);
+    const std::string path = group.path(0) + "/f", name = "trusted.afr." + SimGroup::child(0);
+    std::ofstream(path) << "old and longer content";
+    const std::array<char, 12> counter = {0, 0, 0, 1, 0, 0, 0, 1};
+    ASSERT_EQ(::lsetxattr(path.c_str(), name.c_str(), counter.data(), counter.size(), 0), 0);
+    group.start(0);
+    expect_healed_to(group, "new content");
+  });
+}
+
 TEST_F(PowerLossTest, TheDaemonRestoresALostName) {
   with_file({}, [](SimGroup& group, GroupClient&) {
     lose_name(group, 0);
