@@ -52,9 +52,11 @@ unhurried = jumbo + (get_option('optimization') == '3' ? ['optimization=1'] : []
 
 subdir('core')
 subdir('volfiles')
+subdir('protocol')
 subdir('rpc')
 subdir('xlators')
 subdir('client')
+subdir('glusterfsd')
 subdir('glusterd')
 subdir('cli')
 subdir('docs/man')

@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "cli/connection.h"
-#include "cli/console.h"
 #include "cli/program.h"
+#include "cli/shell/console.h"
 #include "core/log.h"
 
 namespace {

@@ -2,13 +2,13 @@ libxml2_dep = dependency('libxml-2.0')
 libedit_dep = dependency('libedit')
 
 cli_sources = files(
-  'arguments.cc', 'connection.cc', 'console.cc', 'editor.cc', 'global.cc', 'heal.cc', 'help.cc', 'options.cc',
-  'peer.cc', 'program.cc', 'render_heal.cc', 'render_profile.cc', 'render_rebalance.cc', 'render_text_info.cc',
-  'render_text_node.cc', 'render_text_status.cc', 'render_top.cc', 'render_xml_info.cc', 'render_xml_status.cc',
-  'session.cc', 'show.cc', 'snapshot.cc', 'system.cc', 'volume_bricks.cc', 'volume_create.cc',
-  'volume_features.cc', 'volume_life.cc', 'volume_options.cc', 'volume_profile.cc',
-  'volume_upkeep.cc', 'volume_view.cc', 'words.cc', 'xml.cc',
-  'doctor.cc', 'json.cc',
+  'commands/arguments.cc', 'connection.cc', 'shell/console.cc', 'shell/editor.cc', 'commands/global.cc', 'commands/heal.cc', 'commands/help.cc', 'options.cc',
+  'commands/peer.cc', 'program.cc', 'render/heal.cc', 'render/profile.cc', 'render/rebalance.cc', 'render/text_info.cc',
+  'render/text_node.cc', 'render/text_status.cc', 'render/top.cc', 'render/xml_info.cc', 'render/xml_status.cc',
+  'shell/session.cc', 'render/show.cc', 'commands/snapshot.cc', 'commands/system.cc', 'commands/volume_bricks.cc', 'commands/volume_create.cc',
+  'commands/volume_features.cc', 'commands/volume_life.cc', 'commands/volume_options.cc', 'commands/volume_profile.cc',
+  'commands/volume_upkeep.cc', 'commands/volume_view.cc', 'shell/words.cc', 'render/xml.cc',
+  'commands/doctor.cc', 'render/json.cc',
 )
 cli_deps = [cli_protocol_dep, libxml2_dep, libedit_dep, fmt_dep]
 cli_lib = static_library('ashlar-cli', cli_sources,

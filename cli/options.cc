@@ -7,7 +7,7 @@
 #include <cctype>
 #include <charconv>
 
-#include "cli/help.h"
+#include "cli/commands/help.h"
 
 namespace ashlar::cli {
 namespace {

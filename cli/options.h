@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "glusterd/cli_protocol.h"
+#include "protocol/cli_protocol.h"
 
 namespace ashlar::cli {
 

@@ -5,9 +5,9 @@
 #include <cerrno>
 #include <cstring>
 
-#include "cli/editor.h"
-#include "cli/help.h"
-#include "cli/session.h"
+#include "cli/commands/help.h"
+#include "cli/shell/editor.h"
+#include "cli/shell/session.h"
 
 namespace ashlar::cli {
 namespace {

@@ -6,9 +6,9 @@
 #include <span>
 #include <string>
 
-#include "cli/console.h"
 #include "cli/options.h"
 #include "cli/server.h"
+#include "cli/shell/console.h"
 
 namespace ashlar::cli {
 

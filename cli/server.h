@@ -4,7 +4,7 @@
 #include <chrono>
 
 #include "core/result.h"
-#include "glusterd/cli_protocol.h"
+#include "protocol/cli_protocol.h"
 
 namespace ashlar::cli {
 

@@ -8,7 +8,7 @@
 #include <fstream>
 #include <iterator>
 
-#include "rpc/secure_access.h"
+#include "rpc/tls/secure_access.h"
 #include "volfiles/volfile.h"
 #include "volfiles/volfile_names.h"
 

@@ -3,7 +3,7 @@
 #include <mutex>
 #include <utility>
 
-#include "glusterd/state_text.h"
+#include "glusterd/state/state_text.h"
 
 namespace ashlar::glusterd {
 

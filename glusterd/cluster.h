@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "core/sync.h"
-#include "glusterd/store.h"
+#include "glusterd/store/store.h"
 
 namespace ashlar::glusterd {
 

@@ -2,18 +2,18 @@
 #pragma once
 
 #include "core/real_lane.h"
-#include "glusterd/bricks.h"
-#include "glusterd/cli_server.h"
 #include "glusterd/cluster.h"
-#include "glusterd/creation_journal.h"
-#include "glusterd/file_ops.h"
-#include "glusterd/handshake_program.h"
-#include "glusterd/hooks.h"
-#include "glusterd/listener.h"
+#include "glusterd/commands/hooks.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/pool/pool.h"
-#include "glusterd/portmap_program.h"
-#include "glusterd/server_quorum.h"
+#include "glusterd/server/cli_server.h"
+#include "glusterd/server/handshake_program.h"
+#include "glusterd/server/listener.h"
+#include "glusterd/server/portmap_program.h"
+#include "glusterd/services/bricks.h"
+#include "glusterd/services/server_quorum.h"
+#include "glusterd/store/creation_journal.h"
+#include "glusterd/store/file_ops.h"
 
 namespace ashlar::glusterd {
 

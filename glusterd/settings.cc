@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "glusterd/file_ops.h"
+#include "glusterd/store/file_ops.h"
 #include "volfiles/option_value.h"
 #include "volfiles/volfile.h"
 

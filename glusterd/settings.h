@@ -7,7 +7,7 @@
 
 #include "core/log.h"
 #include "core/result.h"
-#include "rpc/transport.h"
+#include "rpc/transport/transport.h"
 
 namespace ashlar::glusterd {
 

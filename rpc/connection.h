@@ -12,11 +12,11 @@
 #include "core/ref.h"
 #include "core/slots.h"
 #include "core/sync.h"
-#include "rpc/newcomers.h"
-#include "rpc/onc.h"
+#include "rpc/codec/onc.h"
+#include "rpc/codec/record.h"
 #include "rpc/program.h"
-#include "rpc/record.h"
 #include "rpc/send_queue.h"
+#include "rpc/transport/pending_connections.h"
 
 namespace ashlar {
 
@@ -124,9 +124,9 @@ class Connection {
 
   const PeerAddress& peer() const { return transport_->peer(); }
   Transport& transport() { return *transport_; }
-  /// Large payloads stay where they are, see rpc/near_memory.h.
+  /// Large payloads stay where they are, see rpc/shm/memory.h.
   bool has_lender() const { return transport_->lender() != nullptr; }
-  /// Small messages go through shared memory, see rpc/near_rings.h.
+  /// Small messages go through shared memory, see rpc/shm/rings.h.
   bool has_rings() const { return transport_->has_rings(); }
   const std::string& name() const { return name_; }
   Lane& lane() const { return lane_; }

@@ -4,8 +4,8 @@
 
 #include "core/call.h"
 #include "core/iobuf.h"
-#include "rpc/onc.h"
-#include "rpc/record.h"
+#include "rpc/codec/onc.h"
+#include "rpc/codec/record.h"
 
 namespace ashlar {
 
@@ -29,7 +29,7 @@ class IncomingCall {
   /// Sends the answer; at most once. When the connection is gone, it is dropped. May suspend, while
   /// the peer does not read.
   void reply(XdrWriter results, Payload payload = {});
-  /// Answers with a message of rpc/messages.h.
+  /// Answers with a message of rpc/codec/messages.h.
   template <class M>
   void reply_message(const M& message) {
     XdrWriter out = begin_reply();

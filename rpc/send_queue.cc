@@ -1,6 +1,6 @@
 #include "rpc/send_queue.h"
 
-#include "rpc/near_memory.h"
+#include "rpc/shm/memory.h"
 
 namespace ashlar {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "core/iobuf.h"
 #include "core/sync.h"
-#include "rpc/transport.h"
+#include "rpc/transport/transport.h"
 
 namespace ashlar {
 

@@ -5,18 +5,20 @@ import re
 import sys
 
 ROOT = pathlib.Path(sys.argv[1])
-PARTS = ["core", "rpc", "volfiles", "xlators", "client", "glusterd", "cli"]
+PARTS = ["core", "protocol", "rpc", "volfiles", "xlators", "client", "glusterfsd", "glusterd", "cli"]
 # What each part may include beside itself.
 MAY_INCLUDE = {
     "core": [],
     "volfiles": ["core"],
-    "rpc": ["core"],
-    "xlators": ["core", "rpc"],
-    "client": ["core", "rpc", "volfiles", "xlators/mount"],
-    "glusterd": ["core", "rpc", "volfiles"],
-    "cli": ["core", "glusterd/cli_protocol.h"],
+    "protocol": ["core"],
+    "rpc": ["core", "protocol"],
+    "xlators": ["core", "protocol", "rpc"],
+    "client": ["core", "protocol", "rpc", "volfiles", "xlators/mount"],
+    "glusterfsd": ["core", "protocol", "rpc", "volfiles", "xlators/mount", "client"],
+    "glusterd": ["core", "protocol", "rpc", "volfiles"],
+    "cli": ["core", "protocol"],
 }
-SHARED_BY_XLATORS = ("xlators/mount/front/", "xlators/pass-through/", "xlators/cluster/group/")
+SHARED_BY_XLATORS = ("xlators/mount/front/", "xlators/pass-through/", "xlators/cluster/common/")
 # Time, randomness and threads come from the lane, so that everything runs in the simulator too.
 BANNED = re.compile(
     r"\b(clock_gettime|gettimeofday|std::chrono::(system|steady|high_resolution)_clock|rand|srand|"

@@ -18,7 +18,7 @@ from pathlib import Path
 
 # The files of this commit predate the checks and are exempt from them, also after a move.
 BASELINE = "efa68597a70b0d3ab9f1f667012a433ecd53e900"
-PRODUCT_HEADERS = r"^(\./)?(core|rpc|volfiles|xlators|client|glusterd|cli)/"
+PRODUCT_HEADERS = r"^(\./)?(core|protocol|rpc|volfiles|xlators|client|glusterfsd|glusterd|cli)/"
 
 
 def output_of(*argv: str) -> str:

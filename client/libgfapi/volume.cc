@@ -5,7 +5,7 @@
 
 #include "client/libgfapi/open_file.h"
 #include "client/places.h"
-#include "rpc/caller_flags.h"
+#include "protocol/caller_flags.h"
 #include "xlators/mount/front/handover.h"
 
 namespace ashlar::gfapi {

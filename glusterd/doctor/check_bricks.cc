@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "core/log.h"
-#include "glusterd/brick_directory.h"
 #include "glusterd/doctor/checks.h"
-#include "glusterd/file_ops.h"
+#include "glusterd/services/brick_directory.h"
+#include "glusterd/store/file_ops.h"
 
 namespace ashlar::glusterd {
 namespace {

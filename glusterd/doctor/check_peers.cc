@@ -4,7 +4,7 @@
 #include <cmath>
 
 #include "glusterd/doctor/checks.h"
-#include "glusterd/json_text.h"
+#include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
 namespace {

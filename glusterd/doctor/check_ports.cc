@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "glusterd/doctor/checks.h"
-#include "glusterd/json_text.h"
 #include "glusterd/pool/visitor.h"
+#include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
 namespace {

@@ -1,8 +1,8 @@
 // The checks of `gluster doctor`. Each suspends, takes some seconds at most, and changes nothing.
 #pragma once
 
+#include "glusterd/commands/operation.h"
 #include "glusterd/doctor/findings.h"
-#include "glusterd/operation.h"
 
 namespace ashlar::glusterd {
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "core/sync.h"
-#include "glusterd/brick_directory.h"
+#include "glusterd/services/brick_directory.h"
 
 namespace ashlar::glusterd {
 

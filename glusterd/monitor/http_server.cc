@@ -4,7 +4,7 @@
 
 #include <array>
 
-#include "glusterd/frames.h"
+#include "glusterd/server/frames.h"
 
 namespace ashlar::glusterd {
 namespace {

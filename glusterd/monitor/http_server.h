@@ -8,7 +8,7 @@
 
 #include "core/log.h"
 #include "core/sync.h"
-#include "rpc/newcomers.h"
+#include "rpc/transport/pending_connections.h"
 
 namespace ashlar::glusterd {
 

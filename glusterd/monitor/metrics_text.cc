@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "glusterd/cli_protocol.h"
+#include "protocol/cli_protocol.h"
 
 namespace ashlar::glusterd {
 namespace {

@@ -8,7 +8,7 @@
 #include <filesystem>
 #include <mutex>
 
-#include "glusterd/json_text.h"
+#include "glusterd/state/json_text.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {

@@ -5,13 +5,13 @@
 #include <string>
 #include <vector>
 
-#include "glusterd/bricks.h"
 #include "glusterd/monitor/disk_watch.h"
 #include "glusterd/monitor/http_server.h"
 #include "glusterd/monitor/node_facts.h"
-#include "glusterd/rebalance.h"
-#include "glusterd/self_heal.h"
-#include "glusterd/server_quorum.h"
+#include "glusterd/rebalance/rebalance.h"
+#include "glusterd/services/bricks.h"
+#include "glusterd/services/self_heal.h"
+#include "glusterd/services/server_quorum.h"
 
 namespace ashlar::glusterd {
 

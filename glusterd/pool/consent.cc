@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "core/log.h"
-#include "glusterd/file_ops.h"
+#include "glusterd/store/file_ops.h"
 
 namespace ashlar::glusterd {
 namespace {

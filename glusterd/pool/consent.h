@@ -8,8 +8,8 @@
 #include <string>
 
 #include "core/lane.h"
-#include "glusterd/refusal.h"
-#include "rpc/tls.h"
+#include "glusterd/state/refusal.h"
+#include "rpc/tls/tls.h"
 
 namespace ashlar::glusterd {
 

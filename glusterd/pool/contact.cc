@@ -1,6 +1,6 @@
 #include "glusterd/pool/contact.h"
 
-#include "glusterd/json_text.h"
+#include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
 

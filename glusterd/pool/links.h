@@ -10,10 +10,10 @@
 
 #include "core/log.h"
 #include "core/sync.h"
-#include "glusterd/cli_protocol.h"
-#include "glusterd/frames.h"
 #include "glusterd/pool/contact.h"
-#include "rpc/tls.h"
+#include "glusterd/server/frames.h"
+#include "protocol/cli_protocol.h"
+#include "rpc/tls/tls.h"
 
 namespace ashlar::glusterd {
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "glusterd/json_text.h"
 #include "glusterd/pool/contact.h"
-#include "glusterd/state_text.h"
+#include "glusterd/state/json_text.h"
+#include "glusterd/state/state_text.h"
 
 namespace ashlar::glusterd {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "glusterd/raft/types.h"
-#include "glusterd/state.h"
+#include "glusterd/state/state.h"
 
 namespace ashlar::glusterd {
 

@@ -6,9 +6,9 @@
 #include <mutex>
 #include <ranges>
 
-#include "glusterd/file_ops.h"
-#include "glusterd/json_text.h"
 #include "glusterd/raft/codec.h"
+#include "glusterd/state/json_text.h"
+#include "glusterd/store/file_ops.h"
 
 namespace ashlar::glusterd {
 namespace {

@@ -13,7 +13,7 @@
 #include "glusterd/pool/replication.h"
 #include "glusterd/settings.h"
 #include "glusterd/this_node.h"
-#include "rpc/newcomers.h"
+#include "rpc/transport/pending_connections.h"
 
 namespace ashlar::glusterd {
 

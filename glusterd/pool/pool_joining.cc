@@ -12,12 +12,12 @@
 #include <algorithm>
 #include <mutex>
 
-#include "glusterd/checksum.h"
-#include "glusterd/json_text.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/pool/visitor.h"
 #include "glusterd/raft/codec.h"
-#include "glusterd/volume_text.h"
+#include "glusterd/state/json_text.h"
+#include "glusterd/store/checksum.h"
+#include "glusterd/store/volume_text.h"
 
 namespace ashlar::glusterd {
 namespace {

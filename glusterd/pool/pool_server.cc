@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <mutex>
 
-#include "glusterd/json_text.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/pool/visitor.h"
+#include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
 namespace {

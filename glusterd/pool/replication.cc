@@ -6,8 +6,8 @@
 #include <mutex>
 #include <utility>
 
-#include "glusterd/json_text.h"
 #include "glusterd/raft/codec.h"
+#include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
 namespace {

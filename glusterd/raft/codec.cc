@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "glusterd/json_text.h"
+#include "glusterd/state/json_text.h"
 
 namespace ashlar::raft {
 

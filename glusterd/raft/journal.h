@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "glusterd/file_ops.h"
 #include "glusterd/raft/types.h"
+#include "glusterd/store/file_ops.h"
 
 namespace ashlar::raft {
 

@@ -11,7 +11,7 @@
 #include "core/xlator.h"
 #include "rpc/rdma/stream.h"
 #include "rpc/rdma/verbs_card.h"
-#include "rpc/socket_address.h"
+#include "rpc/transport/socket_address.h"
 
 namespace ashlar::rdma {
 namespace {

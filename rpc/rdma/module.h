@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "core/real_lane.h"
-#include "rpc/transport.h"
+#include "rpc/transport/transport.h"
 
 namespace ashlar::rdma {
 

@@ -6,7 +6,7 @@
 
 #include "core/sync.h"
 #include "rpc/rdma/card.h"
-#include "rpc/transport.h"
+#include "rpc/transport/transport.h"
 
 namespace ashlar::rdma {
 

@@ -2,7 +2,7 @@
 // read back to the same.
 #include <cstdlib>
 
-#include "rpc/xdr.h"
+#include "rpc/codec/xdr.h"
 
 using namespace ashlar;
 

@@ -1,5 +1,5 @@
 // Requests and replies of every fop. The first byte picks the fop.
-#include "rpc/glfs4.h"
+#include "rpc/codec/glfs4.h"
 
 using namespace ashlar;
 

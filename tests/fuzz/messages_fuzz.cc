@@ -1,5 +1,5 @@
 // The messages of all other programs. The first byte picks the message.
-#include "rpc/messages.h"
+#include "rpc/codec/messages.h"
 
 using namespace ashlar;
 

@@ -2,7 +2,7 @@
 // every flavor that can carry it, and must come back the same.
 #include <cstdlib>
 
-#include "rpc/onc.h"
+#include "rpc/codec/onc.h"
 
 using namespace ashlar;
 

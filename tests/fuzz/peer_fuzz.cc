@@ -8,7 +8,7 @@
 #include "glusterd/pool/machine.h"
 #include "glusterd/raft/codec.h"
 #include "glusterd/raft/raft.h"
-#include "glusterd/state_text.h"
+#include "glusterd/state/state_text.h"
 
 using namespace ashlar;
 

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "rpc/record.h"
-#include "rpc/xdr.h"
+#include "rpc/codec/record.h"
+#include "rpc/codec/xdr.h"
 
 using namespace ashlar;
 

@@ -2,7 +2,7 @@
 
 #include <filesystem>
 
-#include "rpc/recovery_keys.h"
+#include "protocol/recovery_keys.h"
 #include "tests/sim/tap.h"
 #include "tests/unit/sim/sim_graph.h"
 

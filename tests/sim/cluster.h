@@ -6,7 +6,7 @@
 
 #include "core/graph.h"
 #include "core/sync.h"
-#include "rpc/sim.h"
+#include "rpc/transport/sim.h"
 #include "tests/sim/brick_directory.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/file_system.h"

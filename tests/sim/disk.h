@@ -1,7 +1,7 @@
 #pragma once
 
 #include "core/xlator.h"
-#include "rpc/census_keys.h"
+#include "protocol/inventory_keys.h"
 
 namespace ashlar::sim {
 

@@ -13,7 +13,7 @@ constexpr std::size_t groups_max = 4;
 /// Switches of fibers after which who moves files is dead at the latest.
 constexpr std::uint64_t life_max = 6000;
 
-/// What glusterd is told, see client/rebalance_ops.cc. Nothing: it has not begun.
+/// What glusterd is told, see glusterfsd/admin/rebalance_ops.cc. Nothing: it has not begun.
 std::string ask(Process& mover) {
   Call call{.pid = pids::rebalance};
   Getxattr status{.loc = Loc::of(mover.graph->inodes().root()), .name_ = "ashlar.rebalance.status"};

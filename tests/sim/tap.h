@@ -3,7 +3,7 @@
 #include <string>
 
 #include "core/xlator.h"
-#include "rpc/index_keys.h"
+#include "protocol/index_keys.h"
 #include "tests/sim/trace.h"
 
 namespace ashlar::sim {

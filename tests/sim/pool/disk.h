@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "core/lane.h"
-#include "glusterd/file_ops.h"
+#include "glusterd/store/file_ops.h"
 
 namespace ashlar::pool_sim {
 

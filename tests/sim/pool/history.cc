@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "glusterd/state_text.h"
+#include "glusterd/state/state_text.h"
 #include "tests/sim/pool/ledger.h"
 
 namespace ashlar::pool_sim {

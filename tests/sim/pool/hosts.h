@@ -10,7 +10,7 @@
 #include "core/sim_lane.h"
 #include "core/sync.h"
 #include "glusterd/pool/replication.h"
-#include "glusterd/store.h"
+#include "glusterd/store/store.h"
 #include "tests/sim/pool/disk.h"
 
 namespace ashlar::pool_sim {

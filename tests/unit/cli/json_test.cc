@@ -1,4 +1,4 @@
-#include "cli/json.h"
+#include "cli/render/json.h"
 
 #include <libxml/parser.h>
 #include <libxml/tree.h>

@@ -1,6 +1,6 @@
 #include "cli/program.h"
 
-#include "cli/words.h"
+#include "cli/shell/words.h"
 #include "tests/unit/cli/sample_kit.h"
 
 namespace ashlar::cli::test {

@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/console.h"
 #include "cli/server.h"
+#include "cli/shell/console.h"
 
 namespace ashlar::cli::test {
 

@@ -1,9 +1,9 @@
-#include "glusterd/brick_directory.h"
+#include "glusterd/services/brick_directory.h"
 
 #include <sys/xattr.h>
 
 #include "fixtures.h"
-#include "glusterd/creation_journal.h"
+#include "glusterd/store/creation_journal.h"
 
 namespace ashlar::glusterd {
 namespace {

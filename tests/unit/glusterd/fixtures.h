@@ -8,7 +8,7 @@
 #include <iterator>
 #include <string>
 
-#include "glusterd/state.h"
+#include "glusterd/state/state.h"
 #include "tests/lib/places.h"
 
 namespace ashlar::glusterd {

@@ -4,7 +4,7 @@
 #include "fixtures.h"
 #include "glusterd/pool/contact.h"
 #include "glusterd/raft/codec.h"
-#include "glusterd/state_text.h"
+#include "glusterd/state/state_text.h"
 
 namespace ashlar::glusterd {
 namespace {

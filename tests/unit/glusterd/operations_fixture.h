@@ -5,7 +5,7 @@
 
 #include "core/sim_lane.h"
 #include "fixtures.h"
-#include "glusterd/cli_server.h"
+#include "glusterd/server/cli_server.h"
 
 namespace ashlar::glusterd {
 namespace fs = std::filesystem;

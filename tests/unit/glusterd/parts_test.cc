@@ -4,12 +4,12 @@
 #include <sys/stat.h>
 
 #include "fixtures.h"
-#include "glusterd/fields.h"
-#include "glusterd/history.h"
-#include "glusterd/hooks.h"
-#include "glusterd/portmap.h"
-#include "glusterd/process.h"
-#include "glusterd/server_quorum.h"
+#include "glusterd/commands/fields.h"
+#include "glusterd/commands/hooks.h"
+#include "glusterd/services/portmap.h"
+#include "glusterd/services/process.h"
+#include "glusterd/services/server_quorum.h"
+#include "glusterd/store/history.h"
 
 namespace ashlar::glusterd {
 namespace {

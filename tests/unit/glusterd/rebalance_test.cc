@@ -1,5 +1,5 @@
 // Tasks that move data: their file, their process's command line, and what they forbid.
-#include "glusterd/rebalance.h"
+#include "glusterd/rebalance/rebalance.h"
 
 #include <fstream>
 

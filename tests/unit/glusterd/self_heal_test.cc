@@ -1,5 +1,5 @@
 // Supervision of self-heal daemons, with a script in the place of glusterfs.
-#include "glusterd/self_heal.h"
+#include "glusterd/services/self_heal.h"
 
 #include <signal.h>
 

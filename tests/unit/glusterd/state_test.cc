@@ -1,7 +1,7 @@
-#include "glusterd/state.h"
+#include "glusterd/state/state.h"
 
 #include "fixtures.h"
-#include "glusterd/volume_text.h"
+#include "glusterd/store/volume_text.h"
 
 namespace ashlar::glusterd {
 namespace {

@@ -1,9 +1,9 @@
-#include "glusterd/store.h"
+#include "glusterd/store/store.h"
 
 #include "fixtures.h"
-#include "glusterd/checksum.h"
-#include "glusterd/volfile_set.h"
-#include "glusterd/volume_text.h"
+#include "glusterd/store/checksum.h"
+#include "glusterd/store/volfile_set.h"
+#include "glusterd/store/volume_text.h"
 #include "volfiles/volfile_names.h"
 
 namespace ashlar::glusterd {

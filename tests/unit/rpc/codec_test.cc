@@ -6,8 +6,8 @@
 #include <map>
 #include <random>
 
-#include "rpc/glfs4.h"
-#include "rpc/messages.h"
+#include "rpc/codec/glfs4.h"
+#include "rpc/codec/messages.h"
 #include "tirpc_oracle.h"
 
 namespace ashlar {

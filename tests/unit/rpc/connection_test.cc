@@ -13,7 +13,7 @@
 #include "core/sim_lane.h"
 #include "rpc/client.h"
 #include "rpc/server.h"
-#include "rpc/sim.h"
+#include "rpc/transport/sim.h"
 
 namespace ashlar {
 namespace {

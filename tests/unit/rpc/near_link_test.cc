@@ -1,10 +1,9 @@
-#include "rpc/near_link.h"
-
 #include <gtest/gtest.h>
 #include <sys/socket.h>
 
 #include <array>
 
+#include "rpc/shm/link.h"
 #include "tests/unit/rpc/near_server.h"
 
 namespace ashlar {

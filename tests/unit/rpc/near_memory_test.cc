@@ -1,10 +1,9 @@
-#include "rpc/near_memory.h"
-
 #include <gtest/gtest.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 
 #include "core/io_slabs.h"
+#include "rpc/shm/memory.h"
 #include "tests/unit/rpc/near_server.h"
 
 namespace ashlar {

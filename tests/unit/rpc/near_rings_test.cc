@@ -1,10 +1,9 @@
-#include "rpc/near_rings.h"
-
 #include <gtest/gtest.h>
 
 #include <string>
 #include <thread>
 
+#include "rpc/shm/rings.h"
 #include "tests/unit/rpc/near_server.h"
 
 namespace ashlar {

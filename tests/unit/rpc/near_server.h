@@ -8,8 +8,8 @@
 
 #include "core/real_lane.h"
 #include "rpc/client.h"
-#include "rpc/near_link.h"
 #include "rpc/server.h"
+#include "rpc/shm/link.h"
 
 namespace ashlar {
 

@@ -1,5 +1,5 @@
 // Records out of a stream that may be anything.
-#include "rpc/record.h"
+#include "rpc/codec/record.h"
 
 #include <gtest/gtest.h>
 
@@ -8,7 +8,7 @@
 #include <string>
 
 #include "core/sim_lane.h"
-#include "rpc/xdr.h"
+#include "rpc/codec/xdr.h"
 
 namespace ashlar {
 namespace {

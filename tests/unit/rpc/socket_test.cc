@@ -7,7 +7,7 @@
 
 #include "core/real_lane.h"
 #include "core/sync.h"
-#include "rpc/peer_user.h"
+#include "rpc/transport/peer_user.h"
 
 namespace ashlar {
 namespace {

@@ -1,4 +1,4 @@
-#include "rpc/tls.h"
+#include "rpc/tls/tls.h"
 
 #include <gtest/gtest.h>
 #include <openssl/pem.h>
@@ -8,7 +8,7 @@
 
 #include "core/real_lane.h"
 #include "core/sync.h"
-#include "rpc/openssl.h"
+#include "rpc/tls/openssl.h"
 
 namespace ashlar {
 namespace {

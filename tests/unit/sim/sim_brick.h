@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "rpc/sim.h"
+#include "rpc/transport/sim.h"
 #include "tests/lib/places.h"
 #include "tests/unit/sim/sim_graph.h"
 #include "tests/unit/xlators/temporary_brick.h"

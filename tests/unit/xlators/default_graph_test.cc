@@ -8,7 +8,7 @@
 
 #include "core/graph.h"
 #include "core/sim_lane.h"
-#include "rpc/sim.h"
+#include "rpc/transport/sim.h"
 #include "tests/lib/places.h"
 #include "tests/unit/xlators/temporary_brick.h"
 #include "volfiles/generate.h"

@@ -1,8 +1,8 @@
 // Changes of attributes, and what one brick can answer for all.
 #include "core/reply_attributes.h"
-#include "rpc/counter_keys.h"
+#include "protocol/counter_keys.h"
+#include "xlators/cluster/common/mode_change.h"
 #include "xlators/cluster/disperse/disperse.h"
-#include "xlators/cluster/group/mode_change.h"
 
 namespace ashlar::disperse {
 namespace {

@@ -4,8 +4,8 @@
 #include <span>
 #include <string_view>
 
+#include "xlators/cluster/common/child_set.h"
 #include "xlators/cluster/disperse/kernel.h"
-#include "xlators/cluster/group/child_set.h"
 
 namespace ashlar::disperse {
 

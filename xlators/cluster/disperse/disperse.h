@@ -1,9 +1,9 @@
 #pragma once
 
+#include "xlators/cluster/common/background_heals.h"
+#include "xlators/cluster/common/directory_reader.h"
+#include "xlators/cluster/common/victim.h"
 #include "xlators/cluster/disperse/heal.h"
-#include "xlators/cluster/group/background_heals.h"
-#include "xlators/cluster/group/directory_reader.h"
-#include "xlators/cluster/group/victim.h"
 
 namespace ashlar::disperse {
 

@@ -2,7 +2,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "rpc/caller_flags.h"
+#include "protocol/caller_flags.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {

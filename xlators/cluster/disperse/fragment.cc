@@ -1,7 +1,7 @@
 #include "xlators/cluster/disperse/fragment.h"
 
-#include "rpc/disperse_keys.h"
-#include "rpc/recovery_keys.h"
+#include "protocol/disperse_keys.h"
+#include "protocol/recovery_keys.h"
 
 namespace ashlar::disperse {
 

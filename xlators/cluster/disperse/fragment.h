@@ -1,7 +1,7 @@
 #pragma once
 
 #include "core/dict.h"
-#include "rpc/sync_mark.h"
+#include "protocol/sync_mark.h"
 
 namespace ashlar::disperse {
 

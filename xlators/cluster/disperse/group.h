@@ -1,9 +1,9 @@
 #pragma once
 
-#include "rpc/recovery_keys.h"
+#include "protocol/recovery_keys.h"
+#include "xlators/cluster/common/child_group.h"
 #include "xlators/cluster/disperse/codec.h"
 #include "xlators/cluster/disperse/options.h"
-#include "xlators/cluster/group/child_group.h"
 
 namespace ashlar::disperse {
 

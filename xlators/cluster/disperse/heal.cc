@@ -1,7 +1,7 @@
 // Healing: what an object needs, who may heal it, its attributes, and the end of each heal.
 #include "xlators/cluster/disperse/heal.h"
 
-#include "xlators/cluster/group/copy_attributes.h"
+#include "xlators/cluster/common/copy_attributes.h"
 
 namespace ashlar::disperse {
 

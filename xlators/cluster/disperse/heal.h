@@ -2,10 +2,10 @@
 
 #include <functional>
 
+#include "xlators/cluster/common/anonymous_inodes.h"
+#include "xlators/cluster/common/heal_daemon.h"
 #include "xlators/cluster/disperse/stripe_io.h"
 #include "xlators/cluster/disperse/tenures.h"
-#include "xlators/cluster/group/anonymous_inodes.h"
-#include "xlators/cluster/group/heal_daemon.h"
 
 namespace ashlar::disperse {
 

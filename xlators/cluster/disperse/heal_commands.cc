@@ -1,5 +1,5 @@
 // Heals that a client starts beside its fops, and what the heal tool and operators ask.
-#include "rpc/heal.h"
+#include "protocol/heal.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {

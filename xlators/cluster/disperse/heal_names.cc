@@ -6,11 +6,11 @@
 #include <set>
 #include <span>
 
+#include "xlators/cluster/common/as_owner.h"
+#include "xlators/cluster/common/copy_attributes.h"
+#include "xlators/cluster/common/identity.h"
+#include "xlators/cluster/common/listing.h"
 #include "xlators/cluster/disperse/heal.h"
-#include "xlators/cluster/group/as_owner.h"
-#include "xlators/cluster/group/copy_attributes.h"
-#include "xlators/cluster/group/identity.h"
-#include "xlators/cluster/group/listing.h"
 
 namespace ashlar::disperse {
 namespace {

@@ -1,7 +1,7 @@
 // Objects of which too few bricks fit together, as heal has made them anew on others.
+#include "xlators/cluster/common/copy_attributes.h"
+#include "xlators/cluster/common/listing.h"
 #include "xlators/cluster/disperse/heal.h"
-#include "xlators/cluster/group/copy_attributes.h"
-#include "xlators/cluster/group/listing.h"
 
 namespace ashlar::disperse {
 

@@ -1,8 +1,8 @@
 // Healing files that fit in one piece: all that one needs, while it is locked once.
 #include <fcntl.h>
 
+#include "xlators/cluster/common/copy_attributes.h"
 #include "xlators/cluster/disperse/heal.h"
-#include "xlators/cluster/group/copy_attributes.h"
 
 namespace ashlar::disperse {
 namespace {

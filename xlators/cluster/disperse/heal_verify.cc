@@ -1,9 +1,9 @@
 // Checking objects that an unverified brick may have lost changes of, and repairing fragments in place.
 #include <fcntl.h>
 
+#include "xlators/cluster/common/copy_attributes.h"
 #include "xlators/cluster/disperse/compare.h"
 #include "xlators/cluster/disperse/heal.h"
-#include "xlators/cluster/group/copy_attributes.h"
 
 namespace ashlar::disperse {
 

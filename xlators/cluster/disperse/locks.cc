@@ -1,6 +1,6 @@
 // Locks that those above ask for: taken on all bricks.
+#include "xlators/cluster/common/passed_locks.h"
 #include "xlators/cluster/disperse/disperse.h"
-#include "xlators/cluster/group/passed_locks.h"
 
 namespace ashlar::disperse {
 

@@ -2,12 +2,12 @@
 #include <algorithm>
 #include <map>
 
-#include "rpc/lookup_keys.h"
+#include "protocol/lookup_keys.h"
+#include "xlators/cluster/common/group_keys.h"
+#include "xlators/cluster/common/identity.h"
+#include "xlators/cluster/common/name_notes.h"
+#include "xlators/cluster/common/whom_to_ask.h"
 #include "xlators/cluster/disperse/disperse.h"
-#include "xlators/cluster/group/group_keys.h"
-#include "xlators/cluster/group/identity.h"
-#include "xlators/cluster/group/name_notes.h"
-#include "xlators/cluster/group/whom_to_ask.h"
 
 namespace ashlar::disperse {
 namespace {

@@ -4,9 +4,9 @@
 // Another client that does not reach these may have changed the object meanwhile. So only two kinds of callers get such
 // an answer: who believes it for a second anyway, as the kernel does, and who asks for a name that is absent while this
 // client has all names of the directory for itself.
-#include "rpc/lookup_keys.h"
+#include "protocol/lookup_keys.h"
+#include "xlators/cluster/common/whom_to_ask.h"
 #include "xlators/cluster/disperse/disperse.h"
-#include "xlators/cluster/group/whom_to_ask.h"
 
 namespace ashlar::disperse {
 

@@ -1,7 +1,7 @@
 #include "xlators/cluster/disperse/marks.h"
 
 #include "core/keys.h"
-#include "rpc/recovery_keys.h"
+#include "protocol/recovery_keys.h"
 
 namespace ashlar::disperse {
 namespace {

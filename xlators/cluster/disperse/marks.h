@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "core/dict.h"
-#include "rpc/disperse_keys.h"
-#include "xlators/cluster/group/answers.h"
+#include "protocol/disperse_keys.h"
+#include "xlators/cluster/common/answers.h"
 
 namespace ashlar::disperse {
 

@@ -11,7 +11,7 @@ disperse_sources = files('attributes.cc', 'compare.cc', 'data.cc', 'disperse.cc'
   'heal_commands.cc', 'heal_data.cc', 'heal_names.cc', 'heal_new.cc', 'heal_small.cc', 'heal_verify.cc', 'locks.cc', 'lookup.cc',
   'lookup_few.cc', 'marks.cc', 'names.cc', 'space.cc', 'stripe_io.cc', 'tenure.cc', 'tenure_recovery.cc', 'tenure_sync.cc',
   'tenures.cc', 'xattrs.cc')
-disperse_lib = static_library('disperse', disperse_sources, link_with: [cluster_group_lib, disperse_codec_lib],
+disperse_lib = static_library('disperse', disperse_sources, link_with: [cluster_common_lib, disperse_codec_lib],
   dependencies: rpc_dep, cpp_args: xlator_cpp_args, override_options: jumbo)
 shared_module('disperse', 'module.cc', link_whole: disperse_lib, name_prefix: '', dependencies: rpc_dep,
   cpp_args: xlator_cpp_args, link_args: xlator_link_args,

@@ -4,12 +4,12 @@
 #include <algorithm>
 #include <functional>
 
-#include "rpc/caller_flags.h"
-#include "rpc/rename_keys.h"
-#include "rpc/victim_keys.h"
+#include "protocol/caller_flags.h"
+#include "protocol/rename_keys.h"
+#include "protocol/victim_keys.h"
+#include "xlators/cluster/common/effects.h"
+#include "xlators/cluster/common/last_names.h"
 #include "xlators/cluster/disperse/disperse.h"
-#include "xlators/cluster/group/effects.h"
-#include "xlators/cluster/group/last_names.h"
 
 namespace ashlar::disperse {
 

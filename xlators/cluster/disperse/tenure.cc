@@ -3,8 +3,8 @@
 
 #include <functional>
 
-#include "rpc/joined_keys.h"
-#include "xlators/cluster/group/effects.h"
+#include "protocol/compound_keys.h"
+#include "xlators/cluster/common/effects.h"
 
 namespace ashlar::disperse {
 namespace {

@@ -3,10 +3,10 @@
 #include <list>
 #include <memory>
 
+#include "xlators/cluster/common/brick_lock.h"
 #include "xlators/cluster/disperse/fragment.h"
 #include "xlators/cluster/disperse/group.h"
 #include "xlators/cluster/disperse/marks.h"
-#include "xlators/cluster/group/brick_lock.h"
 
 namespace ashlar::disperse {
 

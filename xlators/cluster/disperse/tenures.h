@@ -1,7 +1,7 @@
 #pragma once
 
+#include "xlators/cluster/common/extent.h"
 #include "xlators/cluster/disperse/tenure.h"
-#include "xlators/cluster/group/extent.h"
 
 namespace ashlar::disperse {
 

@@ -1,6 +1,6 @@
 // Xattrs: disperse's own are nobody else's business; some names ask all bricks.
+#include "xlators/cluster/common/places.h"
 #include "xlators/cluster/disperse/disperse.h"
-#include "xlators/cluster/group/places.h"
 
 namespace ashlar::disperse {
 namespace {

@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "core/leaf_offset.h"
-#include "rpc/caller_flags.h"
+#include "protocol/caller_flags.h"
 #include "xlators/cluster/distribute/rebalance.h"
 
 namespace ashlar::distribute {

@@ -7,7 +7,7 @@
 
 #include <algorithm>
 
-#include "rpc/sync_keys.h"
+#include "protocol/sync_keys.h"
 #include "xlators/cluster/distribute/directory_fops.h"
 
 namespace ashlar::distribute {

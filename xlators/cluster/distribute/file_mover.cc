@@ -16,7 +16,7 @@
 #include <algorithm>
 #include <array>
 
-#include "rpc/lookup_keys.h"
+#include "protocol/lookup_keys.h"
 #include "xlators/cluster/distribute/move_job.h"
 
 namespace ashlar::distribute {

@@ -11,8 +11,8 @@
 #include <array>
 #include <functional>
 
+#include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/distribute/distribute.h"
-#include "xlators/cluster/group/as_owner.h"
 
 namespace ashlar::distribute {
 namespace {

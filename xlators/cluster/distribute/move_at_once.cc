@@ -6,9 +6,9 @@
 
 #include <algorithm>
 
-#include "rpc/lookup_keys.h"
+#include "protocol/lookup_keys.h"
+#include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/distribute/move_job.h"
-#include "xlators/cluster/group/as_owner.h"
 
 namespace ashlar::distribute {
 namespace {

@@ -1,7 +1,7 @@
 // The names of a file that is to move, at its source and at its target.
 #include <algorithm>
 
-#include "rpc/lookup_keys.h"
+#include "protocol/lookup_keys.h"
 #include "xlators/cluster/distribute/move_job.h"
 
 namespace ashlar::distribute {

@@ -1,8 +1,8 @@
 // Symbolic links, devices, pipes and sockets move: they have neither data nor a mode to spare for marks (docs/rebalance.md).
 #include <algorithm>
 
+#include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/distribute/move_job.h"
-#include "xlators/cluster/group/as_owner.h"
 
 namespace ashlar::distribute {
 

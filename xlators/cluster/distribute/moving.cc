@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <charconv>
 
-#include "rpc/setattr_keys.h"
+#include "protocol/setattr_keys.h"
+#include "xlators/cluster/common/whole_read.h"
 #include "xlators/cluster/distribute/moving_fops.h"
-#include "xlators/cluster/group/whole_read.h"
 
 namespace ashlar::distribute {
 namespace {

@@ -13,7 +13,7 @@
 #include <algorithm>
 
 #include "core/leaf_offset.h"
-#include "rpc/caller_flags.h"
+#include "protocol/caller_flags.h"
 #include "xlators/cluster/distribute/directory_fops.h"
 
 namespace ashlar::distribute {

@@ -24,8 +24,8 @@
 // perhaps, too. Nothing is lost. When DH is lost at the moment, the client mends so itself.
 #include <algorithm>
 
-#include "rpc/rename_check_keys.h"
-#include "rpc/rename_keys.h"
+#include "protocol/rename_check_keys.h"
+#include "protocol/rename_keys.h"
 #include "xlators/cluster/distribute/distribute.h"
 
 namespace ashlar::distribute {

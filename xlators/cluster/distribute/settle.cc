@@ -4,9 +4,9 @@
 // which hold the same lock, so none is in the middle of its steps here. A create or a link to where
 // the name hashes to takes no lock: its brick answers EEXIST to it once a linkto file is there, and
 // our mknod gets EEXIST when it came first. A migration holds the entry lock too.
-#include "rpc/setattr_keys.h"
+#include "protocol/setattr_keys.h"
+#include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/distribute/distribute.h"
-#include "xlators/cluster/group/as_owner.h"
 
 namespace ashlar::distribute {
 

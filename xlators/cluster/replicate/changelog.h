@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "core/dict.h"
-#include "xlators/cluster/group/change_type.h"
-#include "xlators/cluster/group/child_set.h"
+#include "xlators/cluster/common/change_type.h"
+#include "xlators/cluster/common/child_set.h"
 #include "xlators/cluster/replicate/quorum.h"
 
 namespace ashlar::replicate {

@@ -1,8 +1,8 @@
 // What changes of names need beside the transaction.
 #include "xlators/cluster/replicate/entry.h"
 
-#include "rpc/index_keys.h"
-#include "rpc/recovery_keys.h"
+#include "protocol/index_keys.h"
+#include "protocol/recovery_keys.h"
 
 namespace ashlar::replicate {
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "core/process.h"
-#include "rpc/recovery_keys.h"
+#include "protocol/recovery_keys.h"
 #include "xlators/cluster/replicate/keys.h"
 #include "xlators/cluster/replicate/unverified.h"
 

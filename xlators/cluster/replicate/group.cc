@@ -1,7 +1,7 @@
 // The children of a replica group: names of their counters, arbiters, quorum.
 #include "xlators/cluster/replicate/group.h"
 
-#include "xlators/cluster/group/whole_read.h"
+#include "xlators/cluster/common/whole_read.h"
 #include "xlators/cluster/replicate/inode_state.h"
 
 namespace ashlar::replicate {

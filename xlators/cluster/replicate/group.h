@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "xlators/cluster/group/child_group.h"
+#include "xlators/cluster/common/child_group.h"
 #include "xlators/cluster/replicate/changelog.h"
 #include "xlators/cluster/replicate/options.h"
 #include "xlators/cluster/replicate/quorum.h"

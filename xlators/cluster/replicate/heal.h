@@ -3,8 +3,8 @@
 #include <functional>
 #include <span>
 
-#include "xlators/cluster/group/anonymous_inodes.h"
-#include "xlators/cluster/group/heal_daemon.h"
+#include "xlators/cluster/common/anonymous_inodes.h"
+#include "xlators/cluster/common/heal_daemon.h"
 #include "xlators/cluster/replicate/faults.h"
 #include "xlators/cluster/replicate/split_brain.h"
 #include "xlators/cluster/replicate/transaction.h"

@@ -1,7 +1,7 @@
 // Healing a small file at once: data, owner, mode, xattrs and times, while nobody else changes any.
 #include <fcntl.h>
 
-#include "xlators/cluster/group/copy_attributes.h"
+#include "xlators/cluster/common/copy_attributes.h"
 #include "xlators/cluster/replicate/heal.h"
 
 namespace ashlar::replicate {

@@ -1,8 +1,8 @@
 // Healing the content of a file. source  spec/cluster.md §3.8
 #include <fcntl.h>
 
-#include "rpc/checksum_keys.h"
-#include "xlators/cluster/group/copy_attributes.h"
+#include "protocol/checksum_keys.h"
+#include "xlators/cluster/common/copy_attributes.h"
 #include "xlators/cluster/replicate/heal.h"
 
 namespace ashlar::replicate {

@@ -1,6 +1,6 @@
 // Names that a change in doubt left: whether it is completed or undone, the bricks that are alike tell.
-#include "xlators/cluster/group/identity.h"
-#include "xlators/cluster/group/listing.h"
+#include "xlators/cluster/common/identity.h"
+#include "xlators/cluster/common/listing.h"
 #include "xlators/cluster/replicate/heal.h"
 
 namespace ashlar::replicate {

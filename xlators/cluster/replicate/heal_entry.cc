@@ -5,8 +5,8 @@
 #include <span>
 #include <unordered_set>
 
-#include "xlators/cluster/group/copy_attributes.h"
-#include "xlators/cluster/group/listing.h"
+#include "xlators/cluster/common/copy_attributes.h"
+#include "xlators/cluster/common/listing.h"
 #include "xlators/cluster/replicate/heal.h"
 
 namespace ashlar::replicate {

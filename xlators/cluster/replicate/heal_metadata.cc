@@ -1,5 +1,5 @@
 // Healing owner, mode and xattrs of an object. source  spec/cluster.md §3.9
-#include "xlators/cluster/group/copy_attributes.h"
+#include "xlators/cluster/common/copy_attributes.h"
 #include "xlators/cluster/replicate/heal.h"
 
 namespace ashlar::replicate {

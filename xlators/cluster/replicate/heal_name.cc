@@ -1,6 +1,6 @@
 // Healing one name of a directory: made, removed or replaced. source  spec/cluster.md §3.9
-#include "xlators/cluster/group/as_owner.h"
-#include "xlators/cluster/group/copy_attributes.h"
+#include "xlators/cluster/common/as_owner.h"
+#include "xlators/cluster/common/copy_attributes.h"
 #include "xlators/cluster/replicate/heal.h"
 
 namespace ashlar::replicate {

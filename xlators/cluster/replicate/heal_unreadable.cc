@@ -1,6 +1,6 @@
 // Repairing blocks that a good copy cannot read. They are rewritten in place from the other good copies.
 // No copy is blamed for that, so copies with different bad blocks complete each other.
-#include "xlators/cluster/group/copy_attributes.h"
+#include "xlators/cluster/common/copy_attributes.h"
 #include "xlators/cluster/replicate/heal.h"
 
 namespace ashlar::replicate {

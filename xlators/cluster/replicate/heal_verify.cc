@@ -1,5 +1,5 @@
 // The self-heal daemon's comparison of one object after a brick stopped uncleanly.
-#include "rpc/recovery_keys.h"
+#include "protocol/recovery_keys.h"
 #include "xlators/cluster/replicate/heal.h"
 #include "xlators/cluster/replicate/unverified.h"
 

@@ -1,8 +1,8 @@
 #pragma once
 
 #include "core/keys.h"
-#include "rpc/index_keys.h"
-#include "xlators/cluster/group/group_keys.h"
+#include "protocol/index_keys.h"
+#include "xlators/cluster/common/group_keys.h"
 
 // Keys that only replicate sends (`spec/wire.md` §5.5, `spec/cluster.md` §3).
 namespace ashlar::replicate::keys {

@@ -4,8 +4,8 @@
 // only two kinds of callers get such an answer: who believes it for a second anyway, as the kernel does, and who asks
 // for a name that is absent while this client has all names of the directory for itself. After some of these the
 // directory is listed, and nobody is asked for absent names any more.
-#include "rpc/lookup_keys.h"
-#include "xlators/cluster/group/whom_to_ask.h"
+#include "protocol/lookup_keys.h"
+#include "xlators/cluster/common/whom_to_ask.h"
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {

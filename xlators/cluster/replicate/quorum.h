@@ -3,7 +3,7 @@
 #include <string_view>
 
 #include "core/result.h"
-#include "xlators/cluster/group/child_set.h"
+#include "xlators/cluster/common/child_set.h"
 
 namespace ashlar::replicate {
 

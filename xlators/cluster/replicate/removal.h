@@ -1,6 +1,6 @@
 #pragma once
 
-#include "xlators/cluster/group/last_names.h"
+#include "xlators/cluster/common/last_names.h"
 #include "xlators/cluster/replicate/changes.h"
 #include "xlators/cluster/replicate/good_copies.h"
 

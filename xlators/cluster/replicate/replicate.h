@@ -2,9 +2,9 @@
 
 #include <memory>
 
-#include "xlators/cluster/group/background_heals.h"
-#include "xlators/cluster/group/directory_reader.h"
-#include "xlators/cluster/group/victim.h"
+#include "xlators/cluster/common/background_heals.h"
+#include "xlators/cluster/common/directory_reader.h"
+#include "xlators/cluster/common/victim.h"
 #include "xlators/cluster/replicate/heal.h"
 
 namespace ashlar::replicate {

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "rpc/heal.h"
+#include "protocol/heal.h"
 #include "xlators/cluster/replicate/good_copies.h"
 
 namespace ashlar::replicate {

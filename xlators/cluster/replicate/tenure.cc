@@ -1,7 +1,7 @@
 // One tenure: lock, mark, blame, unmark, unlock. Which changes go through it, transaction.h knows.
 #include "xlators/cluster/replicate/tenure.h"
 
-#include "rpc/joined_keys.h"
+#include "protocol/compound_keys.h"
 #include "xlators/cluster/replicate/entry.h"
 #include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/keys.h"

@@ -6,7 +6,7 @@
 #include <unordered_set>
 #include <vector>
 
-#include "xlators/cluster/group/brick_lock.h"
+#include "xlators/cluster/common/brick_lock.h"
 #include "xlators/cluster/replicate/group.h"
 
 namespace ashlar::replicate {

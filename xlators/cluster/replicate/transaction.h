@@ -1,10 +1,10 @@
 #pragma once
 
 #include "core/reply_attributes.h"
-#include "rpc/counter_keys.h"
-#include "rpc/victim_keys.h"
-#include "xlators/cluster/group/mode_change.h"
-#include "xlators/cluster/group/victim.h"
+#include "protocol/counter_keys.h"
+#include "protocol/victim_keys.h"
+#include "xlators/cluster/common/mode_change.h"
+#include "xlators/cluster/common/victim.h"
 #include "xlators/cluster/replicate/entry.h"
 #include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/good_copies.h"

@@ -1,6 +1,6 @@
 #include "xlators/cluster/replicate/unverified.h"
 
-#include "rpc/recovery_keys.h"
+#include "protocol/recovery_keys.h"
 #include "xlators/cluster/replicate/entry.h"
 
 namespace ashlar::replicate {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "xlators/cluster/group/effects.h"
+#include "xlators/cluster/common/effects.h"
 #include "xlators/cluster/replicate/changes.h"
 #include "xlators/cluster/replicate/group.h"
 #include "xlators/cluster/replicate/keys.h"

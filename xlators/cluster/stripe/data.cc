@@ -3,7 +3,7 @@
 #include <cstring>
 #include <numeric>
 
-#include "xlators/cluster/group/whole_read.h"
+#include "xlators/cluster/common/whole_read.h"
 #include "xlators/cluster/stripe/stripe.h"
 
 namespace ashlar::stripe {

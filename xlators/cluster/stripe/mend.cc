@@ -2,8 +2,8 @@
 //
 // A piece under a wrong name may be the only one of a file that was renamed on the first child alone. So whatever that child still has
 // is not removed, but set aside in the root of its own child, which nobody lists. From there it gets its name when that is looked up.
-#include "xlators/cluster/group/as_owner.h"
-#include "xlators/cluster/group/listing.h"
+#include "xlators/cluster/common/as_owner.h"
+#include "xlators/cluster/common/listing.h"
 #include "xlators/cluster/stripe/stripe.h"
 
 namespace ashlar::stripe {

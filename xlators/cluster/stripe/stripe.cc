@@ -8,9 +8,9 @@
 #include <algorithm>
 
 #include "core/reply_attributes.h"
-#include "rpc/caller_flags.h"
-#include "rpc/setattr_keys.h"
-#include "xlators/cluster/group/places.h"
+#include "protocol/caller_flags.h"
+#include "protocol/setattr_keys.h"
+#include "xlators/cluster/common/places.h"
 
 namespace ashlar::stripe {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "core/xlator.h"
-#include "xlators/cluster/group/child_group.h"
+#include "xlators/cluster/common/child_group.h"
 #include "xlators/cluster/stripe/layout_xattrs.h"
 
 namespace ashlar::stripe {

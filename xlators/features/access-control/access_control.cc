@@ -4,7 +4,7 @@
 // Promise   a caller gets EACCES or EPERM where the kernel would return it on a local file system
 //           (rules.h). Root, super-uid, internal callers and a client's housekeeping are exempt, and
 //           checks that the client's kernel has made for a privileged process are not repeated
-//           (rpc/caller_flags.h). New objects inherit the default ACL of their directory. The
+//           (protocol/caller_flags.h). New objects inherit the default ACL of their directory. The
 //           permissions of an inode are read from the child once and follow every change that
 //           passes here.
 // Leaves    reads and writes to those who opened the file, as the kernel does; the NFS server's
@@ -17,8 +17,8 @@
 #include <memory>
 
 #include "core/xlator.h"
-#include "rpc/caller_flags.h"
-#include "rpc/rename_check_keys.h"
+#include "protocol/caller_flags.h"
+#include "protocol/rename_check_keys.h"
 #include "rules.h"
 
 namespace ashlar {

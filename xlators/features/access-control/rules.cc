@@ -7,7 +7,7 @@
 
 #include "core/fops.h"
 #include "core/keys.h"
-#include "rpc/caller_flags.h"
+#include "protocol/caller_flags.h"
 
 namespace ashlar::acl {
 namespace {

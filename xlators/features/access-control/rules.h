@@ -1,5 +1,5 @@
 // The kernel's permission rules, as functions of a caller and an object. They do not know about
-// exempt callers such as root, but they honor the flags of rpc/caller_flags.h.
+// exempt callers such as root, but they honor the flags of protocol/caller_flags.h.
 //
 // Each check returns Errno::ok, or the error that the kernel returns on a local file system.
 #pragma once

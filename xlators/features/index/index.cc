@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
-#include "rpc/disperse_keys.h"
-#include "rpc/index_keys.h"
+#include "protocol/disperse_keys.h"
+#include "protocol/index_keys.h"
 
 namespace ashlar {
 namespace {

@@ -6,8 +6,8 @@
 #include "core/xlator.h"
 #include "held_marks.h"
 #include "index_store.h"
+#include "protocol/recovery_keys.h"
 #include "recovery.h"
-#include "rpc/recovery_keys.h"
 #include "watchlist.h"
 
 namespace ashlar {

@@ -2,7 +2,7 @@
 
 #include "changed_objects.h"
 #include "core/mount_identity.h"
-#include "rpc/recovery_keys.h"
+#include "protocol/recovery_keys.h"
 
 namespace ashlar {
 namespace {

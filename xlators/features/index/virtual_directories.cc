@@ -5,7 +5,7 @@
 #include <climits>
 
 #include "index.h"
-#include "rpc/index_keys.h"
+#include "protocol/index_keys.h"
 
 namespace ashlar {
 namespace {

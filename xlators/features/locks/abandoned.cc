@@ -6,8 +6,8 @@
 // lock that it held, and marks as "dirty" what that was for; the self-heal daemon looks there, and
 // mostly finds nothing.
 #include "core/connected_client.h"
-#include "rpc/disperse_keys.h"
-#include "rpc/index_keys.h"
+#include "protocol/disperse_keys.h"
+#include "protocol/index_keys.h"
 #include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {

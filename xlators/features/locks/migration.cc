@@ -1,6 +1,6 @@
 // features/locks: POSIX locks that move: to another fd, when a client changes its graph; to another
 // brick, when rebalance moves a file.
-#include "rpc/xdr.h"
+#include "rpc/codec/xdr.h"
 #include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {

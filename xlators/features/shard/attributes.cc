@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <mutex>
 
-#include "rpc/caller_flags.h"
+#include "protocol/caller_flags.h"
 #include "xlators/features/shard/shard.h"
 
 namespace ashlar::shard {

@@ -4,7 +4,7 @@
 #include <mutex>
 #include <shared_mutex>
 
-#include "xlators/cluster/group/whole_read.h"
+#include "xlators/cluster/common/whole_read.h"
 #include "xlators/features/shard/shard.h"
 
 namespace ashlar::shard {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "rpc/caller_flags.h"
-#include "rpc/lookup_keys.h"
+#include "protocol/caller_flags.h"
+#include "protocol/lookup_keys.h"
 
 namespace ashlar::shard {
 namespace {

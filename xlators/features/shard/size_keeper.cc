@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <mutex>
 
-#include "rpc/counter_keys.h"
+#include "protocol/counter_keys.h"
 
 namespace ashlar::shard {
 namespace {

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <charconv>
 
-#include "rpc/caller_flags.h"
-#include "rpc/lookup_keys.h"
-#include "rpc/sync_keys.h"
+#include "protocol/caller_flags.h"
+#include "protocol/lookup_keys.h"
+#include "protocol/sync_keys.h"
 
 namespace ashlar::shard {
 

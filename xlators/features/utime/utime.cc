@@ -7,7 +7,7 @@
 //           the feature) get them after a lookup; when that fails the lookup succeeds all the same.
 // source    `spec/wire.md` §1.6.1, `spec/brick.md` §6.2, §6.4
 #include "core/xlator.h"
-#include "rpc/caller_flags.h"
+#include "protocol/caller_flags.h"
 
 namespace ashlar {
 namespace {

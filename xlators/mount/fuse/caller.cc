@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "rpc/caller_flags.h"
+#include "protocol/caller_flags.h"
 
 namespace ashlar::fuse {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "rpc/lookup_keys.h"
-#include "rpc/rename_check_keys.h"
+#include "protocol/lookup_keys.h"
+#include "protocol/rename_check_keys.h"
 #include "xlators/mount/fuse/request.h"
 
 namespace ashlar::fuse {

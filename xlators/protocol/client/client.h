@@ -8,8 +8,8 @@
 #include "core/leaf_offset.h"
 #include "core/xlator.h"
 #include "rpc/client.h"
-#include "rpc/glfs4.h"
-#include "rpc/tls_options.h"
+#include "rpc/codec/glfs4.h"
+#include "rpc/tls/options.h"
 #include "xlators/protocol/client/options.h"
 #include "xlators/protocol/client/remote_fd.h"
 
@@ -141,9 +141,9 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   std::string volume_id_;
   std::string boot_id_;  ///< Of the brick's host, where the brick tells it.
   bool is_fenced_ = false;
-  bool accepts_groups_ = false;  ///< The brick reads groups from xdata, see rpc/all_groups.h.
+  bool accepts_groups_ = false;  ///< The brick reads groups from xdata, see protocol/all_groups.h.
   bool is_near_ = false;         ///< The brick is on this host.
-  bool has_near_link_ = false;   ///< See rpc/near_link.h.
+  bool has_near_link_ = false;   ///< See rpc/shm/link.h.
   Pace near_pace_;
   std::uint64_t near_reads_ = 0;
   /// The brick's boot id and cache epoch at the last complete handshake; empty where unknown.

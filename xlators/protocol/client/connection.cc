@@ -2,9 +2,9 @@
 #include <algorithm>
 
 #include "core/process.h"
-#include "rpc/caller_flags.h"
-#include "rpc/near_link.h"
-#include "rpc/secure_access.h"
+#include "protocol/caller_flags.h"
+#include "rpc/shm/link.h"
+#include "rpc/tls/secure_access.h"
 #include "xlators/protocol/client/client.h"
 
 namespace ashlar::client {

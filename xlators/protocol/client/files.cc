@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "core/check.h"
-#include "rpc/caller_flags.h"
+#include "protocol/caller_flags.h"
 #include "xlators/protocol/client/client.h"
 
 namespace ashlar::client {

@@ -1,10 +1,10 @@
 // Every fop, by one template: sent, awaited, and sent again where that is safe.
 #include <fcntl.h>
 
-#include "rpc/all_groups.h"
-#include "rpc/cache_epoch_keys.h"
-#include "rpc/joined_keys.h"
-#include "rpc/victim_keys.h"
+#include "protocol/all_groups.h"
+#include "protocol/cache_epoch_keys.h"
+#include "protocol/compound_keys.h"
+#include "protocol/victim_keys.h"
 #include "xlators/protocol/client/client.h"
 #include "xlators/protocol/client/replay.h"
 #include "xlators/protocol/client/settle.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "core/inode.h"
-#include "rpc/glfs4.h"
+#include "rpc/codec/glfs4.h"
 #include "xlators/protocol/client/near_reader.h"
 
 namespace ashlar::client {

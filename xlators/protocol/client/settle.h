@@ -1,6 +1,6 @@
 #pragma once
 
-#include "rpc/unlink_keys.h"
+#include "protocol/unlink_keys.h"
 #include "xlators/protocol/client/client.h"
 #include "xlators/protocol/client/replay.h"
 

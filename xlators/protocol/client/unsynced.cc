@@ -1,6 +1,6 @@
 // Changes that the brick has acknowledged but not synced, and what fsync says when it has lost them
 // (docs/reconnect.md).
-#include "rpc/recovery_keys.h"
+#include "protocol/recovery_keys.h"
 #include "xlators/protocol/client/client.h"
 
 namespace ashlar::client {

@@ -1,9 +1,9 @@
 // Every fop that a client asks for, by one template.
 #include <array>
 
-#include "rpc/all_groups.h"
-#include "rpc/rename_check_keys.h"
-#include "rpc/victim_keys.h"
+#include "protocol/all_groups.h"
+#include "protocol/rename_check_keys.h"
+#include "protocol/victim_keys.h"
 #include "xlators/protocol/server/joined.h"
 #include "xlators/protocol/server/server.h"
 

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "core/process.h"
-#include "rpc/caller_flags.h"
+#include "protocol/caller_flags.h"
 #include "xlators/protocol/server/server.h"
 
 namespace ashlar::server {

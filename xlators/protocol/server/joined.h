@@ -1,8 +1,8 @@
-// Does what our own clients let follow an operation, see rpc/joined_keys.h.
+// Does what our own clients let follow an operation, see protocol/compound_keys.h.
 #pragma once
 
 #include "core/xlator.h"
-#include "rpc/joined_keys.h"
+#include "protocol/compound_keys.h"
 
 namespace ashlar::server {
 

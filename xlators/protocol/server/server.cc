@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "core/process.h"
-#include "rpc/caller_flags.h"
+#include "protocol/caller_flags.h"
 
 namespace ashlar::server {
 namespace {

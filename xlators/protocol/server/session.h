@@ -6,7 +6,7 @@
 
 #include "core/inode.h"
 #include "core/slots.h"
-#include "rpc/glfs4.h"
+#include "rpc/codec/glfs4.h"
 
 namespace ashlar {
 class Xlator;

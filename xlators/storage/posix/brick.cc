@@ -6,7 +6,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "rpc/disperse_keys.h"
+#include "protocol/disperse_keys.h"
 #include "xlators/storage/posix/backend.h"
 #include "xlators/storage/posix/last_change.h"
 #include "xlators/storage/posix/xattr_room.h"

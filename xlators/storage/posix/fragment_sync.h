@@ -1,11 +1,11 @@
 #pragma once
 
 #include "core/dict.h"
-#include "rpc/sync_mark.h"
+#include "protocol/sync_mark.h"
 #include "xlators/storage/posix/backend.h"
 
 /// The brick's part in keeping synced data of dispersed files through a power loss: the SyncMark of
-/// each fragment and its undo log. Clients make the decisions; rpc/disperse_keys.h has the requests.
+/// each fragment and its undo log. Clients make the decisions; protocol/disperse_keys.h has the requests.
 /// Any thread; the caller holds the object's update lock.
 namespace ashlar::posix {
 

@@ -5,8 +5,8 @@
 
 #include "core/near_file.h"
 #include "core/process.h"
-#include "rpc/cache_epoch_keys.h"
-#include "rpc/census_keys.h"
+#include "protocol/cache_epoch_keys.h"
+#include "protocol/inventory_keys.h"
 #include "xlators/storage/posix/acl_text.h"
 #include "xlators/storage/posix/back_refs.h"
 #include "xlators/storage/posix/census.h"

@@ -8,8 +8,8 @@
 
 #include "core/file_read.h"
 #include "core/lane.h"
-#include "rpc/disperse_keys.h"
-#include "rpc/recovery_keys.h"
+#include "protocol/disperse_keys.h"
+#include "protocol/recovery_keys.h"
 #include "xlators/storage/posix/xattrop.h"
 
 namespace ashlar::posix {

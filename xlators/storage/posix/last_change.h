@@ -8,7 +8,7 @@
 #include "xlators/storage/posix/fragment_sync.h"
 
 /// Changes by cluster/disperse, which are on enough bricks or on none: each brick remembers the last
-/// one of an object, see ChangeRecords, until the client says that it is settled. See rpc/disperse_keys.h.
+/// one of an object, see ChangeRecords, until the client says that it is settled. See protocol/disperse_keys.h.
 /// Any thread; the caller holds the object's update lock.
 namespace ashlar::posix {
 

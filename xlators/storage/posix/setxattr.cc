@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <array>
 
-#include "rpc/disperse_keys.h"
+#include "protocol/disperse_keys.h"
 #include "xlators/storage/posix/acl_text.h"
 #include "xlators/storage/posix/last_change.h"
 #include "xlators/storage/posix/posix.h"

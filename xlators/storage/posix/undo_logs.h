@@ -8,7 +8,7 @@
 
 #include "core/gfid.h"
 #include "core/result.h"
-#include "rpc/sync_mark.h"
+#include "protocol/sync_mark.h"
 
 namespace ashlar::posix {
 

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "rpc/disperse_keys.h"
+#include "protocol/disperse_keys.h"
 #include "xlators/storage/posix/fragment_sync.h"
 #include "xlators/storage/posix/last_change.h"
 #include "xlators/storage/posix/posix.h"

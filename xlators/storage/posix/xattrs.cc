@@ -8,7 +8,7 @@
 #include <array>
 
 #include "core/file_read.h"
-#include "rpc/disperse_keys.h"
+#include "protocol/disperse_keys.h"
 #include "xlators/storage/posix/acl_text.h"
 #include "xlators/storage/posix/back_refs.h"
 

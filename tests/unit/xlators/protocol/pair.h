@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "core/sim_lane.h"
-#include "rpc/sim.h"
+#include "rpc/transport/sim.h"
 #include "tests/unit/xlators/xlator_test.h"
 #include "xlators/protocol/client/client.h"
 #include "xlators/protocol/server/server.h"

@@ -2,7 +2,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "rpc/tls_context.h"
+#include "rpc/tls/context.h"
 #include "tests/unit/xlators/protocol/pair.h"
 
 namespace ashlar {

@@ -2,8 +2,8 @@
 #include <filesystem>
 #include <fstream>
 
-#include "tests/unit/xlators/cluster/group/group_test.h"
-#include "tests/unit/xlators/cluster/group/sim_heal.h"
+#include "tests/unit/xlators/cluster/common/group_test.h"
+#include "tests/unit/xlators/cluster/common/sim_heal.h"
 #include "xlators/cluster/disperse/codec.h"
 
 namespace ashlar {

@@ -7,10 +7,10 @@
 #include <fstream>
 #include <map>
 
-#include "rpc/lookup_keys.h"
-#include "rpc/sync_mark.h"
-#include "tests/unit/xlators/cluster/group/group_test.h"
-#include "tests/unit/xlators/cluster/group/sim_heal.h"
+#include "protocol/lookup_keys.h"
+#include "protocol/sync_mark.h"
+#include "tests/unit/xlators/cluster/common/group_test.h"
+#include "tests/unit/xlators/cluster/common/sim_heal.h"
 
 namespace ashlar::durability {
 namespace {

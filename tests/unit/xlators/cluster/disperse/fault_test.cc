@@ -2,10 +2,10 @@
 // client, whichever brick fails next.
 #include <sys/xattr.h>
 
-#include "rpc/counter_keys.h"
-#include "rpc/lookup_keys.h"
-#include "tests/unit/xlators/cluster/group/loss_scenarios.h"
-#include "tests/unit/xlators/cluster/group/lost_names.h"
+#include "protocol/counter_keys.h"
+#include "protocol/lookup_keys.h"
+#include "tests/unit/xlators/cluster/common/loss_scenarios.h"
+#include "tests/unit/xlators/cluster/common/lost_names.h"
 
 namespace ashlar {
 namespace {

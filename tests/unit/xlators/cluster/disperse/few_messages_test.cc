@@ -1,7 +1,7 @@
 // Where one message does the work of several, or a few bricks answer for all.
-#include "rpc/lookup_keys.h"
-#include "tests/unit/xlators/cluster/group/group_test.h"
-#include "tests/unit/xlators/cluster/group/sim_heal.h"
+#include "protocol/lookup_keys.h"
+#include "tests/unit/xlators/cluster/common/group_test.h"
+#include "tests/unit/xlators/cluster/common/sim_heal.h"
 
 namespace ashlar {
 namespace {

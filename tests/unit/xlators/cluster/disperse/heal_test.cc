@@ -1,11 +1,11 @@
 // How small files are healed: what it costs, and that a brick has the old state or the new one.
-#include "rpc/heal.h"
+#include "protocol/heal.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#include "tests/unit/xlators/cluster/group/group_test.h"
-#include "tests/unit/xlators/cluster/group/sim_heal.h"
+#include "tests/unit/xlators/cluster/common/group_test.h"
+#include "tests/unit/xlators/cluster/common/sim_heal.h"
 
 namespace ashlar {
 namespace {

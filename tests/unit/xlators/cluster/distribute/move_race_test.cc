@@ -3,7 +3,7 @@
 // time.
 #include <algorithm>
 
-#include "rpc/counter_keys.h"
+#include "protocol/counter_keys.h"
 #include "tests/unit/xlators/cluster/distribute/move_test.h"
 
 namespace ashlar::distribute {

@@ -7,7 +7,7 @@
 #include <array>
 #include <fstream>
 
-#include "rpc/setattr_keys.h"
+#include "protocol/setattr_keys.h"
 #include "tests/unit/xlators/capability.h"
 
 namespace ashlar::distribute {

@@ -2,10 +2,10 @@
 #include <fcntl.h>
 #include <sys/xattr.h>
 
-#include "rpc/setattr_keys.h"
-#include "rpc/unlink_keys.h"
+#include "protocol/setattr_keys.h"
+#include "protocol/unlink_keys.h"
 #include "tests/lib/places.h"
-#include "tests/unit/xlators/cluster/group/group_test.h"
+#include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
 
 namespace ashlar {

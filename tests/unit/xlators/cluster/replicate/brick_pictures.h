@@ -8,7 +8,7 @@
 #include <fstream>
 #include <map>
 
-#include "tests/unit/xlators/cluster/group/sim_heal.h"
+#include "tests/unit/xlators/cluster/common/sim_heal.h"
 
 namespace ashlar {
 

@@ -2,7 +2,7 @@
 // was answered stays, and in the end heal makes all bricks equal and leaves nothing behind.
 #include <fcntl.h>
 
-#include "tests/unit/xlators/cluster/group/chaos_workers.h"
+#include "tests/unit/xlators/cluster/common/chaos_workers.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
 
 namespace ashlar {

@@ -1,8 +1,8 @@
 // Bricks whose disks fail: a sync that fails once, sectors that cannot be read, xattrs that do not fit.
 #include <set>
 
-#include "rpc/heal.h"
-#include "tests/unit/xlators/cluster/group/group_test.h"
+#include "protocol/heal.h"
+#include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
 
 namespace ashlar {

@@ -6,8 +6,8 @@
 
 #include <filesystem>
 
-#include "tests/unit/xlators/cluster/group/loss_scenarios.h"
-#include "tests/unit/xlators/cluster/group/lost_names.h"
+#include "tests/unit/xlators/cluster/common/loss_scenarios.h"
+#include "tests/unit/xlators/cluster/common/lost_names.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
 
 namespace ashlar {

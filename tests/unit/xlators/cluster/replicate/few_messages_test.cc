@@ -1,8 +1,8 @@
 // Where one message does the work of several, and what is left when somebody dies in between.
 #include <fcntl.h>
 
-#include "rpc/lookup_keys.h"
-#include "tests/unit/xlators/cluster/group/group_test.h"
+#include "protocol/lookup_keys.h"
+#include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
 
 namespace ashlar {

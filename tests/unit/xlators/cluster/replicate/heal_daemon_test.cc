@@ -5,8 +5,8 @@
 
 #include <array>
 
-#include "rpc/heal.h"
-#include "tests/unit/xlators/cluster/group/group_test.h"
+#include "protocol/heal.h"
+#include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
 
 namespace ashlar {

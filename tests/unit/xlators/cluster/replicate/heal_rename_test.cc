@@ -2,7 +2,7 @@
 // copy of a directory was lost.
 #include <sys/xattr.h>
 
-#include "tests/unit/xlators/cluster/group/group_test.h"
+#include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
 #include "tests/unit/xlators/cluster/replicate/linkto_files.h"
 

@@ -4,7 +4,7 @@
 
 #include <functional>
 
-#include "tests/unit/xlators/cluster/group/group_test.h"
+#include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
 
 namespace ashlar {

@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <sstream>
 
-#include "tests/unit/xlators/cluster/group/group_test.h"
+#include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
 
 namespace ashlar {

@@ -2,7 +2,7 @@
 
 #include <sys/stat.h>
 
-#include "tests/unit/xlators/cluster/group/sim_group.h"
+#include "tests/unit/xlators/cluster/common/sim_group.h"
 
 namespace ashlar {
 

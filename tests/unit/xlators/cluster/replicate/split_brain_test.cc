@@ -1,7 +1,7 @@
 // Copies that blame each other: nothing is deleted to end the dispute, a split brain is reported and affects only its own
 // name, and every policy works with three copies.
-#include "rpc/heal.h"
-#include "tests/unit/xlators/cluster/group/group_test.h"
+#include "protocol/heal.h"
+#include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
 
 namespace ashlar {

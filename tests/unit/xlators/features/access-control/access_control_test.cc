@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <optional>
 
-#include "rpc/caller_flags.h"
-#include "rpc/rename_check_keys.h"
+#include "protocol/caller_flags.h"
+#include "protocol/rename_check_keys.h"
 #include "tests/unit/xlators/xlator_test.h"
 #include "xlators/features/access-control/permissions.h"
 

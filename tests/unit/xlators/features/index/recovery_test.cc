@@ -4,7 +4,7 @@
 #include <fstream>
 
 #include "core/mount_identity.h"
-#include "rpc/recovery_keys.h"
+#include "protocol/recovery_keys.h"
 #include "tests/unit/xlators/features/index/index_test.h"
 
 namespace ashlar {

@@ -1,0 +1,228 @@
+// peer probe, detach, status; pool list (`spec/cli.md` §9).
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string_view>
+
+#include "cli/commands/arguments.h"
+#include "cli/commands/command.h"
+#include "cli/commands/patterns.h"
+#include "cli/render/fields.h"
+#include "cli/render/show.h"
+#include "cli/render/xml.h"
+#include "cli/shell/session.h"
+
+namespace ashlar::cli {
+namespace {
+
+using Json = nlohmann::json;
+
+Parsed parse_probe(Session&, Args args) {
+  const bool has_token = args.size() == 3 && args[1] == "token";
+  if (args.size() != 1 && !has_token) return std::unexpected(Refusal::usage());
+  if (!is_internet_address(args[0])) {
+    Refusal refusal;
+    refusal.out = fmt::format("{} is an invalid address\n", args[0]);
+    return std::unexpected(std::move(refusal));
+  }
+  return request(cli_protocol::op::peer_probe,
+                 {{"hostname", args[0]}, {"token", has_token ? args[2] : ""}});
+}
+
+Output show_probe(const Exchange& exchange) {
+  const Reply& reply = exchange.reply;
+  const std::string message = exchange.failed() ? "" : text(reply.data, "message");
+  if (exchange.xml) {
+    XmlDocument xml;
+    xml.begin_envelope(reply);
+    if (!exchange.failed()) xml.element("output", message);
+    return document(xml.finish());
+  }
+  if (exchange.failed()) return failure(exchange, failed_line("peer probe", reply));
+  return success(fmt::format("peer probe: {}\n", message));
+}
+
+Parsed parse_detach(Session& session, Args args) {
+  if (args.empty() || args.size() > 2) return std::unexpected(Refusal::usage());
+  if (args.size() == 2 && args[1] != "force") return std::unexpected(Refusal::usage());
+  if (!session.confirm(
+          "All clients mounted through the peer which is getting detached need to be remounted "
+          "using one of the other active peers in the trusted storage pool to ensure client gets "
+          "notification on any changes done on the gluster configuration and if the same has been "
+          "done do you want to proceed?"))
+    return std::unexpected(Refusal::declined());
+  return request(cli_protocol::op::peer_detach,
+                 {{"hostname", args[0]}, {"force", args.size() == 2}});
+}
+
+Output show_detach(const Exchange& exchange) {
+  const Reply& reply = exchange.reply;
+  if (exchange.xml) {
+    XmlDocument xml;
+    xml.begin_envelope(reply);
+    if (!exchange.failed()) xml.element("output", "success");
+    return document(xml.finish());
+  }
+  if (exchange.failed()) return failure(exchange, failed_line("peer detach", reply));
+  return success("peer detach: success\n");
+}
+
+// --- What GlusterFS has not: consent, and going on without a majority -----------------------------
+
+Parsed parse_accept(Session&, Args args) {
+  if (!args.empty()) return std::unexpected(Refusal::usage());
+  return request(cli_protocol::op::peer_accept);
+}
+
+Output show_accept(const Exchange& exchange) {
+  const Reply& reply = exchange.reply;
+  const std::string token = exchange.failed() ? "" : text(reply.data, "token");
+  if (exchange.xml) {
+    XmlDocument xml;
+    xml.begin_envelope(reply);
+    if (!exchange.failed()) xml.element("token", token);
+    return document(xml.finish());
+  }
+  if (exchange.failed()) return failure(exchange, failed_line("peer accept", reply));
+  return success(fmt::format(
+      "A pool can take this node in during the next ten minutes. On one of its nodes, run\n"
+      "gluster peer probe <THIS-HOST> token {}\n",
+      token));
+}
+
+Parsed parse_recover(Session& session, Args args) {
+  if (args.empty()) return std::unexpected(Refusal::usage());
+  const bool forgets = args.size() == 1 && args[0] == "forget";
+  const char* const question =
+      forgets
+          ? "This node forgets its pool and the volumes of that; their files stay on the bricks. "
+            "Changes that only this node knows are lost. Do you want to continue?"
+          : "The nodes named are taken out of the pool, and what only they know of its "
+            "configuration is lost. If one of them still runs, the pool is split in two: make "
+            "sure that they are off for good. Do you want to continue?";
+  if (!session.confirm(question)) return std::unexpected(Refusal::declined());
+  const std::vector<std::string> lost(args.begin(), forgets ? args.begin() : args.end());
+  return request(cli_protocol::op::peer_recover, {{"lost", lost}, {"forget", forgets}});
+}
+
+Output show_recover(const Exchange& exchange) {
+  const Reply& reply = exchange.reply;
+  if (exchange.xml) {
+    XmlDocument xml;
+    xml.begin_envelope(reply);
+    return document(xml.finish());
+  }
+  if (exchange.failed()) return failure(exchange, failed_line("peer recover", reply));
+  return success("peer recover: success\n");
+}
+
+Parsed parse_peer_status(Session&, Args args) {
+  if (!args.empty()) return std::unexpected(Refusal::usage());
+  return request(cli_protocol::op::peer_status);
+}
+
+Parsed parse_pool_list(Session&, Args args) {
+  if (!args.empty()) return std::unexpected(Refusal::usage());
+  return request(cli_protocol::op::pool_list);
+}
+
+std::string peer_text(const Json& peer) {
+  std::string lines = fmt::format(
+      "\nHostname: {}\nUuid: {}\nState: {} ({})\n", text(peer, "hostname"), text(peer, "uuid"),
+      text(peer, "state_str"), flag(peer, "connected") ? "Connected" : "Disconnected");
+  const Json& names = list(peer, "hostnames");
+  if (names.size() < 2) return lines;
+  lines += "Other names:\n";
+  for (std::size_t i = 1; i < names.size(); ++i) lines += as_text(names[i]) + "\n";
+  return lines;
+}
+
+void add_peer(XmlDocument& xml, const Json& peer) {
+  xml.begin("peer");
+  xml.element("uuid", text(peer, "uuid"));
+  xml.element("hostname", text(peer, "hostname"));
+  xml.begin("hostnames");
+  for (const Json& name : list(peer, "hostnames")) xml.element("hostname", as_text(name));
+  xml.end();
+  xml.element("connected", flag(peer, "connected") ? 1 : 0);
+  xml.element("state", number(peer, "state"));
+  xml.element("stateStr", text(peer, "state_str"));
+  xml.end();
+}
+
+/// Both forms share the element; the pool ends with this node.
+Output xml_peers(const Reply& reply, bool with_local) {
+  XmlDocument xml;
+  xml.begin_envelope(reply);
+  if (reply.op_ret == 0) {
+    xml.begin("peerStatus");
+    for (const Json& peer : list(reply.data, "peers")) add_peer(xml, peer);
+    if (with_local) {
+      xml.begin("peer");
+      xml.element("uuid", text(object(reply.data, "local"), "uuid"));
+      xml.element("hostname", "localhost");
+      xml.element("connected", 1);
+    }
+  }
+  return document(xml.finish());
+}
+
+Output show_peer_status(const Exchange& exchange) {
+  const Reply& reply = exchange.reply;
+  if (exchange.xml) return xml_peers(reply, false);
+  if (exchange.failed()) return failure(exchange, failed_line("peer status", reply));
+  const Json& peers = list(reply.data, "peers");
+  std::string lines = fmt::format("Number of Peers: {}\n", peers.size());
+  for (const Json& peer : peers) lines += peer_text(peer);
+  return success(lines);
+}
+
+Output show_pool_list(const Exchange& exchange) {
+  const Reply& reply = exchange.reply;
+  if (exchange.xml) return xml_peers(reply, true);
+  if (exchange.failed()) return failure(exchange, failed_line("pool list", reply));
+  const Json& peers = list(reply.data, "peers");
+  std::size_t width = std::string_view("localhost").size();
+  for (const Json& peer : peers) width = std::max(width, text(peer, "hostname").size());
+  std::string lines = fmt::format("UUID\t\t\t\t\t{:<{}}\tState\n", "Hostname", width);
+  for (const Json& peer : peers)
+    lines += fmt::format("{}\t{:<{}}\t{} \n", text(peer, "uuid"), text(peer, "hostname"), width,
+                         flag(peer, "connected") ? "Connected" : "Disconnected");
+  lines += fmt::format("{}\t{:<{}}\tConnected \n", text(object(reply.data, "local"), "uuid"),
+                       "localhost", width);
+  return success(lines);
+}
+
+}  // namespace
+
+std::span<const Command> peer_commands() {
+  static constexpr Command commands[] = {
+      {.words = "peer probe",
+       .usage = pattern::peer_probe,
+       .parse = parse_probe,
+       .show = show_probe},
+      {.words = "peer accept",
+       .usage = pattern::peer_accept,
+       .parse = parse_accept,
+       .show = show_accept},
+      {.words = "peer recover",
+       .usage = pattern::peer_recover,
+       .parse = parse_recover,
+       .show = show_recover},
+      {.words = "peer detach",
+       .usage = pattern::peer_detach,
+       .parse = parse_detach,
+       .show = show_detach},
+      {.words = "peer status",
+       .usage = pattern::peer_status,
+       .parse = parse_peer_status,
+       .show = show_peer_status},
+      {.words = "pool list",
+       .usage = pattern::pool_list,
+       .parse = parse_pool_list,
+       .show = show_pool_list},
+  };
+  return commands;
+}
+
+}  // namespace ashlar::cli

@@ -1,0 +1,316 @@
+// volume add-brick, remove-brick, replace-brick, reset-brick, rebalance (`spec/cli.md` §13, §14).
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <set>
+#include <string_view>
+
+#include "cli/commands/arguments.h"
+#include "cli/commands/command.h"
+#include "cli/commands/patterns.h"
+#include "cli/commands/volume_create.h"
+#include "cli/render/fields.h"
+#include "cli/render/rebalance.h"
+#include "cli/render/show.h"
+#include "cli/render/xml.h"
+#include "cli/shell/session.h"
+#include "cli/shell/words.h"
+
+namespace ashlar::cli {
+namespace {
+
+using Json = nlohmann::json;
+
+/// Takes "WORD COUNT" off the front of `args`; 0 when the word is not there.
+std::expected<std::int64_t, Refusal> take_count(Args& args, std::string_view word,
+                                                std::int64_t least) {
+  const std::array<std::string_view, 1> words = {word};
+  if (args.empty() || keyword(args.front(), words).empty()) return 0;
+  if (args.size() < 2) return std::unexpected(Refusal::usage());
+  const std::int64_t count = parse_count(args[1]).value_or(0);
+  args = args.subspan(2);
+  if (count < least)
+    return std::unexpected(
+        Refusal::usage(fmt::format("{} count should be greater than {}", word, least - 1)));
+  return count;
+}
+
+Parsed parse_add_brick(Session& session, Args args) {
+  if (args.size() < 2) return std::unexpected(Refusal::usage());
+  const std::string& volume = args[0];
+  args = args.subspan(1);
+  const auto replica = take_count(args, "replica", 2);
+  if (!replica) return std::unexpected(replica.error());
+  const auto arbiter = *replica > 0 ? take_count(args, "arbiter", 1) : 0;
+  if (!arbiter) return std::unexpected(arbiter.error());
+  const bool force = has_last_word(args, "force");
+  if (force) args = args.first(args.size() - 1);
+  std::string warnings;
+  const auto bricks = parse_new_bricks(args, warnings);
+  session.warn(warnings);
+  if (!bricks) return std::unexpected(bricks.error());
+  if (*replica == 2 && *arbiter == 0 && !force && !session.confirm(replica_2_question))
+    return std::unexpected(Refusal::usage());
+  return request(cli_protocol::op::volume_add_brick,
+                 {{"volname", volume},
+                  {"bricks", *bricks},
+                  {"replica_count", *replica},
+                  {"arbiter_count", *arbiter},
+                  {"force", force || session.options().wignore}});
+}
+
+Output show_add_brick(const Exchange& exchange) {
+  return show_simple(exchange, {.prefix = "volume add-brick",
+                                .operation = "volAddBrick",
+                                .done_output = "Add Brick successful",
+                                .failed_output = ""});
+}
+
+/// The bricks of a remove-brick, no two the same.
+std::expected<std::vector<std::string>, Refusal> parse_old_bricks(Args args) {
+  std::vector<std::string> bricks;
+  for (const std::string& word : args) {
+    auto brick = require_brick(word, BrickUse::refer);
+    if (!brick) return std::unexpected(std::move(brick).error());
+    if (std::ranges::find(bricks, *brick) != bricks.end())
+      return std::unexpected(Refusal::usage(fmt::format("Duplicate bricks found {}", *brick)));
+    bricks.push_back(*std::move(brick));
+  }
+  if (bricks.empty()) return std::unexpected(Refusal::usage());
+  return bricks;
+}
+
+bool confirm_remove(Session& session, std::string_view action) {
+  if (action == "start")
+    return session.confirm(
+        "It is recommended that remove-brick be run with cluster.force-migration option disabled "
+        "to prevent possible data corruption. Doing so will ensure that files that receive writes "
+        "during migration will not be migrated and will need to be manually copied after the "
+        "remove-brick commit operation. Please check the value of the option and update "
+        "accordingly. \nDo you want to continue with your current cluster.force-migration "
+        "settings?");
+  if (action == "force")
+    return session.confirm(
+        "Remove-brick force will not migrate files from the removed bricks, so they will no longer "
+        "be available on the volume.\nDo you want to continue?");
+  return true;
+}
+
+Parsed parse_remove_brick(Session& session, Args args) {
+  static constexpr std::array<std::string_view, 5> actions = {"start", "stop", "status", "commit",
+                                                              "force"};
+  if (args.size() < 3) return std::unexpected(Refusal::usage());
+  const std::string& volume = args[0];
+  args = args.subspan(1);
+  const auto replica = take_count(args, "replica", 1);
+  if (!replica) return std::unexpected(replica.error());
+  if (args.empty()) return std::unexpected(Refusal::usage());
+  const std::string_view action = keyword(args.back(), actions);
+  if (action.empty()) return std::unexpected(Refusal::usage());
+  const auto bricks = parse_old_bricks(args.first(args.size() - 1));
+  if (!bricks) return std::unexpected(bricks.error());
+  if (volume == shared_storage && (action == "start" || action == "force") &&
+      !session.confirm("Removing brick from the shared storage volume(gluster_shared_storage), "
+                       "will affect features like snapshot scheduler, geo-replication and "
+                       "NFS-Ganesha. Do you still want to continue?"))
+    return std::unexpected(Refusal::declined());
+  if (!confirm_remove(session, action)) return std::unexpected(Refusal::declined());
+  return request(
+      cli_protocol::op::volume_remove_brick,
+      {{"volname", volume}, {"bricks", *bricks}, {"replica_count", *replica}, {"action", action}});
+}
+
+/// The reply with a success message where XML has it.
+Reply with_message(const Reply& reply, std::string_view message) {
+  Reply told = reply;
+  if (told.op_ret == 0) told.op_errstr = message;
+  return told;
+}
+
+std::string_view remove_message(std::string_view action) {
+  if (action == "start") return "Remove Brick start successful";
+  if (action == "commit") return "Remove Brick commit successful";
+  if (action == "force") return "Remove Brick commit force successful";
+  return "";
+}
+
+std::string remove_advice(std::string_view action) {
+  if (action == "commit")
+    return "Check the removed bricks to ensure all files are migrated.\nIf files with data are "
+           "found "
+           "on the brick path, copy them via a gluster mount point before re-purposing the removed "
+           "brick. \n";
+  if (action == "stop")
+    return "'remove-brick' process may be in the middle of a file migration.\nThe process will be "
+           "fully stopped once the migration of the file is complete.\nPlease check remove-brick "
+           "process for completion before doing any further brick related tasks on the volume.\n";
+  return "";
+}
+
+Output show_remove_brick_xml(const Exchange& exchange, const std::string& action) {
+  const bool is_report = action == "status" || action == "stop";
+  XmlDocument xml;
+  xml.begin_envelope(with_message(exchange.reply, std::string(remove_message(action))));
+  xml.begin("volRemoveBrick");
+  if (!exchange.failed() && (is_report || action == "start"))
+    xml.element("task-id", text(exchange.reply.data, "task_id"));
+  if (!exchange.failed() && is_report) render_xml_rebalance(xml, exchange.reply.data);
+  xml.end();
+  return document(xml.finish());
+}
+
+Output show_remove_brick(const Exchange& exchange) {
+  const std::string& action = text(exchange.request.args, "action");
+  if (exchange.xml) return show_remove_brick_xml(exchange, action);
+  const std::string prefix =
+      fmt::format("volume remove-brick {}", action == "force" ? "commit force" : action);
+  if (exchange.failed()) return failure(exchange, failed_line(prefix, exchange.reply));
+  if (action == "status" || action == "stop")
+    return success(render_text_rebalance(exchange.reply.data, exchange.is_for_terminal) +
+                   remove_advice(action));
+  std::string lines = prefix + ": success\n";
+  if (action == "start") lines += fmt::format("ID: {}\n", text(exchange.reply.data, "task_id"));
+  return success(lines + remove_advice(action));
+}
+
+/// The forms of replace-brick and reset-brick, whose success has a sentence.
+Output show_told(const Exchange& exchange, std::string_view prefix) {
+  const std::string message = optional_text(exchange.reply.data, "message");
+  if (exchange.xml) return document(envelope_only(with_message(exchange.reply, message)));
+  if (exchange.failed()) return failure(exchange, failed_line(prefix, exchange.reply));
+  return success(fmt::format("{}: success: {}\n", prefix, message));
+}
+
+Parsed parse_replace_brick(Session&, Args args) {
+  if (args.size() != 5 || args[3] != "commit" || args[4] != "force")
+    return std::unexpected(Refusal::usage());
+  const auto source = require_brick(args[1], BrickUse::refer);
+  if (!source) return std::unexpected(source.error());
+  const auto target = require_brick(args[2], BrickUse::refer);
+  if (!target) return std::unexpected(target.error());
+  return request(cli_protocol::op::volume_replace_brick,
+                 {{"volname", args[0]}, {"source", *source}, {"target", *target}});
+}
+
+Output show_replace_brick(const Exchange& exchange) {
+  return show_told(exchange, "volume replace-brick");
+}
+
+std::unexpected<Refusal> wrong_reset_option(std::string_view word) {
+  return std::unexpected(Refusal::usage(fmt::format(
+      "Invalid option '{}' for reset-brick. Please enter valid reset-brick command", word)));
+}
+
+/// VOLNAME BRICK start, or VOLNAME BRICK BRICK commit [force]
+Parsed parse_reset_brick(Session&, Args args) {
+  if (args.size() < 3 || args.size() > 5) return std::unexpected(Refusal::usage());
+  const auto source = require_brick(args[1], BrickUse::refer);
+  if (!source) return std::unexpected(source.error());
+  std::string target;
+  std::string action = "start";
+  if (args.size() == 3) {
+    if (args[2] != "start") return wrong_reset_option(args[2]);
+  } else {
+    const auto brick = require_brick(args[2], BrickUse::refer);
+    if (!brick) return std::unexpected(brick.error());
+    if (args[3] != "commit") return wrong_reset_option(args[3]);
+    if (args.size() == 5 && args[4] != "force") return wrong_reset_option(args[4]);
+    target = *brick;
+    action = args.size() == 5 ? "commit force" : "commit";
+  }
+  return request(
+      cli_protocol::op::volume_reset_brick,
+      {{"volname", args[0]}, {"source", *source}, {"target", target}, {"action", action}});
+}
+
+Output show_reset_brick(const Exchange& exchange) {
+  return show_told(exchange, "volume reset-brick");
+}
+
+Parsed parse_rebalance(Session&, Args args) {
+  if (args.size() < 2 || args.size() > 3) return std::unexpected(Refusal::usage());
+  const std::string third = args.size() == 3 ? args[2] : "";
+  std::string action = args[1];
+  if (action == "fix-layout") {
+    if (third != "start") return std::unexpected(Refusal::usage());
+    action = "fix-layout start";
+  } else if (action == "start") {
+    if (!third.empty() && third != "force") return std::unexpected(Refusal::usage());
+  } else if ((action != "stop" && action != "status") || !third.empty()) {
+    return std::unexpected(Refusal::usage());
+  }
+  return request(cli_protocol::op::volume_rebalance,
+                 {{"volname", args[0]}, {"action", action}, {"force", third == "force"}});
+}
+
+/// Start, stop, status and fix-layout start. source  `spec/cli.md` §14
+std::int64_t rebalance_op(std::string_view action) {
+  return action == "stop" ? 2 : action == "status" ? 3 : action == "start" ? 1 : 4;
+}
+
+Output show_rebalance_xml(const Exchange& exchange, const std::string& action) {
+  const bool is_report = action == "status" || action == "stop";
+  XmlDocument xml;
+  xml.begin_envelope(exchange.reply);
+  if (exchange.failed() && is_report) {
+    xml.generic("volRebalance", exchange.reply.op_errstr);
+    return {.out = xml.finish(), .err = "", .exit_code = exchange.exit_code()};
+  }
+  xml.begin("volRebalance");
+  if (!exchange.failed()) xml.element("task-id", text(exchange.reply.data, "task_id"));
+  xml.element("op", exchange.failed() ? 1 : rebalance_op(action));
+  if (is_report) render_xml_rebalance(xml, exchange.reply.data);
+  return document(xml.finish());
+}
+
+Output show_rebalance(const Exchange& exchange) {
+  const std::string& action = text(exchange.request.args, "action");
+  if (exchange.xml) return show_rebalance_xml(exchange, action);
+  const std::string prefix =
+      fmt::format("volume rebalance: {}", text(exchange.request.args, "volname"));
+  if (exchange.failed()) return failure(exchange, failed_line(prefix, exchange.reply));
+  const Json& data = exchange.reply.data;
+  if (action == "status")
+    return success(render_text_rebalance(data, exchange.is_for_terminal) + prefix + ": success\n");
+  if (action == "stop")
+    return success(render_text_rebalance(data, exchange.is_for_terminal) + prefix +
+                   ": success: rebalance process may be in the middle of a file migration.\nThe "
+                   "process will be fully stopped once the migration of the file is complete.\n"
+                   "Please check rebalance process for completion before doing any further brick "
+                   "related tasks on the volume.\n\n");
+  return success(fmt::format(
+      "{}: success: Rebalance on {} has been started successfully. Use rebalance status command to "
+      "check status of the rebalance process.\nID: {}\n",
+      prefix, text(exchange.request.args, "volname"), text(data, "task_id")));
+}
+
+}  // namespace
+
+std::span<const Command> volume_brick_commands() {
+  static constexpr Command commands[] = {
+      {.words = "volume add-brick",
+       .usage = pattern::volume_add_brick,
+       .parse = parse_add_brick,
+       .show = show_add_brick},
+      {.words = "volume remove-brick",
+       .usage = pattern::volume_remove_brick,
+       .parse = parse_remove_brick,
+       .show = show_remove_brick},
+      {.words = "volume replace-brick",
+       .usage = pattern::volume_replace_brick,
+       .parse = parse_replace_brick,
+       .show = show_replace_brick},
+      {.words = "volume reset-brick",
+       .usage = pattern::volume_reset_brick,
+       .parse = parse_reset_brick,
+       .show = show_reset_brick},
+      {.words = "volume rebalance",
+       .usage = pattern::volume_rebalance,
+       .parse = parse_rebalance,
+       .show = show_rebalance},
+  };
+  return commands;
+}
+
+}  // namespace ashlar::cli

@@ -1,0 +1,106 @@
+// volume create, start, stop, delete.
+#include <fmt/format.h>
+
+#include <string_view>
+
+#include "cli/commands/arguments.h"
+#include "cli/commands/command.h"
+#include "cli/commands/patterns.h"
+#include "cli/commands/volume_create.h"
+#include "cli/render/fields.h"
+#include "cli/render/show.h"
+#include "cli/render/xml.h"
+#include "cli/shell/session.h"
+
+namespace ashlar::cli {
+namespace {
+
+/// VOLNAME [force]
+std::expected<bool, Refusal> parse_force(Args args) {
+  if (args.empty() || args.size() > 2) return std::unexpected(Refusal::usage());
+  if (args.size() == 2 && args[1] != "force") return std::unexpected(Refusal::usage());
+  return args.size() == 2;
+}
+
+Parsed parse_start(Session&, Args args) {
+  const auto force = parse_force(args);
+  if (!force) return std::unexpected(force.error());
+  return request(cli_protocol::op::volume_start, {{"volname", args[0]}, {"force", *force}});
+}
+
+Parsed parse_stop(Session& session, Args args) {
+  const auto force = parse_force(args);
+  if (!force) return std::unexpected(force.error());
+  const char* question =
+      args[0] == shared_storage
+          ? "Stopping the shared storage volume(gluster_shared_storage), will affect features like "
+            "snapshot scheduler, geo-replication and NFS-Ganesha. Do you still want to continue?"
+          : "Stopping volume will make its data inaccessible. Do you want to continue?";
+  if (!session.confirm(question)) return std::unexpected(Refusal::declined());
+  return request(cli_protocol::op::volume_stop, {{"volname", args[0]}, {"force", *force}});
+}
+
+Parsed parse_delete(Session& session, Args args) {
+  if (args.size() != 1) return std::unexpected(Refusal::usage());
+  const char* question =
+      args[0] == shared_storage
+          ? "Deleting the shared storage volume(gluster_shared_storage), will affect features like "
+            "snapshot scheduler, geo-replication and NFS-Ganesha. Do you still want to continue?"
+          : "Deleting volume will erase all information about the volume. Do you want to continue?";
+  if (!session.confirm(question)) return std::unexpected(Refusal::declined());
+  return request(cli_protocol::op::volume_delete, {{"volname", args[0]}});
+}
+
+/// `verb` as in the text, `element` as in XML.
+Output show_life(const Exchange& exchange, std::string_view verb, const char* element,
+                 std::string_view after_success = {}) {
+  const Reply& reply = exchange.reply;
+  if (exchange.xml) {
+    XmlDocument xml;
+    xml.begin_envelope(reply);
+    if (!exchange.failed()) {
+      xml.begin(element);
+      xml.begin("volume");
+      xml.element("name", text(reply.data, "volname"));
+      xml.element("id", text(reply.data, "id"));
+    }
+    return document(xml.finish());
+  }
+  const std::string prefix =
+      fmt::format("volume {}: {}", verb, text(exchange.request.args, "volname"));
+  if (exchange.failed()) return failure(exchange, failed_line(prefix, reply));
+  return success(fmt::format("{}: success{}\n", prefix, after_success));
+}
+
+Output show_create(const Exchange& exchange) {
+  return show_life(exchange, "create", "volCreate", ": please start the volume to access data");
+}
+Output show_start(const Exchange& exchange) { return show_life(exchange, "start", "volStart"); }
+Output show_stop(const Exchange& exchange) { return show_life(exchange, "stop", "volStop"); }
+Output show_delete(const Exchange& exchange) { return show_life(exchange, "delete", "volDelete"); }
+
+}  // namespace
+
+std::span<const Command> volume_life_commands() {
+  static constexpr Command commands[] = {
+      {.words = "volume create",
+       .usage = pattern::volume_create,
+       .parse = parse_volume_create,
+       .show = show_create},
+      {.words = "volume start",
+       .usage = pattern::volume_start,
+       .parse = parse_start,
+       .show = show_start},
+      {.words = "volume stop",
+       .usage = pattern::volume_stop,
+       .parse = parse_stop,
+       .show = show_stop},
+      {.words = "volume delete",
+       .usage = pattern::volume_delete,
+       .parse = parse_delete,
+       .show = show_delete},
+  };
+  return commands;
+}
+
+}  // namespace ashlar::cli

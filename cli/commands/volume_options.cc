@@ -1,0 +1,191 @@
+// volume set, get, reset (`spec/cli.md` §12).
+#include <fmt/format.h>
+
+#include <string_view>
+
+#include "cli/commands/command.h"
+#include "cli/commands/patterns.h"
+#include "cli/render/fields.h"
+#include "cli/render/show.h"
+#include "cli/render/xml.h"
+#include "cli/shell/session.h"
+#include "core/options.h"
+
+namespace ashlar::cli {
+namespace {
+
+using Json = nlohmann::json;
+
+Request set_request(std::string_view volume, Json options) {
+  return {.op = std::string(cli_protocol::op::volume_set),
+          .args = {{"volname", volume}, {"options", std::move(options)}},
+          .command = ""};
+}
+
+/// glusterd reads the group's file, so that the command line need not know its directory.
+Parsed parse_group(Session& session, const std::string& volume, const std::string& group) {
+  const Request question{
+      .op = std::string(cli_protocol::op::option_group), .args = {{"group", group}}, .command = ""};
+  Result<Reply> answer = session.call(question);
+  if (!answer) return std::unexpected(session.no_answer(answer.error()));
+  if (answer->op_ret != 0) return std::unexpected(Refusal::failure(answer->op_errstr));
+  return set_request(volume, field(answer->data, "options"));
+}
+
+/// Settings that take features away ask first; false when the operator does not want them.
+bool confirm_setting(Session& session, std::string_view volume, std::string_view key,
+                     std::string_view value) {
+  const bool is_off = !option_text::parse_bool(value).value_or(true);
+  if (volume == "all" && key == "cluster.enable-shared-storage" && is_off)
+    return session.confirm(
+        "Disabling cluster.enable-shared-storage will delete the shared storage "
+        "volume(gluster_shared_storage), which is used by snapshot scheduler, geo-replication and "
+        "NFS-Ganesha. Do you still want to continue?");
+  if (key == "nfs.disable" && is_off)
+    return session.confirm(
+        "Gluster NFS is being deprecated in favor of NFS-Ganesha Enter \"yes\" to continue using "
+        "Gluster NFS");
+  return true;
+}
+
+Parsed parse_set(Session& session, Args args) {
+  if (args.size() == 1 && (args[0] == "help" || args[0] == "help-xml")) {
+    const bool is_text = args[0] == "help" && !session.options().json;
+    return request(cli_protocol::op::volume_set_help, {{"format", is_text ? "text" : "xml"}});
+  }
+  if (args.size() < 3 || args.size() % 2 == 0) return std::unexpected(Refusal::usage());
+  if (args[1] == "group") {
+    if (args.size() != 3 || args[2].empty()) return std::unexpected(Refusal::usage());
+    return parse_group(session, args[0], args[2]);
+  }
+  Json options = Json::array();
+  for (std::size_t i = 1; i < args.size(); i += 2) {
+    const std::string& key = args[i];
+    const std::string& value = args[i + 1];
+    if (key.empty() || value.empty() || key == "group") return std::unexpected(Refusal::usage());
+    if (!confirm_setting(session, args[0], key, value))
+      return std::unexpected(Refusal::failure("Aborted by user."));
+    options.push_back({{"key", key}, {"value", value}});
+  }
+  return set_request(args[0], std::move(options));
+}
+
+Output show_set_help(const Exchange& exchange) {
+  if (exchange.failed()) return failure(exchange, failed_line("volume set help", exchange.reply));
+  const Json& options = list(exchange.reply.data, "options");
+  if (text(exchange.request.args, "format") == "xml") {
+    XmlDocument xml(XmlDocument::Layout::one_line);
+    xml.begin("options");
+    for (const Json& option : options) {
+      xml.begin("option");
+      xml.element("defaultValue",
+                  field(option, "default").is_null() ? "(null)" : text(option, "default"));
+      xml.element("description", text(option, "description"));
+      xml.element("name", text(option, "name"));
+      xml.end();
+    }
+    return document(xml.finish());
+  }
+  std::string lines;
+  for (const Json& option : options)
+    lines += fmt::format("Option: {}\nDefault Value: {}\nDescription: {}\n\n", text(option, "name"),
+                         field(option, "default").is_null() ? "(null)" : text(option, "default"),
+                         text(option, "description"));
+  return success(lines);
+}
+
+Output show_set(const Exchange& exchange) {
+  if (exchange.request.op == cli_protocol::op::volume_set_help) return show_set_help(exchange);
+  Output output = show_simple(exchange, {.prefix = "volume set",
+                                         .operation = "volSet",
+                                         .done_output = "Set volume successful",
+                                         .failed_output = "Set volume unsuccessful"});
+  const std::string message = optional_text(exchange.reply.data, "message");
+  if (!exchange.xml && !exchange.failed() && !message.empty()) output.out += message + "\n";
+  return output;
+}
+
+Parsed parse_get(Session&, Args args) {
+  if (args.size() != 2 || args[0].empty() || args[1].empty())
+    return std::unexpected(Refusal::usage());
+  return Request{.op = std::string(cli_protocol::op::volume_get),
+                 .args = {{"volname", args[0]}, {"key", args[1]}},
+                 .command = ""};
+}
+
+std::string shown_value(const Json& option) {
+  const std::string value =
+      field(option, "value").is_null() ? std::string("(null)") : text(option, "value");
+  return flag(option, "is_default") ? value + " (DEFAULT)" : value;
+}
+
+Output show_get(const Exchange& exchange) {
+  const Reply& reply = exchange.reply;
+  const std::string failed_text =
+      reply.op_errstr.empty() ? "volume get option: failed"
+                              : fmt::format("volume get option: failed: {}", reply.op_errstr);
+  if (exchange.failed() && !exchange.xml) return failure(exchange, failed_text + "\n");
+  if (!exchange.xml) {
+    constexpr auto row = "{:<40} {:<39}\n";
+    std::string lines = fmt::format(row, "Option", "Value") + fmt::format(row, "------", "-----");
+    for (const Json& option : list(reply.data, "options"))
+      lines += fmt::format(row, text(option, "name"), shown_value(option));
+    return success(lines);
+  }
+  XmlDocument xml;
+  xml.begin_envelope(reply);
+  if (exchange.failed()) {
+    xml.generic("volGetopts", failed_text);
+    return {.out = xml.finish(), .err = "", .exit_code = exchange.exit_code()};
+  }
+  const Json& options = list(reply.data, "options");
+  xml.begin("volGetopts");
+  xml.element("count", static_cast<std::int64_t>(options.size()));
+  for (const Json& option : options) {
+    xml.begin("Opt");
+    xml.element("Option", text(option, "name"));
+    xml.element("Value", shown_value(option));
+    xml.end();
+  }
+  return document(xml.finish());
+}
+
+Parsed parse_reset(Session&, Args args) {
+  if (args.empty() || args.size() > 3) return std::unexpected(Refusal::usage());
+  const bool force = args.size() > 1 && args.back() == "force";
+  if (args.size() == 3 && !force) return std::unexpected(Refusal::usage());
+  const std::string key = args.size() - (force ? 1 : 0) == 2 ? args[1] : "";
+  return Request{.op = std::string(cli_protocol::op::volume_reset),
+                 .args = {{"volname", args[0]}, {"key", key}, {"force", force}},
+                 .command = ""};
+}
+
+Output show_reset(const Exchange& exchange) {
+  const std::string message =
+      exchange.failed() ? std::string() : text(exchange.reply.data, "message");
+  if (exchange.xml || exchange.failed())
+    return show_simple(exchange, {.prefix = "volume reset",
+                                  .operation = "volReset",
+                                  .done_output = message,
+                                  .failed_output = ""});
+  return success(fmt::format("volume reset: success: {}\n", message));
+}
+
+}  // namespace
+
+std::span<const Command> volume_option_commands() {
+  static constexpr Command commands[] = {
+      {.words = "volume set",
+       .usage = pattern::volume_set_group,
+       .parse = parse_set,
+       .show = show_set},
+      {.words = "volume get", .usage = pattern::volume_get, .parse = parse_get, .show = show_get},
+      {.words = "volume reset",
+       .usage = pattern::volume_reset,
+       .parse = parse_reset,
+       .show = show_reset},
+  };
+  return commands;
+}
+
+}  // namespace ashlar::cli

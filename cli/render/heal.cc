@@ -1,0 +1,132 @@
+// volume heal … info, as text and XML (`spec/cli.md` §15).
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cli/render/fields.h"
+#include "cli/render/render.h"
+#include "cli/render/xml.h"
+
+namespace ashlar::cli {
+namespace {
+
+using Json = nlohmann::json;
+
+/// What is said of one brick.
+struct BrickHeals {
+  explicit BrickHeals(const Json& brick)
+      : is_connected(field(brick, "entries").is_array()),
+        entries(is_connected ? list(brick, "entries") : Json::array()) {}
+  std::int64_t count(std::string_view state) const {
+    return std::ranges::count_if(entries,
+                                 [&](const Json& entry) { return text(entry, "state") == state; });
+  }
+  std::string number_text(std::int64_t number) const {
+    return is_connected ? std::to_string(number) : "-";
+  }
+  std::string all() const { return number_text(static_cast<std::int64_t>(entries.size())); }
+  std::string in_state(std::string_view state) const { return number_text(count(state)); }
+  bool is_connected;
+  Json entries;
+};
+
+std::string status_of(const Json& brick, const BrickHeals& heals) {
+  if (heals.is_connected) return "Connected";
+  const std::string status = optional_text(brick, "status");
+  return status.empty() || status == "Brick is not connected"
+             ? "Transport endpoint is not connected"
+             : status;
+}
+
+std::string entry_line(const Json& entry, bool only_split_brain) {
+  const std::string& path = text(entry, "path");
+  const std::string& state = text(entry, "state");
+  if (only_split_brain) return path + "\n";
+  if (state == "split-brain") return path + " - Is in split-brain\n";
+  if (entry.contains("unverified"))
+    return path + " - Brick may have lost recent changes; not yet compared with its peers\n";
+  if (state == "possibly-healing") return path + " - Possibly undergoing heal\n";
+  return path + " \n";
+}
+
+std::string summary_text(const BrickHeals& heals) {
+  return fmt::format(
+      "Total Number of entries: {}\nNumber of entries in heal pending: {}\nNumber of entries in "
+      "split-brain: {}\nNumber of entries possibly healing: {}\n",
+      heals.all(), heals.in_state("heal"), heals.in_state("split-brain"),
+      heals.in_state("possibly-healing"));
+}
+
+void add_summary(XmlDocument& xml, const BrickHeals& heals) {
+  xml.element("totalNumberOfEntries", heals.all());
+  xml.element("numberOfEntriesInHealPending", heals.in_state("heal"));
+  xml.element("numberOfEntriesInSplitBrain", heals.in_state("split-brain"));
+  xml.element("numberOfEntriesPossiblyHealing", heals.in_state("possibly-healing"));
+}
+
+void add_entries(XmlDocument& xml, const BrickHeals& heals, bool only_split_brain) {
+  for (const Json& entry : heals.entries) {
+    if (only_split_brain && text(entry, "state") != "split-brain") continue;
+    xml.begin("file");
+    xml.attribute("gfid", text(entry, "gfid"));
+    xml.raw_text(text(entry, "path"));
+    xml.end();
+  }
+}
+
+void add_healed_brick(XmlDocument& xml, const Json& brick, std::string_view form) {
+  const BrickHeals heals(brick);
+  const bool only_split_brain = form == "split-brain";
+  xml.begin("brick");
+  xml.attribute("hostUuid", heals.is_connected ? text(brick, "host_uuid") : "-");
+  xml.element("name", text(brick, "name"));
+  if (form != "summary") add_entries(xml, heals, only_split_brain);
+  xml.element("status", status_of(brick, heals));
+  if (form == "summary")
+    add_summary(xml, heals);
+  else
+    xml.element("numberOfEntries", only_split_brain ? heals.in_state("split-brain") : heals.all());
+  xml.end();
+}
+
+}  // namespace
+
+std::string render_text_heal_info(const Json& data, std::string_view form) {
+  const bool only_split_brain = form == "split-brain";
+  std::string lines;
+  for (const Json& brick : list(data, "bricks")) {
+    const BrickHeals heals(brick);
+    lines += fmt::format("Brick {}\n", text(brick, "name"));
+    for (const Json& entry : heals.entries) {
+      const bool is_shown = !only_split_brain || text(entry, "state") == "split-brain";
+      if (form != "summary" && is_shown) lines += entry_line(entry, only_split_brain);
+    }
+    lines += fmt::format("Status: {}\n", status_of(brick, heals));
+    if (form == "summary")
+      lines += summary_text(heals);
+    else if (only_split_brain)
+      lines += fmt::format("Number of entries in split-brain: {}\n", heals.in_state("split-brain"));
+    else
+      lines += fmt::format("Number of entries: {}\n", heals.all());
+    lines += "\n";
+  }
+  return lines;
+}
+
+/// The body comes before opRet here.
+std::string render_xml_heal_info(const Reply& reply, std::string_view form) {
+  XmlDocument xml;
+  xml.begin("cliOutput");
+  xml.begin("healInfo");
+  xml.begin("bricks");
+  if (reply.op_ret == 0)
+    for (const Json& brick : list(reply.data, "bricks")) add_healed_brick(xml, brick, form);
+  xml.end();
+  xml.end();
+  xml.element("opRet", reply.op_ret == 0 ? 0 : -1);
+  xml.element("opErrno", reply.op_errno);
+  xml.element("opErrstr", reply.op_errstr);
+  return xml.finish();
+}
+
+}  // namespace ashlar::cli

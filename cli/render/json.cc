@@ -1,0 +1,285 @@
+#include "cli/render/json.h"
+
+#include <libxml/parser.h>
+#include <libxml/tree.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <memory>
+#include <nlohmann/json.hpp>
+
+namespace ashlar::cli {
+namespace {
+
+using Ordered = nlohmann::ordered_json;  // members as in the document
+
+/// An element that may come several times, by its path below the root.
+struct List {
+  std::string_view path;
+  /// The form with this member does not tell what would be in the list.
+  std::string_view unless = {};
+};
+
+constexpr List lists[] = {
+    {"option"},  // of volume set help-xml, which has no envelope
+    {"dropped/option"},
+    {"doctor/checks/check"},
+    {"healInfo/bricks/brick"},
+    {"healInfo/bricks/brick/file", "totalNumberOfEntries"},
+    {"peerStatus/peer"},
+    {"peerStatus/peer/hostnames/hostname"},
+    {"volGetopts/Opt"},
+    {"volInfo/volumes/volume"},
+    {"volInfo/volumes/volume/bricks/brick"},
+    {"volInfo/volumes/volume/options/option"},
+    {"volList/volume"},
+    {"volProfile/brick"},
+    {"volProfile/brick/cumulativeStats/blockStats/block"},
+    {"volProfile/brick/cumulativeStats/fopStats/fop"},
+    {"volProfile/brick/intervalStats/blockStats/block"},
+    {"volProfile/brick/intervalStats/fopStats/fop"},
+    {"volRebalance/node"},
+    {"volRemoveBrick/node"},
+    {"volStatus/volumes/volume"},
+    {"volStatus/volumes/volume/node"},
+    {"volStatus/volumes/volume/node/callpoolStatus/callStack"},
+    {"volStatus/volumes/volume/node/callpoolStatus/callStack/callFrame"},
+    {"volStatus/volumes/volume/node/clientsStatus/client"},
+    {"volStatus/volumes/volume/node/fdStatus/connection"},
+    {"volStatus/volumes/volume/node/fdStatus/connection/fdTable/fd"},
+    {"volStatus/volumes/volume/node/inodeStatus/connection"},
+    {"volStatus/volumes/volume/node/memStatus/mempool/pool"},
+    {"volStatus/volumes/volume/tasks/task"},
+    {"volStatus/volumes/volume/tasks/task/params/brick"},
+    {"volTop/brick"},
+    {"volTop/brick/file"},
+};
+
+// Where one of these is a text ("Connected", "Rebalance"), it stays one. Sorted.
+constexpr auto numbers = std::to_array<std::string_view>({
+    "activeSize",
+    "arbiterCount",
+    "arena",
+    "avgLatency",
+    "blockSize",
+    "brickCount",
+    "bytesPerSecond",
+    "bytesRead",
+    "bytesWrite",
+    "clientCount",
+    "connections",
+    "count",
+    "currentOpen",
+    "disperseCount",
+    "distCount",
+    "duration",
+    "entry",
+    "failures",
+    "files",
+    "filesPerSecond",
+    "firstFree",
+    "flags",
+    "fordblks",
+    "frameCount",
+    "fsmblks",
+    "gid",
+    "hblkhd",
+    "hblks",
+    "hits",
+    "inodeSize",
+    "inodesFree",
+    "inodesTotal",
+    "keepcost",
+    "lookups",
+    "lruSize",
+    "maxFds",
+    "maxLatency",
+    "maxOpen",
+    "members",
+    "minLatency",
+    "nodeCount",
+    "numberOfEntries",
+    "numberOfEntriesInHealPending",
+    "numberOfEntriesInSplitBrain",
+    "numberOfEntriesPossiblyHealing",
+    "op",
+    "opErrno",
+    "opRet",
+    "opVersion",
+    "optCount",
+    "ordblks",
+    "pid",
+    "port",
+    "problems",
+    "profileOp",
+    "purgeSize",
+    "rdma",
+    "reads",
+    "redundancyCount",
+    "refCount",
+    "replicaCount",
+    "runtime",
+    "size",
+    "sizeFree",
+    "sizeTotal",
+    "skipped",
+    "smblks",
+    "snapshotCount",
+    "state",
+    "status",
+    "tcp",
+    "throughput",
+    "timeLeft",
+    "timeTaken",
+    "topOp",
+    "totalNumberOfEntries",
+    "totalRead",
+    "totalWrite",
+    "transport",
+    "type",
+    "uid",
+    "unique",
+    "uordblks",
+    "usmblks",
+    "warnings",
+    "writes",
+});
+static_assert(std::ranges::is_sorted(numbers));
+
+constexpr std::string_view booleans[] = {"connected", "isArbiter"};
+// Not known where a brick does not answer.
+constexpr std::string_view optional_texts[] = {"hostUuid", "maxOpenTime"};
+// Elements that have members, or else nothing in them.
+constexpr std::string_view objects[] = {"callFrame", "connection", "uuidGenerate", "uuidReset"};
+// What an element is called that has a text beside attributes: files of heal info alone.
+constexpr const char* text_member = "path";
+
+template <class Names>
+bool is_among(const Names& names, std::string_view name) {
+  return std::ranges::find(names, name) != std::end(names);
+}
+
+template <class Number>
+bool read_number(std::string_view text, Ordered& into) {
+  Number number{};
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc{} || end != text.data() + text.size()) return false;
+  into = number;
+  return true;
+}
+
+Ordered leaf(std::string_view name, std::string text) {
+  const bool is_number = std::ranges::binary_search(numbers, name);
+  const bool is_unknown = text == "N/A" || text == "-";
+  if (is_unknown && (is_number || is_among(optional_texts, name))) return nullptr;
+  if (is_among(booleans, name) && (text == "0" || text == "1")) return text == "1";
+  Ordered value;
+  if (is_number && (read_number<std::int64_t>(text, value) ||
+                    read_number<std::uint64_t>(text, value) || read_number<double>(text, value)))
+    return value;
+  return text;
+}
+
+std::string_view text_of(const xmlChar* text) {
+  return text == nullptr ? "" : reinterpret_cast<const char*>(text);
+}
+
+std::string content_of(const xmlNode* node) {
+  const std::unique_ptr<xmlChar, void (*)(void*)> content(xmlNodeGetContent(node), xmlFree);
+  return std::string(text_of(content.get()));
+}
+
+bool has_elements(const xmlNode* node) {
+  for (const xmlNode* child = node->children; child != nullptr; child = child->next)
+    if (child->type == XML_ELEMENT_NODE) return true;
+  return false;
+}
+
+/// Lists that `path` may have in it and that are empty.
+void add_empty_lists(const std::string& path, Ordered& object) {
+  const std::string prefix = path.empty() ? path : path + "/";
+  for (const List& list : lists) {
+    if (!list.path.starts_with(prefix)) continue;
+    const std::string name(list.path.substr(prefix.size()));
+    const bool is_below = name.find('/') == std::string::npos && (!path.empty() || object.empty());
+    const bool is_told = list.unless.empty() || !object.contains(std::string(list.unless));
+    if (is_below && is_told && !object.contains(name)) object[name] = Ordered::array();
+  }
+}
+
+// Documents are a few levels deep, and our own.
+Ordered value_of(const xmlNode* node, const std::string& path) {  // NOLINT(misc-no-recursion)
+  const std::string_view name = text_of(node->name);
+  Ordered object = Ordered::object();
+  for (const xmlAttr* one = node->properties; one != nullptr; one = one->next) {
+    const std::string_view value = one->children == nullptr ? "" : text_of(one->children->content);
+    object[std::string(text_of(one->name))] = leaf(text_of(one->name), std::string(value));
+  }
+  for (const xmlNode* child = node->children; child != nullptr; child = child->next) {
+    if (child->type != XML_ELEMENT_NODE) continue;
+    const std::string key(text_of(child->name));
+    std::string child_path = path;
+    if (!path.empty()) child_path += '/';
+    child_path += key;
+    Ordered value = value_of(child, child_path);
+    const bool is_list = std::ranges::find(lists, child_path, &List::path) != std::end(lists);
+    if (is_list)
+      object[key].push_back(std::move(value));
+    else
+      object[key] = std::move(value);
+  }
+  add_empty_lists(path, object);
+  if (has_elements(node) || (object.empty() && is_among(objects, name))) return object;
+  if (object.empty()) return leaf(name, content_of(node));
+  if (const std::string text = content_of(node); !text.empty()) object[text_member] = text;
+  return object;
+}
+
+std::string print(const Ordered& document) {
+  return document.dump(2, ' ', false, Ordered::error_handler_t::replace) + "\n";
+}
+
+Ordered envelope(int op_ret, int op_errno, std::string_view reason) {
+  return {{"opRet", op_ret}, {"opErrno", op_errno}, {"opErrstr", reason}};
+}
+
+std::string trimmed(std::string text) {
+  const auto is_blank = [](char c) { return c == '\n' || c == ' '; };
+  while (!text.empty() && is_blank(text.back())) text.pop_back();
+  return text;
+}
+
+}  // namespace
+
+std::string json_of_xml(std::string_view xml) {
+  const std::unique_ptr<xmlDoc, void (*)(xmlDocPtr)> document(
+      xmlReadMemory(xml.data(), static_cast<int>(xml.size()), nullptr, nullptr,
+                    XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING | XML_PARSE_HUGE),
+      xmlFreeDoc);
+  const xmlNode* root = document == nullptr ? nullptr : xmlDocGetRootElement(document.get());
+  return root == nullptr ? "" : print(value_of(root, ""));
+}
+
+Output as_json(const Reply& reply, Output shown) {
+  if (reply.op_ret != 0 && shown.exit_code == 0) {
+    const int code = -reply.op_ret & 0xff;
+    shown.exit_code = code == 0 ? 1 : code;
+  }
+  std::string json = shown.out.starts_with("<?xml") ? json_of_xml(shown.out) : "";
+  if (json.empty()) {
+    const std::string text = trimmed(shown.out + shown.err);
+    const bool has_failed = reply.op_ret != 0 || shown.exit_code != 0;
+    const std::string& reason = reply.op_errstr.empty() && has_failed ? text : reply.op_errstr;
+    Ordered document = envelope(has_failed ? -1 : 0, reply.op_errno, reason);
+    document["output"] = text;
+    json = print(document);
+  }
+  return {.out = std::move(json), .err = "", .exit_code = shown.exit_code};
+}
+
+std::string json_failure(int op_errno, std::string_view reason) {
+  return print(envelope(-1, op_errno, reason));
+}
+
+}  // namespace ashlar::cli

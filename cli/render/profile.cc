@@ -1,0 +1,168 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <span>
+#include <vector>
+
+#include "cli/render/fields.h"
+#include "cli/render/render.h"
+#include "cli/render/xml.h"
+
+namespace ashlar::cli {
+namespace {
+
+using Json = nlohmann::json;
+
+constexpr std::size_t columns_max = 3;
+
+struct Block {
+  std::int64_t size;
+  std::int64_t reads;
+  std::int64_t writes;
+};
+
+std::string block_table(std::span<const Block> blocks) {
+  std::string sizes = "   Block Size:";
+  std::string reads = " No. of Reads:";
+  std::string writes = "No. of Writes:";
+  for (const Block& block : blocks) {
+    sizes += fmt::format("{:>21} ", fmt::format("{}b+", block.size));
+    reads += fmt::format("{:>21} ", block.reads);
+    writes += fmt::format("{:>21} ", block.writes);
+  }
+  return fmt::format("{}\n{}\n{}\n", sizes, reads, writes);
+}
+
+/// Up to three block sizes side by side, tables set apart by a line with a blank.
+std::string blocks_text(const Json& stats) {
+  std::vector<Block> used;
+  for (const Json& block : list(stats, "blocks")) {
+    const Block one{number(block, "size"), number(block, "reads"), number(block, "writes")};
+    if (one.reads != 0 || one.writes != 0) used.push_back(one);
+  }
+  std::string lines;
+  for (std::size_t first = 0; first < used.size(); first += columns_max) {
+    if (first > 0) lines += " \n";
+    lines +=
+        block_table(std::span(used).subspan(first, std::min(columns_max, used.size() - first)));
+  }
+  return lines;
+}
+
+struct Fop {
+  std::string name;
+  std::int64_t hits;
+  double avg_ns, min_ns, max_ns;
+  double total_ns() const { return avg_ns * static_cast<double>(hits); }
+};
+
+/// Operations by their share of the time, smallest first; equal shares keep their order.
+std::string fops_text(const Json& stats) {
+  std::vector<Fop> fops;
+  double total_ns = 0;
+  for (const Json& fop : list(stats, "fops")) {
+    fops.push_back({text(fop, "name"), number(fop, "hits"), real(fop, "avg_ns"),
+                    real(fop, "min_ns"), real(fop, "max_ns")});
+    total_ns += fops.back().total_ns();
+  }
+  if (fops.empty()) return {};
+  std::ranges::stable_sort(fops, {}, &Fop::total_ns);
+  constexpr auto heading = "{:>10} {:>13} {:>13} {:>13} {:>14} {:>11}\n";
+  std::string lines = fmt::format(heading, "%-latency", "Avg-latency", "Min-Latency", "Max-Latency",
+                                  "No. of calls", "Fop") +
+                      fmt::format(heading, "---------", "-----------", "-----------", "-----------",
+                                  "------------", "----");
+  for (const Fop& fop : fops)
+    lines += fmt::format("{:>10.2f} {:>10.2f} ns {:>10.2f} ns {:>10.2f} ns {:>14} {:>11}\n",
+                         total_ns > 0 ? 100 * fop.total_ns() / total_ns : 0.0, fop.avg_ns,
+                         fop.min_ns, fop.max_ns, fop.hits, fop.name);
+  return lines;
+}
+
+std::string stats_text(const Json& stats) {
+  const std::int64_t interval = number(stats, "interval");
+  const std::string title =
+      interval < 0 ? "Cumulative Stats:" : fmt::format("Interval {} Stats:", interval);
+  return fmt::format(
+      "{}\n{}{} \n    Duration: {} seconds\n   Data Read: {} bytes\nData Written: {} bytes\n \n",
+      title, blocks_text(stats), fops_text(stats), number(stats, "duration_s"),
+      number(stats, "total_read"), number(stats, "total_write"));
+}
+
+void add_stats(XmlDocument& xml, const char* element, const Json& stats) {
+  xml.begin(element);
+  xml.begin("blockStats");
+  for (const Json& block : list(stats, "blocks")) {
+    xml.begin("block");
+    xml.element("size", number(block, "size"));
+    xml.element("reads", number(block, "reads"));
+    xml.element("writes", number(block, "writes"));
+    xml.end();
+  }
+  xml.end();
+  xml.begin("fopStats");
+  for (const Json& fop : list(stats, "fops")) {
+    xml.begin("fop");
+    xml.element("name", text(fop, "name"));
+    xml.element("hits", number(fop, "hits"));
+    xml.element("avgLatency", fmt::format("{:.6f}", real(fop, "avg_ns")));
+    xml.element("minLatency", fmt::format("{:.6f}", real(fop, "min_ns")));
+    xml.element("maxLatency", fmt::format("{:.6f}", real(fop, "max_ns")));
+    xml.end();
+  }
+  xml.end();
+  xml.element("duration", number(stats, "duration_s"));
+  xml.element("totalRead", number(stats, "total_read"));
+  xml.element("totalWrite", number(stats, "total_write"));
+  xml.end();
+}
+
+void add_profiled_brick(XmlDocument& xml, const Json& brick) {
+  xml.begin("brick");
+  xml.element("brickName", text(brick, "name"));
+  if (flag(brick, "cleared")) xml.element("clearStats", "Cleared stats.");
+  if (field(brick, "cumulative").is_object())
+    add_stats(xml, "cumulativeStats", object(brick, "cumulative"));
+  if (field(brick, "interval").is_object())
+    add_stats(xml, "intervalStats", object(brick, "interval"));
+  xml.end();
+}
+
+int action_code(std::string_view action) {
+  if (action == "start") return 1;
+  return action == "stop" ? 2 : 3;
+}
+
+}  // namespace
+
+std::string render_text_profile(const Json& data, bool nfs) {
+  std::string lines;
+  for (const Json& brick : list(data, "bricks")) {
+    const std::string title =
+        fmt::format("{}{}", nfs ? "NFS Server : " : "Brick: ", text(brick, "name"));
+    lines += fmt::format("{}\n{:->{}}\n", title, "", title.size());
+    if (flag(brick, "cleared")) lines += "Cleared stats.\n";
+    if (field(brick, "cumulative").is_object()) lines += stats_text(object(brick, "cumulative"));
+    if (field(brick, "interval").is_object()) lines += stats_text(object(brick, "interval"));
+  }
+  return lines;
+}
+
+std::string render_xml_profile(const Request& request, const Reply& reply) {
+  const std::string& action = text(request.args, "action");
+  XmlDocument xml;
+  xml.begin_envelope(reply);
+  xml.begin("volProfile");
+  xml.element("volname", text(request.args, "volname"));
+  xml.element("profileOp", action_code(action));
+  if (action == "info") {
+    const bool has_bricks = reply.op_ret == 0;
+    xml.element("brickCount",
+                has_bricks ? static_cast<std::int64_t>(list(reply.data, "bricks").size()) : 0);
+    if (has_bricks)
+      for (const Json& brick : list(reply.data, "bricks")) add_profiled_brick(xml, brick);
+  }
+  return xml.finish();
+}
+
+}  // namespace ashlar::cli

@@ -1,0 +1,145 @@
+// How tasks that move data stand: volume rebalance and remove-brick (`spec/cli.md` §13, §14).
+#include "cli/render/rebalance.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+
+#include "cli/render/fields.h"
+#include "cli/render/render.h"
+
+namespace ashlar::cli {
+namespace {
+
+using Json = nlohmann::json;
+
+std::string clock(double seconds) {
+  const auto whole = static_cast<std::int64_t>(seconds);
+  return fmt::format("{:>8}:{:02}:{:02}", whole / 3600, whole / 60 % 60, whole % 60);
+}
+
+bool is_running(const Json& node) {
+  const std::int64_t status = number(node, "status");
+  return status == 1 || status == 5;
+}
+
+std::string fix_layout_table(const Json& data) {
+  constexpr const char* row = "{:>35} {:>41} {:>27}\n";
+  std::string lines = fmt::format(fmt::runtime(row), "Node", "status", "run time in h:m:s") +
+                      fmt::format(fmt::runtime(row), std::string(9, '-'), std::string(11, '-'),
+                                  std::string(12, '-'));
+  for (const Json& node : list(data, "nodes"))
+    lines += fmt::format("{:>35} {:>50} {}\n", text(node, "name"), text(node, "status_str"),
+                         clock(real(node, "runtime")));
+  return lines;
+}
+
+std::string data_table(const Json& data) {
+  constexpr const char* row = "{:>40} {:>16} {:>13} {:>13} {:>13} {:>13} {:>20} {:>18}\n";
+  const std::string dashes(11, '-');
+  std::string lines = fmt::format(fmt::runtime(row), "Node", "Rebalanced-files", "size", "scanned",
+                                  "failures", "skipped", "status", "run time in h:m:s") +
+                      fmt::format(fmt::runtime(row), std::string(9, '-'), dashes, dashes, dashes,
+                                  dashes, dashes, std::string(12, '-'), std::string(14, '-'));
+  for (const Json& node : list(data, "nodes"))
+    lines +=
+        fmt::format("{:>40} {:>16} {:>13} {:>13} {:>13} {:>13} {:>20} {}\n", text(node, "name"),
+                    number(node, "files"), human_size(static_cast<double>(number(node, "size"))),
+                    number(node, "lookups"), number(node, "failures"), number(node, "skipped"),
+                    text(node, "status_str"), clock(real(node, "runtime")));
+  return lines;
+}
+
+/// Of the node that takes longest, in seconds.
+struct TaskTimes {
+  double run = 0, left = 0;  // 0: not known yet
+
+  explicit TaskTimes(const Json& nodes) {
+    for (const Json& node : nodes) {
+      run = std::max(run, real(node, "runtime"));
+      left = std::max(left, real(node, "time_left"));
+    }
+  }
+};
+
+std::string progress_bar(const TaskTimes& times) {
+  constexpr std::size_t width = 50;
+  const double done = times.run / (times.run + times.left);
+  const std::string filled(static_cast<std::size_t>(done * width), '#');
+  return fmt::format("[{:.<{}}] {:.0f}%\n", filled, width, std::floor(done * 100));
+}
+
+std::string progress_lines(const Json& data, bool is_for_terminal) {
+  const Json& nodes = list(data, "nodes");
+  if (std::ranges::none_of(nodes, is_running)) return "";
+  const TaskTimes times(nodes);
+  std::string lines =
+      times.left == 0
+          ? "The estimated time for rebalance to complete will be unavailable for the first 10 "
+            "minutes.\n"
+          : fmt::format("Estimated time left for rebalance to complete : {}\n", clock(times.left));
+  if (const Json& rate = field(data, "rate"); rate.is_object())
+    lines += fmt::format("Rate : {:.1f} files/s, {}/s\n", real(rate, "files"),
+                         human_size(real(rate, "bytes")));
+  if (is_for_terminal && times.left > 0) lines += progress_bar(times);
+  return lines;
+}
+
+void add_numbers(XmlDocument& xml, const Json& node) {
+  for (const char* name : {"files", "size", "lookups", "failures", "skipped", "status"})
+    xml.element(name, number(node, name));
+  xml.element("statusStr", text(node, "status_str"));
+  // GlusterFS counts whole seconds.
+  xml.element("runtime", fmt::format("{:.2f}", std::floor(real(node, "runtime"))));
+}
+
+/// Sums; of states the one that is worth most attention.
+Json aggregate_of(const Json& nodes) {
+  Json sum = {{"files", 0},   {"size", 0},   {"lookups", 0},     {"failures", 0},
+              {"skipped", 0}, {"status", 0}, {"status_str", ""}, {"runtime", 0.0}};
+  const auto weight = [](std::int64_t status) {
+    constexpr std::array order = {0, 5, 4, 1, 3};  // not started, in progress, stopped, …
+    return order[static_cast<std::size_t>(status > 4 ? status - 4 : status) % order.size()];
+  };
+  for (const Json& node : nodes) {
+    for (const char* name : {"files", "size", "lookups", "failures", "skipped"})
+      sum[name] = number(sum, name) + number(node, name);
+    sum["runtime"] = std::max(real(sum, "runtime"), real(node, "runtime"));
+    if (weight(number(node, "status")) < weight(number(sum, "status"))) continue;
+    sum["status"] = number(node, "status");
+    sum["status_str"] = text(node, "status_str");
+  }
+  return sum;
+}
+
+}  // namespace
+
+std::string render_text_rebalance(const Json& data, bool is_for_terminal) {
+  return (flag(data, "fix_layout") ? fix_layout_table(data) : data_table(data)) +
+         progress_lines(data, is_for_terminal);
+}
+
+void render_xml_rebalance(XmlDocument& xml, const Json& data) {
+  const Json& nodes = list(data, "nodes");
+  xml.element("nodeCount", static_cast<std::int64_t>(nodes.size()));
+  for (const Json& node : nodes) {
+    xml.begin("node");
+    xml.element("nodeName", text(node, "name"));
+    xml.element("id", text(node, "id"));
+    add_numbers(xml, node);
+    xml.end();
+  }
+  xml.begin("aggregate");
+  add_numbers(xml, aggregate_of(nodes));
+  if (const Json& rate = field(data, "rate"); rate.is_object()) {
+    xml.element("filesPerSecond", fmt::format("{:.2f}", real(rate, "files")));
+    xml.element("bytesPerSecond", fmt::format("{:.0f}", real(rate, "bytes")));
+    const double left = TaskTimes(nodes).left;
+    xml.element("timeLeft", left > 0 ? fmt::format("{:.0f}", left) : "N/A");
+  }
+  xml.end();
+}
+
+}  // namespace ashlar::cli

@@ -1,0 +1,49 @@
+// Replies with much data, as text and as XML. Pure: a reply in, a text out.
+//
+// All throw BadReply when the reply lacks a promised field.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "cli/server.h"
+
+namespace ashlar::cli {
+
+std::string render_text_volume_info(const nlohmann::json& data);
+/// Also for a refusal, where no volumes are shown.
+std::string render_xml_volume_info(const Reply& reply);
+
+/// Text for both streams: what stands on standard error are volumes that are not started.
+struct StatusText {
+  std::string out;
+  std::string err;
+};
+StatusText render_text_volume_status(const nlohmann::json& data, std::string_view what,
+                                     std::string_view process);
+std::string render_xml_volume_status(const Reply& reply, std::string_view what,
+                                     std::string_view process);
+
+/// The per-brick details behind `volume status V mem|inode|fd|callpool|clients`.
+std::string render_text_node_details(const nlohmann::json& node, std::string_view what);
+
+std::string render_text_profile(const nlohmann::json& data, bool nfs);
+std::string render_xml_profile(const Request& request, const Reply& reply);
+std::string render_text_top(const nlohmann::json& data, const nlohmann::json& args);
+std::string render_xml_top(const Reply& reply, const nlohmann::json& args);
+
+/// Bytes in the largest binary unit that leaves at least one, with one decimal ("11.8GB").
+std::string human_size(double bytes);
+
+/// Names of volume types and states of `spec/cli.md` §27; empty for codes not in use.
+std::string_view volume_type_name(std::int64_t code);
+std::string_view volume_status_name(std::int64_t code);
+
+/// "Brick", "Self-heal Daemon" … for a node's kind (`docs/internals/cli-protocol.md`).
+std::string_view process_name(std::string_view kind);
+
+/// `volume heal … info [FORM]`; `form` is "", "summary" or "split-brain".
+std::string render_text_heal_info(const nlohmann::json& data, std::string_view form);
+std::string render_xml_heal_info(const Reply& reply, std::string_view form);
+
+}  // namespace ashlar::cli

@@ -1,0 +1,44 @@
+#include "cli/render/show.h"
+
+#include <fmt/format.h>
+
+#include "cli/render/fields.h"
+#include "cli/render/xml.h"
+
+namespace ashlar::cli {
+
+Output success(std::string text) { return {.out = std::move(text), .err = "", .exit_code = 0}; }
+
+Output failure(const Exchange& exchange, std::string text) {
+  return {.out = "", .err = std::move(text), .exit_code = exchange.exit_code()};
+}
+
+Output document(std::string xml) { return success(std::move(xml)); }
+
+std::string failed_line(std::string_view prefix, const Reply& reply) {
+  if (reply.op_errstr.empty()) return fmt::format("{}: failed\n", prefix);
+  return fmt::format("{}: failed: {}\n", prefix, reply.op_errstr);
+}
+
+Output show_simple(const Exchange& exchange, const SimpleTexts& texts) {
+  const Reply& reply = exchange.reply;
+  if (exchange.xml) {
+    XmlDocument xml;
+    xml.begin_envelope(reply);
+    const std::string_view refused =
+        texts.failed_output.empty() ? std::string_view(reply.op_errstr) : texts.failed_output;
+    xml.generic(texts.operation, exchange.failed() ? refused : texts.done_output);
+    return document(xml.finish());
+  }
+  if (exchange.failed()) return failure(exchange, failed_line(texts.prefix, reply));
+  return success(fmt::format("{}: success\n", texts.prefix));
+}
+
+Output show_message(const Exchange& exchange, std::string failed) {
+  if (exchange.xml) return document(envelope_only(exchange.reply));
+  if (exchange.failed()) return failure(exchange, std::move(failed));
+  const std::string message = optional_text(exchange.reply.data, "message");
+  return success(message.empty() ? message : message + "\n");
+}
+
+}  // namespace ashlar::cli

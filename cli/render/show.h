@@ -1,0 +1,34 @@
+// Ways to show a reply that several commands share.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "cli/commands/command.h"
+
+namespace ashlar::cli {
+
+Output success(std::string text);
+/// `text` on standard error with the exit code of the reply.
+Output failure(const Exchange& exchange, std::string text);
+
+/// A document: GlusterFS ends with 0 whenever the daemon answered, even with a refusal.
+Output document(std::string xml);
+
+/// "PREFIX: failed: REASON", or "PREFIX: failed" when glusterd gave no reason.
+std::string failed_line(std::string_view prefix, const Reply& reply);
+
+/// "PREFIX: success" or failed_line; as XML the generic form with `operation`, where an empty
+/// `failed_output` stands for the reason.
+struct SimpleTexts {
+  std::string_view prefix;
+  std::string_view operation;
+  std::string_view done_output;
+  std::string_view failed_output;
+};
+Output show_simple(const Exchange& exchange, const SimpleTexts& texts);
+
+/// For commands without data and XML form of their own: the message of the reply, or `failed`.
+Output show_message(const Exchange& exchange, std::string failed);
+
+}  // namespace ashlar::cli

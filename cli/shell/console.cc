@@ -1,0 +1,56 @@
+#include "cli/shell/console.h"
+
+#include <editline/readline.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <cstdlib>
+
+namespace ashlar::cli {
+namespace {
+
+/// One line of standard input, unbuffered beyond the line by stdio alone.
+std::optional<std::string> read_plain_line() {
+  char* line = nullptr;
+  std::size_t capacity = 0;
+  const ssize_t length = getline(&line, &capacity, stdin);
+  std::optional<std::string> answer;
+  if (length >= 0) {
+    answer.emplace(line, static_cast<std::size_t>(length));
+    if (answer->ends_with('\n')) answer->pop_back();
+  }
+  std::free(line);
+  return answer;
+}
+
+}  // namespace
+
+StandardConsole::StandardConsole() : is_terminal_(isatty(STDIN_FILENO) == 1) {}
+
+bool StandardConsole::shows_on_terminal() const { return isatty(STDOUT_FILENO) == 1; }
+
+void StandardConsole::out(std::string_view text) {
+  std::fwrite(text.data(), 1, text.size(), stdout);
+  std::fflush(stdout);
+}
+
+void StandardConsole::err(std::string_view text) {
+  std::fwrite(text.data(), 1, text.size(), stderr);
+}
+
+std::optional<std::string> StandardConsole::ask(std::string_view prompt) {
+  if (!is_terminal_) {
+    out(prompt);
+    return read_plain_line();
+  }
+  // The line editor can only own the last line of a prompt.
+  const std::size_t last_line = prompt.find_last_of('\n') + 1;  // npos + 1 is 0
+  out(prompt.substr(0, last_line));
+  char* line = readline(std::string(prompt.substr(last_line)).c_str());
+  if (line == nullptr) return std::nullopt;
+  std::string answer(line);
+  std::free(line);
+  return answer;
+}
+
+}  // namespace ashlar::cli

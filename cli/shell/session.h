@@ -1,0 +1,59 @@
+// One run of the gluster command: options, console, glusterd, and commands carried out with them.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "cli/commands/command.h"
+#include "cli/options.h"
+#include "cli/server.h"
+#include "cli/shell/console.h"
+#include "core/log.h"
+
+namespace ashlar::cli {
+
+class Session {
+ public:
+  /// All must outlive the session.
+  Session(Options options, Console& console, Server& server)
+      : options_(std::move(options)), console_(console), server_(server) {}
+
+  /// Runs one command and returns its exit code, 0 to 255.
+  int run(const Words& words);
+  /// As run, for a line that may carry options of its own (they hold for that line only).
+  int run_line(std::string_view line);
+
+  /// Asks unless in script mode, where the answer is yes (`spec/cli.md` §4).
+  bool confirm(std::string_view question);
+  /// Tells the operator something that does not stop the command.
+  void warn(std::string_view text) {
+    if (!text.empty()) console_.err(text);
+  }
+  /// Sends a request besides the command's own. Errors as in `Server::call`.
+  Result<Reply> call(const Request& request);
+  /// What to say when `call` gave no reply.
+  Refusal no_answer(const Error& error);
+
+  const Options& options() const { return options_; }
+  bool wants_to_quit() const { return wants_to_quit_; }
+  void quit() { wants_to_quit_ = true; }
+
+ private:
+  int carry_out(const Command& command, Args args, const Words& words);
+  int print(const Output& output);
+  int refuse(const Command& command, const Refusal& refusal);
+  int tell_no_answer(const Command& command, const Error& error);
+
+  Options options_;
+  Console& console_;
+  Server& server_;
+  Log log_{"cli"};
+  std::chrono::seconds timeout_{120};
+  bool wants_to_quit_ = false;
+};
+
+/// The words of a line, split at blanks and tabs; there is no quoting.
+Words split_words(std::string_view line);
+
+}  // namespace ashlar::cli

@@ -1,0 +1,103 @@
+#include "cli/shell/words.h"
+
+#include <algorithm>
+#include <set>
+
+namespace ashlar::cli {
+namespace {
+
+/// The literal word at `depth` of a command; empty when it has no so many.
+std::string_view word_at(const Command& command, std::size_t depth) {
+  std::string_view rest = command.words;
+  while (depth-- > 0) {
+    const std::size_t blank = rest.find(' ');
+    if (blank == std::string_view::npos) return {};
+    rest.remove_prefix(blank + 1);
+  }
+  return rest.substr(0, rest.find(' '));
+}
+
+}  // namespace
+
+/// What one more word leads to.
+struct WordTree::Step {
+  std::vector<const Command*> candidates;  ///< commands that go on with the word; empty: none
+  const Command* complete = nullptr;       ///< the command that needs no further word
+};
+
+WordTree::Step WordTree::step(std::span<const Command* const> candidates, std::size_t depth,
+                              std::string_view word) const {
+  Step result;
+  std::set<std::string_view> matching;
+  for (const Command* command : candidates) {
+    const std::string_view next = word_at(*command, depth);
+    if (next.empty())
+      result.complete = command;
+    else if (!word.empty() && next.starts_with(word))
+      matching.insert(next);
+  }
+  std::string_view chosen;
+  if (matching.contains(word)) chosen = word;
+  // Where arguments may stand, only the whole word continues: a volume may be called "h".
+  else if (matching.size() == 1 && result.complete == nullptr)
+    chosen = *matching.begin();
+  if (chosen.empty()) return result;
+  for (const Command* command : candidates)
+    if (word_at(*command, depth) == chosen) result.candidates.push_back(command);
+  return result;
+}
+
+std::expected<WordTree::Found, WordTree::NotFound> WordTree::find(Args words) const {
+  std::vector<const Command*> candidates = commands_;
+  for (std::size_t depth = 0; depth < words.size(); ++depth) {
+    Step next = step(candidates, depth, words[depth]);
+    if (next.candidates.empty()) {
+      if (next.complete != nullptr) return Found{next.complete, words.subspan(depth)};
+      return std::unexpected(NotFound{.position = depth, .incomplete = false});
+    }
+    candidates = std::move(next.candidates);
+  }
+  const Step end = step(candidates, words.size(), {});
+  if (end.complete != nullptr) return Found{end.complete, words.subspan(words.size())};
+  return std::unexpected(NotFound{.position = words.size(), .incomplete = true});
+}
+
+std::vector<std::string> WordTree::completions(Args before, std::string_view prefix) const {
+  std::vector<const Command*> candidates = commands_;
+  for (std::size_t depth = 0; depth < before.size(); ++depth)
+    candidates = step(candidates, depth, before[depth]).candidates;
+  std::set<std::string> found;
+  for (const Command* command : candidates) {
+    const std::string_view next = word_at(*command, before.size());
+    if (!next.empty() && next.starts_with(prefix)) found.emplace(next);
+  }
+  return {found.begin(), found.end()};
+}
+
+WordTree::WordTree() {
+  for (const std::span<const Command> group :
+       {doctor_commands(), global_commands(), peer_commands(), snapshot_commands(),
+        system_commands(), volume_brick_commands(), volume_feature_commands(),
+        volume_heal_commands(), volume_life_commands(), volume_option_commands(),
+        volume_profile_commands(), volume_upkeep_commands(), volume_view_commands()})
+    for (const Command& command : group) commands_.push_back(&command);
+}
+
+const WordTree& WordTree::grammar() {
+  static const WordTree tree;
+  return tree;
+}
+
+std::string_view keyword(std::string_view word, std::span<const std::string_view> choices) {
+  if (word.empty()) return {};
+  if (std::ranges::find(choices, word) != choices.end()) return word;
+  std::string_view found;
+  for (const std::string_view choice : choices) {
+    if (!choice.starts_with(word)) continue;
+    if (!found.empty()) return {};
+    found = choice;
+  }
+  return found;
+}
+
+}  // namespace ashlar::cli

@@ -1,0 +1,96 @@
+// system:: export-classic: the way back to GlusterFS.
+#include <fmt/format.h>
+
+#include "glusterd/commands/operation.h"
+#include "glusterd/services/brick_directory.h"
+#include "glusterd/store/file_ops.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using Json = nlohmann::json;
+
+bool lies_in(const std::string& path, const std::string& directory) {
+  return path.starts_with(directory) &&
+         (path.size() == directory.size() || path[directory.size()] == '/');
+}
+
+/// GlusterFS refuses a volume's bricks for an option that it does not know.
+bool is_own_option(const std::string& key) {
+  const VolumeOption* option = is_user_key(key) ? nullptr : find_option(key);
+  return option != nullptr && option->xlator_option.starts_with("ashlar.");
+}
+
+/// Takes what GlusterFS does not know out of `state`, and names it.
+Json drop_own_options(ClusterState& state) {
+  Json dropped = Json::array();
+  for (auto& [name, record] : state.volumes) {
+    bool is_changed = false;
+    for (const std::string& key : std::vector(record.option_order)) {
+      if (!is_own_option(key)) continue;
+      dropped.push_back({{"volume", name}, {"option", key}});
+      drop_option(record, key);
+      is_changed = true;
+    }
+    if (is_changed) update_op_versions(record);
+  }
+  return dropped;
+}
+
+/// The directory as it is without symbolic links. Blocks.
+Outcome<std::string> check_target(std::string given, const std::string& working_directory,
+                                  const std::vector<Brick>& bricks) {
+  while (given.size() > 1 && given.ends_with('/')) given.pop_back();
+  if (!given.starts_with('/') || given.find('\n') != std::string::npos)
+    return refuse(fmt::format("{}: give the absolute path of a new directory", given));
+  const std::string target = real_path_of(given);
+  if (lies_in(target, real_path_of(working_directory)))
+    return refuse(
+        fmt::format("{} is inside glusterd's working directory; choose another place", target));
+  for (const Brick& brick : bricks)
+    if (lies_in(target, real_path_of(brick.path)))
+      return refuse(fmt::format("{} is inside the brick {}; choose another place", target,
+                                brick_name(brick)));
+  TRY(const std::vector<std::string> names, or_refuse(list_directory(target)));
+  if (!names.empty())
+    return refuse(fmt::format("{} is not empty; give the path of a new directory", target));
+  return target;
+}
+
+Outcome<Void> check_no_rebalance(Services& services, const ClusterState& state) {
+  for (const auto& [name, record] : state.volumes) {
+    services.rebalances.refresh(name);
+    if (!services.rebalances.is_running(name) && !services.rebalances.find_share(name)) continue;
+    return refuse(fmt::format("volume {0} is being rebalanced, which GlusterFS cannot go on with; "
+                              "wait for its end, or run 'gluster volume rebalance {0} stop'",
+                              name),
+                  cli_protocol::op_errno::rebalance_running);
+  }
+  return Void{};
+}
+
+Outcome<Json> export_classic(Services& services, const Fields& fields) {
+  TRY(const std::string given, fields.text("directory"));
+  ClusterState state = services.cluster.state();
+  std::vector<Brick> bricks;
+  for (const auto& [name, record] : state.volumes)
+    for (const Brick& brick : services.bricks.here(record.volume)) bricks.push_back(brick);
+  TRY(const std::string target,
+      offload([&] { return check_target(given, services.settings.working_directory, bricks); }));
+  TRY_VOID(check_no_rebalance(services, state));
+  Json dropped = drop_own_options(state);
+  TRY_VOID(or_refuse(services.cluster.export_to(state, target)));
+  return Json{{"path", target}, {"dropped", std::move(dropped)}};
+}
+
+}  // namespace
+
+std::span<const Operation> export_operations() {
+  static constexpr Operation operations[] = {
+      {cli_protocol::op::system_export_classic, export_classic, Access::change, true},
+  };
+  return operations;
+}
+
+}  // namespace ashlar::glusterd

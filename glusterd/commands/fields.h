@@ -1,0 +1,38 @@
+// The fields of a request, checked at each look.
+#pragma once
+
+#include <nlohmann/json.hpp>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "glusterd/state/refusal.h"
+
+namespace ashlar::glusterd {
+
+class Fields {
+ public:
+  /// `object` outlives it.
+  explicit Fields(const nlohmann::json& object, bool is_remote = false)
+      : object_(object), is_remote_(is_remote) {}
+
+  /// The request does not come from root on a node, so the answer must contain no secret.
+  bool is_remote() const { return is_remote_; }
+
+  /// errors  of all: the field is missing or of another type, by name
+  Outcome<std::string> text(const char* name) const;
+  Outcome<std::int64_t> number(const char* name) const;
+  Outcome<bool> boolean(const char* name) const;
+  Outcome<std::vector<std::string>> texts(const char* name) const;
+  /// A list of {"key":…, "value":…}.
+  Outcome<std::vector<std::pair<std::string, std::string>>> pairs(const char* name) const;
+  /// The object called `name`, or an empty one.
+  Fields object(const char* name) const;
+
+ private:
+  const nlohmann::json* find(const char* name) const;
+  const nlohmann::json& object_;
+  const bool is_remote_;
+};
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,92 @@
+#include "glusterd/commands/new_bricks.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ranges>
+
+#include "glusterd/services/brick_directory.h"
+#include "glusterd/state/json_text.h"
+#include "glusterd/state/state_text.h"
+
+namespace ashlar::glusterd {
+Outcome<std::uint32_t> count_of(const Fields& fields, const char* name) {
+  TRY(const std::int64_t count, fields.number(name));
+  constexpr std::int64_t count_max = 1 << 16;
+  if (count < 0 || count > count_max)
+    return refuse(fmt::format("{} {} is out of range", name, count));
+  return static_cast<std::uint32_t>(count);
+}
+
+Outcome<Brick> parse_brick(const std::string& text) {
+  const std::size_t colon = text.rfind(":/");
+  if (colon == std::string::npos || colon == 0) {
+    return refuse(fmt::format("Wrong brick type: {}, use <HOSTNAME>:<export-dir-abs-path>", text));
+  }
+  return Brick{.host = text.substr(0, colon), .path = text.substr(colon + 1)};
+}
+
+std::vector<std::string> locate_bricks(Services& services, std::vector<Brick>& bricks) {
+  const Gfid node = services.cluster.state().node;
+  std::vector<std::string> hosts;
+  hosts.reserve(bricks.size());
+  for (const Brick& brick : bricks) hosts.push_back(brick.host);
+  std::vector<std::string> names = offload([&] {
+    std::vector<std::string> own = services.node.own_among(hosts);
+    for (Brick& brick : bricks) {
+      if (std::ranges::find(own, brick.host) == own.end()) continue;
+      brick.node = node;
+      brick.real_path = real_path_of(brick.path);
+    }
+    return own;
+  });
+  for (Brick& brick : bricks) {
+    if (!brick.node.is_null()) continue;
+    const std::optional<Pool::Node> peer = services.pool.find_host(brick.host);
+    if (!peer || !peer->is_connected) continue;
+    brick.node = peer->contact.uuid;
+    names.push_back(brick.host);
+  }
+  return names;
+}
+
+namespace {
+
+/// The nodes that have them prepare and mark the directories, and tell what they know of them.
+Outcome<Void> take_elsewhere(Services& services, const Gfid& volume_id, std::vector<Brick>& bricks,
+                             bool force) {
+  TRY(const std::vector<nlohmann::json> answers,
+      services.bricks.elsewhere("take", Volume{.name = "", .id = volume_id}, bricks,
+                                {{"force", force}}));
+  std::size_t taken = 0;
+  for (const nlohmann::json& answer : answers) {
+    for (const nlohmann::json& text : list_in(answer, "bricks")) {
+      TRY(const Brick known,
+          or_refuse(decode_brick(text.is_string() ? text.get<std::string>() : "")));
+      for (Brick& brick : bricks) {
+        if (brick_name(brick) != brick_name(known)) continue;
+        brick = known;
+        ++taken;
+      }
+    }
+  }
+  const auto is_elsewhere = [&](const Brick& brick) { return !services.bricks.is_here(brick); };
+  if (taken >= static_cast<std::size_t>(std::ranges::count_if(bricks, is_elsewhere))) return Void{};
+  return refuse("a node with new bricks was lost meanwhile; see 'gluster peer status'",
+                cli_protocol::op_errno::node_down);
+}
+
+}  // namespace
+
+Outcome<Void> take_directories(Services& services, const Gfid& volume_id,
+                               std::vector<Brick>& bricks, bool force) {
+  const std::string& directory = services.settings.working_directory;
+  const auto is_here = [&](const Brick& brick) { return services.bricks.is_here(brick); };
+  for (Brick& brick : bricks | std::views::filter(is_here))
+    TRY_VOID(offload([&] { return prepare_brick(brick, directory, force); }));
+  for (const Brick& brick : bricks | std::views::filter(is_here))
+    TRY_VOID(offload([&] { return mark_brick(brick, volume_id, force); }));
+  return take_elsewhere(services, volume_id, bricks, force);
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,48 @@
+#include "glusterd/commands/orphan_rollback.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+// A start that takes longer loses bricks that were quick, and gets them again when the volume counts as started.
+constexpr Nanos bricks_wait = std::chrono::seconds(30);
+// Longer than any command from the first directory to its place in the configuration.
+constexpr Nanos directories_wait = std::chrono::minutes(4);
+
+}  // namespace
+
+void SecondLook::at_bricks(const Volume& volume, const std::vector<Brick>& bricks) {
+  nursery_.spawn([this, volume, bricks] {
+    if (this_fiber::sleep_for(bricks_wait) == Wake::canceled) return;
+    const VolumeRecord* record = cluster_.state().find(volume.name);
+    if (record != nullptr && record->volume.status == VolumeStatus::started) return;
+    log_.warning("volume {} was never started, though its bricks were; ending them", volume.name);
+    const Shield shield;
+    bricks_.stop_unwanted(volume, bricks);
+    bricks_.follow({volume.name});  // it may be started by now
+  });
+}
+
+void SecondLook::at_directories(const Gfid& volume_id) {
+  nursery_.spawn([this, volume_id] {
+    do {
+      if (this_fiber::sleep_for(directories_wait) == Wake::canceled) return;
+    } while (!pool_.has_majority());  // until then this node may lack the latest changes
+    const ClusterState state = cluster_.state();
+    offload([&] { journal_.settle(volume_id, state); });
+  });
+}
+
+void SecondLook::recover() {
+  const ClusterState state = cluster_.state();
+  const bool is_alone = pool_.reachable().empty();
+  const std::vector<Gfid> unsettled = offload([&] { return journal_.unsettled(); });
+  for (const Gfid& id : unsettled) {
+    if (is_alone) {
+      offload([&] { journal_.settle(id, state); });
+    } else {
+      at_directories(id);
+    }
+  }
+}
+
+}  // namespace ashlar::glusterd

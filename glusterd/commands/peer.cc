@@ -1,0 +1,113 @@
+// peer probe, accept, detach, recover, status; pool list.   source  `spec/cli.md` §9
+#include "glusterd/commands/peer.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "glusterd/commands/operation.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using Json = nlohmann::json;
+
+// Those of a GlusterFS node's directory are peers, too, although this node is alone until it has
+// probed them.
+Json peers_json(const Services& services) {
+  Json peers = Json::array();
+  for (const Peer& peer : services.cluster.state().peers) {
+    const std::optional<Pool::Node> node = services.pool.find(peer.uuid);
+    peers.push_back({{"uuid", peer.uuid.text()},
+                     {"hostname", peer.hostnames.empty() ? "" : peer.hostnames.front()},
+                     {"hostnames", peer.hostnames},
+                     {"connected", node && node->is_connected},
+                     {"state", peer.state},
+                     {"state_str", peer_state_text(peer.state)}});
+  }
+  return peers;
+}
+
+Outcome<Json> peer_status(Services& services, const Fields&) {
+  return Json{{"peers", peers_json(services)}};
+}
+
+Outcome<Json> pool(Services& services, const Fields&) {
+  const Gfid node = services.cluster.state().node;
+  return Json{{"peers", peers_json(services)}, {"local", {{"uuid", node.text()}}}};
+}
+
+Outcome<Json> probe(Services& services, const Fields& fields) {
+  TRY(const std::string host, fields.text("hostname"));
+  const std::string token = fields.text("token").value_or("");
+  if (offload([&] { return services.node.is_here(host); }))
+    return Json{{"message", "Probe on localhost not needed"}, {"op_errno", 1}};
+  for (const Pool::Node& node : services.pool.others()) {
+    const auto& names = node.contact.hostnames;
+    if (std::ranges::find(names, host) == names.end()) continue;
+    return Json{{"message", fmt::format("Host {} port {} already in peer list", host,
+                                        cli_protocol::management_port)},
+                {"op_errno", 2}};
+  }
+  TRY(std::string message, services.pool.probe(host, token));
+  return Json{{"message", std::move(message)}};
+}
+
+Outcome<Json> accept(Services& services, const Fields&) {
+  TRY(std::string token, services.pool.consent());
+  return Json{{"token", std::move(token)}};
+}
+
+Outcome<Json> detach(Services& services, const Fields& fields) {
+  TRY(const std::string host, fields.text("hostname"));
+  const bool force = fields.boolean("force").value_or(false);
+  if (offload([&] { return services.node.is_here(host); }))
+    return refuse(fmt::format("{} is localhost", host), 1);
+  const std::optional<Pool::Node> node = services.pool.find_host(host);
+  if (!node) return refuse(fmt::format("{} is not part of cluster", host), 2);
+  TRY_VOID(services.pool.detach(*node, force));
+  return Json::object();
+}
+
+Outcome<Json> recover(Services& services, const Fields& fields) {
+  TRY(const std::vector<std::string> lost, fields.texts("lost"));
+  TRY(const bool forgets, fields.boolean("forget"));
+  if (forgets) {
+    TRY_VOID(services.pool.forget());
+  } else {
+    TRY_VOID(services.pool.recover(lost));
+  }
+  return Json::object();
+}
+
+}  // namespace
+
+std::string peer_state_text(std::uint32_t state) {
+  static constexpr std::array<std::string_view, 11> texts = {"Establishing Connection",
+                                                             "Probe Sent to Peer",
+                                                             "Probe Received from Peer",
+                                                             "Peer in Cluster",
+                                                             "Accepted peer request",
+                                                             "Sent and Received peer request",
+                                                             "Peer Rejected",
+                                                             "Peer detach in progress",
+                                                             "Probe Received from peer",
+                                                             "Connected to Peer",
+                                                             "Peer is connected and Accepted"};
+  return std::string(state < texts.size() ? texts[state] : "Invalid State");
+}
+
+std::span<const Operation> peer_operations() {
+  static constexpr Operation operations[] = {
+      {cli_protocol::op::peer_status, peer_status, Access::read, false},
+      {cli_protocol::op::pool_list, pool, Access::read, false},
+      {cli_protocol::op::peer_probe, probe, Access::change, true},
+      {cli_protocol::op::peer_accept, accept, Access::change, true},
+      {cli_protocol::op::peer_detach, detach, Access::change, true},
+      {cli_protocol::op::peer_recover, recover, Access::change, true},
+  };
+  return operations;
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,66 @@
+// system::, for tools and helpers.   source  `spec/cli.md` §23
+#include <fmt/format.h>
+
+#include "glusterd/commands/operation.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using Json = nlohmann::json;
+
+std::unexpected<Refusal> unknown() { return refuse(""); }
+
+Outcome<Json> getspec(Services& services, const Fields& fields) {
+  TRY(const std::string key, fields.text("key"));
+  const Spec spec = find_volfile(services.cluster, key, !fields.is_remote(), {0, op_version_max});
+  if (!spec && spec.error() == EACCES) {
+    return refuse(
+        fmt::format("The volfile {} contains credentials; ask for it as root on the server.", key),
+        EACCES);
+  }
+  if (!spec) return unknown();
+  return Json{{"spec", *spec}};
+}
+
+Outcome<Json> getwd(Services& services, const Fields&) {
+  return Json{{"wd", services.settings.working_directory}};
+}
+
+Outcome<Json> brick_port(Services& services, const Fields& fields) {
+  TRY(const std::string brick, fields.text("brick"));
+  const auto port = services.portmap.port_of(brick);
+  if (!port) return unknown();
+  return Json{{"port", *port}};
+}
+
+Outcome<Json> uuid_get(Services& services, const Fields&) {
+  return Json{{"uuid", services.cluster.state().node.text()}};
+}
+
+Outcome<Json> uuid_reset(Services& services, const Fields&) {
+  TRY_VOID(services.cluster.commit(ResetUuid{.uuid = services.lane.new_gfid()}));
+  return Json::object();
+}
+
+// Without peers there are no transitions.
+Outcome<Json> fsm_log(Services&, const Fields& fields) {
+  TRY(const std::string peer, fields.text("peer"));
+  if (!peer.empty()) return refuse(peer + " is not part of cluster");
+  return Json{{"transitions", Json::array()}};
+}
+
+}  // namespace
+
+std::span<const Operation> system_operations() {
+  static constexpr Operation operations[] = {
+      {cli_protocol::op::system_getspec, getspec, Access::read, false},
+      {cli_protocol::op::system_getwd, getwd, Access::read, false},
+      {cli_protocol::op::system_portmap, brick_port, Access::read, false},
+      {cli_protocol::op::system_uuid_get, uuid_get, Access::read, false},
+      {cli_protocol::op::system_uuid_reset, uuid_reset, Access::change, true},
+      {cli_protocol::op::system_fsm_log, fsm_log, Access::read, false},
+  };
+  return operations;
+}
+
+}  // namespace ashlar::glusterd

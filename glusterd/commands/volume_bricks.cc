@@ -1,0 +1,262 @@
+// volume add-brick, replace-brick, reset-brick.   source  `spec/cli.md` §13
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "glusterd/commands/new_bricks.h"
+#include "glusterd/commands/new_replicas.h"
+#include "glusterd/services/brick_directory.h"
+#include "glusterd/state/json_text.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using Json = nlohmann::json;
+
+// Refusals of these commands have no number of their own in XML.
+Outcome<Json> without_number(Outcome<Json> outcome) {
+  if (!outcome && outcome.error().op_errno == cli_protocol::op_errno::internal)
+    outcome.error().op_errno = 0;
+  return outcome;
+}
+
+std::vector<std::string> grow_arguments(const Services& services, const std::string& volume) {
+  return {"--volname=" + volume, "--version=1", "--volume-op=add-brick",
+          "--gd-workdir=" + services.settings.working_directory};
+}
+
+// The configuration is changed: from here on the operator has to hear what is left to do.
+Outcome<Void> start_new_bricks(Services& services, const Volume& volume,
+                               const std::vector<Brick>& bricks) {
+  if (volume.status != VolumeStatus::started) return Void{};
+  Outcome<Void> started = services.bricks.start(volume, bricks, false);
+  if (started) return started;
+  return refuse(fmt::format(
+      "the bricks are part of volume {0} now, but do not all run: {1}. When that is mended, "
+      "'gluster volume start {0} force' starts them",
+      volume.name, started.error().text));
+}
+
+Outcome<Void> mark_dirty(Services& services, const Volume& volume,
+                         const std::vector<Brick>& bricks) {
+  for (const Brick& brick : bricks)
+    if (services.bricks.is_here(brick)) TRY_VOID(offload([&] { return mark_copy_dirty(brick); }));
+  TRY_VOID(services.bricks.elsewhere("dirty", volume, bricks));
+  return Void{};
+}
+
+// --- add-brick ----------------------------------------------------------------------------------
+
+Outcome<AddBricks> read_add(Services& services, const Fields& fields) {
+  AddBricks command;
+  TRY(command.volume, fields.text("volname"));
+  TRY(const std::vector<std::string> bricks, fields.texts("bricks"));
+  for (const std::string& text : bricks) {
+    TRY(Brick brick, parse_brick(text));
+    command.bricks.push_back(std::move(brick));
+  }
+  TRY(command.replica, count_of(fields, "replica_count"));
+  TRY(command.arbiter, count_of(fields, "arbiter_count"));
+  TRY(command.force, fields.boolean("force"));
+  command.node_names = locate_bricks(services, command.bricks);
+  return command;
+}
+
+// A copy made while another is away would miss what only that one has.
+Outcome<Void> check_all_online(Services& services, const Volume& volume) {
+  for (const Brick& brick : volume.bricks) {
+    if (services.bricks.is_online(volume.name, brick)) continue;
+    return refuse(
+        fmt::format("Brick {} is down, changing replica count needs all the bricks to be "
+                    "up to avoid data loss",
+                    brick.path));
+  }
+  return Void{};
+}
+
+Outcome<Json> add(Services& services, const Fields& fields) {
+  TRY(AddBricks command, read_add(services, fields));
+  const VolumeRecord* record = services.cluster.state().find(command.volume);
+  const Volume before = record == nullptr ? Volume{} : record->volume;
+  const bool is_raise = record != nullptr && command.replica > before.replica;
+  services.rebalances.refresh(command.volume);
+  if (services.rebalances.is_running(command.volume))
+    return refuse(fmt::format(
+        "Volume name {} rebalance is in progress. Please retry after completion", command.volume));
+  if (is_raise && !command.force) TRY_VOID(check_all_online(services, before));
+  TRY(const ClusterState next, services.cluster.preview(command));
+  TRY_VOID(services.graph_check.check_change(before, next.find(command.volume)->volume));
+  const std::vector<std::string> arguments = grow_arguments(services, command.volume);
+  services.hooks.before("add-brick", arguments);
+  const auto grow = [&]() -> Outcome<Void> {
+    TRY_VOID(take_directories(services, before.id, command.bricks, command.force));
+    if (is_raise) {
+      TRY_VOID(mark_dirty(services, before, command.bricks));
+      TRY_VOID(blame_new_copies(services, next.find(command.volume)->volume, command.bricks));
+    }
+    TRY_VOID(services.cluster.commit(command));
+    return Void{};
+  };
+  TRY_VOID(journaled(services, before, command.bricks, grow));
+  const Volume after = services.cluster.state().find(command.volume)->volume;
+  std::vector<Brick> fresh;  // with their ids
+  for (const Brick& brick : after.bricks)
+    if (find_brick(before, brick_name(brick)) == nullptr) fresh.push_back(brick);
+  TRY_VOID(start_new_bricks(services, after, fresh));
+  if (is_raise && after.status == VolumeStatus::started) hurry_heal(services, after.name);
+  services.hooks.after("add-brick", arguments);
+  return Json::object();
+}
+
+// --- replace-brick, reset-brick -----------------------------------------------------------------
+
+Json done_with(std::string_view operation) {
+  return {{"message", fmt::format("{} operation successful", operation)}};
+}
+
+// Files of a brick that goes while no other of its group has them would be gone, too.
+Outcome<Void> check_has_source(Services& services, const Volume& volume, const std::string& brick) {
+  if (volume.type == VolumeType::distribute) return Void{};
+  for (const std::span<const Brick> group : brick_groups(volume)) {
+    const auto named = [&](const Brick& one) { return brick_name(one) == brick; };
+    const auto place = std::ranges::find_if(group, named);
+    if (place == group.end()) continue;
+    const bool wants_data = !is_arbiter(volume, *place);
+    const bool has_source = std::ranges::any_of(group, [&](const Brick& one) {
+      const bool has_it = !wants_data || !is_arbiter(volume, one);
+      return !named(one) && has_it && services.bricks.is_online(volume.name, one);
+    });
+    if (has_source) return Void{};
+  }
+  return refuse(
+      fmt::format("no other brick of the group of {} is online, so that a new one could "
+                  "not be filled; bring one up first (volume start {} force)",
+                  brick, volume.name));
+}
+
+/// Puts `command.target`, an empty directory, into the volume and has it filled.
+Outcome<Void> put_in_place(Services& services, ReplaceBrick& command, bool force) {
+  const Volume before = services.cluster.state().find(command.volume)->volume;
+  const Brick source = *find_brick(before, command.source);
+  const bool is_copy = before.type == VolumeType::replicate;
+  const bool was_online = services.bricks.is_online(before.name, source);
+  std::vector<Brick> target = {command.target};
+  const auto exchange = [&]() -> Outcome<Void> {
+    TRY_VOID(take_directories(services, before.id, target, force));
+    command.target = target.front();
+    // Heal would take the blame back while it finds the old brick, which goes by the same name.
+    services.bricks.stop(before, {source});
+    if (is_copy) {
+      TRY_VOID(mark_dirty(services, before, target));
+      TRY(const ClusterState next, services.cluster.preview(command));
+      TRY_VOID(blame_new_copies(services, next.find(command.volume)->volume, target));
+    }
+    TRY_VOID(services.cluster.commit(command));
+    return Void{};
+  };
+  if (const auto exchanged = journaled(services, before, target, exchange); !exchanged) {
+    // Another node may have had the change carried out nevertheless.
+    const VolumeRecord* now = services.cluster.state().find(before.name);
+    const bool stays = now != nullptr && find_brick(now->volume, command.source) != nullptr;
+    if (was_online && stays) {
+      if (const auto back = services.bricks.start(before, {source}, true); !back)
+        Log("management").error("{} does not run again: {}", command.source, back.error().text);
+    }
+    return exchanged;
+  }
+  const Volume after = services.cluster.state().find(command.volume)->volume;
+  const Brick fresh = *find_brick(after, brick_name(command.target));
+  TRY_VOID(start_new_bricks(services, after, {fresh}));
+  if (is_copy) hurry_heal(services, after.name);
+  return Void{};
+}
+
+Outcome<Json> replace(Services& services, const Fields& fields) {
+  ReplaceBrick command;
+  TRY(command.volume, fields.text("volname"));
+  TRY(command.source, fields.text("source"));
+  TRY(const std::string target, fields.text("target"));
+  if (target == command.source) {
+    return refuse(
+        fmt::format("Brick: {} not available. Brick may be containing or be contained by "
+                    "an existing brick.",
+                    target));
+  }
+  TRY(Brick brick, parse_brick(target));
+  std::vector<Brick> bricks = {std::move(brick)};
+  command.node_names = locate_bricks(services, bricks);
+  command.target = bricks.front();
+  TRY(const ClusterState next, services.cluster.preview(command));
+  TRY_VOID(check_has_source(services, next.find(command.volume)->volume, target));
+  TRY_VOID(put_in_place(services, command, true));
+  return done_with("replace-brick commit force");
+}
+
+bool is_marked(Services& services, const Brick& brick) {
+  if (services.bricks.is_here(brick)) return offload([&] { return is_marked_brick(brick.path); });
+  const auto answers = services.bricks.elsewhere("marked", Volume{}, {brick});
+  return answers && !answers->empty() && flag_in(answers->front(), "is_marked");
+}
+
+Outcome<Json> reset_commit(Services& services, ReplaceBrick& command, const Brick& brick,
+                           bool force) {
+  if (services.bricks.is_online(command.volume, brick)) {
+    return refuse(
+        "Source brick must be stopped. Please use gluster volume reset-brick <volname> "
+        "<dst-brick> start.");
+  }
+  if (!force && is_marked(services, brick)) {
+    return refuse(
+        "Brick not available.It may be containing or be contained by an existing "
+        "brick.Use 'force' option to override this.");
+  }
+  command.target = brick;
+  const Volume volume = services.cluster.state().find(command.volume)->volume;
+  TRY_VOID(check_has_source(services, volume, command.source));
+  TRY_VOID(put_in_place(services, command, true));
+  return done_with(force ? "reset-brick commit force" : "reset-brick commit");
+}
+
+Outcome<Json> reset_brick(Services& services, const Fields& fields) {
+  ReplaceBrick command;
+  TRY(command.volume, fields.text("volname"));
+  TRY(command.source, fields.text("source"));
+  TRY(const std::string target, fields.text("target"));
+  TRY(const std::string action, fields.text("action"));
+  TRY(const VolumeRecord* record, services.cluster.state().get(command.volume));
+  const Volume volume = record->volume;
+  if (volume.status != VolumeStatus::started)
+    return refuse(fmt::format("volume: {} is not started", volume.name));
+  const Brick* found = find_brick(volume, command.source);
+  if (found == nullptr) {
+    return refuse(
+        fmt::format("brick: {} does not exist in volume: {}", command.source, volume.name));
+  }
+  if (action != "start") {
+    if (target == command.source)
+      return reset_commit(services, command, *found, action == "commit force");
+    return refuse(
+        "When destination brick is new, please use gluster volume replace-brick "
+        "<volname> <src-brick> <dst-brick> commit force");
+  }
+  services.bricks.stop(volume, {*found});
+  return done_with("reset-brick start");
+}
+
+template <Handler handler>
+Outcome<Json> numberless(Services& services, const Fields& fields) {
+  return without_number(handler(services, fields));
+}
+
+}  // namespace
+
+std::span<const Operation> volume_brick_operations() {
+  static constexpr Operation operations[] = {
+      {cli_protocol::op::volume_add_brick, numberless<add>, Access::change, true},
+      {cli_protocol::op::volume_replace_brick, numberless<replace>, Access::change, true},
+      {cli_protocol::op::volume_reset_brick, numberless<reset_brick>, Access::change, true},
+  };
+  return operations;
+}
+
+}  // namespace ashlar::glusterd

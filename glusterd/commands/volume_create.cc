@@ -1,0 +1,82 @@
+// volume create: the directories of its bricks, then the configuration.   source  `spec/cli.md` §7,
+// §10
+#include <fmt/format.h>
+
+#include "glusterd/commands/new_bricks.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+Outcome<VolumeTransport> parse_transport(const std::string& text) {
+  if (text == "tcp") return VolumeTransport::tcp;
+  if (text == "rdma") return VolumeTransport::rdma;
+  if (text == "tcp,rdma") return VolumeTransport::tcp_rdma;
+  return refuse(fmt::format("transport {}: give tcp, rdma or tcp,rdma", text));
+}
+
+Outcome<Void> take_type(Volume& volume, const Fields& fields) {
+  TRY(volume.replica, count_of(fields, "replica_count"));
+  TRY(volume.arbiter, count_of(fields, "arbiter_count"));
+  TRY(volume.disperse, count_of(fields, "disperse_count"));
+  TRY(volume.redundancy, count_of(fields, "redundancy_count"));
+  TRY(volume.stripe, count_of(fields, "stripe_count"));
+  TRY(const std::string thin_arbiter, fields.text("thin_arbiter"));
+  if (volume.disperse > 0) {
+    volume.type = VolumeType::disperse;
+  } else if (volume.replica != 1) {
+    volume.type = VolumeType::replicate;
+  }
+  if (thin_arbiter.empty()) return Void{};
+  TRY(const Brick brick, parse_brick(thin_arbiter));
+  volume.thin_arbiters.assign(volume.bricks.size() / 2, brick);
+  return Void{};
+}
+
+Outcome<CreateVolume> read_request(Services& services, const Fields& fields) {
+  CreateVolume command;
+  Volume& volume = command.volume;
+  TRY(volume.name, fields.text("volname"));
+  TRY(const std::vector<std::string> bricks, fields.texts("bricks"));
+  for (const std::string& text : bricks) {
+    TRY(Brick brick, parse_brick(text));
+    volume.bricks.push_back(std::move(brick));
+  }
+  TRY_VOID(take_type(volume, fields));
+  TRY(const std::string transport, fields.text("transport"));
+  TRY(volume.transport, parse_transport(transport));
+  TRY(command.force, fields.boolean("force"));
+  volume.id = services.lane.new_gfid();
+  volume.username = services.lane.new_gfid().text();
+  volume.password = services.lane.new_gfid().text();
+  return command;
+}
+
+Outcome<Void> make_volume(Services& services, CreateVolume& command) {
+  services.hooks.before("create", {"--volname=" + command.volume.name});
+  TRY_VOID(take_directories(services, command.volume.id, command.volume.bricks, command.force));
+  TRY_VOID(services.cluster.commit(command));
+  return Void{};
+}
+
+Outcome<nlohmann::json> create(Services& services, const Fields& fields) {
+  TRY(CreateVolume command, read_request(services, fields));
+  command.node_names = locate_bricks(services, command.volume.bricks);
+  TRY(const ClusterState next, services.cluster.preview(command));
+  TRY_VOID(services.graph_check.check(next.find(command.volume.name)->volume));
+  const Volume before{.name = command.volume.name, .id = command.volume.id};
+  TRY_VOID(journaled(services, before, command.volume.bricks,
+                     [&] { return make_volume(services, command); }));
+  services.hooks.after("create", {"--volname=" + command.volume.name});
+  return nlohmann::json{{"volname", command.volume.name}, {"id", command.volume.id.text()}};
+}
+
+}  // namespace
+
+std::span<const Operation> volume_create_operations() {
+  static constexpr Operation operations[] = {
+      {cli_protocol::op::volume_create, create, Access::change, true},
+  };
+  return operations;
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,303 @@
+// volume heal: switches, and what the self-heal daemon is asked.   source  `spec/cli.md` §15,
+// `spec/cluster.md` §3.13
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "glusterd/commands/operation.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using Json = nlohmann::json;
+
+// Numbers that all parts of self-heal know them by. source `spec/cluster.md` §3.13
+struct HealQuery {
+  Volume volume;
+  std::vector<std::string> words;
+  std::string word(std::size_t index) const { return index < words.size() ? words[index] : ""; }
+};
+
+// --- Switches -----------------------------------------------------------------------------------
+
+Outcome<Json> set_for_heal(Services& services, const HealQuery& query, const std::string& key,
+                           const std::string& value) {
+  SetOptions command{.volume = query.volume.name, .options = {{key, value}}};
+  const std::vector<std::string> arguments = {
+      "--volname=" + command.volume, "-o", key + "=" + value,
+      "--gd-workdir=" + services.settings.working_directory};
+  TRY_VOID(services.cluster.preview(command));
+  services.hooks.before("set", arguments);
+  TRY_VOID(services.cluster.commit(command));
+  services.hooks.after("set", arguments);
+  return Json::object();
+}
+
+Outcome<Json> switch_daemon(Services& services, const HealQuery& query) {
+  if (!is_self_heal_compatible(query.volume)) return refuse("operation failed");
+  const bool is_replicate = query.volume.type == VolumeType::replicate;
+  return set_for_heal(
+      services, query,
+      is_replicate ? "cluster.self-heal-daemon" : "cluster.disperse-self-heal-daemon",
+      query.word(0));
+}
+
+// What the heal tool of GlusterFS says, with its exit codes.
+std::unexpected<Refusal> tool_refusal(std::string text, int code, int exit_code) {
+  return std::unexpected(Refusal{.text = std::move(text), .op_errno = code, .op_ret = -exit_code});
+}
+
+Outcome<Void> check_for_tool(const HealQuery& query, bool is_for_disperse) {
+  const Volume& volume = query.volume;
+  if (volume.status != VolumeStatus::started)
+    return tool_refusal(fmt::format("{}: Not able to fetch volfile from glusterd", volume.name),
+                        EIO, 251);
+  if (volume.type == VolumeType::replicate) return Void{};
+  if (volume.type == VolumeType::disperse && is_for_disperse) return Void{};
+  const std::string_view kinds = is_for_disperse ? "replicate/disperse" : "replicate";
+  return tool_refusal(
+      fmt::format(
+          "This command is supported for only volumes of {0} type. Volume {1} is not of type "
+          "{0}",
+          kinds, volume.name),
+      EINVAL, 234);
+}
+
+// --- Questions to the daemon --------------------------------------------------------------------
+
+Outcome<Void> check_for_daemon(const HealQuery& query) {
+  const Volume& volume = query.volume;
+  if (volume.status != VolumeStatus::started)
+    return refuse(fmt::format("Volume {} is not started.", volume.name));
+  if (!is_self_heal_enabled(volume)) {
+    return refuse(fmt::format(
+        "Self-heal-daemon is disabled. Heal will not be triggered on volume {}", volume.name));
+  }
+  return Void{};
+}
+
+Result<Json> ask(Services& services, const HealQuery& query, HealOp operation,
+                 const Json& more = {}) {
+  // The command line gives up a little later.
+  constexpr Nanos wait = std::chrono::seconds(590);
+  Json question = {{"action", "heal"}, {"op", static_cast<int>(operation)}};
+  if (more.is_object()) question.update(more);
+  return services.self_heal.ask(query.volume.name, msg::xlator_op, question, wait);
+}
+
+Outcome<Json> launch(Services& services, const HealQuery& query) {
+  TRY_VOID(check_for_daemon(query));
+  const bool is_full = query.word(0) == "full";
+  const Result<Json> answer = ask(services, query, is_full ? HealOp::full : HealOp::index);
+  if (answer) return Json::object();
+  Log("management").error("heal of {}: {}", query.volume.name, describe(answer.error()));
+  if (answer.error() == Errno::opnotsupp) return refuse(answer.error().detail);
+  return refuse(
+      "Glusterd Syncop Mgmt brick op 'Heal' failed. Please check glustershd log file for details.");
+}
+
+Outcome<Void> check_replicate(const HealQuery& query) {
+  if (query.volume.type == VolumeType::replicate) return Void{};
+  return refuse(
+      fmt::format("This command is supported for only volume of replicated type. Volume {} "
+                  "is not of type replicate",
+                  query.volume.name));
+}
+
+/// What the daemon says of each brick, by its place in the volume; bricks it says nothing of are
+/// null.
+Outcome<std::vector<Json>> per_brick(Services& services, const HealQuery& query, HealOp operation) {
+  TRY(Json answer, or_refuse(ask(services, query, operation)));
+  const std::size_t size = copies_size(query.volume);
+  std::vector<Json> facts(query.volume.bricks.size());
+  const Json groups = answer.value("groups", Json::array());
+  for (std::size_t group = 0; group < groups.size(); ++group) {
+    const Json& bricks = groups[group];
+    for (std::size_t i = 0; i < bricks.size() && i < size && group * size + i < facts.size(); ++i)
+      facts[group * size + i] = bricks[i];
+  }
+  return facts;
+}
+
+// Which bricks' counts the operator wants: all, or those of one brick's group.
+std::vector<bool> counted_bricks(const HealQuery& query) {
+  const std::string brick = query.word(3);
+  std::vector<bool> counted;
+  for (const std::span<const Brick> group : brick_groups(query.volume)) {
+    bool is_wanted = brick.empty();
+    for (const Brick& one : group) is_wanted = is_wanted || brick_name(one) == brick;
+    counted.insert(counted.end(), group.size(), is_wanted);
+  }
+  return counted;
+}
+
+Outcome<Json> count(Services& services, const HealQuery& query) {
+  TRY_VOID(check_replicate(query));
+  TRY_VOID(check_for_daemon(query));
+  TRY(const std::vector<Json> facts, per_brick(services, query, HealOp::count));
+  const std::vector<bool> counted = counted_bricks(query);
+  Json bricks = Json::array();
+  for (std::size_t i = 0; i < query.volume.bricks.size(); ++i) {
+    Json one = {{"name", brick_name(query.volume.bricks[i])}};
+    if (counted[i] && facts[i].is_object()) one.update(facts[i]);
+    bricks.push_back(std::move(one));
+  }
+  return Json{{"bricks", std::move(bricks)}};
+}
+
+Outcome<Json> statistics(Services& services, const HealQuery& query) {
+  if (query.word(1) == "heal-count") return count(services, query);
+  TRY_VOID(check_replicate(query));
+  TRY_VOID(check_for_daemon(query));
+  TRY(const std::vector<Json> facts, per_brick(services, query, HealOp::statistics));
+  Json bricks = Json::array();
+  for (std::size_t i = 0; i < query.volume.bricks.size(); ++i) {
+    Json crawls = facts[i].is_object() ? facts[i].value("crawls", Json::array()) : Json::array();
+    bricks.push_back({{"host", query.volume.bricks[i].host}, {"crawls", std::move(crawls)}});
+  }
+  return Json{{"bricks", std::move(bricks)}};
+}
+
+// GlusterFS has a tool of its own for this; here the daemon, which has the graph, is asked.
+Outcome<Json> heal_info(Services& services, const HealQuery& query) {
+  TRY_VOID(check_for_tool(query, query.word(1) != "split-brain"));
+  TRY(const std::vector<Json> facts, per_brick(services, query, HealOp::info));
+  Json bricks = Json::array();
+  for (std::size_t i = 0; i < query.volume.bricks.size(); ++i) {
+    const Brick& brick = query.volume.bricks[i];
+    Json one = {{"name", brick_name(brick)}, {"host_uuid", brick.node.text()}};
+    if (facts[i].is_object()) one.update(facts[i]);
+    bricks.push_back(std::move(one));
+  }
+  return Json{{"bricks", std::move(bricks)}};
+}
+
+// --- Granular entry heal ------------------------------------------------------------------------
+
+// What clients note of changed names may change only while nothing waits to be healed on any brick.
+Outcome<Void> check_nothing_waits(Services& services, const HealQuery& query) {
+  TRY(const std::vector<Json> facts, per_brick(services, query, HealOp::info));
+  for (const Json& brick : facts)
+    if (!brick.is_object() || brick.contains("status"))
+      return tool_refusal(
+          "One or more bricks could be down. Please execute the command again after bringing all "
+          "bricks online and finishing any pending heals",
+          ENOTCONN, ENOTCONN);
+  for (const Json& brick : facts)
+    if (!brick.value("entries", Json::array()).empty())
+      return tool_refusal(
+          "One or more entries need heal. Please execute the command again after there are no "
+          "entries to be healed",
+          EINVAL, EINVAL);
+  return Void{};
+}
+
+Outcome<Json> switch_granular(Services& services, const HealQuery& query) {
+  const std::string value = query.word(1);
+  TRY_VOID(check_for_tool(query, false));
+  if (value != "enable" && value != "disable")
+    return refuse(fmt::format("granular-entry-heal {}: give enable or disable", value));
+  const bool is_on = value == "enable";
+  if (is_on) TRY_VOID(check_nothing_waits(services, query));
+  TRY_VOID(
+      services.cluster.commit(SwitchGranularHeal{.volume = query.volume.name, .is_on = is_on}));
+  return Json::object();
+}
+
+// --- Split brain --------------------------------------------------------------------------------
+
+struct BrickPlace {
+  std::size_t group = 0, child = 0;
+};
+
+std::optional<BrickPlace> place_of(const Volume& volume, const std::string& name) {
+  const std::size_t size = copies_size(volume);
+  for (std::size_t i = 0; i < volume.bricks.size(); ++i)
+    if (brick_name(volume.bricks[i]) == name) return BrickPlace{i / size, i % size};
+  return std::nullopt;
+}
+
+// "/path" or "gfid:UUID", as GlusterFS checks it.
+Outcome<Void> check_file(const std::string& file) {
+  constexpr std::string_view gfid = "gfid:";
+  if (file.starts_with('/')) return Void{};
+  if (!file.starts_with(gfid))
+    return tool_refusal("<FILE> must be absolute path w.r.t. the volume, starting with '/'", EINVAL,
+                        1);
+  if (!Gfid::parse(file.substr(gfid.size())))
+    return tool_refusal(fmt::format("Lookup failed on {}:Invalid argument.", file), EINVAL, EINVAL);
+  return Void{};
+}
+
+Outcome<Json> split_brain(Services& services, const HealQuery& query) {
+  TRY_VOID(check_for_tool(query, false));
+  const std::string form = query.word(1);
+  const bool names_brick = form == "source-brick";
+  const std::string file = query.word(names_brick ? 3 : 2);
+  Json more = {{"file", file}};
+  if (names_brick) {
+    const auto place = place_of(query.volume, query.word(2));
+    if (!place)
+      return tool_refusal(
+          fmt::format("\"{}\"- No such brick available in the volume.", query.word(2)), EINVAL, 1);
+    more.update({{"group", place->group}, {"child", place->child}});
+  }
+  if (!file.empty() || !names_brick) TRY_VOID(check_file(file));
+  const HealOp operation = names_brick             ? HealOp::source_brick
+                           : form == "bigger-file" ? HealOp::bigger_file
+                                                   : HealOp::latest_mtime;
+  Result<Json> answer = ask(services, query, operation, more);
+  if (answer) return *std::move(answer);
+  const bool is_nowhere = answer.error() == Errno::noent;
+  return tool_refusal(is_nowhere ? answer.error().detail : describe(answer.error()),
+                      is_nowhere ? ENOENT : EIO,
+                      !is_nowhere             ? 1
+                      : file.starts_with('/') ? 22
+                                              : 2);
+}
+
+// --- The commands -------------------------------------------------------------------------------
+
+Outcome<HealQuery> read_query(Services& services, const Fields& fields) {
+  HealQuery query;
+  TRY(const std::string name, fields.text("volname"));
+  TRY(query.words, fields.texts("words"));
+  const std::string verb = query.word(0);
+  const VolumeRecord* record = services.cluster.state().find(name);
+  if (record == nullptr) {
+    std::string text = fmt::format("Volume {} does not exist", name);
+    if (verb == "info" || verb == "split-brain" || verb == "granular-entry-heal")
+      return tool_refusal(std::move(text), ENOENT, 254);
+    return refuse(std::move(text));
+  }
+  query.volume = record->volume;
+  return query;
+}
+
+Outcome<Json> heal(Services& services, const Fields& fields) {
+  TRY(const HealQuery query, read_query(services, fields));
+  const std::string verb = query.word(0);
+  if (verb == "enable" || verb == "disable") return switch_daemon(services, query);
+  if (verb == "granular-entry-heal") return switch_granular(services, query);
+  if (verb == "statistics") return statistics(services, query);
+  if (verb.empty() || verb == "full") return launch(services, query);
+  if (verb == "split-brain") return split_brain(services, query);
+  return refuse(fmt::format("heal {}: there is no such form", fmt::join(query.words, " ")));
+}
+
+Outcome<Json> heal_info(Services& services, const Fields& fields) {
+  TRY(const HealQuery query, read_query(services, fields));
+  return heal_info(services, query);
+}
+
+}  // namespace
+
+std::span<const Operation> volume_heal_operations() {
+  static constexpr Operation operations[] = {
+      {cli_protocol::op::volume_heal, heal, Access::change, true},
+      {cli_protocol::op::volume_heal_info, heal_info, Access::read, true},
+  };
+  return operations;
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,153 @@
+// volume set, get, reset, and the option groups.   source  `spec/cli.md` §12, `spec/glusterd.md`
+// §7, §8
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstring>
+
+#include "glusterd/commands/operation.h"
+#include "glusterd/services/brick_directory.h"
+#include "glusterd/state/json_text.h"
+#include "glusterd/store/file_ops.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using Json = nlohmann::json;
+
+// --- set, reset --------------------------------------------------------------------------------
+
+bool is_forced(const SetOptions&) { return false; }
+bool is_forced(const ResetOptions& command) { return command.force; }
+
+/// Without features/shard clients take the first piece of a file for all of it.
+Outcome<Void> check_shards(Services& services, const Volume& before, const Volume& after) {
+  constexpr const char* key = "features.shard";
+  if (!is_enabled(before, key) || is_enabled(after, key)) return Void{};
+  TRY(const std::vector<Json> others, services.bricks.elsewhere("sharded", before, before.bricks));
+  const bool is_used =
+      offload([&] { return has_shards(services.bricks.here(before)); }) ||
+      std::ranges::any_of(others, [](const Json& node) { return flag_in(node, "has_shards"); });
+  if (!is_used) return Void{};
+  return refuse(fmt::format(
+      "Volume {0} has files in shards: without {1} they would look cut off after the first piece. "
+      "Copy them to another volume, or remove them, first. 'gluster volume reset {0} {1} force' "
+      "switches it off all the same.",
+      before.name, key));
+}
+
+/// Carries out a change of options, of one volume or of "all", with the hooks of `event` around it.
+template <class Command>
+Outcome<Change> change_options(Services& services, const Command& command, const char* event,
+                               const std::vector<std::string>& hook_arguments) {
+  TRY(const ClusterState next, services.cluster.preview(command));
+  const ClusterState& state = services.cluster.state();
+  if (const VolumeRecord* record = state.find(command.volume)) {
+    const Volume before = record->volume, after = next.find(command.volume)->volume;
+    TRY_VOID(services.graph_check.check_change(before, after));
+    if (!is_forced(command)) TRY_VOID(check_shards(services, before, after));
+  }
+  services.hooks.before(event, hook_arguments);
+  TRY(Change change, services.cluster.commit(command));
+  services.hooks.after(event, hook_arguments);
+  return change;
+}
+
+Outcome<Json> set_option(Services& services, const Fields& fields) {
+  SetOptions command;
+  TRY(command.volume, fields.text("volname"));
+  TRY(command.options, fields.pairs("options"));
+  std::vector<std::string> arguments = {"--volname=" + command.volume, "-o"};
+  for (const auto& [key, value] : command.options)
+    arguments.push_back(fmt::format("{}={}", key, value));
+  arguments.push_back("--gd-workdir=" + services.settings.working_directory);
+  TRY(Change change, change_options(services, command, "set", arguments));
+  Json data = Json::object();
+  if (!change.message.empty()) data["message"] = std::move(change.message);
+  return data;
+}
+
+Outcome<Json> reset_option(Services& services, const Fields& fields) {
+  ResetOptions command;
+  TRY(command.volume, fields.text("volname"));
+  TRY(command.key, fields.text("key"));
+  TRY(command.force, fields.boolean("force"));
+  const std::vector<std::string> arguments = {
+      "--volname=" + command.volume, "--version=1", "--volume-op=reset",
+      "--gd-workdir=" + services.settings.working_directory};
+  TRY(Change change, change_options(services, command, "reset", arguments));
+  return Json{{"message", std::move(change.message)}};
+}
+
+Outcome<Json> set_help(Services&, const Fields&) {
+  Json options = Json::array();
+  for (const VolumeOption& option : volume_options()) {
+    if (!option.is_in_help) continue;
+    Json one = {{"name", option.key}, {"default", nullptr}, {"description", option.help}};
+    if (option.default_value) one["default"] = *option.default_value;
+    options.push_back(std::move(one));
+  }
+  return Json{{"options", std::move(options)}};
+}
+
+// --- Groups -------------------------------------------------------------------------------------
+
+std::unexpected<Refusal> bad_group(const std::string& path) {
+  return refuse(fmt::format("'{}' file format not valid.", path));
+}
+
+Outcome<KeyValues> parse_group(const std::string& text, const std::string& path) {
+  KeyValues pairs;
+  for (std::size_t begin = 0; begin < text.size();) {
+    const std::size_t end = std::min(text.find('\n', begin), text.size());
+    const std::string line = text.substr(begin, end - begin);
+    begin = end + 1;
+    if (line.starts_with('#')) continue;
+    const std::size_t equals = line.find('=');
+    if (equals == std::string::npos || equals == 0 || equals + 1 == line.size())
+      return bad_group(path);
+    pairs.emplace_back(line.substr(0, equals), line.substr(equals + 1));
+  }
+  if (pairs.empty()) return bad_group(path);
+  return pairs;
+}
+
+// The operator's file, else the one that came with this release.
+Result<std::string> read_group(const Settings& settings, const std::string& name,
+                               const std::string& path) {
+  Result<std::string> text = read_file(path);
+  if (text || text.error() != Errno::noent) return text;
+  Result<std::string> shipped = read_file(settings.groups_directory + "/" + name);
+  return shipped ? shipped : text;
+}
+
+Outcome<Json> option_group(Services& services, const Fields& fields) {
+  TRY(const std::string group, fields.text("group"));
+  const std::string path = services.settings.working_directory + "/groups/" + group;
+  if (group.find('/') != std::string::npos) return bad_group(path);
+  const Result<std::string> text =
+      offload([&] { return read_group(services.settings, group, path); });
+  if (!text) {
+    return refuse(fmt::format("Unable to open file '{}'. Error: {}", path,
+                              std::strerror(static_cast<int>(text.error().code))));
+  }
+  TRY(const KeyValues pairs, parse_group(*text, path));
+  Json options = Json::array();
+  for (const auto& [key, value] : pairs) options.push_back({{"key", key}, {"value", value}});
+  return Json{{"options", std::move(options)}};
+}
+
+}  // namespace
+
+std::span<const Operation> volume_option_operations() {
+  static constexpr Operation operations[] = {
+      {cli_protocol::op::volume_set, set_option, Access::change, true},
+      {cli_protocol::op::volume_reset, reset_option, Access::change, true},
+      {cli_protocol::op::volume_set_help, set_help, Access::read, false},
+      {cli_protocol::op::option_group, option_group, Access::read, false},
+  };
+  return operations;
+}
+
+}  // namespace ashlar::glusterd

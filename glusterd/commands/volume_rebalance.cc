@@ -1,0 +1,233 @@
+// volume rebalance, remove-brick: tasks that move data.   source  `spec/cli.md` §13, §14
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "glusterd/commands/new_bricks.h"
+#include "glusterd/commands/operation.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using Json = nlohmann::json;
+
+/// The node that the operator has asked gives the nodes their names.
+Json report(const Services& services, const RebalanceTask& task) {
+  Json nodes = Json::array();
+  for (const RebalanceShare& share : task.by_node(services.cluster.state().node)) {
+    Json node = progress_json(share.progress);
+    node.update({{"name", share.node.text()},
+                 {"id", share.node.text()},
+                 {"status", task.shown_status()},
+                 {"status_str", task.shown_text()}});
+    nodes.push_back(std::move(node));
+  }
+  const bool moves_files = task.command != RebalanceCommand::fix_layout;
+  Json all = {
+      {"task_id", task.id.text()}, {"fix_layout", !moves_files}, {"nodes", std::move(nodes)}};
+  if (const RebalanceCounts total = task.total();
+      task.is_running() && moves_files && total.run_time_s > 0)
+    all["rate"] = {{"files", static_cast<double>(total.files) / total.run_time_s},
+                   {"bytes", static_cast<double>(total.bytes) / total.run_time_s}};
+  return all;
+}
+
+/// The task as it stands now, if it is of that kind. Suspends.
+std::optional<RebalanceTask> current(Services& services, const std::string& volume,
+                                     RebalanceOp op) {
+  services.rebalances.refresh(volume);
+  std::optional<RebalanceTask> task = services.rebalances.find(volume);
+  if (task && task->op != op) task.reset();
+  return task;
+}
+
+bool is_leaving(const Volume& volume) {
+  return std::ranges::any_of(volume.bricks,
+                             [](const Brick& brick) { return brick.is_decommissioned; });
+}
+
+// --- rebalance ----------------------------------------------------------------------------------
+
+Outcome<Json> start_rebalance(Services& services, const Volume& volume, RebalanceCommand command) {
+  const std::string name = volume.name;
+  if (volume.bricks.size() <= group_size(volume)) {
+    return refuse(
+        fmt::format("Volume {} is not a distribute volume or contains only 1 brick.\nNot "
+                    "performing rebalance",
+                    name));
+  }
+  if (volume.status != VolumeStatus::started)
+    return refuse(fmt::format("Volume {} needs to be started to perform rebalance", name));
+  if (is_leaving(volume)) {
+    return refuse(fmt::format(
+        "A remove-brick task on volume {} is not yet committed. Either commit or stop the "
+        "remove-brick task.",
+        name));
+  }
+  services.rebalances.refresh(name);
+  if (services.rebalances.is_running(name))
+    return refuse(fmt::format("Rebalance on {} is already started", name));
+  RebalanceTask task{.op = RebalanceOp::rebalance, .command = command};
+  task.id = services.lane.new_gfid();
+  TRY_VOID(services.rebalances.start(name, task));
+  return Json{{"task_id", task.id.text()}};
+}
+
+Outcome<Json> rebalance(Services& services, const Fields& fields) {
+  TRY(const std::string name, fields.text("volname"));
+  TRY(const std::string action, fields.text("action"));
+  TRY(const bool force, fields.boolean("force"));
+  TRY(const VolumeRecord* record, services.cluster.state().get(name));
+  const Volume volume = record->volume;
+  if (action == "start")
+    return start_rebalance(services, volume,
+                           force ? RebalanceCommand::start_force : RebalanceCommand::start);
+  if (action == "fix-layout start")
+    return start_rebalance(services, volume, RebalanceCommand::fix_layout);
+  std::optional<RebalanceTask> task = current(services, name, RebalanceOp::rebalance);
+  if (!task) return refuse(fmt::format("Rebalance not started for volume {}.", name));
+  if (action == "status") return report(services, *task);
+  services.rebalances.stop(name);
+  task = services.rebalances.find(name).value_or(*task);
+  services.rebalances.forget(name);
+  return report(services, *task);
+}
+
+// --- remove-brick -------------------------------------------------------------------------------
+
+/// A change that the configuration would take, and that a graph can be made of.
+Outcome<Void> check_removal(Services& services, const RemoveBricks& command) {
+  TRY(const ClusterState next, services.cluster.preview(command));
+  const Volume before = services.cluster.state().find(command.volume)->volume;
+  return services.graph_check.check_change(before, next.find(command.volume)->volume);
+}
+
+Outcome<Void> take_out(Services& services, const RemoveBricks& command) {
+  const Volume before = services.cluster.state().find(command.volume)->volume;
+  services.hooks.before("remove-brick", {"--volname=" + command.volume});
+  TRY_VOID(services.cluster.commit(command));
+  std::vector<Brick> gone;
+  for (const std::string& name : command.bricks) gone.push_back(*find_brick(before, name));
+  services.bricks.stop(before, gone);
+  services.hooks.after("remove-brick", {"--volname=" + command.volume});
+  return Void{};
+}
+
+Outcome<Json> start_removal(Services& services, const Volume& volume, const RemoveBricks& command) {
+  const std::string name = volume.name;
+  if (command.replica > 0 && command.replica < volume.replica) {
+    return refuse(
+        "Migration of data is not needed when reducing replica count. Use the 'force' "
+        "option");
+  }
+  if (is_leaving(volume)) {
+    return refuse(
+        fmt::format("An earlier remove-brick task exists for volume {}. Either commit it or stop "
+                    "it before starting a new task.",
+                    name));
+  }
+  services.rebalances.refresh(name);
+  if (services.rebalances.is_running(name))
+    return refuse("Rebalance is in progress. Please retry after completion");
+  TRY_VOID(check_removal(services, command));
+  if (volume.status != VolumeStatus::started) {
+    return refuse(
+        fmt::format("Volume {} needs to be started before remove-brick (you can use 'force' or "
+                    "'commit' to override this behavior)",
+                    name));
+  }
+  for (const std::string& brick : command.bricks)
+    if (!services.bricks.is_online(name, *find_brick(volume, brick)))
+      return refuse(fmt::format(
+          "Found stopped brick {}. Use force option to remove the offline brick", brick));
+  const Decommission leaving{.volume = name, .bricks = command.bricks, .is_on = true};
+  TRY_VOID(services.cluster.commit(leaving));
+  RebalanceTask task{.op = RebalanceOp::remove_brick,
+                     .command = RebalanceCommand::start_force,
+                     .bricks = command.bricks};
+  task.id = services.lane.new_gfid();
+  if (Outcome<Void> started = services.rebalances.start(name, task); !started) {
+    TRY_VOID(services.cluster.commit(Decommission{.volume = name, .bricks = command.bricks}));
+    services.rebalances.forget(name);
+    return std::unexpected(std::move(started).error());
+  }
+  return Json{{"task_id", task.id.text()}};
+}
+
+Outcome<Json> watch_removal(Services& services, const Volume& volume, const RemoveBricks& command,
+                            bool stops) {
+  const std::string name = volume.name;
+  std::optional<RebalanceTask> task = current(services, name, RebalanceOp::remove_brick);
+  if (!task) return refuse(fmt::format("remove-brick not started for volume {}.", name));
+  for (const std::string& brick : command.bricks)
+    if (std::ranges::find(task->bricks, brick) == task->bricks.end())
+      return refuse(fmt::format("Incorrect brick for volume {}", name));
+  if (!stops) return report(services, *task);
+  services.rebalances.stop(name);
+  task = services.rebalances.find(name).value_or(*task);
+  // Names come to the bricks again at once; what was moved away stays where it is.
+  TRY_VOID(services.cluster.commit(Decommission{.volume = name, .bricks = task->bricks}));
+  services.rebalances.forget(name);
+  return report(services, *task);
+}
+
+Outcome<Json> commit_removal(Services& services, const Volume& volume,
+                             const RemoveBricks& command) {
+  TRY_VOID(check_removal(services, command));
+  for (const std::string& brick : command.bricks)
+    if (!find_brick(volume, brick)->is_decommissioned)
+      return refuse(
+          fmt::format("Brick {} is not decommissioned. Use start or force option", brick));
+  const std::optional<RebalanceTask> task =
+      current(services, volume.name, RebalanceOp::remove_brick);
+  if (!task || task->status == RebalanceStatus::failed || task->status == RebalanceStatus::stopped)
+    return refuse("use 'force' option as migration has failed");
+  if (task->is_running()) return refuse("use 'force' option as migration is in progress");
+  if (task->counts.failures > 0 || task->counts.skipped > 0)
+    return refuse(
+        "use 'force' option as migration of some files might have been skipped or has failed");
+  TRY_VOID(take_out(services, command));
+  services.rebalances.forget(volume.name);
+  return Json::object();
+}
+
+Outcome<Json> force_removal(Services& services, const RemoveBricks& command) {
+  TRY_VOID(check_removal(services, command));
+  services.rebalances.stop(command.volume);
+  TRY_VOID(take_out(services, command));
+  services.rebalances.forget(command.volume);
+  // Those of an earlier task that are not named stay in the volume.
+  const Volume after = services.cluster.state().find(command.volume)->volume;
+  Decommission staying{.volume = command.volume};
+  for (const Brick& brick : after.bricks)
+    if (brick.is_decommissioned) staying.bricks.push_back(brick_name(brick));
+  if (!staying.bricks.empty()) TRY_VOID(services.cluster.commit(staying));
+  return Json::object();
+}
+
+Outcome<Json> remove_brick(Services& services, const Fields& fields) {
+  RemoveBricks command;
+  TRY(command.volume, fields.text("volname"));
+  TRY(command.bricks, fields.texts("bricks"));
+  TRY(command.replica, count_of(fields, "replica_count"));
+  TRY(const std::string action, fields.text("action"));
+  TRY(const VolumeRecord* record, services.cluster.state().get(command.volume));
+  const Volume volume = record->volume;
+  if (action == "start") return start_removal(services, volume, command);
+  if (action == "status" || action == "stop")
+    return watch_removal(services, volume, command, action == "stop");
+  if (action == "commit") return commit_removal(services, volume, command);
+  return force_removal(services, command);
+}
+
+}  // namespace
+
+std::span<const Operation> volume_rebalance_operations() {
+  static constexpr Operation operations[] = {
+      {cli_protocol::op::volume_remove_brick, remove_brick, Access::change, true},
+      {cli_protocol::op::volume_rebalance, rebalance, Access::change, true},
+  };
+  return operations;
+}
+
+}  // namespace ashlar::glusterd

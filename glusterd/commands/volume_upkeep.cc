@@ -1,0 +1,164 @@
+// volume statedump, clear-locks, log rotate, barrier, sync.   source  `spec/cli.md` §19
+#include <fmt/format.h>
+#include <signal.h>
+
+#include <cstdio>
+#include <cstring>
+
+#include "glusterd/commands/operation.h"
+#include "glusterd/services/process.h"
+#include "volfiles/option_value.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using Json = nlohmann::json;
+
+/// A copy: the operation suspends, and the state may change meanwhile.
+Outcome<Volume> volume_of(const Services& services, const Fields& fields) {
+  TRY(const std::string name, fields.text("volname"));
+  TRY(const VolumeRecord* record, services.cluster.state().get(name));
+  return record->volume;
+}
+
+Outcome<Void> check_all(const std::vector<Result<Json>>& answers) {
+  for (const Result<Json>& answer : answers)
+    if (!answer) return refuse(answer.error());
+  return Void{};
+}
+
+Outcome<Void> dump_client(Services& services, const Fields& fields) {
+  const Fields client = fields.object("client");
+  TRY(const std::string host, client.text("hostname"));
+  TRY(const std::int64_t pid, client.number("pid"));
+  const std::vector<std::string> addresses = offload([&] { return addresses_of(host); });
+  for (const std::string& address : addresses)
+    services.handshake.ask_for_statedump(address, static_cast<std::uint32_t>(pid));
+  return Void{};
+}
+
+Outcome<Json> statedump(Services& services, const Fields& fields) {
+  TRY(const Volume volume, volume_of(services, fields));
+  TRY(const std::string target, fields.text("target"));
+  if (volume.status != VolumeStatus::started)
+    return refuse(fmt::format("Volume {} is not in the started state", volume.name));
+  if (target == "client") {
+    TRY_VOID(dump_client(services, fields));
+  } else if (target == "nfs") {
+    return refuse("the NFS server of GlusterFS is not part of this version; nothing is dumped",
+                  cli_protocol::op_errno::not_supported);
+  } else if (target == "quotad" && !is_enabled(volume, "features.quota")) {
+    return refuse(fmt::format("Quota is not enabled on volume {}", volume.name));
+  } else if (target.empty()) {
+    TRY_VOID(check_all(services.bricks.ask(volume, services.bricks.in_reach(volume),
+                                           msg::brick_operation, {{"action", "statedump"}})));
+  }
+  return Json::object();
+}
+
+Outcome<Json> clear_locks(Services& services, const Fields& fields) {
+  TRY(const Volume volume, volume_of(services, fields));
+  if (volume.status != VolumeStatus::started)
+    return refuse("Couldn't get port numbers of local bricks");
+  Json question = {{"action", "clear-locks"}};
+  for (const char* text : {"path", "kind", "type", "opts"}) {
+    TRY(question[text], fields.text(text));
+  }
+  const std::vector<Brick> bricks = services.bricks.in_reach(volume);
+  const std::vector<Result<Json>> answers =
+      services.bricks.ask(volume, bricks, msg::brick_operation, question);
+  Json lines = Json::array();
+  for (std::size_t i = 0; i < bricks.size(); ++i) {
+    if (!answers[i]) {
+      return refuse(fmt::format("clear-locks getxattr command failed. Reason: {}",
+                                std::strerror(static_cast<int>(answers[i].error().code))));
+    }
+    lines.push_back(answers[i]->value("cleared", ""));
+  }
+  return Json{{"lines", std::move(lines)}};
+}
+
+// The brick goes on writing to the old file until it hears of the new one.
+Outcome<Void> rotate_log(Services& services, const Volume& volume, const Brick& brick) {
+  BrickProcess* process = services.bricks.find(volume.name, brick);
+  if (process == nullptr) return Void{};  // never started: nothing is logged
+  const std::string log = process->names().log_file;
+  const std::string rotated = fmt::format("{}.{}", log, services.lane.wall_time().sec);
+  const Errno error = offload(
+      [&] { return std::rename(log.c_str(), rotated.c_str()) == 0 ? Errno::ok : last_errno(); });
+  if (error != Errno::ok && error != Errno::noent)
+    return refuse(Error(error, "glusterd", fmt::format("cannot rename {}", log)));
+  if (const auto pid = offload([&] { return process->find_pid(); })) ::kill(*pid, SIGHUP);
+  return Void{};
+}
+
+Outcome<Json> log_rotate(Services& services, const Fields& fields) {
+  TRY(const Volume volume, volume_of(services, fields));
+  TRY(const std::string name, fields.text("brick"));
+  if (volume.status != VolumeStatus::started)
+    return refuse(fmt::format("Volume {} needs to be started before log rotate.", volume.name));
+  if (!name.empty() && find_brick(volume, name) == nullptr)
+    return refuse(fmt::format("Incorrect brick {} for volume {}", name, volume.name));
+  for (const Brick& brick : services.bricks.here(volume, name))
+    TRY_VOID(rotate_log(services, volume, brick));
+  return Json::object();
+}
+
+/// Whoever raised the barrier takes a snapshot next: no brick in reach may answer still. Suspends.
+Outcome<Void> await_barrier(Services& services, const Volume& volume) {
+  std::vector<Brick> bricks = services.bricks.in_reach(volume);
+  std::erase_if(bricks,
+                [&](const Brick& brick) { return !services.bricks.is_online(volume.name, brick); });
+  const auto answers = services.bricks.ask(volume, bricks, msg::brick_operation,
+                                           {{"action", "barrier"}, {"is_up", true}});
+  for (std::size_t i = 0; i < bricks.size(); ++i)
+    if (!answers[i])
+      return refuse(
+          fmt::format("brick {} does not hold answers back, so the barrier is off again: "
+                      "{}. Restart or stop that brick, and try again",
+                      brick_name(bricks[i]), describe(answers[i].error())));
+  return Void{};
+}
+
+Outcome<Json> barrier(Services& services, const Fields& fields) {
+  BarrierVolume command;
+  TRY(command.volume, fields.text("volname"));
+  TRY(command.value, fields.text("value"));
+  TRY(const ClusterState next, services.cluster.preview(command));
+  const Volume before = services.cluster.state().find(command.volume)->volume;
+  TRY_VOID(services.graph_check.check_change(before, next.find(command.volume)->volume));
+  TRY_VOID(services.cluster.commit(command));
+  if (parse_boolean(command.value) != true) return Json::object();
+  const Outcome<Void> is_up = await_barrier(services, before);
+  if (!is_up) {
+    command.value = "disable";
+    TRY_VOID(services.cluster.commit(command));
+    return std::unexpected(is_up.error());
+  }
+  return Json::object();
+}
+
+Outcome<Json> sync(Services& services, const Fields& fields) {
+  TRY(const std::string host, fields.text("hostname"));
+  if (offload([&] { return services.node.is_here(host); }))
+    return refuse("sync from localhost not allowed");
+  // Nodes of a pool have the same volumes at any time.
+  if (services.pool.find_host(host)) return Json::object();
+  return refuse(fmt::format("{}, is not a friend", host));
+}
+
+}  // namespace
+
+std::span<const Operation> volume_upkeep_operations() {
+  static constexpr Operation operations[] = {
+      {cli_protocol::op::volume_statedump, statedump, Access::change, true},
+      {cli_protocol::op::volume_clear_locks, clear_locks, Access::change, true},
+      {cli_protocol::op::volume_log_rotate, log_rotate, Access::change, true},
+      {cli_protocol::op::volume_barrier, barrier, Access::change, true},
+      {cli_protocol::op::volume_sync, sync, Access::change, true},
+  };
+  return operations;
+}
+
+}  // namespace ashlar::glusterd

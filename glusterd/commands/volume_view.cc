@@ -1,0 +1,96 @@
+// volume list, info.   source  `spec/cli.md` §11, §27
+#include "glusterd/commands/operation.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+Outcome<nlohmann::json> list(Services& services, const Fields&) {
+  nlohmann::json names = nlohmann::json::array();
+  for (const auto& [name, record] : services.cluster.state().volumes) names.push_back(name);
+  return nlohmann::json{{"volumes", std::move(names)}};
+}
+
+int shown_type_code(const Volume& volume) {
+  const bool is_distributed = volume.bricks.size() > group_size(volume);
+  if (volume.stripe > 1) {
+    const bool is_replicated = volume.type == VolumeType::replicate;
+    if (is_distributed) return is_replicated ? 8 : 6;
+    return is_replicated ? 3 : 1;
+  }
+  switch (volume.type) {
+    case VolumeType::distribute:
+      return 0;
+    case VolumeType::replicate:
+      return is_distributed ? 7 : 2;
+    case VolumeType::disperse:
+      return is_distributed ? 9 : 4;
+  }
+  return 0;
+}
+
+nlohmann::json bricks_json(const Volume& volume) {
+  nlohmann::json bricks = nlohmann::json::array();
+  for (const Brick& brick : volume.bricks) {
+    bricks.push_back({{"name", brick_name(brick)},
+                      {"host_uuid", brick.node.text()},
+                      {"is_arbiter", is_arbiter(volume, brick)}});
+  }
+  return bricks;
+}
+
+nlohmann::json options_json(const VolumeRecord& record, const KeyValues& cluster_options) {
+  nlohmann::json options = nlohmann::json::array();
+  for (const std::string& key : record.option_order)
+    options.push_back({{"name", key}, {"value", record.volume.options.at(key)}});
+  for (const auto& [key, value] : cluster_options)
+    options.push_back({{"name", key}, {"value", value}});
+  return options;
+}
+
+nlohmann::json info_json(const ClusterState& state, const VolumeRecord& record) {
+  const Volume& volume = record.volume;
+  const auto snapshots = state.snapshots.find(volume.name);
+  return {
+      {"name", volume.name},
+      {"id", volume.id.text()},
+      {"type", shown_type_code(volume)},
+      {"status", static_cast<int>(volume.status)},
+      {"snapshot_count", snapshots == state.snapshots.end() ? 0 : snapshots->second},
+      {"brick_count", volume.bricks.size()},
+      {"dist_count", volume.bricks.size() / group_size(volume)},
+      {"replica_count", volume.replica},
+      {"arbiter_count", volume.arbiter},
+      {"disperse_count", volume.disperse},
+      {"redundancy_count", volume.redundancy},
+      {"stripe_count", volume.stripe},
+      {"transport", static_cast<int>(volume.transport)},
+      {"bricks", bricks_json(volume)},
+      {"thin_arbiter",
+       volume.thin_arbiters.empty() ? "" : brick_name(volume.thin_arbiters.front())},
+      {"options", options_json(record, state.options)},
+  };
+}
+
+Outcome<nlohmann::json> volume_info(Services& services, const Fields& fields) {
+  TRY(const std::string wanted, fields.text("volname"));
+  const ClusterState& state = services.cluster.state();
+  if (!wanted.empty() && state.find(wanted) == nullptr)
+    return refuse("Volume does not exist", cli_protocol::op_errno::no_such_volume);
+  nlohmann::json volumes = nlohmann::json::array();
+  for (const auto& [name, record] : state.volumes)
+    if (wanted.empty() || name == wanted) volumes.push_back(info_json(state, record));
+  return nlohmann::json{{"volumes", std::move(volumes)}};
+}
+
+}  // namespace
+
+std::span<const Operation> volume_view_operations() {
+  static constexpr Operation operations[] = {
+      {cli_protocol::op::volume_list, list, Access::read, false},
+      {cli_protocol::op::volume_info, volume_info, Access::read, false},
+  };
+  return operations;
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,112 @@
+#include "glusterd/rebalance/process.h"
+
+#include <fmt/format.h>
+
+#include "protocol/cli_protocol.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+// Between two starts of a process that dies.
+constexpr Nanos revival_interval = std::chrono::seconds(3);
+
+ServiceNames names_of_rebalance(const Settings& settings, const std::string& volume,
+                                const Gfid& node) {
+  const std::string pid_file =
+      fmt::format("{}/vols/{}/rebalance/{}.pid", settings.working_directory, volume, node.text());
+  return {.label = fmt::format("the rebalance of volume {}", volume),
+          .name = "rebalance",
+          .pid_file = pid_file,
+          .socket = service_socket(settings.run_directory, pid_file),
+          .log_file = fmt::format("{}/{}-rebalance.log", settings.log_directory, volume),
+          .identity = {{"--volfile-id", "rebalance/" + volume}, {"--process-name", "rebalance"}}};
+}
+
+/// source  `spec/cluster.md` §2.6
+std::uint32_t commit_hash_at(FileTime now) {
+  const auto seconds_now = static_cast<std::uint32_t>(now.sec);
+  return (seconds_now << 3) | (1u << ((static_cast<std::uint32_t>(now.nsec) / 1000 >> 10) % 3));
+}
+
+/// The same on all nodes, and by its last bits none that a time gives.
+std::uint32_t commit_hash_of_shares(const Gfid& task) {
+  std::uint32_t hash = 0;
+  for (std::size_t i = 0; i < sizeof hash; ++i) hash = hash << 8 | task.bytes[i];
+  return hash | 7;
+}
+
+}  // namespace
+
+std::vector<std::string> rebalance_command_line(const Settings& settings,
+                                                const ServiceNames& service,
+                                                const RebalanceOrder& order,
+                                                std::uint32_t commit_hash) {
+  std::vector<std::string> words = {
+      settings.client_program, "-s",
+      settings.bind_address.empty() ? "localhost" : settings.bind_address, "--volfile-id",
+      "rebalance/" + order.volume};
+  const auto option = [&](std::string text) {
+    words.push_back("--xlator-option");
+    words.push_back("*dht." + std::move(text));
+  };
+  for (const char* text : {"use-readdirp=no", "lookup-unhashed=yes", "assert-no-child-down=yes",
+                           "readdir-optimize=on"})
+    option(text);
+  words.insert(words.end(), {"--process-name", "rebalance"});
+  option(fmt::format("rebalance-cmd={}", static_cast<int>(order.command)));
+  if (order.part != RebalanceOrder::Part::whole) {
+    option("node-uuid=" + order.node.text());
+    option(order.part == RebalanceOrder::Part::first_share ? "rebalance-share=first"
+                                                           : "rebalance-share=other");
+  }
+  option(fmt::format("commit-hash={}", commit_hash));
+  words.insert(words.end(), {"--socket-file", service.socket, "--pid-file", service.pid_file, "-l",
+                             service.log_file});
+  if (settings.listen_port != cli_protocol::management_port)
+    words.push_back(fmt::format("--volfile-server-port={}", settings.listen_port));
+  return words;
+}
+
+RebalanceProcess::RebalanceProcess(Lane& lane, const Settings& settings, RebalanceOrder order)
+    : lane_(lane),
+      settings_(settings),
+      order_(std::move(order)),
+      process_(lane, names_of_rebalance(settings, order_.volume, order_.node)) {}
+
+Result<Void> RebalanceProcess::run() {
+  started_at_ = lane_.now();
+  of_the_dead_ = progress_.counts;
+  const std::uint32_t hash = order_.part == RebalanceOrder::Part::whole
+                                 ? commit_hash_at(lane_.wall_time())
+                                 : commit_hash_of_shares(order_.task);
+  return process_.run(rebalance_command_line(settings_, process_.service(), order_, hash));
+}
+
+Result<Void> RebalanceProcess::start() {
+  end();
+  return run();
+}
+
+void RebalanceProcess::revive() {
+  if (process_.is_online() || process_.adopt() || lane_.now() - started_at_ <= revival_interval)
+    return;
+  log_.info("{} is in progress, but has no process; starting one", process_.service().label);
+  if (const Result<Void> started = run(); !started)
+    log_.error("{}; trying again", started.error().detail);
+}
+
+bool RebalanceProcess::ask(bool stops) {
+  const auto answer =
+      process_.ask(msg::xlator_op, {{"action", "rebalance"}, {"op", stops ? "stop" : "status"}});
+  if (!answer) return false;
+  const Result<RebalanceProgress> told = read_progress(*answer);
+  if (!told) {
+    log_.error("{} answers wrongly: {}", process_.service().label, told.error().detail);
+    return false;
+  }
+  progress_ = *told;
+  progress_.counts.follow(of_the_dead_);
+  return true;
+}
+
+}  // namespace ashlar::glusterd

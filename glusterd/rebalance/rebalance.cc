@@ -1,0 +1,244 @@
+#include "glusterd/rebalance/rebalance.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <mutex>
+
+#include "glusterd/state/json_text.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr Nanos poll_interval = seconds(1);
+constexpr Nanos share_answer_wait = seconds(5);
+// For a node that says nothing of its share, when all others are done.
+constexpr Nanos share_patience = seconds(10);
+constexpr Nanos stop_wait = seconds(60);
+
+}  // namespace
+
+// --- What is known ------------------------------------------------------------------------------
+
+std::optional<RebalanceTask> Rebalances::find(const std::string& volume) const {
+  const auto found = entries_.find(volume);
+  if (found == entries_.end()) return std::nullopt;
+  return found->second.task;
+}
+
+bool Rebalances::is_running(const std::string& volume) const {
+  const auto found = entries_.find(volume);
+  return found != entries_.end() && found->second.task.is_running();
+}
+
+std::string Rebalances::state_file(const std::string& volume) const {
+  return fmt::format("{}/vols/{}/node_state.info", settings_.working_directory, volume);
+}
+
+void Rebalances::load() {
+  for (const auto& [volume, record] : cluster_.state().volumes) {
+    const std::string file = state_file(volume);
+    const Result<std::string> text = offload([&] { return read_file(file); });
+    if (!text) continue;  // an older glusterd had none
+    const Result<RebalanceTask> task = parse_node_state(*text, file);
+    if (!task)
+      log_.error("{}; the volume counts as one without a rebalance", describe(task.error()));
+    else if (task->op != RebalanceOp::none)
+      entries_[volume].task = *task;
+  }
+}
+
+void Rebalances::save(const std::string& volume, const RebalanceTask& task) {
+  const std::string text = print_node_state(task);
+  const Result<Void> saved = offload([&] { return replace_file(ops_, state_file(volume), text); });
+  if (!saved) log_.error("cannot note the rebalance of {}: {}", volume, describe(saved.error()));
+}
+
+// --- Shares -------------------------------------------------------------------------------------
+
+/// None where this node is the only one in reach that has bricks.
+std::vector<RebalanceShare> Rebalances::share_out(const std::string& volume) const {
+  const VolumeRecord* record = cluster_.state().find(volume);
+  if (record == nullptr) return {};
+  std::vector<RebalanceShare> shares;
+  for (const Pool::Node& node : pool_.others())
+    if (node.is_connected &&
+        std::ranges::count(record->volume.bricks, node.contact.uuid, &Brick::node) > 0)
+      shares.push_back({.node = node.contact.uuid});
+  if (!shares.empty()) shares.push_back({.node = cluster_.state().node});
+  return shares;
+}
+
+Outcome<RebalanceProgress> Rebalances::attend_share(const nlohmann::json& args) {
+  if (is_running(text_in(args, "volname")))
+    return refuse("this node has a rebalance of its own for the volume");
+  return shares_.attend(args);
+}
+
+Outcome<RebalanceProgress> Rebalances::ask_node(const Gfid& node,
+                                                const cli_protocol::Request& request) {
+  if (node == cluster_.state().node) return shares_.attend(request.args);
+  const std::optional<Pool::Node> other = pool_.find(node);
+  if (!other || !other->is_connected) return refuse("it is not connected");
+  TRY(const cli_protocol::Reply reply, or_refuse(pool_.ask(*other, request, share_answer_wait)));
+  if (reply.op_ret != 0) return refuse(reply.op_errstr);
+  return or_refuse(read_progress(reply.data));
+}
+
+/// A node that is silent can come back to its share for as long as others work on theirs.
+void Rebalances::ask_shares(const std::string& volume, ShareAction action) {
+  Entry& entry = entries_.at(volume);
+  const VolumeRecord* record = cluster_.state().find(volume);
+  const cli_protocol::Request request =
+      share_request(record == nullptr ? Volume{.name = volume} : record->volume, entry.task,
+                    cluster_.state().node, action);
+  std::vector<RebalanceShare*> asked;
+  for (RebalanceShare& share : entry.task.shares)
+    if (share.progress.is_running()) asked.push_back(&share);
+  const auto answers =
+      parallel(asked, [&](const RebalanceShare* share) { return ask_node(share->node, request); });
+  bool is_any_awaited = false, has_any_ended = false;
+  for (std::size_t i = 0; i < asked.size(); ++i) {
+    RebalanceShare& share = *asked[i];
+    if (answers[i]) {
+      entry.silent_since.erase(share.node);
+      share.progress = *answers[i];
+      (share.progress.is_running() ? is_any_awaited : has_any_ended) = true;
+      continue;
+    }
+    const auto [since, is_new] = entry.silent_since.emplace(share.node, lane_.now());
+    if (is_new)
+      log_.warning("the rebalance of {} on node {}: {}", volume, share.node.text(),
+                   answers[i].error().text);
+    is_any_awaited |= action == ShareAction::work && lane_.now() - since->second < share_patience;
+  }
+  if (!is_any_awaited) {
+    // Before that is on disk, lest the next glusterd takes the process for that of the whole volume.
+    shares_.end(volume);
+    for (RebalanceShare* share : asked)
+      if (share->progress.is_running()) share->progress.status = RebalanceStatus::stopped;
+  }
+  if (has_any_ended || !is_any_awaited) save(volume, entry.task);
+}
+
+// --- Tasks --------------------------------------------------------------------------------------
+
+RebalanceProcess& Rebalances::process_of(const std::string& volume) {
+  Entry& entry = entries_.at(volume);
+  if (!entry.process)
+    entry.process =
+        std::make_unique<RebalanceProcess>(lane_, settings_,
+                                           RebalanceOrder{.volume = volume,
+                                                          .node = cluster_.state().node,
+                                                          .task = entry.task.id,
+                                                          .command = entry.task.command});
+  return *entry.process;
+}
+
+Outcome<Void> Rebalances::start(const std::string& volume, RebalanceTask task) {
+  const std::lock_guard lock(changing_);
+  end_processes(volume);
+  task.status = RebalanceStatus::in_progress;
+  if (task.command != RebalanceCommand::fix_layout) task.shares = share_out(volume);
+  Entry& entry = entries_[volume] = {.task = std::move(task)};
+  save(volume, entry.task);
+  if (entry.task.has_shares_at_work()) {
+    ask_shares(volume, ShareAction::work);
+  } else if (Result<Void> started = process_of(volume).start(); !started) {
+    entry.task.status = RebalanceStatus::failed;
+    save(volume, entry.task);
+    return refuse(started.error());
+  }
+  return Void{};
+}
+
+/// False: no process is there to answer.
+bool Rebalances::ask(const std::string& volume, bool stops) {
+  RebalanceTask& task = entries_.at(volume).task;
+  if (task.has_shares_at_work()) {
+    ask_shares(volume, stops ? ShareAction::stop : ShareAction::work);
+    return task.has_shares_at_work();
+  }
+  RebalanceProcess& process = process_of(volume);
+  if (!process.ask(stops)) return false;
+  task.status = process.progress().status;
+  task.counts = process.progress().counts;
+  if (task.is_running()) return true;
+  save(volume, task);
+  // A process that stays would begin anew with the next graph.
+  process.end();
+  return true;
+}
+
+void Rebalances::end_processes(const std::string& volume) {
+  if (const auto found = entries_.find(volume); found != entries_.end()) {
+    if (found->second.task.has_shares_at_work()) ask_shares(volume, ShareAction::end);
+    if (found->second.process) found->second.process->end();
+  }
+  shares_.end(volume);
+}
+
+void Rebalances::refresh(const std::string& volume) {
+  const std::lock_guard lock(changing_);
+  if (is_running(volume)) ask(volume, false);
+}
+
+void Rebalances::stop(const std::string& volume) {
+  const std::lock_guard lock(changing_);
+  if (!is_running(volume)) return;
+  const Nanos deadline = lane_.now() + stop_wait;
+  while (ask(volume, true) && is_running(volume) && lane_.now() < deadline)
+    this_fiber::sleep_for(milliseconds(100));
+  end_processes(volume);
+  RebalanceTask& task = entries_.at(volume).task;
+  if (task.is_running()) task.status = RebalanceStatus::stopped;
+  save(volume, task);
+}
+
+void Rebalances::forget(const std::string& volume) {
+  const std::lock_guard lock(changing_);
+  if (!entries_.contains(volume)) return;
+  end_processes(volume);
+  entries_.erase(volume);
+  if (cluster_.state().find(volume) != nullptr) save(volume, {});
+}
+
+/// Shares that a glusterd left that was killed.
+void Rebalances::end_strays() {
+  const std::lock_guard lock(changing_);
+  std::vector<std::string> volumes;
+  for (const auto& [volume, record] : cluster_.state().volumes)
+    if (!is_running(volume)) volumes.push_back(volume);
+  for (const std::string& volume : volumes) shares_.end_unknown(volume);
+}
+
+void Rebalances::supervise() {
+  end_strays();
+  while (!is_closing_) {
+    std::vector<std::string> volumes;
+    for (const auto& [volume, entry] : entries_)
+      if (entry.task.is_running()) volumes.push_back(volume);
+    for (const std::string& volume : volumes) {
+      const std::lock_guard lock(changing_);
+      if (is_closing_ || !is_running(volume) || ask(volume, false)) continue;
+      process_of(volume).revive();
+      ask(volume, false);
+    }
+    shares_.end_forsaken();
+    woken_.wait_until([this] { return is_closing_; }, lane_.now() + poll_interval);
+  }
+}
+
+void Rebalances::close() {
+  is_closing_ = true;
+  woken_.notify_all();
+  const std::lock_guard lock(changing_);
+  shares_.close();
+  for (auto& [volume, entry] : entries_)
+    if (entry.process) entry.process->disconnect();
+}
+
+}  // namespace ashlar::glusterd

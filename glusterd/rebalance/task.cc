@@ -1,0 +1,100 @@
+#include "glusterd/rebalance/task.h"
+
+#include <algorithm>
+
+namespace ashlar::glusterd {
+
+void RebalanceCounts::follow(const RebalanceCounts& earlier) {
+  files += earlier.files;
+  bytes += earlier.bytes;
+  scanned = std::max(scanned, earlier.scanned);
+  run_time_s += earlier.run_time_s;
+}
+
+nlohmann::json progress_json(const RebalanceProgress& progress) {
+  const RebalanceCounts& counts = progress.counts;
+  return {{"status", static_cast<int>(progress.status)},
+          {"files", counts.files},
+          {"size", counts.bytes},
+          {"lookups", counts.scanned},
+          {"failures", counts.failures},
+          {"skipped", counts.skipped},
+          {"runtime", counts.run_time_s},
+          {"time_left", counts.time_left_s}};
+}
+
+Result<RebalanceProgress> read_progress(const nlohmann::json& json) {
+  try {
+    const int status = json.at("status");
+    if (status < 0 || status > static_cast<int>(RebalanceStatus::failed))
+      return fail(Errno::inval, "glusterd",
+                  "no rebalance has the status " + std::to_string(status));
+    // One that waits for its bricks is as good as at work.
+    return RebalanceProgress{
+        .status = std::max(static_cast<RebalanceStatus>(status), RebalanceStatus::in_progress),
+        .counts = {.files = json.at("files"),
+                   .bytes = json.at("size"),
+                   .scanned = json.at("lookups"),
+                   .failures = json.at("failures"),
+                   .skipped = json.at("skipped"),
+                   .run_time_s = json.at("runtime"),
+                   .time_left_s = json.at("time_left")}};
+  } catch (const nlohmann::json::exception& error) {
+    return fail(Errno::inval, "glusterd", error.what());
+  }
+}
+
+int RebalanceTask::shown_status() const {
+  const bool is_layout = command == RebalanceCommand::fix_layout;
+  return static_cast<int>(status) + (is_layout && status != RebalanceStatus::not_started ? 4 : 0);
+}
+
+std::string RebalanceTask::shown_text() const {
+  constexpr const char* words[] = {"not started", "in progress", "stopped", "completed", "failed"};
+  const bool is_layout = shown_status() > 4;
+  return std::string(is_layout ? "fix-layout " : "") + words[static_cast<int>(status)];
+}
+
+bool RebalanceTask::has_shares_at_work() const {
+  return is_running() &&
+         std::ranges::any_of(shares, &RebalanceProgress::is_running, &RebalanceShare::progress);
+}
+
+RebalanceCounts RebalanceTask::total() const {
+  RebalanceCounts shared;
+  for (const RebalanceShare& share : shares) {
+    const RebalanceCounts& one = share.progress.counts;
+    shared.files += one.files;
+    shared.bytes += one.bytes;
+    shared.scanned += one.scanned;
+    shared.run_time_s = std::max(shared.run_time_s, one.run_time_s);
+    if (share.progress.is_running())
+      shared.time_left_s = std::max(shared.time_left_s, one.time_left_s);
+  }
+  if (has_shares_at_work()) return shared;
+  RebalanceCounts all = counts;
+  all.follow(shared);
+  return all;
+}
+
+/// Files that a share leaves are tried again, and count as failed or skipped only then. A node is not done before the task is.
+std::vector<RebalanceShare> RebalanceTask::by_node(const Gfid& lead) const {
+  std::vector<RebalanceShare> nodes;
+  RebalanceCounts rest = total();
+  for (const RebalanceShare& share : shares) {
+    if (share.node == lead) continue;
+    const RebalanceCounts& one = share.progress.counts;
+    const RebalanceCounts shown{.files = one.files,
+                                .bytes = one.bytes,
+                                .scanned = one.scanned,
+                                .run_time_s = one.run_time_s};
+    nodes.push_back({share.node, {status, shown}});
+    rest.files -= one.files;
+    rest.bytes -= one.bytes;
+    rest.scanned -= one.scanned;
+  }
+  nodes.push_back({lead, {status, rest}});
+  return nodes;
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,32 @@
+#include "glusterd/server/client_kinds.h"
+
+#include <set>
+#include <string>
+
+namespace ashlar::glusterd {
+
+namespace {
+
+/// Of CTX_ID:…-GRAPH_ID:…-PID:…-HOST:…-PC_NAME:…, process and host: a process has several graphs and connections.
+std::string process_of(const std::string& uid) {
+  const std::size_t begin = uid.find("-PID:"), end = uid.find("-PC_NAME:");
+  return begin < end ? uid.substr(begin, end - begin) : uid;
+}
+
+}  // namespace
+
+void count_clients(nlohmann::json& nodes) {
+  std::set<std::string> seen;
+  for (nlohmann::json& node : nodes) {
+    const auto processes = node.find("processes");
+    if (processes == node.end()) continue;
+    nlohmann::json kinds = nlohmann::json::array();
+    for (const nlohmann::json& process : *processes) {
+      if (!seen.insert(process_of(process.value("uid", ""))).second) continue;
+      kinds.push_back({{"name", process.value("process", "")}, {"count", 1}});
+    }
+    node["client_kinds"] = std::move(kinds);
+  }
+}
+
+}  // namespace ashlar::glusterd

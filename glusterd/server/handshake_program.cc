@@ -1,0 +1,132 @@
+#include "glusterd/server/handshake_program.h"
+
+#include <fmt/format.h>
+
+#include <cerrno>
+
+#include "glusterd/store/file_ops.h"
+#include "glusterd/store/volfile_set.h"
+#include "volfiles/volfile_names.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+// What a client that says nothing of itself understands.
+constexpr std::int64_t oldest_op_version = 1;
+
+Outcome<Void> check_client_version(const ClusterState& state, const std::string& key,
+                                   std::pair<std::int64_t, std::int64_t> op_versions) {
+  const Result<VolfileId> id = parse_volfile_id(key);
+  const VolumeRecord* record = id ? state.find(id->volume) : nullptr;
+  if (record == nullptr) return Void{};
+  const std::int64_t needed = record->volume.client_op_version;
+  if (op_versions.first <= needed && needed <= op_versions.second) return Void{};
+  return refuse("", ENOTSUP);
+}
+
+}  // namespace
+
+Spec find_volfile(const Cluster& cluster, const std::string& key, bool is_trusted,
+                  std::pair<std::int64_t, std::int64_t> op_versions) {
+  if (const auto fits = check_client_version(cluster.state(), key, op_versions); !fits)
+    return std::unexpected(fits.error().op_errno);
+  const std::vector<VolfilePlace> places = volfile_places(cluster.state().volumes, key, is_trusted);
+  const std::string directory = cluster.directory();
+  return offload([&]() -> Spec {
+    for (const VolfilePlace& place : places) {
+      Result<std::string> text =
+          read_file(fmt::format("{}/{}/{}", directory, place.directory, place.file));
+      if (!text) continue;
+      if (!is_trusted && !place.is_public) return std::unexpected(EACCES);
+      return *std::move(text);
+    }
+    return std::unexpected(ENOENT);
+  });
+}
+
+void HandshakeProgram::serve(IncomingCall& call) {
+  switch (call.procedure()) {
+    case msg::getspec:
+      return getspec(call);
+    case msg::handshake_ping:
+      return call.reply_message(msg::CommonReply{});
+    case msg::get_volume_info:
+      return volume_info(call);
+    case msg::get_snapshot_info:
+      return snapshot_info(call);
+    default:
+      return call.refuse(onc::AcceptStatus::procedure_unavailable);
+  }
+}
+
+void HandshakeProgram::getspec(IncomingCall& call) {
+  XdrReader in(call.arguments());
+  const auto request = xdr::read<msg::GetspecRequest>(in);
+  if (!request) return call.refuse(onc::AcceptStatus::garbage_arguments);
+  const Dict& xdata = request->xdata.dict;
+  const std::pair versions{xdata.get_int("min-op-version").value_or(oldest_op_version),
+                           xdata.get_int("max-op-version").value_or(oldest_op_version)};
+  Connection& connection = call.connection();
+  const PeerAddress& peer = connection.peer();
+  // From now on: a change between the look and the answer must not be missed.
+  watching_.insert(&connection);
+  Spec spec = find_volfile(cluster_, request->key, peer.is_privileged, versions);
+  if (!spec && spec.error() == EACCES) {
+    Log("management")
+        .warning("{} may not have the volfile {}: it is not root on this node", peer.text,
+                 request->key);
+  }
+  msg::GetspecReply reply;
+  if (spec) {
+    reply.op_ret = static_cast<std::int32_t>(spec->size());
+    reply.spec = *std::move(spec);
+  } else {
+    reply.op_ret = -1;
+    reply.op_errno = spec.error();
+  }
+  constexpr std::string_view self_heal = "shd/";
+  if (spec && request->key.starts_with(self_heal)) {
+    const std::string volume = request->key.substr(self_heal.size());
+    reply.xdata.dict.set_text(DictKey("pidfile"), fmt::format("{0}/shd/{1}/{1}-shd.pid",
+                                                              settings_.run_directory, volume));
+  }
+  call.reply_message(reply);
+}
+
+void HandshakeProgram::volume_info(IncomingCall& call) {
+  XdrReader in(call.arguments());
+  const auto request = xdr::read<msg::GetInfoRequest>(in);
+  if (!request) return call.refuse(onc::AcceptStatus::garbage_arguments);
+  msg::GetInfoReply reply;
+  const auto name = request->dict.dict.get_text("volname");
+  const VolumeRecord* record = name ? cluster_.state().find(*name) : nullptr;
+  if (record == nullptr) {
+    reply.op_ret = -1;
+    reply.op_errno = EINVAL;
+    reply.op_errstr = "the request names no volume of this cluster";
+  } else if (request->dict.dict.get_int("flags").value_or(0) & 1) {
+    reply.dict.dict.set_text(DictKey("volume_id"), record->volume.id.text());
+  }
+  call.reply_message(reply);
+}
+
+// No snapshot is served by this glusterd: the list is empty.
+void HandshakeProgram::snapshot_info(IncomingCall& call) {
+  msg::GetInfoReply reply;
+  reply.dict.dict.set_int(DictKey("snap-count"), 0);
+  call.reply_message(reply);
+}
+
+void HandshakeProgram::announce_change() {
+  for (Connection* connection : watching_)
+    connection->post_message(msg::programs::callback, msg::fetchspec, msg::Empty{});
+}
+
+void HandshakeProgram::ask_for_statedump(const std::string& address, std::uint32_t pid) {
+  for (Connection* connection : watching_) {
+    if (connection->peer().host != address) continue;
+    connection->post_message(msg::programs::callback, msg::statedump, msg::StatedumpBody{pid});
+  }
+}
+
+}  // namespace ashlar::glusterd

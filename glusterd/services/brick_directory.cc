@@ -1,0 +1,321 @@
+#include "glusterd/services/brick_directory.h"
+
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <mntent.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include <array>
+#include <bit>
+#include <cerrno>
+#include <climits>
+#include <cstdlib>
+#include <cstring>
+#include <filesystem>
+#include <memory>
+
+#include "protocol/heal.h"
+#include "rpc/rdma/module.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+constexpr const char* volume_id_xattr = "trusted.glusterfs.volume-id";
+constexpr const char* gfid_xattr = "trusted.gfid";
+constexpr const char* dirty_xattr = "trusted.afr.dirty";
+constexpr std::string_view copy_prefix = "trusted.afr.";
+constexpr const char* test_xattr = "trusted.glusterfs.test";
+
+std::string parent_of(const std::string& path) {
+  const std::size_t slash = path.rfind('/');
+  return slash == 0 || slash == std::string::npos ? "/" : path.substr(0, slash);
+}
+
+std::string reason(int code) { return std::strerror(code); }
+
+bool has_xattr(const std::string& path, const char* name) {
+  return ::lgetxattr(path.c_str(), name, nullptr, 0) >= 0;
+}
+
+// Null when there is none that can be read; errno tells why.
+Gfid read_volume_id(const std::string& path) {
+  Gfid id;
+  const ssize_t size = ::lgetxattr(path.c_str(), volume_id_xattr, id.bytes.data(), id.bytes.size());
+  return size == static_cast<ssize_t>(id.bytes.size()) ? id : Gfid::null();
+}
+
+// The nearest directory upwards that is the root of a file system.
+std::string mount_point_of(const std::string& path) {
+  struct stat here{};
+  if (::stat(path.c_str(), &here) != 0) return "/";
+  std::string at = path;
+  while (at != "/") {
+    struct stat above{};
+    const std::string parent = parent_of(at);
+    if (::stat(parent.c_str(), &above) != 0 || above.st_dev != here.st_dev) return at;
+    at = parent;
+  }
+  return at;
+}
+
+Outcome<Void> make_or_find(const Brick& brick) {
+  if (::mkdir(brick.path.c_str(), 0755) == 0) return Void{};
+  if (const int code = errno; code != EEXIST) {
+    return refuse(fmt::format("Failed to create brick directory for brick {}:{}. Reason : {} ",
+                              brick.host, brick.path, reason(code)));
+  }
+  struct stat status{};
+  if (::stat(brick.path.c_str(), &status) != 0) {
+    return refuse(fmt::format("lstat failed on {}. Reason : {}", brick.path, reason(errno)));
+  }
+  if (!S_ISDIR(status.st_mode)) {
+    return refuse(fmt::format("The provided path {} which is already present, is not a directory",
+                              brick.path));
+  }
+  return Void{};
+}
+
+// A brick on a mount point or on the root file system fills the wrong one when the mount is absent.
+Outcome<Void> check_place(const Brick& brick) {
+  constexpr std::string_view or_force =
+      "Or use 'force' at the end of the command if you want to override this behavior.";
+  struct stat here{}, above{}, root{};
+  if (::lstat(brick.path.c_str(), &here) != 0 ||
+      ::lstat(parent_of(brick.path).c_str(), &above) != 0 || ::lstat("/", &root) != 0) {
+    return refuse(fmt::format("lstat failed on {}. Reason : {}", brick.path, reason(errno)));
+  }
+  if (here.st_dev != above.st_dev) {
+    return refuse(fmt::format(
+        "The brick {}:{} is a mount point. Please create a sub-directory under the mount point and "
+        "use that as the brick directory. {}",
+        brick.host, brick.path, or_force));
+  }
+  if (above.st_dev == root.st_dev) {
+    return refuse(fmt::format(
+        "The brick {}:{} is being created in the root partition. It is recommended that you don't "
+        "use the system's root partition for storage backend. {}",
+        brick.host, brick.path, or_force));
+  }
+  return Void{};
+}
+
+Outcome<Void> check_unused(const Brick& brick) {
+  for (std::string at = brick.path;; at = parent_of(at)) {
+    if (has_xattr(at, volume_id_xattr) || has_xattr(at, gfid_xattr)) {
+      return refuse(fmt::format("{}{} is already part of a volume",
+                                at == brick.path ? "" : "parent directory ", at));
+    }
+    if (at == "/") return Void{};
+  }
+}
+
+bool is_inside(const std::string& path, const std::string& directory) {
+  return path.starts_with(directory) &&
+         (path.size() == directory.size() || path[directory.size()] == '/');
+}
+
+}  // namespace
+
+Outcome<Void> check_xattrs(const Brick& brick) {
+  const char value[] = "working";
+  if (::lsetxattr(brick.path.c_str(), test_xattr, value, sizeof value, 0) != 0) {
+    return refuse(fmt::format(
+        "Glusterfs is not supported on brick: {}:{}.\nSetting extended attributes failed, reason: "
+        "{}.",
+        brick.host, brick.path, reason(errno)));
+  }
+  if (::lremovexattr(brick.path.c_str(), test_xattr) != 0) {
+    return refuse(fmt::format(
+        "Glusterfs is not supported on brick: {}:{}.\nRemoving extended attributes failed, "
+        "reason: {}.",
+        brick.host, brick.path, reason(errno)));
+  }
+  return Void{};
+}
+
+std::string real_path_of(const std::string& path) {
+  std::string existing = path;
+  std::string rest;
+  for (;;) {
+    const std::unique_ptr<char, void (*)(void*)> real(::realpath(existing.c_str(), nullptr),
+                                                      std::free);
+    if (real != nullptr) {
+      const std::string base = real.get();
+      return base == "/" && !rest.empty() ? rest : base + rest;
+    }
+    if (existing == "/") return path;
+    rest.insert(0, existing, existing.rfind('/'));
+    existing = parent_of(existing);
+  }
+}
+
+Outcome<Void> prepare_brick(Brick& brick, const std::string& working_directory, bool force) {
+  if (brick.path.size() >= PATH_MAX) {
+    return refuse(fmt::format("brick path {}:{} is too long.", brick.host, brick.path));
+  }
+  if (is_inside(brick.real_path, real_path_of(working_directory))) {
+    return refuse("Brick isn't allowed to be created inside glusterd's working directory.");
+  }
+  TRY_VOID(make_or_find(brick));
+  if (!force) TRY_VOID(check_place(brick));
+  TRY_VOID(check_xattrs(brick));
+  if (!force) TRY_VOID(check_unused(brick));
+  brick.real_path = real_path_of(brick.path);
+  const std::string mount = mount_point_of(brick.real_path);
+  brick.mount_dir = mount == "/" ? brick.real_path : brick.real_path.substr(mount.size());
+  if (brick.mount_dir.empty()) brick.mount_dir = "/";
+  struct statvfs facts{};
+  if (::statvfs(brick.path.c_str(), &facts) == 0) brick.fsid = facts.f_fsid;
+  return Void{};
+}
+
+Outcome<Void> mark_brick(const Brick& brick, const Gfid& volume_id, bool force) {
+  const int flags = force ? 0 : XATTR_CREATE;
+  if (::lsetxattr(brick.path.c_str(), volume_id_xattr, volume_id.bytes.data(),
+                  volume_id.bytes.size(), flags) != 0) {
+    const int code = errno;
+    if (code == EEXIST) return refuse(fmt::format("{} is already part of a volume", brick.path));
+    return refuse(fmt::format("Failed to set extended attribute {} on {}. Reason: {}",
+                              volume_id_xattr, brick.path, reason(code)));
+  }
+  const std::string hidden = brick.path + "/.glusterfs";
+  if (::mkdir(hidden.c_str(), 0600) != 0 && errno != EEXIST) {
+    return refuse(fmt::format("Failed to create directory {}. Reason: {}", hidden, reason(errno)));
+  }
+  return Void{};
+}
+
+namespace {
+
+/// Of data, metadata and entries, each 32 bits in network order.
+using Counters = std::array<char, 12>;
+
+Outcome<Void> set_counters(const Brick& brick, const char* name, const Counters& counters) {
+  if (::lsetxattr(brick.path.c_str(), name, counters.data(), counters.size(), 0) == 0)
+    return Void{};
+  return refuse(fmt::format("Failed to set extended attribute {} on {}. Reason: {}", name,
+                            brick.path, reason(errno)));
+}
+
+}  // namespace
+
+Outcome<Void> mark_copy_dirty(const Brick& brick) {
+  return set_counters(brick, dirty_xattr, {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1});
+}
+
+Outcome<Void> mark_pending(const Brick& brick, const std::vector<std::string>& counters,
+                           bool is_granular) {
+  const std::array<std::uint32_t, 3> raised = all_changes(is_granular);
+  for (const std::string& name : counters) {
+    std::array<std::uint32_t, 3> words{};
+    (void)::lgetxattr(brick.path.c_str(), name.c_str(), words.data(),
+                      sizeof words);  // absent: zeros
+    for (std::size_t i = 0; i < words.size(); ++i) words[i] = htonl(ntohl(words[i]) + raised[i]);
+    TRY_VOID(set_counters(brick, name.c_str(), std::bit_cast<Counters>(words)));
+  }
+  const std::string index = brick.path + "/.glusterfs/indices/xattrop";
+  std::error_code error;
+  std::filesystem::create_directories(index, error);
+  const std::string entry = index + '/' + Gfid::root().text();
+  if (::mknod(entry.c_str(), S_IFREG, 0) == 0 || errno == EEXIST) return Void{};
+  return refuse(fmt::format("Failed to create {}. Reason: {}", entry, reason(errno)));
+}
+
+namespace {
+
+/// The directory's xattrs that tell which copies lack something.
+std::vector<std::string> copy_xattrs(const std::string& path) {
+  std::string names(XATTR_LIST_MAX, '\0');
+  const ssize_t size = ::llistxattr(path.c_str(), names.data(), names.size());
+  names.resize(static_cast<std::size_t>(std::max<ssize_t>(size, 0)));
+  std::vector<std::string> found;
+  for (std::size_t at = 0; at < names.size(); at = names.find('\0', at) + 1)
+    if (names.compare(at, copy_prefix.size(), copy_prefix) == 0)
+      found.emplace_back(names.c_str() + at);
+  return found;
+}
+
+}  // namespace
+
+void unmark_brick(const std::string& path, const Gfid& volume_id, bool was_missing) {
+  if (read_volume_id(path) == volume_id) {
+    ::rmdir((path + "/.glusterfs").c_str());
+    for (const std::string& name : copy_xattrs(path)) ::lremovexattr(path.c_str(), name.c_str());
+    ::lremovexattr(path.c_str(), volume_id_xattr);
+  }
+  if (was_missing) ::rmdir(path.c_str());
+}
+
+bool is_marked_brick(const std::string& path) { return has_xattr(path, volume_id_xattr); }
+
+bool has_shards(const std::vector<Brick>& bricks) {
+  for (const Brick& brick : bricks) {
+    std::error_code error;
+    std::filesystem::directory_iterator entry(brick.path + "/.shard", error);
+    for (; !error && entry != std::filesystem::directory_iterator(); entry.increment(error)) {
+      struct stat status{};
+      if (::lstat(entry->path().c_str(), &status) != 0 || !S_ISREG(status.st_mode)) continue;
+      // A linkto file may outlive the shard that it leads to.
+      if ((status.st_mode & ALLPERMS) != S_ISVTX) return true;
+    }
+  }
+  return false;
+}
+
+Outcome<bool> check_brick_start(const Volume& volume, const Brick& brick, bool force) {
+  if (volume.transport == VolumeTransport::rdma) TRY_VOID(or_refuse(rdma::check_usable()));
+  struct stat status{};
+  if (::stat(brick.path.c_str(), &status) != 0) {
+    const int code = errno;
+    if (force) return false;
+    return refuse(fmt::format("Failed to find brick directory {} for volume {}. Reason : {}",
+                              brick.path, volume.name, reason(code)));
+  }
+  errno = 0;
+  const Gfid found = read_volume_id(brick.path);
+  if (const int code = errno; found.is_null() && code != 0) {
+    if (!force) {
+      return refuse(fmt::format("Failed to get extended attribute {} for brick dir {}. Reason : {}",
+                                volume_id_xattr, brick.path, reason(code)));
+    }
+    TRY_VOID(mark_brick(brick, volume.id, true));
+    return true;
+  }
+  if (found != volume.id) {
+    return refuse(
+        fmt::format("Volume id mismatch for brick {}:{}. Expected volume id {}, volume id {} found",
+                    brick.host, brick.path, volume.id.text(), found.text()));
+  }
+  return true;
+}
+
+FileSystemFacts file_system_of(const std::string& path) {
+  FileSystemFacts facts;
+  struct statvfs numbers{};
+  if (::statvfs(path.c_str(), &numbers) != 0) return facts;
+  facts.block_size = numbers.f_bsize;
+  facts.bytes_total = numbers.f_blocks * numbers.f_frsize;
+  facts.bytes_free = numbers.f_bfree * numbers.f_frsize;
+  facts.inodes_total = numbers.f_files;
+  facts.inodes_free = numbers.f_ffree;
+  const std::string mount = mount_point_of(real_path_of(path));
+  const std::unique_ptr<FILE, int (*)(FILE*)> table(::setmntent("/proc/self/mounts", "r"),
+                                                    ::endmntent);
+  if (table == nullptr) return facts;
+  // Of several mounts over each other the last one is visible.
+  mntent entry{};
+  char buffer[4096];
+  while (::getmntent_r(table.get(), &entry, buffer, sizeof buffer) != nullptr) {
+    if (mount != entry.mnt_dir) continue;
+    facts.type = entry.mnt_type;
+    facts.device = entry.mnt_fsname;
+    facts.mount_options = entry.mnt_opts;
+  }
+  return facts;
+}
+
+}  // namespace ashlar::glusterd

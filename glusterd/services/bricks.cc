@@ -1,0 +1,245 @@
+#include "glusterd/services/bricks.h"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <mutex>
+
+#include "glusterd/services/brick_directory.h"
+#include "glusterd/services/process.h"
+#include "glusterd/state/json_text.h"
+
+namespace ashlar::glusterd {
+
+BrickProcess* Bricks::find(const std::string& volume, const Brick& brick) {
+  const auto found = processes_.find({volume, brick_name(brick)});
+  return found == processes_.end() ? nullptr : found->second.get();
+}
+
+bool Bricks::is_online(const std::string& volume, const Brick& brick) {
+  if (!is_here(brick)) {
+    const auto answers = elsewhere("online", Volume{.name = volume}, {brick});
+    return answers && !answers->empty() && flag_in(answers->front(), "is_online");
+  }
+  const BrickProcess* process = find(volume, brick);
+  return process != nullptr && process->is_online();
+}
+
+BrickProcess& Bricks::process_of(const Volume& volume, const Brick& brick) {
+  auto& process = processes_[{volume.name, brick_name(brick)}];
+  if (process == nullptr) process = std::make_unique<BrickProcess>(lane_, settings_, volume, brick);
+  return *process;
+}
+
+Outcome<Void> Bricks::check_start(const Volume& volume, bool force) {
+  TRY_VOID(check_start_here(volume, force));
+  TRY_VOID(elsewhere("check", volume, volume.bricks, {{"force", force}}));
+  return Void{};
+}
+
+Outcome<Void> Bricks::check_start_here(const Volume& volume, bool force) {
+  for (const Brick& brick : volume.bricks) {
+    if (!is_here(brick)) continue;
+    TRY_VOID(offload([&] { return check_brick_start(volume, brick, force); }));
+  }
+  return Void{};
+}
+
+Outcome<Void> Bricks::start(const Volume& volume, const std::vector<Brick>& bricks, bool force) {
+  enum class Where : std::uint8_t { here, elsewhere };
+  const std::vector<Outcome<Void>> outcomes =
+      parallel(std::array{Where::here, Where::elsewhere}, [&](Where where) -> Outcome<Void> {
+        if (where == Where::here) return start_here(volume, bricks, force);
+        TRY_VOID(elsewhere("start", volume, bricks, {{"force", force}}));
+        return Void{};
+      });
+  for (const Outcome<Void>& outcome : outcomes) TRY_VOID(outcome);
+  return Void{};
+}
+
+Outcome<Void> Bricks::start_here(const Volume& volume, const std::vector<Brick>& bricks,
+                                 bool force) {
+  const std::lock_guard lock(changing_);
+  const std::vector<Outcome<Void>> outcomes =
+      parallel(bricks, [&](const Brick& brick) -> Outcome<Void> {
+        if (!is_here(brick)) return Void{};
+        return start_one(volume, brick, force);
+      });
+  for (std::size_t i = 0; i < outcomes.size(); ++i) {
+    if (outcomes[i]) continue;
+    log_.error("volume {}: brick {} is not started: {}", volume.name, brick_name(bricks[i]),
+               outcomes[i].error().text);
+    if (!force) return outcomes[i];
+  }
+  return Void{};
+}
+
+Outcome<Void> Bricks::start_one(const Volume& volume, const Brick& brick, bool force) {
+  BrickProcess& process = process_of(volume, brick);
+  held_.erase({volume.name, brick_name(brick)});
+  failed_.erase({volume.name, brick_name(brick)});
+  if (process.adopt()) return Void{};
+  if (gate_ && !gate_(volume)) {
+    held_.insert({volume.name, brick_name(brick)});
+    return Void{};
+  }
+  TRY(const bool may_start, offload([&] { return check_brick_start(volume, brick, force); }));
+  if (!may_start) return refuse(fmt::format("{} is missing", brick.path));
+  TRY(const ListenPorts ports, or_refuse(choose_ports(volume.transport)));
+  const Result<Void> started = process.start(cluster_.state().node, ports);
+  std::erase(given_ports_, ports.tcp);
+  std::erase(given_ports_, ports.rdma);
+  if (!started) return refuse(started.error().detail);
+  return Void{};
+}
+
+Result<std::uint16_t> Bricks::choose_port() {
+  std::vector<std::uint16_t> taken = portmap_.ports();
+  taken.insert(taken.end(), given_ports_.begin(), given_ports_.end());
+  // A random start: a port that a client still looks for is seldom given to another brick.
+  const std::uint64_t start = lane_.random();
+  const auto port = free_port(settings_.base_port, settings_.max_port, start, taken);
+  if (!port) {
+    return fail(Errno::addrinuse, "glusterd",
+                fmt::format("no free port from {} to {}; widen base-port and max-port",
+                            settings_.base_port, settings_.max_port));
+  }
+  given_ports_.push_back(*port);
+  return *port;
+}
+
+Result<ListenPorts> Bricks::choose_ports(VolumeTransport transport) {
+  ListenPorts ports;
+  if (transport != VolumeTransport::rdma) {
+    TRY(ports.tcp, choose_port());
+  }
+  if (transport != VolumeTransport::tcp) {
+    TRY(ports.rdma, choose_port());
+  }
+  return ports;
+}
+
+void Bricks::stop(const Volume& volume, const std::vector<Brick>& bricks) {
+  stop_here(volume, bricks);
+  if (const auto stopped = elsewhere("stop", volume, bricks); !stopped)
+    log_.error("volume {}: {}", volume.name, stopped.error().text);
+}
+
+void Bricks::stop_here(const Volume& volume, const std::vector<Brick>& bricks) {
+  const std::lock_guard lock(changing_);
+  const VolumeRecord* record = cluster_.state().find(volume.name);
+  const bool goes_on = record != nullptr && record->volume.status == VolumeStatus::started;
+  for (const Brick& brick : bricks) {
+    const Key key{volume.name, brick_name(brick)};
+    held_.erase(key);
+    if (goes_on && find_brick(record->volume, key.second) != nullptr) held_.insert(key);
+  }
+  end(volume, bricks);
+}
+
+void Bricks::stop_unwanted(const Volume& volume, std::vector<Brick> bricks) {
+  const std::lock_guard lock(changing_);
+  const VolumeRecord* record = cluster_.state().find(volume.name);
+  if (record != nullptr && record->volume.status == VolumeStatus::started) {
+    std::erase_if(bricks, [&](const Brick& brick) {
+      return find_brick(record->volume, brick_name(brick)) != nullptr;
+    });
+  }
+  end(volume, bricks);
+}
+
+void Bricks::end(const Volume& volume, const std::vector<Brick>& bricks) {
+  parallel(bricks, [&](const Brick& brick) {
+    if (is_here(brick)) process_of(volume, brick).stop();
+    return Void{};
+  });
+  for (const Brick& brick : bricks) {
+    const Key key{volume.name, brick_name(brick)};
+    processes_.erase(key);
+    failed_.erase(key);
+  }
+}
+
+void Bricks::reconcile() {
+  std::vector<std::string> names;
+  for (const auto& [name, record] : cluster_.state().volumes) names.push_back(name);
+  for (const std::string& name : names) {
+    const VolumeRecord* record = cluster_.state().find(name);
+    if (record == nullptr) continue;
+    const Volume volume = record->volume;
+    if (volume.status != VolumeStatus::started) {
+      stop_unwanted(volume, volume.bricks);  // what a crash in the middle of a stop left running
+    } else if (const auto started = start_here(volume, volume.bricks, true); !started) {
+      log_.error("volume {}: {}", volume.name, started.error().text);
+    }
+  }
+  // The pool may have decided otherwise meanwhile.
+  for (const std::string& name : names) follow_one(name);
+}
+
+void Bricks::noticed(const std::string& name, const Brick& brick) {
+  const std::lock_guard lock(changing_);
+  const VolumeRecord* record = cluster_.state().find(name);
+  if (record == nullptr || find_brick(record->volume, brick_name(brick)) == nullptr) return;
+  const Volume volume = record->volume;
+  if (volume.status == VolumeStatus::started) {
+    if (BrickProcess& process = process_of(volume, brick); !process.is_online()) process.adopt();
+  } else if (find(name, brick) == nullptr) {
+    log_.warning("brick {} runs although volume {} is not started; ending it", brick_name(brick),
+                 name);
+    BrickProcess(lane_, settings_, volume, brick).stop();
+  }
+}
+
+void Bricks::disconnect() {
+  const std::lock_guard lock(changing_);
+  for (auto& [name, process] : processes_) process->disconnect();
+}
+
+std::vector<Brick> Bricks::here(const Volume& volume, std::string_view name) const {
+  std::vector<Brick> bricks;
+  for (const Brick& brick : volume.bricks)
+    if (is_here(brick) && (name.empty() || brick_name(brick) == name)) bricks.push_back(brick);
+  return bricks;
+}
+
+std::vector<Result<nlohmann::json>> Bricks::ask(const Volume& volume,
+                                                const std::vector<Brick>& bricks,
+                                                msg::BrickOpProc procedure,
+                                                const nlohmann::json& question) {
+  return parallel(bricks,
+                  [&](const Brick& brick) { return ask_one(volume, brick, procedure, question); });
+}
+
+Result<nlohmann::json> Bricks::ask_one(const Volume& volume, const Brick& brick,
+                                       msg::BrickOpProc procedure, const nlohmann::json& question) {
+  if (!is_here(brick)) {
+    const auto answers =
+        elsewhere("ask", volume, {brick},
+                  {{"procedure", static_cast<int>(procedure)}, {"question", question}});
+    if (!answers) return fail(Errno::notconn, "glusterd", answers.error().text);
+    if (!answers->empty()) return answers->front();
+    return fail(Errno::notconn, "glusterd", fmt::format("{} is not connected", brick.host));
+  }
+  BrickProcess* process = find(volume.name, brick);
+  if (process != nullptr) return process->ask(procedure, question);
+  return fail(Errno::notconn, "glusterd",
+              fmt::format("brick {} was not started", brick_name(brick)));
+}
+
+Bricks::Facts Bricks::facts_of(const std::string& volume, const Brick& brick) {
+  Facts facts;
+  BrickProcess* process = find(volume, brick);
+  if (process == nullptr || !process->is_online()) return facts;
+  const BrickNames names = process->names();
+  const std::optional<pid_t> pid = offload_brief([&] { return read_pid_file(names.pid_file); });
+  facts.is_online = pid.has_value();
+  if (!pid) return facts;
+  facts.pid = *pid;
+  // Right after glusterd's start the brick has not signed in again yet.
+  facts.port = portmap_.port_of(brick.path).value_or(cluster_.port_of(volume, brick));
+  facts.rdma_port = portmap_.port_of(rdma_name(brick.path)).value_or(0);
+  return facts;
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,136 @@
+// Bricks in a pool: following what other nodes have decided, and errands from node to node.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <mutex>
+
+#include "glusterd/services/bricks.h"
+#include "glusterd/state/state_text.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using Json = nlohmann::json;
+using std::chrono::seconds;
+
+constexpr Nanos first_retry = seconds(2);
+constexpr Nanos longest_retry = seconds(60);
+
+}  // namespace
+
+std::vector<Brick> Bricks::in_reach(const Volume& volume, std::string_view name) const {
+  const std::vector<Gfid> nodes = pool_.reachable();
+  std::vector<Brick> bricks;
+  for (const Brick& brick : volume.bricks) {
+    const bool is_near = is_here(brick) || std::ranges::find(nodes, brick.node) != nodes.end();
+    if (is_near && (name.empty() || brick_name(brick) == name)) bricks.push_back(brick);
+  }
+  return bricks;
+}
+
+Outcome<std::vector<Json>> Bricks::elsewhere(const char* action, const Volume& volume,
+                                             const std::vector<Brick>& bricks, const Json& more) {
+  std::vector<std::pair<Pool::Node, Json>> errands;
+  for (const Pool::Node& node : pool_.others()) {
+    Json texts = Json::array();
+    for (const Brick& brick : bricks)
+      if (brick.node == node.contact.uuid) texts.push_back(encode(brick));
+    if (texts.empty() || !node.is_connected) continue;
+    Json args = {{"action", action}, {"volume", encode(volume)}, {"bricks", std::move(texts)}};
+    if (more.is_object()) args.update(more);
+    errands.emplace_back(node, std::move(args));
+  }
+  const auto answers = parallel(errands, [&](const auto& errand) {
+    return pool_.ask(errand.first,
+                     {.op = std::string(pool_op::bricks), .args = errand.second, .command = ""});
+  });
+  std::vector<Json> data;
+  for (std::size_t i = 0; i < answers.size(); ++i) {
+    const std::string name = errands[i].first.name();
+    if (!answers[i]) {
+      return refuse(fmt::format("Commit failed on {}. {}", name, answers[i].error().detail),
+                    cli_protocol::op_errno::node_down);
+    }
+    if (answers[i]->op_ret != 0) {
+      const std::string_view what = action;
+      const bool is_check = what == "check" || what == "take";
+      return refuse(fmt::format("{} failed on {}. {}", is_check ? "Staging" : "Commit", name,
+                                answers[i]->op_errstr),
+                    answers[i]->op_errno);
+    }
+    data.push_back(answers[i]->data);
+  }
+  return data;
+}
+
+void Bricks::follow(const std::vector<std::string>& volumes) {
+  for (const std::string& name : volumes) follow_one(name);
+}
+
+void Bricks::follow_one(const std::string& name) {
+  const VolumeRecord* record = cluster_.state().find(name);
+  const Volume volume = record == nullptr ? Volume{.name = name} : record->volume;
+  const bool is_started = record != nullptr && volume.status == VolumeStatus::started;
+  std::vector<Brick> unwanted, missing;
+  for (const auto& [key, process] : processes_) {
+    if (key.first != name || (is_started && find_brick(volume, key.second) != nullptr)) continue;
+    const std::size_t colon = key.second.rfind(":/");
+    unwanted.push_back({.host = key.second.substr(0, colon),
+                        .path = key.second.substr(colon + 1),
+                        .node = cluster_.state().node});
+  }
+  if (!unwanted.empty()) {
+    stop_unwanted(volume, std::move(unwanted));
+    return follow_one(name);  // it may be started by now
+  }
+  if (!is_started) {
+    std::erase_if(held_, [&](const Key& key) { return key.first == name; });
+    return;
+  }
+  for (const Brick& brick : here(volume)) {
+    const Key key{name, brick_name(brick)};
+    if (!processes_.contains(key) && !held_.contains(key)) missing.push_back(brick);
+  }
+  bool has_started_some = false;
+  for (const Brick& brick : missing) {
+    if (start_here(volume, {brick}, false)) {
+      has_started_some = true;
+      continue;
+    }
+    failed_[{name, brick_name(brick)}] = {.at = lane_.now() + first_retry, .interval = first_retry};
+    woken_.notify_all();
+  }
+  if (has_started_some) follow_one(name);  // it may be stopped by now
+}
+
+void Bricks::supervise() {
+  while (!is_closing_) {
+    Nanos next = never;
+    for (const auto& [key, retry] : failed_) next = std::min(next, retry.at);
+    woken_.wait(next);
+    if (is_closing_) return;
+    const std::map<Key, Retry> due = failed_;
+    for (const auto& [key, retry] : due) {
+      if (lane_.now() < retry.at) continue;
+      const VolumeRecord* record = cluster_.state().find(key.first);
+      const Brick* found = record == nullptr ? nullptr : find_brick(record->volume, key.second);
+      failed_.erase(key);
+      if (found == nullptr || record->volume.status != VolumeStatus::started) continue;
+      const Volume volume = record->volume;
+      const Brick brick = *found;
+      if (start_here(volume, {brick}, false)) {
+        follow_one(key.first);
+        continue;
+      }
+      const Nanos interval = std::min(2 * retry.interval, longest_retry);
+      failed_[key] = {.at = lane_.now() + interval, .interval = interval};
+    }
+  }
+}
+
+void Bricks::close() {
+  is_closing_ = true;
+  woken_.notify_all();
+}
+
+}  // namespace ashlar::glusterd

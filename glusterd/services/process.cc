@@ -1,0 +1,133 @@
+#include "glusterd/services/process.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include "glusterd/store/file_ops.h"
+
+extern char** environ;
+
+namespace ashlar::glusterd {
+namespace {
+
+class SpawnSetup {
+ public:
+  SpawnSetup() {
+    ::posix_spawn_file_actions_init(&actions_);
+    ::posix_spawn_file_actions_addopen(&actions_, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+    ::posix_spawn_file_actions_addopen(&actions_, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
+    ::posix_spawn_file_actions_adddup2(&actions_, STDOUT_FILENO, STDERR_FILENO);
+    ::posix_spawn_file_actions_addclosefrom_np(&actions_, STDERR_FILENO + 1);
+    ::posix_spawnattr_init(&attributes_);
+    sigset_t none, all;
+    ::sigemptyset(&none);
+    ::sigfillset(&all);
+    ::posix_spawnattr_setsigmask(&attributes_, &none);
+    ::posix_spawnattr_setsigdefault(&attributes_, &all);
+    ::posix_spawnattr_setflags(&attributes_,
+                               POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
+  }
+  ~SpawnSetup() {
+    ::posix_spawnattr_destroy(&attributes_);
+    ::posix_spawn_file_actions_destroy(&actions_);
+  }
+  SpawnSetup(const SpawnSetup&) = delete;
+  SpawnSetup& operator=(const SpawnSetup&) = delete;
+
+  int spawn(pid_t& pid, char* const* argv) const {
+    return ::posix_spawnp(&pid, argv[0], &actions_, &attributes_, argv, environ);
+  }
+
+ private:
+  posix_spawn_file_actions_t actions_;
+  posix_spawnattr_t attributes_;
+};
+
+// Waits for the end of a child; false when it did not come in time.
+bool wait_for_end(pid_t pid, Nanos timeout) {
+  const int fd = static_cast<int>(::syscall(SYS_pidfd_open, pid, 0));
+  if (fd < 0) return true;  // no pidfd: waitpid alone decides
+  const auto ms = std::chrono::ceil<std::chrono::milliseconds>(timeout).count();
+  pollfd wait{.fd = fd, .events = POLLIN, .revents = 0};
+  int ready = 0;
+  do {
+    ready = ::poll(&wait, 1, static_cast<int>(std::min<std::int64_t>(ms, INT32_MAX)));
+  } while (ready < 0 && errno == EINTR);
+  ::close(fd);
+  return ready != 0;
+}
+
+int reap(pid_t pid) {
+  int status = 0;
+  while (::waitpid(pid, &status, 0) < 0 && errno == EINTR) {
+  }
+  return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+}
+
+}  // namespace
+
+Result<int> run_program(const std::vector<std::string>& arguments, Nanos timeout) {
+  std::vector<std::string> words = arguments;
+  std::vector<char*> argv;
+  for (std::string& word : words) argv.push_back(word.data());
+  argv.push_back(nullptr);
+  pid_t pid = 0;
+  if (const int error = SpawnSetup().spawn(pid, argv.data()); error != 0) {
+    return fail(static_cast<Errno>(error), "glusterd",
+                fmt::format("cannot run {}", arguments.front()));
+  }
+  if (wait_for_end(pid, timeout)) return reap(pid);
+  ::kill(pid, SIGKILL);
+  reap(pid);
+  return fail(Errno::timedout, "glusterd",
+              fmt::format("{} did not end in {} s and was killed", arguments.front(),
+                          std::chrono::duration_cast<std::chrono::seconds>(timeout).count()));
+}
+
+std::optional<pid_t> read_pid_file(const std::string& path) {
+  const Result<std::string> text = read_file(path);
+  if (!text) return std::nullopt;
+  pid_t pid = 0;
+  const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), pid);
+  if (error != std::errc{} || pid <= 0) return std::nullopt;
+  return pid;
+}
+
+bool is_process_alive(pid_t pid) {
+  const Result<std::string> stat = read_file(fmt::format("/proc/{}/stat", pid));
+  if (!stat) return false;
+  // The name in parentheses may hold anything; the state follows the last one.
+  const std::size_t close = stat->rfind(')');
+  const char state =
+      close != std::string::npos && close + 2 < stat->size() ? (*stat)[close + 2] : 'Z';
+  return state != 'Z' && state != 'X';
+}
+
+std::vector<std::string> process_arguments(pid_t pid) {
+  std::vector<std::string> words;
+  const Result<std::string> text = read_file(fmt::format("/proc/{}/cmdline", pid));
+  if (!text) return words;
+  for (std::size_t begin = 0; begin < text->size();) {
+    const std::size_t end = std::min(text->find('\0', begin), text->size());
+    words.push_back(text->substr(begin, end - begin));
+    begin = end + 1;
+  }
+  return words;
+}
+
+std::string argument_after(const std::vector<std::string>& arguments, std::string_view option) {
+  const auto found = std::ranges::find(arguments, option);
+  if (found == arguments.end() || found + 1 == arguments.end()) return "";
+  return *(found + 1);
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,84 @@
+#include "glusterd/services/server_quorum.h"
+
+#include <algorithm>
+#include <cmath>
+#include <cstdlib>
+
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+// Nodes find each other within this time after glusterd's start. Bricks that run are left alone so
+// long: they need not end because the daemon was restarted.
+constexpr Nanos start_patience = std::chrono::seconds(10);
+
+}  // namespace
+
+bool is_quorum(std::size_t reached, std::size_t nodes, const std::string* ratio) {
+  if (ratio == nullptr) return 2 * reached > nodes;
+  const double percent = std::strtod(ratio->c_str(), nullptr);
+  return static_cast<double>(reached) >= std::ceil(static_cast<double>(nodes) * percent / 100);
+}
+
+bool ServerQuorum::is_wanted(const Volume& volume) {
+  return effective_value(volume, "cluster.server-quorum-type") == "server";
+}
+
+bool ServerQuorum::is_met() const {
+  const std::vector<Pool::Node> others = pool_.others();
+  const auto reached = std::ranges::count_if(others, &Pool::Node::is_connected);
+  return others.empty() ||
+         is_quorum(static_cast<std::size_t>(reached) + 1, others.size() + 1,
+                   find_value(cluster_.state().options, "cluster.server-quorum-ratio"));
+}
+
+bool ServerQuorum::may_start(const Volume& volume) {
+  if (allows(volume)) return true;
+  if (held_.insert(volume.name).second)
+    log_.warning("volume {} starts on this node when enough of the pool can be reached",
+                 volume.name);
+  wake();
+  return false;
+}
+
+void ServerQuorum::supervise() {
+  woken_.wait_until([this] { return is_closing_ || is_met(); }, lane_.now() + start_patience);
+  while (!is_closing_) {
+    is_woken_ = false;
+    std::vector<Volume> volumes;
+    for (const auto& [name, record] : cluster_.state().volumes)
+      if (record.volume.status == VolumeStatus::started) volumes.push_back(record.volume);
+    for (const Volume& volume : volumes) apply(volume);
+    woken_.wait_until([this] { return is_woken_ || is_closing_; });
+  }
+}
+
+void ServerQuorum::apply(const Volume& volume) {
+  const std::vector<Brick> here = bricks_.here(volume);
+  if (here.empty()) return;
+  if (!allows(volume)) {
+    const bool is_running = std::ranges::any_of(
+        here, [&](const Brick& brick) { return bricks_.facts_of(volume.name, brick).is_online; });
+    held_.insert(volume.name);
+    if (!is_running) return;
+    log_.error("quorum is lost: ending this node's bricks of volume {}", volume.name);
+    bricks_.stop_here(volume, here);
+  } else if (held_.erase(volume.name) > 0) {
+    log_.info("quorum is back: starting this node's bricks of volume {}", volume.name);
+    // What does not start is logged with its reason.
+    (void)bricks_.start_here(volume, here, true);
+  }
+}
+
+void ServerQuorum::wake() {
+  is_woken_ = true;
+  woken_.notify_all();
+}
+
+void ServerQuorum::close() {
+  is_closing_ = true;
+  woken_.notify_all();
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,177 @@
+#include "glusterd/services/service_process.h"
+
+#include <fmt/format.h>
+#include <signal.h>
+
+#include <algorithm>
+#include <filesystem>
+
+#include "glusterd/services/process.h"
+#include "protocol/cli_protocol.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr Nanos start_wait = seconds(60);  // a brick that mends its directory takes a while
+constexpr Nanos connect_wait = seconds(5);
+constexpr Nanos terminate_wait = seconds(2);
+constexpr Nanos end_wait = seconds(5);
+constexpr Nanos end_poll = milliseconds(10);
+
+// FNV-1a: any name will do that is short, and the same after a restart.
+std::uint64_t hash_of(std::string_view text) {
+  std::uint64_t hash = 0xcbf29ce484222325;
+  for (const char c : text) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3;
+  return hash;
+}
+
+Result<Void> make_directory_of(const std::string& file) {
+  const std::filesystem::path directory = std::filesystem::path(file).parent_path();
+  std::error_code error;
+  std::filesystem::create_directories(directory, error);
+  if (!error) return Void{};
+  return fail(static_cast<Errno>(error.value()), "glusterd",
+              fmt::format("cannot make {}", directory.string()));
+}
+
+}  // namespace
+
+std::string service_socket(const std::string& run_directory, std::string_view pid_file) {
+  return fmt::format("{}/{:016x}.socket", run_directory, hash_of(pid_file));
+}
+
+ServiceProcess::ServiceProcess(Lane& lane, ServiceNames names)
+    : lane_(lane), service_(std::move(names)) {}
+
+ServiceProcess::~ServiceProcess() = default;
+
+std::optional<pid_t> ServiceProcess::find_pid() const {
+  const std::optional<pid_t> pid = read_pid_file(service_.pid_file);
+  if (!pid || !is_process_alive(*pid)) return std::nullopt;
+  // After a reboot the number may be another program's.
+  const std::vector<std::string> arguments = process_arguments(*pid);
+  const bool is_it = std::ranges::all_of(service_.identity, [&](const auto& option) {
+    return argument_after(arguments, option.first) == option.second;
+  });
+  return is_it ? pid : std::nullopt;
+}
+
+bool ServiceProcess::adopt() {
+  if (!offload([&] { return find_pid(); })) return false;
+  if (client_ == nullptr) connect();
+  if (wait_online(connect_wait)) {
+    log_.info("{} runs already", service_.label);
+    return true;
+  }
+  log_.error("{} does not answer on {}; ending it", service_.label, service_.socket);
+  stop();
+  return false;
+}
+
+Result<Void> ServiceProcess::run(const std::vector<std::string>& words) {
+  TRY(const int status, offload([&]() -> Result<int> {
+        TRY_VOID(make_directory_of(service_.pid_file));
+        TRY_VOID(make_directory_of(service_.socket));
+        TRY_VOID(make_directory_of(service_.log_file));
+        return run_program(words, start_wait);
+      }));
+  if (status != 0) {
+    return fail(Errno::io, "glusterd",
+                fmt::format("the process of {} ended with status {}; see {}", service_.label,
+                            status, service_.log_file));
+  }
+  if (client_ == nullptr) connect();
+  client_->hurry();
+  if (wait_online(connect_wait)) return Void{};
+  return fail(Errno::timedout, "glusterd",
+              fmt::format("{} started but does not answer on {}; see {}", service_.label,
+                          service_.socket, service_.log_file));
+}
+
+void ServiceProcess::connect() {
+  RpcClient::Hooks hooks;
+  hooks.find = [this]() -> Result<Endpoint> { return Endpoint::unix_socket(service_.socket); };
+  hooks.up = [this](Connection& connection) {
+    connection.trust();  // answers may be long
+    changed_.notify_all();
+  };
+  hooks.down = [this](const Error& error) {
+    log_.warning("{} is offline: {}", service_.label, describe(error));
+    changed_.notify_all();
+    if (down_) down_();
+  };
+  client_ = std::make_unique<RpcClient>(lane_, "brick", std::move(hooks));
+  client_->start({}, {});
+}
+
+bool ServiceProcess::wait_online(Nanos time) {
+  const Nanos deadline = lane_.now() + time;
+  return changed_.wait_until([this] { return is_online(); }, deadline) == Wake::signaled;
+}
+
+bool ServiceProcess::wait_gone(pid_t pid, Nanos time) {
+  const Nanos deadline = lane_.now() + time;
+  while (offload_brief([&] { return is_process_alive(pid); })) {
+    if (lane_.now() >= deadline) return false;
+    this_fiber::sleep_for(end_poll);
+  }
+  return true;
+}
+
+void ServiceProcess::stop() {
+  const std::optional<pid_t> pid = offload([&] { return find_pid(); });
+  if (pid && is_online()) {
+    msg::BrickOpRequest request{.name = service_.name};
+    const ConnectionPtr connection = client_->connection();
+    const auto reply = connection->ask<msg::BrickOpReply>(msg::programs::brick_op, msg::terminate,
+                                                          request, lane_.now() + terminate_wait);
+    if (!reply) log_.debug("terminate {}: {}", service_.name, describe(reply.error()));
+  }
+  disconnect();
+  if (pid && !wait_gone(*pid, terminate_wait)) {
+    ::kill(*pid, SIGTERM);
+    ::kill(*pid, SIGCONT);  // a suspended process could not handle it
+    if (!wait_gone(*pid, service_.stop_wait)) {
+      log_.error("{} does not end; killing process {}", service_.label, *pid);
+      ::kill(*pid, SIGKILL);
+      wait_gone(*pid, end_wait);
+    }
+  }
+  offload([&] {
+    std::error_code ignored;  // either may be gone already
+    std::filesystem::remove(service_.pid_file, ignored);
+    std::filesystem::remove(service_.socket, ignored);
+  });
+}
+
+void ServiceProcess::disconnect() {
+  if (client_ == nullptr) return;
+  const std::unique_ptr<RpcClient> client = std::move(client_);
+  client->stop();
+}
+
+Result<nlohmann::json> ServiceProcess::ask(msg::BrickOpProc procedure,
+                                           const nlohmann::json& question, Nanos wait) {
+  if (!is_online()) {
+    return fail(Errno::notconn, "glusterd", fmt::format("{} is offline", service_.label));
+  }
+  msg::BrickOpRequest request{.name = service_.name};
+  request.input.dict.set_text(DictKey("question"), cli_protocol::to_text(question));
+  const ConnectionPtr connection = client_->connection();
+  TRY(auto reply, connection->ask<msg::BrickOpReply>(msg::programs::brick_op, procedure, request,
+                                                     lane_.now() + wait));
+  if (reply.op_ret != 0)
+    return fail(static_cast<Errno>(reply.op_errno), "brick", std::move(reply.op_errstr));
+  const auto text = reply.output.dict.get_text("answer");
+  nlohmann::json answer = cli_protocol::parse_json(text.value_or(""));
+  if (answer.is_object()) return answer;
+  return fail(Errno::proto, "glusterd",
+              fmt::format("the answer of {} is not understood; restart it with this "
+                          "release (volume start force)",
+                          service_.label));
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,276 @@
+// Volumes that grow, shrink, or get another brick.   source  `spec/cli.md` §13
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "glusterd/state/apply.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+// --- add-brick ----------------------------------------------------------------------------------
+
+/// The shape a volume is to have.
+struct Copies {
+  std::uint32_t replica = 1;
+  std::uint32_t arbiter = 0;
+};
+
+Outcome<Copies> wanted_copies(const Volume& volume, const AddBricks& command) {
+  const Copies now{.replica = volume.type == VolumeType::replicate ? volume.replica : 1,
+                   .arbiter = volume.arbiter};
+  if (command.replica == 0) return now;
+  if (volume.stripe > 1 && command.replica != now.replica) {
+    return refuse(
+        "not supported yet: changing the replica count of a striped volume; make a new volume and "
+        "copy the files");
+  }
+  if (volume.type == VolumeType::disperse) {
+    return refuse(fmt::format(
+        "Volume {} cannot be converted from dispersed to replicated-dispersed", volume.name));
+  }
+  if (command.replica < now.replica) {
+    return refuse(fmt::format("Incorrect replica count ({}) supplied. Volume already has ({})",
+                              command.replica, now.replica));
+  }
+  const bool adds_arbiter = command.arbiter > 0 && now.arbiter == 0;
+  if (adds_arbiter && (now.replica != 2 || command.replica != 3 || command.arbiter != 1)) {
+    return refuse(fmt::format("Cannot convert replica {} volume to arbiter volume.", now.replica));
+  }
+  if (command.replica == now.replica) return now;
+  if (now.arbiter > 0 || !volume.thin_arbiters.empty()) {
+    return refuse(
+        "Increasing the replica count of a volume with an arbiter is not supported; "
+        "remove the arbiter bricks first");
+  }
+  if (volume.status == VolumeStatus::stopped) {
+    return refuse(
+        " Volume must not be in stopped state when replica-count needs to  be increased.");
+  }
+  return Copies{.replica = command.replica, .arbiter = adds_arbiter ? 1u : 0u};
+}
+
+Outcome<Void> check_number(const Volume& volume, const AddBricks& command, const Copies& wanted) {
+  const std::size_t given = command.bricks.size();
+  const bool is_raise = wanted.replica > std::max(volume.replica, 1u);
+  const std::size_t groups = volume.bricks.size() / group_size(volume);
+  const std::size_t size =
+      is_raise ? groups * (wanted.replica - volume.replica) : group_size(volume);
+  if (given == 0) return refuse("No bricks specified");
+  if (is_raise && given != size) {
+    return refuse(
+        fmt::format("Incorrect number of bricks supplied {}: changing the replica count "
+                    "from {} to {} needs {}",
+                    given, volume.replica, wanted.replica, size));
+  }
+  if (given % size != 0) {
+    return refuse(fmt::format("Incorrect number of bricks supplied {} with count {}", given, size));
+  }
+  return Void{};
+}
+
+// New copies go to the end of their groups, new groups to the end of the volume.
+void insert_bricks(Volume& volume, const std::vector<Brick>& bricks, std::size_t copies_each) {
+  const std::size_t size = group_size(volume);
+  const std::size_t groups = copies_each == 0 ? 0 : volume.bricks.size() / size;
+  for (std::size_t i = groups; i-- > 0;) {
+    const auto first = bricks.begin() + static_cast<std::ptrdiff_t>(i * copies_each);
+    volume.bricks.insert(volume.bricks.begin() + static_cast<std::ptrdiff_t>((i + 1) * size), first,
+                         first + static_cast<std::ptrdiff_t>(copies_each));
+  }
+  if (groups == 0) volume.bricks.insert(volume.bricks.end(), bricks.begin(), bricks.end());
+}
+
+std::vector<Brick> with_new_ids(const Volume& volume, std::vector<Brick> bricks) {
+  std::uint32_t next = 0;
+  for (const Brick& brick : volume.bricks) next = std::max(next, brick.id + 1);
+  for (Brick& brick : bricks) brick.id = next++;
+  return bricks;
+}
+
+// Copies want the client's threads for themselves: what GlusterFS sets at creation, too.
+void set_replica(VolumeRecord& record, const Copies& copies) {
+  Volume& volume = record.volume;
+  const bool was_replicated = volume.type == VolumeType::replicate;
+  volume.type = copies.replica > 1 ? VolumeType::replicate : VolumeType::distribute;
+  volume.replica = copies.replica;
+  volume.arbiter = copies.arbiter;
+  const bool is_replicated = volume.type == VolumeType::replicate;
+  if (is_replicated != was_replicated)
+    set_option(record, "performance.client-io-threads", is_replicated ? "off" : "on");
+}
+
+// --- remove-brick -------------------------------------------------------------------------------
+
+std::string kind_text(const Volume& volume) {
+  if (volume.stripe > 1) return "stripe";
+  return volume.type == VolumeType::disperse ? "disperse" : "replica";
+}
+
+// How many bricks each group loses; 0: whole groups go.
+Outcome<std::size_t> loss_of_each(const Volume& volume, const RemoveBricks& command) {
+  const std::size_t size = group_size(volume), given = command.bricks.size();
+  if (volume.stripe > 1 && command.replica > 0 && command.replica != volume.replica) {
+    return refuse(
+        "not supported yet: changing the replica count of a striped volume; make a new volume and "
+        "copy the files");
+  }
+  if (command.replica > 0 && volume.type == VolumeType::replicate) {
+    const std::uint32_t now = volume.replica, wanted = command.replica;
+    if (wanted > now) {
+      return refuse(
+          fmt::format("given replica count ({}) option is more than volume {}'s replica count ({})",
+                      wanted, volume.name, now));
+    }
+    if (wanted < now) {
+      const std::size_t needed = (volume.bricks.size() / size) * (now - wanted);
+      if (given % needed == 0) return now - wanted;
+      return refuse(
+          fmt::format("need {}(xN) bricks for reducing replica count of the volume from {} to {}",
+                      needed, now, wanted));
+    }
+    if (given % size != 0) {
+      return refuse(
+          fmt::format("number of bricks provided ({0}) is not valid. need at least {1} (or {1}xN)",
+                      given, size));
+    }
+  }
+  if (volume.type != VolumeType::distribute && volume.bricks.size() == size) {
+    return refuse(fmt::format(
+        "Removing bricks from {} configuration is not allowed{}",
+        volume.type == VolumeType::replicate ? "replicate" : "disperse",
+        volume.type == VolumeType::replicate ? " without reducing replica count explicitly." : ""));
+  }
+  if (given % size != 0) {
+    return refuse(fmt::format("Remove brick incorrect brick count of {} for {} {}", given,
+                              kind_text(volume), size));
+  }
+  return 0;
+}
+
+bool is_named(const RemoveBricks& command, const Brick& brick) {
+  return std::ranges::find(command.bricks, brick_name(brick)) != command.bricks.end();
+}
+
+Outcome<Void> check_groups(const Volume& volume, const RemoveBricks& command, std::size_t loss) {
+  for (const std::span<const Brick> group : brick_groups(volume)) {
+    const auto lost = static_cast<std::size_t>(
+        std::ranges::count_if(group, [&](const Brick& brick) { return is_named(command, brick); }));
+    if (loss == 0 && lost != 0 && lost != group.size())
+      return refuse(fmt::format("Bricks not from same subvol for {}", kind_text(volume)));
+    if (loss != 0 && lost != loss)
+      return refuse(fmt::format("Remove exactly {} brick(s) from each subvolume.", loss));
+    const bool keeps_arbiter = volume.arbiter > 0 && !is_named(command, group.back());
+    if (loss != 0 && keeps_arbiter) {
+      return refuse(
+          "Remove arbiter brick(s) only when converting from arbiter to replica 2 "
+          "subvolume.");
+    }
+  }
+  return Void{};
+}
+
+void forget_bricks(VolumeRecord& record, const RemoveBricks& command) {
+  for (const std::string& name : command.bricks) record.brick_extras.erase(name);
+  std::erase_if(record.volume.bricks, [&](const Brick& brick) { return is_named(command, brick); });
+}
+
+// One thin-arbiter serves all groups.
+void fit_thin_arbiters(Volume& volume) {
+  if (volume.thin_arbiters.empty()) return;
+  const Brick one = volume.thin_arbiters.front();
+  volume.thin_arbiters.assign(volume.bricks.size() / group_size(volume), one);
+}
+
+}  // namespace
+
+Outcome<Change> apply_command(ClusterState& state, const AddBricks& command) {
+  const auto found = state.volumes.find(command.volume);
+  if (found == state.volumes.end())
+    return refuse(fmt::format("Unable to get volinfo for volume name {}", command.volume));
+  VolumeRecord& record = found->second;
+  Volume& volume = record.volume;
+  TRY(const Copies wanted, wanted_copies(volume, command));
+  TRY_VOID(check_number(volume, command, wanted));
+  TRY_VOID(check_spelling(command.bricks));
+  TRY_VOID(check_lengths(volume, command.bricks));
+  const bool is_raise = wanted.replica > volume.replica;
+  const std::size_t copies_each = is_raise ? wanted.replica - volume.replica : 0;
+  Volume grown = volume;
+  insert_bricks(grown, with_new_ids(volume, command.bricks), copies_each);
+  const std::size_t group = is_raise ? wanted.replica : group_size(volume);
+  if (!command.force) {
+    // What there is already was accepted once.
+    TRY_VOID(check_order(volume, group, is_raise ? grown.bricks : command.bricks));
+  }
+  TRY_VOID(check_places(state, command.node_names, command.bricks));
+  volume.bricks = std::move(grown.bricks);
+  if (is_raise) set_replica(record, wanted);
+  fit_thin_arbiters(volume);
+  ++volume.version;
+  update_op_versions(record);
+  return Change{.volumes = {volume.name}};
+}
+
+Outcome<Change> apply_command(ClusterState& state, const RemoveBricks& command) {
+  TRY(VolumeRecord* const record, get_mutable(state, command.volume));
+  Volume& volume = record->volume;
+  TRY(const std::size_t loss, loss_of_each(volume, command));
+  if (command.bricks.size() >= volume.bricks.size())
+    return refuse("Deleting all the bricks of the volume is not allowed");
+  for (const std::string& name : command.bricks) {
+    if (find_brick(volume, name) == nullptr)
+      return refuse(fmt::format("Incorrect brick {} for volume {}", name, volume.name));
+  }
+  TRY_VOID(check_groups(volume, command, loss));
+  forget_bricks(*record, command);
+  if (loss > 0) set_replica(*record, {.replica = command.replica});
+  fit_thin_arbiters(volume);
+  ++volume.version;
+  update_op_versions(*record);
+  return Change{.volumes = {volume.name}};
+}
+
+Outcome<Change> apply_command(ClusterState& state, const Decommission& command) {
+  TRY(VolumeRecord* const record, get_mutable(state, command.volume));
+  Volume& volume = record->volume;
+  for (const std::string& name : command.bricks) {
+    const auto brick =
+        std::ranges::find(volume.bricks, name, [](const Brick& one) { return brick_name(one); });
+    if (brick == volume.bricks.end())
+      return refuse(fmt::format("Incorrect brick {} for volume {}", name, volume.name));
+    brick->is_decommissioned = command.is_on;
+  }
+  ++volume.version;
+  return Change{.volumes = {volume.name}};
+}
+
+Outcome<Change> apply_command(ClusterState& state, const ReplaceBrick& command) {
+  TRY(VolumeRecord* const record, get_mutable(state, command.volume));
+  Volume& volume = record->volume;
+  const bool is_reset = brick_name(command.target) == command.source;
+  if (!is_reset && volume.type == VolumeType::distribute) {
+    return refuse(
+        "replace-brick is not permitted on distribute only volumes. Please use add-brick "
+        "and remove-brick operations instead.");
+  }
+  if (volume.status != VolumeStatus::started)
+    return refuse(fmt::format("volume: {} is not started", volume.name));
+  const auto old = std::ranges::find(volume.bricks, command.source,
+                                     [](const Brick& brick) { return brick_name(brick); });
+  if (old == volume.bricks.end()) {
+    return refuse(
+        fmt::format("brick: {} does not exist in volume: {}", command.source, volume.name));
+  }
+  TRY_VOID(check_spelling({command.target}));
+  TRY_VOID(check_lengths(volume, {command.target}));
+  if (!is_reset) TRY_VOID(check_places(state, command.node_names, {command.target}));
+  record->brick_extras.erase(command.source);
+  const std::uint32_t id = old->id;
+  *old = command.target;
+  old->id = id;
+  ++volume.version;
+  return Change{.volumes = {volume.name}};
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,40 @@
+// Why glusterd refuses a command, in the words that the operator reads.
+#pragma once
+
+#include <expected>
+#include <string>
+#include <utility>
+
+#include "core/result.h"
+#include "protocol/cli_protocol.h"
+
+namespace ashlar::glusterd {
+
+/// The reason alone; the command line puts "volume start: v: failed: " in front.
+struct Refusal {
+  std::string text;
+  int op_errno = cli_protocol::op_errno::internal;
+  int op_ret = -1;
+};
+
+template <class T>
+using Outcome = std::expected<T, Refusal>;
+
+inline std::unexpected<Refusal> refuse(std::string text,
+                                       int op_errno = cli_protocol::op_errno::internal) {
+  return std::unexpected(Refusal{.text = std::move(text), .op_errno = op_errno});
+}
+
+/// An error of the machine (disk full, …) as a refusal; of the option table, its text alone.
+inline std::unexpected<Refusal> refuse(const Error& error) {
+  return refuse(error.origin == "option" ? error.detail : describe(error));
+}
+
+/// The value, or a refusal with the error's text.
+template <class T>
+Outcome<T> or_refuse(Result<T> result) {
+  if (!result) return refuse(result.error());
+  return *std::move(result);
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,77 @@
+#include "glusterd/state/state.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "glusterd/state/apply.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+
+Outcome<Change> ClusterState::apply(const Command& command) {
+  return std::visit([this](const auto& one) { return apply_command(*this, one); }, command);
+}
+
+void Change::add(const Change& other) {
+  for (const std::string& name : other.volumes)
+    if (std::ranges::find(volumes, name) == volumes.end()) volumes.push_back(name);
+  cluster_options = cluster_options || other.cluster_options;
+  identity = identity || other.identity;
+  peers = peers || other.peers;
+}
+
+const VolumeRecord* ClusterState::find(std::string_view volume) const {
+  const auto found = volumes.find(std::string(volume));
+  return found == volumes.end() ? nullptr : &found->second;
+}
+
+Outcome<const VolumeRecord*> ClusterState::get(std::string_view volume) const {
+  const VolumeRecord* record = find(volume);
+  if (record == nullptr) return refuse(fmt::format("Volume {} does not exist", volume));
+  return record;
+}
+
+std::string brick_name(const Brick& brick) { return brick.host + ":" + brick.path; }
+
+std::string brick_file_name(const Brick& brick) {
+  std::string path = brick.path;
+  std::ranges::replace(path, '/', '-');
+  return brick.host + ":" + path;
+}
+
+void set_option(VolumeRecord& record, const std::string& key, const std::string& value) {
+  if (!record.volume.options.contains(key)) {
+    record.option_order.insert(record.option_order.begin(), key);
+  }
+  record.volume.options[key] = value;
+}
+
+void drop_option(VolumeRecord& record, const std::string& key) {
+  record.volume.options.erase(key);
+  std::erase(record.option_order, key);
+}
+
+void update_op_versions(VolumeRecord& record) {
+  Volume& volume = record.volume;
+  volume.op_version = 2;
+  volume.client_op_version = volume.type == VolumeType::disperse ? 30600 : 2;
+  for (const auto& [key, value] : volume.options) {
+    if (is_user_key(key)) continue;
+    const VolumeOption* option = find_option(key);
+    if (option == nullptr) continue;  // a GlusterFS release knew it; it asks nothing of us
+    volume.op_version = std::max(volume.op_version, option->op_version);
+    if (option->is_for_clients) {
+      volume.client_op_version = std::max(volume.client_op_version, option->op_version);
+    }
+  }
+  volume.op_version = std::max(volume.op_version, volume.client_op_version);
+}
+
+const Brick* find_brick(const Volume& volume, std::string_view name) {
+  for (const Brick& brick : volume.bricks)
+    if (brick_name(brick) == name) return &brick;
+  return nullptr;
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,134 @@
+#include "glusterd/state/state_text.h"
+
+#include <array>
+#include <set>
+
+#include "glusterd/state/json_text.h"
+
+namespace ashlar {
+
+NLOHMANN_JSON_SERIALIZE_ENUM(VolumeType, {{VolumeType::distribute, "distribute"},
+                                          {VolumeType::replicate, "replicate"},
+                                          {VolumeType::disperse, "disperse"}})
+NLOHMANN_JSON_SERIALIZE_ENUM(VolumeStatus, {{VolumeStatus::created, "created"},
+                                            {VolumeStatus::started, "started"},
+                                            {VolumeStatus::stopped, "stopped"}})
+NLOHMANN_JSON_SERIALIZE_ENUM(VolumeTransport, {{VolumeTransport::tcp, "tcp"},
+                                               {VolumeTransport::rdma, "rdma"},
+                                               {VolumeTransport::tcp_rdma, "tcp,rdma"}})
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Brick, host, path, node, id, real_path, mount_dir,
+                                                fsid, is_decommissioned)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Volume, name, id, type, replica, arbiter, disperse,
+                                                redundancy, stripe, bricks, thin_arbiters, options,
+                                                username, password, transport, status, version,
+                                                op_version, client_op_version, quota_version,
+                                                snapshot, parent, restored_from, snapshots_max,
+                                                leaf_prefix)
+
+namespace glusterd {
+
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(CreateVolume, volume, node_names, force)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(StartVolume, volume, force)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(StopVolume, volume, force)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(DeleteVolume, volume, nodes)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(AddBricks, volume, bricks, replica, arbiter,
+                                                node_names, force)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RemoveBricks, volume, bricks, replica)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Decommission, volume, bricks, is_on)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ReplaceBrick, volume, source, target, node_names)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetOptions, volume, options)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ResetOptions, volume, key, force)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ProfileVolume, volume, start)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SwitchGranularHeal, volume, is_on)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BarrierVolume, volume, value)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ResetUuid, uuid)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(VolumeRecord, volume, option_order, brick_extras)
+
+namespace {
+
+using Json = nlohmann::json;
+
+// In the order of Command's alternatives. Journals have these names in them.
+constexpr std::array<std::string_view, std::variant_size_v<Command>> command_names = {
+    "create-volume",  "start-volume",         "stop-volume",    "delete-volume", "add-bricks",
+    "remove-bricks",  "decommission",         "replace-brick",  "set-options",   "reset-options",
+    "profile-volume", "switch-granular-heal", "barrier-volume", "reset-uuid"};
+static_assert(!command_names.back().empty(), "each command has a name");
+
+template <std::size_t index = 0>
+Result<Command> decode_as(std::string_view name, const Json& fields) {
+  if constexpr (index == std::variant_size_v<Command>) {
+    return fail(Errno::opnotsupp, "glusterd",
+                fmt::format("this release does not know the command \"{}\"; install the one that "
+                            "the other nodes have",
+                            name));
+  } else {
+    if (name != command_names[index]) return decode_as<index + 1>(name, fields);
+    TRY(auto command, value_of_json<std::variant_alternative_t<index, Command>>(fields, name));
+    return Command(std::move(command));
+  }
+}
+
+/// ClusterState without what is each node's own.
+struct Common {
+  std::uint32_t op_version = op_version_max;
+  std::map<std::string, VolumeRecord> volumes;
+  KeyValues options;
+  std::uint64_t options_version = 0;
+  std::map<std::string, std::uint32_t> snapshots;
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Common, op_version, volumes, options,
+                                                options_version, snapshots)
+
+}  // namespace
+
+std::string encode(const Command& command) {
+  const Json fields = std::visit([](const auto& one) { return Json(one); }, command);
+  return cli_protocol::to_text({{"command", command_names[command.index()]}, {"fields", fields}});
+}
+
+Result<Command> decode_command(std::string_view text) {
+  const Json json = cli_protocol::parse_json(text);
+  if (!json.is_object() || !json.contains("fields") || !json.value("command", Json()).is_string())
+    return fail(Errno::inval, "glusterd", "not a command");
+  return decode_as(json["command"].get<std::string>(), json["fields"]);
+}
+
+std::string encode(const Brick& brick) { return text_of_value(brick); }
+Result<Brick> decode_brick(std::string_view text) { return value_of_text<Brick>(text, "brick"); }
+std::string encode(const Volume& volume) { return text_of_value(volume); }
+Result<Volume> decode_volume(std::string_view text) {
+  return value_of_text<Volume>(text, "volume");
+}
+
+std::string encode(const ClusterState& state) {
+  return text_of_value(Common{.op_version = state.op_version,
+                              .volumes = state.volumes,
+                              .options = state.options,
+                              .options_version = state.options_version,
+                              .snapshots = state.snapshots});
+}
+
+Result<Void> decode(std::string_view text, ClusterState& state) {
+  TRY(Common common, value_of_text<Common>(text, "configuration"));
+  state.op_version = common.op_version;
+  state.volumes = std::move(common.volumes);
+  state.options = std::move(common.options);
+  state.options_version = common.options_version;
+  state.snapshots = std::move(common.snapshots);
+  return Void{};
+}
+
+std::vector<std::string> differing_volumes(const ClusterState& a, const ClusterState& b) {
+  std::set<std::string> differing;
+  for (const auto& [state, other] : {std::pair(&a, &b), std::pair(&b, &a)}) {
+    for (const auto& [name, record] : state->volumes) {
+      const VolumeRecord* same = other->find(name);
+      if (same == nullptr || *same != record) differing.insert(name);
+    }
+  }
+  return {differing.begin(), differing.end()};
+}
+
+}  // namespace glusterd
+}  // namespace ashlar

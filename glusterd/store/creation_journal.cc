@@ -1,0 +1,76 @@
+#include "glusterd/store/creation_journal.h"
+
+#include <fmt/format.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+
+#include "glusterd/services/brick_directory.h"
+#include "glusterd/store/key_values.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+constexpr std::string_view journal_prefix = "creating.";
+
+// What a directory was before; the path is the value, for it may hold any character but a newline.
+constexpr std::string_view was_there = "directory", was_missing = "missing";
+
+bool exists(const std::string& path) {
+  struct stat status{};
+  return ::lstat(path.c_str(), &status) == 0;
+}
+
+}  // namespace
+
+std::string CreationJournal::file_of(const Gfid& volume_id) const {
+  return fmt::format("{}/{}{}", directory_, journal_prefix, volume_id.text());
+}
+
+Result<Void> CreationJournal::begin(const Gfid& volume_id, const std::vector<Brick>& bricks) {
+  KeyValues note;
+  for (const Brick& brick : bricks)
+    note.emplace_back(exists(brick.path) ? was_there : was_missing, brick.path);
+  return replace_file(ops_, file_of(volume_id), print_key_values(note));
+}
+
+void CreationJournal::keep(const Gfid& volume_id) {
+  const Result<Void> removed = ops_.remove_file(file_of(volume_id));
+  if (!removed) log_.warning("{}; the next start removes it", describe(removed.error()));
+}
+
+void CreationJournal::undo(const Gfid& volume_id, const std::vector<Brick>& bricks) {
+  const std::string file = file_of(volume_id);
+  const Result<std::string> text = read_file(file);
+  if (!text && text.error() == Errno::noent) return;  // nothing was begun, or it is undone
+  if (!text) return log_.error("cannot undo a creation: {}", describe(text.error()));
+  const Result<KeyValues> note = parse_key_values(*text, file);
+  if (!note) return log_.error("cannot undo a creation: {}", describe(note.error()));
+  for (const auto& [before, path] : *note) {
+    if (std::ranges::find(bricks, path, &Brick::path) == bricks.end())
+      unmark_brick(path, volume_id, before == was_missing);
+  }
+  keep(volume_id);
+}
+
+void CreationJournal::settle(const Gfid& volume_id, const ClusterState& state) {
+  std::vector<Brick> bricks;  // other nodes may have some with the same path
+  for (const auto& [volume, record] : state.volumes)
+    for (const Brick& brick : record.volume.bricks)
+      if (record.volume.id == volume_id && brick.node == state.node) bricks.push_back(brick);
+  undo(volume_id, bricks);
+}
+
+std::vector<Gfid> CreationJournal::unsettled() const {
+  std::vector<Gfid> ids;
+  const Result<std::vector<std::string>> names = list_directory(directory_);
+  if (!names) log_.error("{}", describe(names.error()));
+  for (const std::string& name : names.value_or(std::vector<std::string>{})) {
+    if (!name.starts_with(journal_prefix)) continue;
+    const auto id = Gfid::parse(std::string_view(name).substr(journal_prefix.size()));
+    if (id) ids.push_back(*id);
+  }
+  return ids;
+}
+
+}  // namespace ashlar::glusterd

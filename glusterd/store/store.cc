@@ -1,0 +1,229 @@
+#include "glusterd/store/store.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "glusterd/store/checksum.h"
+#include "glusterd/store/volfile_set.h"
+#include "glusterd/store/volume_text.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+// What we put into trash/; other names there are not ours to remove.
+constexpr std::string_view new_prefix = "new.";
+constexpr std::string_view deleted_suffix = ".deleted";
+
+std::string checksum_text(std::string_view info) {
+  return fmt::format("info={}\n", info_checksum(info));
+}
+
+}  // namespace
+
+std::uint16_t Store::port_of(const std::string& volume, const Brick& brick) const {
+  const auto found = ports_.find({volume, brick_name(brick)});
+  return found == ports_.end() ? 0 : found->second;
+}
+
+Result<Void> Store::save(const ClusterState& after, const Change& change) {
+  // Whatever comes first decides: each command changes one of these, or options beside the
+  // identity, where the identity alone is still a valid configuration.
+  if (change.identity) TRY_VOID(save_identity(after));
+  if (change.cluster_options) TRY_VOID(save_options(after));
+  if (change.peers) TRY_VOID(save_peers(after));
+  for (const std::string& name : change.volumes) TRY_VOID(save_volume(after, name));
+  return Void{};
+}
+
+Result<Void> Store::save_identity(const ClusterState& state) {
+  return replace_file(
+      disk_, path("glusterd.info"),
+      fmt::format("UUID={}\noperating-version={}\n", state.node.text(), state.op_version));
+}
+
+Result<Void> Store::save_options(const ClusterState& state) {
+  KeyValues pairs = state.options;
+  pairs.emplace_back("global-option-version", std::to_string(state.options_version));
+  return replace_file(disk_, path("options"), print_key_values(pairs));
+}
+
+// The files are for those who look, and for a GlusterFS that takes over.
+Result<Void> Store::save_peers(const ClusterState& state) {
+  std::vector<std::string> wanted;
+  for (const Peer& peer : state.peers) {
+    KeyValues pairs = {{"uuid", peer.uuid.text()}, {"state", std::to_string(peer.state)}};
+    for (std::size_t i = 0; i < peer.hostnames.size(); ++i)
+      pairs.emplace_back(fmt::format("hostname{}", i + 1), peer.hostnames[i]);
+    wanted.push_back(peer.uuid.text());
+    TRY_VOID(replace_file(disk_, path("peers/" + wanted.back()), print_key_values(pairs)));
+  }
+  TRY(const std::vector<std::string> names, list_directory(path("peers")));
+  for (const std::string& name : names)
+    if (std::ranges::find(wanted, name) == wanted.end())
+      TRY_VOID(disk_.remove_file(path("peers/" + name)));
+  return Void{};
+}
+
+Result<Void> Store::save_volume(const ClusterState& state, const std::string& name) {
+  const VolumeRecord* record = state.find(name);
+  if (record == nullptr && !is_directory(volume_path(name))) return Void{};
+  if (record == nullptr) return delete_volume(name);
+  if (is_directory(volume_path(name))) return update_volume(state, *record);
+  return create_volume(state, *record);
+}
+
+Result<Void> Store::create_volume(const ClusterState& state, const VolumeRecord& record) {
+  const std::string& name = record.volume.name;
+  const std::string fresh = path("trash/" + std::string(new_prefix) + name);
+  const std::string info = print_volume_info(record);
+  const auto build = [&]() -> Result<Void> {
+    TRY_VOID(remove_tree(ops_, fresh));
+    TRY_VOID(ops_.make_directory(fresh, 0755));
+    TRY_VOID(ops_.make_directory(fresh + "/bricks", 0755));
+    TRY_VOID(write_bricks(record, fresh, false));
+    TRY_VOID(ops_.sync_directory(fresh + "/bricks"));
+    TRY_VOID(ops_.write_file(fresh + "/info", info, 0600));
+    TRY_VOID(ops_.write_file(fresh + "/node_state.info", initial_node_state(), 0600));
+    TRY_VOID(ops_.write_file(fresh + "/snapd.info", "snapd-port=0\n", 0600));
+    for (const auto& [file, text] : make_volfiles(record.volume, state.node, home_))
+      TRY_VOID(ops_.write_file(fmt::format("{}/{}", fresh, file), text, 0600));
+    TRY_VOID(ops_.write_file(fresh + "/cksum", checksum_text(info), 0600));
+    TRY_VOID(ops_.sync_directory(fresh));
+    return ops_.rename(fresh, volume_path(name));
+  };
+  if (Result<Void> built = build(); !built) {
+    if (const Result<Void> removed = remove_tree(ops_, fresh); !removed)
+      log_.warning("{}; it goes at the next start", describe(removed.error()));
+    return built;
+  }
+  if (const Result<Void> synced = ops_.sync_directory(path("vols")); !synced)
+    log_.error("volume {} may be lost in a power failure: {}", name, describe(synced.error()));
+  return Void{};
+}
+
+Result<Void> Store::update_volume(const ClusterState& state, const VolumeRecord& record) {
+  const std::string directory = volume_path(record.volume.name);
+  const std::string info = print_volume_info(record);
+  TRY_VOID(write_bricks(record, directory, true));
+  TRY_VOID(ops_.write_file(directory + "/info.tmp", info, 0600));
+  TRY_VOID(ops_.rename(directory + "/info.tmp", directory + "/info"));
+  // From here on the change is made: what fails below does not undo it.
+  if (const Result<Void> synced = ops_.sync_directory(directory); !synced)
+    log_.error("the change of volume {} may be lost in a power failure: {}", record.volume.name,
+               describe(synced.error()));
+  if (const Result<Void> derived = write_derived(state, record, info); !derived)
+    log_.error("volfiles of {} on the disk are behind until the next start: {}", record.volume.name,
+               describe(derived.error()));
+  return Void{};
+}
+
+Result<Void> Store::write_derived(const ClusterState& state, const VolumeRecord& record,
+                                  const std::string& info) {
+  const std::string directory = volume_path(record.volume.name);
+  const VolfileSet files = make_volfiles(record.volume, state.node, home_);
+  for (const auto& [file, text] : files) {
+    const std::string target = fmt::format("{}/{}", directory, file);
+    if (const Result<std::string> there = read_file(target); there && *there == text) continue;
+    TRY_VOID(ops_.write_file(target + ".tmp", text, 0600));
+    TRY_VOID(ops_.rename(target + ".tmp", target));
+  }
+  TRY_VOID(remove_stale_volfiles(record, files));
+  TRY_VOID(remove_stale_bricks(record));
+  return replace_file(ops_, directory + "/cksum", checksum_text(info));
+}
+
+// GETSPEC serves files: one of a transport or a daemon that is gone must not stay. The quota
+// crawler's, which GlusterFS makes at need, are left alone.
+Result<Void> Store::remove_stale_volfiles(const VolumeRecord& record,
+                                          const std::map<std::string, std::string>& wanted) {
+  const std::string directory = volume_path(record.volume.name);
+  const std::string crawler = record.volume.name + ".client.";
+  TRY(const std::vector<std::string> names, list_directory(directory));
+  for (const std::string& name : names) {
+    if (!name.ends_with(".vol") || wanted.contains(name) || name.starts_with(crawler)) continue;
+    TRY_VOID(ops_.remove_file(fmt::format("{}/{}", directory, name)));
+  }
+  return Void{};
+}
+
+// Of bricks that the volume has no more.
+Result<Void> Store::remove_stale_bricks(const VolumeRecord& record) {
+  const std::string directory = volume_path(record.volume.name) + "/bricks";
+  std::vector<std::string> wanted;
+  for (const auto* bricks : {&record.volume.bricks, &record.volume.thin_arbiters})
+    for (const Brick& brick : *bricks) wanted.push_back(brick_file_name(brick));
+  TRY(const std::vector<std::string> names, list_directory(directory));
+  for (const std::string& name : names) {
+    if (std::ranges::find(wanted, name) == wanted.end())
+      TRY_VOID(ops_.remove_file(fmt::format("{}/{}", directory, name)));
+  }
+  std::erase_if(ports_, [&](const auto& port) {
+    return port.first.first == record.volume.name &&
+           find_brick(record.volume, port.first.second) == nullptr;
+  });
+  return Void{};
+}
+
+Result<Void> Store::write_bricks(const VolumeRecord& record, const std::string& directory,
+                                 bool only_missing) {
+  const auto write = [&](const Brick& brick, const std::string& text) -> Result<Void> {
+    const std::string file = directory + "/bricks/" + brick_file_name(brick);
+    if (only_missing) {
+      if (const Result<std::string> there = read_file(file); there && *there == text) return Void{};
+      return replace_file(ops_, file, text);
+    }
+    return ops_.write_file(file, text, 0600);
+  };
+  for (const Brick& brick : record.volume.bricks) {
+    TRY_VOID(write(brick, print_brick(record, brick, port_of(record.volume.name, brick))));
+  }
+  for (std::size_t i = 0; i < record.volume.thin_arbiters.size(); ++i)
+    TRY_VOID(write(record.volume.thin_arbiters[i], print_thin_arbiter(record, i)));
+  return Void{};
+}
+
+Result<Void> Store::delete_volume(const std::string& name) {
+  const std::string grave = path("trash/" + name + std::string(deleted_suffix));
+  TRY_VOID(remove_tree(ops_, grave));
+  TRY_VOID(ops_.rename(volume_path(name), grave));
+  std::erase_if(ports_, [&](const auto& port) { return port.first.first == name; });
+  const auto finish = [&]() -> Result<Void> {
+    TRY_VOID(ops_.sync_directory(path("vols")));
+    TRY_VOID(ops_.sync_directory(path("trash")));
+    return remove_tree(ops_, grave);
+  };
+  if (const Result<Void> finished = finish(); !finished)
+    log_.warning("volume {} is deleted, its files go at the next start: {}", name,
+                 describe(finished.error()));
+  return Void{};
+}
+
+void Store::save_port(const ClusterState& state, const std::string& volume, const Brick& brick,
+                      std::uint16_t port) {
+  const VolumeRecord* record = state.find(volume);
+  if (record == nullptr || port_of(volume, brick) == port) return;
+  ports_[{volume, brick_name(brick)}] = port;
+  const std::string file = volume_path(volume) + "/bricks/" + brick_file_name(brick);
+  const Result<Void> saved = replace_file(ops_, file, print_brick(*record, brick, port));
+  if (!saved) log_.warning("cannot note port {}: {}", port, describe(saved.error()));
+}
+
+Result<Void> Store::rewrite_volfiles(const ClusterState& state) {
+  for (const auto& [name, record] : state.volumes) {
+    TRY(const std::string info, read_file(volume_path(name) + "/info"));
+    TRY_VOID(write_derived(state, record, info));
+  }
+  return Void{};
+}
+
+Result<Void> Store::empty_trash() {
+  TRY(const std::vector<std::string> names, list_directory(path("trash")));
+  for (const std::string& name : names) {
+    if (!name.starts_with(new_prefix) && !name.ends_with(deleted_suffix)) continue;
+    TRY_VOID(remove_tree(ops_, path("trash/" + name)));
+  }
+  return Void{};
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,99 @@
+// A copy of glusterd's directory for GlusterFS's own glusterd.
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+
+#include "glusterd/store/store.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+namespace fs = std::filesystem;
+using IsSkipped = bool (*)(std::string_view name);
+
+// Ashlar's alone, or written anew.
+bool is_not_copied(std::string_view name) {
+  constexpr std::string_view names[] = {"pool", "trash", "vols", "peers"};
+  return std::ranges::find(names, name) != std::end(names);
+}
+
+// Written anew, or of processes that ran.
+bool is_not_copied_of_volumes(std::string_view name) {
+  constexpr std::string_view names[] = {"bricks", "run", "rebalance"};
+  return std::ranges::find(names, name) != std::end(names) || name.ends_with(".vol");
+}
+
+bool is_half_written(std::string_view name) { return name.ends_with(".tmp"); }
+
+/// Copies files, links and directories that `to` lacks, but for those that are skipped.
+Result<Void> copy_missing(const fs::path& from, const fs::path& to, IsSkipped is_skipped) {
+  std::error_code error;
+  for (fs::directory_iterator at(from, error), end; !error && at != end; at.increment(error)) {
+    const fs::path name = at->path().filename();
+    if (is_skipped(name.native()) || is_half_written(name.native())) continue;
+    const fs::file_type type = at->symlink_status(error).type();
+    const bool is_there = fs::exists(fs::symlink_status(to / name, error));
+    error.clear();  // of a name that is not there
+    if (type == fs::file_type::directory) {
+      if (!is_there) fs::create_directory(to / name, at->path(), error);
+      if (!error) TRY_VOID(copy_missing(at->path(), to / name, is_half_written));
+    } else if (!is_there && (type == fs::file_type::regular || type == fs::file_type::symlink)) {
+      fs::copy(at->path(), to / name, fs::copy_options::copy_symlinks, error);
+    }
+    if (error) break;
+  }
+  if (!error) return Void{};
+  return fail(static_cast<Errno>(error.value()), "glusterd",
+              fmt::format("copying {} to {}", from.native(), to.native()));
+}
+
+/// Gives the directory the mode of `like`, and has the disk keep all that is in it.
+Result<Void> finish_directory(const std::string& path, const std::string& like) {
+  struct stat status{};
+  if (::stat(like.c_str(), &status) != 0) return fail_errno("stat", like);
+  const int fd = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (fd < 0) return fail_errno("open", path);
+  Result<Void> done;
+  if (::fchmod(fd, status.st_mode & 0777) != 0) done = fail_errno("fchmod", path);
+  if (done && ::syncfs(fd) != 0) done = fail_errno("syncfs", path);
+  ::close(fd);
+  return done;
+}
+
+}  // namespace
+
+Result<Void> Store::fill_export(const ClusterState& state, const std::string& fresh) const {
+  Store copy(disk_, fresh, directory_);
+  copy.ports_ = ports_;
+  TRY_VOID(copy.make_layout());
+  TRY_VOID(copy_missing(directory_, fresh, is_not_copied));
+  Change all{.cluster_options = true, .identity = true, .peers = true};
+  for (const auto& [name, record] : state.volumes) all.volumes.push_back(name);
+  TRY_VOID(copy.save(state, all));
+  for (const std::string& name : all.volumes) {
+    const std::string ours = volume_path(name), theirs = copy.volume_path(name);
+    // How the last rebalance went, or a removal of bricks that is not committed yet.
+    if (const Result<std::string> task = read_file(ours + "/node_state.info"))
+      TRY_VOID(disk_.write_file(theirs + "/node_state.info", *task, 0600));
+    TRY_VOID(copy_missing(ours, theirs, is_not_copied_of_volumes));
+  }
+  return finish_directory(fresh, directory_);
+}
+
+Result<Void> Store::export_to(const ClusterState& state, const std::string& target) const {
+  std::string fresh = target + ".XXXXXX";
+  if (::mkdtemp(fresh.data()) == nullptr) return fail_errno("mkdtemp", fresh);
+  Result<Void> made = fill_export(state, fresh);
+  if (made) made = disk_.rename(fresh, target);  // over an empty directory, too
+  if (made) return disk_.sync_directory(fs::path(target).parent_path());
+  if (const Result<Void> removed = remove_tree(disk_, fresh); !removed)
+    log_.warning("{} is left over: {}", fresh, describe(removed.error()));
+  return made;
+}
+
+}  // namespace ashlar::glusterd

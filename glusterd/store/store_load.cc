@@ -1,0 +1,211 @@
+// Reading glusterd's directory, and mending what a crash left.
+#include <fmt/format.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+
+#include "glusterd/store/checksum.h"
+#include "glusterd/store/store.h"
+#include "glusterd/store/volfile_set.h"
+#include "glusterd/store/volume_text.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+// errors  as read_file, but an absent file is an empty one
+Result<std::string> read_if_there(const std::string& path) {
+  Result<std::string> text = read_file(path);
+  if (!text && text.error() == Errno::noent) return std::string();
+  return text;
+}
+
+bool exists(const std::string& path) {
+  struct stat status{};
+  return ::stat(path.c_str(), &status) == 0;
+}
+
+}  // namespace
+
+Result<ClusterState> Store::load(const Gfid& fresh_node) {
+  TRY_VOID(make_layout());
+  ops_.set_is_copy(exists(path("pool/journal")));
+  TRY_VOID(empty_trash());
+  ClusterState state;
+  TRY_VOID(load_identity(state, fresh_node));
+  TRY_VOID(load_options(state));
+  TRY_VOID(load_peers(state));
+  TRY_VOID(load_snapshots(state));
+  TRY(const std::vector<std::string> names, list_directory(path("vols")));
+  for (const std::string& name : names) {
+    if (!is_directory(volume_path(name))) continue;
+    const Result<Void> loaded = load_volume(state, name);
+    if (loaded) continue;
+    if (!ops_.is_copy()) return std::unexpected(loaded.error());
+    log_.warning("{}; volume {} is written anew from the pool's journal", describe(loaded.error()),
+                 name);
+  }
+  return state;
+}
+
+Result<Void> Store::make_layout() {
+  for (std::size_t slash = directory_.find('/', 1); slash != std::string::npos;
+       slash = directory_.find('/', slash + 1))
+    TRY_VOID(ops_.make_directory(directory_.substr(0, slash), 0755));
+  TRY_VOID(ops_.make_directory(directory_, 0755));
+  for (const std::string name : {"vols", "peers", "snaps", "trash", "groups", "hooks", "hooks/1",
+                                 "bitd", "glustershd", "nfs", "quotad", "scrub"})
+    TRY_VOID(ops_.make_directory(path(name), 0755));
+  for (const std::string event : {"create", "delete", "start", "stop", "add-brick", "remove-brick",
+                                  "set", "reset", "gsync-create", "copy-file"}) {
+    TRY_VOID(ops_.make_directory(path("hooks/1/" + event), 0755));
+    TRY_VOID(ops_.make_directory(path("hooks/1/" + event + "/pre"), 0755));
+    TRY_VOID(ops_.make_directory(path("hooks/1/" + event + "/post"), 0755));
+  }
+  return Void{};
+}
+
+Result<Void> Store::load_identity(ClusterState& state, const Gfid& fresh_node) {
+  const std::string file = path("glusterd.info");
+  TRY(const std::string text, read_if_there(file));
+  TRY(const KeyValues pairs, parse_key_values(text, file));
+  if (const std::string* uuid = find_value(pairs, "UUID")) {
+    const auto node = Gfid::parse(*uuid);
+    if (!node || node->is_null()) {
+      return fail(Errno::inval, "glusterd", fmt::format("{}: UUID={} is no UUID", file, *uuid));
+    }
+    state.node = *node;
+  }
+  const std::uint64_t newest = op_version_max;
+  TRY(const std::uint64_t version,
+      number_value(pairs, "operating-version", file, UINT32_MAX, &newest));
+  if (version > op_version_max) {
+    return fail(Errno::inval, "glusterd",
+                fmt::format("{}: operating-version={} is above {}, the highest this glusterd "
+                            "supports; install a newer one",
+                            file, version, op_version_max));
+  }
+  state.op_version = static_cast<std::uint32_t>(version);
+  if (state.node.is_null()) {
+    state.node = fresh_node;
+    TRY_VOID(save_identity(state));
+  }
+  const std::string upgrade = path("glusterd.upgrade");
+  const std::string maximum = fmt::format("maximum-operating-version={}\n", op_version_max);
+  TRY(const std::string noted, read_if_there(upgrade));
+  if (noted != maximum) TRY_VOID(replace_file(ops_, upgrade, maximum));
+  return Void{};
+}
+
+Result<Void> Store::load_options(ClusterState& state) {
+  const std::string file = path("options");
+  TRY(const std::string text, read_if_there(file));
+  TRY(KeyValues pairs, parse_key_values(text, file));
+  const std::uint64_t none = 0;
+  TRY(state.options_version,
+      number_value(pairs, "global-option-version", file, UINT64_MAX - 1, &none));
+  std::erase_if(pairs, [](const auto& pair) { return pair.first == "global-option-version"; });
+  state.options = std::move(pairs);
+  if (text.empty()) TRY_VOID(save_options(state));
+  return Void{};
+}
+
+Result<Void> Store::load_peers(ClusterState& state) {
+  TRY(const std::vector<std::string> names, list_directory(path("peers")));
+  for (const std::string& name : names) {
+    if (name.ends_with(".tmp")) continue;
+    const std::string file = path("peers/" + name);
+    TRY(const std::string text, read_file(file));
+    TRY(const KeyValues pairs, parse_key_values(text, file));
+    Peer peer;
+    const std::string* uuid = find_value(pairs, "uuid");
+    const auto parsed = uuid == nullptr ? std::nullopt : Gfid::parse(*uuid);
+    if (!parsed) return fail(Errno::inval, "glusterd", fmt::format("{}: no uuid=UUID line", file));
+    peer.uuid = *parsed;
+    TRY(const std::uint64_t number, number_value(pairs, "state", file, 11));
+    peer.state = static_cast<std::uint32_t>(number);
+    for (const auto& [key, value] : pairs)
+      if (key.starts_with("hostname")) peer.hostnames.push_back(value);
+    if (peer.hostnames.empty()) {
+      return fail(Errno::inval, "glusterd", fmt::format("{}: no hostname1=HOST line", file));
+    }
+    state.peers.push_back(std::move(peer));
+  }
+  return Void{};
+}
+
+// Snapshots are kept, not served: the count keeps their origin from being deleted.
+Result<Void> Store::load_snapshots(ClusterState& state) {
+  TRY(const std::vector<std::string> snapshots, list_directory(path("snaps")));
+  for (const std::string& snapshot : snapshots) {
+    const std::string directory = path("snaps/" + snapshot);
+    if (!is_directory(directory)) continue;
+    TRY(const std::vector<std::string> inside, list_directory(directory));
+    for (const std::string& volume : inside) {
+      const std::string file = fmt::format("{}/{}/info", directory, volume);
+      const Result<std::string> text = read_file(file);
+      if (!text) continue;  // the snapshot's own `info` and other files
+      TRY(const KeyValues pairs, parse_key_values(*text, file));
+      if (const std::string* parent = find_value(pairs, "parent_volname"))
+        ++state.snapshots[*parent];
+    }
+  }
+  return Void{};
+}
+
+Result<Void> Store::load_volume(ClusterState& state, const std::string& name) {
+  const std::string directory = volume_path(name);
+  Result<std::string> text = read_file(directory + "/info");
+  if (!text && text.error() == Errno::noent) {
+    // Left by a GlusterFS that stopped while it made or deleted the volume.
+    log_.warning("{} has no info file and is not taken for a volume; remove it", directory);
+    return Void{};
+  }
+  if (!text) return std::unexpected(text.error());
+  TRY(ParsedInfo parsed, parse_volume_info(name, *text, directory + "/info"));
+  VolumeRecord& record = parsed.record;
+  const auto read_brick = [&](const std::string& file) -> Result<ParsedBrick> {
+    TRY(const std::string content, read_file(directory + "/bricks/" + file));
+    return parse_brick(content, directory + "/bricks/" + file);
+  };
+  for (const std::string& file : parsed.brick_files) {
+    TRY(ParsedBrick one, read_brick(file));
+    if (!one.extras.empty()) record.brick_extras[brick_name(one.brick)] = one.extras;
+    if (one.port != 0) ports_[{name, brick_name(one.brick)}] = one.port;
+    record.volume.bricks.push_back(std::move(one.brick));
+  }
+  for (const std::string& file : parsed.thin_arbiter_files) {
+    TRY(ParsedBrick one, read_brick(file));
+    record.volume.thin_arbiters.push_back(std::move(one.brick));
+  }
+  if (record.volume.bricks.empty() ||
+      record.volume.bricks.size() % group_size(record.volume) != 0) {
+    return fail(Errno::inval, "glusterd",
+                fmt::format("{}/info: {} bricks make no whole groups of {}", directory,
+                            record.volume.bricks.size(), group_size(record.volume)));
+  }
+  TRY_VOID(repair_volume(state, record));
+  state.volumes.emplace(name, std::move(record));
+  return Void{};
+}
+
+// cksum is written last: when it fits, everything else is up to date, but for a copy after a power loss.
+Result<Void> Store::repair_volume(const ClusterState& state, const VolumeRecord& record) {
+  const std::string directory = volume_path(record.volume.name);
+  TRY(const std::string info, read_file(directory + "/info"));
+  TRY(const std::string noted, read_if_there(directory + "/cksum"));
+  bool is_whole = noted == fmt::format("info={}\n", info_checksum(info));
+  for (const auto& [file, text] : make_volfiles(record.volume, state.node, home_)) {
+    const Result<std::string> there = read_file(fmt::format("{}/{}", directory, file));
+    if (ops_.is_copy() && there) {
+      is_whole = is_whole && *there == text;
+    } else {
+      is_whole = is_whole && (there || there.error() != Errno::noent ||
+                              file.find("gfproxy") != std::string::npos);
+    }
+  }
+  if (is_whole) return Void{};
+  log_.info("volume {}: completing files that were cut off or are missing", record.volume.name);
+  return write_derived(state, record, info);
+}
+
+}  // namespace ashlar::glusterd

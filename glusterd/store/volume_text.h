@@ -1,0 +1,45 @@
+// A volume's files below vols/VOLUME, as text.   source  `spec/glusterd.md` §3, §4
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "core/result.h"
+#include "glusterd/state/state.h"
+
+namespace ashlar::glusterd {
+
+/// The text of `info`.
+std::string print_volume_info(const VolumeRecord& record);
+
+/// The text of a brick's file below `bricks/`. `port`: where it listens or listened, 0 for never.
+std::string print_brick(const VolumeRecord& record, const Brick& brick, std::uint16_t port);
+
+/// The same for a thin-arbiter, the `index`-th.
+std::string print_thin_arbiter(const VolumeRecord& record, std::size_t index);
+
+/// What `info` says, and which brick files it names. The bricks are not yet filled in.
+struct ParsedInfo {
+  VolumeRecord record;
+  std::vector<std::string> brick_files;
+  std::vector<std::string> thin_arbiter_files;
+};
+
+/// errors  inval: names `file`, the line and what is wrong with it
+Result<ParsedInfo> parse_volume_info(std::string_view name, std::string_view text,
+                                     std::string_view file);
+
+struct ParsedBrick {
+  Brick brick;
+  std::uint16_t port = 0;
+  KeyValues extras;
+};
+
+/// errors  inval, as above
+Result<ParsedBrick> parse_brick(std::string_view text, std::string_view file);
+
+/// `node_state.info` of a volume without a rebalance.
+std::string initial_node_state();
+
+}  // namespace ashlar::glusterd

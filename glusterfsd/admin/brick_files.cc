@@ -1,0 +1,69 @@
+#include "glusterfsd/admin/brick_files.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "protocol/heal.h"
+
+namespace ashlar {
+namespace {
+
+Result<std::string> get_text(Graph& graph, InodePtr inode, const std::string& name) {
+  Call call;
+  Getxattr op{.loc = Loc::of(std::move(inode)), .name_ = name};
+  TRY(const auto reply, brick_xlator(graph).fop(call, op));
+  const auto text = reply.dict.get_text(name);
+  if (!text) return fail(Errno::nodata, "brick", fmt::format("no answer to {}", name));
+  return std::string(*text);
+}
+
+}  // namespace
+
+Xlator& brick_xlator(Graph& graph) {
+  Xlator& top = graph.top();
+  return top.type() == "protocol/server" && !top.children().empty() ? *top.children().front() : top;
+}
+
+Result<InodePtr> find_path(Graph& graph, std::string_view path) {
+  if (!path.starts_with('/')) return fail(Errno::inval, "brick", "the path is not absolute");
+  InodePtr at = graph.inodes().root();
+  while (!path.empty()) {
+    path.remove_prefix(1);
+    const std::string_view name = path.substr(0, path.find('/'));
+    path.remove_prefix(name.size());
+    if (name.empty()) continue;
+    Call call;
+    Lookup op{.loc = Loc::of(at, name)};
+    TRY(const Lookup::Reply reply, brick_xlator(graph).fop(call, op));
+    at = graph.inodes().intern(reply.stat);
+  }
+  return at;
+}
+
+std::string path_of(Graph& graph, const Gfid& gfid) {
+  const Result<std::string> path =
+      get_text(graph, graph.inodes().intern(gfid), "glusterfs.gfidtopath");
+  return path ? *path : fmt::format("<gfid:{}>", gfid.text());
+}
+
+Result<std::string> clear_locks(Graph& graph, const LocksToClear& what) {
+  TRY(InodePtr inode, find_path(graph, what.path));
+  std::string name = fmt::format("glusterfs.clrlk.t{}.k{}", what.type, what.kind);
+  if (!what.range.empty()) name += (what.type == "entry" ? "/" : ".") + what.range;
+  return get_text(graph, std::move(inode), name);
+}
+
+Result<Void> blame_copies(Graph& graph, const std::vector<std::string>& counters,
+                          bool is_granular) {
+  std::string everything;  // 32 bits each, in network order
+  for (const std::uint32_t changes : all_changes(is_granular))
+    everything.append(3, '\0').push_back(static_cast<char>(changes));
+  Call call{.pid = pids::self_heal};
+  Xattrop op{.loc = Loc::of(graph.inodes().root())};
+  for (const std::string& name : counters) op.dict.set_bytes(DictKey(name), everything);
+  TRY_VOID(brick_xlator(graph).fop(call, op));
+  return Void{};
+}
+
+}  // namespace ashlar

@@ -1,0 +1,131 @@
+#include "glusterfsd/admin/brick_ops.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "glusterfsd/admin/brick_files.h"
+#include "glusterfsd/admin/brick_profile.h"
+#include "glusterfsd/admin/brick_status.h"
+#include "glusterfsd/admin/heal_ops.h"
+#include "glusterfsd/admin/rebalance_ops.h"
+
+namespace ashlar {
+namespace {
+
+using Json = nlohmann::json;
+
+Result<Json> question_of(const msg::BrickOpRequest& request) {
+  const auto text = request.input.dict.get_text("question");
+  Json question = Json::parse(text.value_or(""), nullptr, false);
+  if (question.is_object()) return question;
+  return fail(Errno::inval, "brick", "the request has no question; is glusterd of this release?");
+}
+
+/// Waits until the new option, which comes with the volfile, is in force. Suspends.
+/// errors  timedout: it did not come
+Result<Void> await_barrier(const Graph& graph, bool is_up) {
+  constexpr Nanos patience = std::chrono::seconds(10), pause = std::chrono::milliseconds(5);
+  const auto holds = [&](const XlatorSpec& one) {
+    const auto option = one.options.find("barrier");
+    return one.type == "features/barrier" && option != one.options.end() &&
+           option_text::parse_bool(option->second) == is_up;
+  };
+  const Nanos end = graph.lane().now() + patience;
+  while (std::ranges::none_of(graph.spec(), holds)) {
+    if (graph.lane().now() >= end)
+      return fail(Errno::timedout, "brick", "it did not hear of the barrier");
+    if (this_fiber::sleep_for(pause) == Wake::canceled) return fail(Errno::canceled);
+  }
+  return Void{};
+}
+
+}  // namespace
+
+BrickOps::BrickOps(Lane& lane, Process process)
+    : Program(msg::programs::brick_op, "Gluster Brick operations"),
+      process_(std::move(process)),
+      server_(lane, "brick-op", {}, {}) {
+  server_.add(*this);
+}
+
+Result<Void> BrickOps::listen(const std::string& path) {
+  // A socket that a killed process left behind would keep us from listening.
+  offload_brief([&] { ::unlink(path.c_str()); });
+  TRY_VOID(server_.listen(Endpoint::unix_socket(path)));
+  return Void{};
+}
+
+void BrickOps::serve(IncomingCall& call) {
+  // The socket's mode keeps other users out, unless it has been changed.
+  if (!call.connection().peer().is_privileged) {
+    return call.reply_message(msg::BrickOpReply{
+        .op_ret = -1, .op_errno = EPERM, .op_errstr = "only root may use the control socket"});
+  }
+  XdrReader in(call.arguments());
+  Result<msg::BrickOpRequest> request = xdr::read<msg::BrickOpRequest>(in);
+  if (!request) return call.refuse(onc::AcceptStatus::garbage_arguments);
+  const bool is_terminate = call.procedure() == msg::terminate;
+  msg::BrickOpReply reply;
+  if (Result<Json> json = is_terminate ? Json::object() : answer(call.procedure(), *request)) {
+    // Names of files may be any bytes.
+    reply.output.dict.set_text(DictKey("answer"),
+                               json->dump(-1, ' ', false, Json::error_handler_t::replace));
+  } else {
+    reply.op_ret = -1;
+    reply.op_errno = static_cast<std::int32_t>(json.error().code);
+    reply.op_errstr = json.error().detail.empty() ? describe(json.error()) : json.error().detail;
+  }
+  call.reply_message(reply);
+  if (is_terminate) process_.terminate();
+}
+
+Result<Json> BrickOps::answer(std::uint32_t procedure, const msg::BrickOpRequest& request) {
+  Graph* graph = process_.graph();
+  if (!graph) return fail(Errno::again, "brick", "the brick is still starting; try again");
+  TRY(const Json question, question_of(request));
+  try {
+    switch (procedure) {
+      case msg::brick_status:
+        return brick_status(*graph, question.at("what"));
+      case msg::xlator_info:
+        return question.at("action") == "top" ? brick_top_lists(*graph, request.name, question)
+                                              : brick_profile(*graph, question);
+      case msg::xlator_op:
+        return question.at("action") == "rebalance" ? answer_rebalance_question(*graph, question)
+                                                    : answer_heal_question(*graph, question);
+      case msg::brick_operation:
+        return operate(*graph, question);
+      default:
+        return fail(
+            Errno::opnotsupp, "brick",
+            fmt::format("brick operation {} of {} is not supported yet", procedure, request.name));
+    }
+  } catch (const Json::exception& error) {
+    return fail(Errno::inval, "brick", fmt::format("the question is wrong: {}", error.what()));
+  }
+}
+
+Result<Json> BrickOps::operate(Graph& graph, const Json& question) {
+  if (question.at("action") == "clear-locks") {
+    TRY(std::string cleared, clear_locks(graph, {.path = question.at("path"),
+                                                 .kind = question.at("kind"),
+                                                 .type = question.at("type"),
+                                                 .range = question.at("opts")}));
+    return Json{{"cleared", std::move(cleared)}};
+  }
+  if (question.at("action") == "blame") {
+    TRY_VOID(blame_copies(graph, question.at("counters"), question.at("is_granular")));
+    return Json{{"has_noted", true}};
+  }
+  if (question.at("action") == "barrier") {
+    TRY_VOID(await_barrier(graph, question.at("is_up")));
+    return Json::object();
+  }
+  process_.dump();
+  return Json::object();
+}
+
+}  // namespace ashlar

@@ -1,0 +1,105 @@
+#include "glusterfsd/admin/brick_status.h"
+
+#include <fmt/format.h>
+
+#include <nlohmann/json.hpp>
+
+#include "core/connected_client.h"
+#include "glusterfsd/heap_use.h"
+
+namespace ashlar {
+namespace {
+
+using Json = nlohmann::json;
+
+std::vector<ConnectedClient> clients_of(const Graph& graph) {
+  for (const auto& xlator : graph.xlators())
+    if (const auto* source = dynamic_cast<const ClientSource*>(xlator.get()))
+      return source->connected_clients();
+  return {};
+}
+
+Json clients_json(const Graph& graph) {
+  Json clients = Json::array();
+  for (const ConnectedClient& client : clients_of(graph)) {
+    clients.push_back({{"hostname", client.address},
+                       {"bytes_read", client.bytes_received},
+                       {"bytes_written", client.bytes_sent},
+                       {"op_version", client.op_version}});
+  }
+  return clients;
+}
+
+Json processes_json(const Graph& graph) {
+  Json processes = Json::array();
+  for (const ConnectedClient& client : clients_of(graph))
+    processes.push_back({{"uid", client.uid}, {"process", client.process}});
+  return processes;
+}
+
+Json memory_json() {
+  const HeapUse use = heap_use();
+  return {{"arena", use.held}, {"ordblks", use.areas}, {"smblks", 0},
+          {"hblks", 0},        {"hblkhd", 0},          {"usmblks", 0},
+          {"fsmblks", 0},      {"uordblks", use.used}, {"fordblks", use.held - use.used},
+          {"keepcost", 0}};
+}
+
+// There is one table; GlusterFS, too, shows it with the first connection.
+Json inode_tables_json(Graph& graph) {
+  const InodeTable& inodes = graph.inodes();
+  Json tables = Json::array();
+  tables.push_back({{"lru_limit", inodes.lru_max()},
+                    {"active_size", inodes.size() - inodes.lru_size()},
+                    {"lru_size", inodes.lru_size()},
+                    {"purge_size", 0}});
+  for (std::size_t others = clients_of(graph).size(); others > 1; --others)
+    tables.push_back(nullptr);
+  return tables;
+}
+
+Json fd_tables_json(const Graph& graph) {
+  Json tables = Json::array();
+  for (const ConnectedClient& client : clients_of(graph)) {
+    if (client.fds.empty()) continue;
+    Json fds = Json::array();
+    for (const ConnectedClient::OpenFd& fd : client.fds) {
+      fds.push_back({{"entry", fd.number}, {"pid", fd.pid}, {"ref_count", 1}, {"flags", fd.flags}});
+    }
+    tables.push_back({{"ref_count", 1},
+                      {"max_fds", client.fd_numbers},
+                      {"first_free", client.first_free_fd},
+                      {"fds", std::move(fds)}});
+  }
+  return tables;
+}
+
+// A call has one stack here: the frame of the brick that works on it.
+Json calls_json(const Graph& graph) {
+  Json calls = Json::array();
+  for (const ConnectedClient& client : clients_of(graph)) {
+    for (const ConnectedClient::PendingCall& call : client.calls) {
+      calls.push_back({{"uid", call.uid},
+                       {"gid", call.gid},
+                       {"pid", call.pid},
+                       {"unique", call.id},
+                       {"op", call.fop},
+                       {"frames", Json::array({Json{{"translator", graph.top().name()}}})}});
+    }
+  }
+  return calls;
+}
+
+}  // namespace
+
+Result<Json> brick_status(Graph& graph, const std::string& what) {
+  if (what == "clients") return Json{{"clients", clients_json(graph)}};
+  if (what == "client-list") return Json{{"processes", processes_json(graph)}};
+  if (what == "mem") return Json{{"mem", memory_json()}};
+  if (what == "inode") return Json{{"inode_tables", inode_tables_json(graph)}};
+  if (what == "fd") return Json{{"fd_tables", fd_tables_json(graph)}};
+  if (what == "callpool") return Json{{"calls", calls_json(graph)}};
+  return fail(Errno::inval, "brick", fmt::format("there is no status called {}", what));
+}
+
+}  // namespace ashlar

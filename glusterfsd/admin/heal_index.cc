@@ -1,0 +1,87 @@
+#include "glusterfsd/admin/heal_index.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "protocol/index_keys.h"
+
+namespace ashlar {
+namespace {
+
+// More would not fit into one answer; who has so many wants their number.
+constexpr std::size_t entries_max = 50000;
+constexpr std::uint32_t readdir_bytes = 1 << 16;
+/// One brick's index, through its leaf.
+class IndexReader {
+ public:
+  IndexReader(Graph& graph, Xlator& leaf) : graph_(graph), leaf_(leaf) {}
+
+  /// The objects named in any of the three directories, each once.
+  Result<std::vector<Gfid>> read() {
+    for (const KeyName& list : index_keys::lists) {
+      Result<Void> added = add(list.text);
+      // A brick that never had such a change lacks the directory.
+      if (!added && added.error() != Errno::noent && added.error() != Errno::stale &&
+          added.error() != Errno::nodata)
+        return std::unexpected(added.error());
+    }
+    std::ranges::sort(gfids_);
+    gfids_.erase(std::ranges::unique(gfids_).begin(), gfids_.end());
+    return std::move(gfids_);
+  }
+
+ private:
+  Result<Void> add(std::string_view directory) {
+    TRY(const Dict dict, get_xattr(leaf_, graph_.inodes().root(), directory));
+    const auto bytes = dict.get_bytes(directory);
+    Gfid gfid;
+    if (!bytes || bytes->size() != gfid.bytes.size())
+      return fail(Errno::nodata, leaf_.name(), "the brick has no index");
+    std::ranges::copy(*bytes, gfid.bytes.begin());
+    Call call = heal_tool_call();
+    Opendir open{.loc = Loc::of(graph_.inodes().intern(gfid, S_IFDIR))};
+    TRY(const Opendir::Reply opened, leaf_.fop(call, open));
+    Readdir readdir{.fd = opened.fd, .size = readdir_bytes};
+    while (gfids_.size() < entries_max) {
+      TRY(const Readdir::Reply reply, leaf_.fop(call, readdir));
+      for (const DirEntry& entry : reply.entries) {
+        readdir.offset = entry.d_off;
+        if (const auto object = Gfid::parse(entry.name)) gfids_.push_back(*object);
+      }
+      if (reply.entries.empty() || reply.at_end) break;
+    }
+    return Void{};
+  }
+
+  Graph& graph_;
+  Xlator& leaf_;
+  std::vector<Gfid> gfids_;
+};
+
+}  // namespace
+
+Result<Dict> get_xattr(Xlator& xlator, const InodePtr& inode, std::string_view name,
+                       const Dict& xdata) {
+  Call call = heal_tool_call();
+  Getxattr op{.loc = Loc::of(inode), .name_ = std::string(name), .xdata = xdata};
+  TRY(Getxattr::Reply reply, xlator.fop(call, op));
+  return std::move(reply.dict);
+}
+
+Result<std::vector<Xlator*>> replica_groups(Graph& graph) {
+  std::vector<Xlator*> groups = graph.top().children();
+  for (const Xlator* group : groups) {
+    if (group->type() == "cluster/replicate" || group->type() == "cluster/disperse") continue;
+    return fail(
+        Errno::opnotsupp, "glustershd",
+        fmt::format("{} is of type {}, for which there is no heal", group->name(), group->type()));
+  }
+  return groups;
+}
+
+Result<std::vector<Gfid>> indexed_objects(Graph& graph, Xlator& leaf) {
+  return IndexReader(graph, leaf).read();
+}
+
+}  // namespace ashlar

@@ -1,0 +1,122 @@
+// volume heal split-brain: which copy is right, as the operator says. source  `spec/cli.md` §15
+#include "glusterfsd/admin/heal_split_brain.h"
+
+#include <fmt/format.h>
+#include <sys/stat.h>
+
+#include <nlohmann/json.hpp>
+
+#include "glusterfsd/admin/heal_index.h"
+
+namespace ashlar {
+namespace {
+
+using Json = nlohmann::json;
+
+constexpr std::string_view gfid_prefix = "gfid:";
+
+class Resolver {
+ public:
+  Resolver(Graph& graph, HealOp op, std::string child) : graph_(graph) {
+    xdata_.set_int(DictKey(heal_names::op), static_cast<int>(op));
+    if (!child.empty()) xdata_.set_text(DictKey(heal_names::child), std::move(child));
+  }
+
+  /// Null when the group does not have the file. A name that leads to different objects is settled
+  /// on the way: `was_healed`.
+  Result<InodePtr> find(Xlator& group, std::string_view path, bool& was_healed) const {
+    if (path.starts_with(gfid_prefix)) {
+      const auto gfid = Gfid::parse(std::string(path.substr(gfid_prefix.size())));
+      if (!gfid) return fail(Errno::inval, {}, "it is no gfid");
+      return look(group, Loc::of(graph_.inodes().intern(*gfid)), was_healed);
+    }
+    InodePtr inode = graph_.inodes().root();
+    while (inode && !path.empty()) {
+      path.remove_prefix(std::min(path.find_first_not_of('/'), path.size()));
+      const std::string name(path.substr(0, path.find('/')));
+      if (name.empty()) break;
+      path.remove_prefix(name.size());
+      TRY(inode, look(group, Loc::of(inode, name), was_healed));
+    }
+    return inode;
+  }
+
+  /// Empty when it is healed.
+  std::string settle(Xlator& group, const InodePtr& inode) const {
+    const Result<Dict> answer = get_xattr(group, inode, heal_names::split_brain, xdata_);
+    if (!answer) return describe(answer.error());
+    return std::string(answer->get_text(heal_names::failure).value_or(""));
+  }
+
+ private:
+  Result<InodePtr> look(Xlator& group, const Loc& loc, bool& was_healed) const {
+    Call call = heal_tool_call();
+    Lookup op{.loc = loc, .xdata = xdata_};
+    const Result<Lookup::Reply> found = group.fop(call, op);
+    if (!found && (found.error() == Errno::noent || found.error() == Errno::stale))
+      return InodePtr();
+    if (!found) return std::unexpected(found.error());
+    // Of a name that distribute has put elsewhere only a pointer is here.
+    if (found->stat.is_regular() && (found->stat.mode & 07777) == S_ISVTX && found->stat.size == 0)
+      return InodePtr();
+    was_healed = was_healed || found->xdata.contains(heal_names::gfid_message);
+    return graph_.inodes().intern(found->stat);
+  }
+
+  Graph& graph_;
+  Dict xdata_;
+};
+
+Json told(std::string name, const std::string& failure) {
+  Json file = {{"name", std::move(name)}};
+  if (!failure.empty()) file["failure"] = failure;
+  return file;
+}
+
+/// A directory is in every group, a file in one.
+Result<Json> resolve_file(const Resolver& resolver, const std::vector<Xlator*>& groups,
+                          const std::string& file) {
+  bool is_known = false, was_healed = false;
+  std::string failure;
+  for (Xlator* group : groups) {
+    TRY(const InodePtr inode, resolver.find(*group, file, was_healed));
+    if (!inode) continue;
+    is_known = true;
+    const std::string said = resolver.settle(*group, inode);
+    was_healed = was_healed || said.empty();
+    if (!said.empty()) failure = said;
+  }
+  if (!is_known)
+    return fail(Errno::noent, {},
+                fmt::format("Lookup failed on {}:No such file or directory.", file));
+  return Json{{"files", Json::array({told(file, was_healed ? std::string() : failure)})}};
+}
+
+Result<Json> resolve_all(Graph& graph, const Resolver& resolver, Xlator& group, Xlator& leaf) {
+  TRY(const std::vector<Gfid> gfids, indexed_objects(graph, leaf));
+  Json files = Json::array();
+  for (const Gfid& gfid : gfids) {
+    const std::string failure = resolver.settle(group, graph.inodes().intern(gfid));
+    files.push_back(told(fmt::format("gfid:{}", gfid.text()), failure));
+  }
+  return Json{{"files", std::move(files)}};
+}
+
+}  // namespace
+
+Result<Json> resolve_split_brain(Graph& graph, HealOp op, const Json& question) {
+  TRY(std::vector<Xlator*> groups, replica_groups(graph));
+  const std::string file = question.value("file", "");
+  if (op != HealOp::source_brick) return resolve_file(Resolver(graph, op, {}), groups, file);
+  const auto number = question.at("group").get<std::size_t>();
+  const auto child = question.at("child").get<std::size_t>();
+  if (number >= groups.size() || child >= groups[number]->children().size())
+    return fail(Errno::inval, "glustershd", "there is no such brick in the graph");
+  Xlator& group = *groups[number];
+  Xlator& leaf = *group.children()[child];
+  const Resolver resolver(graph, op, leaf.name());
+  if (file.empty()) return resolve_all(graph, resolver, group, leaf);
+  return resolve_file(resolver, {&group}, file);
+}
+
+}  // namespace ashlar

@@ -1,0 +1,37 @@
+// How the rebalance stands that distribute carries out in this process.
+#include "glusterfsd/admin/rebalance_ops.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <sstream>
+
+namespace ashlar {
+
+Result<nlohmann::json> answer_rebalance_question(Graph& graph, const nlohmann::json& question) {
+  const auto& xlators = graph.xlators();
+  const auto dht = std::ranges::find_if(
+      xlators, [](const auto& one) { return one->type() == "cluster/distribute"; });
+  if (dht == xlators.end())
+    return fail(Errno::opnotsupp, "rebalance", "the volfile has no cluster/distribute");
+  const bool is_stop = question.at("op") == "stop";
+  const std::string name = is_stop ? "ashlar.rebalance.stop" : "ashlar.rebalance.status";
+  Call call{.pid = pids::rebalance};
+  Getxattr ask{.loc = Loc::of(graph.inodes().root()), .name_ = name};
+  TRY(const Getxattr::Reply reply, (*dht)->fop(call, ask));
+  const auto text = reply.dict.get_text(name);
+  // Before every subvolume has said whether it is there the work does not begin.
+  if (!text)
+    return nlohmann::json{{"status", 0},   {"files", 0},   {"size", 0},      {"lookups", 0},
+                          {"failures", 0}, {"skipped", 0}, {"runtime", 0.0}, {"time_left", 0}};
+  std::istringstream in{std::string(*text)};
+  int status = 0;
+  std::uint64_t files = 0, bytes = 0, lookups = 0, failures = 0, skipped = 0, time_left = 0;
+  double run_time = 0;
+  if (!(in >> status >> files >> bytes >> lookups >> failures >> skipped >> run_time >> time_left))
+    return fail(Errno::io, "rebalance", "distribute and glusterfs are of different releases");
+  return nlohmann::json{{"status", status},    {"files", files},        {"size", bytes},
+                        {"lookups", lookups},  {"failures", failures},  {"skipped", skipped},
+                        {"runtime", run_time}, {"time_left", time_left}};
+}
+
+}  // namespace ashlar

@@ -1,0 +1,35 @@
+#include "glusterfsd/heap_use.h"
+
+#include <algorithm>
+
+#ifdef ASHLAR_MIMALLOC
+#include <mimalloc.h>
+#else
+#include <malloc.h>
+#endif
+
+namespace ashlar {
+
+#ifdef ASHLAR_MIMALLOC
+// Each thread has a heap. This is that of the thread that has the lane; what others still hold, which had it before, is left out.
+HeapUse heap_use() {
+  HeapUse use;
+  const auto add = [](const mi_heap_t*, const mi_heap_area_t* area, void*, std::size_t block,
+                      void* sum) {
+    auto& total = *static_cast<HeapUse*>(sum);
+    total.held += area->committed;
+    total.used += std::min(area->used * block, area->committed);
+    ++total.areas;
+    return true;
+  };
+  mi_heap_visit_blocks(mi_heap_get_default(), false, add, &use);
+  return use;
+}
+#else
+HeapUse heap_use() {
+  const struct mallinfo2 info = ::mallinfo2();
+  return {.held = info.arena, .used = info.uordblks, .areas = info.ordblks};
+}
+#endif
+
+}  // namespace ashlar

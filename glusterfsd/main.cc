@@ -1,0 +1,120 @@
+// glusterfs and glusterfsd: one program that runs a graph, as a mount or as a brick.
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <netdb.h>
+#include <signal.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdio>
+
+#include "client/places.h"
+#include "core/daemon.h"
+#include "core/io_slabs.h"
+#include "core/log_writer.h"
+#include "glusterfsd/arguments.h"
+#include "glusterfsd/service.h"
+
+namespace ashlar {
+namespace {
+
+std::string default_log_file(const Arguments& arguments) {
+  std::string name = arguments.mount_point.empty() ? "glusterfs" : arguments.mount_point;
+  if (name.starts_with('/')) name.erase(0, 1);
+  std::ranges::replace(name, '/', '-');
+  return fmt::format("{}/{}.log", places::log_dir, name.empty() ? "glusterfs" : name);
+}
+
+Result<Void> set_oom_score(const std::string& score) {
+  if (score.empty()) return Void{};
+  const int fd = ::open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
+  const bool written =
+      fd >= 0 && ::write(fd, score.data(), score.size()) == static_cast<ssize_t>(score.size());
+  const Errno code = last_errno();
+  if (fd >= 0) ::close(fd);
+  if (written) return Void{};
+  return fail(code, "glusterfs", fmt::format("--oom-score-adj={} is not accepted", score));
+}
+
+bool has_address(const std::string& host, int family) {
+  addrinfo hints{};
+  hints.ai_family = family;
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  if (::getaddrinfo(host.c_str(), nullptr, &hints, &found) != 0) return false;
+  ::freeaddrinfo(found);
+  return true;
+}
+
+/// A brick listens for IPv4, as volumes say unless told otherwise. Where the host's name has only IPv6 addresses,
+/// no client would find it there: it listens for both. What the command line says of it comes later, and wins.
+void listen_where_the_name_leads(Arguments& arguments) {
+  if (!arguments.is_brick() || arguments.volfile_servers.empty()) return;
+  const std::string& host = arguments.volfile_servers.front();
+  if (has_address(host, AF_INET) || !has_address(host, AF_INET6)) return;
+  arguments.overrides.insert(
+      arguments.overrides.begin(),
+      {.pattern = "*-server", .key = "transport.address-family", .value = "inet6"});
+}
+
+Result<Void> prepare(const Arguments& arguments) {
+  const std::string log =
+      arguments.log_file.empty() ? default_log_file(arguments) : arguments.log_file;
+  if (!log_sink::open(log))
+    return fail(last_errno(), "glusterfs", fmt::format("cannot write the log {}", log));
+  log_sink::set_level(arguments.log_level);
+  raise_descriptor_limit();
+  return set_oom_score(arguments.oom_score_adj);
+}
+
+int run(int argc, char** argv) {
+  Result<Arguments> arguments = parse_arguments(argc, argv);
+  if (!arguments) {
+    std::fprintf(stderr, "%s: %s\n", argv[0], arguments.error().detail.c_str());
+    return 255;
+  }
+  if (!arguments->answer.empty()) {
+    std::fputs(arguments->answer.c_str(), stdout);
+    return 0;
+  }
+  ::signal(SIGUSR2, SIG_IGN);  // monitoring scripts for GlusterFS send it to ask for metrics
+  listen_where_the_name_leads(*arguments);
+  Daemon daemon;
+  Result<Void> ready = prepare(*arguments);
+  if (ready) ready = daemon.start(arguments->foreground);
+  int pid_file = -1;
+  if (ready && !arguments->pid_file.empty()) {
+    Result<int> written = write_pid_file(arguments->pid_file);
+    if (written)
+      pid_file = *written;
+    else
+      ready = std::unexpected(written.error());
+  }
+  if (!ready) {
+    daemon.failed(describe(ready.error()));
+    return 1;
+  }
+  // It forks no more.
+  if (!arguments->is_brick()) io_slabs::share();
+  if (arguments->is_brick()) log_writer::start();
+  // Permissions come with each request, and the bricks apply the umask.
+  ::umask(0);
+  int status = 1;
+  RealLane lane;
+  if (arguments->is_brick()) lane.linger_for(RealLane::linger_of_servers);
+  lane.spawn([&] {
+    Service service(lane, *arguments, daemon);
+    status = service.run();
+    lane.stop();
+  });
+  lane.run();
+  if (pid_file >= 0) ::unlink(arguments->pid_file.c_str());
+  return status;
+}
+
+}  // namespace
+}  // namespace ashlar
+
+int main(int argc, char** argv) { return ashlar::run(argc, argv); }

@@ -1,0 +1,20 @@
+# A request allocates and frees some dozen small objects: with this allocator three bricks and a client make 5 to 9 %
+# more small files than with the C library's. Sanitizers bring one of their own. libgfapi takes that of the program.
+allocator_dep = declare_dependency()
+if get_option('b_sanitize') == 'none'
+  allocator_dep = declare_dependency(compile_args: '-DASHLAR_MIMALLOC',
+    dependencies: cpp.find_library('mimalloc', has_headers: 'mimalloc.h'))
+endif
+
+# Without main(), for the tests.
+glusterfsd_lib = static_library('ashlar-glusterfsd',
+  'arguments.cc', 'admin/brick_files.cc', 'admin/brick_ops.cc', 'admin/brick_profile.cc', 'admin/brick_status.cc',
+  'admin/heal_index.cc', 'admin/heal_ops.cc', 'admin/heal_split_brain.cc', 'heap_use.cc', 'admin/rebalance_ops.cc', 'service.cc',
+  places_h,
+  override_options: jumbo,
+  dependencies: [allocator_dep, volfile_source_dep, fuse_bridge_dep, dependency('nlohmann_json')])
+glusterfsd_dep = declare_dependency(link_with: glusterfsd_lib, dependencies: [allocator_dep, volfile_source_dep, fuse_bridge_dep])
+
+glusterfs = executable('glusterfs', 'main.cc', dependencies: glusterfsd_dep, cpp_args: pic_args,
+  install: true, install_dir: get_option('sbindir'), install_rpath: get_option('prefix') / get_option('libdir'))
+install_symlink('glusterfsd', pointing_to: 'glusterfs', install_dir: get_option('sbindir'))

@@ -1,0 +1,68 @@
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "client/volfile_source.h"
+#include "core/daemon.h"
+#include "core/graph.h"
+#include "core/real_lane.h"
+#include "glusterfsd/admin/brick_ops.h"
+#include "glusterfsd/arguments.h"
+#include "xlators/mount/fuse/fuse_bridge.h"
+
+namespace ashlar {
+
+/// The process: a graph, and above it a mount, or a brick's protocol/server within it.
+class Service {
+ public:
+  Service(RealLane& lane, const Arguments& arguments, Daemon& daemon);
+  ~Service();
+
+  /// Brings everything up, tells the daemon's parent, serves until told to end, and takes
+  /// everything down. Suspends. The exit status.
+  int run();
+
+ private:
+  Result<Void> bring_up();
+  Result<std::unique_ptr<Graph>> make_graph(const GraphSpec& spec);
+  Result<Void> wait_for_bricks(Graph& graph);
+  Result<Void> mount();
+  void sign_in(const GraphSpec& spec);
+  void listen_to_events(Graph& graph);
+  void listen_to_signals();
+  void take_volfile(const std::string& text);
+  Result<Void> use_volfile(const std::string& text);
+  void dump();
+  Result<Void> switch_graph(const GraphSpec& spec);
+  Result<Void> replace_graph(const GraphSpec& spec);
+  void take_down();
+  void end(const char* why);
+
+  RealLane& lane_;
+  const Arguments& arguments_;
+  Daemon& daemon_;
+  const Log log_{"glusterfs"};
+  XlatorLoader loader_;
+  VolfileSource source_;
+  std::unique_ptr<Graph> graph_;
+  /// Stopped ones; answers to glusterd may still look at them.
+  std::vector<std::unique_ptr<Graph>> retired_;
+  std::unique_ptr<FuseBridge> bridge_;
+  std::unique_ptr<BrickOps> brick_ops_;
+  std::uint32_t graphs_made_ = 0;
+  Mutex changing_;
+  std::string newest_volfile_;
+
+  enum class Bricks { unknown, up, down, refused };
+  Bricks bricks_ = Bricks::unknown;
+  std::string refusal_;
+  Condition bricks_changed_;
+  bool ending_ = false;
+  bool unmounted_ = false;
+  Condition ended_;
+  Nursery nursery_;
+};
+
+}  // namespace ashlar

@@ -1,0 +1,124 @@
+// What the gluster command and glusterd say to each other: frames, envelope, operation names.
+//
+// Both sides are linked with it; `docs/internals/cli-protocol.md` lists every operation with its fields.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "core/result.h"
+
+namespace ashlar::cli_protocol {
+
+inline constexpr int version = 1;
+inline constexpr std::string_view default_socket = "/var/run/glusterd.socket";
+inline constexpr std::uint16_t management_port = 24007;
+inline constexpr std::size_t frame_header_bytes = 4;
+/// The longest message either side accepts, without its header. bytes
+inline constexpr std::size_t message_bytes_max = std::size_t{16} << 20;
+
+/// Values of `op_errno` above the system's range (`spec/cli.md` §6).
+namespace op_errno {
+inline constexpr int internal = 30800;       ///< any refusal without a number of its own
+inline constexpr int not_supported = 30801;  ///< known command that this glusterd cannot do
+inline constexpr int another_transaction = 30802;
+inline constexpr int brick_down = 30803;
+inline constexpr int node_down = 30804;
+inline constexpr int no_such_volume = 30806;
+inline constexpr int rebalance_running = 30808;
+inline constexpr int volume_running = 30809;
+inline constexpr int volume_not_running = 30810;
+inline constexpr int volume_exists = 30811;
+}  // namespace op_errno
+
+/// Operation names, as they stand in a request's "op".
+namespace op {
+inline constexpr std::string_view volume_create = "volume-create";
+inline constexpr std::string_view volume_start = "volume-start";
+inline constexpr std::string_view volume_stop = "volume-stop";
+inline constexpr std::string_view volume_delete = "volume-delete";
+inline constexpr std::string_view volume_info = "volume-info";
+inline constexpr std::string_view volume_list = "volume-list";
+inline constexpr std::string_view volume_status = "volume-status";
+inline constexpr std::string_view volume_set = "volume-set";
+inline constexpr std::string_view volume_set_help = "volume-set-help";
+inline constexpr std::string_view option_group = "option-group";
+inline constexpr std::string_view volume_get = "volume-get";
+inline constexpr std::string_view volume_reset = "volume-reset";
+inline constexpr std::string_view volume_statedump = "volume-statedump";
+inline constexpr std::string_view volume_clear_locks = "volume-clear-locks";
+inline constexpr std::string_view volume_profile = "volume-profile";
+inline constexpr std::string_view volume_top = "volume-top";
+inline constexpr std::string_view volume_log_rotate = "volume-log-rotate";
+inline constexpr std::string_view volume_sync = "volume-sync";
+inline constexpr std::string_view volume_barrier = "volume-barrier";
+inline constexpr std::string_view volume_add_brick = "volume-add-brick";
+inline constexpr std::string_view volume_remove_brick = "volume-remove-brick";
+inline constexpr std::string_view volume_replace_brick = "volume-replace-brick";
+inline constexpr std::string_view volume_reset_brick = "volume-reset-brick";
+inline constexpr std::string_view volume_rebalance = "volume-rebalance";
+inline constexpr std::string_view volume_heal = "volume-heal";
+inline constexpr std::string_view volume_heal_info = "volume-heal-info";
+inline constexpr std::string_view volume_quota = "volume-quota";
+inline constexpr std::string_view volume_inode_quota = "volume-inode-quota";
+inline constexpr std::string_view volume_bitrot = "volume-bitrot";
+inline constexpr std::string_view volume_geo_replication = "volume-geo-replication";
+inline constexpr std::string_view snapshot = "snapshot";
+inline constexpr std::string_view nfs_ganesha = "nfs-ganesha";
+inline constexpr std::string_view peer_probe = "peer-probe";
+inline constexpr std::string_view peer_accept = "peer-accept";
+inline constexpr std::string_view peer_detach = "peer-detach";
+inline constexpr std::string_view peer_recover = "peer-recover";
+inline constexpr std::string_view peer_status = "peer-status";
+inline constexpr std::string_view pool_list = "pool-list";
+inline constexpr std::string_view doctor = "doctor";
+inline constexpr std::string_view get_state = "get-state";
+inline constexpr std::string_view system_getspec = "system-getspec";
+inline constexpr std::string_view system_getwd = "system-getwd";
+inline constexpr std::string_view system_portmap = "system-portmap";
+inline constexpr std::string_view system_uuid_get = "system-uuid-get";
+inline constexpr std::string_view system_uuid_reset = "system-uuid-reset";
+inline constexpr std::string_view system_fsm_log = "system-fsm-log";
+inline constexpr std::string_view system_mount = "system-mount";
+inline constexpr std::string_view system_umount = "system-umount";
+inline constexpr std::string_view system_execute = "system-execute";
+inline constexpr std::string_view system_copy_file = "system-copy-file";
+inline constexpr std::string_view system_export_classic = "system-export-classic";
+}  // namespace op
+
+struct Request {
+  std::string op;                                  ///< one of `op`
+  nlohmann::json args = nlohmann::json::object();  ///< fields by operation
+  std::string command;  ///< the words the operator gave, for cmd_history.log
+};
+
+struct Reply {
+  int op_ret = 0;         ///< 0, or negative: the command exits with its absolute value
+  int op_errno = 0;       ///< errno or one of `op_errno`
+  std::string op_errstr;  ///< one sentence for the operator; empty when op_ret is 0
+  nlohmann::json data = nlohmann::json::object();
+};
+
+/// The message with its length in front, ready for the socket.
+/// errors  fbig: the message is longer than message_bytes_max
+Result<std::string> encode_frame(std::string_view message);
+/// Takes the first whole message off the front of `received`; nothing when more bytes are needed.
+/// errors  fbig: the peer announces more than message_bytes_max; drop the connection
+Result<std::optional<std::string>> take_frame(std::string& received);
+/// The document; a discarded one when the text is not JSON, or so deeply nested that its copies would use up the stack.
+nlohmann::json parse_json(std::string_view text);
+/// Names of files may be any bytes: those that are not UTF-8 become U+FFFD, not an exception.
+std::string to_text(const nlohmann::json& document);
+std::string encode(const Request& request);
+std::string encode(const Reply& reply);
+/// errors  inval: not JSON, an envelope field is missing or of another type
+///         proto: the sender speaks another version of this protocol
+Result<Request> decode_request(std::string_view message);
+/// errors  inval: not JSON, or an envelope field is missing or of another type
+Result<Reply> decode_reply(std::string_view message);
+
+}  // namespace ashlar::cli_protocol

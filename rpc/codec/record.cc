@@ -1,0 +1,182 @@
+#include "rpc/codec/record.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstring>
+#include <vector>
+
+#include "rpc/codec/onc.h"
+#include "rpc/shm/memory.h"
+
+namespace ashlar {
+namespace {
+
+/// A head that needs more than this to tell where the payload begins is refused.
+constexpr std::size_t look_bytes_max = RecordReader::buffer_bytes / 2;
+
+std::unexpected<Error> bad_record(std::string detail) {
+  return fail(Errno::badmsg, "rpc", std::move(detail));
+}
+
+struct Mark {
+  std::size_t bytes;
+  bool is_last;
+  bool is_lent = false;
+};
+
+Mark read_mark(const std::byte* at) {
+  XdrReader in({at, onc::mark_bytes});
+  const std::uint32_t word = in.u32();
+  return {.bytes = word & ~onc::last_fragment, .is_last = (word & onc::last_fragment) != 0};
+}
+
+/// With a peer that lends payloads, one bit more has a meaning.
+Mark read_mark_of_lender(const std::byte* at) {
+  Mark mark = read_mark(at);
+  mark.is_lent = mark.is_last && (mark.bytes & onc::lent_payload) != 0;
+  if (mark.is_lent) mark.bytes &= ~std::size_t{onc::lent_payload};
+  return mark;
+}
+
+}  // namespace
+
+std::span<const std::byte> RecordReader::head(std::size_t limit) const {
+  return {buffer_.data() + begin_, std::min(available(), limit)};
+}
+
+/// Makes the buffer hold `count` bytes from begin_ on, with room for a worthwhile receive. What was
+/// handed out keeps the old block alive.
+void RecordReader::make_room(std::size_t count) {
+  const std::size_t capacity = buffer_.size();
+  if (begin_ + count <= capacity && capacity - end_ >= capacity / 4 && capacity > 0) return;
+  IoBuf fresh = IoBuf::allocate(std::max(buffer_bytes, count));
+  if (available() > 0) std::memcpy(fresh.data(), buffer_.data() + begin_, available());
+  end_ -= begin_;
+  begin_ = 0;
+  buffer_ = std::move(fresh);
+}
+
+Result<Void> RecordReader::need(std::size_t count, bool is_within) {
+  if (available() >= count) return Void{};
+  make_room(count);
+  while (available() < count) {
+    const iovec room{buffer_.data() + end_, buffer_.size() - end_};
+    TRY(const std::size_t got, transport_.receive({&room, 1}));
+    if (got == 0) {
+      if (is_within || available() > 0) return fail(Errno::connreset, "rpc", "the peer broke off");
+      return fail(Errno::notconn, "rpc", "the peer closed the connection");
+    }
+    end_ += got;
+  }
+  return Void{};
+}
+
+/// Bytes before the payload. The mark has been consumed.
+Result<std::size_t> RecordReader::find_payload(RecordSplitter& splitter, std::size_t record_bytes) {
+  for (;;) {
+    const std::span<const std::byte> seen = head(record_bytes);
+    const Split split = splitter.split(seen);
+    if (split.is_final) return std::min(split.bytes, record_bytes);
+    if (split.bytes > record_bytes) return record_bytes;  // too short; its decoder will say so
+    if (split.bytes > look_bytes_max || split.bytes <= seen.size())
+      return bad_record("a record whose payload cannot be found");
+    TRY_VOID(need(split.bytes, true));
+  }
+}
+
+Result<IoBuf> RecordReader::take(std::size_t count) {
+  if (count <= buffer_bytes) {
+    TRY_VOID(need(count, true));
+    IoBuf part = buffer_.slice(begin_, count);
+    begin_ += count;
+    return part;
+  }
+  IoBuf whole = IoBuf::allocate(count);
+  TRY_VOID(read_into(whole.bytes()));
+  return whole;
+}
+
+Result<Void> RecordReader::read_into(std::span<std::byte> target) {
+  const std::size_t early = std::min(available(), target.size());
+  if (early > 0) std::memcpy(target.data(), buffer_.data() + begin_, early);
+  begin_ += early;
+  target = target.subspan(early);
+  while (!target.empty()) {
+    make_room(1);
+    const iovec pieces[] = {{target.data(), target.size()},
+                            {buffer_.data() + end_, buffer_.size() - end_}};
+    TRY(const std::size_t got, transport_.receive(pieces));
+    if (got == 0) return fail(Errno::connreset, "rpc", "the peer broke off");
+    const std::size_t mine = std::min(got, target.size());
+    end_ += got - mine;
+    target = target.subspan(mine);
+  }
+  return Void{};
+}
+
+Result<Payload> RecordReader::read_payload(std::size_t count) {
+  Payload payload;
+  while (count > 0) {
+    IoBuf piece = IoBuf::allocate(std::min(count, payload_piece_bytes));
+    TRY_VOID(read_into(piece.bytes()));
+    count -= piece.size();
+    payload.append(std::move(piece));
+  }
+  return payload;
+}
+
+Result<RecordReader::Record> RecordReader::next(RecordSplitter& splitter) {
+  TRY_VOID(need(onc::mark_bytes, false));
+  const NearBorrower* borrower = transport_.borrower();
+  const std::byte* at = buffer_.data() + begin_;
+  const Mark mark = borrower ? read_mark_of_lender(at) : read_mark(at);
+  begin_ += onc::mark_bytes;
+  if (mark.bytes > limit_)
+    return bad_record(fmt::format("a record of {} bytes, {} are allowed", mark.bytes, limit_));
+  if (!mark.is_last) return next_of_fragments(splitter, mark.bytes);
+  TRY(const std::size_t body_bytes, find_payload(splitter, mark.bytes));
+  if (body_bytes > body_bytes_max)
+    return bad_record(fmt::format("a message of {} bytes without its payload", body_bytes));
+  Record record;
+  TRY(record.body, take(body_bytes));
+  if (mark.is_lent) {
+    TRY(const IoBuf places, take(mark.bytes - body_bytes));
+    TRY(record.payload, borrower->borrow(places.bytes()));
+  } else {
+    TRY(record.payload, read_payload(mark.bytes - body_bytes));
+  }
+  return record;
+}
+
+/// Legal, but sent by nobody: copies everything.
+Result<RecordReader::Record> RecordReader::next_of_fragments(RecordSplitter& splitter,
+                                                             std::size_t first_bytes) {
+  std::vector<std::byte> whole;
+  Mark mark{.bytes = first_bytes, .is_last = false};
+  for (;;) {
+    if (mark.bytes > limit_ - std::min(limit_, whole.size()))
+      return bad_record(fmt::format("a record of more than {} bytes", limit_));
+    while (mark.bytes > 0) {
+      const std::size_t count = std::min(mark.bytes, buffer_bytes);
+      TRY(const IoBuf part, take(count));
+      whole.insert(whole.end(), part.bytes().begin(), part.bytes().end());
+      mark.bytes -= count;
+    }
+    if (mark.is_last) break;
+    TRY_VOID(need(onc::mark_bytes, true));
+    mark = read_mark(buffer_.data() + begin_);
+    begin_ += onc::mark_bytes;
+    // A fragment without bytes that is not the last would let a peer keep us busy for nothing.
+    if (mark.bytes == 0 && !mark.is_last) return bad_record("an empty fragment");
+  }
+  Split split = splitter.split(whole);
+  const std::size_t body_bytes =
+      split.is_final ? std::min(split.bytes, whole.size()) : whole.size();
+  Record record;
+  record.body = IoBuf::copy_of(std::span(whole).first(body_bytes));
+  record.payload.append(IoBuf::copy_of(std::span(whole).subspan(body_bytes)));
+  return record;
+}
+
+}  // namespace ashlar

@@ -1,0 +1,79 @@
+#pragma once
+
+#include <cstddef>
+#include <span>
+
+#include "core/iobuf.h"
+#include "core/result.h"
+#include "rpc/transport/transport.h"
+
+namespace ashlar {
+
+/// Where a record's payload begins, as far as the bytes seen so far tell.
+struct Split {
+  std::size_t bytes = 0;  ///< Before the payload; or that must be seen to tell.
+  bool is_final = true;
+
+  static constexpr Split at(std::size_t bytes) { return {bytes, true}; }
+  static constexpr Split after_seeing(std::size_t bytes) { return {bytes, false}; }
+  static constexpr Split no_payload() { return {static_cast<std::size_t>(-1), true}; }
+};
+
+/// Tells a RecordReader which part of a record is bulk data.
+class RecordSplitter {
+ public:
+  virtual ~RecordSplitter() = default;
+  /// `head`: the first bytes of the record, at least as many as the last answer asked for. An
+  /// answer that is not final asks for more bytes than it was shown.
+  virtual Split split(std::span<const std::byte> head) = 0;
+};
+
+/// Takes a stream apart into records (`spec/wire.md` §1.2). Memory is bounded by what has really
+/// arrived: long payloads are allocated piece by piece.
+/// cost  one system call gets many small records, or a payload with the head of the next record;
+///       payload bytes go straight into their page-aligned buffer but for those (at most
+///       buffer_bytes) that came along with the head; buffers come from pools
+class RecordReader {
+ public:
+  static constexpr std::size_t buffer_bytes = 16 * 1024;
+  static constexpr std::size_t record_bytes_max = (1u << 30) - 1;
+  static constexpr std::size_t payload_piece_bytes = 4 << 20;
+  /// Of the part before the payload.
+  static constexpr std::size_t body_bytes_max = 64 << 20;
+
+  struct Record {
+    IoBuf body;
+    Payload payload;
+  };
+
+  explicit RecordReader(Transport& transport) : transport_(transport) {}
+
+  /// The longest record that is accepted from now on.
+  void set_limit(std::size_t bytes) { limit_ = bytes; }
+
+  /// The next record. Suspends.
+  /// errors  notconn: the peer closed the stream between two records · connreset: within one ·
+  ///         badmsg: a record that breaks the format or the limit, after which the stream is of no
+  ///         use · what Transport::receive gives
+  Result<Record> next(RecordSplitter& splitter);
+
+ private:
+  std::size_t available() const { return end_ - begin_; }
+  std::span<const std::byte> head(std::size_t limit) const;
+  /// `is_within`: a record has begun, which the end of the stream breaks.
+  Result<Void> need(std::size_t count, bool is_within);
+  void make_room(std::size_t count);
+  Result<std::size_t> find_payload(RecordSplitter& splitter, std::size_t record_bytes);
+  Result<IoBuf> take(std::size_t count);
+  Result<Void> read_into(std::span<std::byte> target);
+  Result<Payload> read_payload(std::size_t count);
+  Result<Record> next_of_fragments(RecordSplitter& splitter, std::size_t first_bytes);
+
+  Transport& transport_;
+  std::size_t limit_ = record_bytes_max;
+  IoBuf buffer_;
+  std::size_t begin_ = 0;
+  std::size_t end_ = 0;
+};
+
+}  // namespace ashlar

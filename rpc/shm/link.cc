@@ -1,0 +1,146 @@
+#include "rpc/shm/link.h"
+
+#include <sys/socket.h>
+
+#include <array>
+
+#include "rpc/shm/memory.h"
+#include "rpc/transport/other_process.h"
+
+namespace ashlar {
+namespace {
+
+constexpr int buffer_bytes =
+    4 << 20;  // as much as tcp takes by itself: a large message goes in one piece
+
+void enlarge(const Socket& socket) {
+  // Without the right to more than the system's limit, that limit.
+  for (const int name : {SO_SNDBUF, SO_SNDBUFFORCE}) [[maybe_unused]]
+    const int done =
+        ::setsockopt(socket.fd(), SOL_SOCKET, name, &buffer_bytes, sizeof buffer_bytes);
+}
+
+bool is_unix_stream(const Socket& socket) {
+  int domain = 0, type = 0;
+  socklen_t size = sizeof domain;
+  return ::getsockopt(socket.fd(), SOL_SOCKET, SO_DOMAIN, &domain, &size) == 0 &&
+         ::getsockopt(socket.fd(), SOL_SOCKET, SO_TYPE, &type, &size) == 0 && domain == AF_UNIX &&
+         type == SOCK_STREAM;
+}
+
+/// Only who has taken an end of a near link out of this process may have it look into others.
+void borrow_memory(IncomingCall& call) {
+  Transport& transport = call.connection().transport();
+  XdrReader in(call.arguments());
+  const Result<msg::NearMemory> offer = xdr::read<msg::NearMemory>(in);
+  if (!offer || !transport.has_near_link())
+    return call.refuse(onc::AcceptStatus::garbage_arguments);
+  Result<std::unique_ptr<NearBorrower>> borrower = NearBorrower::fetch(*offer);
+  if (!borrower) return call.refuse(onc::AcceptStatus::system_error);
+  transport.set_borrower(*std::move(borrower));
+  call.reply_message(msg::Empty{});
+}
+
+/// Whatever is said after the answer goes the new way.
+void reply_and(IncomingCall& call, void (Transport::*go_on)()) {
+  Connection& connection = call.connection();
+  call.reply_message(msg::Empty{});
+  if (connection.outgoing().queued_bytes() > 0)
+    return connection.close(Error(Errno::notconn, "rpc", "the peer does not read"));
+  (connection.transport().*go_on)();
+}
+
+void take_rings(IncomingCall& call) {
+  XdrReader in(call.arguments());
+  const Result<msg::NearRings> offer = xdr::read<msg::NearRings>(in);
+  if (!offer) return call.refuse(onc::AcceptStatus::garbage_arguments);
+  if (!call.connection().transport().fetch_rings(*offer))
+    return call.refuse(onc::AcceptStatus::system_error);
+  reply_and(call, &Transport::use_rings);
+}
+
+}  // namespace
+
+void NearLinks::serve(IncomingCall& call) {
+  Connection& connection = call.connection();
+  if (call.procedure() == msg::near_offer) {
+    const Result<msg::NearLink> link = connection.transport().offer_near_link();
+    return call.reply_message(link.value_or(msg::NearLink{}));
+  }
+  if (call.procedure() == msg::near_memory) return borrow_memory(call);
+  if (call.procedure() == msg::near_rings) return take_rings(call);
+  if (call.procedure() != msg::near_use)
+    return call.refuse(onc::AcceptStatus::procedure_unavailable);
+  reply_and(call, &Transport::use_near_link);
+}
+
+Result<Void> go_near(Connection& connection, Nanos deadline) {
+  if (!connection.transport().is_near())
+    return fail(Errno::opnotsupp, "rpc", "the peer is elsewhere");
+  TRY(const auto link,
+      connection.ask<msg::NearLink>(msg::programs::near, msg::near_offer, msg::Empty{}, deadline));
+  if (link.pid <= 0) return fail(Errno::opnotsupp, "rpc", "the peer offers no near link");
+  TRY_VOID(connection.transport().fetch_near_link(link));
+  Result<msg::Empty> agreed =
+      connection.ask<msg::Empty>(msg::programs::near, msg::near_use, msg::Empty{}, deadline);
+  if (!agreed) {
+    // Nobody knows which way the peer listens to.
+    connection.close(Error(Errno::notconn, "rpc", "the near link failed"));
+    return std::unexpected(std::move(agreed).error());
+  }
+  connection.transport().use_near_link();
+  return Void{};
+}
+
+Result<Void> lend_memory(Connection& connection, Nanos deadline) {
+  TRY(std::unique_ptr<NearLender> lender,
+      NearLender::make(connection.lane().new_gfid(), connection.transport().near_process()));
+  TRY_VOID(
+      connection.ask<msg::Empty>(msg::programs::near, msg::near_memory, lender->offer(), deadline));
+  connection.transport().set_lender(std::move(lender));
+  return Void{};
+}
+
+Result<Void> open_rings(Connection& connection, Nanos deadline) {
+  TRY(const msg::NearRings offer, connection.transport().offer_rings());
+  Result<msg::Empty> agreed =
+      connection.ask<msg::Empty>(msg::programs::near, msg::near_rings, offer, deadline);
+  if (!agreed) {
+    // Unless it has refused, nobody knows which way the peer listens to.
+    if (agreed.error() != Errno::notconn)
+      connection.close(Error(Errno::notconn, "rpc", "the near link failed"));
+    return std::unexpected(std::move(agreed).error());
+  }
+  connection.transport().use_rings();
+  return Void{};
+}
+
+Result<std::pair<Socket, Socket>> make_near_link(const Gfid& token) {
+  std::array<int, 2> ends{};
+  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) != 0)
+    return fail(last_errno(), "transport");
+  std::pair<Socket, Socket> pair(ends[0], ends[1]);
+  enlarge(pair.first);
+  enlarge(pair.second);
+  if (::send(pair.first.fd(), token.bytes.data(), token.bytes.size(), MSG_NOSIGNAL) !=
+      static_cast<ssize_t>(token.bytes.size()))
+    return fail(last_errno(), "transport");
+  return pair;
+}
+
+Result<Socket> take_near_end(const msg::NearLink& link) {
+  TRY(const Socket process, open_process(link.pid));
+  TRY(Socket end, take_descriptor(process, link.descriptor));
+  // In a container numbers of processes mean others.
+  Gfid token;
+  const auto receive = [&](int flags) {
+    return ::recv(end.fd(), token.bytes.data(), token.bytes.size(), flags | MSG_DONTWAIT) ==
+               static_cast<ssize_t>(token.bytes.size()) &&
+           token == link.token;
+  };
+  if (!is_unix_stream(end) || !receive(MSG_PEEK) || !receive(0))
+    return fail(Errno::badf, "transport", "the descriptor leads elsewhere");
+  return end;
+}
+
+}  // namespace ashlar

@@ -1,0 +1,222 @@
+#include "rpc/shm/memory.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+
+#include <mutex>
+#include <new>
+#include <numeric>
+
+#include "core/io_slabs.h"
+#include "rpc/codec/onc.h"
+#include "rpc/codec/xdr.h"
+#include "rpc/transport/other_process.h"
+
+namespace ashlar {
+namespace {
+
+/// offset (8 bytes), size (4), place in the ledger (4)
+constexpr std::size_t name_bytes = 16;
+
+bool has_ended(const Socket& process) {
+  pollfd look{.fd = process.fd(), .events = POLLIN, .revents = 0};
+  return ::poll(&look, 1, 0) == 1;
+}
+
+/// What was lent over connections that are gone: their bricks may still write it to their disks.
+class Leftovers {
+ public:
+  struct Loan {
+    MappedMemory ledger;
+    Socket peer;
+    std::vector<std::pair<std::uint32_t, IoBuf>> pieces;
+
+    bool is_over() const {
+      return reinterpret_cast<const NearLedger*>(ledger.bytes().data())->is_over.load() != 0 ||
+             has_ended(peer);
+    }
+  };
+
+  void add(Loan loan) {
+    std::lock_guard lock(mutex_);
+    loans_.push_back(std::move(loan));
+    count_ = loans_.size();
+  }
+  void settle() {
+    if (count_.load(std::memory_order_relaxed) == 0) return;
+    std::lock_guard lock(mutex_);
+    std::erase_if(loans_, [](const Loan& loan) { return loan.is_over(); });
+    count_ = loans_.size();
+  }
+
+ private:
+  std::mutex mutex_;
+  std::vector<Loan> loans_;
+  std::atomic<std::size_t> count_ = 0;
+};
+
+Leftovers& leftovers() {
+  static auto* all = new Leftovers;  // never destroyed: connections may end after static objects
+  return *all;
+}
+
+}  // namespace
+
+Result<Socket> make_shared_file(const char* name, std::size_t bytes) {
+  Socket file(::memfd_create(name, MFD_CLOEXEC | MFD_ALLOW_SEALING));
+  if (!file.is_open() || ::ftruncate(file.fd(), static_cast<off_t>(bytes)) != 0 ||
+      ::fcntl(file.fd(), F_ADD_SEALS, F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL) != 0)
+    return fail(last_errno(), "transport", "no memory can be shared");
+  return file;
+}
+
+Result<MappedMemory> MappedMemory::of(int descriptor, Access access) {
+  struct stat found{};
+  const int seals = ::fcntl(descriptor, F_GET_SEALS);
+  // What could become shorter would end whoever reads it.
+  if (seals < 0 || (seals & F_SEAL_SHRINK) == 0 || ::fstat(descriptor, &found) != 0)
+    return fail(Errno::badf, "transport", "the descriptor leads elsewhere");
+  const auto size = static_cast<std::size_t>(found.st_size);
+  const int protection = access == Access::write ? PROT_READ | PROT_WRITE : PROT_READ;
+  void* begin = ::mmap(nullptr, size, protection, MAP_SHARED | MAP_NORESERVE, descriptor, 0);
+  if (begin == MAP_FAILED) return fail(last_errno(), "transport");
+  // A core dump would have the system fill all of it with zeros.
+  ::madvise(begin, size, MADV_DONTDUMP);
+  return MappedMemory({static_cast<std::byte*>(begin), size});
+}
+
+MappedMemory::~MappedMemory() {
+  if (!bytes_.empty()) ::munmap(bytes_.data(), bytes_.size());
+}
+
+// --- Lending ------------------------------------------------------------------------------------
+
+Result<std::unique_ptr<NearLender>> NearLender::make(const Gfid& token, int pid_of_peer) {
+  leftovers().settle();
+  if (!io_slabs::shared()) return fail(Errno::opnotsupp, "transport", "the buffers are not shared");
+  TRY(Socket peer, open_process(pid_of_peer));
+  TRY(Socket file, make_shared_file("ashlar-ledger", sizeof(NearLedger)));
+  TRY(MappedMemory memory, MappedMemory::of(file.fd(), MappedMemory::Access::write));
+  new (memory.bytes().data()) NearLedger{.token = token, .is_over = 0, .is_lent = {}};
+  return std::unique_ptr<NearLender>(
+      new NearLender(std::move(file), std::move(memory), std::move(peer)));
+}
+
+NearLender::NearLender(Socket ledger_file, MappedMemory ledger, Socket peer)
+    : ledger_file_(std::move(ledger_file)),
+      ledger_(std::move(ledger)),
+      peer_(std::move(peer)),
+      free_(NearLedger::places_max) {
+  std::iota(free_.begin(), free_.end(), 0);
+}
+
+NearLender::~NearLender() {
+  settle();
+  if (lent_.empty()) return;
+  leftovers().add(
+      {.ledger = std::move(ledger_), .peer = std::move(peer_), .pieces = std::move(lent_)});
+}
+
+msg::NearMemory NearLender::offer() const {
+  return {.pid = ::getpid(),
+          .memory = io_slabs::shared()->descriptor,
+          .ledger = ledger_file_.fd(),
+          .token = ledger().token};
+}
+
+void NearLender::lend(IoBuf& head, Payload& payload) {
+  settle();
+  const std::vector<IoBuf>& pieces = payload.buffers();
+  if (payload.size() < bytes_min || pieces.size() > free_.size()) return;
+  const std::span<const std::byte> shared = io_slabs::shared()->memory;
+  const auto offset_of = [&](const IoBuf& piece) {
+    return reinterpret_cast<std::uintptr_t>(piece.data()) -
+           reinterpret_cast<std::uintptr_t>(shared.data());
+  };
+  for (const IoBuf& piece : pieces)
+    if (offset_of(piece) >= shared.size()) return;
+  XdrWriter names;
+  for (const IoBuf& piece : pieces) {
+    const std::uint32_t place = free_.back();
+    free_.pop_back();
+    ledger().is_lent[place].store(1, std::memory_order_relaxed);
+    names.u64(offset_of(piece));
+    names.u32(static_cast<std::uint32_t>(piece.size()));
+    names.u32(place);
+    lent_.emplace_back(place, piece);
+  }
+  payload = Payload(names.take());
+  onc::mark_lent(head, payload.size());
+}
+
+void NearLender::settle() {
+  leftovers().settle();
+  std::erase_if(lent_, [&](const auto& loan) {
+    if (ledger().is_lent[loan.first].load(std::memory_order_acquire) != 0) return false;
+    free_.push_back(loan.first);
+    return true;
+  });
+}
+
+// --- Borrowing ----------------------------------------------------------------------------------
+
+struct NearBorrower::Memory {
+  Memory(MappedMemory data_of_peer, MappedMemory ledger_of_peer)
+      : data(std::move(data_of_peer)), ledger_page(std::move(ledger_of_peer)) {}
+  ~Memory() { ledger().is_over.store(1); }
+  Memory(const Memory&) = delete;
+  Memory& operator=(const Memory&) = delete;
+  NearLedger& ledger() const { return *reinterpret_cast<NearLedger*>(ledger_page.bytes().data()); }
+
+  MappedMemory data;
+  MappedMemory ledger_page;
+};
+
+class NearBorrower::Piece final : public ForeignBlock {
+ public:
+  Piece(std::span<std::byte> bytes, std::shared_ptr<Memory> memory, std::uint32_t place)
+      : ForeignBlock(bytes), memory_(std::move(memory)), place_(place) {}
+  ~Piece() override { memory_->ledger().is_lent[place_].store(0, std::memory_order_release); }
+  Piece(const Piece&) = delete;
+  Piece& operator=(const Piece&) = delete;
+
+ private:
+  std::shared_ptr<Memory> memory_;
+  std::uint32_t place_;
+};
+
+Result<std::unique_ptr<NearBorrower>> NearBorrower::fetch(const msg::NearMemory& offer) {
+  TRY(const Socket process, open_process(offer.pid));
+  TRY(const Socket ledger_file, take_descriptor(process, offer.ledger));
+  TRY(MappedMemory ledger, MappedMemory::of(ledger_file.fd(), MappedMemory::Access::write));
+  // In a container numbers of processes mean others.
+  if (ledger.bytes().size() < sizeof(NearLedger) ||
+      reinterpret_cast<const NearLedger*>(ledger.bytes().data())->token != offer.token)
+    return fail(Errno::badf, "transport", "the descriptor leads elsewhere");
+  TRY(const Socket data_file, take_descriptor(process, offer.memory));
+  TRY(MappedMemory data, MappedMemory::of(data_file.fd(), MappedMemory::Access::read));
+  return std::unique_ptr<NearBorrower>(
+      new NearBorrower(std::make_shared<Memory>(std::move(data), std::move(ledger))));
+}
+
+Result<Payload> NearBorrower::borrow(std::span<const std::byte> places) const {
+  Payload payload;
+  const std::span<std::byte> data = memory_->data.bytes();
+  XdrReader in(places);
+  for (std::size_t left = places.size() / name_bytes; left > 0; --left) {
+    const std::uint64_t offset = in.u64();
+    const std::uint32_t size = in.u32(), place = in.u32();
+    if (place >= NearLedger::places_max || size == 0 || offset > data.size() ||
+        size > data.size() - offset)
+      return fail(Errno::badmsg, "rpc", "a payload that lies nowhere");
+    payload.append(
+        IoBuf::of_foreign(std::make_unique<Piece>(data.subspan(offset, size), memory_, place)));
+  }
+  if (places.size() % name_bytes != 0)
+    return fail(Errno::badmsg, "rpc", "a payload that lies nowhere");
+  return payload;
+}
+
+}  // namespace ashlar

@@ -1,0 +1,214 @@
+#include "rpc/tls/context.h"
+
+#include <fmt/format.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+#include <filesystem>
+#include <vector>
+
+#include "core/check.h"
+#include "core/lane.h"
+#include "rpc/tls/openssl.h"
+
+namespace ashlar {
+namespace {
+
+// Errors are kept by thread: ask at once.
+std::unexpected<Error> unusable(const std::string& what) {
+  const std::string reason = tls::take_error();
+  return fail(Errno::inval, "tls", reason.empty() ? what : fmt::format("{} ({})", what, reason));
+}
+
+std::string text_of(BIO* memory) {
+  char* data = nullptr;
+  const long size = BIO_get_mem_data(memory, &data);
+  return {data, static_cast<std::size_t>(std::max(size, 0L))};
+}
+
+/// Any certificate passes: the caller looks at the key, and at what SSL_get_verify_result says.
+int accept_any(int, X509_STORE_CTX*) { return 1; }
+
+/// Keeps whose certificate it was, for the message: OpenSSL forgets it when the handshake fails.
+int note_refused(int is_good, X509_STORE_CTX* store) {
+  if (is_good == 1) return 1;
+  const auto* session =
+      static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  auto* refused = session ? static_cast<std::string*>(SSL_get_app_data(session)) : nullptr;
+  if (X509* const certificate = X509_STORE_CTX_get_current_cert(store); refused && certificate)
+    *refused = tls::common_name(certificate);
+  return 0;
+}
+
+Result<Void> check_readable(const std::string& path) {
+  if (::access(path.c_str(), R_OK) == 0) return Void{};
+  return fail(Errno::inval, "tls", fmt::format("cannot read {}: {}", path, std::strerror(errno)));
+}
+
+// --- Where GlusterFS has them -------------------------------------------------------------------
+
+std::string found(const std::string& given, const std::string& name) {
+  if (!given.empty()) return given;
+  const std::string first = "/etc/ssl/" + name, second = "/usr/lib/ssl/" + name;
+  return ::access(first.c_str(), F_OK) != 0 && ::access(second.c_str(), F_OK) == 0 ? second : first;
+}
+
+TlsFiles found(const TlsFiles& given) {
+  return {.certificate = found(given.certificate, "glusterfs.pem"),
+          .key = found(given.key, "glusterfs.key"),
+          .authorities = found(given.authorities, "glusterfs.ca")};
+}
+
+/// Another text when a file, or one in the directory of revocation lists, has changed in any way.
+std::string state_of(const TlsFiles& files, const std::string& revocations) {
+  std::vector<std::string> paths = {files.certificate, files.key, files.authorities, revocations};
+  std::error_code unreadable;  // which load() tells of
+  for (const auto& entry : std::filesystem::directory_iterator(revocations, unreadable))
+    paths.push_back(entry.path());
+  std::string state;
+  for (const std::string& path : paths) {
+    struct stat status{};
+    if (path.empty() || ::stat(path.c_str(), &status) != 0) status = {};
+    state += fmt::format("{} {} {} {}.{}\n", path, status.st_ino, status.st_size,
+                         status.st_mtim.tv_sec, status.st_mtim.tv_nsec);
+  }
+  return state;
+}
+
+}  // namespace
+
+Result<TlsIdentity> make_tls_identity(const std::string& name) {
+  const tls::KeyPtr key(EVP_EC_gen("P-256"));
+  const tls::CertificatePtr certificate(X509_new());
+  if (key == nullptr || certificate == nullptr) return unusable("cannot make a key");
+  X509_set_version(certificate.get(), X509_VERSION_3);
+  ASN1_INTEGER_set(X509_get_serialNumber(certificate.get()), 1);
+  // Trust is in the key; a clock that is wrong, or a long life, must not end it.
+  ASN1_TIME_set_string(X509_getm_notBefore(certificate.get()), "19700101000000Z");
+  ASN1_TIME_set_string(X509_getm_notAfter(certificate.get()), "99991231235959Z");
+  X509_NAME* const subject = X509_get_subject_name(certificate.get());
+  X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8,
+                             reinterpret_cast<const unsigned char*>(name.data()),
+                             static_cast<int>(name.size()), -1, 0);
+  X509_set_issuer_name(certificate.get(), subject);
+  X509_set_pubkey(certificate.get(), key.get());
+  if (X509_sign(certificate.get(), key.get(), EVP_sha256()) == 0)
+    return unusable("cannot sign a certificate");
+  const tls::BioPtr certificate_text(BIO_new(BIO_s_mem())), key_text(BIO_new(BIO_s_mem()));
+  if (PEM_write_bio_X509(certificate_text.get(), certificate.get()) != 1 ||
+      PEM_write_bio_PrivateKey(key_text.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr) !=
+          1)
+    return unusable("cannot write a certificate");
+  return TlsIdentity{.certificate = text_of(certificate_text.get()),
+                     .key = text_of(key_text.get())};
+}
+
+// --- Context ------------------------------------------------------------------------------------
+
+TlsContext::~TlsContext() { SSL_CTX_free(context_); }
+
+Result<std::shared_ptr<const TlsContext>> TlsContext::load(const TlsFiles& files,
+                                                           const TlsRules& rules) {
+  SSL_CTX* const context = SSL_CTX_new(TLS_method());
+  if (context == nullptr) return unusable("cannot start TLS");
+  std::shared_ptr<TlsContext> made(new TlsContext(context, files));
+  SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
+  SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_num_tickets(context, 0);
+  TRY_VOID(made->use_files());
+  TRY_VOID(made->use_rules(rules));
+  made->own_key_ = tls::digest_of_key(SSL_CTX_get0_certificate(context));
+  return made;
+}
+
+Result<Void> TlsContext::use_files() {
+  TRY_VOID(check_readable(files_.certificate));
+  if (SSL_CTX_use_certificate_chain_file(context_, files_.certificate.c_str()) != 1)
+    return unusable(fmt::format("{} is no certificate in PEM form", files_.certificate));
+  TRY_VOID(check_readable(files_.key));
+  if (SSL_CTX_use_PrivateKey_file(context_, files_.key.c_str(), SSL_FILETYPE_PEM) != 1)
+    return unusable(fmt::format("{} is not the key of {}", files_.key, files_.certificate));
+  if (files_.authorities.empty()) return Void{};
+  TRY_VOID(check_readable(files_.authorities));
+  if (SSL_CTX_load_verify_file(context_, files_.authorities.c_str()) != 1)
+    return unusable(fmt::format("{} has no certificates of authorities", files_.authorities));
+  return Void{};
+}
+
+Result<Void> TlsContext::use_rules(const TlsRules& rules) {
+  if (!rules.protocol.empty()) {
+    const std::string list = static_cast<char>(rules.protocol.size()) + rules.protocol;
+    if (SSL_CTX_set_alpn_protos(context_, reinterpret_cast<const unsigned char*>(list.data()),
+                                static_cast<unsigned>(list.size())) != 0)
+      return unusable("cannot name the protocol " + rules.protocol);
+  }
+  constexpr int mode = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+  SSL_CTX_set_verify(context_, mode, rules.needs_authority ? note_refused : accept_any);
+  needs_authority_ = rules.needs_authority;
+  if (!needs_authority_) return Void{};
+  SSL_CTX_set_verify_depth(context_, rules.depth_max);
+  // One certificate serves a host as a client and as a server.
+  SSL_CTX_set_purpose(context_, X509_PURPOSE_ANY);
+  unsigned long flags = X509_V_FLAG_PARTIAL_CHAIN;  // a certificate may be listed by itself
+  if (!rules.revocations.empty()) {
+    TRY_VOID(check_readable(rules.revocations));
+    if (SSL_CTX_load_verify_dir(context_, rules.revocations.c_str()) != 1)
+      return unusable(fmt::format("{} is no directory of revocation lists", rules.revocations));
+    flags |= X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL;
+  }
+  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context_), flags);
+  // TLS 1.3 has suites of its own; names of older ones are checked, and none of them is used.
+  const bool is_new = rules.ciphers.starts_with("TLS_");
+  if (!rules.ciphers.empty() &&
+      (is_new ? SSL_CTX_set_ciphersuites(context_, rules.ciphers.c_str())
+              : SSL_CTX_set_cipher_list(context_, rules.ciphers.c_str())) != 1)
+    return unusable(fmt::format("ssl.cipher-list: OpenSSL knows no cipher of {}", rules.ciphers));
+  if (!rules.curves.empty() && SSL_CTX_set1_groups_list(context_, rules.curves.c_str()) != 1)
+    return unusable(fmt::format("ssl.ec-curve: OpenSSL knows no curve {}", rules.curves));
+  return Void{};
+}
+
+Result<Void> TlsContext::check_time() const {
+  const X509* const certificate = SSL_CTX_get0_certificate(context_);
+  const char* what = nullptr;
+  if (X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0) what = "has expired";
+  if (X509_cmp_current_time(X509_get0_notBefore(certificate)) > 0) what = "is not valid yet";
+  if (what == nullptr) return Void{};
+  return fail(Errno::acces, "tls", fmt::format("{} {}: renew it", files_.certificate, what));
+}
+
+// --- Credentials --------------------------------------------------------------------------------
+
+Result<std::shared_ptr<const TlsContext>> TlsCredentials::current() {
+  Result<std::shared_ptr<const TlsContext>> loaded = context_;
+  std::string state;
+  offload_brief([&, seen = seen_] {
+    const TlsFiles files = found(files_);
+    state = state_of(files, rules_.revocations);
+    if (state != seen) loaded = TlsContext::load(files, rules_);
+  });
+  const bool is_news = std::exchange(seen_, state) != state;
+  if (loaded && *loaded) {
+    context_ = *loaded;
+  } else if (context_ != nullptr) {
+    if (is_news) log_.warning("the last certificate stays in use: {}", loaded.error().detail);
+  } else {
+    seen_.clear();  // to say again why
+    return fail(
+        Errno::acces, "tls",
+        loaded.error().detail +
+            "; TLS is on (client.ssl, server.ssl) and needs a certificate of this host, its "
+            "key and the authorities, as docs/security.md says");
+  }
+  TRY_VOID(context_->check_time());
+  return context_;
+}
+
+}  // namespace ashlar

@@ -1,0 +1,17 @@
+#include "rpc/tls/options.h"
+
+namespace ashlar {
+
+std::shared_ptr<TlsCredentials> credentials_of(const TlsOptions& options) {
+  if (!options.is_enabled) return {};
+  return std::make_shared<TlsCredentials>(TlsFiles{.certificate = options.certificate,
+                                                   .key = options.key,
+                                                   .authorities = options.authorities},
+                                          TlsRules{.needs_authority = true,
+                                                   .depth_max = options.depth_max,
+                                                   .revocations = options.revocations,
+                                                   .ciphers = options.ciphers,
+                                                   .curves = options.curves});
+}
+
+}  // namespace ashlar

@@ -1,0 +1,52 @@
+// The options of protocol/client and protocol/server that concern TLS (`spec/wire.md` §1.11).
+#pragma once
+
+#include <memory>
+#include <string>
+#include <tuple>
+
+#include "core/options.h"
+#include "rpc/tls/context.h"
+
+namespace ashlar {
+
+struct TlsOptions {
+  bool is_enabled = false;
+  std::string certificate, key, authorities, revocations;
+  int depth_max = 1;
+  std::string ciphers, curves, dh_parameters;
+  bool operator==(const TlsOptions&) const = default;
+
+  static constexpr auto keys = std::tuple{
+      ashlar::key("transport.socket.ssl-enabled", &TlsOptions::is_enabled, "TLS on the I/O path"),
+      ashlar::key("transport.socket.ssl-own-cert", &TlsOptions::certificate,
+                  "This host's certificate; glusterfs.pem in /etc/ssl unless given")
+          .also("ssl-own-cert"),
+      ashlar::key("transport.socket.ssl-private-key", &TlsOptions::key,
+                  "Its key; glusterfs.key in /etc/ssl unless given")
+          .also("ssl-private-key"),
+      ashlar::key("transport.socket.ssl-ca-list", &TlsOptions::authorities,
+                  "Whose certificates are accepted; glusterfs.ca in /etc/ssl unless given")
+          .also("ssl-ca-list"),
+      ashlar::key("transport.socket.ssl-crl-path", &TlsOptions::revocations,
+                  "Directory of revocation lists")
+          .also("ssl-crl-path"),
+      ashlar::key("transport.socket.ssl-cert-depth", &TlsOptions::depth_max,
+                  "Authorities that may stand between a certificate and a listed one")
+          .range(0, 100)
+          .also("ssl-cert-depth"),
+      ashlar::key("transport.socket.ssl-cipher-list", &TlsOptions::ciphers,
+                  "Cipher suites of TLS 1.3; names of older ones have no effect")
+          .also("ssl-cipher-list"),
+      ashlar::key("transport.socket.ssl-ec-curve", &TlsOptions::curves, "Curves to agree on a key")
+          .also("ssl-ec-curve"),
+      ashlar::key("transport.socket.ssl-dh-param", &TlsOptions::dh_parameters,
+                  "Without effect: TLS 1.3 has its own groups")
+          .also("ssl-dh-param"),
+  };
+};
+
+/// What connections are made with; null when TLS is off.
+std::shared_ptr<TlsCredentials> credentials_of(const TlsOptions& options);
+
+}  // namespace ashlar

@@ -1,0 +1,290 @@
+#include "rpc/tls/tls.h"
+
+#include <fmt/format.h>
+#include <openssl/bio.h>
+#include <openssl/crypto.h>
+#include <openssl/err.h>
+#include <openssl/evp.h>
+#include <openssl/hmac.h>
+#include <openssl/rand.h>
+#include <openssl/ssl.h>
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+
+#include "core/check.h"
+#include "core/sync.h"
+#include "rpc/tls/diagnosis.h"
+#include "rpc/tls/openssl.h"
+
+namespace ashlar {
+namespace {
+
+using tls::hex;
+
+constexpr std::size_t record_bytes = 16 << 10;
+/// Encrypted, or received, at a time.
+constexpr std::size_t batch_bytes = 4 * record_bytes;
+constexpr Nanos handshake_wait = std::chrono::seconds(10);
+
+// --- What OpenSSL reads from and writes to ------------------------------------------------------
+
+int read_buffer(BIO* bio, char* into, int wanted) {
+  auto& buffers = *static_cast<TlsBuffers*>(BIO_get_data(bio));
+  BIO_clear_retry_flags(bio);
+  const std::size_t count = std::min<std::size_t>(wanted, buffers.end - buffers.read);
+  if (count == 0) {
+    BIO_set_retry_read(bio);
+    return -1;
+  }
+  std::memcpy(into, buffers.in.data() + buffers.read, count);
+  buffers.read += count;
+  return static_cast<int>(count);
+}
+
+int write_buffer(BIO* bio, const char* data, int size) {
+  static_cast<TlsBuffers*>(BIO_get_data(bio))->out.append(data, static_cast<std::size_t>(size));
+  return size;
+}
+
+long control_buffer(BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1 : 0; }
+
+BIO* make_bio(TlsBuffers& buffers) {
+  static BIO_METHOD* const method = [] {
+    BIO_METHOD* const made = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "ashlar");
+    check(made != nullptr, "there is memory for a method");
+    BIO_meth_set_read(made, read_buffer);
+    BIO_meth_set_write(made, write_buffer);
+    BIO_meth_set_ctrl(made, control_buffer);
+    return made;
+  }();
+  BIO* const bio = BIO_new(method);
+  check(bio != nullptr, "there is memory for a buffer");
+  BIO_set_data(bio, &buffers);
+  BIO_set_init(bio, 1);
+  return bio;
+}
+
+}  // namespace
+
+std::string make_secret() {
+  std::array<unsigned char, 32> bytes{};
+  check(RAND_bytes(bytes.data(), bytes.size()) == 1, "the system gives random bytes");
+  return hex(bytes);
+}
+
+std::string keyed_digest(std::string_view key, std::string_view text) {
+  std::array<unsigned char, 32> digest{};
+  HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
+       reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data(), nullptr);
+  return hex(digest);
+}
+
+bool is_same_secret(std::string_view a, std::string_view b) {
+  return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
+}
+
+// --- Handshake ----------------------------------------------------------------------------------
+
+TlsTransport::TlsTransport(std::unique_ptr<Transport> below,
+                           std::shared_ptr<const TlsContext> context)
+    : below_(std::move(below)),
+      context_(std::move(context)),
+      session_(SSL_new(context_->context_)) {
+  check(session_ != nullptr, "there is memory for a TLS session");
+  peer_ = below_->peer();
+  buffers_.in.resize(batch_bytes);
+  BIO* const bio = make_bio(buffers_);
+  SSL_set_bio(session_, bio, bio);
+  SSL_set_app_data(session_, &refused_);
+}
+
+TlsTransport::~TlsTransport() { SSL_free(session_); }
+
+Result<std::unique_ptr<TlsTransport>> TlsTransport::start(
+    Side side, std::unique_ptr<Transport> below, std::shared_ptr<const TlsContext> context) {
+  std::unique_ptr<TlsTransport> made(new TlsTransport(std::move(below), std::move(context)));
+  TRY_VOID(made->shake_hands(side));
+  TRY_VOID(made->note_peer());
+  return made;
+}
+
+// A peer that says nothing must not be waited for for ever.
+Result<Void> TlsTransport::shake_hands(Side side) {
+  Nursery timer;
+  timer.spawn([this] {
+    if (this_fiber::sleep_for(handshake_wait) == Wake::timed_out) below_->shut_down();
+  });
+  Result<Void> done = agree(side);
+  if (!done && done.error().origin == "tls" && side == Side::server) see_off();
+  timer.close();
+  return done;
+}
+
+Result<Void> TlsTransport::agree(Side side) {
+  if (side == Side::client) {
+    SSL_set_connect_state(session_);
+  } else {
+    SSL_set_accept_state(session_);
+  }
+  for (;;) {
+    // Signatures take a millisecond, and more stack than a fiber has.
+    const auto step = offload([this]() -> Result<int> {
+      ERR_clear_error();
+      const int done = SSL_do_handshake(session_);
+      const int state = done == 1 ? SSL_ERROR_NONE : SSL_get_error(session_, done);
+      if (state == SSL_ERROR_NONE || state == SSL_ERROR_WANT_READ) return state;
+      return std::unexpected(trouble());
+    });
+    for (;;) {
+      const Result<bool> is_sent = flush();
+      if (!is_sent) return std::unexpected(step ? is_sent.error() : step.error());
+      if (*is_sent) break;
+      if (wait_sendable() == Wake::canceled) return fail(Errno::canceled, "tls");
+    }
+    if (!step) return std::unexpected(step.error());
+    if (*step == SSL_ERROR_NONE) return Void{};
+    const Result<bool> goes_on = pull();
+    if (!goes_on && goes_on.error() == Errno::canceled) return std::unexpected(goes_on.error());
+    if (!goes_on || !*goes_on) return std::unexpected(broken_off());
+  }
+}
+
+Error TlsTransport::trouble() const {
+  if (context_->needs_authority())
+    return tls::trouble(session_, peer_.text, refused_, context_->files());
+  return {Errno::proto, "tls", fmt::format("no TLS with {}: {}", peer_.text, tls::take_error())};
+}
+
+Error TlsTransport::broken_off() const {
+  if (context_->needs_authority()) return tls::broken_off(peer_.text);
+  return {Errno::connreset, "tls", peer_.text + " ended the connection"};
+}
+
+// What is unread when a socket is closed makes the kernel reset the connection, and the alert that says why may be lost
+// with it.
+void TlsTransport::see_off() {
+  for (;;) {
+    buffers_.read = buffers_.end;
+    const Result<bool> goes_on = pull();
+    if (!goes_on || !*goes_on) return;
+  }
+}
+
+Result<Void> TlsTransport::note_peer() {
+  const tls::CertificatePtr certificate(SSL_get1_peer_certificate(session_));
+  if (certificate != nullptr) peer_key_ = tls::digest_of_key(certificate.get());
+  if (peer_key_.empty()) return fail(Errno::proto, "tls", peer_.text + " has shown no certificate");
+  is_certified_ = SSL_get_verify_result(session_) == X509_V_OK;
+  peer_.certified_name = tls::common_name(certificate.get());
+  return Void{};
+}
+
+std::string TlsTransport::channel_secret() const {
+  std::array<unsigned char, 32> secret{};
+  constexpr std::string_view label = "EXPORTER-ashlar-channel";
+  const int done = SSL_export_keying_material(session_, secret.data(), secret.size(), label.data(),
+                                              label.size(), nullptr, 0, 0);
+  check(done == 1, "a session in TLS 1.3 has a secret to export");
+  return hex(secret);
+}
+
+// --- Data ---------------------------------------------------------------------------------------
+
+Result<bool> TlsTransport::pull() {
+  check(buffers_.read == buffers_.end, "the session has read all there was");
+  const iovec piece{.iov_base = buffers_.in.data(), .iov_len = buffers_.in.size()};
+  TRY(const std::size_t count, below_->receive({&piece, 1}));
+  buffers_.read = 0;
+  buffers_.end = count;
+  return count > 0;
+}
+
+Result<bool> TlsTransport::flush() {
+  while (buffers_.sent < buffers_.out.size()) {
+    const iovec piece{.iov_base = buffers_.out.data() + buffers_.sent,
+                      .iov_len = buffers_.out.size() - buffers_.sent};
+    TRY(const std::size_t count, below_->try_send({&piece, 1}));
+    if (count == 0) return false;
+    buffers_.sent += count;
+  }
+  buffers_.out.clear();
+  buffers_.sent = 0;
+  return true;
+}
+
+Result<std::size_t> TlsTransport::receive(std::span<const iovec> into) {
+  std::size_t done = 0;
+  for (const iovec& piece : into) {
+    for (std::size_t at = 0; at < piece.iov_len;) {
+      if (broken_) return std::unexpected(*broken_);
+      ERR_clear_error();
+      std::size_t count = 0;
+      if (SSL_read_ex(session_, static_cast<char*>(piece.iov_base) + at, piece.iov_len - at,
+                      &count) == 1) {
+        has_heard_ = true;
+        at += count;
+        done += count;
+        continue;
+      }
+      const int state = SSL_get_error(session_, 0);
+      if (state != SSL_ERROR_WANT_READ && state != SSL_ERROR_ZERO_RETURN) broken_ = trouble();
+      if (done > 0) return done;  // the rest of the news comes with the next call
+      if (broken_) return std::unexpected(*broken_);
+      if (state == SSL_ERROR_ZERO_RETURN) return std::size_t{0};
+      TRY_VOID(flush());  // an answer of the session's own, if any
+      const Result<bool> goes_on = pull();
+      if (goes_on && *goes_on) continue;
+      // In TLS 1.3 a client hears only now that its certificate did not pass.
+      const bool is_cut = goes_on || goes_on.error() == Errno::connreset;
+      if (is_cut && !has_heard_ && SSL_is_server(session_) == 0)
+        return std::unexpected(broken_off());
+      if (!goes_on) return std::unexpected(goes_on.error());
+      return std::size_t{0};
+    }
+  }
+  return done;
+}
+
+// What was encrypted once must not be encrypted again: what does not fit is kept, and its bytes are reported when it has
+// left.
+Result<std::size_t> TlsTransport::try_send(std::span<const iovec> pieces) {
+  TRY(bool is_sent, flush());
+  if (!is_sent) return std::size_t{0};
+  const std::size_t before = std::exchange(owed_, 0);
+  TRY(const std::size_t fresh, encrypt(pieces, before));
+  TRY(is_sent, flush());
+  if (is_sent) return before + fresh;
+  owed_ = fresh;
+  return before;
+}
+
+// Each piece gets records of its own. GlusterFS waits for the socket after each message: one that came in the same record
+// as the last would lie in its TLS session until something else arrives.
+Result<std::size_t> TlsTransport::encrypt(std::span<const iovec> pieces, std::size_t skip) {
+  std::size_t done = 0;
+  for (const iovec& piece : pieces) {
+    std::size_t at = std::min(skip, piece.iov_len);
+    skip -= at;
+    while (at < piece.iov_len && done < batch_bytes) {
+      ERR_clear_error();
+      std::size_t written = 0;
+      if (SSL_write_ex(session_, static_cast<const char*>(piece.iov_base) + at,
+                       std::min(piece.iov_len - at, record_bytes), &written) != 1)
+        return std::unexpected(trouble());
+      at += written;
+      done += written;
+    }
+  }
+  return done;
+}
+
+void TlsTransport::shut_down() {
+  ERR_clear_error();
+  SSL_shutdown(session_);
+  (void)flush();  // a farewell that need not arrive
+  below_->shut_down();
+}
+
+}  // namespace ashlar

@@ -1,0 +1,86 @@
+// TLS 1.3 around any transport, with certificates on both sides. Whom to talk to is the caller's to
+// decide, by the key that the peer has proved to own.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "rpc/tls/context.h"
+#include "rpc/transport/transport.h"
+
+struct ssl_st;
+
+namespace ashlar {
+
+/// Encrypted bytes between the session and the transport below.
+struct TlsBuffers {
+  std::vector<char> in;  ///< What was received: from `read` to `end`.
+  std::size_t read = 0, end = 0;
+  std::string out;  ///< What is to be sent, from `sent` on.
+  std::size_t sent = 0;
+};
+
+class TlsTransport final : public Transport {
+ public:
+  enum class Side : std::uint8_t { client, server };
+
+  /// Shakes hands over `below`. Suspends.
+  /// errors  proto: the other side speaks no TLS 1.3 · acces: a certificate does not pass, here or there, and what to
+  ///         do about it · as `below`
+  static Result<std::unique_ptr<TlsTransport>> start(Side side, std::unique_ptr<Transport> below,
+                                                     std::shared_ptr<const TlsContext> context);
+  ~TlsTransport() override;
+
+  Result<std::size_t> receive(std::span<const iovec> into) override;
+  Result<std::size_t> try_send(std::span<const iovec> pieces) override;
+  Wake wait_sendable() override { return below_->wait_sendable(); }
+  void shut_down() override;
+
+  /// SHA-256 of the peer's public key, in hexadecimal digits: it stays when the certificate is
+  /// renewed.
+  const std::string& peer_key() const { return peer_key_; }
+  /// One of the authorities has signed the peer's certificate.
+  bool is_certified() const { return is_certified_; }
+  /// A secret that both ends of this very connection know, and nobody in between.
+  std::string channel_secret() const;
+
+ private:
+  TlsTransport(std::unique_ptr<Transport> below, std::shared_ptr<const TlsContext> context);
+  Result<Void> shake_hands(Side side);
+  Result<Void> agree(Side side);
+  Result<Void> note_peer();
+  /// What the session has just failed at, on this thread.
+  Error trouble() const;
+  /// The peer went away before it said anything.
+  Error broken_off() const;
+  /// Waits until the peer has seen why it is refused, and ended the connection.
+  void see_off();
+  /// Receives what comes next, for the session to read; false at the end of the stream. Suspends.
+  Result<bool> pull();
+  /// Sends what the session has produced; false when not all of it fits now.
+  Result<bool> flush();
+  /// Encrypts what comes after the first `skip` bytes, up to batch_bytes of it. Gives how much.
+  Result<std::size_t> encrypt(std::span<const iovec> pieces, std::size_t skip);
+
+  const std::unique_ptr<Transport> below_;
+  const std::shared_ptr<const TlsContext> context_;
+  ssl_st* const session_;
+  TlsBuffers buffers_;
+  std::size_t owed_ = 0;  // the caller's bytes that are encrypted, and not reported as sent yet
+  std::string refused_;   // whose certificate did not pass
+  std::optional<Error> broken_;
+  bool has_heard_ = false;
+  std::string peer_key_;
+  bool is_certified_ = false;
+};
+
+/// 32 bytes that nobody can guess, as text of hexadecimal digits.
+std::string make_secret();
+/// HMAC-SHA-256, in hexadecimal digits.
+std::string keyed_digest(std::string_view key, std::string_view text);
+/// Whether both are equal, in a time that does not tell where they differ.
+bool is_same_secret(std::string_view a, std::string_view b);
+
+}  // namespace ashlar

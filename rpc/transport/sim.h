@@ -1,0 +1,73 @@
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/random_stream.h"
+#include "rpc/transport/transport.h"
+
+namespace ashlar {
+
+struct SimLink;
+class SimListener;
+
+/// A network inside one process: streams between fibers of one lane, with random delays.
+/// One for each lane at a time; connect_transport and listen_transport find it through the lane.
+/// For unit tests of client and brick in one process, and for the simulator.
+class SimNetwork {
+ public:
+  struct Faults {
+    Nanos delay_min = std::chrono::microseconds(20);  ///< Of each piece that is sent.
+    Nanos delay_max = std::chrono::microseconds(200);
+    std::size_t window_bytes = 256 * 1024;  ///< What a direction holds before the sender waits.
+    /// One of so many sends breaks its connection; 0: none does.
+    std::uint64_t cut_one_in = 0;
+    /// Receive gives any number of the bytes that are there instead of all.
+    bool splits = true;
+  };
+
+  /// Without a stream of its own, the network draws from the lane's random numbers.
+  explicit SimNetwork(Lane& lane, std::optional<RandomStream> random = {});
+  ~SimNetwork();
+  SimNetwork(const SimNetwork&) = delete;
+  SimNetwork& operator=(const SimNetwork&) = delete;
+
+  /// Null when the lane has none.
+  static SimNetwork* of(Lane& lane);
+
+  /// errors  addrinuse
+  Result<std::unique_ptr<Listener>> listen(std::string name);
+  /// To the listener `name`. Who connects to "name@who" can be told apart below.
+  /// errors  connrefused: nobody listens there, or refuse() says so
+  Result<std::unique_ptr<Transport>> connect(const std::string& name);
+  /// Breaks every connection that was made to `name`, "name@who" included.
+  void cut(std::string_view name);
+  /// While `refuses`, no connection can be made to `name`; with "name@who" only those of `who`.
+  void refuse(const std::string& name, bool refuses);
+  /// While `swallows`, what is sent on connections to `name`, either way, never arrives.
+  void black_hole(std::string_view name, bool swallows);
+  /// Connections to `name` that are not broken.
+  std::size_t connections(std::string_view name) const;
+
+  Faults faults;
+
+ private:
+  friend class SimListener;
+  friend class SimTransport;
+  std::uint64_t draw(std::uint64_t bound) {
+    return (random_ ? random_->next() : lane_.random()) % bound;
+  }
+
+  Lane& lane_;
+  std::optional<RandomStream> random_;
+  std::map<std::string, SimListener*, std::less<>> listeners_;
+  std::vector<std::weak_ptr<SimLink>> links_;
+  std::set<std::string> refused_;
+  std::uint16_t next_port_ = 49151;
+};
+
+}  // namespace ashlar

@@ -1,0 +1,54 @@
+#pragma once
+
+#include <memory>
+
+#include "core/real_lane.h"
+#include "rpc/shm/rings.h"
+#include "rpc/transport/socket.h"
+#include "rpc/transport/transport.h"
+
+namespace ashlar {
+
+/// A connected socket, tcp or unix: non-blocking, edge-triggered.
+class SocketStream final : public Transport {
+ public:
+  enum class Side : std::uint8_t { connecting, accepting };
+  SocketStream(RealLane& lane, Socket socket, PeerAddress peer, Side side);
+
+  Result<std::size_t> receive(std::span<const iovec> into) override;
+  Result<std::size_t> try_send(std::span<const iovec> pieces) override;
+  Wake wait_sendable() override;
+  void shut_down() override;
+
+  bool is_near() const override;
+  Result<msg::NearLink> offer_near_link() override;
+  Result<Void> fetch_near_link(const msg::NearLink& link) override;
+  void use_near_link() override;
+  bool has_near_link() const override { return first_ != nullptr; }
+  int near_process() const override { return near_process_; }
+  Result<msg::NearRings> offer_rings() override;
+  Result<Void> fetch_rings(const msg::NearRings& offer) override;
+  void use_rings() override;
+  bool has_rings() const override { return rings_ != nullptr; }
+
+ private:
+  struct Line {
+    Line(RealLane& lane, Socket connected)
+        : socket(std::move(connected)), watch(lane, socket.fd()) {}
+    Socket socket;
+    FdWatch watch;
+  };
+
+  RealLane& lane_;
+  const Side side_;
+  std::unique_ptr<Line> line_;   ///< In use.
+  std::unique_ptr<Line> first_;  ///< Where it began, if that is another one.
+  Socket near_;                  ///< This side's end of the near link, until it is used.
+  Socket near_of_peer_;
+  int near_process_ = 0;
+  bool was_read_short_ = false;
+  std::unique_ptr<NearRings> rings_;         ///< In use, with line_.
+  std::unique_ptr<NearRings> coming_rings_;  ///< Until they are used.
+};
+
+}  // namespace ashlar

@@ -1,0 +1,208 @@
+// Connecting and listening over tcp and unix sockets, on a RealLane.
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <fstream>
+#include <vector>
+
+#include "core/real_lane.h"
+#include "rpc/transport/peer_user.h"
+#include "rpc/transport/socket_address.h"
+#include "rpc/transport/socket_stream.h"
+
+namespace ashlar {
+namespace {
+
+std::unexpected<Error> socket_failed(Errno code, const char* what, const Endpoint& endpoint) {
+  return fail(code, "transport", fmt::format("cannot {} {}", what, describe(endpoint)));
+}
+
+template <class T>
+void set_option(const Socket& socket, int level, int name, T value) {
+  // Tuning only: a socket that refuses it works all the same.
+  [[maybe_unused]] const int done = ::setsockopt(socket.fd(), level, name, &value, sizeof value);
+}
+
+void tune(const Socket& socket, int family, const TransportOptions& options) {
+  if (options.window_bytes > 0) {
+    set_option(socket, SOL_SOCKET, SO_SNDBUF, options.window_bytes);
+    set_option(socket, SOL_SOCKET, SO_RCVBUF, options.window_bytes);
+  }
+  if (family == AF_UNIX) return;
+  set_option(socket, IPPROTO_TCP, TCP_NODELAY, 1);
+  if (options.keepalive) {
+    set_option(socket, SOL_SOCKET, SO_KEEPALIVE, 1);
+    set_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, options.keepalive_idle_s);
+    set_option(socket, IPPROTO_TCP, TCP_KEEPINTVL, options.keepalive_interval_s);
+    set_option(socket, IPPROTO_TCP, TCP_KEEPCNT, options.keepalive_count);
+  }
+  if (options.user_timeout_s > 0)
+    set_option(socket, IPPROTO_TCP, TCP_USER_TIMEOUT,
+               static_cast<unsigned>(options.user_timeout_s) * 1000u);
+}
+
+class SocketListener final : public Listener {
+ public:
+  SocketListener(RealLane& lane, Socket socket, Endpoint endpoint, const TransportOptions& options)
+      : Listener(std::move(endpoint)),
+        lane_(lane),
+        options_(options),
+        socket_(std::move(socket)),
+        watch_(lane, socket_.fd()) {}
+  ~SocketListener() override {
+    if (endpoint_.kind == Endpoint::Kind::unix_socket) ::unlink(endpoint_.path.c_str());
+  }
+
+  Result<std::unique_ptr<Transport>> accept() override {
+    for (;;) {
+      SocketAddress address;
+      Socket taken(
+          ::accept4(socket_.fd(), address.get(), &address.size, SOCK_NONBLOCK | SOCK_CLOEXEC));
+      if (taken.fd() >= 0) {
+        tune(taken, address.storage.ss_family, options_);
+        PeerAddress peer = peer_address(address);
+        if (address.storage.ss_family == AF_UNIX || options_.identifies_tcp_peers) {
+          const std::optional<uid_t> user = peer_user(taken);
+          peer.is_privileged = user && (*user == 0 || *user == ::geteuid());
+        }
+        return std::make_unique<SocketStream>(lane_, std::move(taken), std::move(peer),
+                                              SocketStream::Side::accepting);
+      }
+      const int problem = errno_now();
+      if (problem == EINTR || problem == ECONNABORTED) continue;
+      if (problem != EAGAIN)
+        return socket_failed(static_cast<Errno>(problem), "accept a connection at", endpoint_);
+      if (watch_.wait_readable() == Wake::canceled) return fail(Errno::canceled, "transport");
+    }
+  }
+
+ private:
+  RealLane& lane_;
+  const TransportOptions options_;
+  Socket socket_;
+  FdWatch watch_;
+};
+
+/// Ports that the administrator keeps from automatic use.
+std::vector<std::pair<int, int>> reserved_ports() {
+  std::vector<std::pair<int, int>> ranges;
+  std::ifstream file("/proc/sys/net/ipv4/ip_local_reserved_ports");
+  for (std::string part; std::getline(file, part, ',');) {
+    const std::size_t dash = part.find('-');
+    const int low = std::atoi(part.c_str());
+    const int high = dash == std::string::npos ? low : std::atoi(part.c_str() + dash + 1);
+    if (low > 0) ranges.emplace_back(low, high);
+  }
+  return ranges;
+}
+
+/// Binds to the highest free port below the limit; when none is to be had, the system picks one.
+void bind_local_port(const Socket& socket, int family, TransportOptions::LocalPort rule) {
+  if (family == AF_UNIX || rule == TransportOptions::LocalPort::any) return;
+  const auto reserved = reserved_ports();
+  const int limit = rule == TransportOptions::LocalPort::privileged ? 1024 : 49152;
+  SocketAddress address;
+  address.storage.ss_family = static_cast<sa_family_t>(family);
+  address.size = family == AF_INET ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
+  for (int port = limit - 1; port > 0; --port) {
+    if (std::ranges::any_of(reserved, [&](auto r) { return r.first <= port && port <= r.second; }))
+      continue;
+    address.set_port(static_cast<std::uint16_t>(port));
+    if (::bind(socket.fd(), address.get(), address.size) == 0) return;
+    if (errno != EADDRINUSE) return;
+  }
+}
+
+Result<std::unique_ptr<Transport>> connect_one(RealLane& lane, const Endpoint& endpoint,
+                                               const SocketAddress& address,
+                                               const TransportOptions& options) {
+  const int family = address.storage.ss_family;
+  Socket socket(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  if (socket.fd() < 0) return socket_failed(last_errno(), "make a socket for", endpoint);
+  tune(socket, family, options);
+  bind_local_port(socket, family, options.local_port);
+  if (::connect(socket.fd(), address.get(), address.size) != 0) {
+    if (errno != EINPROGRESS) return socket_failed(last_errno(), "connect to", endpoint);
+    FdWatch watch(lane, socket.fd());
+    const Nanos deadline = lane.now() + options.connect_timeout;
+    for (;;) {
+      int error = 0;
+      socklen_t size = sizeof error;
+      ::getsockopt(socket.fd(), SOL_SOCKET, SO_ERROR, &error, &size);
+      if (error != 0) return socket_failed(static_cast<Errno>(error), "connect to", endpoint);
+      SocketAddress peer;
+      if (::getpeername(socket.fd(), peer.get(), &peer.size) == 0) break;
+      const Wake wake = watch.wait_writable(deadline);
+      if (wake == Wake::canceled) return fail(Errno::canceled, "transport");
+      if (wake == Wake::timed_out) return socket_failed(Errno::timedout, "connect to", endpoint);
+    }
+  }
+  return std::make_unique<SocketStream>(lane, std::move(socket), peer_address(address),
+                                        SocketStream::Side::connecting);
+}
+
+Result<Socket> bind_and_listen(const Endpoint& endpoint, const SocketAddress& address,
+                               const TransportOptions& options) {
+  const int family = address.storage.ss_family;
+  Socket socket(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  if (socket.fd() < 0) return socket_failed(last_errno(), "make a socket for", endpoint);
+  if (family == AF_UNIX) {
+    ::unlink(endpoint.path.c_str());  // of an earlier process that did not end in order
+    // bind() gives the file this mode less the umask, so it is never more open than wanted.
+    if (::fchmod(socket.fd(), options.socket_mode) != 0)
+      return socket_failed(last_errno(), "set the mode of", endpoint);
+  } else {
+    set_option(socket, SOL_SOCKET, SO_REUSEADDR, 1);
+  }
+  if (family == AF_INET6) set_option(socket, IPPROTO_IPV6, IPV6_V6ONLY, 0);
+  if (::bind(socket.fd(), address.get(), address.size) != 0)
+    return socket_failed(last_errno(), "listen at", endpoint);
+  if (::listen(socket.fd(), options.listen_backlog) != 0)
+    return socket_failed(last_errno(), "listen at", endpoint);
+  return socket;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Transport>> connect_socket(Lane& lane, const Endpoint& endpoint,
+                                                  const TransportOptions& options) {
+  auto* real = dynamic_cast<RealLane*>(&lane);
+  if (!real) return fail(Errno::opnotsupp, "transport", "sockets need a RealLane");
+  TRY(const std::vector<SocketAddress> addresses, resolve_peer(endpoint, options.family));
+  Result<std::unique_ptr<Transport>> outcome = socket_failed(Errno::noent, "resolve", endpoint);
+  for (const SocketAddress& address : addresses) {
+    outcome = connect_one(*real, endpoint, address, options);
+    if (outcome || outcome.error() == Errno::canceled) break;
+  }
+  return outcome;
+}
+
+Result<std::unique_ptr<Listener>> listen_socket(Lane& lane, const Endpoint& endpoint,
+                                                const TransportOptions& options) {
+  auto* real = dynamic_cast<RealLane*>(&lane);
+  if (!real) return fail(Errno::opnotsupp, "transport", "sockets need a RealLane");
+  AddressFamily family = options.family;
+  // Without a family, one IPv6 socket would take IPv4 too, but not where IPv6 is switched off.
+  if (family == AddressFamily::any && endpoint.host.empty()) family = AddressFamily::inet;
+  TRY(const std::vector<SocketAddress> addresses, resolve(endpoint, family, true));
+  Result<Socket> socket = fail(Errno::noent, "transport", "no address to listen at");
+  for (const SocketAddress& address : addresses) {
+    socket = bind_and_listen(endpoint, address, options);
+    if (socket) break;
+  }
+  if (!socket) return std::unexpected(socket.error());
+  Endpoint bound = endpoint;
+  if (endpoint.kind == Endpoint::Kind::tcp) {
+    SocketAddress local;
+    ::getsockname(socket->fd(), local.get(), &local.size);
+    bound.port = local.port();
+  }
+  return std::make_unique<SocketListener>(*real, *std::move(socket), std::move(bound), options);
+}
+
+}  // namespace ashlar

@@ -1,0 +1,121 @@
+#include "rpc/transport/transport.h"
+
+#include <fmt/format.h>
+
+#include "core/real_lane.h"
+#include "rpc/rdma/module.h"
+#include "rpc/shm/memory.h"
+#include "rpc/tls/tls.h"
+#include "rpc/transport/sim.h"
+
+namespace ashlar {
+namespace {
+
+/// What makes connections over RDMA, if it can be used on this lane and with these options.
+Result<const rdma::Module*> rdma_for(const Lane& lane, const TransportOptions& options) {
+  if (dynamic_cast<const RealLane*>(&lane) == nullptr)
+    return fail(Errno::opnotsupp, "rdma", "RDMA needs a RealLane");
+  if (options.tls)
+    return fail(
+        Errno::opnotsupp, "rdma",
+        "TLS does not go over RDMA: switch client.ssl and server.ssl off, or use transport tcp");
+  return rdma::load_module();
+}
+
+Result<std::unique_ptr<Transport>> connect_plain(Lane& lane, const Endpoint& endpoint,
+                                                 const TransportOptions& options) {
+  if (endpoint.kind == Endpoint::Kind::rdma) {
+    TRY(const rdma::Module* module, rdma_for(lane, options));
+    return module->connect(static_cast<RealLane&>(lane), endpoint, options);
+  }
+  if (endpoint.kind != Endpoint::Kind::sim) return connect_socket(lane, endpoint, options);
+  SimNetwork* network = SimNetwork::of(lane);
+  if (!network) return fail(Errno::hostunreach, "transport", "the lane has no SimNetwork");
+  return network->connect(endpoint.host);
+}
+
+// Options may change meanwhile: the credentials are held.
+// NOLINTBEGIN(performance-unnecessary-value-param): see above
+Result<std::unique_ptr<Transport>> secure(TlsTransport::Side side, std::unique_ptr<Transport> below,
+                                          const std::shared_ptr<TlsCredentials> credentials) {
+  TRY(std::shared_ptr<const TlsContext> context, credentials->current());
+  return TlsTransport::start(side, std::move(below), std::move(context));
+}
+// NOLINTEND(performance-unnecessary-value-param)
+
+}  // namespace
+
+std::string describe(const Endpoint& endpoint) {
+  switch (endpoint.kind) {
+    case Endpoint::Kind::unix_socket:
+      return endpoint.path;
+    case Endpoint::Kind::sim:
+      return "sim:" + endpoint.host;
+    case Endpoint::Kind::rdma:
+      return fmt::format("rdma:{}:{}", endpoint.host, endpoint.port);
+    case Endpoint::Kind::tcp:
+      break;
+  }
+  return fmt::format("{}:{}", endpoint.host, endpoint.port);
+}
+
+Result<Void> check_transport_type(std::string_view type) {
+  for (std::string_view known : {"tcp", "socket", "unix", "sim", "rdma", "tcp,rdma", "rdma,tcp"})
+    if (type == known) return Void{};
+  return fail(Errno::inval, "transport",
+              fmt::format("transport-type {} is unknown: use tcp, rdma or unix", type));
+}
+
+Result<AddressFamily> parse_address_family(std::string_view text) {
+  if (text == "inet") return AddressFamily::inet;
+  if (text == "inet6") return AddressFamily::inet6;
+  if (text.empty() || text == "inet/inet6" || text == "inet6/inet" || text == "unix")
+    return AddressFamily::any;
+  return fail(
+      Errno::inval, "transport",
+      fmt::format("transport.address-family {} is unknown: use inet, inet6 or inet/inet6", text));
+}
+
+Transport::Transport() = default;
+Transport::~Transport() = default;
+void Transport::set_lender(std::unique_ptr<NearLender> lender) { lender_ = std::move(lender); }
+void Transport::set_borrower(std::unique_ptr<NearBorrower> borrower) {
+  borrower_ = std::move(borrower);
+}
+
+Result<msg::NearLink> Transport::offer_near_link() { return fail(Errno::opnotsupp, "transport"); }
+Result<Void> Transport::fetch_near_link(const msg::NearLink& /*link*/) {
+  return fail(Errno::opnotsupp, "transport");
+}
+Result<msg::NearRings> Transport::offer_rings() { return fail(Errno::opnotsupp, "transport"); }
+Result<Void> Transport::fetch_rings(const msg::NearRings& /*offer*/) {
+  return fail(Errno::opnotsupp, "transport");
+}
+
+Result<std::unique_ptr<Transport>> connect_transport(Lane& lane, const Endpoint& endpoint,
+                                                     const TransportOptions& options) {
+  Result<std::unique_ptr<Transport>> connected = connect_plain(lane, endpoint, options);
+  if (!connected || !options.tls || endpoint.kind == Endpoint::Kind::unix_socket) return connected;
+  return secure(TlsTransport::Side::client, *std::move(connected), options.tls);
+}
+
+Result<std::unique_ptr<Transport>> greet_accepted(std::unique_ptr<Transport> accepted,
+                                                  const TransportOptions& options) {
+  // Who comes over a unix socket has no address, and the file system has let it in.
+  if (!options.tls || accepted->peer().host.empty()) return accepted;
+  return secure(TlsTransport::Side::server, std::move(accepted), options.tls);
+}
+
+Result<std::unique_ptr<Listener>> listen_transport(Lane& lane, const Endpoint& endpoint,
+                                                   const TransportOptions& options) {
+  if (endpoint.kind == Endpoint::Kind::rdma) {
+    TRY(const rdma::Module* module, rdma_for(lane, options));
+    return module->listen(static_cast<RealLane&>(lane), endpoint, options);
+  }
+  if (endpoint.kind != Endpoint::Kind::sim) return listen_socket(lane, endpoint, options);
+  SimNetwork* network = SimNetwork::of(lane);
+  if (!network) return fail(Errno::hostunreach, "transport", "the lane has no SimNetwork");
+  return network->listen(endpoint.host);
+}
+
+}  // namespace ashlar

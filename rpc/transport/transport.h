@@ -1,0 +1,195 @@
+#pragma once
+
+#include <sys/uio.h>
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+
+#include "core/iobuf.h"
+#include "core/lane.h"
+#include "core/result.h"
+#include "rpc/codec/messages.h"
+
+namespace ashlar {
+
+/// Where to connect to or to listen at.
+/// tcp   host (name or address) and port; an empty host when listening means every address
+/// unix  path of the socket, at most 107 bytes (`spec/wire.md` §1.9)
+/// sim   `host` is a name in the lane's SimNetwork (rpc/transport/sim.h)
+/// rdma  as tcp, but the address must be one of an RDMA device: 127.0.0.1 never is
+struct Endpoint {
+  enum class Kind : std::uint8_t { tcp, unix_socket, sim, rdma };
+  Kind kind = Kind::tcp;
+  std::string host = {};
+  std::uint16_t port = 0;
+  std::string path = {};
+
+  static Endpoint tcp(std::string host, std::uint16_t port) {
+    return {.kind = Kind::tcp, .host = std::move(host), .port = port};
+  }
+  static Endpoint unix_socket(std::string path) {
+    return {.kind = Kind::unix_socket, .path = std::move(path)};
+  }
+  static Endpoint rdma(std::string host, std::uint16_t port) {
+    return {.kind = Kind::rdma, .host = std::move(host), .port = port};
+  }
+  static Endpoint sim(std::string name) { return {.kind = Kind::sim, .host = std::move(name)}; }
+};
+
+/// "host:port", "rdma:host:port", the path, or "sim:name".
+std::string describe(const Endpoint& endpoint);
+
+enum class AddressFamily : std::uint8_t { any, inet, inet6 };
+
+class NearBorrower;
+class NearLender;
+class TlsCredentials;
+
+/// How sockets are set up; names and defaults of `spec/wire.md` §1.1, §1.10.
+struct TransportOptions {
+  AddressFamily family = AddressFamily::any;
+  bool keepalive = true;
+  int keepalive_idle_s = 20;
+  int keepalive_interval_s = 2;
+  int keepalive_count = 9;
+  int user_timeout_s = 42;  ///< TCP_USER_TIMEOUT; 0 leaves the system's.
+  int window_bytes = 0;     ///< Socket buffers; 0 leaves the system's.
+  int listen_backlog = 1024;
+  /// Local port of outgoing connections: the highest free one below 49152, or below 1024.
+  enum class LocalPort : std::uint8_t { unprivileged, privileged, any };
+  LocalPort local_port = LocalPort::unprivileged;
+  Nanos connect_timeout = std::chrono::seconds(30);
+  /// The mode of a unix socket that is listened at; the umask can only restrict it.
+  std::uint32_t socket_mode = 0600;
+  /// A listener finds out PeerAddress::is_privileged for TCP connections too.
+  bool identifies_tcp_peers = false;
+  /// Connections but those over unix sockets speak TLS with it; null: none does. With rdma it is refused.
+  std::shared_ptr<TlsCredentials> tls = {};
+};
+
+/// Reads the value of a volfile's `transport-type`. errors  inval: an unknown word
+Result<Void> check_transport_type(std::string_view type);
+
+/// Reads "inet", "inet6", "inet/inet6", "unix" (any); errors  inval
+Result<AddressFamily> parse_address_family(std::string_view text);
+
+/// The other end of a connection.
+struct PeerAddress {
+  std::string host;        ///< Numeric address; empty for unix sockets.
+  std::uint16_t port = 0;  ///< 0 for unix sockets.
+  std::string text;        ///< For logs: "10.0.0.1:49151".
+  /// Of an accepted connection: according to the kernel, the peer is a process on this host that
+  /// runs as root or as the same user as this process.
+  bool is_privileged = false;
+  /// With TLS: the common name in the certificate that the peer has shown to be its own.
+  std::optional<std::string> certified_name = {};
+};
+
+/// An ordered, reliable stream of bytes to one peer. Implementations: tcp and unix sockets
+/// (socket_transport.cc), rdma (rdma/), sim (sim.cc), TLS around sockets and sim (tls.h).
+/// One fiber receives; any fiber sends.
+class Transport {
+ public:
+  virtual ~Transport();
+  Transport(const Transport&) = delete;
+  Transport& operator=(const Transport&) = delete;
+
+  /// Waits for data and receives into the pieces, one after the other; 0 means that the peer has
+  /// ended the stream. Suspends when there is no data yet.
+  /// errors  what recvmsg(2) gives · canceled
+  /// cost    1 system call when data is there, 2 otherwise
+  virtual Result<std::size_t> receive(std::span<const iovec> into) = 0;
+  /// Sends as much of the pieces as fits now; 0 when nothing fits. Does not suspend.
+  /// cost  1 system call, no copy in user space
+  virtual Result<std::size_t> try_send(std::span<const iovec> pieces) = 0;
+  /// As try_send, but the peer may fetch large pieces from their place, now or later: who sends keeps them as they are,
+  /// and gives their buffers to keep() when all of a message is taken.
+  virtual Result<std::size_t> try_lend(std::span<const iovec> pieces) { return try_send(pieces); }
+  /// Holds the buffers of a message that try_lend has taken until the peer needs them no more.
+  virtual void keep(IoBuf /*head*/, Payload /*payload*/) {}  // NOLINT: overrides keep them
+  /// Waits until try_send may send again. Suspends.
+  virtual Wake wait_sendable() = 0;
+  /// Ends the stream in both directions: receive gives 0 or an error from now on, and the peer reads no more of what was
+  /// lent to it.
+  virtual void shut_down() = 0;
+
+  // Near links, see rpc/shm/link.h. errors  opnotsupp: not this kind, or not to this host
+
+  /// The other end is on this host, and a link can be had.
+  virtual bool is_near() const { return false; }
+  virtual Result<msg::NearLink> offer_near_link();
+  virtual Result<Void> fetch_near_link(const msg::NearLink& link);
+  /// From now on everything goes that way.
+  virtual void use_near_link() {}
+  virtual bool has_near_link() const { return false; }
+  /// The process that offered the link; 0: it is not known.
+  virtual int near_process() const { return 0; }
+
+  // Small messages of a near link by shared memory, see rpc/shm/rings.h. errors  opnotsupp: there is no near link
+
+  virtual Result<msg::NearRings> offer_rings();
+  virtual Result<Void> fetch_rings(const msg::NearRings& offer);
+  /// From now on they go that way.
+  virtual void use_rings() {}
+  virtual bool has_rings() const { return false; }
+
+  /// Payloads that stay where they are, see rpc/shm/memory.h; null: all go over the stream.
+  NearLender* lender() const { return lender_.get(); }
+  NearBorrower* borrower() const { return borrower_.get(); }
+  void set_lender(std::unique_ptr<NearLender> lender);
+  void set_borrower(std::unique_ptr<NearBorrower> borrower);
+
+  const PeerAddress& peer() const { return peer_; }
+
+ protected:
+  Transport();
+  PeerAddress peer_;
+
+ private:
+  std::unique_ptr<NearLender> lender_;
+  std::unique_ptr<NearBorrower> borrower_;
+};
+
+/// Takes connections.
+class Listener {
+ public:
+  virtual ~Listener() = default;
+  Listener(const Listener&) = delete;
+  Listener& operator=(const Listener&) = delete;
+
+  /// Waits for a connection. Suspends. errors  canceled, and what accept4(2) gives
+  virtual Result<std::unique_ptr<Transport>> accept() = 0;
+  /// Where it listens; the port that the system chose when 0 was asked for.
+  const Endpoint& endpoint() const { return endpoint_; }
+
+ protected:
+  explicit Listener(Endpoint endpoint) : endpoint_(std::move(endpoint)) {}
+  Endpoint endpoint_;
+};
+
+/// Connects. Name resolution runs in the pool. Suspends.
+/// errors  connrefused, timedout, hostunreach … with the endpoint in the text · noent: the host has
+///         no address · with TLS, as TlsCredentials::current and TlsTransport::start
+Result<std::unique_ptr<Transport>> connect_transport(Lane& lane, const Endpoint& endpoint,
+                                                     const TransportOptions& options);
+
+/// Starts to listen. Suspends (name resolution).
+/// errors  addrinuse, acces … with the endpoint in the text
+Result<std::unique_ptr<Listener>> listen_transport(Lane& lane, const Endpoint& endpoint,
+                                                   const TransportOptions& options);
+
+/// What an accepted connection goes on with: itself, or TLS around it if the options want that. Suspends until the peer
+/// has shown who it is. errors  as TlsCredentials::current, TlsTransport::start
+Result<std::unique_ptr<Transport>> greet_accepted(std::unique_ptr<Transport> accepted,
+                                                  const TransportOptions& options);
+
+/// Used by the two functions above for sockets; needs a RealLane.
+Result<std::unique_ptr<Transport>> connect_socket(Lane& lane, const Endpoint& endpoint,
+                                                  const TransportOptions& options);
+Result<std::unique_ptr<Listener>> listen_socket(Lane& lane, const Endpoint& endpoint,
+                                                const TransportOptions& options);
+
+}  // namespace ashlar

@@ -1,0 +1,97 @@
+#pragma once
+
+#include <fstream>
+
+#include "tests/unit/xlators/cluster/common/loss_scenarios.h"
+
+namespace ashlar {
+
+/// A client dies in the middle of an unlink, which only `reached` has heard of, while another client has the file
+/// open. It stays, and every brick gets all that is written to it, before heal and after it.
+inline void lose_a_name_of_an_open_file(SimGroup& group, std::size_t reached) {
+  SCOPED_TRACE("unlinked on brick " + std::to_string(reached));
+  auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  this_fiber::sleep_for(1s);
+  make_file(client, "f", "old.");
+  const FdPtr fd = open_file(client, "f");
+  ASSERT_TRUE(fd);
+  GroupTest::settle();
+
+  auto dying = group.start_client();
+  GroupClient remover(*dying, 2);
+  this_fiber::sleep_for(1s);
+  const Loc victim = named(remover, "f");
+  bool is_dead = false;
+  for (std::size_t brick = 0; brick < group.size(); ++brick) {
+    SimGroup::gate(*dying, brick).before = [&, brick](std::string_view fop) {
+      is_dead = is_dead || fop == "unlink";
+      return is_dead && (brick != reached || fop != "unlink") ? Errno::notconn : Errno::ok;
+    };
+  }
+  remover.send(Unlink{.loc = victim});
+  for (std::size_t brick = 0; brick < group.size(); ++brick)
+    EXPECT_EQ(std::filesystem::exists(group.path(brick) + "/f"), brick != reached);
+  dying->stop();
+
+  ASSERT_TRUE(client.write(fd, 4, "mid."));
+  heal_all(group);
+  EXPECT_TRUE(std::filesystem::exists(group.path(reached) + "/f"));
+  ASSERT_TRUE(client.write(fd, 8, "new."));
+  GroupTest::settle();
+  for (std::size_t brick = 0; brick < group.size(); ++brick)
+    EXPECT_EQ(index_of(group.path(brick)), std::vector<std::string>()) << "brick " << brick;
+  if (!group.is_dispersed()) {
+    for (std::size_t brick = 0; brick < group.size(); ++brick) {
+      std::ifstream in(group.path(brick) + "/f");
+      EXPECT_EQ(std::string(std::istreambuf_iterator<char>(in), {}), "old.mid.new.") << brick;
+    }
+  }
+  for (std::size_t down = 0; down < group.size(); ++down) {
+    group.stop(down);
+    auto other = group.start_client();
+    GroupClient witness(*other, 3);
+    this_fiber::sleep_for(1s);
+    EXPECT_EQ(outcome_of(witness.content("f")), "old.mid.new.") << "without brick " << down;
+    other->stop();
+    group.start(down);
+    GroupTest::settle();
+  }
+  graph->stop();
+}
+
+/// Distribute looks elsewhere for a file that is gone, and not for one that may be there. `away`: a brick that is
+/// down, if there is one of that number.
+inline void change_a_file_that_is_gone(SimGroup& group, std::size_t away) {
+  SCOPED_TRACE("without brick " + std::to_string(away));
+  auto graph = group.start_client(), other = group.start_client();
+  GroupClient client(*graph, 1), remover(*other, 2);
+  this_fiber::sleep_for(1s);
+  make_file(client, "f", "text");
+  const InodePtr inode = client.inode(client.lookup("f")->stat);
+  GroupTest::settle();
+  if (away < group.size()) group.stop(away);
+  this_fiber::sleep_for(1s);
+  ASSERT_TRUE(remover.send(Unlink{.loc = named(remover, "f")}));
+  Setattr chmod{.loc = Loc::of(inode), .valid = setattr_valid::mode};
+  for (int i = 0; i < 3; ++i) {
+    if (i == 2 && away < group.size()) {
+      group.start(away);  // it still has the file
+      GroupTest::settle();
+    }
+    const auto read = client.read(Fd::anonymous(inode, O_RDWR));
+    EXPECT_TRUE(!read && (read.error() == Errno::noent || read.error() == Errno::stale))
+        << (read ? *read : describe(read.error()));
+    const auto written = client.write(Fd::anonymous(inode, O_RDWR), 0, "more");
+    const auto truncated = client.send(Truncate{.loc = Loc::of(inode), .offset = 1});
+    const auto changed = client.send(chmod);
+    ASSERT_FALSE(written || truncated || changed);
+    for (const Error& error : {written.error(), truncated.error(), changed.error()}) {
+      EXPECT_TRUE(error == Errno::noent || error == Errno::stale) << describe(error);
+    }
+  }
+  graph->stop();
+  other->stop();
+}
+
+}  // namespace ashlar

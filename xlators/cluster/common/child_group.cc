@@ -1,0 +1,137 @@
+// The children of a group: coming and going, their fds.
+#include "xlators/cluster/common/child_group.h"
+
+#include <fcntl.h>
+
+#include "core/keys.h"
+#include "protocol/caller_flags.h"
+
+namespace ashlar::cluster {
+namespace {
+
+constexpr std::int32_t flags_of_first_open = O_CREAT | O_EXCL | O_TRUNC;
+
+}  // namespace
+
+ChildGroup::ChildGroup(Xlator& self, const std::vector<Xlator*>& xlators)
+    : self_(self), log_(self.name()) {
+  for (Xlator* xlator : xlators) children_.push_back({.xlator = xlator});
+}
+
+std::optional<std::size_t> ChildGroup::find(const Xlator& xlator) const {
+  for (std::size_t child = 0; child < size(); ++child)
+    if (children_[child].xlator == &xlator) return child;
+  return std::nullopt;
+}
+
+std::optional<std::size_t> ChildGroup::find(std::string_view name) const {
+  for (std::size_t child = 0; child < size(); ++child)
+    if (children_[child].xlator->name() == name) return child;
+  return std::nullopt;
+}
+
+void ChildGroup::note(std::size_t child, bool is_up) {
+  Child& noted = children_[child];
+  noted.has_reported = true;
+  // Told to be up again, it has a new connection: nothing of the old one holds.
+  if (!noted.is_up && !is_up) return;
+  noted.is_up = is_up;
+  noted.joins = false;
+  ++noted.session;
+  ++generation_;
+  if (is_up)
+    up_.add(child);
+  else
+    up_.remove(child);
+}
+
+bool ChildGroup::have_all_reported() const {
+  for (const Child& child : children_)
+    if (!child.has_reported) return false;
+  return true;
+}
+
+Sessions ChildGroup::sessions() const {
+  Sessions sessions{};
+  for (std::size_t child = 0; child < size(); ++child) sessions[child] = children_[child].session;
+  return sessions;
+}
+
+ChildSet ChildGroup::same_session(ChildSet set, const Sessions& sessions) const {
+  ChildSet same;
+  for (const std::size_t child : set& up_)
+    if (children_[child].session == sessions[child]) same.add(child);
+  return same;
+}
+
+Result<FdPtr> ChildGroup::child_fd(std::size_t child, const FdPtr& fd) {
+  if (!fd) return raise(Errno::badf);
+  if (fd->is_anonymous()) return fd;
+  OpenFd* open = open_fd(*fd);
+  if (!open) return raise(Errno::badf, "the fd was not opened through this graph");
+  if (open->fds[child]) return open->fds[child];
+  const FdPtr keep = fd;
+  Call own = caller_flags::for_housekeeping();
+  const Loc loc = Loc::of(fd->inode());
+  if (fd->inode()->is_dir()) {
+    Opendir op{.loc = loc};
+    TRY(const Opendir::Reply reply, children_[child].xlator->fop(own, op));
+    open->fds[child] = reply.fd;
+  } else {
+    Open op{.loc = loc, .flags = open->flags & ~flags_of_first_open};
+    TRY(const Open::Reply reply, children_[child].xlator->fop(own, op));
+    open->fds[child] = reply.fd;
+  }
+  return open->fds[child];
+}
+
+void ChildGroup::log_disk_error(std::size_t child, std::string_view fop, const Error& error) const {
+  if (is_disk_error(error.code))
+    log_.warning("{} failed on {}: {}", fop, children_[child].xlator->name(), describe(error));
+}
+
+FdPtr ChildGroup::make_fd(const InodePtr& inode, std::int32_t flags, std::int32_t pid,
+                          std::array<FdPtr, children_max> fds) const {
+  FdPtr fd(new Fd(inode, flags, pid));
+  auto open = std::make_unique<OpenFd>();
+  open->fds = std::move(fds);
+  open->flags = flags;
+  fd->slots().put(index(), std::move(open));
+  return fd;
+}
+
+Error telling_absence(const Answers<Lookup>& answers) {
+  const ChildSet absent = failed_with(answers, Errno::noent);
+  if (absent.empty()) return telling_error(answers);
+  Error telling = answers[absent.front()]->error();
+  for (const std::size_t child : absent)
+    if (answers[child]->error().xdata.get_int(keys::preop_check_failed).value_or(0) != 0)
+      telling = answers[child]->error();
+  return telling;
+}
+
+bool is_childs_own(Errno code) {
+  switch (code) {
+    case Errno::notconn:
+    case Errno::noent:
+    case Errno::stale:
+    case Errno::badf:
+    case Errno::badfd:
+    case Errno::timedout:
+    case Errno::nosys:
+      return true;
+    default:
+      return is_damage(code);
+  }
+}
+
+bool is_damage(Errno code) {
+  // XFS and ext4 report corrupt metadata as EUCLEAN, and a wrong checksum as EBADMSG.
+  return code == Errno::io || code == Errno::badmsg || code == static_cast<Errno>(EUCLEAN);
+}
+
+bool is_disk_error(Errno code) {
+  return is_damage(code) || code == Errno::nospc || code == Errno::dquot || code == Errno::rofs;
+}
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,170 @@
+#pragma once
+
+#include <array>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/xlator.h"
+#include "xlators/cluster/common/answers.h"
+
+namespace ashlar::cluster {
+
+/// Numbers of the connections that something was done on: a lock is worth nothing on a later one.
+using Sessions = std::array<std::uint32_t, children_max>;
+
+/// What is kept with an fd that was opened here: the children's fds, empty where it is not open.
+struct OpenFd final : Slot {
+  std::array<FdPtr, children_max> fds;
+  std::int32_t flags = 0;  ///< With which children open it.
+  /// How many of the inode's failed syncs this fd has reported, or need not report.
+  std::uint32_t sync_errors_seen = 0;
+  /// An entry of a directory that is being listed, in case its child is lost.
+  struct Told {
+    std::uint64_t offset;  ///< Behind it; positions differ between children.
+    std::size_t name;      ///< Its hash.
+    std::uint32_t child;
+  };
+  std::vector<Told> told;  ///< From the first to where the reader is.
+};
+
+/// The children of a translator that keeps each object on several of them: who is up, and how they
+/// are reached.
+class ChildGroup {
+ public:
+  struct Child {
+    Xlator* xlator = nullptr;
+    bool is_up = false;
+    bool has_reported = false;
+    bool joins =
+        false;  ///< Its brick has done what protocol/compound_keys.h offers, since it came.
+    std::uint32_t session = 0;  ///< Grows when it comes and when it goes.
+    std::uint32_t reading = 0;  ///< Reads under way.
+    Nanos latency{0};           ///< Of reads, smoothed.
+  };
+
+  ChildGroup(Xlator& self, const std::vector<Xlator*>& xlators);
+  virtual ~ChildGroup() = default;
+  ChildGroup(const ChildGroup&) = delete;
+  ChildGroup& operator=(const ChildGroup&) = delete;
+
+  std::size_t size() const { return children_.size(); }
+  Child& operator[](std::size_t child) { return children_[child]; }
+  const Child& operator[](std::size_t child) const { return children_[child]; }
+  std::optional<std::size_t> find(const Xlator& xlator) const;
+  std::optional<std::size_t> find(std::string_view name) const;
+  ChildSet all() const { return ChildSet::first_of(size()); }
+  ChildSet up() const { return up_; }
+  /// Grows with each coming and going; what was learned of an object before it is old.
+  std::uint32_t generation() const { return generation_; }
+  /// Of the hidden directory in which heal sets aside what lost its name, a UUID; empty: none is used.
+  virtual std::string_view anonymous_id() const { return {}; }
+  /// Whether a change is safe if only these children have it.
+  virtual bool can_restore_from(ChildSet children) const { return children == all(); }
+  /// The children that missed one of this client's changes to the object since its last sync; null if
+  /// that is not recorded.
+  virtual ChildSet* missed_changes(Inode&) const { return nullptr; }
+  /// The group's name is the domain of its locks.
+  const std::string& domain() const { return self_.name(); }
+  Lane& lane() const { return self_.lane(); }
+  InodeTable& inodes() const { return self_.inodes(); }
+  std::size_t index() const { return self_.index(); }
+  const Log& log() const { return log_; }
+  std::unexpected<Error> raise(Errno code, std::string detail = {}) const {
+    return fail(code, self_.name(), std::move(detail));
+  }
+
+  /// The child came or went.
+  void note(std::size_t child, bool is_up);
+  bool have_all_reported() const;
+  Sessions sessions() const;
+  /// Those of `set` whose connection is still that of `sessions`.
+  ChildSet same_session(ChildSet set, const Sessions& sessions) const;
+
+  /// Sends the fop to one child, with that child's fds. cost  1 round trip; 2 when an fd must be
+  /// opened there first. Suspends.
+  template <class F>
+  Result<typename F::Reply> wind(std::size_t child, Call& call, F op) {
+    if (!children_[child].is_up) return raise(Errno::notconn);
+    if constexpr (FdFop<F>) {
+      TRY(op.fd, child_fd(child, op.fd));
+    }
+    Result<typename F::Reply> reply = children_[child].xlator->fop(call, op);
+    if (!reply) log_disk_error(child, F::name, reply.error());
+    return reply;
+  }
+  /// Sends it to all of `targets` at once. cost  1 round trip. Suspends.
+  template <class F>
+  Answers<F> wind_all(ChildSet targets, Call& call, const F& op) {
+    if constexpr (AnyOf<F, Fsync, Fsyncdir>)
+      return sync_all(targets, call, op);
+    else
+      return ask_all<F>(targets, [&](std::size_t child) { return wind(child, call, op); });
+  }
+  /// Runs `ask(child)`, which gives a Result<F::Reply>, for all of `targets` at once. Suspends.
+  template <class F, class Ask>
+  Answers<F> ask_all(ChildSet targets, Ask ask) {
+    Answers<F> answers(size());
+    parallel(targets, [&](std::size_t child) {
+      answers[child].emplace(ask(child));
+      return Void{};
+    });
+    return answers;
+  }
+
+  OpenFd* open_fd(Fd& fd) const { return fd.slots().get<OpenFd>(index()); }
+  /// The child's own fd; opens the file there when the child was down before. May suspend.
+  Result<FdPtr> child_fd(std::size_t child, const FdPtr& fd);
+  /// An fd of this graph for the children's.
+  FdPtr make_fd(const InodePtr& inode, std::int32_t flags, std::int32_t pid,
+                std::array<FdPtr, children_max> fds) const;
+
+ private:
+  /// A child that crashed reports once that it has lost unsynced changes. If the children that had all of
+  /// them can restore them, recovery and heal repair that child, and the report must not put it behind
+  /// again. Otherwise the changes are lost, and the success of a child that never had them proves nothing.
+  template <class F>
+  Answers<F> sync_all(ChildSet targets, Call& call, const F& op) {
+    const FdPtr keep = op.fd;
+    ChildSet* const record = missed_changes(*keep->inode());
+    const ChildSet missed = record ? *record : ChildSet();
+    const auto send = [&](std::size_t child) { return wind(child, call, op); };
+    Answers<F> answers = ask_all<F>(targets, send);
+    const ChildSet lost = with_earlier_loss(answers);
+    if (!lost.empty() && !can_restore_from(succeeded(answers) - missed)) {
+      for (const std::size_t child : succeeded(answers) & missed)
+        answers[child] = answers[lost.front()];
+      return answers;
+    }
+    if (!lost.empty()) {
+      Answers<F> repeated = ask_all<F>(lost, send);
+      for (const std::size_t child : lost) answers[child] = std::move(repeated[child]);
+    }
+    if (record && can_restore_from(succeeded(answers))) *record -= missed;
+    return answers;
+  }
+
+  /// The caller of the group may see only success or a lost quorum, so the log keeps the cause.
+  void log_disk_error(std::size_t child, std::string_view fop, const Error& error) const;
+
+  Xlator& self_;
+  const Log log_;
+  std::vector<Child> children_;
+  ChildSet up_;
+  std::uint32_t generation_ = 1;
+};
+
+/// For messages: what each child answered.
+template <class A>
+std::string describe_answers(const ChildGroup& group, const A& answers) {
+  std::string text;
+  for (const std::size_t child : succeeded(answers) | failed(answers)) {
+    if (!text.empty()) text += ", ";
+    text += group[child].xlator->name() + ": ";
+    text +=
+        *answers[child] ? std::string("done") : std::string(describe(answers[child]->error().code));
+  }
+  return text;
+}
+
+}  // namespace ashlar::cluster

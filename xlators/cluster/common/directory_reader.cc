@@ -1,0 +1,87 @@
+#include "xlators/cluster/common/directory_reader.h"
+
+#include <algorithm>
+#include <unordered_set>
+
+namespace ashlar::cluster {
+
+template <class F>
+Result<Readdir::Reply> DirectoryReader::list(Call& call, F& op) {
+  if (!op.fd) return group_.raise(Errno::badf);
+  const FdPtr keep = op.fd;
+  OpenFd* open = group_.open_fd(*op.fd);
+  if (op.offset == 0 || !open || open->told.empty()) return list_anew(call, op, {});
+  if (!may_list()) return group_.raise(Errno::notconn);
+  // Xlators above take entries out, and the kernel those that did not fit: the reader may go on
+  // from before the last one.
+  const auto is_here = [&](const OpenFd::Told& one) { return one.offset == op.offset; };
+  const auto last = std::find_if(open->told.rbegin(), open->told.rend(), is_here);
+  const bool can_go_on = last != open->told.rend();
+  if (can_go_on) open->told.erase(last.base(), open->told.end());
+  const std::size_t child = open->told.back().child;
+  Result<Readdir::Reply> reply = group_.wind(child, call, op);
+  if (reply) {
+    take_over(*op.fd, call, child, reply->entries);
+    return reply;
+  }
+  if (!is_childs_own(reply.error().code) || !can_go_on) return reply;
+  doubt_listings(*op.fd->inode());
+  return list_anew(call, op, ChildSet::of(child));
+}
+
+/// From the start, without what was told already when the listing goes on. cost  1 round trip for
+/// each part that holds nothing new, and 1. Suspends.
+template <class F>
+Result<Readdir::Reply> DirectoryReader::list_anew(Call& call, const F& op, ChildSet tried) {
+  const InodePtr directory = op.fd->inode();
+  const bool goes_on = !tried.empty();
+  if (OpenFd* open = group_.open_fd(*op.fd); open && !goes_on) open->told.clear();
+  Error last(Errno::notconn);
+  for (;;) {
+    TRY(ChildSet whole, whole_listings(call, directory));
+    whole -= tried;
+    if (whole.empty()) return std::unexpected(std::move(last));
+    const std::size_t child = choose_listing(whole, *directory);
+    F part = op;
+    part.offset = goes_on ? 0 : op.offset;
+    Result<Readdir::Reply> reply = group_.wind(child, call, part);
+    while (reply && goes_on && !reply->entries.empty()) {
+      part.offset = reply->entries.back().d_off;
+      drop_told(*op.fd, reply->entries);
+      if (!reply->entries.empty() || reply->at_end) break;
+      reply = group_.wind(child, call, part);
+    }
+    if (reply) {
+      take_over(*op.fd, call, child, reply->entries);
+      return reply;
+    }
+    if (!goes_on && op.offset != 0) return reply;
+    last = std::move(reply.error());
+    tried.add(child);
+    doubt_listings(*directory);
+  }
+}
+
+void DirectoryReader::drop_told(Fd& fd, std::vector<DirEntry>& entries) const {
+  std::unordered_set<std::size_t> names;
+  for (const OpenFd::Told& one : group_.open_fd(fd)->told) names.insert(one.name);
+  std::erase_if(entries, [&](const DirEntry& entry) {
+    return names.contains(std::hash<std::string>()(entry.name));
+  });
+}
+
+/// Notes what is told, and makes it fit to be seen.
+void DirectoryReader::take_over(Fd& fd, const Call& call, std::size_t child,
+                                std::vector<DirEntry>& entries) {
+  if (OpenFd* open = group_.open_fd(fd))
+    for (const DirEntry& entry : entries)
+      open->told.push_back({.offset = entry.d_off,
+                            .name = std::hash<std::string>()(entry.name),
+                            .child = static_cast<std::uint32_t>(child)});
+  check_listing(*fd.inode(), call, child, entries);
+}
+
+template Result<Readdir::Reply> DirectoryReader::list(Call&, Readdir&);
+template Result<Readdir::Reply> DirectoryReader::list(Call&, Readdirp&);
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,81 @@
+#pragma once
+
+#include <algorithm>
+#include <limits>
+#include <list>
+#include <string>
+#include <vector>
+
+#include "core/fops.h"
+#include "core/sync.h"
+#include "xlators/cluster/common/change_type.h"
+
+namespace ashlar::cluster {
+
+/// What a change of one inode must have for itself: bytes of a file, its attributes, or names of a
+/// directory.
+struct Extent {
+  static constexpr std::uint64_t infinity = std::numeric_limits<std::int64_t>::max();
+
+  ChangeType type = ChangeType::data;
+  std::uint64_t start = 0, end = infinity;  ///< data: bytes [start, end)
+  std::vector<std::string> names;           ///< entry: sorted; none: the whole directory
+  bool is_shared = false;                   ///< Only looks: others may look too.
+
+  static Extent bytes(std::uint64_t start, std::uint64_t size) {
+    start = std::min(start, infinity - 1);
+    const std::uint64_t end = size == 0 || size > infinity - start ? infinity : start + size;
+    return {.start = start, .end = end, .names = {}};
+  }
+  static Extent whole(ChangeType type) { return {.type = type, .names = {}}; }
+  static Extent of_names(std::vector<std::string> names) {
+    std::ranges::sort(names);
+    return {.type = ChangeType::entry, .names = std::move(names)};
+  }
+
+  /// Both of one inode and type.
+  bool conflicts_with(const Extent& other) const {
+    if (is_shared && other.is_shared) return false;
+    if (type == ChangeType::data) return start < other.end && other.start < end;
+    if (type == ChangeType::metadata || names.empty() || other.names.empty()) return true;
+    return std::ranges::any_of(
+        names, [&](const auto& name) { return std::ranges::count(other.names, name) > 0; });
+  }
+};
+
+/// Orders the changes that this client makes to one inode: those that conflict go one after the
+/// other, first come first served, so that all children carry them out in the same order.
+class LocalOrder {
+ public:
+  using Place = std::list<Extent>::iterator;
+
+  /// Suspends until no earlier change conflicts. Not interruptible.
+  Place enter(Extent extent) {
+    const Place place = entered_.insert(entered_.end(), std::move(extent));
+    Shield shield;
+    changed_.wait_until([&] { return !has_rival_before(place); });
+    return place;
+  }
+  void leave(Place place) {
+    entered_.erase(place);
+    changed_.notify_all();
+  }
+  bool empty() const { return entered_.empty(); }
+  /// Something conflicts that was entered.
+  bool has_rival(const Extent& extent) const {
+    return std::ranges::any_of(entered_,
+                               [&](const Extent& other) { return other.conflicts_with(extent); });
+  }
+
+ private:
+  bool has_rival_before(Place place) const {
+    for (auto earlier = entered_.begin(); earlier != std::list<Extent>::const_iterator(place);
+         ++earlier)
+      if (earlier->conflicts_with(*place)) return true;
+    return false;
+  }
+  std::list<Extent> entered_;
+  Condition changed_;
+};
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,137 @@
+#pragma once
+
+#include <algorithm>
+#include <list>
+
+#include "protocol/heal.h"
+#include "xlators/cluster/common/child_group.h"
+
+namespace ashlar::cluster {
+
+/// What came of a heal.
+enum class Healed : std::uint8_t {
+  clean,  ///< Nothing was to be done.
+  healed,
+  undone,  ///< Something is left to be done: a child is away, another one heals, an error.
+  split_brain,
+};
+/// The worse of two.
+inline Healed worse(Healed a, Healed b) { return std::max(a, b); }
+
+/// What a group heals with, as its heal daemon sees it. All but policy() and zeros() may suspend.
+class HealWork {
+ public:
+  struct Policy {
+    bool is_enabled = true;
+    std::int64_t timeout_s = 600;  ///< Between crawls that nobody asked for.
+    std::size_t threads = 1;       ///< Heals of a child that run at a time.
+    std::size_t children_min = 2;  ///< That must be up.
+    std::string node_uuid;
+    bool begins_at_root = false;  ///< No index names what a brick lacks that was replaced.
+  };
+  virtual Policy heal_policy() const = 0;
+  /// Everything that the object needs.
+  virtual Result<Healed> heal_object(const Call& call, const InodePtr& inode) = 0;
+  virtual Result<Healed> heal_entry_of(const Call& call, const InodePtr& directory,
+                                       const std::string& entry) = 0;
+  /// Called with all children up, for each object that changed since the last checkpoint of an
+  /// unverified brick (protocol/recovery_keys.h). On success the object's ordinary heal xattrs and index
+  /// entries cover whatever that brick may have lost, so the brick can be declared verified. An
+  /// object that no longer exists is a success. After an error the daemon retries later.
+  virtual Result<Void> verify_object(const Call&, const InodePtr&) { return Void{}; }
+  /// An xattrop that counts nothing, and so shows bricks that nothing is counted.
+  virtual Xattrop zeros(const InodePtr& inode) const = 0;
+  /// When a sweep had nothing to do. Gives how much was removed.
+  virtual Result<std::size_t> clean_up(Call&) { return std::size_t{0}; }
+
+ protected:
+  ~HealWork() = default;
+};
+
+/// Looks after a group in the heal daemon: for each child on this node, heals what the
+/// index of its brick names, when a child comes up and every heal-timeout seconds; by command, all
+/// that the child has.
+/// source  `spec/cluster.md` §3.13
+class HealDaemon {
+ public:
+  HealDaemon(ChildGroup& group, HealWork& work, Nursery& nursery)
+      : group_(group), work_(work), nursery_(nursery) {}
+
+  struct Counts {
+    std::uint64_t crawls = 0, healed = 0, failed = 0, split_brain = 0;
+  };
+
+  /// Starts two fibers for each child, and one that verifies bricks after an unclean stop.
+  void start();
+  /// A child came, or somebody asks for a heal.
+  void wake();
+  /// Somebody asks for a heal of everything.
+  void wake_fully();
+  /// Heals what the child's index names, once. Gives how many objects were healed. Suspends.
+  /// errors  the child's
+  Result<std::size_t> sweep(std::size_t child);
+  /// Walks the whole tree through the child, healing names and objects. Suspends.
+  /// errors  the child's
+  Result<std::size_t> crawl_everything(std::size_t child);
+  /// What glusterd asks through an xattr of the root, see heal_names::of_daemon.
+  /// errors  opnotsupp: it is no question
+  Result<DictReply> answer(std::string_view wanted);
+  /// Of all crawls that have ended.
+  const Counts& counts() const { return counts_; }
+  /// The last ones through the child, the oldest first.
+  const std::list<HealCrawl>& crawls(std::size_t child) const { return crawls_[child]; }
+
+ private:
+  static constexpr std::size_t crawls_kept = 50;
+
+  void look_after(std::size_t child);
+  void verify_when_woken();
+  Result<Void> verify_bricks();
+  void crawl_when_asked(std::size_t child);
+  HealCrawl& begin(std::size_t child, bool is_full);
+  void finish(std::size_t child, HealCrawl& crawl);
+  Result<Void> heal_index(std::size_t child, HealCrawl& crawl);
+  Result<Void> heal_tree(std::size_t child, HealCrawl& crawl);
+  bool is_local(std::size_t child);
+  std::size_t clean_up();
+  void note(const Gfid& gfid, const Result<Healed>& outcome, HealCrawl& crawl);
+  bool may_run(std::size_t child) const;
+  static Call daemon_call();
+  /// Calls `work` for each in a fiber of its own, as many at a time as the policy says, as long as the child is there.
+  template <class Things, class Work>
+  void some_at_a_time(std::size_t child, Things& things, Work work) {
+    Semaphore slots(std::max<std::size_t>(work_.heal_policy().threads, 1));
+    Nursery fibers;
+    for (auto& thing : things) {
+      if (slots.acquire() == Wake::canceled || !may_run(child)) break;
+      fibers.spawn([&] {
+        work(thing);
+        slots.release();
+      });
+    }
+    fibers.join();
+  }
+
+  // heal_index.cc
+  struct Listed;
+  struct Index;
+  Result<Index> read_index(std::size_t child);
+  Result<InodePtr> index_directory(std::size_t child, std::string_view name);
+  void look_at(std::size_t child, const Index& index, Listed& listed);
+  void heal_listed(std::size_t child, const Index& index, Listed& listed, HealCrawl& crawl);
+  bool is_still_listed(std::size_t child, const Index& index, const Listed& listed);
+  void drop_from_index(std::size_t child, const Index& index, const Listed& listed);
+  void tell_that_clean(const InodePtr& inode);
+
+  ChildGroup& group_;
+  HealWork& work_;
+  Nursery& nursery_;
+  bool is_cleaning_ = false;
+  Mutex sweeping_, walking_;
+  std::uint64_t wakes_ = 0, full_wakes_ = 0;
+  Condition woken_;
+  Counts counts_;
+  std::array<std::list<HealCrawl>, children_max> crawls_;
+};
+
+}  // namespace ashlar::cluster
