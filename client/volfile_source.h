@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "client/arguments.h"
 #include "core/graph.h"
-#include "glusterfsd/arguments.h"
 #include "rpc/client.h"
 
 namespace ashlar {

@@ -10,11 +10,12 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "client/arguments.h"
 #include "client/places.h"
 #include "core/daemon.h"
 #include "core/io_slabs.h"
 #include "core/log_writer.h"
-#include "glusterfsd/arguments.h"
+#include "glusterfsd/command_line.h"
 #include "glusterfsd/service.h"
 
 namespace ashlar {

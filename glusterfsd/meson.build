@@ -8,7 +8,7 @@ endif
 
 # Without main(), for the tests.
 glusterfsd_lib = static_library('ashlar-glusterfsd',
-  'arguments.cc', 'admin/brick_files.cc', 'admin/brick_ops.cc', 'admin/brick_profile.cc', 'admin/brick_status.cc',
+  'command_line.cc', 'admin/brick_files.cc', 'admin/brick_ops.cc', 'admin/brick_profile.cc', 'admin/brick_status.cc',
   'admin/heal_index.cc', 'admin/heal_ops.cc', 'admin/heal_split_brain.cc', 'heap_use.cc', 'admin/rebalance_ops.cc', 'service.cc',
   places_h,
   override_options: jumbo,

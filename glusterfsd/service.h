@@ -4,12 +4,12 @@
 #include <string>
 #include <vector>
 
+#include "client/arguments.h"
 #include "client/volfile_source.h"
 #include "core/daemon.h"
 #include "core/graph.h"
 #include "core/real_lane.h"
 #include "glusterfsd/admin/brick_ops.h"
-#include "glusterfsd/arguments.h"
 #include "xlators/mount/fuse/fuse_bridge.h"
 
 namespace ashlar {

@@ -1,5 +1,5 @@
 // How a brick reports that it may have lost changes that were not synced, and how the self-heal
-// daemon clears that state. docs/durability.md describes the procedure.
+// daemon clears that state. docs/reference/durability.md describes the procedure.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// What a brick of a dispersed volume records about the durability of a fragment. docs/disperse.md
+// What a brick of a dispersed volume records about the durability of a fragment. docs/internals/erasure-coding.md
 // describes how clients use it after a power loss.
 #pragma once
 

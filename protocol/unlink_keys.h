@@ -16,7 +16,7 @@ inline constexpr KeyName keeps_last{"ashlar.unlink-keeps-last"};
 /// a rebalance has moved the file, it does not know.
 inline constexpr KeyName found_gone{"ashlar.unlink-found-gone"};
 
-/// A domain of inode locks whose holders a removal does not wait for: distribute's copy lock (docs/rebalance.md). They look the
+/// A domain of inode locks whose holders a removal does not wait for: distribute's copy lock (docs/internals/migration.md). They look the
 /// file up, which waits for the removal where that has come to some replicas only.
 inline constexpr const char* copy_domain = "ashlar.file.copy";
 

@@ -148,7 +148,7 @@ def run_isolated(options, path, names):
     limit_s = _SETUP_GRACE_S + sum(timeout_of(getattr(module, name)) for name in names)
     label = f"{path.parent.name}/{path.stem}"
     if needs_rdma and len(rdma.links()) < 2:
-        text = "no two RDMA devices with addresses; a virtual machine can have them (docs/rdma.md)"
+        text = "no two RDMA devices with addresses; a virtual machine can have them (docs/guide/rdma.md)"
         return [{"name": name, "label": f"{label}:{name}", "outcome": "skipped", "seconds": 0, "text": text} for name in names]
     with open(Path(scratch) / "output", "w+") as output:
         child = subprocess.Popen(

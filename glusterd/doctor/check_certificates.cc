@@ -63,7 +63,8 @@ void check_key(const std::string& path, Findings& findings) {
 void check_certificates(Services& services, Findings& findings) {
   const std::string pool = services.settings.working_directory + "/pool";
   offload([&] {
-    check_file(pool + "/node.pem", "Renew it with the same key, see docs/security.md", findings);
+    check_file(pool + "/node.pem", "Renew it with the same key, see docs/guide/security.md",
+               findings);
     check_file(pool + "/authorities.pem", "Get the authorities' new certificates", findings);
     for (const char* file : {"/etc/ssl/glusterfs.pem", "/etc/ssl/glusterfs.ca"})
       check_file(file, "Clients and bricks need it for TLS: renew it", findings);

@@ -49,7 +49,7 @@ void check_peers(Services& services, Findings& findings) {
   if (others.empty() && !services.cluster.state().peers.empty()) {
     findings.problem("peers",
                      "this node knows peers of a GlusterFS pool, but is in no pool of its own yet",
-                     "See 'Moving from GlusterFS' in docs/cluster.md");
+                     "See 'Moving from GlusterFS' in docs/guide/pools.md");
     return;
   }
   if (!services.pool.has_majority())

@@ -3,7 +3,7 @@
 //
 // What a task is, and how far it came, is in the volume's node_state.info, as GlusterFS keeps it. A
 // task that was in progress goes on whatever dies: the process, which is started again and goes by
-// what it finds (docs/rebalance.md), or glusterd, which takes up the process that runs.
+// what it finds (docs/internals/migration.md), or glusterd, which takes up the process that runs.
 #pragma once
 
 #include <map>

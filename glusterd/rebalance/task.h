@@ -45,7 +45,7 @@ struct RebalanceShare {
 };
 
 /// Where a volume is on several nodes each moves its share first. Then one process goes through the whole volume, and its
-/// outcome is the task's (docs/rebalance.md).
+/// outcome is the task's (docs/internals/migration.md).
 struct RebalanceTask {
   RebalanceOp op = RebalanceOp::none;
   RebalanceCommand command = RebalanceCommand::none;

@@ -1,4 +1,4 @@
-"""The statements of docs/consistency.md. Each test names the statements that it checks."""
+"""The statements of docs/reference/consistency.md. Each test names the statements that it checks."""
 
 import ast
 import contextlib

@@ -1,4 +1,4 @@
-"""One fault at a time, on a volume of one brick: calls wait and go on, or fail with the errno that docs/reconnect.md names."""
+"""One fault at a time, on a volume of one brick: calls wait and go on, or fail with the errno that docs/internals/reconnect.md names."""
 
 import errno
 import fcntl

@@ -1,4 +1,4 @@
-"""Every option of mount.glusterfs does what docs/mounting.md says, or is refused in words."""
+"""Every option of mount.glusterfs does what docs/guide/mounting.md says, or is refused in words."""
 
 import os
 import re
@@ -162,7 +162,7 @@ def test_others_are_refused_in_words(box):
 
 
 def test_the_page_lists_them_all(box):
-    """docs/mounting.md, this file and the helper know the same options."""
+    """docs/guide/mounting.md, this file and the helper know the same options."""
     listed = set(re.findall(r"`([a-z_0-9-]+)", "\n".join(re.findall(r"^\|(.*?)\|", _PAGE.read_text(), re.M))))
     tried = {re.split("[=.]", option)[0] for option in (*EFFECTS, *ACCEPTED, *WARNED, "worm", "thin-client", "dump-fuse=/x")}
     tried = {"x-" if option.startswith("x-") else option for option in tried}

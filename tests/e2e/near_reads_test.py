@@ -1,4 +1,4 @@
-"""Reads of a brick on the client's own host go past the brick (docs/near-reads.md), and see the same."""
+"""Reads of a brick on the client's own host go past the brick (docs/internals/local-transport.md), and see the same."""
 
 import mmap
 import os

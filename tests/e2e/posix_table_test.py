@@ -1,6 +1,6 @@
 """A mount answers thousands of questions as the brick's own file system does (tests/posix).
 
-What differs stands in docs/posix.md, with its reason. `tests/posix/products.py` prints all of it.
+What differs stands in docs/reference/posix.md, with its reason. `tests/posix/products.py` prints all of it.
 """
 
 import compare
@@ -9,8 +9,8 @@ from lib.case import Skipped, quick, timeout
 
 def _differences(box, **part):
     if not box.ours.is_ashlar:
-        raise Skipped("docs/posix.md explains the differences of Ashlar; see tests/posix/products.py")
-    # XFS answers one row otherwise than other file systems; docs/posix.md names it.
+        raise Skipped("docs/reference/posix.md explains the differences of Ashlar; see tests/posix/products.py")
+    # XFS answers one row otherwise than other file systems; docs/reference/posix.md names it.
     expected = compare.answers_of(box.new_store(kind="dir"), **part)
     _, mount = box.mounted_volume("acl", store=box.new_store(kind="dir"))
     found = compare.answers_of(mount.path, **part)
@@ -28,4 +28,4 @@ def test_quick_rows(box):
 def test_every_row(box):
     unexplained, stale = compare.sort_out(_differences(box))
     assert not unexplained, "\n".join(compare.describe(unexplained))
-    assert not stale, f"docs/posix.md explains what does not differ: {stale}"
+    assert not stale, f"docs/reference/posix.md explains what does not differ: {stale}"

@@ -1,4 +1,4 @@
-"""What survives a power loss, on each volume type and brick file system (docs/durability.md)."""
+"""What survives a power loss, on each volume type and brick file system (docs/reference/durability.md)."""
 
 import errno
 import os

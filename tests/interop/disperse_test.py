@@ -66,7 +66,7 @@ def check_deaths(box, server, client, form, indices):
     worker, witness = (pair.ours, pair.theirs) if client is box.ours else (pair.theirs, pair.ours)
 
     def compare(expected):
-        # GlusterFS's clients show what heal keeps there in dispersed volumes (docs/disperse.md).
+        # GlusterFS's clients show what heal keeps there in dispersed volumes (docs/internals/erasure-coding.md).
         expected, found = (
             {name: entry for name, entry in tree.items() if not name.startswith(".glusterfs-anonymous-inode-")}
             for tree in (expected, seen(witness))

@@ -9,7 +9,7 @@ from lib.volume import Volume
 PROGRAM = Path(__file__).parent / "programs" / "gfapi_calls.py"
 LINK = r".*link.*"
 SPECIAL = r"pipe|socket|.* device"
-# The calls that GlusterFS answers against POSIX, and Ashlar does not (docs/gfapi.md).
+# The calls that GlusterFS answers against POSIX, and Ashlar does not (docs/reference/libgfapi.md).
 # Each row has patterns for the user, the call and the object, and for what Ashlar returns.
 DIFFERENCES = (
     # GlusterFS does not check permissions here.

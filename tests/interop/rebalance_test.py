@@ -2,7 +2,7 @@
 
 Those clients are judged on writes only: while GlusterFS 10.3 rebalances, its own client fails renames,
 and reads back other bytes than it wrote. A file that any client shortens as its move begins gets zeros for
-what was cut off (docs/rebalance.md).
+what was cut off (docs/internals/migration.md).
 """
 
 from interop.handover_test import bring_up, shut_down
@@ -15,7 +15,7 @@ from lib.volume import Volume
 
 def _rebalance_under(box, server, client):
     volume = Volume.create(box.node(server), bricks=2)
-    if client is box.theirs:  # it misses files for a second otherwise (docs/rebalance.md)
+    if client is box.theirs:  # it misses files for a second otherwise (docs/internals/migration.md)
         volume.node.gluster("volume", "set", volume.name, "cluster.lookup-optimize", "off")
     mounts = [box.node(product, glusterd=False).mount(volume.node, volume.name) for product in (client, server)]
     (mounts[1] / "many").mkdir()
@@ -47,7 +47,7 @@ def test_their_appends_come_once_while_files_move_again_and_again(box):
     volume.node.gluster("volume", "set", volume.name, "cluster.lookup-optimize", "off")
     mount = box.node(box.theirs, glusterd=False).mount(volume.node, volume.name)
     worker = Worker(mount / "work", 1, only_writes=True)
-    worker.changes = [worker.overwrite, worker.append]  # its chmod can revive a source (docs/rebalance.md)
+    worker.changes = [worker.overwrite, worker.append]  # its chmod can revive a source (docs/internals/migration.md)
     for _ in range(8):
         add_brick(volume)
         volume.node.gluster("volume", "rebalance", volume.name, "start", "force")

@@ -1,6 +1,6 @@
 """Volumes over RDMA: everyday programs, a network that loses packets, a link that is cut, a brick that is killed.
 
-Needs two RDMA devices that reach each other, real ones or software (docs/rdma.md): it uses the machine's own network, so
+Needs two RDMA devices that reach each other, real ones or software (docs/guide/rdma.md): it uses the machine's own network, so
 give it a machine of its own.
 """
 

@@ -67,7 +67,7 @@ class Check {
     for (const auto& [path, copy] : first)
       if (!bricks_[brick].contains(path)) wrong("{} is not on brick {}", path, brick);
   }
-  /// The first brick of a stripe says which files and directories there are. Others may have what failures left (docs/striping.md).
+  /// The first brick of a stripe says which files and directories there are. Others may have what failures left (docs/guide/striping.md).
   void pieces(std::size_t brick) {
     for (const auto& [path, copy] : bricks_[brick - brick % shape_.replica]) {
       const bool has_pieces = copy.is_dir || copy.looks.find("stripe-size") != std::string::npos;

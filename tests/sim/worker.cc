@@ -36,7 +36,7 @@ void Worker::burst(Domain& domain, RandomStream random) {
   domain.left_at[client_] = cluster_.lane().now();
 }
 
-/// Another client may have changed it on bricks that this one did not ask (docs/replicate.md).
+/// Another client may have changed it on bricks that this one did not ask (docs/internals/replication.md).
 bool Worker::may_see_old_attributes() const {
   if (!cluster_.shape().has_redundancy()) return false;
   return std::ranges::any_of(domain_->left_at, [&](const auto& one) {
@@ -44,7 +44,7 @@ bool Worker::may_see_old_attributes() const {
   });
 }
 
-/// Between a brick's failed sync and the blame for it, that replica is still read (docs/replicate.md).
+/// Between a brick's failed sync and the blame for it, that replica is still read (docs/internals/replication.md).
 bool Worker::may_see_discarded_data() const {
   constexpr Nanos blame_delay_max = 20ms;
   if (!cluster_.shape().has_disk_faults() || cluster_.shape().is_dispersed()) return false;
@@ -285,7 +285,7 @@ void Worker::list() {
   std::set<std::string> names;
   for (const DirEntry& entry : *listed)
     // One that moves just now may be listed at both ends, as may one that a rename was to replace whose client has died
-    // (docs/rebalance.md).
+    // (docs/internals/migration.md).
     if (!names.insert(entry.name).second && !cluster_.shape().grows && !cluster_.has_lost_client())
       cluster_.trace().wrong("{} sees {} twice in {}", user_, entry.name, directory);
   // Of a group that is out of reach distribute shows nothing (spec/cluster.md §2.14).

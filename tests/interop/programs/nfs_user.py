@@ -102,7 +102,7 @@ def look_at_prepared_directories(user):
 
 
 def make_and_remove(user, other):
-    # With ACLs, Ganesha lets libnfs create files only in a new directory (docs/nfs.md).
+    # With ACLs, Ganesha lets libnfs create files only in a new directory (docs/guide/nfs.md).
     user("mkdir", f"/home/kept{sys.argv[3]}")
     user.create(f"/home/kept{sys.argv[3]}/file", b"kept", 0o640)
     user("mkdir", "/home/directory")

@@ -1,6 +1,6 @@
-#include "glusterfsd/arguments.h"
-
 #include <gtest/gtest.h>
+
+#include "glusterfsd/command_line.h"
 
 namespace ashlar {
 namespace {

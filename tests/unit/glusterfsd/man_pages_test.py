@@ -28,7 +28,7 @@ def missing(names, page_name):
 
 class ManPages(unittest.TestCase):
     def test_glusterfs(self):
-        table = (ROOT / "glusterfsd/arguments.cc").read_text()
+        table = (ROOT / "glusterfsd/command_line.cc").read_text()
         options = re.findall(r'^      \{"([a-z0-9-]+)", ', table, flags=re.M)
         self.assertGreater(len(options), 50)
         self.assertEqual(missing([f"--{option}" for option in options], "glusterfs.8"), [])

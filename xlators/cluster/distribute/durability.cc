@@ -2,7 +2,7 @@
 //
 // Each brick has its own journal, so a later change on one subvolume can survive while an earlier
 // change on another is lost. Whenever a step destroys something that only an earlier step on another
-// subvolume replaces, the earlier step is synced first (docs/rebalance.md, "Power loss").
+// subvolume replaces, the earlier step is synced first (docs/internals/migration.md, "Power loss").
 #include <fcntl.h>
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 // What is done to a file, or to a directory, by its inode or by an open fd: one template for all.
 //
-// A file may move to another subvolume at any time (docs/rebalance.md). While its data is copied,
+// A file may move to another subvolume at any time (docs/internals/migration.md). While its data is copied,
 // its mode shows it, and what changes it is brought to the target, too. When it has moved, the old
 // place has a linkto file, or nothing: the fop is repeated at the new one, where the fd is opened by
 // then. A fop that had an effect at the old place before the move ended was either copied or done at

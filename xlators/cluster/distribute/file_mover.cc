@@ -1,5 +1,5 @@
 // One file moves from its source S, where its data is, to its target D, where its name hashes to.
-// docs/rebalance.md has the protocol, every interleaving with clients, and what each failure
+// docs/internals/migration.md has the protocol, every interleaving with clients, and what each failure
 // leaves.
 //
 // begin        D has the name as a linkto file; S says in its mode and xattrs that it moves. From

@@ -17,7 +17,7 @@ enum class Verdict : std::uint8_t {
 ///
 /// promise  whatever clients do meanwhile, and wherever this process or a client stops: each name
 ///          leads to the file, with all that was acknowledged; no name leads to two.
-/// source   docs/rebalance.md; `spec/cluster.md` §2.15
+/// source   docs/internals/migration.md; `spec/cluster.md` §2.15
 class FileMover {
  public:
   struct Rules {

@@ -24,7 +24,7 @@ inline constexpr KeyName gfid_changed{"gfid-changed"};
 inline constexpr const char* layout_domain = "dht.layout.heal";
 inline constexpr const char* entry_domain = "dht.entry.sync";
 inline constexpr const char* migrate_domain = "dht.file.migrate";
-/// Ashlar's own: who copies from the source of a migration to its target (docs/rebalance.md).
+/// Ashlar's own: who copies from the source of a migration to its target (docs/internals/migration.md).
 using unlink_keys::copy_domain;
 /// Ashlar's own: which of the processes of a rebalance looks at a directory's layout, or fills a target.
 inline constexpr const char* turn_domain = "ashlar.rebalance.turn";

@@ -1,6 +1,6 @@
 // Most files are small and nobody uses them. One with a single name moves in one go: the copy lock is
 // held from the first mark to the last, so a client that changes the file meanwhile waits, and repeats
-// its change at the new place. To clients this is a move like others (docs/rebalance.md); what is saved
+// its change at the new place. To clients this is a move like others (docs/internals/migration.md); what is saved
 // is looking again and again whether one came between, and each step says as much as it can.
 #include <fcntl.h>
 

@@ -1,4 +1,4 @@
-// Symbolic links, devices, pipes and sockets move: they have neither data nor a mode to spare for marks (docs/rebalance.md).
+// Symbolic links, devices, pipes and sockets move: they have neither data nor a mode to spare for marks (docs/internals/migration.md).
 #include <algorithm>
 
 #include "xlators/cluster/common/as_owner.h"

@@ -1,5 +1,5 @@
 // Files that move: what the two ends are, and how what changes the source reaches the target
-// (docs/rebalance.md).
+// (docs/internals/migration.md).
 #include <fcntl.h>
 #include <fmt/format.h>
 

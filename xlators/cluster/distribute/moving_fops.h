@@ -5,7 +5,7 @@
 #include "protocol/setattr_keys.h"
 #include "xlators/cluster/distribute/distribute.h"
 
-// What clients do about a file that moves (docs/rebalance.md): the source has the data that counts,
+// What clients do about a file that moves (docs/internals/migration.md): the source has the data that counts,
 // and everything that changes it is brought to the target before the application hears of it.
 namespace ashlar::distribute {
 

@@ -13,7 +13,7 @@ namespace ashlar::distribute {
 /// The work of a rebalance process: gives every directory its new layout, and moves every file to
 /// where its name hashes to then. It can be stopped, or die, at any moment: begun again it goes by
 /// what it finds, and what is in its place already costs a look.
-/// source  docs/rebalance.md; `spec/cluster.md` §2.15
+/// source  docs/internals/migration.md; `spec/cluster.md` §2.15
 class Rebalance {
  public:
   enum class Command { none = 0, start = 1, fix_layout = 4, start_force = 5 };

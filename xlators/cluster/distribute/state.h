@@ -97,7 +97,7 @@ struct Place {
   }
 };
 
-/// What a subvolume has of a file that moves, or seems to (docs/rebalance.md).
+/// What a subvolume has of a file that moves, or seems to (docs/internals/migration.md).
 struct Moving {
   enum class Role : std::uint8_t {
     foreign,  ///< Not of Ashlar's rebalance.

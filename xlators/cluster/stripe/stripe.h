@@ -26,7 +26,7 @@ using cluster::succeeded;
 ///          client left that died, and is mended by the next lookup.
 /// Cost     one request to each child that a request concerns, at once; new and changed names 3 to 5
 ///          round trips.
-/// source   `spec/cluster.md` §6, docs/striping.md
+/// source   `spec/cluster.md` §6, docs/guide/striping.md
 class Stripe final : public EveryFopXlator<Stripe> {
  public:
   struct Options {

@@ -14,7 +14,7 @@ namespace ashlar::shard {
 /// Place    client graph, above distribute; one child.
 /// Promise  callers see one file. What was acknowledged is there from the end of the request on, for
 ///          every client; a size that any client sees covers all that was acknowledged before.
-/// Format   GlusterFS's, see format.h and docs/sharding.md. A file keeps the block size that it was
+/// Format   GlusterFS's, see format.h and docs/guide/sharding.md. A file keeps the block size that it was
 ///          made with; one that was made without sharding lies in one piece.
 /// Cost     within one block what the request costs without sharding. A write that makes the file
 ///          longer, or takes more of the disk, adds 1 round trip.

@@ -1,4 +1,4 @@
-// What an open and a granted lock make the kernel forget (docs/consistency.md).
+// What an open and a granted lock make the kernel forget (docs/reference/consistency.md).
 #include <mutex>
 
 #include "xlators/mount/fuse/bridge.h"

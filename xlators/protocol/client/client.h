@@ -33,7 +33,7 @@ class CallbackProgram final : public Program {
 ///
 /// Place    leaf of a client graph.
 /// Promise  a request is answered, or fails with ENOTCONN; a request is sent again after a loss of
-///          the connection only where that cannot do harm (docs/reconnect.md).
+///          the connection only where that cannot do harm (docs/internals/reconnect.md).
 class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs4::FdNumbers {
  public:
   using Options = client::Options;

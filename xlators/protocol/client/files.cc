@@ -1,4 +1,4 @@
-// Files that are open on the brick, across connections (docs/reconnect.md).
+// Files that are open on the brick, across connections (docs/internals/reconnect.md).
 #include <fcntl.h>
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// Files of a brick on this host: when they are read without asking it (docs/near-reads.md).
+// Files of a brick on this host: when they are read without asking it (docs/internals/local-transport.md).
 #include <fcntl.h>
 
 #include "core/near_file.h"

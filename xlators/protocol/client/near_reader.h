@@ -8,7 +8,7 @@
 
 namespace ashlar::client {
 
-/// Reads a file of a brick on this host without asking the brick.   source docs/near-reads.md
+/// Reads a file of a brick on this host without asking the brick.   source docs/internals/local-transport.md
 class NearReader {
  public:
   /// Takes the descriptor. `pace`: of the brick's disk; outlives it.

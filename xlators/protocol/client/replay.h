@@ -5,7 +5,7 @@
 #include "core/fops.h"
 
 /// Which requests may be sent a second time when the connection was lost before their reply
-/// (docs/reconnect.md). The brick may or may not have carried the first one out.
+/// (docs/internals/reconnect.md). The brick may or may not have carried the first one out.
 namespace ashlar::client {
 
 /// Sent again even to bricks that do not fence: nothing changes on the brick but what the new

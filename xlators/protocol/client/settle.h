@@ -5,7 +5,7 @@
 #include "xlators/protocol/client/replay.h"
 
 // After a loss of the connection: has a change of names been carried out? One look at each name
-// tells (docs/reconnect.md). Empty: it has not, send it again.
+// tells (docs/internals/reconnect.md). Empty: it has not, send it again.
 namespace ashlar::client {
 
 /// True, with the error, when the brick could not be asked.

@@ -1,5 +1,5 @@
 // Changes that the brick has acknowledged but not synced, and what fsync says when it has lost them
-// (docs/reconnect.md).
+// (docs/internals/reconnect.md).
 #include "protocol/recovery_keys.h"
 #include "xlators/protocol/client/client.h"
 

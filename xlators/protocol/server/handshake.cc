@@ -125,7 +125,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
 
 /// A client that comes again has lost its old connection, even if the brick has not noticed: that
 /// one is closed, and what it asked for is over before the client may send anything again
-/// (docs/reconnect.md). Suspends. errors  again: old calls take too long
+/// (docs/internals/reconnect.md). Suspends. errors  again: old calls take too long
 Result<Void> Server::fence(const Connection& connection, const std::string& identity) {
   if (identity.empty() || !identities_.contains(identity)) return Void{};
   rpc_->for_each([&](Connection& other) {

@@ -1,5 +1,5 @@
 // What clients do to a file while it moves: one test for each row of the table in
-// docs/rebalance.md, begun at every moment of the move. The delays of messages are drawn anew each
+// docs/internals/migration.md, begun at every moment of the move. The delays of messages are drawn anew each
 // time.
 #include <algorithm>
 

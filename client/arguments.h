@@ -52,7 +52,4 @@ struct Arguments {
   bool is_brick() const { return !brick_name.empty(); }
 };
 
-/// errors  inval, with the culprit and the remedy; the text is for standard error
-Result<Arguments> parse_arguments(int argc, char** argv);
-
 }  // namespace ashlar

@@ -1,6 +1,6 @@
 // The command line is GlusterFS's, with GNU's optional "--flag[=VALUE]" arguments; getopt_long(3)
 // is what understands those.
-#include "glusterfsd/arguments.h"
+#include "glusterfsd/command_line.h"
 
 #include <fmt/format.h>
 #include <getopt.h>
