@@ -1,7 +1,7 @@
 #pragma once
 
 #include "core/xlator.h"
-#include "protocol/inventory_keys.h"
+#include "protocol/rebalance_keys.h"
 
 namespace ashlar::sim {
 

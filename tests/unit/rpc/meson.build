@@ -8,9 +8,9 @@ test('codec', executable('codec_test', 'codec_test.cc',
   dependencies: [rpc_dep, dependency('libtirpc').partial_dependency(link_args: true),
     gtest_main_dep]))
 test('rpc',
-  executable('rpc_test', 'connection_test.cc', 'hostile_peer_test.cc', 'near_link_test.cc', 'record_test.cc', 'tls_test.cc',
+  executable('rpc_test', 'connection_test.cc', 'hostile_peer_test.cc', 'local_link_test.cc', 'record_test.cc', 'tls_test.cc',
     'socket_test.cc', 'rdma/stream_test.cc',
     override_options: jumbo, dependencies: [rpc_dep, dependency('openssl'), gtest_main_dep]))
 # Shares its buffers, which the others must not.
-test('near-memory', executable('near_memory_test', 'near_memory_test.cc', dependencies: [rpc_dep, gtest_main_dep]))
-test('near-rings', executable('near_rings_test', 'near_rings_test.cc', dependencies: [rpc_dep, gtest_main_dep]))
+test('near-memory', executable('near_memory_test', 'shm_memory_test.cc', dependencies: [rpc_dep, gtest_main_dep]))
+test('near-rings', executable('near_rings_test', 'shm_rings_test.cc', dependencies: [rpc_dep, gtest_main_dep]))

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "protocol/unlink_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/cluster/common/anonymous_inodes.h"
 
 namespace ashlar::cluster {

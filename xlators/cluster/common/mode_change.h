@@ -1,6 +1,6 @@
 #pragma once
 
-#include "protocol/setattr_keys.h"
+#include "protocol/inode_keys.h"
 #include "xlators/cluster/common/child_group.h"
 
 namespace ashlar::cluster {

@@ -3,7 +3,7 @@
 #include <limits.h>
 #include <unistd.h>
 
-#include "protocol/inventory_keys.h"
+#include "protocol/rebalance_keys.h"
 #include "rpc/codec/xdr.h"
 #include "xlators/cluster/common/group_keys.h"
 

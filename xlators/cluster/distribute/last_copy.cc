@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "protocol/setattr_keys.h"
+#include "protocol/inode_keys.h"
 #include "xlators/cluster/distribute/distribute.h"
 
 namespace ashlar::distribute {

@@ -7,7 +7,7 @@
 
 #include "core/fops.h"
 #include "core/keys.h"
-#include "protocol/unlink_keys.h"
+#include "protocol/entry_keys.h"
 
 namespace ashlar::distribute {
 

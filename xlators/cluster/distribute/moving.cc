@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "protocol/setattr_keys.h"
+#include "protocol/inode_keys.h"
 #include "xlators/cluster/common/whole_read.h"
 #include "xlators/cluster/distribute/moving_fops.h"
 

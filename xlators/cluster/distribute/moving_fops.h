@@ -2,7 +2,7 @@
 
 #include <fcntl.h>
 
-#include "protocol/setattr_keys.h"
+#include "protocol/inode_keys.h"
 #include "xlators/cluster/distribute/distribute.h"
 
 // What clients do about a file that moves (docs/internals/migration.md): the source has the data that counts,

@@ -13,7 +13,7 @@
 #include <ranges>
 #include <set>
 
-#include "protocol/inventory_keys.h"
+#include "protocol/rebalance_keys.h"
 #include "xlators/cluster/distribute/distribute.h"
 
 namespace ashlar::distribute {

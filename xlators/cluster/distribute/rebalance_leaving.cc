@@ -1,7 +1,7 @@
 // What a rebalance does beyond its crawl where bricks leave the volume: nothing may go with them.
 #include <set>
 
-#include "protocol/inventory_keys.h"
+#include "protocol/rebalance_keys.h"
 #include "xlators/cluster/distribute/distribute.h"
 #include "xlators/cluster/distribute/rebalance.h"
 

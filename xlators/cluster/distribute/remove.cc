@@ -11,7 +11,7 @@
 #include <algorithm>
 
 #include "protocol/lookup_keys.h"
-#include "protocol/unlink_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/cluster/distribute/distribute.h"
 
 namespace ashlar::distribute {

@@ -4,7 +4,7 @@
 // which hold the same lock, so none is in the middle of its steps here. A create or a link to where
 // the name hashes to takes no lock: its brick answers EEXIST to it once a linkto file is there, and
 // our mknod gets EEXIST when it came first. A migration holds the entry lock too.
-#include "protocol/setattr_keys.h"
+#include "protocol/inode_keys.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/distribute/distribute.h"
 

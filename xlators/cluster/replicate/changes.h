@@ -2,7 +2,7 @@
 
 #include <fcntl.h>
 
-#include "protocol/unlink_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/cluster/replicate/eager_lock.h"
 
 // What the fops that change something have in common, and where they differ.

@@ -9,7 +9,7 @@
 
 #include "core/reply_attributes.h"
 #include "protocol/caller_flags.h"
-#include "protocol/setattr_keys.h"
+#include "protocol/inode_keys.h"
 #include "xlators/cluster/common/places.h"
 
 namespace ashlar::stripe {

@@ -4,7 +4,7 @@
 // Promise   a share of the fops, drawn at random, sleeps before it goes on; none is changed.
 // source    `spec/options.tsv` delay-gen.*
 #include "core/fop_set.h"
-#include "core/near_file.h"
+#include "protocol/local_file.h"
 #include "core/xlator.h"
 
 namespace ashlar {

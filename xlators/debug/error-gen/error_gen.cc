@@ -5,7 +5,7 @@
 //           or with random-failure each with that probability. The others pass untouched.
 // source    `spec/options.tsv` debug.error-*
 #include "core/fop_set.h"
-#include "core/near_file.h"
+#include "protocol/local_file.h"
 #include "core/xlator.h"
 #include "errors.h"
 

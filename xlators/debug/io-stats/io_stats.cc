@@ -6,7 +6,7 @@
 // Cost      one branch a fop while count-fop-hits and latency-measurement are off; open and create
 //           always allocate a slot, since `volume top` knows the open fds at any time.
 // source    `spec/brick.md` §18.2, `spec/cli.md` §16
-#include "core/near_file.h"
+#include "protocol/local_file.h"
 #include "core/private_file.h"
 #include "core/xlator.h"
 #include "tally.h"

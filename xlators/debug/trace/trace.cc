@@ -9,7 +9,7 @@
 
 #include "core/fop_set.h"
 #include "core/log_unmuted.h"
-#include "core/near_file.h"
+#include "protocol/local_file.h"
 #include "core/xlator.h"
 #include "describe_fop.h"
 

@@ -4,7 +4,7 @@
 // Promise   changes of data are answered as done, with the file's attributes as they are, and never
 //           reach the child: files stay empty. Reads of data fail with nosys. All else passes, so
 //           that locks and replicate's marks are exact.   source `spec/brick.md` §18.19
-#include "core/near_file.h"
+#include "protocol/local_file.h"
 #include "core/xlator.h"
 
 namespace ashlar {

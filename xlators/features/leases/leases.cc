@@ -12,7 +12,7 @@
 
 #include "core/keys.h"
 #include "core/lease.h"
-#include "core/near_file.h"
+#include "protocol/local_file.h"
 #include "core/xlator.h"
 #include "xlators/features/leases/touched.h"
 

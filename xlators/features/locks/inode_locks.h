@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "core/inode.h"
-#include "protocol/unlink_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/features/locks/lock_domain.h"
 #include "xlators/features/locks/posix_locks.h"
 

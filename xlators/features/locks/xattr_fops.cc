@@ -1,5 +1,5 @@
 // features/locks: xattrs that are commands, requests and marks.
-#include "core/near_file.h"
+#include "protocol/local_file.h"
 #include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {

@@ -7,7 +7,7 @@
 #include "protocol/victim_keys.h"
 #include "xlators/protocol/client/client.h"
 #include "xlators/protocol/client/replay.h"
-#include "xlators/protocol/client/settle.h"
+#include "xlators/protocol/client/lost_reply.h"
 
 namespace ashlar::client {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "core/inode.h"
 #include "rpc/codec/glfs4.h"
-#include "xlators/protocol/client/near_reader.h"
+#include "xlators/protocol/client/local_reader.h"
 
 namespace ashlar::client {
 

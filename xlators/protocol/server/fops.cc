@@ -4,7 +4,7 @@
 #include "protocol/all_groups.h"
 #include "protocol/rename_check_keys.h"
 #include "protocol/victim_keys.h"
-#include "xlators/protocol/server/joined.h"
+#include "xlators/protocol/server/compound.h"
 #include "xlators/protocol/server/server.h"
 
 namespace ashlar::server {

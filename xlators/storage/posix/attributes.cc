@@ -6,7 +6,7 @@
 #include <cmath>
 #include <mutex>
 
-#include "protocol/setattr_keys.h"
+#include "protocol/inode_keys.h"
 #include "xlators/storage/posix/posix.h"
 #include "xlators/storage/posix/xattrs.h"
 

@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "protocol/inventory_keys.h"
+#include "protocol/rebalance_keys.h"
 #include "xlators/storage/posix/back_refs.h"
 
 namespace ashlar::posix {

@@ -3,10 +3,10 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "core/near_file.h"
+#include "protocol/local_file.h"
 #include "core/process.h"
 #include "protocol/cache_epoch_keys.h"
-#include "protocol/inventory_keys.h"
+#include "protocol/rebalance_keys.h"
 #include "xlators/storage/posix/acl_text.h"
 #include "xlators/storage/posix/back_refs.h"
 #include "xlators/storage/posix/census.h"

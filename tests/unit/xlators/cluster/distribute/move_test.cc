@@ -7,7 +7,7 @@
 #include <array>
 #include <fstream>
 
-#include "protocol/setattr_keys.h"
+#include "protocol/inode_keys.h"
 #include "tests/unit/xlators/capability.h"
 
 namespace ashlar::distribute {

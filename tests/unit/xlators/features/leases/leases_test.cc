@@ -1,7 +1,7 @@
 #include <fcntl.h>
 
 #include "core/lease.h"
-#include "core/near_file.h"
+#include "protocol/local_file.h"
 #include "tests/unit/xlators/xlator_test.h"
 
 extern "C" const ashlar::XlatorModule ashlar_xlator;

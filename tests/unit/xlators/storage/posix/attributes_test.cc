@@ -1,4 +1,4 @@
-#include "protocol/setattr_keys.h"
+#include "protocol/inode_keys.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
 #include "xlators/storage/posix/mdata.h"
 

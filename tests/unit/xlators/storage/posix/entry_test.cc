@@ -1,5 +1,5 @@
 #include "protocol/create_keys.h"
-#include "protocol/unlink_keys.h"
+#include "protocol/entry_keys.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
 #include "xlators/storage/posix/back_refs.h"
 

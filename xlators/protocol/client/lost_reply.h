@@ -1,6 +1,6 @@
 #pragma once
 
-#include "protocol/unlink_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/protocol/client/client.h"
 #include "xlators/protocol/client/replay.h"
 

@@ -1,7 +1,7 @@
 // Files of a brick on this host: when they are read without asking it (docs/internals/local-transport.md).
 #include <fcntl.h>
 
-#include "core/near_file.h"
+#include "protocol/local_file.h"
 #include "xlators/protocol/client/client.h"
 
 namespace ashlar::client {

@@ -4,7 +4,7 @@
 #include <thread>
 
 #include "rpc/shm/rings.h"
-#include "tests/unit/rpc/near_server.h"
+#include "tests/unit/rpc/local_server.h"
 
 namespace ashlar {
 namespace {

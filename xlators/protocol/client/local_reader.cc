@@ -1,4 +1,4 @@
-#include "xlators/protocol/client/near_reader.h"
+#include "xlators/protocol/client/local_reader.h"
 
 #include <sys/stat.h>
 #include <unistd.h>

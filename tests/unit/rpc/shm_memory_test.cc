@@ -4,7 +4,7 @@
 
 #include "core/io_slabs.h"
 #include "rpc/shm/memory.h"
-#include "tests/unit/rpc/near_server.h"
+#include "tests/unit/rpc/local_server.h"
 
 namespace ashlar {
 namespace {

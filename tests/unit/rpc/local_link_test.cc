@@ -4,7 +4,7 @@
 #include <array>
 
 #include "rpc/shm/link.h"
-#include "tests/unit/rpc/near_server.h"
+#include "tests/unit/rpc/local_server.h"
 
 namespace ashlar {
 namespace {

@@ -1,4 +1,4 @@
-#include "core/near_file.h"
+#include "protocol/local_file.h"
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
