@@ -2,7 +2,7 @@ subdir('pch')
 core_sources = files(
   'acl.cc', 'call.cc', 'connected_client.cc', 'daemon.cc', 'fiber.cc', 'file_read.cc', 'graph.cc', 'inode.cc',
   'io_profile.cc', 'iobuf.cc', 'leaf_offset.cc', 'lent_lane.cc', 'loader.cc', 'log.cc', 'options.cc',
-  '../protocol/local_file.cc', 'private_file.cc', 'process.cc', 'processor_wait.cc', 'real_lane.cc', 'sim_lane.cc', 'sync.cc', 'xlator.cc',
+  'private_file.cc', 'process.cc', 'processor_wait.cc', 'real_lane.cc', 'sim_lane.cc', 'sync.cc', 'xlator.cc',
   'check.cc', 'dict.cc', 'gfid.cc', 'iatt.cc', 'keys.cc', 'result.cc', 'wire_errno.cc', 'mount_identity.cc',
   'log_writer.cc', 'record_file.cc',
 )

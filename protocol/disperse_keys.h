@@ -53,4 +53,8 @@ inline constexpr KeyName mark_readable{"ashlar.mark-readable"};
 /// In the xdata of an xattrop: heal has rebuilt and synced the fragment, so its SyncMark is removed.
 inline constexpr KeyName rebuilt{"ashlar.rebuilt"};
 
+/// In the xdata of an error, inside cluster/disperse only: the bricks that answered do not agree on
+/// a result yet, so the operation is retried.
+inline constexpr KeyName undecided_key{"ashlar.undecided"};
+
 }  // namespace ashlar::disperse_keys

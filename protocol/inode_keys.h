@@ -31,3 +31,34 @@ inline void drop_conditions(Dict& request) {
 }
 
 }  // namespace ashlar::setattr_keys
+
+namespace ashlar::open_keys {
+
+/// The content of the file is at hand, and stays so for this fd: it need not be open at the bricks to be read.
+inline constexpr KeyName content_is_here{"ashlar.content-is-here"};
+
+}  // namespace ashlar::open_keys
+
+namespace ashlar::counter_keys {
+
+/// In an xattrop, with the value 1: the caller has read what this is added to. Where a change was cut short, copies may
+/// differ: replicate and disperse make them equal, add nothing and answer EAGAIN, so that the caller reads it again. Distribute does
+/// not repeat it where a file has moved with the sum.
+inline constexpr KeyName was_read{"ashlar.counter-was-read"};
+
+}  // namespace ashlar::counter_keys
+
+namespace ashlar::lock_keys {
+
+/// An xattr of the brick's root. It exists while clients may hold POSIX locks on the brick.
+inline constexpr KeyName posix_locks_xattr{"trusted.ashlar.posix-locks"};
+
+}  // namespace ashlar::lock_keys
+
+namespace ashlar::shard_keys {
+
+/// An xattr of a sharded file: the last block for which a shard may exist, in case a client died
+/// before it could record the file's new size. 8 bytes, encoded like the block size.
+inline constexpr KeyName reach_key{"trusted.glusterfs.shard.reach"};
+
+}  // namespace ashlar::shard_keys

@@ -9,10 +9,6 @@
 
 namespace ashlar {
 
-std::string NearFile::text() const {
-  return fmt::format("{} {} {} {}", pid, descriptor, device, ino);
-}
-
 std::optional<NearFile> NearFile::parse(std::string_view text) {
   NearFile file;
   const char* at = text.data();

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <fmt/format.h>
+
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -19,7 +21,7 @@ struct NearFile {
   std::int32_t descriptor = -1;
   std::uint64_t device = 0, ino = 0;
 
-  std::string text() const;
+  std::string text() const { return fmt::format("{} {} {} {}", pid, descriptor, device, ino); }
   static std::optional<NearFile> parse(std::string_view text);
 
   /// A descriptor of our own, for reading only; the caller closes it. O_DIRECT is all that counts of

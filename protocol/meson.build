@@ -1,7 +1,7 @@
 nlohmann_json_dep = dependency('nlohmann_json')
 
-# The RPC library carries this object, because every user of it links that library.
-heal_protocol_sources = files('heal.cc')
+# The RPC library carries these objects, because every user of them links that library.
+protocol_sources = files('heal.cc', 'local_file.cc')
 
 # The requests and replies between the gluster command and glusterd.
 cli_protocol_lib = static_library('ashlar-cli-protocol', 'cli_protocol.cc',

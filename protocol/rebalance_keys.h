@@ -17,3 +17,16 @@ inline constexpr std::string_view digits = "0123456789abcdef";
 inline constexpr std::size_t gfids_max = 256;
 
 }  // namespace ashlar::census_keys
+
+namespace ashlar::rebalance_keys {
+
+/// Virtual xattrs of the root, which the rebalance process reads from cluster/distribute on behalf
+/// of glusterd. Both return the progress of the rebalance; the second also stops it.
+inline constexpr const char* rebalance_status = "ashlar.rebalance.status";
+inline constexpr const char* rebalance_stop = "ashlar.rebalance.stop";
+
+/// A domain of inode locks. It lets only one process of a rebalance at a time examine the layout of
+/// a directory or fill the target of a migration.
+inline constexpr const char* turn_domain = "ashlar.rebalance.turn";
+
+}  // namespace ashlar::rebalance_keys

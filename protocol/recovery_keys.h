@@ -52,3 +52,15 @@ inline std::optional<std::int64_t> unverified_in(const Dict& xdata) {
 }
 
 }  // namespace ashlar::recovery_keys
+
+namespace ashlar::cache_epoch_keys {
+
+/// A virtual xattr of any object. Its text stays the same for as long as every acknowledged write
+/// is in the page cache or on the disk. It survives a crash of the brick process and an orderly
+/// reboot, and changes when the host or the file system goes down under a running brick.
+inline constexpr KeyName epoch{"glusterfs.ashlar.cache-epoch"};
+
+/// The xattr of the brick's .glusterfs directory that stores the epoch.
+inline constexpr const char* epoch_xattr = "trusted.ashlar.cache-epoch";
+
+}  // namespace ashlar::cache_epoch_keys

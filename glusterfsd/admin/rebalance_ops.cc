@@ -1,5 +1,6 @@
 // How the rebalance stands that distribute carries out in this process.
 #include "glusterfsd/admin/rebalance_ops.h"
+#include "protocol/rebalance_keys.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
@@ -14,7 +15,8 @@ Result<nlohmann::json> answer_rebalance_question(Graph& graph, const nlohmann::j
   if (dht == xlators.end())
     return fail(Errno::opnotsupp, "rebalance", "the volfile has no cluster/distribute");
   const bool is_stop = question.at("op") == "stop";
-  const std::string name = is_stop ? "ashlar.rebalance.stop" : "ashlar.rebalance.status";
+  const std::string name =
+      is_stop ? rebalance_keys::rebalance_stop : rebalance_keys::rebalance_status;
   Call call{.pid = pids::rebalance};
   Getxattr ask{.loc = Loc::of(graph.inodes().root()), .name_ = name};
   TRY(const Getxattr::Reply reply, (*dht)->fop(call, ask));

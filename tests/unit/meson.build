@@ -1,5 +1,6 @@
 subdir('core')
 subdir('volfiles')
+subdir('protocol')
 subdir('rpc')
 subdir('xlators')
 subdir('client')

@@ -4,7 +4,7 @@
 #include <array>
 
 #include "core/keys.h"
-#include "protocol/rename_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/cluster/common/answers.h"
 
 // What children did, by their answers to one change.

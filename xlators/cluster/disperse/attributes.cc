@@ -1,6 +1,6 @@
 // Changes of attributes, and what one brick can answer for all.
 #include "core/reply_attributes.h"
-#include "protocol/counter_keys.h"
+#include "protocol/inode_keys.h"
 #include "xlators/cluster/common/mode_change.h"
 #include "xlators/cluster/disperse/disperse.h"
 

@@ -63,7 +63,7 @@ class Group : public ChildGroup {
     constexpr std::chrono::milliseconds pause_max(256);
     for (std::chrono::milliseconds pause(1);; pause *= 4) {
       auto outcome = attempt();
-      if (outcome || !outcome.error().xdata.erase(undecided_key) || pause > pause_max)
+      if (outcome || !outcome.error().xdata.erase(keys::undecided_key) || pause > pause_max)
         return outcome;
       this_fiber::sleep_for(pause);
     }
@@ -118,9 +118,6 @@ class Group : public ChildGroup {
   void show_size(Iatt& stat, std::uint64_t size) const;
 
  private:
-  /// In the xdata of an error of telling(), see retry_while_undecided().
-  static constexpr KeyName undecided_key{"ashlar.undecided"};
-
   Options options_;
   Codec codec_{2};
   std::size_t turn_ = 0;  ///< For read-policy round-robin.

@@ -5,8 +5,7 @@
 #include <functional>
 
 #include "protocol/caller_flags.h"
-#include "protocol/rename_keys.h"
-#include "protocol/victim_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/cluster/common/effects.h"
 #include "xlators/cluster/common/last_names.h"
 #include "xlators/cluster/disperse/disperse.h"

@@ -7,7 +7,7 @@
 
 #include <algorithm>
 
-#include "protocol/sync_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/cluster/distribute/directory_fops.h"
 
 namespace ashlar::distribute {
@@ -48,9 +48,9 @@ Result<Void> Distribute::sync_new_name(const Call& caller, const Loc& name, cons
 /// Sends an unlink to the subvolume that has the data, and syncs it if the request asks for that.
 /// Suspends; cost 1 round trip, 2 with the sync
 Result<Unlink::Reply> Distribute::unlink_on(Child child, Call& call, Unlink& op) {
-  if (!op.xdata.contains(sync_keys::durable_unlink)) return at(child, call, op);
+  if (!op.xdata.contains(unlink_keys::durable_unlink)) return at(child, call, op);
   Unlink plain = op;
-  plain.xdata.erase(sync_keys::durable_unlink);
+  plain.xdata.erase(unlink_keys::durable_unlink);
   Unlink first = plain;
   TRY(Unlink::Reply reply, at(child, call, first));
   for (;;) {

@@ -11,7 +11,7 @@
 #include <algorithm>
 
 #include "core/reply_attributes.h"
-#include "protocol/counter_keys.h"
+#include "protocol/inode_keys.h"
 #include "xlators/cluster/distribute/directory_fops.h"
 #include "xlators/cluster/distribute/moving_fops.h"
 #include "xlators/cluster/distribute/rebalance.h"

@@ -10,7 +10,7 @@
 // removes.
 #include <fcntl.h>
 
-#include "protocol/create_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/cluster/distribute/distribute.h"
 
 namespace ashlar::distribute {

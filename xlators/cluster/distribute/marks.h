@@ -8,6 +8,7 @@
 #include "core/fops.h"
 #include "core/keys.h"
 #include "protocol/entry_keys.h"
+#include "protocol/rebalance_keys.h"
 
 namespace ashlar::distribute {
 
@@ -27,13 +28,13 @@ inline constexpr const char* migrate_domain = "dht.file.migrate";
 /// Ashlar's own: who copies from the source of a migration to its target (docs/internals/migration.md).
 using unlink_keys::copy_domain;
 /// Ashlar's own: which of the processes of a rebalance looks at a directory's layout, or fills a target.
-inline constexpr const char* turn_domain = "ashlar.rebalance.turn";
+using rebalance_keys::turn_domain;
 inline constexpr KeyName avoid_overwrite{"glusterfs.avoid.overwrite"};
 }  // namespace words
 
 /// Asked of the root by the process that serves glusterd: how the rebalance stands.
-inline constexpr const char* rebalance_status = "ashlar.rebalance.status";
-inline constexpr const char* rebalance_stop = "ashlar.rebalance.stop";
+using rebalance_keys::rebalance_status;
+using rebalance_keys::rebalance_stop;
 
 /// Names of distribute's own xattrs. source  `spec/cluster.md` §2.3
 struct XattrNames {

@@ -24,8 +24,7 @@
 // perhaps, too. Nothing is lost. When DH is lost at the moment, the client mends so itself.
 #include <algorithm>
 
-#include "protocol/rename_check_keys.h"
-#include "protocol/rename_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/cluster/distribute/distribute.h"
 
 namespace ashlar::distribute {
@@ -47,7 +46,7 @@ struct Distribute::Move {
     Rename request{.from = old_name, .to = new_name, .xdata = op.xdata};
     request.from.inode = inode;
     request.to.inode = victim_inode;
-    if (replaces_elsewhere()) request.xdata.set_uint(rename_check_keys::replaced_uid, to.stat.uid);
+    if (replaces_elsewhere()) request.xdata.set_uint(rename_keys::replaced_uid, to.stat.uid);
     return request;
   }
   Child victim() const { return *to.cached; }  ///< DC.
@@ -262,7 +261,7 @@ Result<Rename::Reply> Distribute::carry_over(Call& call, const Move& move) {
   Link second{.from = Loc::of(move.inode), .to = move.new_name, .xdata = data.xdata};
   second.to.inode = move.inode;
   // The other steps are housekeeping, so the brick checks the whole rename with this one.
-  second.xdata.set_gfid(rename_check_keys::old_parent, move.old_name.pargfid());
+  second.xdata.set_gfid(rename_keys::old_parent, move.old_name.pargfid());
   second.xdata.set_text(keys::internal_fop, "yes");
   second.xdata.set_text(words::force_replace, "yes");
   Result<Link::Reply> linked = at(move.source, call, second);

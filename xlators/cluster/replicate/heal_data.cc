@@ -1,7 +1,7 @@
 // Healing the content of a file. source  spec/cluster.md §3.8
 #include <fcntl.h>
 
-#include "protocol/checksum_keys.h"
+#include "protocol/heal.h"
 #include "xlators/cluster/common/copy_attributes.h"
 #include "xlators/cluster/replicate/heal.h"
 

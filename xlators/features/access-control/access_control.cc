@@ -18,7 +18,7 @@
 
 #include "core/xlator.h"
 #include "protocol/caller_flags.h"
-#include "protocol/rename_check_keys.h"
+#include "protocol/entry_keys.h"
 #include "rules.h"
 
 namespace ashlar {
@@ -299,11 +299,11 @@ Result<Void> AccessControl::check_link_for_rename(Call& call, const Link& op,
   TRY(const PermissionsPtr file, permissions(*op.from.inode));
   TRY_VOID(check_removal(call, Loc{.parent = inodes().intern(old_parent)}, file->uid));
   return check_removal(call, op.to,
-                       op.xdata.get_int(rename_check_keys::replaced_uid).value_or(call.uid));
+                       op.xdata.get_int(rename_keys::replaced_uid).value_or(call.uid));
 }
 
 Result<Link::Reply> AccessControl::fop(Call& call, Link& op) {
-  if (const auto old_parent = op.xdata.get_gfid(rename_check_keys::old_parent);
+  if (const auto old_parent = op.xdata.get_gfid(rename_keys::old_parent);
       old_parent && !old_parent->is_null())
     return next_if(check_link_for_rename(call, op, *old_parent), call, op);
   // GlusterFS's clients mark the link with which they begin a rename as internal.
@@ -315,7 +315,7 @@ Result<Link::Reply> AccessControl::fop(Call& call, Link& op) {
 
 Result<Rename::Reply> AccessControl::fop(Call& call, Rename& op) {
   TRY_VOID(check_removal(call, op.from));
-  TRY_VOID(check_removal(call, op.to, op.xdata.get_int(rename_check_keys::replaced_uid)));
+  TRY_VOID(check_removal(call, op.to, op.xdata.get_int(rename_keys::replaced_uid)));
   if (is_exempt(call) || op.from.parent == op.to.parent) return next(call, op);
   // A directory that gets another parent must be writable, because its ".." entry changes.
   Lookup ask{.loc = Loc::of(op.from.parent, op.from.name)};

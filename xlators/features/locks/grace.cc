@@ -6,17 +6,15 @@
 // that grants POSIX locks marks its root, and the next process on a marked root lets strangers wait
 // for `grace`. Clients of GlusterFS do not take locks again; they lose them, as they always did.
 #include "xlators/features/locks/locks.h"
+#include "protocol/inode_keys.h"
 
 namespace ashlar::locks {
-namespace {
 
-constexpr KeyName mark_name{"trusted.ashlar.posix-locks"};
-
-}  // namespace
+using lock_keys::posix_locks_xattr;
 
 Result<Void> Locks::begin_grace() {
   Call own = own_call();
-  Getxattr get{.loc = Loc::of(inodes().root()), .name_ = std::string(mark_name.text)};
+  Getxattr get{.loc = Loc::of(inodes().root()), .name_ = std::string(posix_locks_xattr.text)};
   const Result<Getxattr::Reply> found = next(own, get);
   if (!found && found.error() == Errno::nodata) return Void{};
   if (!found)
@@ -34,7 +32,7 @@ void Locks::end_grace() {
   // Nobody came back. A lock that is granted from here on sets the mark again.
   is_marked_ = false;
   Call own = own_call();
-  Removexattr remove{.loc = Loc::of(inodes().root()), .name_ = std::string(mark_name.text)};
+  Removexattr remove{.loc = Loc::of(inodes().root()), .name_ = std::string(posix_locks_xattr.text)};
   if (auto removed = next(own, remove); !removed)
     log_.warning("the mark of POSIX locks stays on the brick: {}",
                  ashlar::describe(removed.error()));
@@ -51,7 +49,7 @@ void Locks::mark_locked() {
   if (std::exchange(is_marked_, true)) return;
   Call own = own_call();
   Setxattr set{.loc = Loc::of(inodes().root())};
-  set.dict.set_bytes(mark_name, "1");
+  set.dict.set_bytes(posix_locks_xattr, "1");
   if (auto done = next(own, set); !done)
     log_.warning(
         "the brick cannot be marked: when it is killed, POSIX locks may go to others "

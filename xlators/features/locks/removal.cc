@@ -2,7 +2,7 @@
 //
 // A client that holds a range lock is in the middle of something that the removal would cut short:
 // its bricks would differ in what they saw of it. So it is told, and the removal waits.
-#include "protocol/victim_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {

@@ -8,15 +8,14 @@
 
 #include "core/gfid.h"
 #include "core/keys.h"
+#include "protocol/inode_keys.h"
 
 // What GlusterFS's sharding has on the bricks. source  `spec/cluster.md` §5.1 to §5.3
 namespace ashlar::shard {
 
 inline constexpr KeyName block_size_key{"trusted.glusterfs.shard.block-size"};
 inline constexpr KeyName sizes_key{"trusted.glusterfs.shard.file-size"};
-/// Ashlar's own: the last block that there may be a shard of, should a client have died before it could tell the file's
-/// new size. 8 bytes, as the block size.
-inline constexpr KeyName reach_key{"trusted.glusterfs.shard.reach"};
+using shard_keys::reach_key;
 inline constexpr std::string_view own_prefix = "trusted.glusterfs.shard.";
 
 /// The directory of all shards, in the root, and the one below it for files whose shards must go.

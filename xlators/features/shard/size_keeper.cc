@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <mutex>
 
-#include "protocol/counter_keys.h"
+#include "protocol/inode_keys.h"
 
 namespace ashlar::shard {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "protocol/caller_flags.h"
 #include "protocol/lookup_keys.h"
-#include "protocol/sync_keys.h"
+#include "protocol/entry_keys.h"
 
 namespace ashlar::shard {
 
@@ -119,7 +119,7 @@ Result<std::uint64_t> Store::remove(const Call& caller, const Gfid& file, std::u
       op.xdata.set_uint(keys::get_file_block_count, 1);
       op.xdata.set_int(keys::internal_fop, 1);
       op.xdata.set_int(lookup_keys::for_certain, 1);
-      op.xdata.set_int(sync_keys::durable_unlink, 1);
+      op.xdata.set_int(unlink_keys::durable_unlink, 1);
       const Result<Unlink::Reply> reply = owner_.next(call, op);
       if (!reply && is_absent(reply.error().code)) return 0;
       if (!reply) return std::unexpected(reply.error());

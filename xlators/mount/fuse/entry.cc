@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "protocol/lookup_keys.h"
-#include "protocol/rename_check_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/mount/fuse/request.h"
 
 namespace ashlar::fuse {
@@ -188,7 +188,7 @@ Result<Iatt> rename_to_free_name(Request& request, Loc from, Loc to) {
   const InodePtr inode = request.graph().inodes().intern(source->gfid, source->type());
   Link link{.from = Loc::of(inode), .to = to};
   link.to.inode = inode;
-  link.xdata.set_gfid(rename_check_keys::old_parent, from.pargfid());
+  link.xdata.set_gfid(rename_keys::old_parent, from.pargfid());
   TRY(Link::Reply linked, request.send(link));
   Unlink op{.loc = std::move(from)};
   Result<Unlink::Reply> unlinked = request.send(op);

@@ -19,7 +19,7 @@
 
 #include "core/xlator.h"
 #include "late_open.h"
-#include "protocol/open_keys.h"
+#include "protocol/inode_keys.h"
 
 namespace ashlar {
 namespace {

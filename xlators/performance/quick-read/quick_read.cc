@@ -17,7 +17,7 @@
 #include "core/xlator.h"
 #include "name_hints.h"
 #include "protocol/lookup_keys.h"
-#include "protocol/open_keys.h"
+#include "protocol/inode_keys.h"
 
 namespace ashlar {
 namespace {

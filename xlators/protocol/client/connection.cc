@@ -6,6 +6,7 @@
 #include "rpc/shm/link.h"
 #include "rpc/tls/secure_access.h"
 #include "xlators/protocol/client/client.h"
+#include "protocol/handshake_keys.h"
 
 namespace ashlar::client {
 namespace {
@@ -256,9 +257,9 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
     return raise(Errno::inval,
                  fmt::format("the brick belongs to volume {}, not to {}", volume_id, volume_id_));
   if (!volume_id.empty()) volume_id_ = volume_id;
-  is_fenced_ = dict.get_int("ashlar.fenced").value_or(0) == 1;
+  is_fenced_ = dict.get_int(handshake_keys::fenced).value_or(0) == 1;
   accepts_groups_ = dict.get_int(caller_keys::accepts_groups).value_or(0) == 1;
-  const std::string boot_id(dict.get_text("ashlar.boot-id").value_or(""));
+  const std::string boot_id(dict.get_text(handshake_keys::boot_id).value_or(""));
   boot_id_ = boot_id;
   is_near_ =
       options_.transport_type != "sim" && !boot_id.empty() && boot_id == ashlar::boot_id(lane());

@@ -2,9 +2,9 @@
 #include <fcntl.h>
 
 #include "protocol/all_groups.h"
-#include "protocol/cache_epoch_keys.h"
+#include "protocol/recovery_keys.h"
 #include "protocol/compound_keys.h"
-#include "protocol/victim_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/protocol/client/client.h"
 #include "xlators/protocol/client/replay.h"
 #include "xlators/protocol/client/lost_reply.h"

@@ -2,8 +2,7 @@
 #include <array>
 
 #include "protocol/all_groups.h"
-#include "protocol/rename_check_keys.h"
-#include "protocol/victim_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/protocol/server/compound.h"
 #include "xlators/protocol/server/server.h"
 
@@ -108,8 +107,8 @@ void add_victim(Server& server, F& op) {
 
 /// The root of a client that has mounted a subdirectory is that directory.
 void map_old_parent(const Session& session, Link& op) {
-  if (session.subdir && op.xdata.get_gfid(rename_check_keys::old_parent) == Gfid::root())
-    op.xdata.set_gfid(rename_check_keys::old_parent, session.subdir->gfid());
+  if (session.subdir && op.xdata.get_gfid(rename_keys::old_parent) == Gfid::root())
+    op.xdata.set_gfid(rename_keys::old_parent, session.subdir->gfid());
 }
 
 template <class F>

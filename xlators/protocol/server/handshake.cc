@@ -4,6 +4,7 @@
 #include "core/process.h"
 #include "protocol/caller_flags.h"
 #include "xlators/protocol/server/server.h"
+#include "protocol/handshake_keys.h"
 
 namespace ashlar::server {
 namespace {
@@ -114,9 +115,9 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   answer.set_uint(DictKey("clnt-lk-version"), 0);
   log_.info("accepted client {} from {} (version: {}) with subvol {}", session->client->uid(),
             connection.peer().text, session->version, brick->name());
-  if (!session->identity.empty()) answer.set_int(DictKey("ashlar.fenced"), 1);
+  if (!session->identity.empty()) answer.set_int(handshake_keys::fenced, 1);
   answer.set_int(caller_keys::accepts_groups, 1);
-  if (!boot_id_.empty()) answer.set_text(DictKey("ashlar.boot-id"), boot_id_);
+  if (!boot_id_.empty()) answer.set_text(handshake_keys::boot_id, boot_id_);
   ++identities_[session->identity];
   connection.trust();
   connection.set_state(std::move(session));

@@ -3,7 +3,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "protocol/create_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/storage/posix/back_refs.h"
 #include "xlators/storage/posix/entry.h"
 #include "xlators/storage/posix/xattr_room.h"

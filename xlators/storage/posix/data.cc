@@ -13,7 +13,7 @@
 #include <memory>
 
 #include "core/file_read.h"
-#include "protocol/checksum_keys.h"
+#include "protocol/heal.h"
 #include "xlators/storage/posix/last_change.h"
 #include "xlators/storage/posix/posix.h"
 #include "xlators/storage/posix/xattrs.h"

@@ -17,7 +17,7 @@ bool is_within_allocated(const struct stat& st, std::uint64_t offset, std::uint6
 std::uint32_t weak_checksum(const unsigned char* data, std::size_t size);
 /// 32 bytes: SHA-256, or MD5 and 16 zeros. Empty when OpenSSL refuses the digest.
 std::string strong_checksum(const unsigned char* data, std::size_t size, bool is_sha256);
-/// Of each piece, see protocol/checksum_keys.h. Empty when OpenSSL refuses them.
+/// Of each piece, see protocol/heal.h. Empty when OpenSSL refuses them.
 std::string piece_checksums(std::span<const unsigned char> data, std::string_view key);
 
 }  // namespace ashlar::posix

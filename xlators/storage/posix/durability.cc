@@ -8,13 +8,14 @@
 
 #include "core/mount_identity.h"
 #include "xlators/storage/posix/backend.h"
+#include "protocol/recovery_keys.h"
 
 namespace ashlar::posix {
 namespace {
 
 /// On .glusterfs: the cache epoch, a newline, and the mount on which a brick process is using it
 /// or `stopped_cleanly`.
-constexpr const char* epoch_xattr = "trusted.ashlar.cache-epoch";
+using cache_epoch_keys::epoch_xattr;
 constexpr std::string_view stopped_cleanly = "clean";
 
 Errno store_epoch(const Node& directory, std::string_view epoch, std::string_view state) {

@@ -5,7 +5,7 @@
 
 #include "protocol/local_file.h"
 #include "core/process.h"
-#include "protocol/cache_epoch_keys.h"
+#include "protocol/recovery_keys.h"
 #include "protocol/rebalance_keys.h"
 #include "xlators/storage/posix/acl_text.h"
 #include "xlators/storage/posix/back_refs.h"

@@ -2,7 +2,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "protocol/rename_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/storage/posix/back_refs.h"
 #include "xlators/storage/posix/entry.h"
 

@@ -2,7 +2,7 @@
 // client, whichever brick fails next.
 #include <sys/xattr.h>
 
-#include "protocol/counter_keys.h"
+#include "protocol/inode_keys.h"
 #include "protocol/lookup_keys.h"
 #include "tests/unit/xlators/cluster/common/loss_scenarios.h"
 #include "tests/unit/xlators/cluster/common/lost_names.h"

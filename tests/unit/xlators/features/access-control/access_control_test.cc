@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "protocol/caller_flags.h"
-#include "protocol/rename_check_keys.h"
+#include "protocol/entry_keys.h"
 #include "tests/unit/xlators/xlator_test.h"
 #include "xlators/features/access-control/permissions.h"
 
@@ -259,8 +259,8 @@ TEST_F(AccessControlTest, TheLinkOfARenameIsCheckedAsARename) {
     Errno result = Errno::ok;
     with_access_control([&] {
       Link link{.from = Loc::of(file), .to = Loc::of(dir, "b")};
-      link.xdata.set_gfid(rename_check_keys::old_parent, dir->gfid());
-      if (replaced_uid) link.xdata.set_uint(rename_check_keys::replaced_uid, *replaced_uid);
+      link.xdata.set_gfid(rename_keys::old_parent, dir->gfid());
+      if (replaced_uid) link.xdata.set_uint(rename_keys::replaced_uid, *replaced_uid);
       result = outcome(user(uid, 1), link);
     });
     return result;

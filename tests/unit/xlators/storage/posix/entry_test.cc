@@ -1,4 +1,3 @@
-#include "protocol/create_keys.h"
 #include "protocol/entry_keys.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
 #include "xlators/storage/posix/back_refs.h"

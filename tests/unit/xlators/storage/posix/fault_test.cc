@@ -4,7 +4,7 @@
 #include <atomic>
 
 #include "core/file_read.h"
-#include "protocol/cache_epoch_keys.h"
+#include "protocol/recovery_keys.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
 
 namespace {
