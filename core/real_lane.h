@@ -42,10 +42,10 @@ class Lookout {
 /// thread, when its call returns at last, hands the fiber to the new one and becomes a standby
 /// itself.
 ///
-/// How it waits: before it sleeps the lane looks for news for `linger`, giving the processor away
+/// How it waits: before it sleeps the lane looks for news for `busy_poll_time`, giving the processor away
 /// between looks. A thread that sleeps takes 20 to 50 µs to wake on a virtual machine, longer than
 /// a brick needs for most answers. Where news seldom comes that soon, the lane seldom lingers. Who serves others does so
-/// for `linger_of_servers`: whether something comes is up to its clients, which need the processors, too.
+/// for `server_busy_poll_time`: whether something comes is up to its clients, which need the processors, too.
 ///
 /// A lane that is lent (lend()) has no thread of its own while a program is at work: who asks for
 /// something runs the lane meanwhile. The thread in run() rests then, and comes back when a call is
@@ -53,8 +53,8 @@ class Lookout {
 class RealLane final : public Lane {
  public:
   static constexpr Nanos takeover_after = std::chrono::microseconds(200);
-  static constexpr Nanos linger = std::chrono::microseconds(100);
-  static constexpr Nanos linger_of_servers = std::chrono::microseconds(30);
+  static constexpr Nanos busy_poll_time = std::chrono::microseconds(100);
+  static constexpr Nanos server_busy_poll_time = std::chrono::microseconds(30);
   static constexpr std::size_t threads_max = 64;
 
   RealLane();
@@ -87,10 +87,12 @@ class RealLane final : public Lane {
   event_base* base() const { return base_; }
   /// From now on the lane lingers only while `expects_news()` holds: for who waits for somebody that
   /// needs this processor, lingering is in the way. An empty function: always.
-  void linger_while(std::function<bool()> expects_news) { expects_news_ = std::move(expects_news); }
+  void busy_poll_while(std::function<bool()> expects_news) {
+    expects_news_ = std::move(expects_news);
+  }
 
-  /// How long it looks for news before it sleeps; from the start `linger`.
-  void linger_for(Nanos time) { linger_ = time; }
+  /// How long it looks for news before it sleeps; from the start `busy_poll_time`.
+  void set_busy_poll_time(Nanos time) { linger_ = time; }
 
   /// Looks there until it sleeps. False: it does already.
   bool look_out(Lookout& lookout);
@@ -155,7 +157,7 @@ class RealLane final : public Lane {
   std::atomic<bool> stop_ = false;
   std::uint64_t random_state_[2];
   std::function<bool()> expects_news_;
-  Nanos linger_ = linger;
+  Nanos linger_ = busy_poll_time;
   int vain_lingers_ = 0;  // since the last that saw news
   std::vector<Lookout*> lookouts_;
   Runner* runner_ = nullptr;

@@ -64,11 +64,11 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
       cli_(services_, history_),
       listener_(
           lane, transport_options(settings), settings.working_directory, remote_connections_max(),
-          [this](Transport& transport, Newcomers::StayPtr stay) {
-            cli_.serve(transport, std::move(stay));
+          [this](Transport& transport, PendingConnections::TicketPtr ticket) {
+            cli_.serve(transport, std::move(ticket));
           },
-          [this](std::unique_ptr<Transport> transport, Newcomers::StayPtr stay) {
-            pool_.serve(std::move(transport), std::move(stay));
+          [this](std::unique_ptr<Transport> transport, PendingConnections::TicketPtr ticket) {
+            pool_.serve(std::move(transport), std::move(ticket));
           }) {}
 
 Result<Void> Glusterd::run(const std::function<void()>& ready) {

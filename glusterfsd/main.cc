@@ -104,7 +104,7 @@ int run(int argc, char** argv) {
   ::umask(0);
   int status = 1;
   RealLane lane;
-  if (arguments->is_brick()) lane.linger_for(RealLane::linger_of_servers);
+  if (arguments->is_brick()) lane.set_busy_poll_time(RealLane::server_busy_poll_time);
   lane.spawn([&] {
     Service service(lane, *arguments, daemon);
     status = service.run();

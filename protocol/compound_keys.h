@@ -6,7 +6,7 @@
 #include "core/dict.h"
 #include "core/keys.h"
 
-namespace ashlar::joined_keys {
+namespace ashlar::compound_keys {
 
 /// Before the name of a counter: in the xdata of an (F)INODELK that locks, what an XATTROP then adds to it; in the
 /// reply, what that XATTROP answered.
@@ -28,7 +28,7 @@ inline constexpr KeyName lock{"ashlar.lock"};
 inline constexpr KeyName lock_owner{"ashlar.lock-owner"};
 
 /// With the value 1: nobody waits for the answer, so that both messages may leave together with later ones.
-inline constexpr KeyName no_hurry{"ashlar.no-hurry"};
+inline constexpr KeyName deferrable{"ashlar.no-hurry"};
 
 /// Adds all of `entries`, each name behind `prefix`: count or along.
 inline void add(Dict& xdata, std::string_view prefix, const Dict& entries) {
@@ -49,7 +49,7 @@ inline LkOwner owner_of(const Dict& xdata) {
   return owner;
 }
 /// What was added to `xdata` so.
-inline Dict taken(const Dict& xdata, std::string_view prefix) {
+inline Dict extract(const Dict& xdata, std::string_view prefix) {
   Dict entries;
   for (const auto& [name, value] : xdata)
     if (name.text().starts_with(prefix))
@@ -57,4 +57,4 @@ inline Dict taken(const Dict& xdata, std::string_view prefix) {
   return entries;
 }
 
-}  // namespace ashlar::joined_keys
+}  // namespace ashlar::compound_keys

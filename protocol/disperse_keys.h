@@ -14,7 +14,7 @@ inline constexpr KeyName dirty{"trusted.ec.dirty"};
 
 /// In the xdata of an xattrop, and with the value 1 in the reply of a brick that has whole writes: it
 /// writes, counts the version up and sets the size in one step, and can take its last write back.
-inline constexpr KeyName whole_writes{"ashlar.whole-writes"};
+inline constexpr KeyName atomic_writes{"ashlar.whole-writes"};
 /// In that reply too: the bricks (a set of bits) that were sent the last change, if that led to the
 /// version of today.
 inline constexpr KeyName last_targets{"ashlar.last-write-targets"};
@@ -24,15 +24,15 @@ inline constexpr KeyName write_step{"ashlar.write-step"};
 inline constexpr KeyName write_size{"ashlar.write-size"};
 inline constexpr KeyName write_targets{"ashlar.write-targets"};
 /// In the xdata of an xattrop: the last change is on enough bricks, and is never taken back.
-inline constexpr KeyName settled{"ashlar.writes-settled"};
+inline constexpr KeyName writes_committed{"ashlar.writes-settled"};
 /// A SETXATTR of this name takes the last change back, if it led to this version.
-inline constexpr KeyName take_back{"trusted.ec.take-back"};
+inline constexpr KeyName undo_last_write{"trusted.ec.take-back"};
 
 // Durability of fragments. Values are those of protocol/sync_mark.h.
 
 /// The xattr with the fragment's SyncMark. It differs between bricks, and listings leave it out.
 inline constexpr KeyName sync_mark{"trusted.ec.synced"};
-/// For a regular file, the reply with `whole_writes` also has `sync_mark` and these: the SyncPoint to
+/// For a regular file, the reply with `atomic_writes` also has `sync_mark` and these: the SyncPoint to
 /// which the undo log leads, the fragment's length, and the brick's time in seconds since 1970.
 inline constexpr KeyName undo_base{"ashlar.undo-base"};
 inline constexpr KeyName fragment_length{"ashlar.fragment-length"};

@@ -9,8 +9,8 @@
 
 namespace ashlar {
 
-std::optional<NearFile> NearFile::parse(std::string_view text) {
-  NearFile file;
+std::optional<LocalFile> LocalFile::parse(std::string_view text) {
+  LocalFile file;
   const char* at = text.data();
   const char* const end = at + text.size();
   const auto take = [&](auto& number) {
@@ -25,7 +25,7 @@ std::optional<NearFile> NearFile::parse(std::string_view text) {
   return file;
 }
 
-Result<int> NearFile::open(int flags) const {
+Result<int> LocalFile::open(int flags) const {
   const std::string path = fmt::format("/proc/{}/fd/{}", pid, descriptor);
   const int fd =
       ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | (flags & O_DIRECT));

@@ -16,7 +16,7 @@ inline constexpr KeyName for_certain{"ashlar.for-certain"};
 inline constexpr KeyName fewest_links{"ashlar.fewest-links"};
 
 /// A file has an xattr for each of its names; they begin so, and this pattern asks for all.
-inline constexpr std::string_view name_note = "trusted.gfid2path.";
-inline constexpr KeyName all_name_notes{"trusted.gfid2path.*"};
+inline constexpr std::string_view gfid2path_prefix = "trusted.gfid2path.";
+inline constexpr KeyName all_gfid2path{"trusted.gfid2path.*"};
 
 }  // namespace ashlar::lookup_keys

@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <string_view>
 
-namespace ashlar::census_keys {
+namespace ashlar::inventory_keys {
 
 inline constexpr std::string_view prefix = "ashlar.census.";
 /// About how many files the brick has, as decimal text.
@@ -16,7 +16,7 @@ inline constexpr std::string_view digits = "0123456789abcdef";
 /// A brick tells no more than so many in one answer.
 inline constexpr std::size_t gfids_max = 256;
 
-}  // namespace ashlar::census_keys
+}  // namespace ashlar::inventory_keys
 
 namespace ashlar::rebalance_keys {
 

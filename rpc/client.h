@@ -46,7 +46,7 @@ class RpcClient {
   /// The usable connection, or null.
   const ConnectionPtr& connection() const { return connection_; }
   /// Does not wait longer for the next attempt.
-  void hurry() { retry_.notify_all(); }
+  void retry_now() { retry_.notify_all(); }
   /// True when no further attempt will be made.
   bool gave_up() const { return gave_up_; }
   /// Waits until the connection is usable. Suspends.

@@ -90,11 +90,11 @@ Result<Connection::Reply> Connection::call(XdrWriter request, Payload payload,
   call.sent_at = lane_.now();
   onc::finish(request, payload.size(), call.xid);
   waiting_->add(call);
-  Hurry hurry = waiting_count_++ > 0 ? Hurry::turn : Hurry::now;
-  if (options.has_time) hurry = Hurry::little;
+  FlushPolicy policy = waiting_count_++ > 0 ? FlushPolicy::turn : FlushPolicy::now;
+  if (options.has_time) policy = FlushPolicy::deferred;
   if (std::exchange(watch_idle_, false)) watch_wanted_.notify_one();
   // A send that fails closes the connection, and that answers every waiting call.
-  if (send(std::move(request), std::move(payload), hurry)) outgoing_.wait_for_room();
+  if (send(std::move(request), std::move(payload), policy)) outgoing_.wait_for_room();
   while (!call.outcome) {
     const Wake wake = call.queue.wait(options.deadline);
     if (call.outcome || wake == Wake::signaled) continue;
@@ -106,18 +106,18 @@ Result<Connection::Reply> Connection::call(XdrWriter request, Payload payload,
   return *std::move(call.outcome);
 }
 
-void Connection::post(XdrWriter request, Hurry hurry) {
+void Connection::post(XdrWriter request, FlushPolicy policy) {
   if (lost_) return;
   onc::finish(request, 0, next_xid_++);
   if (outgoing_.queued_bytes() > posted_bytes_max)
     return close(Error(Errno::notconn, "rpc", "the peer does not read what it is told"));
   // A failure has closed the connection, and what is posted may get lost.
-  [[maybe_unused]] const auto sent = send(std::move(request), {}, hurry);
+  [[maybe_unused]] const auto sent = send(std::move(request), {}, policy);
 }
 
-Result<Void> Connection::send(XdrWriter message, Payload payload, Hurry hurry) {
+Result<Void> Connection::send(XdrWriter message, Payload payload, FlushPolicy policy) {
   Result<Void> sent =
-      outgoing_.send({.head = message.take(), .payload = std::move(payload)}, hurry);
+      outgoing_.send({.head = message.take(), .payload = std::move(payload)}, policy);
   if (!sent) close(Error(Errno::notconn, "rpc", "sending failed: " + describe(sent.error())));
   return sent;
 }
@@ -276,7 +276,7 @@ void Connection::send_ping() {
   ping_sent_ = lane_.now();
   onc::finish(ping, 0, ping_xid_);
   // A failure has closed the connection.
-  [[maybe_unused]] const auto sent = send(std::move(ping), {}, Hurry::now);
+  [[maybe_unused]] const auto sent = send(std::move(ping), {}, FlushPolicy::now);
 }
 
 // --- Reading ------------------------------------------------------------------------------------
@@ -341,7 +341,7 @@ Error Connection::read_all() {
       log_.warning("closing: {}", describe(taken.error()));
       return std::move(taken).error();
     }
-    if (known_by_ == KnownBy::message) stay_.reset();
+    if (known_by_ == KnownBy::message) ticket_.reset();
   }
 }
 
@@ -449,14 +449,14 @@ void Connection::serve_dump(const onc::CallHeader& header) {
   onc::finish(out, 0);
   // A failure has closed the connection.
   [[maybe_unused]] const auto sent =
-      send(std::move(out), {}, counted_ > 0 ? Hurry::turn : Hurry::now);
+      send(std::move(out), {}, counted_ > 0 ? FlushPolicy::turn : FlushPolicy::now);
 }
 
 Result<Void> Connection::send_auth_error(std::uint32_t xid) {
   XdrWriter out;
   onc::write_auth_error(out, xid);
   onc::finish(out, 0);
-  return send(std::move(out), {}, Hurry::turn);
+  return send(std::move(out), {}, FlushPolicy::turn);
 }
 
 void Connection::send_refusal(std::uint32_t xid, onc::AcceptStatus status, msg::ProgramId program) {
@@ -476,7 +476,7 @@ void Connection::send_refusal(std::uint32_t xid, onc::AcceptStatus status, msg::
   }
   onc::finish(out, 0);
   // A failure has closed the connection.
-  [[maybe_unused]] const auto sent = send(std::move(out), {}, Hurry::turn);
+  [[maybe_unused]] const auto sent = send(std::move(out), {}, FlushPolicy::turn);
 }
 
 // --- IncomingCall -------------------------------------------------------------------------------
@@ -490,9 +490,9 @@ XdrWriter IncomingCall::begin_reply() const {
 void IncomingCall::reply(XdrWriter results, Payload payload) {
   onc::finish(results, payload.size());
   // Alone, a reply leaves at once; with others at work, together with theirs.
-  Hurry hurry = connection_->counted_ > 1 ? Hurry::turn : Hurry::now;
-  if (has_time_) hurry = Hurry::little;
-  if (connection_->send(std::move(results), std::move(payload), hurry))
+  FlushPolicy policy = connection_->counted_ > 1 ? FlushPolicy::turn : FlushPolicy::now;
+  if (has_time_) policy = FlushPolicy::deferred;
+  if (connection_->send(std::move(results), std::move(payload), policy))
     connection_->outgoing_.wait_for_room();
 }
 

@@ -52,7 +52,7 @@ class Connection {
   struct CallOptions {
     Nanos deadline = never;  ///< Lane time; the frame timeout holds too.
     ReplySplit split = nullptr;
-    bool has_time = false;  ///< It may leave together with a later one, see Hurry::little.
+    bool has_time = false;  ///< It may leave together with a later one, see FlushPolicy::little.
   };
 
   Connection(Lane& lane, std::unique_ptr<Transport> transport, std::span<Program* const> programs,
@@ -93,7 +93,7 @@ class Connection {
   /// Sends a call whose reply, if there is one, is of no interest: callbacks, RELEASE. Dropped when
   /// the connection is lost; a peer that lets megabytes of them pile up is cut off. Does not
   /// suspend.
-  void post(XdrWriter request, Hurry hurry = Hurry::turn);
+  void post(XdrWriter request, FlushPolicy policy = FlushPolicy::turn);
   template <class M>
   void post_message(msg::ProgramId program, std::uint32_t procedure, const M& message) {
     XdrWriter out;
@@ -111,12 +111,12 @@ class Connection {
   /// The peer has shown who it is: long records are accepted.
   void trust() {
     reader_.set_limit(options_.record_bytes);
-    stay_.reset();
+    ticket_.reset();
   }
   /// The peer is a newcomer until trust(), or until its first message when that is enough to know it.
   enum class KnownBy : std::uint8_t { trust, message };
-  void set_newcomer(Newcomers::StayPtr stay, KnownBy known_by) {
-    stay_ = std::move(stay);
+  void set_pending(PendingConnections::TicketPtr ticket, KnownBy known_by) {
+    ticket_ = std::move(ticket);
     known_by_ = known_by;
   }
   void set_outstanding_max(std::size_t count);
@@ -155,7 +155,7 @@ class Connection {
   class WaitingTable;
   class Splitter;
 
-  Result<Void> send(XdrWriter message, Payload payload, Hurry hurry);
+  Result<Void> send(XdrWriter message, Payload payload, FlushPolicy policy);
   Error read_all();
   Result<Void> take_record(RecordReader::Record record);
   Result<Void> take_reply(RecordReader::Record record);
@@ -176,7 +176,7 @@ class Connection {
 
   Lane& lane_;
   const std::unique_ptr<Transport> transport_;
-  Newcomers::StayPtr stay_;
+  PendingConnections::TicketPtr ticket_;
   KnownBy known_by_ = KnownBy::trust;
   std::vector<Program*> programs_;
   ConnectionOptions options_;

@@ -27,21 +27,21 @@ void skip(std::vector<iovec>& pieces, std::size_t bytes) {
 
 }  // namespace
 
-Result<Void> SendQueue::send(Message message, Hurry hurry) {
+Result<Void> SendQueue::send(Message message, FlushPolicy policy) {
   if (is_shut_) return fail(Errno::notconn, "rpc");
-  if (NearLender* lender = transport_.lender(); lender && !message.payload.empty())
+  if (ShmLender* lender = transport_.lender(); lender && !message.payload.empty())
     lender->lend(message.head, message.payload);
   queued_bytes_ += size_of(message);
   queue_.push_back(std::move(message));
   if (is_full_) return Void{};
   const bool is_batch_full =
       queue_.size() >= batch_messages_max || queued_bytes_ >= batch_bytes_max;
-  if (hurry == Hurry::now || is_batch_full) return flush();
-  if (hurry == Hurry::turn) {
+  if (policy == FlushPolicy::now || is_batch_full) return flush();
+  if (policy == FlushPolicy::turn) {
     is_due_ = true;
     work_.notify_one();
   } else if (leaves_at_ == never) {
-    leaves_at_ = Lane::current().now() + patience;
+    leaves_at_ = Lane::current().now() + defer_time_max;
     work_.notify_one();
   }
   return Void{};

@@ -10,10 +10,10 @@
 namespace ashlar {
 
 /// When a message leaves at the latest.
-enum class Hurry {
+enum class FlushPolicy {
   now,
-  turn,    ///< At the end of the lane's turn, together with others of it.
-  little,  ///< With the next message that is in a hurry, or after SendQueue::patience.
+  turn,      ///< At the end of the lane's turn, together with others of it.
+  deferred,  ///< With the next message that is in a hurry, or after SendQueue::patience.
 };
 
 /// Messages on their way out of one connection, in order. Whoever sends tries the socket at once;
@@ -28,7 +28,7 @@ class SendQueue {
   static constexpr std::size_t batch_bytes_max = 128 * 1024;
   /// Senders that may suspend wait while more is queued than this.
   static constexpr std::size_t queued_bytes_max = 8 << 20;
-  static constexpr Nanos patience = std::chrono::milliseconds(1);
+  static constexpr Nanos defer_time_max = std::chrono::milliseconds(1);
 
   explicit SendQueue(Transport& transport) : transport_(transport) {}
 
@@ -38,7 +38,7 @@ class SendQueue {
   };
 
   /// Sends the message or queues it. Does not suspend. errors  what Transport::try_send gives
-  Result<Void> send(Message message, Hurry hurry);
+  Result<Void> send(Message message, FlushPolicy policy);
   /// Suspends while the queue is over queued_bytes_max.
   void wait_for_room();
   /// Sends what is queued, for the life of the connection; the writer fiber. Suspends.

@@ -12,8 +12,8 @@ RpcServer::RpcServer(Lane& lane, std::string name, ConnectionOptions connection_
       connection_options_(connection_options),
       transport_options_(transport_options) {}
 
-void RpcServer::limit_strangers(Newcomers::Limits limits) {
-  strangers_ = std::make_unique<Newcomers>(lane_, name_, limits);
+void RpcServer::limit_pending(PendingConnections::Limits limits) {
+  strangers_ = std::make_unique<PendingConnections>(lane_, name_, limits);
   nursery_.spawn([this] { strangers_->watch(); });
 }
 
@@ -41,7 +41,7 @@ void RpcServer::accept_all(Listener& listener) {
 
 void RpcServer::greet(std::unique_ptr<Transport> accepted) {
   const std::string peer = accepted->peer().text;
-  Newcomers::StayPtr stay = strangers_ ? strangers_->admit(*accepted) : nullptr;
+  PendingConnections::TicketPtr ticket = strangers_ ? strangers_->admit(*accepted) : nullptr;
   Result<std::unique_ptr<Transport>> transport =
       greet_accepted(std::move(accepted), transport_options_);
   if (!transport) {
@@ -50,7 +50,7 @@ void RpcServer::greet(std::unique_ptr<Transport> accepted) {
   }
   const ConnectionPtr connection(new Connection(lane_, *std::move(transport), programs_,
                                                 connection_options_, name_ + ":" + peer));
-  connection->set_newcomer(std::move(stay), Connection::KnownBy::trust);
+  connection->set_pending(std::move(ticket), Connection::KnownBy::trust);
   serve(connection);
 }
 

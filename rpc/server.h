@@ -21,7 +21,7 @@ class RpcServer {
   Result<Endpoint> listen(const Endpoint& endpoint);
   /// Ends connections that trust() is not called for in time, and the oldest of these when they are too many. Before
   /// listen().
-  void limit_strangers(Newcomers::Limits limits);
+  void limit_pending(PendingConnections::Limits limits);
   /// Stops listening, closes every connection and waits for all calls to end. Suspends.
   void stop();
 
@@ -46,7 +46,7 @@ class RpcServer {
   ConnectionOptions connection_options_;
   TransportOptions transport_options_;
   std::vector<Program*> programs_;
-  std::unique_ptr<Newcomers> strangers_;  // null: nobody has to be trusted
+  std::unique_ptr<PendingConnections> strangers_;  // null: nobody has to be trusted
   std::vector<ConnectionPtr> connections_;
   Nursery nursery_;
 };

@@ -72,8 +72,8 @@ class Pool {
   /// Suspends. errors  as Links::ask
   Result<cli_protocol::Reply> ask(const Node& node, const cli_protocol::Request& request,
                                   Nanos wait = std::chrono::seconds(60)) const;
-  /// Serves a connection that begins with TLS. `stay` is given up when the peer is a member. Suspends.
-  void serve(std::unique_ptr<Transport> transport, Newcomers::StayPtr stay);
+  /// Serves a connection that begins with TLS. `ticket` is given up when the peer is a member. Suspends.
+  void serve(std::unique_ptr<Transport> transport, PendingConnections::TicketPtr ticket);
 
  private:
   struct Visitor;  // one that has connected
@@ -81,7 +81,8 @@ class Pool {
   cli_protocol::Reply answer_member(const cli_protocol::Request& request);
   cli_protocol::Reply invited(const cli_protocol::Request& request, Visitor& visitor);
   cli_protocol::Reply joined(const cli_protocol::Request& request, Visitor& visitor);
-  void greet(const cli_protocol::Request& request, Visitor& visitor, Newcomers::StayPtr stay);
+  void greet(const cli_protocol::Request& request, Visitor& visitor,
+             PendingConnections::TicketPtr ticket);
   const raft::Member* member_of(const std::string& key) const;
 
   void tell_move() const;

@@ -19,7 +19,7 @@ constexpr std::size_t stranger_bytes_max = 1 << 20;
 
 }  // namespace
 
-void Pool::serve(std::unique_ptr<Transport> below, Newcomers::StayPtr stay) {
+void Pool::serve(std::unique_ptr<Transport> below, PendingConnections::TicketPtr ticket) {
   if (links_.identity() == nullptr) return;
   auto transport =
       TlsTransport::start(TlsTransport::Side::server, std::move(below), links_.identity());
@@ -28,19 +28,19 @@ void Pool::serve(std::unique_ptr<Transport> below, Newcomers::StayPtr stay) {
   Visitor visitor{.transport = **transport, .frames = frames};
   for (;;) {
     const bool is_member = member_of((*transport)->peer_key()) != nullptr;
-    if (is_member) stay.reset();
+    if (is_member) ticket.reset();
     const Result<std::string> text = frames.receive(is_member ? SIZE_MAX : stranger_bytes_max);
     if (!text) return;
     const Result<Request> request = cli_protocol::decode_request(*text);
     if (!request) return log_.warning("{}: {}", visitor.name(), request.error().detail);
-    if (request->op == pool_op::link) return greet(*request, visitor, std::move(stay));
+    if (request->op == pool_op::link) return greet(*request, visitor, std::move(ticket));
     if (!frames.send(cli_protocol::encode(answer(*request, visitor)))) return;
   }
 }
 
 // The link of a member, whose messages go both ways from now on. One that this node does not know
 // yet, since it was away, shows that it has the pool's secret.
-void Pool::greet(const Request& request, Visitor& visitor, Newcomers::StayPtr stay) {
+void Pool::greet(const Request& request, Visitor& visitor, PendingConnections::TicketPtr ticket) {
   const auto from = Gfid::parse(text_in(request.args, "from"));
   const auto to = Gfid::parse(text_in(request.args, "to"));
   const raft::Members& members = replication_.members();
@@ -63,7 +63,7 @@ void Pool::greet(const Request& request, Visitor& visitor, Newcomers::StayPtr st
     reply.data["generation"] = members.generation;
   }
   if (!visitor.frames.send(cli_protocol::encode(reply)) || reply.op_ret != 0) return;
-  stay.reset();
+  ticket.reset();
   links_.serve(*from, visitor.transport, visitor.frames);
 }
 

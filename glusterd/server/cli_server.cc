@@ -55,7 +55,7 @@ bool only_reads(const Operation& operation, const Request& request) {
 
 }  // namespace
 
-void CliServer::serve(Transport& transport, Newcomers::StayPtr stay) {
+void CliServer::serve(Transport& transport, PendingConnections::TicketPtr ticket) {
   const bool is_remote = transport.peer().port != 0 || !transport.peer().is_privileged;
   Frames frames(transport);
   for (;;) {
@@ -63,7 +63,7 @@ void CliServer::serve(Transport& transport, Newcomers::StayPtr stay) {
     if (!message && message.error() == Errno::fbig)
       log_.warning("command line {}: {}", transport.peer().text, message.error().detail);
     if (!message) return;
-    stay.reset();
+    ticket.reset();
     std::optional<Deadline> deadline;
     if (is_remote) deadline.emplace(transport, remote_patience);
     const Result<Request> request = cli_protocol::decode_request(*message);

@@ -13,8 +13,8 @@ class CliServer {
   /// Both outlive it.
   CliServer(Services& services, History& history) : services_(services), history_(history) {}
 
-  /// Serves requests one after another until the connection ends. `stay` is given up after the first. Suspends.
-  void serve(Transport& transport, Newcomers::StayPtr stay);
+  /// Serves requests one after another until the connection ends. `ticket` is given up after the first. Suspends.
+  void serve(Transport& transport, PendingConnections::TicketPtr ticket);
   /// Carries one request out. `is_remote`: it came over TCP or from a user other than root, so
   /// operations that change something are refused. Suspends.
   cli_protocol::Reply answer(const cli_protocol::Request& request, bool is_remote);

@@ -47,7 +47,7 @@ class Replayed final : public Transport {
 }  // namespace
 
 Result<Void> ManagementListener::listen(const Endpoint& endpoint) {
-  if (nursery_.size() == 0) nursery_.spawn([this] { newcomers_.watch(); });
+  if (nursery_.size() == 0) nursery_.spawn([this] { pending_connections_.watch(); });
   TRY(std::unique_ptr<Listener> listener, listen_transport(lane_, endpoint, options_));
   nursery_.spawn([this, listener = std::move(listener)]() mutable { accept_all(*listener); });
   return Void{};
@@ -78,12 +78,13 @@ void ManagementListener::serve_remote(std::unique_ptr<Transport> transport) {
                         remote_count_);
   }
   ++remote_count_;
-  Newcomers::StayPtr stay = newcomers_.admit(*transport);
-  serve(std::move(transport), std::move(stay));
+  PendingConnections::TicketPtr ticket = pending_connections_.admit(*transport);
+  serve(std::move(transport), std::move(ticket));
   --remote_count_;
 }
 
-void ManagementListener::serve(std::unique_ptr<Transport> transport, Newcomers::StayPtr stay) {
+void ManagementListener::serve(std::unique_ptr<Transport> transport,
+                               PendingConnections::TicketPtr ticket) {
   std::array<std::byte, 4096> first;
   const iovec piece{.iov_base = first.data(), .iov_len = first.size()};
   const Result<std::size_t> count = transport->receive({&piece, 1});
@@ -93,12 +94,12 @@ void ManagementListener::serve(std::unique_ptr<Transport> transport, Newcomers::
   const bool is_rpc = (static_cast<unsigned char>(head[0]) & rpc_record_bit) != 0;
   auto replayed = std::make_unique<Replayed>(std::move(transport), std::span(first).first(*count));
   if (is_tls && head.contains(pool_protocol))
-    return serve_node_(std::move(replayed), std::move(stay));
+    return serve_node_(std::move(replayed), std::move(ticket));
   const bool is_near = replayed->peer().host.empty();
   const std::shared_ptr<TlsCredentials> credentials =
       is_near ? nullptr : management_credentials(working_directory_);
   if (credentials) {
-    if (is_tls) return serve_secure(std::move(replayed), std::move(stay), credentials);
+    if (is_tls) return serve_secure(std::move(replayed), std::move(ticket), credentials);
     return log_.warning(
         "{} speaks no TLS, which {}/secure-access demands: make that file there, too",
         replayed->peer().text, working_directory_);
@@ -106,24 +107,26 @@ void ManagementListener::serve(std::unique_ptr<Transport> transport, Newcomers::
   if (is_tls)
     return log_.warning("{} speaks TLS, and this node does not: make {}/secure-access here, too",
                         replayed->peer().text, working_directory_);
-  if (!is_rpc) return serve_cli_(*replayed, std::move(stay));
-  serve_rpc(std::move(replayed), std::move(stay));
+  if (!is_rpc) return serve_cli_(*replayed, std::move(ticket));
+  serve_rpc(std::move(replayed), std::move(ticket));
 }
 
-void ManagementListener::serve_secure(std::unique_ptr<Transport> transport, Newcomers::StayPtr stay,
+void ManagementListener::serve_secure(std::unique_ptr<Transport> transport,
+                                      PendingConnections::TicketPtr ticket,
                                       std::shared_ptr<TlsCredentials> credentials) {
   TransportOptions options = options_;
   options.tls = std::move(credentials);
   Result<std::unique_ptr<Transport>> greeted = greet_accepted(std::move(transport), options);
-  if (greeted) return serve_rpc(*std::move(greeted), std::move(stay));
+  if (greeted) return serve_rpc(*std::move(greeted), std::move(ticket));
   if (greeted.error() != Errno::canceled) log_.warning("{}", describe(greeted.error()));
 }
 
-void ManagementListener::serve_rpc(std::unique_ptr<Transport> transport, Newcomers::StayPtr stay) {
+void ManagementListener::serve_rpc(std::unique_ptr<Transport> transport,
+                                   PendingConnections::TicketPtr ticket) {
   const std::string name = "management:" + transport->peer().text;
   const ConnectionPtr connection(
       new Connection(lane_, std::move(transport), programs_, ConnectionOptions{}, name));
-  connection->set_newcomer(std::move(stay), Connection::KnownBy::message);
+  connection->set_pending(std::move(ticket), Connection::KnownBy::message);
   const Error reason = connection->run();
   log_.debug("connection of {} ended: {}", connection->peer().text, describe(reason));
 }

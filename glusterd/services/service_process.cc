@@ -84,7 +84,7 @@ Result<Void> ServiceProcess::run(const std::vector<std::string>& words) {
                             status, service_.log_file));
   }
   if (client_ == nullptr) connect();
-  client_->hurry();
+  client_->retry_now();
   if (wait_online(connect_wait)) return Void{};
   return fail(Errno::timedout, "glusterd",
               fmt::format("{} started but does not answer on {}; see {}", service_.label,

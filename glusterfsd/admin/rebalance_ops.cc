@@ -1,10 +1,11 @@
 // How the rebalance stands that distribute carries out in this process.
 #include "glusterfsd/admin/rebalance_ops.h"
-#include "protocol/rebalance_keys.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <sstream>
+
+#include "protocol/rebalance_keys.h"
 
 namespace ashlar {
 

@@ -21,11 +21,16 @@ struct ProgramId {
 namespace programs {
 inline constexpr ProgramId dump{123451501, 1}, portmap{34123456, 1}, handshake{14398633, 2},
     glfs4{1298437, 400}, callback{52743234, 1}, brick_op{4867634, 2},
-    near{1634953324, 1};  // of Ashlar only
+    local{1634953324, 1};  // of Ashlar only
 }
 
 enum DumpProc : std::uint32_t { dump_dump = 1, dump_ping = 2 };
-enum NearProc : std::uint32_t { near_offer = 1, near_use = 2, near_memory = 3, near_rings = 4 };
+enum LocalProc : std::uint32_t {
+  local_offer = 1,
+  local_use = 2,
+  local_memory = 3,
+  local_rings = 4
+};
 enum PortmapProc : std::uint32_t { port_by_brick = 1, sign_in = 4, sign_out = 5 };
 enum HandshakeProc : std::uint32_t {
   setvolume = 1,
@@ -184,18 +189,18 @@ struct EntrylkContentionBody {
   DictBlob xdata;
 };
 /// Where one end of a pair of sockets is to be had; `pid` 0: there is none.
-struct NearLink {
+struct LocalLink {
   std::int32_t pid = 0;
   std::int32_t descriptor = -1;
   Gfid token;
 };
-struct NearMemory {
+struct ShmMemory {
   std::int32_t pid = 0;
   std::int32_t memory = -1;
   std::int32_t ledger = -1;
   Gfid token;
 };
-struct NearRings {
+struct ShmRings {
   std::int32_t pid = 0;
   std::int32_t memory = -1;
   std::int32_t bell_of_client = -1;
@@ -234,9 +239,9 @@ void layout(auto& x, Is<BrickOpReply> auto& m) { x(m.op_ret, m.op_errno, m.outpu
 void layout(auto& x, Is<RecallLeaseBody> auto& m) { x(m.gfid, m.lease_type, m.tid, m.xdata); }
 void layout(auto& x, Is<InodelkContentionBody> auto& m) { x(m.gfid, m.flock, m.pid, m.domain, m.xdata); }
 void layout(auto& x, Is<EntrylkContentionBody> auto& m) { x(m.gfid, m.type, m.pid, m.name, m.domain, m.xdata); }
-void layout(auto& x, Is<NearLink> auto& m) { x(m.pid, m.descriptor, m.token); }
-void layout(auto& x, Is<NearMemory> auto& m) { x(m.pid, m.memory, m.ledger, m.token); }
-void layout(auto& x, Is<NearRings> auto& m) { x(m.pid, m.memory, m.bell_of_client, m.bell_of_server, m.token); }
+void layout(auto& x, Is<LocalLink> auto& m) { x(m.pid, m.descriptor, m.token); }
+void layout(auto& x, Is<ShmMemory> auto& m) { x(m.pid, m.memory, m.ledger, m.token); }
+void layout(auto& x, Is<ShmRings> auto& m) { x(m.pid, m.memory, m.bell_of_client, m.bell_of_server, m.token); }
 void layout(auto& x, Is<StatedumpBody> auto& m) { x(m.pid); }
 // clang-format on
 void layout(auto& x, Is<CacheInvalidationBody> auto& m) {

@@ -128,7 +128,7 @@ Result<Payload> RecordReader::read_payload(std::size_t count) {
 
 Result<RecordReader::Record> RecordReader::next(RecordSplitter& splitter) {
   TRY_VOID(need(onc::mark_bytes, false));
-  const NearBorrower* borrower = transport_.borrower();
+  const ShmBorrower* borrower = transport_.borrower();
   const std::byte* at = buffer_.data() + begin_;
   const Mark mark = borrower ? read_mark_of_lender(at) : read_mark(at);
   begin_ += onc::mark_bytes;

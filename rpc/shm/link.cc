@@ -32,10 +32,10 @@ bool is_unix_stream(const Socket& socket) {
 void borrow_memory(IncomingCall& call) {
   Transport& transport = call.connection().transport();
   XdrReader in(call.arguments());
-  const Result<msg::NearMemory> offer = xdr::read<msg::NearMemory>(in);
-  if (!offer || !transport.has_near_link())
+  const Result<msg::ShmMemory> offer = xdr::read<msg::ShmMemory>(in);
+  if (!offer || !transport.has_local_link())
     return call.refuse(onc::AcceptStatus::garbage_arguments);
-  Result<std::unique_ptr<NearBorrower>> borrower = NearBorrower::fetch(*offer);
+  Result<std::unique_ptr<ShmBorrower>> borrower = ShmBorrower::fetch(*offer);
   if (!borrower) return call.refuse(onc::AcceptStatus::system_error);
   transport.set_borrower(*std::move(borrower));
   call.reply_message(msg::Empty{});
@@ -52,7 +52,7 @@ void reply_and(IncomingCall& call, void (Transport::*go_on)()) {
 
 void take_rings(IncomingCall& call) {
   XdrReader in(call.arguments());
-  const Result<msg::NearRings> offer = xdr::read<msg::NearRings>(in);
+  const Result<msg::ShmRings> offer = xdr::read<msg::ShmRings>(in);
   if (!offer) return call.refuse(onc::AcceptStatus::garbage_arguments);
   if (!call.connection().transport().fetch_rings(*offer))
     return call.refuse(onc::AcceptStatus::system_error);
@@ -61,50 +61,50 @@ void take_rings(IncomingCall& call) {
 
 }  // namespace
 
-void NearLinks::serve(IncomingCall& call) {
+void LocalLinkProgram::serve(IncomingCall& call) {
   Connection& connection = call.connection();
-  if (call.procedure() == msg::near_offer) {
-    const Result<msg::NearLink> link = connection.transport().offer_near_link();
-    return call.reply_message(link.value_or(msg::NearLink{}));
+  if (call.procedure() == msg::local_offer) {
+    const Result<msg::LocalLink> link = connection.transport().offer_local_link();
+    return call.reply_message(link.value_or(msg::LocalLink{}));
   }
-  if (call.procedure() == msg::near_memory) return borrow_memory(call);
-  if (call.procedure() == msg::near_rings) return take_rings(call);
-  if (call.procedure() != msg::near_use)
+  if (call.procedure() == msg::local_memory) return borrow_memory(call);
+  if (call.procedure() == msg::local_rings) return take_rings(call);
+  if (call.procedure() != msg::local_use)
     return call.refuse(onc::AcceptStatus::procedure_unavailable);
-  reply_and(call, &Transport::use_near_link);
+  reply_and(call, &Transport::use_local_link);
 }
 
-Result<Void> go_near(Connection& connection, Nanos deadline) {
-  if (!connection.transport().is_near())
+Result<Void> switch_to_local_link(Connection& connection, Nanos deadline) {
+  if (!connection.transport().is_same_host())
     return fail(Errno::opnotsupp, "rpc", "the peer is elsewhere");
-  TRY(const auto link,
-      connection.ask<msg::NearLink>(msg::programs::near, msg::near_offer, msg::Empty{}, deadline));
+  TRY(const auto link, connection.ask<msg::LocalLink>(msg::programs::local, msg::local_offer,
+                                                      msg::Empty{}, deadline));
   if (link.pid <= 0) return fail(Errno::opnotsupp, "rpc", "the peer offers no near link");
-  TRY_VOID(connection.transport().fetch_near_link(link));
+  TRY_VOID(connection.transport().fetch_local_link(link));
   Result<msg::Empty> agreed =
-      connection.ask<msg::Empty>(msg::programs::near, msg::near_use, msg::Empty{}, deadline);
+      connection.ask<msg::Empty>(msg::programs::local, msg::local_use, msg::Empty{}, deadline);
   if (!agreed) {
     // Nobody knows which way the peer listens to.
     connection.close(Error(Errno::notconn, "rpc", "the near link failed"));
     return std::unexpected(std::move(agreed).error());
   }
-  connection.transport().use_near_link();
+  connection.transport().use_local_link();
   return Void{};
 }
 
 Result<Void> lend_memory(Connection& connection, Nanos deadline) {
-  TRY(std::unique_ptr<NearLender> lender,
-      NearLender::make(connection.lane().new_gfid(), connection.transport().near_process()));
-  TRY_VOID(
-      connection.ask<msg::Empty>(msg::programs::near, msg::near_memory, lender->offer(), deadline));
+  TRY(std::unique_ptr<ShmLender> lender,
+      ShmLender::make(connection.lane().new_gfid(), connection.transport().peer_process()));
+  TRY_VOID(connection.ask<msg::Empty>(msg::programs::local, msg::local_memory, lender->offer(),
+                                      deadline));
   connection.transport().set_lender(std::move(lender));
   return Void{};
 }
 
 Result<Void> open_rings(Connection& connection, Nanos deadline) {
-  TRY(const msg::NearRings offer, connection.transport().offer_rings());
+  TRY(const msg::ShmRings offer, connection.transport().offer_rings());
   Result<msg::Empty> agreed =
-      connection.ask<msg::Empty>(msg::programs::near, msg::near_rings, offer, deadline);
+      connection.ask<msg::Empty>(msg::programs::local, msg::local_rings, offer, deadline);
   if (!agreed) {
     // Unless it has refused, nobody knows which way the peer listens to.
     if (agreed.error() != Errno::notconn)
@@ -115,7 +115,7 @@ Result<Void> open_rings(Connection& connection, Nanos deadline) {
   return Void{};
 }
 
-Result<std::pair<Socket, Socket>> make_near_link(const Gfid& token) {
+Result<std::pair<Socket, Socket>> make_local_link(const Gfid& token) {
   std::array<int, 2> ends{};
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) != 0)
     return fail(last_errno(), "transport");
@@ -128,7 +128,7 @@ Result<std::pair<Socket, Socket>> make_near_link(const Gfid& token) {
   return pair;
 }
 
-Result<Socket> take_near_end(const msg::NearLink& link) {
+Result<Socket> fetch_link_end(const msg::LocalLink& link) {
   TRY(const Socket process, open_process(link.pid));
   TRY(Socket end, take_descriptor(process, link.descriptor));
   // In a container numbers of processes mean others.

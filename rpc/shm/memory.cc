@@ -34,7 +34,7 @@ class Leftovers {
     std::vector<std::pair<std::uint32_t, IoBuf>> pieces;
 
     bool is_over() const {
-      return reinterpret_cast<const NearLedger*>(ledger.bytes().data())->is_over.load() != 0 ||
+      return reinterpret_cast<const ShmLedger*>(ledger.bytes().data())->is_over.load() != 0 ||
              has_ended(peer);
     }
   };
@@ -93,40 +93,40 @@ MappedMemory::~MappedMemory() {
 
 // --- Lending ------------------------------------------------------------------------------------
 
-Result<std::unique_ptr<NearLender>> NearLender::make(const Gfid& token, int pid_of_peer) {
+Result<std::unique_ptr<ShmLender>> ShmLender::make(const Gfid& token, int pid_of_peer) {
   leftovers().settle();
   if (!io_slabs::shared()) return fail(Errno::opnotsupp, "transport", "the buffers are not shared");
   TRY(Socket peer, open_process(pid_of_peer));
-  TRY(Socket file, make_shared_file("ashlar-ledger", sizeof(NearLedger)));
+  TRY(Socket file, make_shared_file("ashlar-ledger", sizeof(ShmLedger)));
   TRY(MappedMemory memory, MappedMemory::of(file.fd(), MappedMemory::Access::write));
-  new (memory.bytes().data()) NearLedger{.token = token, .is_over = 0, .is_lent = {}};
-  return std::unique_ptr<NearLender>(
-      new NearLender(std::move(file), std::move(memory), std::move(peer)));
+  new (memory.bytes().data()) ShmLedger{.token = token, .is_over = 0, .is_lent = {}};
+  return std::unique_ptr<ShmLender>(
+      new ShmLender(std::move(file), std::move(memory), std::move(peer)));
 }
 
-NearLender::NearLender(Socket ledger_file, MappedMemory ledger, Socket peer)
+ShmLender::ShmLender(Socket ledger_file, MappedMemory ledger, Socket peer)
     : ledger_file_(std::move(ledger_file)),
       ledger_(std::move(ledger)),
       peer_(std::move(peer)),
-      free_(NearLedger::places_max) {
+      free_(ShmLedger::places_max) {
   std::iota(free_.begin(), free_.end(), 0);
 }
 
-NearLender::~NearLender() {
+ShmLender::~ShmLender() {
   settle();
   if (lent_.empty()) return;
   leftovers().add(
       {.ledger = std::move(ledger_), .peer = std::move(peer_), .pieces = std::move(lent_)});
 }
 
-msg::NearMemory NearLender::offer() const {
+msg::ShmMemory ShmLender::offer() const {
   return {.pid = ::getpid(),
           .memory = io_slabs::shared()->descriptor,
           .ledger = ledger_file_.fd(),
           .token = ledger().token};
 }
 
-void NearLender::lend(IoBuf& head, Payload& payload) {
+void ShmLender::lend(IoBuf& head, Payload& payload) {
   settle();
   const std::vector<IoBuf>& pieces = payload.buffers();
   if (payload.size() < bytes_min || pieces.size() > free_.size()) return;
@@ -151,7 +151,7 @@ void NearLender::lend(IoBuf& head, Payload& payload) {
   onc::mark_lent(head, payload.size());
 }
 
-void NearLender::settle() {
+void ShmLender::settle() {
   leftovers().settle();
   std::erase_if(lent_, [&](const auto& loan) {
     if (ledger().is_lent[loan.first].load(std::memory_order_acquire) != 0) return false;
@@ -162,19 +162,19 @@ void NearLender::settle() {
 
 // --- Borrowing ----------------------------------------------------------------------------------
 
-struct NearBorrower::Memory {
+struct ShmBorrower::Memory {
   Memory(MappedMemory data_of_peer, MappedMemory ledger_of_peer)
       : data(std::move(data_of_peer)), ledger_page(std::move(ledger_of_peer)) {}
   ~Memory() { ledger().is_over.store(1); }
   Memory(const Memory&) = delete;
   Memory& operator=(const Memory&) = delete;
-  NearLedger& ledger() const { return *reinterpret_cast<NearLedger*>(ledger_page.bytes().data()); }
+  ShmLedger& ledger() const { return *reinterpret_cast<ShmLedger*>(ledger_page.bytes().data()); }
 
   MappedMemory data;
   MappedMemory ledger_page;
 };
 
-class NearBorrower::Piece final : public ForeignBlock {
+class ShmBorrower::Piece final : public ForeignBlock {
  public:
   Piece(std::span<std::byte> bytes, std::shared_ptr<Memory> memory, std::uint32_t place)
       : ForeignBlock(bytes), memory_(std::move(memory)), place_(place) {}
@@ -187,28 +187,28 @@ class NearBorrower::Piece final : public ForeignBlock {
   std::uint32_t place_;
 };
 
-Result<std::unique_ptr<NearBorrower>> NearBorrower::fetch(const msg::NearMemory& offer) {
+Result<std::unique_ptr<ShmBorrower>> ShmBorrower::fetch(const msg::ShmMemory& offer) {
   TRY(const Socket process, open_process(offer.pid));
   TRY(const Socket ledger_file, take_descriptor(process, offer.ledger));
   TRY(MappedMemory ledger, MappedMemory::of(ledger_file.fd(), MappedMemory::Access::write));
   // In a container numbers of processes mean others.
-  if (ledger.bytes().size() < sizeof(NearLedger) ||
-      reinterpret_cast<const NearLedger*>(ledger.bytes().data())->token != offer.token)
+  if (ledger.bytes().size() < sizeof(ShmLedger) ||
+      reinterpret_cast<const ShmLedger*>(ledger.bytes().data())->token != offer.token)
     return fail(Errno::badf, "transport", "the descriptor leads elsewhere");
   TRY(const Socket data_file, take_descriptor(process, offer.memory));
   TRY(MappedMemory data, MappedMemory::of(data_file.fd(), MappedMemory::Access::read));
-  return std::unique_ptr<NearBorrower>(
-      new NearBorrower(std::make_shared<Memory>(std::move(data), std::move(ledger))));
+  return std::unique_ptr<ShmBorrower>(
+      new ShmBorrower(std::make_shared<Memory>(std::move(data), std::move(ledger))));
 }
 
-Result<Payload> NearBorrower::borrow(std::span<const std::byte> places) const {
+Result<Payload> ShmBorrower::borrow(std::span<const std::byte> places) const {
   Payload payload;
   const std::span<std::byte> data = memory_->data.bytes();
   XdrReader in(places);
   for (std::size_t left = places.size() / name_bytes; left > 0; --left) {
     const std::uint64_t offset = in.u64();
     const std::uint32_t size = in.u32(), place = in.u32();
-    if (place >= NearLedger::places_max || size == 0 || offset > data.size() ||
+    if (place >= ShmLedger::places_max || size == 0 || offset > data.size() ||
         size > data.size() - offset)
       return fail(Errno::badmsg, "rpc", "a payload that lies nowhere");
     payload.append(

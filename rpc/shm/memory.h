@@ -15,20 +15,20 @@
 // saves two copies of three.
 //
 //   1  the client's buffers lie in shared memory (core/io_slabs.h). It names its process and the descriptors of that
-//      memory and of a ledger (msg::near_memory); the brick fetches and maps both
+//      memory and of a ledger (msg::local_memory); the brick fetches and maps both
 //   2  in place of a payload, a message has the places of its pieces, and its mark says so (onc::lent_payload)
 //   3  the ledger says which pieces are lent. The brick strikes them out when it needs them no more; until then the client
 //      leaves them as they are, whatever becomes of the call or of the connection
 namespace ashlar {
 
 /// What both sides write to: one page of shared memory.
-struct NearLedger {
+struct ShmLedger {
   static constexpr std::size_t places_max = 1018;
   Gfid token;
   std::atomic<std::uint32_t> is_over;  ///< The brick reads nothing any more.
   std::array<std::atomic<std::uint32_t>, places_max> is_lent;
 };
-static_assert(std::atomic<std::uint32_t>::is_always_lock_free && sizeof(NearLedger) <= 4096);
+static_assert(std::atomic<std::uint32_t>::is_always_lock_free && sizeof(ShmLedger) <= 4096);
 
 /// A file of no file system, all zeros, whose size nobody can change. errors  what memfd_create(2) and others give
 Result<Socket> make_shared_file(const char* name, std::size_t bytes);
@@ -53,18 +53,18 @@ class MappedMemory {
 };
 
 /// The client's side.
-class NearLender {
+class ShmLender {
  public:
   /// At this size both ways cost the same.
   static constexpr std::size_t bytes_min = 16 * 1024;
 
   /// errors  opnotsupp: this process has no shared buffers · what memfd_create(2) and others give
-  static Result<std::unique_ptr<NearLender>> make(const Gfid& token, int pid_of_peer);
-  ~NearLender();
-  NearLender(const NearLender&) = delete;
-  NearLender& operator=(const NearLender&) = delete;
+  static Result<std::unique_ptr<ShmLender>> make(const Gfid& token, int pid_of_peer);
+  ~ShmLender();
+  ShmLender(const ShmLender&) = delete;
+  ShmLender& operator=(const ShmLender&) = delete;
 
-  msg::NearMemory offer() const;
+  msg::ShmMemory offer() const;
   /// Puts places in place of the payload of a message that is ready to be sent. Leaves the message as it is when the
   /// payload is short, or lies elsewhere, or too much is lent.
   void lend(IoBuf& head, Payload& payload);
@@ -72,8 +72,8 @@ class NearLender {
   void settle();
 
  private:
-  NearLender(Socket ledger_file, MappedMemory ledger, Socket peer);
-  NearLedger& ledger() const { return *reinterpret_cast<NearLedger*>(ledger_.bytes().data()); }
+  ShmLender(Socket ledger_file, MappedMemory ledger, Socket peer);
+  ShmLedger& ledger() const { return *reinterpret_cast<ShmLedger*>(ledger_.bytes().data()); }
 
   Socket ledger_file_;
   MappedMemory ledger_;
@@ -83,10 +83,10 @@ class NearLender {
 };
 
 /// The brick's side.
-class NearBorrower {
+class ShmBorrower {
  public:
   /// errors  badf: the descriptors lead elsewhere · what pidfd_getfd(2) and mmap(2) give
-  static Result<std::unique_ptr<NearBorrower>> fetch(const msg::NearMemory& offer);
+  static Result<std::unique_ptr<ShmBorrower>> fetch(const msg::ShmMemory& offer);
 
   /// The payload whose places these are; its buffers can only be read, and go back when they are dropped.
   /// errors  badmsg: there are no such places
@@ -95,7 +95,7 @@ class NearBorrower {
  private:
   struct Memory;
   class Piece;
-  explicit NearBorrower(std::shared_ptr<Memory> memory) : memory_(std::move(memory)) {}
+  explicit ShmBorrower(std::shared_ptr<Memory> memory) : memory_(std::move(memory)) {}
   std::shared_ptr<Memory> memory_;
 };
 

@@ -45,13 +45,13 @@ std::vector<iovec> first_of(std::span<const iovec> pieces, std::size_t bytes) {
 
 std::size_t RingWriter::room() const {
   const std::uint64_t used = written_ - ring_.read.load(std::memory_order_acquire);
-  return used <= NearRing::data_bytes ? NearRing::data_bytes - used : 0;
+  return used <= ShmRing::data_bytes ? ShmRing::data_bytes - used : 0;
 }
 
 void RingWriter::put(const void* from, std::size_t bytes) {
   if (bytes == 0) return;
-  const std::size_t at = written_ % NearRing::data_bytes;
-  const std::size_t until_end = std::min(bytes, NearRing::data_bytes - at);
+  const std::size_t at = written_ % ShmRing::data_bytes;
+  const std::size_t until_end = std::min(bytes, ShmRing::data_bytes - at);
   std::memcpy(ring_.data.data() + at, from, until_end);
   std::memcpy(ring_.data.data(), static_cast<const std::byte*>(from) + until_end,
               bytes - until_end);
@@ -88,8 +88,8 @@ void RingReader::set_asleep(bool is_asleep) {
 }
 
 void RingReader::get(void* to, std::size_t bytes) {
-  const std::size_t at = read_ % NearRing::data_bytes;
-  const std::size_t until_end = std::min(bytes, NearRing::data_bytes - at);
+  const std::size_t at = read_ % ShmRing::data_bytes;
+  const std::size_t until_end = std::min(bytes, ShmRing::data_bytes - at);
   std::memcpy(to, ring_.data.data() + at, until_end);
   std::memcpy(static_cast<std::byte*>(to) + until_end, ring_.data.data(), bytes - until_end);
   read_ += bytes;
@@ -105,7 +105,7 @@ Result<Void> RingReader::advance() {
   const std::uint64_t there = ring_.written.load(std::memory_order_acquire) - read_;
   if (there == 0) return Void{};
   Word head = 0;
-  if (there >= sizeof head && there <= NearRing::data_bytes) get(&head, sizeof head);
+  if (there >= sizeof head && there <= ShmRing::data_bytes) get(&head, sizeof head);
   is_on_socket_ = (head & on_socket) != 0;
   left_ = head & ~on_socket;
   if (left_ == 0 || (!is_on_socket_ && left_ > there - sizeof head))
@@ -129,16 +129,16 @@ std::size_t RingReader::read(std::span<const iovec> into) {
 
 // --- Both ---------------------------------------------------------------------------------------
 
-struct NearRings::Shared {
+struct ShmRings::Shared {
   Gfid token;
-  NearRing to_server, to_client;
+  ShmRing to_server, to_client;
 };
 
-NearRings::Shared& NearRings::shared() const {
+ShmRings::Shared& ShmRings::shared() const {
   return *reinterpret_cast<Shared*>(memory_.bytes().data());
 }
 
-Result<std::unique_ptr<NearRings>> NearRings::make(RealLane& lane) {
+Result<std::unique_ptr<ShmRings>> ShmRings::make(RealLane& lane) {
   TRY(Socket file, make_shared_file("ashlar-rings", sizeof(Shared)));
   Socket bell_of_client(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
   Socket bell_of_server(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
@@ -147,12 +147,12 @@ Result<std::unique_ptr<NearRings>> NearRings::make(RealLane& lane) {
   TRY(MappedMemory memory, MappedMemory::of(file.fd(), MappedMemory::Access::write));
   // Everything else is to begin with 0, and does.
   reinterpret_cast<Shared*>(memory.bytes().data())->token = lane.new_gfid();
-  return std::unique_ptr<NearRings>(new NearRings(lane, Side::client, std::move(file),
-                                                  std::move(memory), std::move(bell_of_client),
-                                                  std::move(bell_of_server)));
+  return std::unique_ptr<ShmRings>(new ShmRings(lane, Side::client, std::move(file),
+                                                std::move(memory), std::move(bell_of_client),
+                                                std::move(bell_of_server)));
 }
 
-msg::NearRings NearRings::offer() const {
+msg::ShmRings ShmRings::offer() const {
   return {.pid = ::getpid(),
           .memory = file_.fd(),
           .bell_of_client = bell_of_client_.fd(),
@@ -160,7 +160,7 @@ msg::NearRings NearRings::offer() const {
           .token = shared().token};
 }
 
-Result<std::unique_ptr<NearRings>> NearRings::fetch(RealLane& lane, const msg::NearRings& offer) {
+Result<std::unique_ptr<ShmRings>> ShmRings::fetch(RealLane& lane, const msg::ShmRings& offer) {
   TRY(const Socket process, open_process(offer.pid));
   TRY(Socket file, take_descriptor(process, offer.memory));
   TRY(MappedMemory memory, MappedMemory::of(file.fd(), MappedMemory::Access::write));
@@ -170,13 +170,13 @@ Result<std::unique_ptr<NearRings>> NearRings::fetch(RealLane& lane, const msg::N
     return fail(Errno::badf, "transport", "the descriptor leads elsewhere");
   TRY(Socket bell_of_client, take_descriptor(process, offer.bell_of_client));
   TRY(Socket bell_of_server, take_descriptor(process, offer.bell_of_server));
-  return std::unique_ptr<NearRings>(new NearRings(lane, Side::server, std::move(file),
-                                                  std::move(memory), std::move(bell_of_client),
-                                                  std::move(bell_of_server)));
+  return std::unique_ptr<ShmRings>(new ShmRings(lane, Side::server, std::move(file),
+                                                std::move(memory), std::move(bell_of_client),
+                                                std::move(bell_of_server)));
 }
 
-NearRings::NearRings(RealLane& lane, Side side, Socket file, MappedMemory memory,
-                     Socket bell_of_client, Socket bell_of_server)
+ShmRings::ShmRings(RealLane& lane, Side side, Socket file, MappedMemory memory,
+                   Socket bell_of_client, Socket bell_of_server)
     : lane_(lane),
       side_(side),
       file_(std::move(file)),
@@ -191,7 +191,7 @@ NearRings::NearRings(RealLane& lane, Side side, Socket file, MappedMemory memory
   bell_ = event_new(
       lane.base(), mine.fd(), static_cast<short>(EV_READ | EV_PERSIST | EV_ET),
       [](evutil_socket_t, short, void* arg) {
-        auto* self = static_cast<NearRings*>(arg);
+        auto* self = static_cast<ShmRings*>(arg);
         self->stay_awake();
         self->look();
       },
@@ -199,23 +199,23 @@ NearRings::NearRings(RealLane& lane, Side side, Socket file, MappedMemory memory
   check(bell_ && event_add(bell_, nullptr) == 0, "the bell can be watched");
 }
 
-NearRings::~NearRings() {
+ShmRings::~ShmRings() {
   lane_.forget(*this);
   event_free(bell_);
 }
 
-void NearRings::begin(const Socket& link, FdWatch& watch) {
+void ShmRings::begin(const Socket& link, FdWatch& watch) {
   file_ = Socket();  // both sides have mapped it
   link_ = &link;
   watch_ = &watch;
   watch_->wake_readers();
 }
 
-void NearRings::stay_awake() {
+void ShmRings::stay_awake() {
   if (lane_.look_out(*this)) in_.set_asleep(false);
 }
 
-bool NearRings::look() {
+bool ShmRings::look() {
   // Who waits for the rest of a part on the socket hears of it from there.
   if (!is_receiving_ || in_.bytes_left() > 0 || !in_.has_more()) return false;
   is_receiving_ = false;
@@ -226,13 +226,13 @@ bool NearRings::look() {
 // --- As a stream --------------------------------------------------------------------------------
 
 /// The socket has nothing but its end, and what the ring has announced.
-bool NearRings::has_ended() const {
+bool ShmRings::has_ended() const {
   char byte = 0;
   const ssize_t got = ::recv(link_->fd(), &byte, 1, MSG_PEEK | MSG_DONTWAIT);
   return got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR);
 }
 
-Result<std::size_t> NearRings::receive(std::span<const iovec> into) {
+Result<std::size_t> ShmRings::receive(std::span<const iovec> into) {
   for (;;) {
     TRY_VOID(in_.advance());
     if (in_.bytes_left() > 0 && !in_.is_on_socket()) return in_.read(into);
@@ -262,7 +262,7 @@ Result<std::size_t> NearRings::receive(std::span<const iovec> into) {
   }
 }
 
-Result<std::size_t> NearRings::try_send(std::span<const iovec> pieces) {
+Result<std::size_t> ShmRings::try_send(std::span<const iovec> pieces) {
   if (on_socket_ == 0) {
     const std::size_t bytes = size_of(pieces);
     if (out_.write(pieces, bytes)) {
@@ -288,7 +288,7 @@ Result<std::size_t> NearRings::try_send(std::span<const iovec> pieces) {
   }
 }
 
-void NearRings::ring() const {
+void ShmRings::ring() const {
   const std::uint64_t one = 1;
   const Socket& bell = side_ == Side::client ? bell_of_server_ : bell_of_client_;
   // The only failure is a full counter, after as many strokes as nobody lives to ring.
@@ -296,7 +296,7 @@ void NearRings::ring() const {
 }
 
 /// A full ring is one whose reader has long stopped to read: nothing wakes who waits for it.
-Wake NearRings::wait_sendable() {
+Wake ShmRings::wait_sendable() {
   if (is_full_) return this_fiber::sleep_for(std::chrono::milliseconds(1));
   return watch_->wait_writable();
 }

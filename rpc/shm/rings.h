@@ -15,7 +15,7 @@
 // Over a near link (rpc/shm/link.h), small messages go through shared memory: as long as who receives them is awake, no
 // system call is needed.
 //
-//   1  who has connected makes two rings and two bells, and names its process and their descriptors there (msg::near_rings)
+//   1  who has connected makes two rings and two bells, and names its process and their descriptors there (msg::local_rings)
 //   2  the other one fetches them. After its answer both send through the rings
 //   3  a ring has parts. What is too large for it goes over the link's socket, and a part says how much. So all comes in
 //      the order in which it was sent
@@ -27,7 +27,7 @@ namespace ashlar {
 
 /// One direction, in shared memory. A part is a word, its length and whether it goes over the socket, and what was sent,
 /// filled up to full words.
-struct NearRing {
+struct ShmRing {
   static constexpr std::size_t data_bytes = 128 * 1024;
   static constexpr std::size_t cache_line = 64;
   alignas(cache_line)
@@ -43,7 +43,7 @@ class RingWriter {
   /// Longer parts go over the socket: there the system copies as fast, and takes more of them.
   static constexpr std::size_t part_bytes_max = 32 * 1024;
 
-  explicit RingWriter(NearRing& ring) : ring_(ring) {}
+  explicit RingWriter(ShmRing& ring) : ring_(ring) {}
   /// False: they do not fit, at least not now.
   bool write(std::span<const iovec> pieces, std::size_t bytes);
   /// Tells of so many bytes that go over the socket. False: there is no room for it now.
@@ -55,13 +55,13 @@ class RingWriter {
   std::size_t room() const;
   void put(const void* from, std::size_t bytes);
 
-  NearRing& ring_;
+  ShmRing& ring_;
   std::uint64_t written_ = 0;
 };
 
 class RingReader {
  public:
-  explicit RingReader(NearRing& ring) : ring_(ring) {}
+  explicit RingReader(ShmRing& ring) : ring_(ring) {}
   /// Goes to the next part, when this one is read. errors  badmsg: the other one breaks the format
   Result<Void> advance();
   std::size_t bytes_left() const { return left_; }
@@ -79,24 +79,24 @@ class RingReader {
   void get(void* to, std::size_t bytes);
   void release();
 
-  NearRing& ring_;
+  ShmRing& ring_;
   std::uint64_t read_ = 0;
   std::size_t left_ = 0;
   bool is_on_socket_ = false;
 };
 
 /// Both rings, for one side of a link, with what goes over its socket. On one lane.
-class NearRings final : private Lookout {
+class ShmRings final : private Lookout {
  public:
   /// errors  what memfd_create(2) and eventfd(2) give
-  static Result<std::unique_ptr<NearRings>> make(RealLane& lane);
+  static Result<std::unique_ptr<ShmRings>> make(RealLane& lane);
   /// The other side. errors  badf: the descriptors lead elsewhere · what pidfd_getfd(2) and mmap(2) give
-  static Result<std::unique_ptr<NearRings>> fetch(RealLane& lane, const msg::NearRings& offer);
-  ~NearRings() override;
-  NearRings(const NearRings&) = delete;
-  NearRings& operator=(const NearRings&) = delete;
+  static Result<std::unique_ptr<ShmRings>> fetch(RealLane& lane, const msg::ShmRings& offer);
+  ~ShmRings() override;
+  ShmRings(const ShmRings&) = delete;
+  ShmRings& operator=(const ShmRings&) = delete;
 
-  msg::NearRings offer() const;
+  msg::ShmRings offer() const;
   /// Before anything else; both outlive this.
   void begin(const Socket& link, FdWatch& watch);
 
@@ -108,8 +108,8 @@ class NearRings final : private Lookout {
  private:
   struct Shared;
   enum class Side : std::uint8_t { client, server };
-  NearRings(RealLane& lane, Side side, Socket file, MappedMemory memory, Socket bell_of_client,
-            Socket bell_of_server);
+  ShmRings(RealLane& lane, Side side, Socket file, MappedMemory memory, Socket bell_of_client,
+           Socket bell_of_server);
   Shared& shared() const;
   bool look() override;
   void rest() override { in_.set_asleep(true); }

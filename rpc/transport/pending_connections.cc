@@ -2,39 +2,39 @@
 
 namespace ashlar {
 
-Newcomers::Stay::Stay(Newcomers& all, Transport& transport)
+PendingConnections::Ticket::Ticket(PendingConnections& all, Transport& transport)
     : all_(all),
       transport_(transport),
       since_(all.lane_.now()),
-      place_(all.stays_.insert(all.stays_.end(), this)) {}
+      place_(all.tickets_.insert(all.tickets_.end(), this)) {}
 
-Newcomers::Stay::~Stay() {
-  if (place_ != all_.stays_.end()) all_.stays_.erase(place_);
+PendingConnections::Ticket::~Ticket() {
+  if (place_ != all_.tickets_.end()) all_.tickets_.erase(place_);
 }
 
-Newcomers::StayPtr Newcomers::admit(Transport& transport) {
-  while (stays_.size() >= limits_.count_max) end_first("others wait at the door");
-  StayPtr stay(new Stay(*this, transport));
+PendingConnections::TicketPtr PendingConnections::admit(Transport& transport) {
+  while (tickets_.size() >= limits_.count_max) end_first("others wait at the door");
+  TicketPtr ticket(new Ticket(*this, transport));
   arrived_.notify_all();
-  return stay;
+  return ticket;
 }
 
-void Newcomers::end_first(std::string_view why) {
-  Stay& first = *stays_.front();
-  stays_.pop_front();
-  first.place_ = stays_.end();
+void PendingConnections::end_first(std::string_view why) {
+  Ticket& first = *tickets_.front();
+  tickets_.pop_front();
+  first.place_ = tickets_.end();
   log_.warning("disconnecting {}, which has not said what it wants: {}",
                first.transport_.peer().text, why);
   first.transport_.shut_down();
 }
 
-void Newcomers::watch() {
+void PendingConnections::watch() {
   for (;;) {
-    if (stays_.empty()) {
+    if (tickets_.empty()) {
       if (arrived_.wait() == Wake::canceled) return;
       continue;
     }
-    const Nanos due = stays_.front()->since_ + limits_.patience;
+    const Nanos due = tickets_.front()->since_ + limits_.timeout;
     if (lane_.now() >= due) {
       end_first("its time is up");
     } else if (this_fiber::sleep_until(due) == Wake::canceled) {

@@ -75,7 +75,7 @@ void SocketStream::shut_down() {
 // --- Near links ---------------------------------------------------------------------------------
 
 /// From an address of this host to the same one: both ends are in one network namespace.
-bool SocketStream::is_near() const {
+bool SocketStream::is_same_host() const {
   if (first_ || near_.is_open()) return false;
   SocketAddress here, there;
   if (::getsockname(line_->socket.fd(), here.get(), &here.size) != 0 ||
@@ -85,20 +85,20 @@ bool SocketStream::is_near() const {
   return is_tcp && peer_address(here).host == peer_address(there).host;
 }
 
-Result<msg::NearLink> SocketStream::offer_near_link() {
-  if (!is_near()) return Transport::offer_near_link();
+Result<msg::LocalLink> SocketStream::offer_local_link() {
+  if (!is_same_host()) return Transport::offer_local_link();
   const Gfid token = lane_.new_gfid();
-  TRY(std::tie(near_, near_of_peer_), make_near_link(token));
-  return msg::NearLink{.pid = ::getpid(), .descriptor = near_of_peer_.fd(), .token = token};
+  TRY(std::tie(near_, near_of_peer_), make_local_link(token));
+  return msg::LocalLink{.pid = ::getpid(), .descriptor = near_of_peer_.fd(), .token = token};
 }
 
-Result<Void> SocketStream::fetch_near_link(const msg::NearLink& link) {
-  TRY(near_, take_near_end(link));
-  near_process_ = link.pid;
+Result<Void> SocketStream::fetch_local_link(const msg::LocalLink& link) {
+  TRY(near_, fetch_link_end(link));
+  peer_process_ = link.pid;
   return Void{};
 }
 
-void SocketStream::use_near_link() {
+void SocketStream::use_local_link() {
   // A link proves that the peer may look into this process, but only if the peer has really taken
   // its end. It has then read the token from it.
   if (const Socket offered = std::exchange(near_of_peer_, Socket()); offered.is_open()) {
@@ -110,15 +110,15 @@ void SocketStream::use_near_link() {
   first_->watch.wake_readers();
 }
 
-Result<msg::NearRings> SocketStream::offer_rings() {
-  if (!has_near_link() || rings_) return Transport::offer_rings();
-  TRY(coming_rings_, NearRings::make(lane_));
+Result<msg::ShmRings> SocketStream::offer_rings() {
+  if (!has_local_link() || rings_) return Transport::offer_rings();
+  TRY(coming_rings_, ShmRings::make(lane_));
   return coming_rings_->offer();
 }
 
-Result<Void> SocketStream::fetch_rings(const msg::NearRings& offer) {
-  if (!has_near_link() || rings_) return Transport::fetch_rings(offer);
-  TRY(coming_rings_, NearRings::fetch(lane_, offer));
+Result<Void> SocketStream::fetch_rings(const msg::ShmRings& offer) {
+  if (!has_local_link() || rings_) return Transport::fetch_rings(offer);
+  TRY(coming_rings_, ShmRings::fetch(lane_, offer));
   return Void{};
 }
 

@@ -20,14 +20,14 @@ class SocketStream final : public Transport {
   Wake wait_sendable() override;
   void shut_down() override;
 
-  bool is_near() const override;
-  Result<msg::NearLink> offer_near_link() override;
-  Result<Void> fetch_near_link(const msg::NearLink& link) override;
-  void use_near_link() override;
-  bool has_near_link() const override { return first_ != nullptr; }
-  int near_process() const override { return near_process_; }
-  Result<msg::NearRings> offer_rings() override;
-  Result<Void> fetch_rings(const msg::NearRings& offer) override;
+  bool is_same_host() const override;
+  Result<msg::LocalLink> offer_local_link() override;
+  Result<Void> fetch_local_link(const msg::LocalLink& link) override;
+  void use_local_link() override;
+  bool has_local_link() const override { return first_ != nullptr; }
+  int peer_process() const override { return peer_process_; }
+  Result<msg::ShmRings> offer_rings() override;
+  Result<Void> fetch_rings(const msg::ShmRings& offer) override;
   void use_rings() override;
   bool has_rings() const override { return rings_ != nullptr; }
 
@@ -45,10 +45,10 @@ class SocketStream final : public Transport {
   std::unique_ptr<Line> first_;  ///< Where it began, if that is another one.
   Socket near_;                  ///< This side's end of the near link, until it is used.
   Socket near_of_peer_;
-  int near_process_ = 0;
+  int peer_process_ = 0;
   bool was_read_short_ = false;
-  std::unique_ptr<NearRings> rings_;         ///< In use, with line_.
-  std::unique_ptr<NearRings> coming_rings_;  ///< Until they are used.
+  std::unique_ptr<ShmRings> rings_;         ///< In use, with line_.
+  std::unique_ptr<ShmRings> coming_rings_;  ///< Until they are used.
 };
 
 }  // namespace ashlar

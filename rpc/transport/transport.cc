@@ -78,17 +78,17 @@ Result<AddressFamily> parse_address_family(std::string_view text) {
 
 Transport::Transport() = default;
 Transport::~Transport() = default;
-void Transport::set_lender(std::unique_ptr<NearLender> lender) { lender_ = std::move(lender); }
-void Transport::set_borrower(std::unique_ptr<NearBorrower> borrower) {
+void Transport::set_lender(std::unique_ptr<ShmLender> lender) { lender_ = std::move(lender); }
+void Transport::set_borrower(std::unique_ptr<ShmBorrower> borrower) {
   borrower_ = std::move(borrower);
 }
 
-Result<msg::NearLink> Transport::offer_near_link() { return fail(Errno::opnotsupp, "transport"); }
-Result<Void> Transport::fetch_near_link(const msg::NearLink& /*link*/) {
+Result<msg::LocalLink> Transport::offer_local_link() { return fail(Errno::opnotsupp, "transport"); }
+Result<Void> Transport::fetch_local_link(const msg::LocalLink& /*link*/) {
   return fail(Errno::opnotsupp, "transport");
 }
-Result<msg::NearRings> Transport::offer_rings() { return fail(Errno::opnotsupp, "transport"); }
-Result<Void> Transport::fetch_rings(const msg::NearRings& /*offer*/) {
+Result<msg::ShmRings> Transport::offer_rings() { return fail(Errno::opnotsupp, "transport"); }
+Result<Void> Transport::fetch_rings(const msg::ShmRings& /*offer*/) {
   return fail(Errno::opnotsupp, "transport");
 }
 

@@ -44,8 +44,8 @@ std::string describe(const Endpoint& endpoint);
 
 enum class AddressFamily : std::uint8_t { any, inet, inet6 };
 
-class NearBorrower;
-class NearLender;
+class ShmBorrower;
+class ShmLender;
 class TlsCredentials;
 
 /// How sockets are set up; names and defaults of `spec/wire.md` §1.1, §1.10.
@@ -119,28 +119,28 @@ class Transport {
   // Near links, see rpc/shm/link.h. errors  opnotsupp: not this kind, or not to this host
 
   /// The other end is on this host, and a link can be had.
-  virtual bool is_near() const { return false; }
-  virtual Result<msg::NearLink> offer_near_link();
-  virtual Result<Void> fetch_near_link(const msg::NearLink& link);
+  virtual bool is_same_host() const { return false; }
+  virtual Result<msg::LocalLink> offer_local_link();
+  virtual Result<Void> fetch_local_link(const msg::LocalLink& link);
   /// From now on everything goes that way.
-  virtual void use_near_link() {}
-  virtual bool has_near_link() const { return false; }
+  virtual void use_local_link() {}
+  virtual bool has_local_link() const { return false; }
   /// The process that offered the link; 0: it is not known.
-  virtual int near_process() const { return 0; }
+  virtual int peer_process() const { return 0; }
 
   // Small messages of a near link by shared memory, see rpc/shm/rings.h. errors  opnotsupp: there is no near link
 
-  virtual Result<msg::NearRings> offer_rings();
-  virtual Result<Void> fetch_rings(const msg::NearRings& offer);
+  virtual Result<msg::ShmRings> offer_rings();
+  virtual Result<Void> fetch_rings(const msg::ShmRings& offer);
   /// From now on they go that way.
   virtual void use_rings() {}
   virtual bool has_rings() const { return false; }
 
   /// Payloads that stay where they are, see rpc/shm/memory.h; null: all go over the stream.
-  NearLender* lender() const { return lender_.get(); }
-  NearBorrower* borrower() const { return borrower_.get(); }
-  void set_lender(std::unique_ptr<NearLender> lender);
-  void set_borrower(std::unique_ptr<NearBorrower> borrower);
+  ShmLender* lender() const { return lender_.get(); }
+  ShmBorrower* borrower() const { return borrower_.get(); }
+  void set_lender(std::unique_ptr<ShmLender> lender);
+  void set_borrower(std::unique_ptr<ShmBorrower> borrower);
 
   const PeerAddress& peer() const { return peer_; }
 
@@ -149,8 +149,8 @@ class Transport {
   PeerAddress peer_;
 
  private:
-  std::unique_ptr<NearLender> lender_;
-  std::unique_ptr<NearBorrower> borrower_;
+  std::unique_ptr<ShmLender> lender_;
+  std::unique_ptr<ShmBorrower> borrower_;
 };
 
 /// Takes connections.

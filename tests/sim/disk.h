@@ -38,7 +38,7 @@ class Disk final : public EveryFopXlator<Disk> {
   Result<typename F::Reply> answer(Call& call, F& op) {
     // The count of files is for the bar of progress alone, and took a tenth of the time of a history.
     if constexpr (std::same_as<F, Getxattr>)
-      if (op.name_ == census_keys::count) {
+      if (op.name_ == inventory_keys::count) {
         Getxattr::Reply reply;
         reply.dict.set_text(DictKey(op.name_), offload([] { return std::string("9"); }));
         return reply;

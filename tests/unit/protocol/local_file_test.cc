@@ -19,11 +19,11 @@ class NearFileTest : public testing::Test {
   ~NearFileTest() override { ::close(fd); }
 
   const int fd = ::open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
-  NearFile file;
+  LocalFile file;
 };
 
 TEST_F(NearFileTest, IsOpenedForReadingThroughItsText) {
-  const auto told = NearFile::parse(file.text());
+  const auto told = LocalFile::parse(file.text());
   ASSERT_TRUE(told);
   const Result<int> opened = told->open(O_RDWR);
   ASSERT_TRUE(opened) << describe(opened.error());
@@ -44,7 +44,7 @@ TEST_F(NearFileTest, AnotherFileUnderTheNumberIsRefused) {
 TEST_F(NearFileTest, BrokenTextsAreRefused) {
   for (const char* text : {"", "1", "1 2 3", "1 2 3 4 5", "x 2 3 4", "0 2 3 4", "-1 2 3 4",
                            "1 -2 3 4", "99999999999 2 3 4", "1 2 3 4x", "1 2 -3 4"})
-    EXPECT_FALSE(NearFile::parse(text)) << text;
+    EXPECT_FALSE(LocalFile::parse(text)) << text;
 }
 
 }  // namespace

@@ -226,7 +226,7 @@ TEST_P(HostilePeerTest, StrangersMakeRoomForEachOtherAndKeepNobodyOut) {
   lane.spawn([&] {
     server = std::make_unique<RpcServer>(lane, "server", ConnectionOptions{}, TransportOptions{});
     server->add(counter);
-    server->limit_strangers({.count_max = 3, .patience = 10s});
+    server->limit_pending({.count_max = 3, .timeout = 10s});
     ASSERT_TRUE(server->listen(Endpoint::sim("here")));
     RawPeer known(lane);
     this_fiber::sleep_for(100ms);

@@ -13,15 +13,15 @@ using namespace std::chrono_literals;
 
 void with_server(const std::function<void(Connection&, RpcServer&)>& body) {
   Repeat repeat;
-  with_near_server(repeat, body);
+  with_local_server(repeat, body);
 }
 
-TEST(NearLink, CarriesTheConnectionOn) {
+TEST(LocalLink, CarriesTheConnectionOn) {
   with_server([](Connection& connection, RpcServer&) {
     EXPECT_TRUE(answers(connection, 8));
     const PeerAddress before = connection.peer();
-    const Result<Void> near = go_near(connection, never);
-    ASSERT_TRUE(near) << describe(near.error());
+    const Result<Void> local = switch_to_local_link(connection, never);
+    ASSERT_TRUE(local) << describe(local.error());
     Nursery nursery;
     int good = 0;
     for (std::size_t i = 1; i <= 100; ++i)
@@ -29,14 +29,15 @@ TEST(NearLink, CarriesTheConnectionOn) {
     nursery.join();
     EXPECT_EQ(good, 100);
     EXPECT_EQ(connection.peer().text, before.text);
-    EXPECT_EQ(go_near(connection, never).error(), Errno::opnotsupp) << "it is near already";
+    EXPECT_EQ(switch_to_local_link(connection, never).error(), Errno::opnotsupp)
+        << "it is near already";
     EXPECT_TRUE(answers(connection, 8));
   });
 }
 
-TEST(NearLink, EndsWithTheServer) {
+TEST(LocalLink, EndsWithTheServer) {
   with_server([](Connection& connection, RpcServer& server) {
-    ASSERT_TRUE(go_near(connection, never));
+    ASSERT_TRUE(switch_to_local_link(connection, never));
     server.for_each([](Connection& other) { other.close(Error(Errno::canceled, "test")); });
     connection.wait_lost();
     EXPECT_FALSE(answers(connection, 8));
@@ -44,31 +45,31 @@ TEST(NearLink, EndsWithTheServer) {
 }
 
 /// The connection goes on over tcp: what was offered is not what is found.
-TEST(NearLink, LeavesOtherSocketsAlone) {
+TEST(LocalLink, LeavesOtherSocketsAlone) {
   std::array<int, 2> ends{};
   ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends.data()), 0);
   const Socket one(ends[0]), other(ends[1]);
   const std::string letter = "a letter to somebody else";
   ASSERT_EQ(::send(one.fd(), letter.data(), letter.size(), 0), std::ssize(letter));
-  const msg::NearLink link{.pid = ::getpid(), .descriptor = other.fd(), .token = Gfid::root()};
-  const Result<Socket> taken = take_near_end(link);
+  const msg::LocalLink link{.pid = ::getpid(), .descriptor = other.fd(), .token = Gfid::root()};
+  const Result<Socket> taken = fetch_link_end(link);
   ASSERT_FALSE(taken);
   EXPECT_EQ(taken.error(), Errno::badf);
   std::array<char, 100> text{};
   EXPECT_EQ(::recv(other.fd(), text.data(), text.size(), MSG_DONTWAIT), std::ssize(letter));
 
-  EXPECT_EQ(take_near_end({.pid = ::getpid(), .descriptor = 12345, .token = {}}).error(),
+  EXPECT_EQ(fetch_link_end({.pid = ::getpid(), .descriptor = 12345, .token = {}}).error(),
             Errno::badf);
 }
 
 /// Only a peer that can take a descriptor out of the server may make it look into processes.
-TEST(NearLink, IsNotUsedOnThePeersWordAlone) {
+TEST(LocalLink, IsNotUsedOnThePeersWordAlone) {
   with_server([](Connection& connection, RpcServer& server) {
+    ASSERT_TRUE(connection.ask<msg::LocalLink>(msg::programs::local, msg::local_offer, msg::Empty{},
+                                               never));
     ASSERT_TRUE(
-        connection.ask<msg::NearLink>(msg::programs::near, msg::near_offer, msg::Empty{}, never));
-    ASSERT_TRUE(
-        connection.ask<msg::Empty>(msg::programs::near, msg::near_use, msg::Empty{}, never));
-    server.for_each([](Connection& other) { EXPECT_FALSE(other.transport().has_near_link()); });
+        connection.ask<msg::Empty>(msg::programs::local, msg::local_use, msg::Empty{}, never));
+    server.for_each([](Connection& other) { EXPECT_FALSE(other.transport().has_local_link()); });
     EXPECT_TRUE(answers(connection, 8));
   });
 }

@@ -37,10 +37,10 @@ inline bool answers(Connection& connection, std::size_t size) {
 }
 
 /// Runs `body` as a client of a server on this host that serves `program`, and near links.
-inline void with_near_server(Program& program,
+inline void with_local_server(Program& program,
                              const std::function<void(Connection&, RpcServer&)>& body) {
   RealLane lane;
-  NearLinks near_links;
+  LocalLinkProgram near_links;
   lane.spawn([&] {
     RpcServer server(lane, "server", {}, {});
     server.add(program);

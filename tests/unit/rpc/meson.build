@@ -12,5 +12,5 @@ test('rpc',
     'socket_test.cc', 'rdma/stream_test.cc',
     override_options: jumbo, dependencies: [rpc_dep, dependency('openssl'), gtest_main_dep]))
 # Shares its buffers, which the others must not.
-test('near-memory', executable('near_memory_test', 'shm_memory_test.cc', dependencies: [rpc_dep, gtest_main_dep]))
-test('near-rings', executable('near_rings_test', 'shm_rings_test.cc', dependencies: [rpc_dep, gtest_main_dep]))
+test('shm-memory', executable('shm_memory_test', 'shm_memory_test.cc', dependencies: [rpc_dep, gtest_main_dep]))
+test('shm-rings', executable('shm_rings_test', 'shm_rings_test.cc', dependencies: [rpc_dep, gtest_main_dep]))

@@ -43,12 +43,12 @@ Payload letters(char letter) {
 void with_server(const std::function<void(Connection&, RpcServer&, Store&)>& body) {
   io_slabs::share();
   Store store;
-  with_near_server(
+  with_local_server(
       store, [&](Connection& connection, RpcServer& server) { body(connection, server, store); });
 }
 
 /// But for 32 MiB of each size.
-TEST(NearMemory, ManyBuffersAreGivenBackToTheSystem) {
+TEST(ShmMemory, ManyBuffersAreGivenBackToTheSystem) {
   io_slabs::share();
   const auto held = [] {
     struct stat found{};
@@ -70,9 +70,9 @@ TEST(NearMemory, ManyBuffersAreGivenBackToTheSystem) {
   }
 }
 
-TEST(NearMemory, PayloadsAreReadWhereTheyLie) {
+TEST(ShmMemory, PayloadsAreReadWhereTheyLie) {
   with_server([](Connection& connection, RpcServer&, Store& server) {
-    ASSERT_TRUE(go_near(connection, never));
+    ASSERT_TRUE(switch_to_local_link(connection, never));
     const Result<Void> lent = lend_memory(connection, never);
     ASSERT_TRUE(lent) << describe(lent.error());
     const std::uint64_t before = connection.outgoing().bytes_sent();
@@ -86,9 +86,9 @@ TEST(NearMemory, PayloadsAreReadWhereTheyLie) {
   });
 }
 
-TEST(NearMemory, BuffersAreUsedAgainWhenTheyWereRead) {
+TEST(ShmMemory, BuffersAreUsedAgainWhenTheyWereRead) {
   with_server([](Connection& connection, RpcServer&, Store& server) {
-    ASSERT_TRUE(go_near(connection, never));
+    ASSERT_TRUE(switch_to_local_link(connection, never));
     ASSERT_TRUE(lend_memory(connection, never));
     const std::byte* first = nullptr;
     for (const char letter : {'a', 'b', 'c'}) {
@@ -106,10 +106,10 @@ TEST(NearMemory, BuffersAreUsedAgainWhenTheyWereRead) {
 }
 
 /// A brick may write to its disk for long, when nobody waits for it any more.
-TEST(NearMemory, StaysAfterTheConnectionWhileItIsRead) {
+TEST(ShmMemory, StaysAfterTheConnectionWhileItIsRead) {
   Payload read_late;
   with_server([&](Connection& connection, RpcServer&, Store& server) {
-    ASSERT_TRUE(go_near(connection, never));
+    ASSERT_TRUE(switch_to_local_link(connection, never));
     ASSERT_TRUE(lend_memory(connection, never));
     EXPECT_EQ(store(connection, letters('a')), size);
     read_late = std::move(server.kept[0]);
@@ -120,9 +120,9 @@ TEST(NearMemory, StaysAfterTheConnectionWhileItIsRead) {
   read_late = Payload();
 }
 
-TEST(NearMemory, NamesOfOtherPlacesEndTheConnection) {
+TEST(ShmMemory, NamesOfOtherPlacesEndTheConnection) {
   with_server([](Connection& connection, RpcServer&, Store& server) {
-    ASSERT_TRUE(go_near(connection, never));
+    ASSERT_TRUE(switch_to_local_link(connection, never));
     ASSERT_TRUE(lend_memory(connection, never));
     XdrWriter out = connection.begin_call(store_id, 1, Call{});
     onc::finish(out, 0);
@@ -140,30 +140,30 @@ TEST(NearMemory, NamesOfOtherPlacesEndTheConnection) {
   });
 }
 
-TEST(NearMemory, IsNotForConnectionsOverTcp) {
+TEST(ShmMemory, IsNotForConnectionsOverTcp) {
   with_server([](Connection& connection, RpcServer&, Store&) {
     EXPECT_FALSE(lend_memory(connection, never));
     EXPECT_EQ(store(connection, letters('a')), size);
-    const msg::NearMemory offer{.pid = ::getpid(), .memory = 0, .ledger = 0, .token = {}};
-    EXPECT_FALSE(connection.ask<msg::Empty>(msg::programs::near, msg::near_memory, offer, never));
+    const msg::ShmMemory offer{.pid = ::getpid(), .memory = 0, .ledger = 0, .token = {}};
+    EXPECT_FALSE(connection.ask<msg::Empty>(msg::programs::local, msg::local_memory, offer, never));
     EXPECT_EQ(store(connection, letters('a')), size);
   });
 }
 
 /// Fetching is up to who has the right; what is found there must be what was meant.
-TEST(NearMemory, LeavesOtherFilesAlone) {
+TEST(ShmMemory, LeavesOtherFilesAlone) {
   io_slabs::share();
-  const auto lender = NearLender::make(Gfid::root(), ::getpid());
+  const auto lender = ShmLender::make(Gfid::root(), ::getpid());
   ASSERT_TRUE(lender) << describe(lender.error());
-  msg::NearMemory offer = (*lender)->offer();
-  EXPECT_TRUE(NearBorrower::fetch(offer));
+  msg::ShmMemory offer = (*lender)->offer();
+  EXPECT_TRUE(ShmBorrower::fetch(offer));
   offer.token = {};
-  EXPECT_EQ(NearBorrower::fetch(offer).error(), Errno::badf) << "another ledger";
+  EXPECT_EQ(ShmBorrower::fetch(offer).error(), Errno::badf) << "another ledger";
   offer = (*lender)->offer();
   const Socket unsealed(::memfd_create("unsealed", 0));
   ASSERT_EQ(::ftruncate(unsealed.fd(), 4096), 0);
   offer.memory = unsealed.fd();
-  EXPECT_EQ(NearBorrower::fetch(offer).error(), Errno::badf) << "it could become shorter";
+  EXPECT_EQ(ShmBorrower::fetch(offer).error(), Errno::badf) << "it could become shorter";
 }
 
 }  // namespace

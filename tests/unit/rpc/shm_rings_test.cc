@@ -11,8 +11,8 @@ namespace {
 
 void with_rings(const std::function<void(Connection&, RpcServer&)>& body) {
   Repeat repeat;
-  with_near_server(repeat, [&](Connection& connection, RpcServer& server) {
-    ASSERT_TRUE(go_near(connection, never));
+  with_local_server(repeat, [&](Connection& connection, RpcServer& server) {
+    ASSERT_TRUE(switch_to_local_link(connection, never));
     server.for_each([](Connection& other) { other.trust(); });  // with long messages
     const Result<Void> opened = open_rings(connection, never);
     ASSERT_TRUE(opened) << describe(opened.error());
@@ -31,8 +31,8 @@ std::string read_part(RingReader& reader) {
   return text;
 }
 
-TEST(NearRing, PartsComeWholeAndInOrderRoundAndRound) {
-  const auto ring = std::make_unique<NearRing>();
+TEST(ShmRing, PartsComeWholeAndInOrderRoundAndRound) {
+  const auto ring = std::make_unique<ShmRing>();
   RingWriter writer(*ring);
   RingReader reader(*ring);
   for (std::size_t i = 0; i < 1000; ++i) {
@@ -44,15 +44,15 @@ TEST(NearRing, PartsComeWholeAndInOrderRoundAndRound) {
   EXPECT_FALSE(reader.has_more());
 }
 
-TEST(NearRing, TakesWhatFits) {
-  const auto ring = std::make_unique<NearRing>();
+TEST(ShmRing, TakesWhatFits) {
+  const auto ring = std::make_unique<ShmRing>();
   RingWriter writer(*ring);
   RingReader reader(*ring);
   std::string text(RingWriter::part_bytes_max, 'x');
   const iovec whole = piece(text);
   std::size_t parts = 0;
   while (writer.write({&whole, 1}, text.size())) ++parts;
-  EXPECT_EQ(parts, (NearRing::data_bytes - 1) / text.size());
+  EXPECT_EQ(parts, (ShmRing::data_bytes - 1) / text.size());
   std::size_t announced = 0;
   while (writer.announce(1'000'000)) ++announced;
   EXPECT_GT(announced, 100u);
@@ -71,8 +71,8 @@ TEST(NearRing, TakesWhatFits) {
   EXPECT_FALSE(writer.write({&too_long, 1}, longer.size()));
 }
 
-TEST(NearRing, WhoSleepsIsWokenOnce) {
-  const auto ring = std::make_unique<NearRing>();
+TEST(ShmRing, WhoSleepsIsWokenOnce) {
+  const auto ring = std::make_unique<ShmRing>();
   RingWriter writer(*ring);
   RingReader reader(*ring);
   EXPECT_FALSE(writer.has_to_ring());
@@ -82,8 +82,8 @@ TEST(NearRing, WhoSleepsIsWokenOnce) {
 }
 
 /// A ring is written to by another process, which may be broken.
-TEST(NearRing, NonsenseIsAnError) {
-  const auto ring = std::make_unique<NearRing>();
+TEST(ShmRing, NonsenseIsAnError) {
+  const auto ring = std::make_unique<ShmRing>();
   for (const std::uint64_t written : {std::uint64_t{3}, std::uint64_t{8}, std::uint64_t{1} << 40}) {
     RingReader reader(*ring);
     ring->written = written;
@@ -100,8 +100,8 @@ TEST(NearRing, NonsenseIsAnError) {
   EXPECT_FALSE(RingWriter(*ring).write({&one, 1}, 1)) << "who reads is ahead of who writes";
 }
 
-TEST(NearRing, TwoThreadsAgree) {
-  const auto ring = std::make_unique<NearRing>();
+TEST(ShmRing, TwoThreadsAgree) {
+  const auto ring = std::make_unique<ShmRing>();
   constexpr std::uint64_t count = 200'000;
   std::thread other([&] {
     RingWriter writer(*ring);
@@ -133,7 +133,7 @@ TEST(NearRing, TwoThreadsAgree) {
   other.join();
 }
 
-TEST(NearRings, CarryMessagesOfAllSizesInOrder) {
+TEST(ShmRings, CarryMessagesOfAllSizesInOrder) {
   with_rings([](Connection& connection, RpcServer&) {
     for (const std::size_t size : {4, 400, 32'000, 33'000, 500'000, 5'000'000, 8})
       EXPECT_TRUE(answers(connection, size)) << size;
@@ -146,7 +146,7 @@ TEST(NearRings, CarryMessagesOfAllSizesInOrder) {
   });
 }
 
-TEST(NearRings, WakeWhoSleeps) {
+TEST(ShmRings, WakeWhoSleeps) {
   with_rings([](Connection& connection, RpcServer&) {
     for (int i = 0; i < 20; ++i) {
       this_fiber::sleep_for(std::chrono::milliseconds(2));
@@ -155,7 +155,7 @@ TEST(NearRings, WakeWhoSleeps) {
   });
 }
 
-TEST(NearRings, EndWithTheServer) {
+TEST(ShmRings, EndWithTheServer) {
   with_rings([](Connection& connection, RpcServer& server) {
     EXPECT_TRUE(answers(connection, 8));
     server.for_each([](Connection& other) { other.close(Error(Errno::canceled, "test")); });
@@ -164,25 +164,25 @@ TEST(NearRings, EndWithTheServer) {
   });
 }
 
-TEST(NearRings, AreNotForConnectionsOverTcp) {
+TEST(ShmRings, AreNotForConnectionsOverTcp) {
   Repeat repeat;
-  with_near_server(repeat, [](Connection& connection, RpcServer&) {
+  with_local_server(repeat, [](Connection& connection, RpcServer&) {
     EXPECT_EQ(open_rings(connection, never).error(), Errno::opnotsupp);
-    EXPECT_FALSE(connection.ask<msg::Empty>(msg::programs::near, msg::near_rings,
-                                            msg::NearRings{.pid = ::getpid()}, never));
+    EXPECT_FALSE(connection.ask<msg::Empty>(msg::programs::local, msg::local_rings,
+                                            msg::ShmRings{.pid = ::getpid()}, never));
     EXPECT_TRUE(answers(connection, 8));
   });
 }
 
 /// What is found must be what was meant.
-TEST(NearRings, LeaveOtherFilesAlone) {
+TEST(ShmRings, LeaveOtherFilesAlone) {
   RealLane lane;
-  const auto rings = NearRings::make(lane);
+  const auto rings = ShmRings::make(lane);
   ASSERT_TRUE(rings) << describe(rings.error());
-  msg::NearRings offer = (*rings)->offer();
-  EXPECT_TRUE(NearRings::fetch(lane, offer));
+  msg::ShmRings offer = (*rings)->offer();
+  EXPECT_TRUE(ShmRings::fetch(lane, offer));
   offer.token = {};
-  EXPECT_EQ(NearRings::fetch(lane, offer).error(), Errno::badf);
+  EXPECT_EQ(ShmRings::fetch(lane, offer).error(), Errno::badf);
 }
 
 }  // namespace

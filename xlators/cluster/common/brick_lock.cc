@@ -27,9 +27,9 @@ Result<XdataReply> ask_range(ChildGroup& group, std::size_t child, BrickLock& lo
   const Flock flock = flock_of(lock.extent, ask);
   Dict xdata;
   if (ask == Ask::try_lock && !lock.counters.empty()) {
-    joined_keys::add(xdata, joined_keys::count, lock.counters);
-    joined_keys::add(xdata, joined_keys::along, lock.along);
-    if (lock.width == XattropFlags::add64) xdata.set_int(joined_keys::wide, 1);
+    compound_keys::add(xdata, compound_keys::count, lock.counters);
+    compound_keys::add(xdata, compound_keys::along, lock.along);
+    if (lock.width == XattropFlags::add64) xdata.set_int(compound_keys::wide, 1);
   }
   if (lock.fd)
     return group.wind(child, lock.call,
@@ -119,11 +119,11 @@ LockOutcome try_lock(ChildGroup& group, BrickLock& lock, ChildSet targets) {
                       .error = telling_error(answers),
                       .counted = Answers<Xattrop>(group.size())};
   for (const std::size_t child : outcome.granted)
-    if (Dict counted = joined_keys::taken((*answers[child])->xdata, joined_keys::count);
+    if (Dict counted = compound_keys::extract((*answers[child])->xdata, compound_keys::count);
         !counted.empty()) {
-      outcome.counted[child].emplace(
-          DictReply{.dict = std::move(counted),
-                    .xdata = joined_keys::taken((*answers[child])->xdata, joined_keys::along)});
+      outcome.counted[child].emplace(DictReply{
+          .dict = std::move(counted),
+          .xdata = compound_keys::extract((*answers[child])->xdata, compound_keys::along)});
       group[child].joins = true;
     }
   return outcome;
@@ -175,8 +175,8 @@ Result<DictReply> count(ChildGroup& group, std::size_t child, BrickLock& lock, c
                         Dict xdata, bool is_last) {
   const Flock range = flock_of(lock.extent, Ask::unlock);
   if (is_last && lock.extent.type != ChangeType::entry && range.len == 0) {
-    xdata.set_text(joined_keys::unlock, lock.domain);
-    if (range.start != 0) xdata.set_int(joined_keys::unlock_start, range.start);
+    xdata.set_text(compound_keys::unlock, lock.domain);
+    if (range.start != 0) xdata.set_int(compound_keys::unlock_start, range.start);
   }
   if (lock.fd)
     return group.wind(
@@ -190,7 +190,7 @@ Result<DictReply> count(ChildGroup& group, std::size_t child, BrickLock& lock, c
 }
 
 bool is_unlocked(const Result<DictReply>& reply) {
-  return reply && reply->xdata.get_int(joined_keys::unlock).value_or(0) != 0;
+  return reply && reply->xdata.get_int(compound_keys::unlock).value_or(0) != 0;
 }
 
 }  // namespace ashlar::cluster

@@ -8,10 +8,10 @@ namespace ashlar::cluster {
 /// A file notes its names, but a copy that missed one does not. Who asks for all gets those of any copy.
 inline void add_noted_names(const Lookup& op, const Answers<Lookup>& answers, ChildSet same,
                             Dict& xdata) {
-  if (!op.xdata.contains(lookup_keys::all_name_notes)) return;
+  if (!op.xdata.contains(lookup_keys::all_gfid2path)) return;
   for (const std::size_t child : same)
     for (const auto& [key, value] : (*answers[child])->xdata)
-      if (key.text().starts_with(lookup_keys::name_note)) xdata.set(key, value);
+      if (key.text().starts_with(lookup_keys::gfid2path_prefix)) xdata.set(key, value);
 }
 
 }  // namespace ashlar::cluster

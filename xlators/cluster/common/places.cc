@@ -49,7 +49,7 @@ DictReply joined_lock_info(const Answers<F>& answers) {
 bool asks_for_places(std::string_view name) {
   return is_pathinfo(name) || name == list_node_uuids || name == group_keys::node_uuid.text ||
          name == lock_info || name.starts_with(clear_locks_prefix) ||
-         name.starts_with(census_keys::prefix);
+         name.starts_with(inventory_keys::prefix);
 }
 
 template <class F>

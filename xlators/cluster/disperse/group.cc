@@ -76,7 +76,7 @@ Error Group::telling(Error error, ChildSet lacking) const {
   if (!says_absent || !is_enough(all() - lacking)) return error;
   Error undecided =
       raise(Errno::notconn, "too few bricks that have the object can be reached").error();
-  undecided.xdata.set_int(keys::undecided_key, 1);
+  undecided.xdata.set_int(disperse_keys::undecided_key, 1);
   return undecided;
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "protocol/disperse_keys.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/cluster/common/child_group.h"
 #include "xlators/cluster/disperse/codec.h"
@@ -63,7 +64,8 @@ class Group : public ChildGroup {
     constexpr std::chrono::milliseconds pause_max(256);
     for (std::chrono::milliseconds pause(1);; pause *= 4) {
       auto outcome = attempt();
-      if (outcome || !outcome.error().xdata.erase(keys::undecided_key) || pause > pause_max)
+      if (outcome || !outcome.error().xdata.erase(disperse_keys::undecided_key) ||
+          pause > pause_max)
         return outcome;
       this_fiber::sleep_for(pause);
     }

@@ -267,7 +267,7 @@ Result<ChildSet> Healer::count_up(Call& call, const Tenure& tenure, ChildSet hav
   const auto answers = group_.ask_all<Xattrop>(told, [&](std::size_t child) {
     Xattrop op{.loc = Loc::of(tenure.inode()), .flags = XattropFlags::add64};
     op.dict = counters[child];
-    op.xdata.set_int(keys::settled, 1);
+    op.xdata.set_int(keys::writes_committed, 1);
     if (content.filled.contains(child)) op.xdata.set_int(keys::rebuilt, 1);
     return group_.wind(child, call, op);
   });

@@ -28,7 +28,7 @@ Tenure::Tenure(Group& group, const InodePtr& inode, const FdPtr& fd, const Call&
     : group_(group), lock_(BrickLock::make(group, inode, Extent::whole(ChangeType::data), caller)) {
   remember_fd(fd);
   lock_.width = XattropFlags::add64;
-  lock_.along.set_int(keys::whole_writes, 1);
+  lock_.along.set_int(keys::atomic_writes, 1);
   recovery_keys::request(lock_.along);
 }
 
@@ -67,10 +67,10 @@ void Tenure::begin_with(Create& op) {
   sessions_ = group_.sessions();
   generation_ = group_.generation();
   marks_ = {.data = 1, .metadata = 0};
-  joined_keys::add_lock(op.xdata, lock_.domain, lock_.call.lk_owner);
+  compound_keys::add_lock(op.xdata, lock_.domain, lock_.call.lk_owner);
   Dict mark;
   mark.set_bytes(keys::dirty, encode(marks_));
-  joined_keys::add(op.xdata, joined_keys::count, mark);
+  compound_keys::add(op.xdata, compound_keys::count, mark);
 }
 
 bool Tenure::take(const Answers<Create>& answers, const Create& op) {
@@ -78,7 +78,7 @@ bool Tenure::take(const Answers<Create>& answers, const Create& op) {
   for (const std::size_t child : succeeded(answers)) {
     const Create::Reply& reply = **answers[child];
     if (is_new_object(op, reply.stat)) marked.add(child);
-    if (reply.xdata.get_int(joined_keys::lock).value_or(0) != 0) locked_.add(child);
+    if (reply.xdata.get_int(compound_keys::lock).value_or(0) != 0) locked_.add(child);
   }
   last_use = group_.lane().now();
   if (locked_ == group_.all()) {
@@ -139,7 +139,7 @@ Tenure::Seen Tenure::read_answers(const Answers<Xattrop>& answers) {
     else if (!fragments_[child].is_sound())
       damaged_.add(child);
     if (fragments_[child].is_unreadable) unreadable_.add(child);
-    if (reply.xdata.get_int(keys::whole_writes).value_or(0) != 0) seen.whole_writers.add(child);
+    if (reply.xdata.get_int(keys::atomic_writes).value_or(0) != 0) seen.whole_writers.add(child);
     if (const auto targets = reply.xdata.get_int(keys::last_targets))
       seen.last_targets[child] = ChildSet::from_bits(static_cast<std::uint32_t>(*targets));
     if (!seen.last_targets[child].empty()) remembering_.add(child);
@@ -221,7 +221,7 @@ bool Tenure::take_back_last_change(const Seen& seen) {
 /// Those that did it. cost  1 round trip
 ChildSet Tenure::ask_to_take_back(ChildSet targets, const Counters& version) {
   Dict dict;
-  dict.set_bytes(keys::take_back, encode(version));
+  dict.set_bytes(keys::undo_last_write, encode(version));
   return succeeded(group_.ask_all<Setxattr>(targets, [&](std::size_t child) -> Result<XdataReply> {
     if (lock_.fd) return group_.wind(child, lock_.call, Fsetxattr{.fd = lock_.fd, .dict = dict});
     return group_.wind(child, lock_.call, Setxattr{.loc = Loc::of(lock_.inode), .dict = dict});
@@ -381,8 +381,8 @@ void Tenure::end() {
     counters.set_bytes(keys::dirty, encode(may_unmark ? Counters{}.minus(marks_) : Counters{}));
     // Where too few are left, the last change may be on too few: whoever comes next decides.
     if (leaves_records_ && !is_in_doubt_ && group_.is_quorum(members()))
-      xdata.set_int(keys::settled, 1);
-    if (!is_awaited) xdata.set_int(joined_keys::no_hurry, 1);
+      xdata.set_int(keys::writes_committed, 1);
+    if (!is_awaited) xdata.set_int(compound_keys::deferrable, 1);
     // A brick that fails keeps its mark, and heal looks at it.
     const ChildSet targets = members();
     const Answers<Xattrop> answers = count(targets, counters, xdata, true);
@@ -397,7 +397,7 @@ Result<Void> Tenure::end_healed(const Counters& kinds) {
   Shield shield;
   const ChildSet targets = locked();
   Dict xdata;
-  if (std::exchange(leaves_records_, false)) xdata.set_int(keys::settled, 1);
+  if (std::exchange(leaves_records_, false)) xdata.set_int(keys::writes_committed, 1);
   has_undo_log_ = false;  // end() runs without the lock
   const Answers<Xattrop> answers = group_.ask_all<Xattrop>(targets, [&](std::size_t child) {
     const Counters& had = seen_[child].dirty;

@@ -189,7 +189,7 @@ Result<std::optional<FileMover::Outcome>> FileMover::prepare(Job& job) {
   Lookup look{
       .loc = job.names[0]};  // by its directory replicas know which of them count the names right
   look.xdata.set_int(keys::posixlk_count, static_cast<std::int64_t>(0));
-  look.xdata.set_int(lookup_keys::all_name_notes, static_cast<std::int64_t>(0));
+  look.xdata.set_int(lookup_keys::all_gfid2path, static_cast<std::int64_t>(0));
   TRY(const Lookup::Reply now, dht_.at(job.source, call, look));
   job.stat = now.stat;
   TRY(const std::vector<Loc> others,

@@ -37,7 +37,7 @@ Result<std::optional<FileMover::Outcome>> FileMover::move_at_once(Job& job) {
   Lookup look{.loc = job.names[0], .xdata = dht_.with_own_keys({})};
   look.xdata.set_int(DictKey(dht_.xattrs_.move), static_cast<std::int64_t>(64));
   look.xdata.set_int(keys::posixlk_count, static_cast<std::int64_t>(0));
-  look.xdata.set_int(lookup_keys::all_name_notes, static_cast<std::int64_t>(0));
+  look.xdata.set_int(lookup_keys::all_gfid2path, static_cast<std::int64_t>(0));
   const Result<Lookup::Reply> now = dht_.at(job.source, call, look);
   const bool is_plain =
       now && now->stat.gfid == job.inode->gfid() && now->stat.nlink == 1 &&

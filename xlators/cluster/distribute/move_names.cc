@@ -20,7 +20,7 @@ Result<std::vector<Loc>> FileMover::names_of(Job& job) {
 Result<std::vector<Loc>> FileMover::names_on(Job& job, Child child, const std::vector<Loc>& known) {
   Call call = call_;
   Lookup look{.loc = Loc::of(job.inode)};
-  look.xdata.set_int(lookup_keys::all_name_notes, static_cast<std::int64_t>(0));
+  look.xdata.set_int(lookup_keys::all_gfid2path, static_cast<std::int64_t>(0));
   TRY(const Lookup::Reply reply, dht_.at(child, call, look));
   return those_there(job, child, noted_names(reply.xdata, known));
 }
@@ -31,7 +31,7 @@ Result<std::vector<Loc>> FileMover::find_names(Child child, const Gfid& gfid) {
   LockSet file(dht_, call_);
   TRY_VOID(file.lock_inode(child, job.inode, words::migrate_domain, Flock::write));
   Lookup look{.loc = Loc::of(job.inode), .xdata = dht_.with_own_keys({})};
-  look.xdata.set_int(lookup_keys::all_name_notes, static_cast<std::int64_t>(0));
+  look.xdata.set_int(lookup_keys::all_gfid2path, static_cast<std::int64_t>(0));
   const Result<Lookup::Reply> found = dht_.at(child, call, look);
   if (!found) return std::unexpected(found.error());
   if (dht_.is_linkto(found) || found->stat.nlink == 0) return std::vector<Loc>{};
@@ -47,7 +47,7 @@ Result<std::vector<Loc>> FileMover::find_names(Child child, const Gfid& gfid) {
 std::vector<Loc> FileMover::noted_names(const Dict& notes, const std::vector<Loc>& known) const {
   std::vector<Loc> names;
   for (const auto& [key, value] : notes) {
-    if (!key.text().starts_with(lookup_keys::name_note)) continue;
+    if (!key.text().starts_with(lookup_keys::gfid2path_prefix)) continue;
     const std::string place = on_disk(value);
     const std::size_t slash = place.find('/');
     const auto parent = Gfid::parse(std::string_view(place).substr(0, slash));

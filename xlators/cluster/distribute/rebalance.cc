@@ -124,7 +124,7 @@ Result<Void> Rebalance::sync_all(const InodePtr& directory) {
 /// An estimate. Bricks of GlusterFS tell only how many inodes their whole disk has in use. Suspends
 Result<std::uint64_t> Rebalance::files_to_scan(Child child) {
   if (part_of(child) == 0) return 0;
-  TRY(const std::vector<std::string> counts, ask_bricks(child, census_keys::count));
+  TRY(const std::vector<std::string> counts, ask_bricks(child, inventory_keys::count));
   double files = 0;
   for (const std::string& count : counts)
     files = std::max(files, static_cast<double>(option_text::parse_int(count).value_or(0)));

@@ -45,10 +45,10 @@ Result<Void> Rebalance::crawl_again() {
 Result<Void> Rebalance::crawl_by_handles() {
   for (const Child child : dht_.all_) {
     if (!dht_.is_decommissioned_[child]) continue;
-    for (const char digit : census_keys::digits) {
+    for (const char digit : inventory_keys::digits) {
       if (is_ending()) return Void{};
       TRY(const std::vector<std::string> gfids,
-          ask_bricks(child, std::string(census_keys::gfids) + digit));
+          ask_bricks(child, std::string(inventory_keys::gfids) + digit));
       for (const Gfid& directory : directories_of(child, gfids))
         TRY_VOID(crawl(dht_.inodes().intern(directory, S_IFDIR)));
     }

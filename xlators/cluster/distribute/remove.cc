@@ -10,8 +10,8 @@
 //           one cannot go, for a client put something in just now, those that went are made again.
 #include <algorithm>
 
-#include "protocol/lookup_keys.h"
 #include "protocol/entry_keys.h"
+#include "protocol/lookup_keys.h"
 #include "xlators/cluster/distribute/distribute.h"
 
 namespace ashlar::distribute {

@@ -60,17 +60,17 @@ void Tenure::prepare_beginning() {
 
 void Tenure::begin_with(Create& op) {
   prepare_beginning();
-  joined_keys::add_lock(op.xdata, lock_.domain, lock_.call.lk_owner);
+  compound_keys::add_lock(op.xdata, lock_.domain, lock_.call.lk_owner);
   Dict mark;
   group_.names().set_dirty(mark, Counter::of(type(), 1));
-  joined_keys::add(op.xdata, joined_keys::count, mark);
+  compound_keys::add(op.xdata, compound_keys::count, mark);
 }
 
 void Tenure::take(const Answers<Create>& answers) {
   marked_with_lock_ = Answers<Xattrop>(group_.size());
   for (const std::size_t child : succeeded(answers)) {
     const Dict& xdata = (*answers[child])->xdata;
-    if (xdata.get_int(joined_keys::lock).value_or(0) == 0) continue;
+    if (xdata.get_int(compound_keys::lock).value_or(0) == 0) continue;
     locked_.add(child);
     marked_with_lock_[child].emplace();  // nobody can have blamed anybody
   }
@@ -341,7 +341,7 @@ void Tenure::remove_mark() {
     xdata.set_text(index_keys::entry_delete, names_.back());
     names_.pop_back();
   }
-  if (!is_awaited) xdata.set_int(joined_keys::no_hurry, 1);
+  if (!is_awaited) xdata.set_int(compound_keys::deferrable, 1);
   // A brick that fails keeps its mark, and heal looks at it.
   const auto answers = count(targets, counters, xdata, names_.empty());
   for (const std::size_t child : targets)

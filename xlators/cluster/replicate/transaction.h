@@ -1,8 +1,8 @@
 #pragma once
 
 #include "core/reply_attributes.h"
-#include "protocol/inode_keys.h"
 #include "protocol/entry_keys.h"
+#include "protocol/inode_keys.h"
 #include "xlators/cluster/common/mode_change.h"
 #include "xlators/cluster/common/victim.h"
 #include "xlators/cluster/replicate/entry.h"

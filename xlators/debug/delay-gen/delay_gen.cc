@@ -4,8 +4,8 @@
 // Promise   a share of the fops, drawn at random, sleeps before it goes on; none is changed.
 // source    `spec/options.tsv` delay-gen.*
 #include "core/fop_set.h"
-#include "protocol/local_file.h"
 #include "core/xlator.h"
+#include "protocol/local_file.h"
 
 namespace ashlar {
 
@@ -26,7 +26,7 @@ class DelayGen final : public EveryFopXlator<DelayGen> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    if (fops_.contains<Read>() && asks_for_near_file(op)) return raise(Errno::opnotsupp);
+    if (fops_.contains<Read>() && asks_for_local_file(op)) return raise(Errno::opnotsupp);
     if (fops_.contains<F>() && is_drawn()) {
       ++delayed_;
       // When the graph stops, the sleep ends early.

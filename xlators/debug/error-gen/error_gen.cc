@@ -5,9 +5,9 @@
 //           or with random-failure each with that probability. The others pass untouched.
 // source    `spec/options.tsv` debug.error-*
 #include "core/fop_set.h"
-#include "protocol/local_file.h"
 #include "core/xlator.h"
 #include "errors.h"
+#include "protocol/local_file.h"
 
 namespace ashlar {
 
@@ -29,7 +29,7 @@ class ErrorGen final : public EveryFopXlator<ErrorGen> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    if (fops_.contains<Read>() && asks_for_near_file(op)) return raise(Errno::opnotsupp);
+    if (fops_.contains<Read>() && asks_for_local_file(op)) return raise(Errno::opnotsupp);
     if (!fops_.contains<F>() || !is_due()) return next(call, op);
     ++failed_;
     if constexpr (std::same_as<F, Write>)

@@ -6,9 +6,9 @@
 // Cost      one branch a fop while count-fop-hits and latency-measurement are off; open and create
 //           always allocate a slot, since `volume top` knows the open fds at any time.
 // source    `spec/brick.md` §18.2, `spec/cli.md` §16
-#include "protocol/local_file.h"
 #include "core/private_file.h"
 #include "core/xlator.h"
+#include "protocol/local_file.h"
 #include "tally.h"
 
 namespace ashlar {
@@ -68,7 +68,7 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource {
       if (reply) track_fd<F>(*reply);
       return reply;
     }
-    if (asks_for_near_file(op)) return raise(Errno::opnotsupp, "reads are counted here");
+    if (asks_for_local_file(op)) return raise(Errno::opnotsupp, "reads are counted here");
     const bool is_measured = options_.measure_latency;  // it may change while the fop runs
     const Nanos start = is_measured ? lane().now() : Nanos{0};
     Result<typename F::Reply> reply = next(call, op);

@@ -9,9 +9,9 @@
 
 #include "core/fop_set.h"
 #include "core/log_unmuted.h"
-#include "protocol/local_file.h"
 #include "core/xlator.h"
 #include "describe_fop.h"
+#include "protocol/local_file.h"
 
 namespace ashlar {
 
@@ -36,7 +36,7 @@ class Trace final : public EveryFopXlator<Trace> {
   Result<typename F::Reply> every(Call& call, F& op) {
     const bool is_traced = (options_.logs || options_.keeps_history) && fops_.contains<F>();
     if (!is_traced) return next(call, op);
-    if (fops_.contains<Read>() && asks_for_near_file(op)) return raise(Errno::opnotsupp);
+    if (fops_.contains<Read>() && asks_for_local_file(op)) return raise(Errno::opnotsupp);
     const std::uint64_t number = ++last_number_;
     write(fmt::format("{}: {} uid={} gid={} pid={} lk_owner={}", number, describe_request(op),
                       call.uid, call.gid, call.pid, call.lk_owner.hex()));

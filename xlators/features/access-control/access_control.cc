@@ -298,8 +298,7 @@ Result<Void> AccessControl::check_link_for_rename(Call& call, const Link& op,
   if (is_exempt(call) || !op.from.inode) return Void{};
   TRY(const PermissionsPtr file, permissions(*op.from.inode));
   TRY_VOID(check_removal(call, Loc{.parent = inodes().intern(old_parent)}, file->uid));
-  return check_removal(call, op.to,
-                       op.xdata.get_int(rename_keys::replaced_uid).value_or(call.uid));
+  return check_removal(call, op.to, op.xdata.get_int(rename_keys::replaced_uid).value_or(call.uid));
 }
 
 Result<Link::Reply> AccessControl::fop(Call& call, Link& op) {

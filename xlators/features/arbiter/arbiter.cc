@@ -4,8 +4,8 @@
 // Promise   changes of data are answered as done, with the file's attributes as they are, and never
 //           reach the child: files stay empty. Reads of data fail with nosys. All else passes, so
 //           that locks and replicate's marks are exact.   source `spec/brick.md` §18.19
-#include "protocol/local_file.h"
 #include "core/xlator.h"
+#include "protocol/local_file.h"
 
 namespace ashlar {
 namespace {
@@ -34,7 +34,7 @@ class Arbiter final : public EveryFopXlator<Arbiter> {
     } else if constexpr (DataRead<F>) {
       return raise(Errno::nosys, "an arbiter brick keeps no data");
     } else {
-      if (asks_for_near_file(op)) return raise(Errno::opnotsupp, "an arbiter brick keeps no data");
+      if (asks_for_local_file(op)) return raise(Errno::opnotsupp, "an arbiter brick keeps no data");
       if constexpr (AnyOf<F, Put>) op.data = {};
       return next(call, op);
     }

@@ -12,8 +12,8 @@
 
 #include "core/keys.h"
 #include "core/lease.h"
-#include "protocol/local_file.h"
 #include "core/xlator.h"
+#include "protocol/local_file.h"
 #include "xlators/features/leases/touched.h"
 
 namespace ashlar::leases {
@@ -43,7 +43,7 @@ class Leases final : public EveryFopXlator<Leases> {
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
     if (!binds(call, op.xdata)) return next(call, op);
-    if (asks_for_near_file(op)) return raise(Errno::opnotsupp, "leases bind reads");
+    if (asks_for_local_file(op)) return raise(Errno::opnotsupp, "leases bind reads");
     const std::optional<Access> access = access_of(op);
     const InodePtr inode(access ? target_inode(op) : nullptr);
     if (!inode) return next(call, op);

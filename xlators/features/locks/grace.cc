@@ -5,8 +5,8 @@
 // back. Until then nobody else may have them, or two programs would hold the same lock. So a brick
 // that grants POSIX locks marks its root, and the next process on a marked root lets strangers wait
 // for `grace`. Clients of GlusterFS do not take locks again; they lose them, as they always did.
-#include "xlators/features/locks/locks.h"
 #include "protocol/inode_keys.h"
+#include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {
 

@@ -19,7 +19,7 @@ Result<Getxattr::Reply> Locks::fop(Call& call, Getxattr& op) {
 Result<Fgetxattr::Reply> Locks::fop(Call& call, Fgetxattr& op) {
   if (auto cleared = clear(call, inode_of(op.fd), op.name_)) return *std::move(cleared);
   if (op.name_ == lockinfo_name.text && op.fd) return get_lockinfo(*op.fd);
-  if (binds_io() && asks_for_near_file(op)) return raise(Errno::opnotsupp, "locks bind reads");
+  if (binds_io() && asks_for_local_file(op)) return raise(Errno::opnotsupp, "locks bind reads");
   return every(call, op);
 }
 

@@ -6,8 +6,8 @@
 #include <charconv>
 
 #include "protocol/caller_flags.h"
-#include "protocol/lookup_keys.h"
 #include "protocol/entry_keys.h"
+#include "protocol/lookup_keys.h"
 
 namespace ashlar::shard {
 

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "protocol/lookup_keys.h"
 #include "protocol/entry_keys.h"
+#include "protocol/lookup_keys.h"
 #include "xlators/mount/fuse/request.h"
 
 namespace ashlar::fuse {

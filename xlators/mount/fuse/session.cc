@@ -171,12 +171,12 @@ Result<Void> Bridge::begin() {
   reader_.spawn([this] { read_requests(); });
   // An answer from a brick is near. So is the next request of a program whose last ones were answered here; otherwise
   // the program and the brick, which lingers too, need the processors.
-  lane_.linger_while([this] {
+  lane_.busy_poll_while([this] {
     if (requests_.size() > 0) {
       awaited_others_at_ = lane_.now();
       return true;
     }
-    return lane_.now() - awaited_others_at_ > RealLane::linger;
+    return lane_.now() - awaited_others_at_ > RealLane::busy_poll_time;
   });
   Shield shield;  // whoever asked for the mount must hear how it went
   changed_.wait_until([this] { return is_initialised_ || is_over_; });
@@ -272,7 +272,7 @@ void Bridge::unmount(Nanos grace) {
 void Bridge::close() {
   if (!session_) return;
   Shield shield;
-  lane_.linger_while({});
+  lane_.busy_poll_while({});
   fuse_session_exit(session_);
   reader_.close();
   invalidator_.stop();

@@ -16,8 +16,8 @@
 #include "contents.h"
 #include "core/xlator.h"
 #include "name_hints.h"
-#include "protocol/lookup_keys.h"
 #include "protocol/inode_keys.h"
+#include "protocol/lookup_keys.h"
 
 namespace ashlar {
 namespace {

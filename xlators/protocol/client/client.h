@@ -143,7 +143,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   bool is_fenced_ = false;
   bool accepts_groups_ = false;  ///< The brick reads groups from xdata, see protocol/all_groups.h.
   bool is_near_ = false;         ///< The brick is on this host.
-  bool has_near_link_ = false;   ///< See rpc/shm/link.h.
+  bool has_local_link_ = false;  ///< See rpc/shm/link.h.
   Pace near_pace_;
   std::uint64_t near_reads_ = 0;
   /// The brick's boot id and cache epoch at the last complete handshake; empty where unknown.

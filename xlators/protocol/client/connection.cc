@@ -3,10 +3,10 @@
 
 #include "core/process.h"
 #include "protocol/caller_flags.h"
+#include "protocol/handshake_keys.h"
 #include "rpc/shm/link.h"
 #include "rpc/tls/secure_access.h"
 #include "xlators/protocol/client/client.h"
-#include "protocol/handshake_keys.h"
 
 namespace ashlar::client {
 namespace {
@@ -197,11 +197,11 @@ Result<Void> ProtocolClient::greet(Connection& connection) {
   if (!serves(dump, msg::programs::glfs4))
     return raise(Errno::proto,
                  connection.peer().text + " serves no file operations 4.x: upgrade the brick");
-  has_near_link_ = false;
-  if (options_.near_links && serves(dump, msg::programs::near)) {
-    const Result<Void> linked = go_near(connection, lane().now() + handshake_time);
+  has_local_link_ = false;
+  if (options_.near_links && serves(dump, msg::programs::local)) {
+    const Result<Void> linked = switch_to_local_link(connection, lane().now() + handshake_time);
     if (!linked) log_.debug("the connection stays on tcp: {}", describe(linked.error()));
-    has_near_link_ = linked.has_value();
+    has_local_link_ = linked.has_value();
     const Result<Void> lent =
         linked ? lend_memory(connection, lane().now() + handshake_time) : Void{};
     if (!lent) log_.debug("payloads go over the link: {}", describe(lent.error()));
@@ -352,7 +352,7 @@ void ProtocolClient::dump(StateDump& out) const {
   if (!is_connected) return;
   const Connection& connection = *rpc_->connection();
   out.value("peer", connection.peer().text);
-  out.value("near-link", has_near_link_ ? 1 : 0);
+  out.value("near-link", has_local_link_ ? 1 : 0);
   out.value("near-memory", connection.has_lender() ? 1 : 0);
   out.value("near-rings", connection.has_rings() ? 1 : 0);
   out.value("calls-waiting", connection.calls_waiting());

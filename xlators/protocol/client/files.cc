@@ -89,7 +89,7 @@ void ProtocolClient::release(RemoteFd& fd) {
   out.i64(fd.number);
   xdr::write_dict(out, Dict{});
   fd.number = glfs4::no_fd;
-  connection.post(std::move(out), Hurry::little);
+  connection.post(std::move(out), FlushPolicy::deferred);
 }
 
 void ProtocolClient::forget_numbers() {

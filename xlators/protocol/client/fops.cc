@@ -2,12 +2,12 @@
 #include <fcntl.h>
 
 #include "protocol/all_groups.h"
-#include "protocol/recovery_keys.h"
 #include "protocol/compound_keys.h"
 #include "protocol/entry_keys.h"
+#include "protocol/recovery_keys.h"
 #include "xlators/protocol/client/client.h"
-#include "xlators/protocol/client/replay.h"
 #include "xlators/protocol/client/lost_reply.h"
+#include "xlators/protocol/client/replay.h"
 
 namespace ashlar::client {
 namespace {
@@ -177,7 +177,7 @@ Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connecti
   Connection::CallOptions options{.deadline = call.deadline};
   if constexpr (std::same_as<F, Read>) options.split = split_read;
   if constexpr (AnyOf<F, Xattrop, Fxattrop, Inodelk, Finodelk>)
-    options.has_time = op.xdata.contains(joined_keys::no_hurry);
+    options.has_time = op.xdata.contains(compound_keys::deferrable);
   Result<Connection::Reply> raw = connection->call(std::move(out), payload_of(op), options);
   if (!raw) {
     if (!raw.error().detail.empty()) log_.debug("{}: {}", F::name, describe(raw.error()));

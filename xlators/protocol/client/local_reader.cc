@@ -12,12 +12,12 @@ constexpr std::size_t read_bytes_max = 64 * 1024 * 1024;
 
 }  // namespace
 
-NearReader::NearReader(int descriptor, bool is_direct, Pace& pace, Nanos good_until)
+LocalReader::LocalReader(int descriptor, bool is_direct, Pace& pace, Nanos good_until)
     : descriptor_(descriptor), is_direct_(is_direct), pace_(pace), good_until_(good_until) {}
 
-NearReader::~NearReader() { ::close(descriptor_); }
+LocalReader::~LocalReader() { ::close(descriptor_); }
 
-std::optional<Read::Reply> NearReader::read(const Read& op, Priority priority) {
+std::optional<Read::Reply> LocalReader::read(const Read& op, Priority priority) {
   const std::size_t size = std::min<std::size_t>(op.size, read_bytes_max);
   IoBuf buffer = IoBuf::allocate(size);
   std::size_t done = 0;

@@ -9,13 +9,13 @@
 namespace ashlar::client {
 
 /// Reads a file of a brick on this host without asking the brick.   source docs/internals/local-transport.md
-class NearReader {
+class LocalReader {
  public:
   /// Takes the descriptor. `pace`: of the brick's disk; outlives it.
-  NearReader(int descriptor, bool is_direct, Pace& pace, Nanos good_until);
-  ~NearReader();
-  NearReader(const NearReader&) = delete;
-  NearReader& operator=(const NearReader&) = delete;
+  LocalReader(int descriptor, bool is_direct, Pace& pace, Nanos good_until);
+  ~LocalReader();
+  LocalReader(const LocalReader&) = delete;
+  LocalReader& operator=(const LocalReader&) = delete;
 
   bool is_good(Nanos now) const { return now < good_until_; }
   /// The reply has no attributes. Nothing: the brick must be asked, which tells what is wrong, or

@@ -20,7 +20,7 @@ std::optional<Read::Reply> ProtocolClient::read_near(const Call& call, const Rea
   if (!is_near_ || !options_.near_reads || tells_brick) return {};
   const RemoteFdPtr fd = remote_shared(*op.fd);
   if (!fd || fd->is_dir || (fd->flags & O_ACCMODE) == O_WRONLY) return {};
-  if (const std::shared_ptr<NearReader> reader = fd->near;
+  if (const std::shared_ptr<LocalReader> reader = fd->near;
       reader && reader->is_good(lane().now())) {
     if (std::optional<Read::Reply> reply = reader->read(op, call.priority)) {
       ++near_reads_;
@@ -38,12 +38,12 @@ std::optional<Read::Reply> ProtocolClient::read_near(const Call& call, const Rea
 /// Asks the brick for its descriptor. Reads go on through the brick meanwhile. Suspends.
 void ProtocolClient::find_near(const FdPtr& fd, RemoteFd& remote) {
   Call call;
-  Fgetxattr ask{.fd = fd, .name_ = std::string(NearFile::key.text)};
+  Fgetxattr ask{.fd = fd, .name_ = std::string(LocalFile::key.text)};
   const Nanos good_until = lane().now() + good_for;
   const ConnectionPtr asked = session_;
   const Result<Fgetxattr::Reply> answer = every(call, ask);
   const auto file =
-      answer ? NearFile::parse(answer->dict.get_text(NearFile::key).value_or("")) : std::nullopt;
+      answer ? LocalFile::parse(answer->dict.get_text(LocalFile::key).value_or("")) : std::nullopt;
   if (!file || asked != session_) return;
   const Result<int> descriptor = offload_brief([&] { return file->open(remote.flags); });
   if (!descriptor) {
@@ -52,8 +52,8 @@ void ProtocolClient::find_near(const FdPtr& fd, RemoteFd& remote) {
     is_near_ = false;
     return;
   }
-  remote.near = std::make_shared<NearReader>(*descriptor, (remote.flags & O_DIRECT) != 0,
-                                             near_pace_, good_until);
+  remote.near = std::make_shared<LocalReader>(*descriptor, (remote.flags & O_DIRECT) != 0,
+                                              near_pace_, good_until);
 }
 
 }  // namespace ashlar::client

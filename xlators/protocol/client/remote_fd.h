@@ -57,7 +57,7 @@ struct RemoteFd {
   bool lost_unsynced = false;
   HeldLocks locks;
   /// Where reads go while it is good, see near_files.cc.
-  std::shared_ptr<NearReader> near;
+  std::shared_ptr<LocalReader> near;
   std::uint32_t reads = 0;  ///< Through the brick, since it was asked for such a reader.
   Nanos ask_after{0};
 };

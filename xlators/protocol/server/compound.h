@@ -11,13 +11,13 @@ class NewFileLock {
  public:
   /// Takes from `op` what is not for the brick below.
   static std::optional<NewFileLock> take_from(Create& op) {
-    const std::optional<std::string_view> domain = op.xdata.get_text(joined_keys::lock);
+    const std::optional<std::string_view> domain = op.xdata.get_text(compound_keys::lock);
     if (!domain) return {};
-    NewFileLock lock(std::string(*domain), joined_keys::owner_of(op.xdata));
-    op.xdata.erase(joined_keys::lock);
-    op.xdata.erase(joined_keys::lock_owner);
-    for (const auto& [name, value] : joined_keys::taken(op.xdata, joined_keys::count)) {
-      op.xdata.erase(std::string(joined_keys::count) + std::string(name.text()));
+    NewFileLock lock(std::string(*domain), compound_keys::owner_of(op.xdata));
+    op.xdata.erase(compound_keys::lock);
+    op.xdata.erase(compound_keys::lock_owner);
+    for (const auto& [name, value] : compound_keys::extract(op.xdata, compound_keys::count)) {
+      op.xdata.erase(std::string(compound_keys::count) + std::string(name.text()));
       op.xdata.set(name, value);
     }
     return lock;
@@ -29,7 +29,7 @@ class NewFileLock {
     Call call{.pid = caller.pid, .lk_owner = owner_, .client = caller.client};
     Finodelk lock{.fd = reply.fd, .volume = domain_, .cmd = LockCmd::setlk};
     lock.flock.type = Flock::write;
-    if (brick.fop(call, lock)) reply.xdata.set_int(joined_keys::lock, 1);
+    if (brick.fop(call, lock)) reply.xdata.set_int(compound_keys::lock, 1);
   }
 
  private:
@@ -45,11 +45,11 @@ template <class F>
 void do_what_follows(Xlator& brick, Call& call, const F& op, typename F::Reply& reply) {
   if constexpr (AnyOf<F, Inodelk, Finodelk>) {
     if (op.flock.type == Flock::unlock || op.xdata.empty()) return;
-    Dict counters = joined_keys::taken(op.xdata, joined_keys::count);
+    Dict counters = compound_keys::extract(op.xdata, compound_keys::count);
     if (counters.empty()) return;
     const XattropFlags width =
-        op.xdata.contains(joined_keys::wide) ? XattropFlags::add64 : XattropFlags::add32;
-    Dict xdata = joined_keys::taken(op.xdata, joined_keys::along);
+        op.xdata.contains(compound_keys::wide) ? XattropFlags::add64 : XattropFlags::add32;
+    Dict xdata = compound_keys::extract(op.xdata, compound_keys::along);
     Result<DictReply> counted = DictReply{};
     if constexpr (std::same_as<F, Finodelk>) {
       Fxattrop add{
@@ -61,13 +61,13 @@ void do_what_follows(Xlator& brick, Call& call, const F& op, typename F::Reply& 
       counted = brick.fop(call, add);
     }
     if (!counted) return;
-    joined_keys::add(reply.xdata, joined_keys::count, counted->dict);
-    joined_keys::add(reply.xdata, joined_keys::along, counted->xdata);
+    compound_keys::add(reply.xdata, compound_keys::count, counted->dict);
+    compound_keys::add(reply.xdata, compound_keys::along, counted->xdata);
   } else if constexpr (AnyOf<F, Xattrop, Fxattrop>) {
-    const std::optional<std::string_view> domain = op.xdata.get_text(joined_keys::unlock);
+    const std::optional<std::string_view> domain = op.xdata.get_text(compound_keys::unlock);
     if (!domain) return;
     const Flock range{.type = Flock::unlock,
-                      .start = op.xdata.get_int(joined_keys::unlock_start).value_or(0)};
+                      .start = op.xdata.get_int(compound_keys::unlock_start).value_or(0)};
     Result<XdataReply> unlocked = XdataReply{};
     if constexpr (std::same_as<F, Fxattrop>) {
       Finodelk end{.fd = op.fd, .volume = std::string(*domain), .flock = range};
@@ -76,7 +76,7 @@ void do_what_follows(Xlator& brick, Call& call, const F& op, typename F::Reply& 
       Inodelk end{.loc = op.loc, .volume = std::string(*domain), .flock = range};
       unlocked = brick.fop(call, end);
     }
-    if (unlocked) reply.xdata.set_int(joined_keys::unlock, 1);
+    if (unlocked) reply.xdata.set_int(compound_keys::unlock, 1);
   }
 }
 

@@ -155,7 +155,7 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
   if (!op) return call.refuse(onc::AcceptStatus::garbage_arguments);
   if (may_wait_for_others(*op)) call.do_not_count();
   if constexpr (AnyOf<F, Xattrop, Fxattrop, Inodelk, Finodelk>)
-    if (op->xdata.contains(joined_keys::no_hurry)) call.take_time();
+    if (op->xdata.contains(compound_keys::deferrable)) call.take_time();
   Result<typename F::Reply> outcome = std::unexpected(fd_error);
   if (fd_error == Errno::ok) outcome = run(server, session, call.caller(), *op);
   std::int64_t number = glfs4::no_fd;

@@ -3,8 +3,8 @@
 
 #include "core/process.h"
 #include "protocol/caller_flags.h"
-#include "xlators/protocol/server/server.h"
 #include "protocol/handshake_keys.h"
+#include "xlators/protocol/server/server.h"
 
 namespace ashlar::server {
 namespace {

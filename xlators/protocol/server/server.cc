@@ -87,7 +87,7 @@ Result<Void> Server::init() {
   rpc_->add(handshake_);
   rpc_->add(near_links_);
   if (wanted.kind == Endpoint::Kind::tcp || wanted.kind == Endpoint::Kind::rdma)
-    rpc_->limit_strangers({.count_max = 2048, .patience = std::chrono::minutes(1)});
+    rpc_->limit_pending({.count_max = 2048, .timeout = std::chrono::minutes(1)});
   return listen(wanted);
 }
 

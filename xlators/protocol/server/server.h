@@ -96,7 +96,7 @@ class Server final : public Xlator, public ClientSource {
   Endpoint endpoint_;
   FopProgram fops_{*this};
   HandshakeProgram handshake_{*this};
-  NearLinks near_links_;
+  LocalLinkProgram near_links_;
   std::unique_ptr<RpcServer> rpc_;
   GroupCache groups_;
   std::string volume_id_;

@@ -118,11 +118,11 @@ Result<std::string> list_files(const Brick& brick, unsigned digit) {
   std::vector<std::string> gfids;
   const auto note = [&](const std::vector<CountedFile>& some) {
     for (const CountedFile& file : some)
-      if (gfids.size() < census_keys::gfids_max && !is_put_away(brick, file))
+      if (gfids.size() < inventory_keys::gfids_max && !is_put_away(brick, file))
         gfids.push_back(file.gfid.text());
-    return gfids.size() < census_keys::gfids_max;
+    return gfids.size() < inventory_keys::gfids_max;
   };
-  constexpr unsigned each = folders_of_level / census_keys::digits.size();
+  constexpr unsigned each = folders_of_level / inventory_keys::digits.size();
   TRY_VOID(walk_handles(brick, Walk::exact, digit * each, (digit + 1) * each, note));
   return fmt::format("{}", fmt::join(gfids, " "));
 }
@@ -130,10 +130,11 @@ Result<std::string> list_files(const Brick& brick, unsigned digit) {
 }  // namespace
 
 Result<std::string> take_census(const Brick& brick, std::string_view question) {
-  if (question == census_keys::count) return estimate_files(brick);
-  if (!question.starts_with(census_keys::gfids) || question.size() != census_keys::gfids.size() + 1)
+  if (question == inventory_keys::count) return estimate_files(brick);
+  if (!question.starts_with(inventory_keys::gfids) ||
+      question.size() != inventory_keys::gfids.size() + 1)
     return fail(Errno::nodata);
-  const std::size_t digit = census_keys::digits.find(question.back());
+  const std::size_t digit = inventory_keys::digits.find(question.back());
   if (digit == std::string_view::npos) return fail(Errno::nodata);
   return list_files(brick, static_cast<unsigned>(digit));
 }

@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "core/mount_identity.h"
-#include "xlators/storage/posix/backend.h"
 #include "protocol/recovery_keys.h"
+#include "xlators/storage/posix/backend.h"
 
 namespace ashlar::posix {
 namespace {

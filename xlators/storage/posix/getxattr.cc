@@ -3,10 +3,10 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "protocol/local_file.h"
 #include "core/process.h"
-#include "protocol/recovery_keys.h"
+#include "protocol/local_file.h"
 #include "protocol/rebalance_keys.h"
+#include "protocol/recovery_keys.h"
 #include "xlators/storage/posix/acl_text.h"
 #include "xlators/storage/posix/back_refs.h"
 #include "xlators/storage/posix/census.h"
@@ -159,7 +159,7 @@ Result<DictReply> Posix::get_xattrs(Call& call, F& op, Target& target) {
 
 /// cost  2 syscalls; a listing 2 and 1 for each xattr; get_real_filename reads the directory
 Result<Getxattr::Reply> Posix::serve(Call& call, Getxattr& op) {
-  if (call.pid == pids::rebalance && op.name_.starts_with(census_keys::prefix)) {
+  if (call.pid == pids::rebalance && op.name_.starts_with(inventory_keys::prefix)) {
     Result<std::string> told = offload([&] { return take_census(*brick_, op.name_); });
     if (!told) return raise(told.error().code);
     Getxattr::Reply reply;
@@ -176,12 +176,12 @@ Result<Fgetxattr::Reply> Posix::tell_near_file(Target& target) {
   if (!target.file()) return raise(Errno::opnotsupp);
   TRY_VOID(offload_brief([&] { return target.resolve_open(); }));
   if (!S_ISREG(target.before().st_mode)) return raise(Errno::opnotsupp);
-  const NearFile file{.pid = process_number(lane()),
-                      .descriptor = target.fd(),
-                      .device = target.before().st_dev,
-                      .ino = target.before().st_ino};
+  const LocalFile file{.pid = process_number(lane()),
+                       .descriptor = target.fd(),
+                       .device = target.before().st_dev,
+                       .ino = target.before().st_ino};
   Fgetxattr::Reply reply;
-  reply.dict.set_text(NearFile::key, file.text());
+  reply.dict.set_text(LocalFile::key, file.text());
   return reply;
 }
 
@@ -189,7 +189,7 @@ Result<Fgetxattr::Reply> Posix::tell_near_file(Target& target) {
 Result<Fgetxattr::Reply> Posix::serve(Call& call, Fgetxattr& op) {
   if (!op.fd) return raise(Errno::badf);
   Target target(*this, op.fd);
-  if (op.name_ == NearFile::key.text) return tell_near_file(target);
+  if (op.name_ == LocalFile::key.text) return tell_near_file(target);
   return get_xattrs(call, op, target);
 }
 

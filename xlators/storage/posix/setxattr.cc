@@ -78,7 +78,7 @@ Errno set_one(const XattrChange& change, std::string_view key, const DictValue& 
   if (is_gfid2path(key)) return Errno::opnotsupp;
   if (is_acl_text(key)) return set_acl_text(change, key, value);
   if (key == names::acl_access && is_linkto(change.target.before())) return Errno::ok;
-  if (key == disperse_keys::take_back.text) {
+  if (key == disperse_keys::undo_last_write.text) {
     std::lock_guard lock(change.target.object().update);
     return take_back(change.brick, change.target.gfid(), change.target.node(), on_disk(value));
   }

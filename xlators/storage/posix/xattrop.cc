@@ -74,7 +74,7 @@ Result<Void> prepare_fragment(const Brick& brick, const Target& target, const Di
       note_count(brick, target.gfid(), target.node(), *step, static_cast<std::uint64_t>(*targets));
   if (xdata.contains(disperse_keys::rebuilt))
     TRY_VOID(forget_sync_mark(brick, target.gfid(), target.node()));
-  if (!xdata.contains(disperse_keys::settled)) return Void{};
+  if (!xdata.contains(disperse_keys::writes_committed)) return Void{};
   settle_change(brick, target.gfid());
   return drop_obsolete_undo_log(brick, target.gfid(), target.node());
 }
@@ -82,7 +82,7 @@ Result<Void> prepare_fragment(const Brick& brick, const Target& target, const Di
 /// What cluster/disperse asks about when it locks an object.
 Result<Void> describe_last_change(const Brick& brick, const Target& target, std::int64_t now_s,
                                   Dict& reply) {
-  reply.set_int(disperse_keys::whole_writes, 1);
+  reply.set_int(disperse_keys::atomic_writes, 1);
   std::lock_guard lock(target.object().update);
   if (const auto targets = last_targets(brick, target.gfid(), target.node()))
     reply.set_uint(disperse_keys::last_targets, *targets);
@@ -157,7 +157,7 @@ Result<DictReply> Posix::apply_xattrop(Call& call, F& op, Target& target) {
                               target.object().times.value()));
       if (op.xdata.contains(keys::mode_in_xattr) && S_ISREG(target.before().st_mode))
         reply.xdata.set_int(keys::mode_in_xattr, target.before().st_mode);
-      if (op.xdata.contains(disperse_keys::whole_writes))
+      if (op.xdata.contains(disperse_keys::atomic_writes))
         TRY_VOID(describe_last_change(*brick_, target, now_s, reply.xdata));
     }
     return reply;

@@ -729,12 +729,12 @@ TEST_F(FaultTest, AFileTellsOfNamesThatABrickMissed) {
       group.start(away);
       this_fiber::sleep_for(5s);
       Lookup look{.loc = Loc::of(named(client, "f").inode)};
-      look.xdata.set_int(lookup_keys::all_name_notes, static_cast<std::int64_t>(0));
+      look.xdata.set_int(lookup_keys::all_gfid2path, static_cast<std::int64_t>(0));
       const auto found = client.send(std::move(look));
       ASSERT_TRUE(found) << describe(found.error());
       std::size_t notes = 0;
       for (const auto& [key, value] : found->xdata)
-        notes += key.text().starts_with(lookup_keys::name_note);
+        notes += key.text().starts_with(lookup_keys::gfid2path_prefix);
       EXPECT_EQ(notes, 2u) << "brick " << away << " was away";
       graph->stop();
     }));

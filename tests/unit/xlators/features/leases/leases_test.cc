@@ -330,7 +330,7 @@ TEST_F(LeasesTest, ReadsDoNotGoPastIt) {
   with_leases([&] {
     child->on<Fgetxattr>([](Call&, Fgetxattr&) { return DictReply{}; });
     const FdPtr fd = *open('a', O_RDWR);
-    EXPECT_EQ(outcome('a', Fgetxattr{.fd = fd, .name_ = std::string(NearFile::key.text)}),
+    EXPECT_EQ(outcome('a', Fgetxattr{.fd = fd, .name_ = std::string(LocalFile::key.text)}),
               Errno::opnotsupp);
     EXPECT_EQ(outcome('a', Fgetxattr{.fd = fd, .name_ = "user.x"}), Errno::ok);
   });
