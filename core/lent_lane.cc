@@ -29,7 +29,7 @@ class NoThreadCancel {
 }
 
 /// How long the thread in run() leaves the lane to a program whose calls follow each other.
-constexpr Nanos rest_between_looks = std::chrono::milliseconds(2);
+constexpr Nanos idle_check_interval = std::chrono::milliseconds(2);
 /// Without news from the bricks.
 constexpr int visits_between_polls = 8;
 /// Rounds that a thread that waits for nothing more gives to other fibers: other threads may bring work without end.
@@ -115,7 +115,7 @@ bool RealLane::rest() {
   std::unique_lock lock(standby_mutex_);
   while (!ended_) {
     const std::uint64_t seen = calls_begun_.load();
-    home_.wait_for(lock, rest_between_looks, [&] { return ended_ || is_home_called_.load(); });
+    home_.wait_for(lock, idle_check_interval, [&] { return ended_ || is_home_called_.load(); });
     if (ended_ || (!is_home_called_ && calls_begun_.load() != seen)) continue;
     is_home_waiting_ = true;
     if (!is_held_.exchange(true)) {

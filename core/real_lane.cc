@@ -140,7 +140,7 @@ void RealLane::loop(Runner& runner) {
       }
     }
     drain_inbox();
-    look_around();
+    poll_sources();
     if (next_timer() != never) fire_timers();
     if (stop_) break;
     if (is_lent_ && may_leave(runner)) return leave();
@@ -148,7 +148,7 @@ void RealLane::loop(Runner& runner) {
     turns = 0;
     if (has_ready()) {
       poll(Nanos(0));
-    } else if (lingers_in_vain()) {
+    } else if (busy_poll_finds_nothing()) {
       poll(next_timer());
     }
   }
@@ -160,50 +160,52 @@ void RealLane::loop(Runner& runner) {
 
 /// Looks for news for a while, unless others need the processor: they are held up by each look, and who sleeps there is
 /// woken as soon as it is free. False when there is some.
-bool RealLane::lingers_in_vain() {
-  constexpr int vain_max = 8;  // in a row; then the waits are mostly long, and lingering a waste
+bool RealLane::busy_poll_finds_nothing() {
+  constexpr int empty_polls_max =
+      8;  // in a row; then the waits are mostly long, and lingering a waste
   constexpr int pause_between = 32;  // waits, until lingering is tried again
   if (expects_news_ && !expects_news_()) return true;
-  if (vain_lingers_ >= vain_max && ++vain_lingers_ < vain_max + pause_between) return true;
+  if (empty_polls_ >= empty_polls_max && ++empty_polls_ < empty_polls_max + pause_between)
+    return true;
   constexpr Nanos used_by_others = std::chrono::microseconds(40);
   Nanos before = now();
-  const Nanos end = std::min(before + linger_, next_timer());
+  const Nanos end = std::min(before + busy_poll_time_, next_timer());
   do {
-    if (!look_around()) poll(Nanos(0));
+    if (!poll_sources()) poll(Nanos(0));
     if (has_ready() || inbox_full_.load(std::memory_order_relaxed)) {
-      vain_lingers_ = 0;
+      empty_polls_ = 0;
       return false;
     }
     ::sched_yield();
     const Nanos after = now();
     if (after - std::exchange(before, after) > used_by_others) return true;
   } while (before < end);
-  vain_lingers_ = vain_lingers_ < vain_max ? vain_lingers_ + 1 : vain_max;
+  empty_polls_ = empty_polls_ < empty_polls_max ? empty_polls_ + 1 : empty_polls_max;
   return true;
 }
 
-bool RealLane::look_out(Lookout& lookout) {
-  if (std::exchange(lookout.is_used_, true)) return false;
-  lookouts_.push_back(&lookout);
+bool RealLane::add_polled_source(PolledSource& source) {
+  if (std::exchange(source.is_used_, true)) return false;
+  polled_sources_.push_back(&source);
   return true;
 }
 
-void RealLane::forget(Lookout& lookout) {
-  if (std::exchange(lookout.is_used_, false)) std::erase(lookouts_, &lookout);
+void RealLane::forget(PolledSource& source) {
+  if (std::exchange(source.is_used_, false)) std::erase(polled_sources_, &source);
 }
 
-bool RealLane::look_around() {
+bool RealLane::poll_sources() {
   bool has_news = false;
-  for (Lookout* lookout : lookouts_) has_news |= lookout->look();
+  for (PolledSource* source : polled_sources_) has_news |= source->poll_once();
   return has_news;
 }
 
 /// False: something has come while the lane said that it would sleep.
 bool RealLane::may_sleep() {
-  for (Lookout* lookout : lookouts_) lookout->rest();
-  const bool has_news = look_around();
-  for (Lookout* lookout : lookouts_) lookout->is_used_ = false;
-  lookouts_.clear();
+  for (PolledSource* source : polled_sources_) source->prepare_to_sleep();
+  const bool has_news = poll_sources();
+  for (PolledSource* source : polled_sources_) source->is_used_ = false;
+  polled_sources_.clear();
   return !has_news;
 }
 
@@ -356,7 +358,7 @@ namespace {
 
 /// How often to look whether a lane is stuck. A look wakes a thread: some microseconds of a processor that fops need.
 /// Calls that wait for a disk come in crowds, so looks are frequent only right after one.
-class Watchfulness {
+class TakeoverCheckRate {
  public:
   Nanos interval() const {
     const bool was_stuck_lately = Clock::now().time_since_epoch().count() < lately_until_.load();
@@ -370,7 +372,7 @@ class Watchfulness {
   using Clock = std::chrono::steady_clock;
   std::atomic<Clock::rep> lately_until_{0};
 };
-Watchfulness watchfulness;  // of all lanes of the process: they share the disks
+TakeoverCheckRate takeover_check_rate;  // of all lanes of the process: they share the disks
 
 }  // namespace
 
@@ -392,14 +394,14 @@ bool RealLane::watch(std::unique_lock<std::mutex>& lock) {
     }
     const pid_t runner = runner_ ? runner_->thread : 0;
     lock.unlock();
-    std::this_thread::sleep_for(watchfulness.interval());
+    std::this_thread::sleep_for(takeover_check_rate.interval());
     std::uint64_t now_in = brief_.load();
     const bool is_stuck = now_in != 0 && now_in == seen;
     stuck_rounds = is_stuck ? stuck_rounds + 1 : 0;
     const bool may_take = is_stuck && (stuck_rounds > runnable_rounds_max || is_asleep(runner));
     lock.lock();
     if (may_take && brief_.compare_exchange_strong(now_in, 0)) {
-      watchfulness.was_stuck();
+      takeover_check_rate.was_stuck();
       return true;
     }
     idle_rounds = now_in == seen ? idle_rounds + 1 : 0;

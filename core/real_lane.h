@@ -17,16 +17,16 @@ namespace ashlar {
 
 /// News that no descriptor tells of, such as what another process writes to shared memory. A lane that was told to look out
 /// does so after each of its turns, until it sleeps.
-class Lookout {
+class PolledSource {
  public:
-  Lookout() = default;
-  Lookout(const Lookout&) = delete;
-  Lookout& operator=(const Lookout&) = delete;
-  virtual ~Lookout() = default;
+  PolledSource() = default;
+  PolledSource(const PolledSource&) = delete;
+  PolledSource& operator=(const PolledSource&) = delete;
+  virtual ~PolledSource() = default;
   /// Wakes who waits for news, if there is some, and says so.
-  virtual bool look() = 0;
+  virtual bool poll_once() = 0;
   /// From now on the lane has to be woken. It looks once more after this.
-  virtual void rest() = 0;
+  virtual void prepare_to_sleep() = 0;
 
  private:
   friend class RealLane;
@@ -92,11 +92,11 @@ class RealLane final : public Lane {
   }
 
   /// How long it looks for news before it sleeps; from the start `busy_poll_time`.
-  void set_busy_poll_time(Nanos time) { linger_ = time; }
+  void set_busy_poll_time(Nanos time) { busy_poll_time_ = time; }
 
   /// Looks there until it sleeps. False: it does already.
-  bool look_out(Lookout& lookout);
-  void forget(Lookout& lookout);
+  bool add_polled_source(PolledSource& source);
+  void forget(PolledSource& source);
 
   /// Calls `handler` on a fiber of its own each time the process gets the signal.
   /// errors  addrinuse: the signal has a handler already
@@ -133,8 +133,8 @@ class RealLane final : public Lane {
   void begin(Runner& runner);
   void loop(Runner& runner);
   void poll(Nanos until);
-  bool lingers_in_vain();
-  bool look_around();
+  bool busy_poll_finds_nothing();
+  bool poll_sources();
   bool may_sleep();
   bool visit(Task& work, const std::atomic<std::uint32_t>* is_done);
   bool may_leave(Runner& runner);
@@ -157,9 +157,9 @@ class RealLane final : public Lane {
   std::atomic<bool> stop_ = false;
   std::uint64_t random_state_[2];
   std::function<bool()> expects_news_;
-  Nanos linger_ = busy_poll_time;
-  int vain_lingers_ = 0;  // since the last that saw news
-  std::vector<Lookout*> lookouts_;
+  Nanos busy_poll_time_ = busy_poll_time;
+  int empty_polls_ = 0;  // since the last that saw news
+  std::vector<PolledSource*> polled_sources_;
   Runner* runner_ = nullptr;
 
   std::mutex inbox_mutex_;

@@ -91,7 +91,7 @@ Result<Connection::Reply> Connection::call(XdrWriter request, Payload payload,
   onc::finish(request, payload.size(), call.xid);
   waiting_->add(call);
   FlushPolicy policy = waiting_count_++ > 0 ? FlushPolicy::turn : FlushPolicy::now;
-  if (options.has_time) policy = FlushPolicy::deferred;
+  if (options.is_deferrable) policy = FlushPolicy::deferred;
   if (std::exchange(watch_idle_, false)) watch_wanted_.notify_one();
   // A send that fails closes the connection, and that answers every waiting call.
   if (send(std::move(request), std::move(payload), policy)) outgoing_.wait_for_room();
@@ -393,7 +393,7 @@ Result<Void> Connection::take_call(RecordReader::Record record) {
   call->arguments_ = in.rest();
   call->payload_ = std::move(record.payload);
   call->is_counted_ = true;
-  call->has_time_ = false;
+  call->is_deferrable_ = false;
   if (!onc::read_credential(header.flavor, header.credential, call->caller_))
     return send_auth_error(header.xid);
   ++serving_;
@@ -491,7 +491,7 @@ void IncomingCall::reply(XdrWriter results, Payload payload) {
   onc::finish(results, payload.size());
   // Alone, a reply leaves at once; with others at work, together with theirs.
   FlushPolicy policy = connection_->counted_ > 1 ? FlushPolicy::turn : FlushPolicy::now;
-  if (has_time_) policy = FlushPolicy::deferred;
+  if (is_deferrable_) policy = FlushPolicy::deferred;
   if (connection_->send(std::move(results), std::move(payload), policy))
     connection_->outgoing_.wait_for_room();
 }

@@ -52,7 +52,8 @@ class Connection {
   struct CallOptions {
     Nanos deadline = never;  ///< Lane time; the frame timeout holds too.
     ReplySplit split = nullptr;
-    bool has_time = false;  ///< It may leave together with a later one, see FlushPolicy::little.
+    bool is_deferrable =
+        false;  ///< It may leave together with a later one, see FlushPolicy::little.
   };
 
   Connection(Lane& lane, std::unique_ptr<Transport> transport, std::span<Program* const> programs,
@@ -133,7 +134,7 @@ class Connection {
   std::size_t calls_waiting() const { return waiting_count_; }
   std::size_t calls_served() const { return serving_; }
   /// Without those that wait for somebody else, as for a lock.
-  std::size_t calls_at_work() const { return counted_; }
+  std::size_t calls_in_progress() const { return counted_; }
   std::uint64_t bytes_received() const { return bytes_received_; }
   const SendQueue& outgoing() const { return outgoing_; }
 

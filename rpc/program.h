@@ -42,7 +42,7 @@ class IncomingCall {
   /// calls at work, or those others might never be read.
   void do_not_count();
   /// Nobody waits for the answer: it may leave together with a later one.
-  void take_time() { has_time_ = true; }
+  void defer_reply() { is_deferrable_ = true; }
 
  private:
   friend class Connection;
@@ -53,7 +53,7 @@ class IncomingCall {
   std::span<const std::byte> arguments_;
   Payload payload_;
   bool is_counted_ = true;
-  bool has_time_ = false;
+  bool is_deferrable_ = false;
 };
 
 /// What a peer can call. One object serves all connections that it is registered with.

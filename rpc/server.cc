@@ -13,8 +13,8 @@ RpcServer::RpcServer(Lane& lane, std::string name, ConnectionOptions connection_
       transport_options_(transport_options) {}
 
 void RpcServer::limit_pending(PendingConnections::Limits limits) {
-  strangers_ = std::make_unique<PendingConnections>(lane_, name_, limits);
-  nursery_.spawn([this] { strangers_->watch(); });
+  pending_ = std::make_unique<PendingConnections>(lane_, name_, limits);
+  nursery_.spawn([this] { pending_->watch(); });
 }
 
 Result<Endpoint> RpcServer::listen(const Endpoint& endpoint) {
@@ -41,7 +41,7 @@ void RpcServer::accept_all(Listener& listener) {
 
 void RpcServer::greet(std::unique_ptr<Transport> accepted) {
   const std::string peer = accepted->peer().text;
-  PendingConnections::TicketPtr ticket = strangers_ ? strangers_->admit(*accepted) : nullptr;
+  PendingConnections::TicketPtr ticket = pending_ ? pending_->admit(*accepted) : nullptr;
   Result<std::unique_ptr<Transport>> transport =
       greet_accepted(std::move(accepted), transport_options_);
   if (!transport) {

@@ -46,7 +46,7 @@ class RpcServer {
   ConnectionOptions connection_options_;
   TransportOptions transport_options_;
   std::vector<Program*> programs_;
-  std::unique_ptr<PendingConnections> strangers_;  // null: nobody has to be trusted
+  std::unique_ptr<PendingConnections> pending_;  // null: nobody has to be trusted
   std::vector<ConnectionPtr> connections_;
   Nursery nursery_;
 };

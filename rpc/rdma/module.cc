@@ -39,24 +39,24 @@ std::unexpected<Error> failed(Errno code, const char* what, const Endpoint& endp
 }
 
 /// A lost message is sent again after 67 ms, and a link is dead after six times. 7 would mean: for ever.
-void set_patience(rdma_cm_id* id, rdma_conn_param& wishes) {
+void set_retry_limits(rdma_cm_id* id, rdma_conn_param& parameters) {
   std::uint8_t ack_timeout = 14;
   // iWARP leaves it to TCP, and refuses.
   [[maybe_unused]] const int set = ::rdma_set_option(id, RDMA_OPTION_ID, RDMA_OPTION_ID_ACK_TIMEOUT,
                                                      &ack_timeout, sizeof ack_timeout);
-  wishes.retry_count = 6;
-  wishes.rnr_retry_count = 6;
+  parameters.retry_count = 6;
+  parameters.rnr_retry_count = 6;
 }
 
 /// Without a number of fetches, some devices let them wait for ever.
-rdma_conn_param wishes_of(const VerbsCard& card, const Offer& offer) {
-  rdma_conn_param wishes{};
-  wishes.private_data = &offer;
-  wishes.private_data_len = sizeof offer;
-  wishes.responder_resources = card.device().fetches_served();
-  wishes.initiator_depth = card.device().fetches_made();
-  set_patience(card.id(), wishes);
-  return wishes;
+rdma_conn_param parameters_of(const VerbsCard& card, const Offer& offer) {
+  rdma_conn_param parameters{};
+  parameters.private_data = &offer;
+  parameters.private_data_len = sizeof offer;
+  parameters.responder_resources = card.device().fetches_served();
+  parameters.initiator_depth = card.device().fetches_made();
+  set_retry_limits(card.id(), parameters);
+  return parameters;
 }
 
 PeerAddress peer_of(rdma_cm_id* id) {
@@ -110,7 +110,7 @@ void bind_privileged_port(rdma_cm_id* id, sa_family_t family) {
 Result<std::unique_ptr<Transport>> connect_one(RealLane& lane, const Endpoint& endpoint,
                                                const SocketAddress& address,
                                                const TransportOptions& options) {
-  constexpr int patience_ms = 5000;
+  constexpr int resolve_timeout_ms = 5000;
   const Nanos deadline = lane.now() + options.connect_timeout;
   TRY(CmChannel channel, CmChannel::open());
   if (address.is_loopback())
@@ -124,16 +124,17 @@ Result<std::unique_ptr<Transport>> connect_one(RealLane& lane, const Endpoint& e
   if (options.local_port == TransportOptions::LocalPort::privileged)
     bind_privileged_port(id.get(), address.storage.ss_family);
   SocketAddress target = address;
-  if (::rdma_resolve_addr(id.get(), nullptr, target.get(), patience_ms) != 0)
+  if (::rdma_resolve_addr(id.get(), nullptr, target.get(), resolve_timeout_ms) != 0)
     return failed(last_errno(), "find the way to", endpoint);
   TRY_VOID(await(lane, channel, RDMA_CM_EVENT_ADDR_RESOLVED, endpoint, deadline));
-  if (::rdma_resolve_route(id.get(), patience_ms) != 0)
+  if (::rdma_resolve_route(id.get(), resolve_timeout_ms) != 0)
     return failed(last_errno(), "find the way to", endpoint);
   TRY_VOID(await(lane, channel, RDMA_CM_EVENT_ROUTE_RESOLVED, endpoint, deadline));
   TRY(std::unique_ptr<VerbsCard> card, VerbsCard::make(lane, {std::move(channel), std::move(id)}));
   const Offer offer;
-  rdma_conn_param wishes = wishes_of(*card, offer);
-  if (::rdma_connect(card->id(), &wishes) != 0) return failed(last_errno(), "connect to", endpoint);
+  rdma_conn_param parameters = parameters_of(*card, offer);
+  if (::rdma_connect(card->id(), &parameters) != 0)
+    return failed(last_errno(), "connect to", endpoint);
   TRY_VOID(await(lane, card->channel(), RDMA_CM_EVENT_ESTABLISHED, endpoint, deadline));
   PeerAddress peer = peer_of(card->id());
   return std::make_unique<Stream>(std::move(card), std::move(peer));
@@ -184,10 +185,11 @@ class RdmaListener final : public Listener {
     TRY(std::unique_ptr<VerbsCard> card,
         VerbsCard::make(lane_, {std::move(channel), std::move(id)}));
     const Offer offer;
-    rdma_conn_param wishes = wishes_of(*card, offer);
-    wishes.responder_resources = std::min(wishes.responder_resources, event.responder_resources);
-    wishes.initiator_depth = std::min(wishes.initiator_depth, event.initiator_depth);
-    if (::rdma_accept(card->id(), &wishes) != 0) return fail(last_errno(), "rdma", peer.text);
+    rdma_conn_param parameters = parameters_of(*card, offer);
+    parameters.responder_resources =
+        std::min(parameters.responder_resources, event.responder_resources);
+    parameters.initiator_depth = std::min(parameters.initiator_depth, event.initiator_depth);
+    if (::rdma_accept(card->id(), &parameters) != 0) return fail(last_errno(), "rdma", peer.text);
     return std::make_unique<Stream>(std::move(card), std::move(peer));
   }
 

@@ -61,7 +61,7 @@ std::unexpected<Error> Stream::over() const { return std::unexpected(*lost_); }
 Result<std::size_t> Stream::put(std::span<const iovec> pieces, bool may_lend) {
   if (lost_) return fail(Errno::pipe, "rdma", lost_->detail);
   Rest rest(pieces);
-  while (!rest.is_empty() && is_welcome()) {
+  while (!rest.is_empty() && may_send_data()) {
     const std::size_t slot = free_slots_.back();
     const std::span<std::byte> room = card_->outgoing(slot).subspan(sizeof(Header));
     std::size_t used = 0;
@@ -110,7 +110,7 @@ void Stream::keep(IoBuf head, Payload payload) {
   kept_.push_back({loans_ended_ + lent_.size(), std::move(head), std::move(payload)});
 }
 
-void Stream::take_back(std::uint32_t loans) {
+void Stream::end_loans(std::uint32_t loans) {
   for (; loans > 0; --loans, ++loans_ended_) {
     card_->end_loan();
     lent_bytes_ -= lent_.front();
@@ -120,13 +120,13 @@ void Stream::take_back(std::uint32_t loans) {
 }
 
 Wake Stream::wait_sendable() {
-  return writable_.wait_until([this] { return lost_ || is_welcome(); });
+  return writable_.wait_until([this] { return lost_ || may_send_data(); });
 }
 
 void Stream::sent(std::size_t slot) {
   free_slots_.push_back(slot);
-  settle();
-  if (is_welcome()) writable_.notify_all();
+  return_credits();
+  if (may_send_data()) writable_.notify_all();
 }
 
 // --- Receiving ----------------------------------------------------------------------------------
@@ -141,7 +141,7 @@ void Stream::received(std::size_t slot, std::size_t bytes) {
         Error(Errno::badmsg, "rdma", peer_.text + " sent a message that breaks the format"));
   has_heard_ = true;
   credits_ += credits;
-  take_back(loans);
+  end_loans(loans);
   const Loan loan{.address = be64toh(header.loan_address),
                   .key = be32toh(header.loan_key),
                   .bytes = be32toh(header.loan_bytes)};
@@ -151,14 +151,14 @@ void Stream::received(std::size_t slot, std::size_t bytes) {
     readable_.notify_all();
   }
   if (data.empty()) free_slot(slot, header.is_counted != 0);
-  if (is_welcome()) writable_.notify_all();
+  if (may_send_data()) writable_.notify_all();
 }
 
 void Stream::free_slot(std::size_t slot, bool is_counted) {
   if (lost_) return;
   if (Result<Void> posted = card_->receive(slot); !posted) return lost(std::move(posted).error());
   if (is_counted) ++owed_credits_;
-  settle();
+  return_credits();
 }
 
 Result<std::size_t> Stream::receive(std::span<const iovec> into) {
@@ -248,11 +248,11 @@ void Stream::fetched() {
 
 /// Gives credits back before the peer runs out of them. That needs none, or two ends without credits would wait for
 /// each other; the spare slots are for it.
-void Stream::settle() {
+void Stream::return_credits() {
   if (lost_ || owed_credits_ < credits_max / 2 || free_slots_.empty()) return;
   const std::size_t slot = free_slots_.back();
   free_slots_.pop_back();
-  if (Result<Void> told = post(slot, 0, {}, false); !told) lost(std::move(told).error());
+  if (Result<Void> posted = post(slot, 0, {}, false); !posted) lost(std::move(posted).error());
 }
 
 /// Tells the peer that its buffers are free, unless something that is sent has done it or will.
@@ -260,7 +260,7 @@ void Stream::return_loans() {
   if (lost_ || owed_loans_ == 0 || !can_send()) return;
   const std::size_t slot = free_slots_.back();
   free_slots_.pop_back();
-  if (Result<Void> told = post(slot, 0, {}, true); !told) lost(std::move(told).error());
+  if (Result<Void> posted = post(slot, 0, {}, true); !posted) lost(std::move(posted).error());
 }
 
 /// The peer's spare slots are for messages like this one.
@@ -270,7 +270,7 @@ void Stream::remind() {
   ++reminders_;
   const std::size_t slot = free_slots_.back();
   free_slots_.pop_back();
-  if (Result<Void> told = post(slot, 0, {}, false); !told) lost(std::move(told).error());
+  if (Result<Void> posted = post(slot, 0, {}, false); !posted) lost(std::move(posted).error());
 }
 
 // --- The end ------------------------------------------------------------------------------------

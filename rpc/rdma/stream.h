@@ -69,13 +69,13 @@ class Stream final : public Transport, private CardEvents {
   std::size_t copy_arrived(std::span<std::byte> into);
   Result<std::size_t> fetch_lent(std::span<std::byte> into);
   void free_slot(std::size_t slot, bool is_counted);
-  void take_back(std::uint32_t loans);
-  void settle();
+  void end_loans(std::uint32_t loans);
+  void return_credits();
   void return_loans();
   void remind();
-  /// Whether there is a slot for a message here and there; is_welcome(): and the peer keeps up.
+  /// Whether there is a slot for a message here and there; may_send_data(): and the peer keeps up.
   bool can_send() const { return credits_ > 0 && !free_slots_.empty(); }
-  bool is_welcome() const { return can_send() && lent_bytes_ < lent_bytes_max; }
+  bool may_send_data() const { return can_send() && lent_bytes_ < lent_bytes_max; }
   std::unexpected<Error> over() const;
 
   const std::unique_ptr<Card> card_;

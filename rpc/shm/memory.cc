@@ -44,7 +44,7 @@ class Leftovers {
     loans_.push_back(std::move(loan));
     count_ = loans_.size();
   }
-  void settle() {
+  void reclaim() {
     if (count_.load(std::memory_order_relaxed) == 0) return;
     std::lock_guard lock(mutex_);
     std::erase_if(loans_, [](const Loan& loan) { return loan.is_over(); });
@@ -94,7 +94,7 @@ MappedMemory::~MappedMemory() {
 // --- Lending ------------------------------------------------------------------------------------
 
 Result<std::unique_ptr<ShmLender>> ShmLender::make(const Gfid& token, int pid_of_peer) {
-  leftovers().settle();
+  leftovers().reclaim();
   if (!io_slabs::shared()) return fail(Errno::opnotsupp, "transport", "the buffers are not shared");
   TRY(Socket peer, open_process(pid_of_peer));
   TRY(Socket file, make_shared_file("ashlar-ledger", sizeof(ShmLedger)));
@@ -113,7 +113,7 @@ ShmLender::ShmLender(Socket ledger_file, MappedMemory ledger, Socket peer)
 }
 
 ShmLender::~ShmLender() {
-  settle();
+  reclaim();
   if (lent_.empty()) return;
   leftovers().add(
       {.ledger = std::move(ledger_), .peer = std::move(peer_), .pieces = std::move(lent_)});
@@ -127,7 +127,7 @@ msg::ShmMemory ShmLender::offer() const {
 }
 
 void ShmLender::lend(IoBuf& head, Payload& payload) {
-  settle();
+  reclaim();
   const std::vector<IoBuf>& pieces = payload.buffers();
   if (payload.size() < bytes_min || pieces.size() > free_.size()) return;
   const std::span<const std::byte> shared = io_slabs::shared()->memory;
@@ -151,8 +151,8 @@ void ShmLender::lend(IoBuf& head, Payload& payload) {
   onc::mark_lent(head, payload.size());
 }
 
-void ShmLender::settle() {
-  leftovers().settle();
+void ShmLender::reclaim() {
+  leftovers().reclaim();
   std::erase_if(lent_, [&](const auto& loan) {
     if (ledger().is_lent[loan.first].load(std::memory_order_acquire) != 0) return false;
     free_.push_back(loan.first);

@@ -69,7 +69,7 @@ class ShmLender {
   /// payload is short, or lies elsewhere, or too much is lent.
   void lend(IoBuf& head, Payload& payload);
   /// Lets go of what the brick has read.
-  void settle();
+  void reclaim();
 
  private:
   ShmLender(Socket ledger_file, MappedMemory ledger, Socket peer);

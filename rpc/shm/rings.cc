@@ -193,7 +193,7 @@ ShmRings::ShmRings(RealLane& lane, Side side, Socket file, MappedMemory memory,
       [](evutil_socket_t, short, void* arg) {
         auto* self = static_cast<ShmRings*>(arg);
         self->stay_awake();
-        self->look();
+        self->poll_once();
       },
       this);
   check(bell_ && event_add(bell_, nullptr) == 0, "the bell can be watched");
@@ -212,10 +212,10 @@ void ShmRings::begin(const Socket& link, FdWatch& watch) {
 }
 
 void ShmRings::stay_awake() {
-  if (lane_.look_out(*this)) in_.set_asleep(false);
+  if (lane_.add_polled_source(*this)) in_.set_asleep(false);
 }
 
-bool ShmRings::look() {
+bool ShmRings::poll_once() {
   // Who waits for the rest of a part on the socket hears of it from there.
   if (!is_receiving_ || in_.bytes_left() > 0 || !in_.has_more()) return false;
   is_receiving_ = false;

@@ -86,7 +86,7 @@ class RingReader {
 };
 
 /// Both rings, for one side of a link, with what goes over its socket. On one lane.
-class ShmRings final : private Lookout {
+class ShmRings final : private PolledSource {
  public:
   /// errors  what memfd_create(2) and eventfd(2) give
   static Result<std::unique_ptr<ShmRings>> make(RealLane& lane);
@@ -111,8 +111,8 @@ class ShmRings final : private Lookout {
   ShmRings(RealLane& lane, Side side, Socket file, MappedMemory memory, Socket bell_of_client,
            Socket bell_of_server);
   Shared& shared() const;
-  bool look() override;
-  void rest() override { in_.set_asleep(true); }
+  bool poll_once() override;
+  void prepare_to_sleep() override { in_.set_asleep(true); }
   void stay_awake();
   bool has_ended() const;
   void ring() const;

@@ -37,7 +37,7 @@ std::string text_of(BIO* memory) {
 int accept_any(int, X509_STORE_CTX*) { return 1; }
 
 /// Keeps whose certificate it was, for the message: OpenSSL forgets it when the handshake fails.
-int note_refused(int is_good, X509_STORE_CTX* store) {
+int record_refused_name(int is_good, X509_STORE_CTX* store) {
   if (is_good == 1) return 1;
   const auto* session =
       static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
@@ -150,7 +150,7 @@ Result<Void> TlsContext::use_rules(const TlsRules& rules) {
       return unusable("cannot name the protocol " + rules.protocol);
   }
   constexpr int mode = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
-  SSL_CTX_set_verify(context_, mode, rules.needs_authority ? note_refused : accept_any);
+  SSL_CTX_set_verify(context_, mode, rules.needs_authority ? record_refused_name : accept_any);
   needs_authority_ = rules.needs_authority;
   if (!needs_authority_) return Void{};
   SSL_CTX_set_verify_depth(context_, rules.depth_max);

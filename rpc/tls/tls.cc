@@ -106,7 +106,7 @@ Result<std::unique_ptr<TlsTransport>> TlsTransport::start(
     Side side, std::unique_ptr<Transport> below, std::shared_ptr<const TlsContext> context) {
   std::unique_ptr<TlsTransport> made(new TlsTransport(std::move(below), std::move(context)));
   TRY_VOID(made->shake_hands(side));
-  TRY_VOID(made->note_peer());
+  TRY_VOID(made->read_peer_certificate());
   return made;
 }
 
@@ -117,7 +117,7 @@ Result<Void> TlsTransport::shake_hands(Side side) {
     if (this_fiber::sleep_for(handshake_wait) == Wake::timed_out) below_->shut_down();
   });
   Result<Void> done = agree(side);
-  if (!done && done.error().origin == "tls" && side == Side::server) see_off();
+  if (!done && done.error().origin == "tls" && side == Side::server) wait_for_close();
   timer.close();
   return done;
 }
@@ -164,7 +164,7 @@ Error TlsTransport::broken_off() const {
 
 // What is unread when a socket is closed makes the kernel reset the connection, and the alert that says why may be lost
 // with it.
-void TlsTransport::see_off() {
+void TlsTransport::wait_for_close() {
   for (;;) {
     buffers_.read = buffers_.end;
     const Result<bool> goes_on = pull();
@@ -172,7 +172,7 @@ void TlsTransport::see_off() {
   }
 }
 
-Result<Void> TlsTransport::note_peer() {
+Result<Void> TlsTransport::read_peer_certificate() {
   const tls::CertificatePtr certificate(SSL_get1_peer_certificate(session_));
   if (certificate != nullptr) peer_key_ = tls::digest_of_key(certificate.get());
   if (peer_key_.empty()) return fail(Errno::proto, "tls", peer_.text + " has shown no certificate");

@@ -50,13 +50,13 @@ class TlsTransport final : public Transport {
   TlsTransport(std::unique_ptr<Transport> below, std::shared_ptr<const TlsContext> context);
   Result<Void> shake_hands(Side side);
   Result<Void> agree(Side side);
-  Result<Void> note_peer();
+  Result<Void> read_peer_certificate();
   /// What the session has just failed at, on this thread.
   Error trouble() const;
   /// The peer went away before it said anything.
   Error broken_off() const;
   /// Waits until the peer has seen why it is refused, and ended the connection.
-  void see_off();
+  void wait_for_close();
   /// Receives what comes next, for the session to read; false at the end of the stream. Suspends.
   Result<bool> pull();
   /// Sends what the session has produced; false when not all of it fits now.

@@ -90,8 +90,9 @@ class SimTransport final : public Transport {
     }
     const std::size_t sent = bytes.size();
     if (sent == 0 || link_->swallows) return sent;
-    const auto spread = static_cast<std::uint64_t>((faults.delay_max - faults.delay_min).count());
-    Nanos arrives = lane.now() + faults.delay_min + Nanos(network_.draw(spread + 1));
+    const auto delay_range =
+        static_cast<std::uint64_t>((faults.delay_max - faults.delay_min).count());
+    Nanos arrives = lane.now() + faults.delay_min + Nanos(network_.draw(delay_range + 1));
     if (!out_.pieces.empty()) arrives = std::max(arrives, out_.pieces.back().arrives);
     out_.size += sent;
     out_.pieces.push_back({arrives, std::move(bytes)});

@@ -76,7 +76,7 @@ void SocketStream::shut_down() {
 
 /// From an address of this host to the same one: both ends are in one network namespace.
 bool SocketStream::is_same_host() const {
-  if (first_ || near_.is_open()) return false;
+  if (first_ || link_end_.is_open()) return false;
   SocketAddress here, there;
   if (::getsockname(line_->socket.fd(), here.get(), &here.size) != 0 ||
       ::getpeername(line_->socket.fd(), there.get(), &there.size) != 0)
@@ -88,12 +88,12 @@ bool SocketStream::is_same_host() const {
 Result<msg::LocalLink> SocketStream::offer_local_link() {
   if (!is_same_host()) return Transport::offer_local_link();
   const Gfid token = lane_.new_gfid();
-  TRY(std::tie(near_, near_of_peer_), make_local_link(token));
-  return msg::LocalLink{.pid = ::getpid(), .descriptor = near_of_peer_.fd(), .token = token};
+  TRY(std::tie(link_end_, link_end_of_peer_), make_local_link(token));
+  return msg::LocalLink{.pid = ::getpid(), .descriptor = link_end_of_peer_.fd(), .token = token};
 }
 
 Result<Void> SocketStream::fetch_local_link(const msg::LocalLink& link) {
-  TRY(near_, fetch_link_end(link));
+  TRY(link_end_, fetch_link_end(link));
   peer_process_ = link.pid;
   return Void{};
 }
@@ -101,12 +101,12 @@ Result<Void> SocketStream::fetch_local_link(const msg::LocalLink& link) {
 void SocketStream::use_local_link() {
   // A link proves that the peer may look into this process, but only if the peer has really taken
   // its end. It has then read the token from it.
-  if (const Socket offered = std::exchange(near_of_peer_, Socket()); offered.is_open()) {
+  if (const Socket offered = std::exchange(link_end_of_peer_, Socket()); offered.is_open()) {
     char byte = 0;
-    if (::recv(offered.fd(), &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0) near_ = Socket();
+    if (::recv(offered.fd(), &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0) link_end_ = Socket();
   }
-  if (!near_.is_open()) return;
-  first_ = std::exchange(line_, std::make_unique<Line>(lane_, std::move(near_)));
+  if (!link_end_.is_open()) return;
+  first_ = std::exchange(line_, std::make_unique<Line>(lane_, std::move(link_end_)));
   first_->watch.wake_readers();
 }
 

@@ -43,8 +43,8 @@ class SocketStream final : public Transport {
   const Side side_;
   std::unique_ptr<Line> line_;   ///< In use.
   std::unique_ptr<Line> first_;  ///< Where it began, if that is another one.
-  Socket near_;                  ///< This side's end of the near link, until it is used.
-  Socket near_of_peer_;
+  Socket link_end_;              ///< This side's end of the near link, until it is used.
+  Socket link_end_of_peer_;
   int peer_process_ = 0;
   bool was_read_short_ = false;
   std::unique_ptr<ShmRings> rings_;         ///< In use, with line_.

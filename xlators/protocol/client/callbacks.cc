@@ -5,10 +5,10 @@ namespace ashlar::client {
 
 void CallbackProgram::serve(IncomingCall& call) {
   XdrReader body(call.arguments());
-  client_.hear(call.procedure(), body);
+  client_.handle_callback(call.procedure(), body);
 }
 
-void ProtocolClient::hear(std::uint32_t procedure, XdrReader& body) {
+void ProtocolClient::handle_callback(std::uint32_t procedure, XdrReader& body) {
   switch (procedure) {
     case msg::child_up:
       return set_child_up(true);

@@ -50,7 +50,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   Result<typename F::Reply> every(Call& call, F& op);
 
   /// A callback came.
-  void hear(std::uint32_t procedure, XdrReader& body);
+  void handle_callback(std::uint32_t procedure, XdrReader& body);
 
  private:
   static constexpr int attempts_max = 16;
@@ -68,16 +68,16 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   template <class F>
   bool may_replay(const F& op) const;
   template <class F>
-  void note_change(const F& op);
+  void count_unsynced_change(const F& op);
   /// Empty if the brick has none. errors  the brick did not answer
   Result<std::string> ask_cache_epoch(const ConnectionPtr& connection, Nanos deadline);
   std::int64_t number(Fd& fd) override;
 
   // settle.h
   template <class F>
-  std::optional<Result<typename F::Reply>> settle(const ConnectionPtr& connection, Call& call,
-                                                  F& op);
-  Result<Lookup::Reply> look(const ConnectionPtr& connection, Call& call, const Loc& loc);
+  std::optional<Result<typename F::Reply>> find_lost_outcome(const ConnectionPtr& connection,
+                                                             Call& call, F& op);
+  Result<Lookup::Reply> lookup_name(const ConnectionPtr& connection, Call& call, const Loc& loc);
 
   // remote files, files.cc
   RemoteFd* remote(Fd& fd) const;
@@ -87,28 +87,28 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   void release(RemoteFd& fd);
   Result<Void> ensure_open(const FdPtr& fd);
   Result<Void> reopen(const ConnectionPtr& connection, const RemoteFdPtr& fd);
-  Result<Void> take_locks_again(const ConnectionPtr& connection, RemoteFd& fd);
+  Result<Void> reclaim_locks(const ConnectionPtr& connection, RemoteFd& fd);
   void reopen_all(const ConnectionPtr& connection);
   void forget_numbers();
   void drop_locks(const Gfid& gfid, const LkOwner& owner);
   RemoteInode& remote(Inode& inode) { return inode.slots().get_or_make<RemoteInode>(index()); }
-  void note_lock_request(const Fd& fd) { remote(*fd.inode()).was_locked = true; }
+  void record_lock_request(const Fd& fd) { remote(*fd.inode()).was_locked = true; }
   bool may_have_locks(const Fd& fd) const {
     const auto* known = fd.inode()->slots().get<RemoteInode>(index());
     return known && known->was_locked;
   }
 
   // unsynced.cc
-  void note_unsynced(const InodePtr& inode);
+  void record_unsynced(const InodePtr& inode);
   /// A sync has succeeded that began after `changes` changes. errors  io: earlier ones were lost
-  Result<Void> note_synced(Fd& fd, bool is_directory, std::uint64_t changes);
+  Result<Void> record_sync(Fd& fd, bool is_directory, std::uint64_t changes);
   /// After a handshake: finds out whether the brick still has all acknowledged changes. Suspends.
   Result<Void> check_cache_epoch(const ConnectionPtr& connection, Nanos deadline);
-  void note_lost_cache();
+  void record_lost_cache();
 
   // near_files.cc
-  std::optional<Read::Reply> read_near(const Call& call, const Read& op);
-  void find_near(const FdPtr& fd, RemoteFd& remote);
+  std::optional<Read::Reply> read_locally(const Call& call, const Read& op);
+  void open_local_reader(const FdPtr& fd, RemoteFd& remote);
 
   // connection.cc
   Result<ConnectionPtr> usable(const Call& call);
@@ -142,10 +142,10 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   std::string boot_id_;  ///< Of the brick's host, where the brick tells it.
   bool is_fenced_ = false;
   bool accepts_groups_ = false;  ///< The brick reads groups from xdata, see protocol/all_groups.h.
-  bool is_near_ = false;         ///< The brick is on this host.
+  bool is_same_host_ = false;    ///< The brick is on this host.
   bool has_local_link_ = false;  ///< See rpc/shm/link.h.
-  Pace near_pace_;
-  std::uint64_t near_reads_ = 0;
+  Pace local_pace_;
+  std::uint64_t local_read_count_ = 0;
   /// The brick's boot id and cache epoch at the last complete handshake; empty where unknown.
   std::string checked_boot_id_, cache_epoch_;
   std::uint64_t setvolume_count_ = 0;
@@ -155,7 +155,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   bool is_redundant_ = false;  ///< Replicate or disperse stand above.
   bool was_ever_up_ = false;
   bool child_is_up_ = false;
-  bool told_down_ = false;
+  bool reported_down_ = false;
   bool is_stopping_ = false;
 };
 

@@ -86,7 +86,7 @@ Result<Void> ProtocolClient::reconfigure(const OptionMap& options) {
   TRY(Options changed, load_options<Options>(options, name()));
   TRY_VOID(check_transport_type(changed.transport_type));
   TRY(const TlsOptions tls, load_options<TlsOptions>(options, name()));
-  const bool speaks_otherwise = tls.is_enabled != tls_.is_enabled;
+  const bool has_tls_changed = tls.is_enabled != tls_.is_enabled;
   if (tls != tls_) rpc_->transport_options().tls = credentials_of(tls);
   tls_ = tls;
   const bool elsewhere = changed.remote_host != options_.remote_host ||
@@ -99,8 +99,7 @@ Result<Void> ProtocolClient::reconfigure(const OptionMap& options) {
   if (const ConnectionPtr& connection = rpc_->connection()) {
     connection->set_timeouts(connection_options().ping_timeout, connection_options().frame_timeout);
     if (elsewhere) connection->close(Error(Errno::notconn, name(), "the brick has moved"));
-    if (speaks_otherwise)
-      connection->close(Error(Errno::notconn, name(), "client.ssl has changed"));
+    if (has_tls_changed) connection->close(Error(Errno::notconn, name(), "client.ssl has changed"));
   }
   return Void{};
 }
@@ -136,7 +135,7 @@ Result<ConnectionPtr> ProtocolClient::usable(const Call& call) {
   // A connection that was lost just now has not told us yet: went_down() ends the session.
   const Nanos lost_at = session_ ? lane().now() : lost_at_;
   const Nanos until = std::min(lost_at + reconnect_wait(), call.deadline);
-  const bool never_was_there = !was_ever_up_ && told_down_;
+  const bool never_was_there = !was_ever_up_ && reported_down_;
   if (!rpc_ || rpc_->gave_up() || never_was_there || until <= lane().now()) return not_connected();
   Result<ConnectionPtr> connection = rpc_->wait_usable(until);
   if (connection) return connection;
@@ -198,7 +197,7 @@ Result<Void> ProtocolClient::greet(Connection& connection) {
     return raise(Errno::proto,
                  connection.peer().text + " serves no file operations 4.x: upgrade the brick");
   has_local_link_ = false;
-  if (options_.near_links && serves(dump, msg::programs::local)) {
+  if (options_.uses_local_links && serves(dump, msg::programs::local)) {
     const Result<Void> linked = switch_to_local_link(connection, lane().now() + handshake_time);
     if (!linked) log_.debug("the connection stays on tcp: {}", describe(linked.error()));
     has_local_link_ = linked.has_value();
@@ -261,7 +260,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
   accepts_groups_ = dict.get_int(caller_keys::accepts_groups).value_or(0) == 1;
   const std::string boot_id(dict.get_text(handshake_keys::boot_id).value_or(""));
   boot_id_ = boot_id;
-  is_near_ =
+  is_same_host_ =
       options_.transport_type != "sim" && !boot_id.empty() && boot_id == ashlar::boot_id(lane());
   child_is_up_ = dict.get_int("child_up").value_or(1) != 0;
   return Void{};
@@ -273,7 +272,7 @@ void ProtocolClient::went_up() {
   log_.info("connected to {}, brick {}", rpc_->connection()->peer().text,
             options_.remote_subvolume);
   was_ever_up_ = true;
-  told_down_ = false;
+  reported_down_ = false;
   if (child_is_up_) notify_parents(ChildUp{});
 }
 
@@ -287,13 +286,13 @@ void ProtocolClient::went_down(const Error& reason) {
   log_.warning("disconnected from {}: {}", options_.remote_subvolume, describe(reason));
   const Nanos wait = reconnect_wait();
   if (wait == Nanos(0)) {
-    told_down_ = true;
+    reported_down_ = true;
     return notify_parents(ChildDown{});
   }
   notify_parents(ChildConnecting{});
   nursery_.spawn([this, wait, count = connection_count_] {
     if (this_fiber::sleep_for(wait) == Wake::canceled) return;
-    if (count != connection_count_ || std::exchange(told_down_, true)) return;
+    if (count != connection_count_ || std::exchange(reported_down_, true)) return;
     notify_parents(ChildDown{});
   });
 }
@@ -307,7 +306,7 @@ bool ProtocolClient::attempt_failed(const Error& error) {
   if (error == Errno::acces && error.origin == "tls") {
     if (why_lost_ != before)
       log_.error("cannot use brick {}: {}", options_.remote_subvolume, error.detail);
-    if (!was_ever_up_ && !std::exchange(told_down_, true))
+    if (!was_ever_up_ && !std::exchange(reported_down_, true))
       notify_parents(AuthFailed{.reason = error.detail});
     return true;
   }
@@ -321,7 +320,7 @@ bool ProtocolClient::attempt_failed(const Error& error) {
     notify_parents(AuthFailed{.reason = error.detail + remedy});
     return false;
   }
-  if (!was_ever_up_ && !std::exchange(told_down_, true)) {
+  if (!was_ever_up_ && !std::exchange(reported_down_, true)) {
     log_.warning("cannot reach brick {}: {}", options_.remote_subvolume, describe(error));
     notify_parents(ChildDown{});
   } else {
@@ -348,7 +347,7 @@ void ProtocolClient::dump(StateDump& out) const {
     return fd && fd->number != glfs4::no_fd;
   });
   out.value("open-fds", open);
-  out.value("near-reads", near_reads_);
+  out.value("near-reads", local_read_count_);
   if (!is_connected) return;
   const Connection& connection = *rpc_->connection();
   out.value("peer", connection.peer().text);

@@ -97,7 +97,7 @@ void ProtocolClient::forget_numbers() {
   for (const auto& weak : remote_fds_)
     if (const RemoteFdPtr fd = weak.lock()) {
       fd->number = glfs4::no_fd;
-      fd->near.reset();
+      fd->local_reader.reset();
       fd->ask_after = Nanos(0);
     }
 }
@@ -151,10 +151,10 @@ Result<Void> ProtocolClient::reopen(const ConnectionPtr& connection, const Remot
     return fd->is_closed ? Result<Void>(raise(Errno::badfd)) : Void{};
   }
   fd->number = number;
-  return take_locks_again(connection, *fd);
+  return reclaim_locks(connection, *fd);
 }
 
-Result<Void> ProtocolClient::take_locks_again(const ConnectionPtr& connection, RemoteFd& fd) {
+Result<Void> ProtocolClient::reclaim_locks(const ConnectionPtr& connection, RemoteFd& fd) {
   const std::vector<HeldLocks::Held> held = fd.locks.all();
   for (const HeldLocks::Held& lock : held) {
     const Call caller{.pid = lock.pid, .lk_owner = lock.owner};

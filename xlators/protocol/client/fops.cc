@@ -87,7 +87,8 @@ Result<Void> ProtocolClient::open_fds(const F& op) {
 template <class F>
 bool ProtocolClient::may_replay(const F& op) const {
   if constexpr (HarmlessToRepeat<F>) return true;
-  if constexpr (SameWhenRepeated<F> || LookedAtFirst<F>) return is_fenced_ && is_repeatable(op);
+  if constexpr (SameWhenRepeated<F> || VerifiedBeforeResend<F>)
+    return is_fenced_ && is_repeatable(op);
   return false;
 }
 
@@ -95,30 +96,31 @@ template <class F>
 Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
   TRY_VOID(prepare(op));
   if constexpr (std::same_as<F, Lk>)
-    if (op.flock.type != Flock::unlock) note_lock_request(*op.fd);
+    if (op.flock.type != Flock::unlock) record_lock_request(*op.fd);
   if constexpr (std::same_as<F, Fsetxattr>)
-    if (op.dict.contains(lock_info)) note_lock_request(*op.fd);
+    if (op.dict.contains(lock_info)) record_lock_request(*op.fd);
   if constexpr (std::same_as<F, Flush>)
     if (!may_have_locks(*op.fd)) return Flush::Reply{};  // all that a brick does is to end them
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
     TRY(const ConnectionPtr connection, usable(call));
     if (connected_at_ > call.locks_since)
       return raise(Errno::notconn, "the caller's locks went with an earlier connection");
-    if constexpr (LookedAtFirst<F>) {
+    if constexpr (VerifiedBeforeResend<F>) {
       // Whether it may go out again depends on the brick that is there now.
       if (attempt > 0 && !may_replay(op)) return raise(Errno::notconn);
       if (attempt > 0) {
-        if (auto settled = settle(connection, call, op)) return *std::move(settled);
+        if (auto outcome_found = find_lost_outcome(connection, call, op))
+          return *std::move(outcome_found);
       }
     }
     TRY_VOID(open_fds(op));
     if constexpr (std::same_as<F, Read>)
-      if (auto reply = read_near(call, op)) return *std::move(reply);
+      if (auto reply = read_locally(call, op)) return *std::move(reply);
     [[maybe_unused]] std::uint64_t changes = 0;
     if constexpr (AnyOf<F, Fsync, Fsyncdir>) changes = remote(*op.fd->inode()).changes;
     Result<typename F::Reply> outcome = exchange(connection, call, op);
     if constexpr (AnyOf<F, Fsync, Fsyncdir>)
-      if (outcome) TRY_VOID(note_synced(*op.fd, std::same_as<F, Fsyncdir>, changes));
+      if (outcome) TRY_VOID(record_sync(*op.fd, std::same_as<F, Fsyncdir>, changes));
     if (outcome || connection->is_open()) {
       if constexpr (AnyOf<F, Removexattr, Fremovexattr>) {
         // The first one was carried out.
@@ -127,7 +129,8 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
       if constexpr (NewEntry<F> || std::same_as<F, Link>) {
         // Found by the look above only now: the first one was still at work.
         if (attempt > 0 && !outcome && outcome.error() == Errno::exist) {
-          if (auto settled = settle(connection, call, op)) return *std::move(settled);
+          if (auto outcome_found = find_lost_outcome(connection, call, op))
+            return *std::move(outcome_found);
         }
       }
       return outcome;
@@ -138,8 +141,8 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
 }
 
 /// What the brick has under the name now, whatever this client expects there.
-Result<Lookup::Reply> ProtocolClient::look(const ConnectionPtr& connection, Call& call,
-                                           const Loc& loc) {
+Result<Lookup::Reply> ProtocolClient::lookup_name(const ConnectionPtr& connection, Call& call,
+                                                  const Loc& loc) {
   Lookup lookup{.loc = Loc::of(loc.parent, loc.name)};
   return exchange(connection, call, lookup);
 }
@@ -177,7 +180,7 @@ Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connecti
   Connection::CallOptions options{.deadline = call.deadline};
   if constexpr (std::same_as<F, Read>) options.split = split_read;
   if constexpr (AnyOf<F, Xattrop, Fxattrop, Inodelk, Finodelk>)
-    options.has_time = op.xdata.contains(compound_keys::deferrable);
+    options.is_deferrable = op.xdata.contains(compound_keys::deferrable);
   Result<Connection::Reply> raw = connection->call(std::move(out), payload_of(op), options);
   if (!raw) {
     if (!raw.error().detail.empty()) log_.debug("{}: {}", F::name, describe(raw.error()));
@@ -225,28 +228,28 @@ Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call,
   } else if constexpr (std::same_as<F, Lk>) {
     RemoteFd* known = remote(*op.fd);
     if (known && (op.cmd == LockCmd::setlk || op.cmd == LockCmd::setlkw))
-      known->locks.note(call.lk_owner, call.pid, op.flock);
+      known->locks.record(call.lk_owner, call.pid, op.flock);
   } else if constexpr (std::same_as<F, Flush>) {
     drop_locks(op.fd->gfid(), call.lk_owner);
   }
-  note_change(op);
+  count_unsynced_change(op);
   return Void{};
 }
 
 /// Counts an acknowledged change that is not durable yet.
 template <class F>
-void ProtocolClient::note_change(const F& op) {
+void ProtocolClient::count_unsynced_change(const F& op) {
   if constexpr (changes_data<F>) {
-    if ((op.fd->flags() & O_DSYNC) == 0) note_unsynced(op.fd->inode());
+    if ((op.fd->flags() & O_DSYNC) == 0) record_unsynced(op.fd->inode());
   } else if constexpr (std::same_as<F, CopyFileRange>) {
-    note_unsynced(op.to->inode());
+    record_unsynced(op.to->inode());
   } else if constexpr (std::same_as<F, Truncate>) {
-    note_unsynced(op.loc.inode);
+    record_unsynced(op.loc.inode);
   } else if constexpr (AnyOf<F, Rename, Link>) {
-    if constexpr (std::same_as<F, Rename>) note_unsynced(op.from.parent);
-    note_unsynced(op.to.parent);
+    if constexpr (std::same_as<F, Rename>) record_unsynced(op.from.parent);
+    record_unsynced(op.to.parent);
   } else if constexpr (EntryWrite<F>) {
-    note_unsynced(op.loc.parent);
+    record_unsynced(op.loc.parent);
   }
 }
 

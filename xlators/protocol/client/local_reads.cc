@@ -8,35 +8,35 @@ namespace ashlar::client {
 namespace {
 
 /// What is read less is not worth a question.
-constexpr std::uint32_t reads_before_question = 8;
+constexpr std::uint32_t reads_before_request = 8;
 /// Then the brick is asked anew: its xlators may want to see reads by now, and a brick that hears
 /// nothing of a client takes it for uninterested in the file.
 constexpr Nanos good_for = std::chrono::seconds(5);
 
 }  // namespace
 
-std::optional<Read::Reply> ProtocolClient::read_near(const Call& call, const Read& op) {
-  const bool tells_brick = !op.xdata.empty() || (call.time_flags & time_flags::atime) != 0;
-  if (!is_near_ || !options_.near_reads || tells_brick) return {};
+std::optional<Read::Reply> ProtocolClient::read_locally(const Call& call, const Read& op) {
+  const bool needs_brick = !op.xdata.empty() || (call.time_flags & time_flags::atime) != 0;
+  if (!is_same_host_ || !options_.uses_local_reads || needs_brick) return {};
   const RemoteFdPtr fd = remote_shared(*op.fd);
   if (!fd || fd->is_dir || (fd->flags & O_ACCMODE) == O_WRONLY) return {};
-  if (const std::shared_ptr<LocalReader> reader = fd->near;
+  if (const std::shared_ptr<LocalReader> reader = fd->local_reader;
       reader && reader->is_good(lane().now())) {
     if (std::optional<Read::Reply> reply = reader->read(op, call.priority)) {
-      ++near_reads_;
+      ++local_read_count_;
       return reply;
     }
   }
-  fd->near.reset();
-  if (++fd->reads < reads_before_question || lane().now() < fd->ask_after) return {};
+  fd->local_reader.reset();
+  if (++fd->reads < reads_before_request || lane().now() < fd->ask_after) return {};
   fd->reads = 0;
   fd->ask_after = lane().now() + good_for;
-  nursery_.spawn([this, fd, holder = op.fd] { find_near(holder, *fd); });
+  nursery_.spawn([this, fd, holder = op.fd] { open_local_reader(holder, *fd); });
   return {};
 }
 
 /// Asks the brick for its descriptor. Reads go on through the brick meanwhile. Suspends.
-void ProtocolClient::find_near(const FdPtr& fd, RemoteFd& remote) {
+void ProtocolClient::open_local_reader(const FdPtr& fd, RemoteFd& remote) {
   Call call;
   Fgetxattr ask{.fd = fd, .name_ = std::string(LocalFile::key.text)};
   const Nanos good_until = lane().now() + good_for;
@@ -49,11 +49,11 @@ void ProtocolClient::find_near(const FdPtr& fd, RemoteFd& remote) {
   if (!descriptor) {
     log_.info("reads go through the brick, though it is on this host: {}",
               describe(descriptor.error()));
-    is_near_ = false;
+    is_same_host_ = false;
     return;
   }
-  remote.near = std::make_shared<LocalReader>(*descriptor, (remote.flags & O_DIRECT) != 0,
-                                              near_pace_, good_until);
+  remote.local_reader = std::make_shared<LocalReader>(*descriptor, (remote.flags & O_DIRECT) != 0,
+                                                      local_pace_, good_until);
 }
 
 }  // namespace ashlar::client

@@ -28,15 +28,15 @@ inline Gfid gfid_of(const Result<Lookup::Reply>& seen) {
 }
 
 template <class F>
-std::optional<Result<typename F::Reply>> ProtocolClient::settle(const ConnectionPtr& connection,
-                                                                Call& call, F& op) {
+std::optional<Result<typename F::Reply>> ProtocolClient::find_lost_outcome(
+    const ConnectionPtr& connection, Call& call, F& op) {
   using Reply = typename F::Reply;
   const Loc* place = nullptr;
   if constexpr (AnyOf<F, Rename, Link>)
     place = &op.to;
   else
     place = &op.loc;
-  const Result<Lookup::Reply> seen = look(connection, call, *place);
+  const Result<Lookup::Reply> seen = lookup_name(connection, call, *place);
   if (is_unknown(seen)) return std::nullopt;  // sending it again meets the same error
   const Gfid found = gfid_of(seen);
   if constexpr (NewEntry<F>) {
@@ -67,7 +67,7 @@ std::optional<Result<typename F::Reply>> ProtocolClient::settle(const Connection
     return reply;
   } else {
     static_assert(std::same_as<F, Rename>);
-    const Result<Lookup::Reply> source = look(connection, call, op.from);
+    const Result<Lookup::Reply> source = lookup_name(connection, call, op.from);
     if (is_unknown(source) || gfid_of(source) == op.from.gfid()) return std::nullopt;
     // Either it was done, and the new name has changed hands since, or somebody took the old one away before.
     if (found != op.from.gfid())

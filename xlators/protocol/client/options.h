@@ -30,8 +30,8 @@ struct Options {
   std::string password;
   std::string subdir_mount;
   std::int64_t reconnect_wait = -1;
-  bool near_reads = true;
-  bool near_links = true;
+  bool uses_local_reads = true;
+  bool uses_local_links = true;
 
   static constexpr auto keys = std::tuple{
       key("remote-host", &Options::remote_host, "Host of the brick"),
@@ -72,9 +72,9 @@ struct Options {
           "42, "
           "but 0 below replicate and disperse, which go on with the other bricks")
           .range(-1, 86400),
-      key("ashlar.near-links", &Options::near_links,
+      key("ashlar.near-links", &Options::uses_local_links,
           "Speak with bricks on this host over unix sockets once connected"),
-      key("ashlar.near-reads", &Options::near_reads,
+      key("ashlar.near-reads", &Options::uses_local_reads,
           "Read files of a brick on the same host without asking it for each read"),
   };
 };

@@ -30,7 +30,7 @@ HeldLocks::Held with_range(HeldLocks::Held held, Range range) {
 
 }  // namespace
 
-void HeldLocks::note(const LkOwner& owner, std::int32_t pid, const Flock& lock) {
+void HeldLocks::record(const LkOwner& owner, std::int32_t pid, const Flock& lock) {
   const Range changed = range_of(lock);
   if (changed.first < 0 || changed.last < changed.first) return;
   std::vector<Held> kept;

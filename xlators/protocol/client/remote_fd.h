@@ -21,7 +21,7 @@ class HeldLocks {
   };
 
   /// Notes a granted lock or unlock; ranges of one owner replace each other, as POSIX has it.
-  void note(const LkOwner& owner, std::int32_t pid, const Flock& range);
+  void record(const LkOwner& owner, std::int32_t pid, const Flock& range);
   /// The owner closes a file: its locks are gone.
   void drop(const LkOwner& owner);
   bool empty() const { return held_.empty(); }
@@ -57,7 +57,7 @@ struct RemoteFd {
   bool lost_unsynced = false;
   HeldLocks locks;
   /// Where reads go while it is good, see near_files.cc.
-  std::shared_ptr<LocalReader> near;
+  std::shared_ptr<LocalReader> local_reader;
   std::uint32_t reads = 0;  ///< Through the brick, since it was asked for such a reader.
   Nanos ask_after{0};
 };

@@ -23,7 +23,7 @@ concept SameWhenRepeated =
 
 /// Sent again only when a look at the names shows that the first one has not been carried out.
 template <class F>
-concept LookedAtFirst = EntryWrite<F>;
+concept VerifiedBeforeResend = EntryWrite<F>;
 
 /// Exceptions within the kinds above.
 template <class F>

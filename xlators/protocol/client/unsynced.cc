@@ -12,13 +12,13 @@ constexpr Nanos written_back_after = std::chrono::minutes(10);
 
 }  // namespace
 
-void ProtocolClient::note_unsynced(const InodePtr& inode) {
+void ProtocolClient::record_unsynced(const InodePtr& inode) {
   RemoteInode& known = remote(*inode);
   ++known.changes;
   known.changed_at = lane().now();
 }
 
-Result<Void> ProtocolClient::note_synced(Fd& fd, bool is_directory, std::uint64_t changes) {
+Result<Void> ProtocolClient::record_sync(Fd& fd, bool is_directory, std::uint64_t changes) {
   RemoteInode& known = remote(*fd.inode());
   known.synced_changes = std::max(known.synced_changes, changes);
   // Translators sync directories through anonymous fds to order their own steps. The loss is for
@@ -46,13 +46,13 @@ Result<Void> ProtocolClient::check_cache_epoch(const ConnectionPtr& connection, 
   const bool has_epochs = !epoch.empty() && !cache_epoch_.empty();
   if (has_epochs ? epoch != cache_epoch_
                  : !checked_boot_id_.empty() && boot_id_ != checked_boot_id_)
-    note_lost_cache();
+    record_lost_cache();
   cache_epoch_ = std::move(epoch);
   checked_boot_id_ = boot_id_;
   return Void{};
 }
 
-void ProtocolClient::note_lost_cache() {
+void ProtocolClient::record_lost_cache() {
   for (const auto& weak : remote_fds_) {
     const RemoteFdPtr fd = weak.lock();
     const InodePtr inode = fd ? inodes().find(fd->gfid) : InodePtr();

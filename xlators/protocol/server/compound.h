@@ -42,7 +42,7 @@ class NewFileLock {
 
 /// What fails here the client finds out by itself: it hears nothing of it, and asks again.
 template <class F>
-void do_what_follows(Xlator& brick, Call& call, const F& op, typename F::Reply& reply) {
+void run_compound_step(Xlator& brick, Call& call, const F& op, typename F::Reply& reply) {
   if constexpr (AnyOf<F, Inodelk, Finodelk>) {
     if (op.flock.type == Flock::unlock || op.xdata.empty()) return;
     Dict counters = compound_keys::extract(op.xdata, compound_keys::count);

@@ -129,7 +129,7 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   server.map_identity(session, call);
   call.client = session.client;
   call.id = server.new_call_id();
-  const CallAtWork at_work(session.calls, call, F::name);
+  const CallInProgress in_progress(session.calls, call, F::name);
   std::optional<NewFileLock> lock;
   if constexpr (std::same_as<F, Create>) lock = NewFileLock::take_from(op);
   Result<typename F::Reply> outcome = session.brick->fop(call, op);
@@ -137,7 +137,7 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
     translate_error(op, outcome.error());
     return outcome;
   }
-  do_what_follows(*session.brick, call, op, *outcome);
+  run_compound_step(*session.brick, call, op, *outcome);
   if constexpr (std::same_as<F, Create>)
     if (lock) lock->apply(*session.brick, call, op, *outcome);
   if constexpr (requires { outcome->stat; } && (NewEntry<F> || std::same_as<F, Lookup>))
@@ -155,7 +155,7 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
   if (!op) return call.refuse(onc::AcceptStatus::garbage_arguments);
   if (may_wait_for_others(*op)) call.do_not_count();
   if constexpr (AnyOf<F, Xattrop, Fxattrop, Inodelk, Finodelk>)
-    if (op->xdata.contains(compound_keys::deferrable)) call.take_time();
+    if (op->xdata.contains(compound_keys::deferrable)) call.defer_reply();
   Result<typename F::Reply> outcome = std::unexpected(fd_error);
   if (fd_error == Errno::ok) outcome = run(server, session, call.caller(), *op);
   std::int64_t number = glfs4::no_fd;
@@ -185,7 +185,7 @@ void serve_release(Session& session, IncomingCall& call) {
   const std::int64_t number = in.i64();
   if (!in.ok()) return call.refuse(onc::AcceptStatus::garbage_arguments);
   Result<XdataReply> outcome = XdataReply{};
-  call.take_time();
+  call.defer_reply();
   if (!session.fds.remove(number)) outcome = fail(Errno::badf, "server");
   XdrWriter out = call.begin_reply();
   glfs4::encode_reply<Flush>(out, outcome, glfs4::no_fd);  // every plain status looks alike

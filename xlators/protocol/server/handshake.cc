@@ -102,7 +102,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   session->process_name = text(dict, "process-name");
   session->version = text(dict, "client-version");
   session->op_version = dict.get_int("opversion").value_or(0);
-  if (!let_in(connection, *session, auth_name(*brick)))
+  if (!authorize(connection, *session, auth_name(*brick)))
     return raise(Errno::acces, "Authentication failed");
   session->identity = identity_of(session->client->uid());
   TRY_VOID(fence(connection, session->identity));
@@ -140,7 +140,8 @@ Result<Void> Server::fence(const Connection& connection, const std::string& iden
   return raise(Errno::again, "requests of the client's last connection are still at work");
 }
 
-bool Server::let_in(const Connection& connection, Session& session, std::string_view brick) const {
+bool Server::authorize(const Connection& connection, Session& session,
+                       std::string_view brick) const {
   const Applicant applicant{.host = connection.peer().host,
                             .port = connection.peer().port,
                             .subdir = session.subdir_path,

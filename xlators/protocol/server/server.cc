@@ -85,7 +85,7 @@ Result<Void> Server::init() {
   rpc_ = std::make_unique<RpcServer>(lane(), name(), connection_options, to_clients);
   rpc_->add(fops_);
   rpc_->add(handshake_);
-  rpc_->add(near_links_);
+  rpc_->add(local_links_);
   if (wanted.kind == Endpoint::Kind::tcp || wanted.kind == Endpoint::Kind::rdma)
     rpc_->limit_pending({.count_max = 2048, .timeout = std::chrono::minutes(1)});
   return listen(wanted);
@@ -131,7 +131,7 @@ void Server::check_sessions_again() {
   for (const ConnectionPtr& connection : all) {
     auto* session = connection->state<Session>();
     if (!session || session->is_lost) continue;
-    if (let_in(*connection, *session, auth_name(*session->brick))) continue;
+    if (authorize(*connection, *session, auth_name(*session->brick))) continue;
     log_.warning("client {} from {} is not allowed any more, disconnecting", session->client->uid(),
                  connection->peer().text);
     connection->close(Error(Errno::acces, name(), "the auth options changed"));
@@ -152,13 +152,14 @@ void Server::map_identity(Session& session, Call& call) {
 /// flush that their owner can no longer send (`spec/wire.md` §8.3). But no lock goes before what it was for has ended: on a
 /// slow disk a change could still be under way when the next owner has looked.
 void Server::lost(Connection& connection) {
-  constexpr Nanos patience = std::chrono::seconds(90), pause_max = std::chrono::milliseconds(50);
+  constexpr Nanos drain_timeout = std::chrono::seconds(90),
+                  pause_max = std::chrono::milliseconds(50);
   auto* session = connection.state<Session>();
   if (!session) return;
   session->is_lost = true;
-  const Nanos end = lane().now() + patience;
+  const Nanos end = lane().now() + drain_timeout;
   for (Nanos pause = std::chrono::milliseconds(1);
-       connection.calls_at_work() > 0 && !is_stopping_ && lane().now() < end;
+       connection.calls_in_progress() > 0 && !is_stopping_ && lane().now() < end;
        pause = std::min(2 * pause, pause_max))
     this_fiber::sleep_for(pause);
   log_.info("disconnecting client {} from {}", session->client->uid(), connection.peer().text);
@@ -189,7 +190,7 @@ void Server::ended(Connection& connection) {
 // --- Callbacks ----------------------------------------------------------------------------------
 
 template <class M>
-void Server::tell(const Client* client, std::uint32_t procedure, const M& message) {
+void Server::send_callback(const Client* client, std::uint32_t procedure, const M& message) {
   if (!rpc_) return;
   rpc_->for_each([&](Connection& connection) {
     const auto* session = connection.state<Session>();
@@ -231,16 +232,16 @@ void Server::notify(Xlator&, const Event& event) {
         if constexpr (std::same_as<E, ChildUp> || std::same_as<E, ChildDown>) {
           const bool is_up = std::same_as<E, ChildUp>;
           if (std::exchange(child_is_up_, is_up) != is_up)
-            tell(nullptr, is_up ? msg::child_up : msg::child_down, msg::Empty{});
+            send_callback(nullptr, is_up ? msg::child_up : msg::child_down, msg::Empty{});
           notify_parents(event);
         } else if constexpr (std::same_as<E, CacheInvalidation>) {
-          tell(one.client.get(), msg::cache_invalidation, body_of(one));
+          send_callback(one.client.get(), msg::cache_invalidation, body_of(one));
         } else if constexpr (std::same_as<E, RecallLease>) {
-          tell(one.client.get(), msg::recall_lease, body_of(one));
+          send_callback(one.client.get(), msg::recall_lease, body_of(one));
         } else if constexpr (std::same_as<E, InodelkContention>) {
-          tell(one.client.get(), msg::inodelk_contention, body_of(one));
+          send_callback(one.client.get(), msg::inodelk_contention, body_of(one));
         } else if constexpr (std::same_as<E, EntrylkContention>) {
-          tell(one.client.get(), msg::entrylk_contention, body_of(one));
+          send_callback(one.client.get(), msg::entrylk_contention, body_of(one));
         } else {
           notify_parents(event);
         }
@@ -287,7 +288,7 @@ std::vector<ConnectedClient> Server::connected_clients() const {
       if (const FdPtr fd = session->fds.find(signed_number))
         client.fds.push_back({.number = signed_number, .pid = fd->pid(), .flags = fd->flags()});
     }
-    for (const CallAtWork* at = session->calls; at; at = at->next()) {
+    for (const CallInProgress* at = session->calls; at; at = at->next()) {
       const Call& call = at->call();
       client.calls.push_back(
           {.uid = call.uid, .gid = call.gid, .pid = call.pid, .id = call.id, .fop = at->fop()});

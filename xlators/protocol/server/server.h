@@ -83,11 +83,11 @@ class Server final : public Xlator, public ClientSource {
   Result<Void> check_request(const Dict& dict, Xlator*& brick) const;
   Result<Void> find_subdir(Session& session);
   Result<Void> fence(const Connection& connection, const std::string& identity);
-  bool let_in(const Connection& connection, Session& session, std::string_view brick) const;
+  bool authorize(const Connection& connection, Session& session, std::string_view brick) const;
   void check_sessions_again();
   void refuse_plain_connections();
   template <class M>
-  void tell(const Client* client, std::uint32_t procedure, const M& message);
+  void send_callback(const Client* client, std::uint32_t procedure, const M& message);
   std::string auth_name(const Xlator& brick) const { return brick.name(); }
 
   Options options_;
@@ -96,7 +96,7 @@ class Server final : public Xlator, public ClientSource {
   Endpoint endpoint_;
   FopProgram fops_{*this};
   HandshakeProgram handshake_{*this};
-  LocalLinkProgram near_links_;
+  LocalLinkProgram local_links_;
   std::unique_ptr<RpcServer> rpc_;
   GroupCache groups_;
   std::string volume_id_;

@@ -40,13 +40,13 @@ std::vector<FdPtr> FdTable::take_all() {
   return open;
 }
 
-CallAtWork::CallAtWork(CallAtWork*& first, const Call& call, std::string_view fop)
+CallInProgress::CallInProgress(CallInProgress*& first, const Call& call, std::string_view fop)
     : first_(first), next_(first), call_(call), fop_(fop) {
   if (next_) next_->before_ = this;
   first_ = this;
 }
 
-CallAtWork::~CallAtWork() {
+CallInProgress::~CallInProgress() {
   if (next_) next_->before_ = before_;
   (before_ ? before_->next_ : first_) = next_;
 }

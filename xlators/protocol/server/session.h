@@ -40,21 +40,21 @@ class FdTable {
 };
 
 /// A fop that a client waits for: in its session's list from here to the end of the block.
-class CallAtWork {
+class CallInProgress {
  public:
-  CallAtWork(CallAtWork*& first, const Call& call, std::string_view fop);
-  ~CallAtWork();
-  CallAtWork(const CallAtWork&) = delete;
-  CallAtWork& operator=(const CallAtWork&) = delete;
+  CallInProgress(CallInProgress*& first, const Call& call, std::string_view fop);
+  ~CallInProgress();
+  CallInProgress(const CallInProgress&) = delete;
+  CallInProgress& operator=(const CallInProgress&) = delete;
 
   const Call& call() const { return call_; }
   std::string_view fop() const { return fop_; }
-  const CallAtWork* next() const { return next_; }
+  const CallInProgress* next() const { return next_; }
 
  private:
-  CallAtWork*& first_;
-  CallAtWork* before_ = nullptr;
-  CallAtWork* next_;
+  CallInProgress*& first_;
+  CallInProgress* before_ = nullptr;
+  CallInProgress* next_;
   const Call& call_;
   const std::string_view fop_;
 };
@@ -72,7 +72,7 @@ struct Session final : Slot {
   std::int64_t op_version = 0;
   bool is_trusted = false;
   bool is_lost = false;
-  CallAtWork* calls = nullptr;  ///< Newest first.
+  CallInProgress* calls = nullptr;  ///< Newest first.
 };
 
 /// Gives a request's gfids and fd numbers their meaning.
