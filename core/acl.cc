@@ -1,3 +1,4 @@
+// Parses, encodes and inherits POSIX access control lists.
 #include "core/acl.h"
 
 #include <algorithm>

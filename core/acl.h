@@ -1,3 +1,4 @@
+// POSIX access control lists in the kernel's xattr format.
 #pragma once
 
 #include <cstdint>
@@ -10,8 +11,7 @@
 
 namespace ashlar {
 
-/// A POSIX access control list, as the kernel has it in xattrs.
-/// source  `spec/brick.md` §18.15
+/// A POSIX access control list, as stored in the xattrs system.posix_acl_access and _default.
 class Acl {
  public:
   enum Tag : std::uint16_t {
@@ -31,16 +31,16 @@ class Acl {
 
   Acl() = default;
   explicit Acl(std::vector<Entry> entries) : entries_(std::move(entries)) {}
-  /// errors  inval: no list of this version, or one with entries that do not exist
+  /// errors  inval: not a list of version 2, or an entry with an unknown tag or permission
   static Result<Acl> parse(std::string_view xattr);
-  /// The entries as they stand; the kernel wants them in the order of tags, then ids.
+  /// Encodes the entries in their current order. The kernel requires them sorted by tag, then id.
   std::string xattr() const;
 
   const std::vector<Entry>& entries() const { return entries_; }
   bool has_mask() const;
 
-  /// What a new object with these mode bits gets where this is its directory's default list, and
-  /// the mode that goes with it.
+  /// Returns the access list and the mode of a new object that is created with `mode` in a
+  /// directory whose default list this is.
   struct Inherited;
   Inherited inherit(std::uint32_t mode) const;
 

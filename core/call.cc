@@ -1,3 +1,4 @@
+// Formats lock owners.
 #include "core/call.h"
 
 #include <fmt/format.h>

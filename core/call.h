@@ -1,3 +1,4 @@
+// The context of a request: the caller's identity, lock owner, time stamp and deadline.
 #pragma once
 
 #include <array>
@@ -16,7 +17,7 @@
 
 namespace ashlar {
 
-/// Who holds a lock, as far as the owner's client tells owners apart (`spec/wire.md` §1.6.4).
+/// Identifies the owner of a lock within one client. The bytes are opaque to the brick.
 struct LkOwner {
   static constexpr std::size_t bytes_max = 91;
 
@@ -38,8 +39,8 @@ struct LkOwner {
   friend auto operator<=>(const LkOwner& a, const LkOwner& b) { return a.view() <=> b.view(); }
 };
 
-/// A connected client as a brick sees it. Xlators keep what they know of it in its slots and let go
-/// of everything that is its own in Xlator::client_gone.
+/// A connected client as a brick sees it. Translators keep their state for it in its slots, and
+/// release everything that it holds in Xlator::client_gone.
 class Client {
  public:
   explicit Client(std::string uid) : uid_(std::move(uid)) {}
@@ -60,35 +61,35 @@ class Client {
 
 using ClientPtr = Ref<Client>;
 
-/// Callers with a meaning of their own (`spec/wire.md` §5.9).
+/// The negative pids that identify internal callers.
 namespace pids {
 inline constexpr std::int32_t gsyncd = -1, rebalance = -3, no_root_squash = -4, quota_mount = -5,
                               self_heal = -6, heal_info = -7, bitd = -8, scrub = -9, trash = -11,
                               add_replica_mount = -12, set_utime = -13;
 }
 
-/// Which times a call wants set to its time stamp (`spec/wire.md` §1.6.1).
+/// Which times a call wants set to its time stamp.
 namespace time_flags {
 inline constexpr std::uint32_t ctime = 0x01, mtime = 0x02, atime = 0x04, parent_ctime = 0x08,
                                parent_mtime = 0x10, parent_atime = 0x20;
 }
 
-/// Who asks for a fop, and how. One for each request that enters a graph; every fop made on its
-/// behalf passes it on.
+/// The caller of a fop. Each request that enters a graph has one Call, which is passed on to every
+/// fop that is made on its behalf.
 struct Call {
   std::uint32_t uid = 0;
   std::uint32_t gid = 0;
   std::vector<std::uint32_t> groups;  ///< Supplementary ones.
   std::int32_t pid = 0;               ///< Negative: an internal caller, see pids.
   LkOwner lk_owner;
-  ClientPtr client;              ///< On bricks: whose request it is; null for the brick's own.
+  ClientPtr client;              ///< On bricks: the sender; null for the brick's own requests.
   std::uint32_t time_flags = 0;  ///< Which times to set to `time`, see time_flags.
   FileTime time;                 ///< Stamped by the client.
   Nanos deadline = never;        ///< Lane time.
   Priority priority = Priority::normal;
   std::uint64_t id = 0;  ///< For traces and statedumps.
-  /// Lane time from which the caller relies on locks at bricks. They go with their connection, so over one that is younger
-  /// the request is not sent, and fails with notconn.
+  /// The lane time since which the caller relies on locks on bricks. Locks are lost with their
+  /// connection, so on a newer connection the request is not sent and fails with notconn.
   Nanos locks_since = never;
 
   bool is_internal() const { return pid < 0; }

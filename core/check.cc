@@ -1,3 +1,4 @@
+// Reports a violated invariant and aborts.
 #include "core/check.h"
 
 #include <cstdio>

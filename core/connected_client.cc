@@ -1,8 +1,9 @@
+// Anchors the type information of ClientSource.
 #include "core/connected_client.h"
 
 namespace ashlar {
 
-// Here, so that its type information is in one library for all modules.
+// Defined here, so that all modules share one type identity and dynamic_cast works between them.
 ClientSource::~ClientSource() = default;
 
 }  // namespace ashlar

@@ -1,3 +1,4 @@
+// The description of a brick's clients for `gluster volume status`.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +23,7 @@ struct ConnectedClient {
 
   std::string address;  ///< HOST:PORT
   std::string uid;      ///< Its process-uuid, see Client.
-  std::string process;  ///< What kind it says it is: "fuse", "glustershd"; may be empty.
+  std::string process;  ///< The kind that it reports: "fuse", "glustershd"; may be empty.
   std::int64_t op_version = 0;
   std::uint64_t bytes_received = 0, bytes_sent = 0;
   std::vector<OpenFd> fds;

@@ -1,3 +1,4 @@
+// Daemonization, pid files and the descriptor limit.
 #include "core/daemon.h"
 
 #include <fcntl.h>
@@ -13,7 +14,7 @@
 namespace ashlar {
 namespace {
 
-/// The parent's part: passes on what the child says, and ends.
+/// Runs in the parent: waits for the child's report, prints a failure, and exits.
 [[noreturn]] void wait_for_child(int fd, pid_t child) {
   std::string said;
   char buffer[512];
@@ -47,7 +48,7 @@ std::size_t raise_descriptor_limit() {
 Result<Void> Daemon::start(bool foreground) {
   if (foreground) return Void{};
   int ends[2];
-  if (::pipe2(ends, O_CLOEXEC) != 0) return fail(last_errno(), "daemon", "no pipe");
+  if (::pipe2(ends, O_CLOEXEC) != 0) return fail(last_errno(), "daemon", "cannot create a pipe");
   const pid_t child = ::fork();
   if (child < 0) return fail(last_errno(), "daemon", "cannot fork");
   if (child > 0) {
@@ -87,7 +88,7 @@ Result<int> write_pid_file(const std::string& path) {
                 fmt::format("{} belongs to a running process; stop it first", path));
   }
   const std::string text = fmt::format("{}\n", ::getpid());
-  // In this order, its first line is a process id at any time.
+  // Writing before truncating keeps a pid in the first line at all times.
   if (::pwrite(fd, text.data(), text.size(), 0) != static_cast<ssize_t>(text.size()) ||
       ::ftruncate(fd, static_cast<off_t>(text.size())) != 0) {
     const Errno code = last_errno();

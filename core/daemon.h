@@ -1,3 +1,4 @@
+// Daemonization, pid files and the descriptor limit.
 #pragma once
 
 #include <cstddef>
@@ -7,17 +8,17 @@
 
 namespace ashlar {
 
-/// Puts the process into the background. The program that was started returns to its caller only
-/// when the child has said how its start went.
+/// Puts the process into the background. The parent exits only when the child has reported whether
+/// it has started.
 class Daemon {
  public:
   /// Forks, unless `foreground`; only the child returns. Before any thread is started.
   /// errors  what fork(2) or pipe(2) gives
   Result<Void> start(bool foreground);
-  /// The child: it is up. The waiting parent ends with status 0.
+  /// Called in the child when it has started. The waiting parent ends with status 0.
   void ready();
-  /// The child: it could not start. `reason` goes to the parent's standard error; the parent ends
-  /// with status 1.
+  /// Called in the child when it cannot start. The parent prints `reason` to standard error and
+  /// exits with status 1.
   void failed(const std::string& reason);
 
  private:
@@ -25,7 +26,7 @@ class Daemon {
   int pipe_ = -1;
 };
 
-/// Lets this process have as many files and connections open as the system allows, and gives how many.
+/// Raises the limit on open descriptors as far as the system allows, and returns the new limit.
 std::size_t raise_descriptor_limit();
 
 /// Writes this process's id; creates the file. It stays locked as long as the process lives.

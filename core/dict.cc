@@ -1,3 +1,4 @@
+// The dictionary of xdata and xattrs.
 #include "core/dict.h"
 
 #include <fmt/format.h>

@@ -1,3 +1,4 @@
+// Dict: the small dictionary that carries xdata and xattrs with a fop.
 #pragma once
 
 #include <cstdint>
@@ -56,18 +57,19 @@ struct DictIatt {
   friend bool operator==(const DictIatt& a, const DictIatt& b) { return *a.iatt == *b.iatt; }
 };
 
-/// Value of a dict entry (`spec/wire.md` §3.3).
+/// Value of a dict entry.
 using DictValue = std::variant<std::int64_t, std::uint64_t, double, DictText, DictBytes, Gfid,
                                DictIatt, MdataIatt>;
 
 /// Small map of named values that travels with fops (xdata, xattrs). Keys are unique.
 /// Lookup is linear: dicts hold a handful of entries. An empty dict allocates nothing.
-/// Getters convert leniently, as peers of different ages store the same key in different types.
+/// Getters convert leniently, because different versions of peers store the same key in different
+/// types.
 class Dict {
  public:
   using Entry = std::pair<DictKey, DictValue>;
 
-  // What destroys or copies entries is compiled once, not wherever a reply passes by.
+  // Copying and destruction are defined out of line, so that they are compiled only once.
   Dict() = default;
   Dict(const Dict& other);
   Dict(Dict&& other) noexcept : entries_(std::move(other.entries_)) {}
@@ -124,7 +126,7 @@ class Dict {
   std::vector<Entry> entries_;
 };
 
-/// The bytes that an xattr of this value has on disk (`spec/brick.md` §1.5).
+/// The bytes that an xattr of this value has on disk.
 std::string on_disk(const DictValue& value);
 
 }  // namespace ashlar

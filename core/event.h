@@ -1,3 +1,5 @@
+// The notifications that translators send besides fops. An event travels from child to parent
+// unless a translator's notify() consumes it.
 #pragma once
 
 #include <string>
@@ -7,33 +9,30 @@
 
 namespace ashlar {
 
-/// What xlators tell each other beside fops. Events travel from children to parents unless an
-/// xlator's notify() keeps them.
-
-/// The child can serve fops from now on, or no more, or tries to reach its brick.
+/// The child can serve fops, can no longer serve them, or is reconnecting to its brick.
 struct ChildUp {};
 struct ChildDown {};
 struct ChildConnecting {};
-/// The brick does not let us in; trying again would not help.
+/// The brick has refused this client.
 struct AuthFailed {
   std::string reason;
 };
-/// A brick tells a client that an object changed (`spec/wire.md` §7.2).
+/// A brick tells a client that an object changed.
 struct CacheInvalidation {
-  ClientPtr client;  ///< On the brick: whom to tell. Null on clients.
+  ClientPtr client;  ///< On the brick: the client to notify. Null on clients.
   Gfid gfid;
   std::uint32_t flags = 0;
   std::uint32_t expire_time_s = 0;
   Iatt stat, parent_stat, oldparent_stat;
   Dict xdata;
 };
-/// A brick wants a lease back (`spec/wire.md` §7.3).
+/// A brick wants a lease back.
 struct RecallLease {
   ClientPtr client;
   Gfid gfid;
   std::uint32_t lease_type = 0;
 };
-/// Somebody waits for a lock that this client holds (`spec/wire.md` §7.4, §7.5).
+/// Another request waits for a lock that this client holds.
 struct InodelkContention {
   ClientPtr client;
   Gfid gfid;

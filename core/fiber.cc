@@ -1,3 +1,4 @@
+// Fibers on Boost.Context, wait queues, and the part of Lane that switches between fibers.
 #include "core/fiber.h"
 
 #include <cxxabi.h>
@@ -55,7 +56,7 @@ class GuardedStack {
   void deallocate(boost::context::stack_context& stack) {
     void* base = static_cast<char*>(stack.sp) - stack.size;
 #if defined(__SANITIZE_ADDRESS__)
-    // Its frames may not have been left in the ordinary way, and another mapping may come to this place.
+    // Its frames may not have been unwound normally, and another mapping may reuse these addresses.
     __asan_unpoison_memory_region(base, stack.size);
 #endif
     ::munmap(base, stack.size);
@@ -78,7 +79,7 @@ void swap_exception_globals(ExceptionGlobals& other) {
 
 struct Fiber::Impl {
   boost::context::fiber context;  ///< Where to go on; empty while it runs.
-  boost::context::fiber caller;   ///< Who resumed it; empty while it sleeps.
+  boost::context::fiber caller;   ///< The context that resumed it; empty while it sleeps.
   ExceptionGlobals exceptions{};
   Task on_left;  ///< Set when it leaves a thread that lost the lane; run once its stack is free.
   bool quit = false;
@@ -244,7 +245,7 @@ Lane::~Lane() {
   }
 }
 
-// Never inlined: a fiber may go on on another thread, and the compiler must not keep the address
+// Never inlined: a fiber may resume on another thread, and the compiler must not keep the address
 // of a thread's variable across a switch.
 [[gnu::noinline]] Lane*& Lane::current_slot() {
   static thread_local Lane* lane = nullptr;

@@ -1,3 +1,4 @@
+// Fibers, cancellation, and the queue on which fibers wait (docs/internals/runtime.md).
 #pragma once
 
 #include <chrono>
@@ -33,7 +34,7 @@ class Fiber {
   Fiber& operator=(const Fiber&) = delete;
 
   Lane& lane() const { return lane_; }
-  /// True once somebody asked this fiber to end and it is not shielded.
+  /// True if the fiber has been asked to end and is not shielded.
   bool stopping() const { return cancel_requested_ && shields_ == 0; }
   /// Asks the fiber to end: its interruptible wait, now or next, ends with Wake::canceled.
   void request_cancel();
@@ -58,7 +59,8 @@ class Fiber {
   bool cancel_requested_ = false;
 };
 
-/// While it lives, the calling fiber does not see requests to cancel: for what must be undone.
+/// While a Shield exists, the calling fiber does not see cancellation. Use it around cleanup that
+/// suspends, such as an unlock.
 class Shield {
  public:
   Shield();
@@ -70,7 +72,7 @@ class Shield {
   Fiber& fiber_;
 };
 
-/// While it lives, a suspension of the calling fiber is a broken promise.
+/// While a NoSuspend exists, a suspension of the calling fiber aborts the process.
 class NoSuspend {
  public:
   NoSuspend();
@@ -82,7 +84,7 @@ class NoSuspend {
   Fiber* fiber_;
 };
 
-/// Fibers that sleep until somebody wakes them, first in first out. The base of every other wait.
+/// A first-in, first-out queue of sleeping fibers. All other waits are built on it.
 class WaitQueue {
  public:
   WaitQueue() = default;
@@ -92,7 +94,7 @@ class WaitQueue {
 
   /// Sleeps until woken, until `deadline` (lane time), or, unless shielded, canceled. Suspends.
   Wake wait(Nanos deadline = never);
-  /// False when nobody waits.
+  /// Returns false if no fiber waits.
   bool wake_one();
   void wake_all();
   bool empty() const { return first_ == nullptr; }
@@ -107,7 +109,7 @@ class WaitQueue {
 
 namespace this_fiber {
 
-/// The running fiber; a broken promise outside of one.
+/// The running fiber. Aborts if called outside a fiber.
 Fiber& get();
 bool exists();
 /// See Fiber::stopping.

@@ -1,3 +1,4 @@
+// Positional reads from local files.
 #include "core/file_read.h"
 
 #include <sys/uio.h>

@@ -1,3 +1,4 @@
+// Positional reads from local files, for use in offloaded work.
 #pragma once
 
 #include <sys/types.h>
@@ -13,7 +14,8 @@ inline constexpr std::size_t brief_bytes_max = 256 * 1024;
 /// Reads `size` bytes, or fewer only if the file ends first. May wait for the disk: for
 /// offload_paced. Returns the number of bytes, or minus errno if any part cannot be read.
 ssize_t read_fully(int fd, std::byte* data, std::size_t size, std::uint64_t offset);
-/// Reads what is in the page cache: for offload_brief. Bytes read, or minus errno: EAGAIN, EOPNOTSUPP.
+/// Reads what is in the page cache: for offload_brief. Bytes read, or minus errno: EAGAIN,
+/// EOPNOTSUPP.
 ssize_t read_cached(int fd, std::byte* data, std::size_t size, std::uint64_t offset);
 
 }  // namespace ashlar

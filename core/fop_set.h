@@ -1,3 +1,4 @@
+// A set of fop types, parsed from an option.
 #pragma once
 
 #include <algorithm>

@@ -1,3 +1,6 @@
+// The file operations (fops). Each fop is a struct with a nested Reply. `procedure` is its number
+// on the wire (docs/internals/wire-protocol.md), and `name` its name in logs and options. Members
+// have the protocol's names; offsets and sizes are in bytes.
 #pragma once
 
 #include <array>
@@ -12,10 +15,6 @@
 #include "core/result.h"
 
 namespace ashlar {
-
-/// Every file operation is a struct, its reply another, its name the type's name. `procedure` is
-/// the number in program GLFS4 v400 (`spec/wire.md` §2.5), `name` the one in logs and options.
-/// Member names are the protocol's; offsets and sizes are bytes.
 
 struct StatReply {
   Iatt stat;
@@ -41,7 +40,7 @@ struct DictReply {
   Dict xdata;
 };
 
-/// The protocol's byte range (`spec/wire.md` §3.2.5).
+/// The protocol's byte range.
 struct Flock {
   enum Type : std::uint32_t { read = 0, write = 1, unlock = 2 };
   std::uint32_t type = read;
@@ -53,7 +52,7 @@ struct Flock {
   friend bool operator==(const Flock&, const Flock&) = default;
 };
 
-/// LK, INODELK (`spec/wire.md` §6.5).
+/// LK, INODELK.
 enum class LockCmd : std::uint32_t {
   getlk,
   setlk,
@@ -82,13 +81,13 @@ struct DirEntry {
   Dict dict;  ///< READDIRP: the xattrs asked for.
 };
 
-/// What may be set by SETATTR (`spec/wire.md` §6.4).
+/// What may be set by SETATTR.
 namespace setattr_valid {
 inline constexpr std::uint32_t mode = 0x1, uid = 0x2, gid = 0x4, size = 0x8, atime = 0x10,
                                mtime = 0x20, ctime = 0x40, atime_now = 0x80, mtime_now = 0x100;
 }
 
-/// XATTROP (`spec/wire.md` §6.9).
+/// XATTROP.
 enum class XattropFlags : std::uint32_t {
   add32 = 0,
   add64 = 1,
@@ -574,7 +573,7 @@ struct CopyFileRange {
   };
 };
 
-// --- By nothing ---------------------------------------------------------------------------------
+// --- Other --------------------------------------------------------------------------------------
 
 struct Ipc {
   ASHLAR_FOP(47, "ipc");

@@ -1,3 +1,4 @@
+// Parses, formats and generates gfids.
 #include "core/gfid.h"
 
 #include <cstring>

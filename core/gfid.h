@@ -1,3 +1,4 @@
+// Gfid: the identity of a file system object within a volume.
 #pragma once
 
 #include <array>
@@ -11,8 +12,7 @@
 
 namespace ashlar {
 
-/// Identity of a file system object: 16 bytes, an RFC 4122 UUID for all but the reserved ones.
-/// source  `spec/brick.md` §1.1, `spec/wire.md` §5.1
+/// 16 bytes: an RFC 4122 UUID, except for a few reserved values such as the root's.
 struct Gfid {
   std::array<std::uint8_t, 16> bytes{};
 

@@ -1,3 +1,4 @@
+// Builds, starts, reconfigures and stops a graph of translators.
 #include "core/graph.h"
 
 #include <fmt/format.h>
@@ -47,7 +48,7 @@ Result<Void> Graph::add(const XlatorSpec& spec, XlatorLoader& loader) {
 Result<Void> Graph::start() {
   for (; started_ < xlators_.size(); ++started_) {
     if (Result<Void> up = xlators_[started_]->init(); !up) {
-      ++started_;  // its fini runs too: what init began must end
+      ++started_;  // its fini runs too, to end what init has started
       stop();
       return up;
     }

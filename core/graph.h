@@ -1,3 +1,4 @@
+// Graph: the translators of one volfile, with their inode table.
 #pragma once
 
 #include <functional>
@@ -21,7 +22,7 @@ struct XlatorSpec {
 /// Children stand before their parents; the last is the top.
 using GraphSpec = std::vector<XlatorSpec>;
 
-/// A stack of xlators at work, with its inodes, on the lane that built it.
+/// A tree of translators and their inodes. It is used only on the lane that built it.
 class Graph {
  public:
   /// Makes every xlator. Nothing runs yet. `id` counts the graphs of this process, from 0.
@@ -33,16 +34,16 @@ class Graph {
   Graph(const Graph&) = delete;
   Graph& operator=(const Graph&) = delete;
 
-  /// Inits the xlators, children first. On an Error those that were up are down again. Suspends.
+  /// Initializes the translators, children first. After an error all are stopped again. Suspends.
   Result<Void> start();
   /// Xlator::catch_up of each, parents first. Suspends.
   void catch_up();
   /// Ends all work, parents first, and drops every slot; the caller has let go of all fds.
   /// Suspends.
   void stop();
-  /// New option values for the same xlators in the same tree. False, and nothing done, when the
-  /// tree differs: then a new graph is due. An Error when an xlator refuses a value; the options of
-  /// xlators before it are in force.
+  /// Applies new option values. Returns false and does nothing if the tree differs, in which case
+  /// the caller needs a new graph. If a translator rejects a value, the translators before it keep
+  /// their new options.
   Result<bool> reconfigure(const GraphSpec& spec);
 
   Xlator& top() const { return *xlators_.back(); }
@@ -54,12 +55,12 @@ class Graph {
   std::uint32_t id() const { return id_; }
   const GraphSpec& spec() const { return spec_; }
 
-  /// Hears the events that no xlator keeps; set before start().
+  /// Receives the events that no translator consumes; set before start().
   void on_event(std::function<void(const Event&)> listener) { listener_ = std::move(listener); }
   void notify_top(Xlator& from, const Event& event);
   /// Tells every xlator that the client is gone.
   void client_gone(Client& client);
-  /// Adds one section for each xlator that has something to say.
+  /// Adds one section for each translator that dumps state.
   void dump(StateDump& out) const;
 
  private:

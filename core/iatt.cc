@@ -1,3 +1,4 @@
+// Formats times and converts device numbers.
 #include "core/iatt.h"
 
 #include <fmt/format.h>

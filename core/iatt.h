@@ -1,3 +1,4 @@
+// Iatt: the attributes of a file system object, as the protocol carries them.
 #pragma once
 
 #include <sys/stat.h>
@@ -19,7 +20,6 @@ struct FileTime {
 std::string utc_text(FileTime time);
 
 /// Attributes of a file system object. All zero means "no attributes".
-/// source  `spec/wire.md` §3.2.1
 struct Iatt {
   Gfid gfid;
   std::uint64_t flags = 0;  ///< Which members are valid, Iatt::has_*.
@@ -54,7 +54,7 @@ struct Iatt {
   friend bool operator==(const Iatt&, const Iatt&) = default;
 };
 
-/// Times of an object as the consistent-time feature sends them (`spec/wire.md` §3.2.3).
+/// Times of an object as the consistent-time feature sends them.
 struct MdataIatt {
   FileTime atime, mtime, ctime;
   friend bool operator==(const MdataIatt&, const MdataIatt&) = default;

@@ -1,3 +1,4 @@
+// The inode table with its LRU list, and open files.
 #include "core/inode.h"
 
 #include "core/check.h"

@@ -1,3 +1,4 @@
+// Inodes, the inode table, open files (Fd), and the location that a fop acts on (Loc).
 #pragma once
 
 #include <sys/stat.h>
@@ -26,7 +27,7 @@ class Inode {
   Inode& operator=(const Inode&) = delete;
 
   const Gfid& gfid() const { return gfid_; }
-  /// S_IF… bits; 0 as long as nobody knows.
+  /// S_IF… bits; 0 while the type is unknown.
   std::uint32_t type() const { return type_; }
   void set_type(std::uint32_t type) { type_ = type & S_IFMT; }
   bool is_dir() const { return type_ == S_IFDIR; }
@@ -48,14 +49,14 @@ class Inode {
   std::uint32_t references_ = 0;
   std::uint32_t open_fds_ = 0;
   Slots slots_;
-  Inode* lru_before_ = nullptr;  ///< In the table's list while nobody refers to it.
+  Inode* lru_before_ = nullptr;  ///< In the table's list while it is unreferenced.
   Inode* lru_after_ = nullptr;
 };
 
 using InodePtr = Ref<Inode>;
 
-/// All inodes of a graph. Inodes that nobody refers to are kept, the least recently used dropped
-/// first, up to `lru_max`.
+/// All inodes of a graph. Up to `lru_max` unreferenced inodes are kept; the least recently used are
+/// dropped first.
 class InodeTable {
  public:
   explicit InodeTable(std::size_t lru_max);
@@ -63,14 +64,15 @@ class InodeTable {
   InodeTable(const InodeTable&) = delete;
   InodeTable& operator=(const InodeTable&) = delete;
 
-  /// The inode of this gfid, made when it is new. `type` (S_IF… or 0) is noted when known.
+  /// The inode of this gfid, made when it is new. `type` (S_IF… or 0) is recorded when known.
   /// `gfid` is not null.
   InodePtr intern(const Gfid& gfid, std::uint32_t type = 0);
   InodePtr intern(const Iatt& iatt) { return intern(iatt.gfid, iatt.mode); }
   /// Null when the table does not know it.
   InodePtr find(const Gfid& gfid);
   InodePtr root() { return intern(Gfid::root(), S_IFDIR); }
-  /// The object is gone from the volume: drops the inode as soon as nobody refers to it.
+  /// For an object that was removed from the volume: drops its inode, unless it is still
+  /// referenced.
   void forget(const Gfid& gfid);
   void set_lru_max(std::size_t lru_max);
   /// Drops every slot of every inode, before the xlators that own them go away.
@@ -107,7 +109,7 @@ class Fd {
   Fd(const Fd&) = delete;
   Fd& operator=(const Fd&) = delete;
 
-  /// An fd that was never opened: operations act on the inode (`spec/wire.md` §5.4).
+  /// An fd that was never opened: operations act on the inode.
   static Ref<Fd> anonymous(InodePtr inode, std::int32_t flags);
 
   const InodePtr& inode() const { return inode_; }

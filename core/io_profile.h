@@ -1,3 +1,4 @@
+// The statistics behind `gluster volume profile` and `gluster volume top`.
 #pragma once
 
 #include <array>
@@ -9,7 +10,7 @@
 
 namespace ashlar {
 
-/// What `volume profile` tells of one kind of fop; latencies are 0 when they were not measured.
+/// The profile of one kind of fop; latencies are 0 when they were not measured.
 struct FopProfile {
   std::string name;  ///< As GlusterFS prints it: "READDIRP".
   std::uint64_t hits = 0;
@@ -19,7 +20,7 @@ struct FopProfile {
   }
 };
 
-/// Traffic of one brick or client over a span of time (`spec/cli.md` §16).
+/// Traffic of one brick or client over a span of time.
 struct IoProfile {
   static constexpr std::size_t block_kinds = 32;
 

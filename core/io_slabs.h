@@ -1,3 +1,4 @@
+// Slabs: large, fixed regions for I/O buffers that RDMA registers or another process maps.
 #pragma once
 
 #include <cstddef>
@@ -8,22 +9,24 @@ namespace ashlar::io_slabs {
 
 inline constexpr std::size_t slab_bytes = 8 << 20;
 
-/// From now on IoBufs of up to 2 MiB lie in slabs: few large pieces of memory that stay where they are for the life of
-/// the process, so that a network card has to be told of each only once. Any thread; again does nothing.
-/// cost  what IoBufs have once taken is not given back to the system
+/// From now on, IoBufs of up to 2 MiB are allocated from slabs. A slab keeps its address for the
+/// life of the process, so a network card needs to register it only once. Callable from any thread;
+/// further calls have no effect.
+/// cost  memory that IoBufs have used is not returned to the system
 void use();
-/// As use(), but in memory that other processes can be given, see shared(). Does nothing when slabs are in use already.
-/// The process must not fork and go on in its child: both would write to the same buffers.
+/// As use(), but in memory that other processes can map; see shared(). Has no effect if slabs are
+/// in use already. The process must not fork and continue in the child, because both would write to
+/// the same buffers.
 void share();
 
-/// All slabs, as a file of no file system and where it is mapped; nothing: they are private. Any thread.
+/// The memfd that holds all slabs, and its mapping; empty if the slabs are private. Any thread.
 struct SharedSlabs {
   int descriptor;
   std::span<const std::byte> memory;
 };
 std::optional<SharedSlabs> shared();
 
-/// Number and memory of the slab in which all these bytes lie; nothing: they lie elsewhere. Any thread.
+/// The slab that contains all of these bytes; empty if there is none. Any thread.
 struct Slab {
   std::size_t number;
   std::span<std::byte> memory;

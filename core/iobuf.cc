@@ -1,3 +1,4 @@
+// Pools of page-aligned I/O buffers, and the slabs from which they can be allocated.
 #include "core/iobuf.h"
 
 #include <fcntl.h>
@@ -19,7 +20,8 @@
 namespace ashlar {
 namespace {
 
-/// A range of addresses that is cut into slabs, and these into chunks; the system gives memory for what is written to.
+/// An address range that is divided into slabs, and those into chunks. The system allocates memory
+/// only for pages that are written.
 class SlabRange {
  public:
   static constexpr std::size_t chunk_bytes = 2 << 20;
@@ -30,14 +32,14 @@ class SlabRange {
     if (begin_.load() != nullptr) return;
     void* range = ::mmap(nullptr, range_bytes + io_slabs::slab_bytes, PROT_READ | PROT_WRITE,
                          MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    if (range == MAP_FAILED) return;  // buffers go on to lie elsewhere
+    if (range == MAP_FAILED) return;  // buffers continue to come from the heap
     const std::size_t beyond = reinterpret_cast<std::uintptr_t>(range) % io_slabs::slab_bytes;
     std::byte* begin = static_cast<std::byte*>(range) + (io_slabs::slab_bytes - beyond);
     if (kind == Kind::shared) map_file_at(begin);
     begin_ = begin;
   }
   bool is_in_use() const { return begin_.load(std::memory_order_relaxed) != nullptr; }
-  /// Memory that nobody has used; null when there is none left. Not for two threads at a time.
+  /// Returns an unused chunk; null if none is left. Not thread-safe.
   std::byte* take_chunk() {
     if (!is_in_use() || taken_bytes_ == range_bytes) return nullptr;
     return begin_.load() + std::exchange(taken_bytes_, taken_bytes_ + chunk_bytes);
@@ -55,7 +57,8 @@ class SlabRange {
   int descriptor() const { return begin_.load() == nullptr ? -1 : descriptor_; }
 
  private:
-  /// Sealed, so that who reads it never finds it shorter. On failure the memory stays private.
+  /// The file is sealed, so that a reader never finds it shorter. On failure the memory stays
+  /// private.
   void map_file_at(std::byte* begin) {
     const int file = ::memfd_create("ashlar-buffers", MFD_CLOEXEC | MFD_ALLOW_SEALING);
     if (file < 0) return;
@@ -85,14 +88,14 @@ struct IoBlockPools {
   static constexpr std::size_t page = 4096;
   static constexpr std::size_t classes = 10;
   static constexpr std::size_t kept_bytes_max = 8 << 20;  ///< Per class.
-  /// Others have mapped them too: to give them back and take them again costs each of them.
+  /// Other processes map these blocks too, so releasing and reallocating them costs each of them.
   static constexpr std::size_t kept_in_slabs_max = 32 << 20;
 
   std::mutex mutex;
   std::array<std::vector<IoBlock*>, classes> free;
   /// Places in slabs whose memory went back to the system.
   std::array<std::vector<IoBlock*>, classes> emptied;
-  bool may_empty = false;  ///< No network card was told of the slabs.
+  bool may_empty = false;  ///< No network card has registered the slabs.
 
   static std::size_t class_of(std::size_t capacity) {
     return static_cast<std::size_t>(std::countr_zero(capacity / page));
@@ -152,7 +155,7 @@ struct IoBlockPools {
     delete block;
   }
 
-  /// What lies elsewhere is not used again.
+  /// Switches to slabs. Blocks from the heap are not reused.
   void use_slabs(SlabRange::Kind kind) {
     std::lock_guard lock(mutex);
     if (kind == SlabRange::Kind::owned) may_empty = false;
@@ -173,7 +176,8 @@ struct IoBlockPools {
     static auto* pools = make();  // never destroyed: buffers may outlive static objects
     return *pools;
   }
-  /// A process that forks while another of its threads takes a block would leave its child without blocks.
+  /// A process that forks while another of its threads takes a block would leave its child without
+  /// blocks.
   static IoBlockPools* make() {
     ::pthread_atfork([] { get().mutex.lock(); }, [] { get().mutex.unlock(); },
                      [] { get().mutex.unlock(); });

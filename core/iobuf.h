@@ -1,3 +1,4 @@
+// Reference-counted I/O buffers, and the payload of a read or a write.
 #pragma once
 
 #include <sys/uio.h>
@@ -30,7 +31,7 @@ class IoBlock {
   std::size_t capacity_ = 0;
 };
 
-/// Memory that somebody else has lent, to be read only; its destructor, on any thread, gives it back.
+/// Read-only memory that another process has lent. The destructor returns it, on any thread.
 class ForeignBlock : public IoBlock {
  public:
   explicit ForeignBlock(std::span<std::byte> memory);

@@ -1,3 +1,4 @@
+// The table of well-known dict keys, which a DictKey refers to without allocating.
 #include "core/keys.h"
 
 #include <algorithm>

@@ -1,3 +1,5 @@
+// The names of the xdata keys and xattrs that GlusterFS defines. Ashlar's extensions are listed in
+// docs/internals/protocol-extensions.md.
 #pragma once
 
 #include <string_view>
@@ -10,7 +12,7 @@ struct KeyName {
   consteval explicit KeyName(const char* literal) : text(literal) {}
 };
 
-/// The keys that peers exchange in xdata (`spec/wire.md` §5.5), each spelled once.
+/// The keys that peers exchange in xdata, each spelled once.
 namespace keys {
 
 inline constexpr KeyName gfid_req{"gfid-req"};
@@ -46,7 +48,7 @@ inline constexpr KeyName preop_parent_key{"glusterfs.preop.parent.key"};
 inline constexpr KeyName preop_check_failed{"glusterfs.preop.check.failed"};
 inline constexpr KeyName connection_id{"connection-id"};
 inline constexpr KeyName lock_mode{"glusterfs.lk.lkmode"};
-/// Ashlar's own: the lock was held before the brick ended.
+/// Ashlar's own, in an LK: the client held this lock before it reconnected.
 inline constexpr KeyName lock_reclaim{"ashlar.lk.reclaim"};
 inline constexpr KeyName mdata{"trusted.glusterfs.mdata"};
 inline constexpr KeyName set_ctime_mdata{"set-ctime-mdata"};

@@ -1,3 +1,5 @@
+// Lane: an event loop that runs fibers, and the offloading of blocking calls
+// (docs/internals/runtime.md).
 #pragma once
 
 #include <map>
@@ -12,13 +14,13 @@
 
 namespace ashlar {
 
-/// Urgency of work for the offload pool, most urgent first (`spec/options.tsv`, io-threads).
+/// Urgency of work for the offload pool, most urgent first (see performance/io-threads).
 enum class Priority : std::uint8_t { high, normal, low, least };
 inline constexpr std::size_t priority_count = 4;
 
 /// One thread of control: a queue of ready fibers, timers, and the only way to the clock, to
 /// randomness, to blocking calls and to readiness of file descriptors. Everything that a lane's
-/// fibers share needs no lock against other threads. RealLane runs on the machine, SimLane on a
+/// fibers share needs no lock against other threads. RealLane runs on the host, SimLane on a
 /// seeded scheduler with virtual time.
 class Lane {
  public:
@@ -26,10 +28,10 @@ class Lane {
   Lane(const Lane&) = delete;
   Lane& operator=(const Lane&) = delete;
 
-  /// The lane of the calling fiber; a broken promise outside of a lane.
+  /// The lane of the calling fiber. Aborts if called outside a lane.
   static Lane& current();
 
-  /// Starts a fiber that nobody awaits; for main functions and Nursery. From the lane only.
+  /// Starts a detached fiber; for main functions and Nursery. From the lane only.
   /// The fiber runs when the lane gets to it, not now.
   Fiber& spawn(Task task);
   /// Hands a task to the lane from any thread; it runs on a fiber of its own.
@@ -65,7 +67,7 @@ class Lane {
   /// thread, then calls `on_left` there, which hands the fiber to the lane's new thread.
   void leave_thread(Fiber& fiber, Task on_left);
   void make_ready(Fiber& fiber);
-  /// Called on the running fiber: sleeps until somebody makes it ready.
+  /// Called on the running fiber: sleeps until it is made ready.
   void suspend(Fiber& fiber);
   /// Wakes the sleepers whose deadline has come.
   void fire_timers();

@@ -1,3 +1,4 @@
+// Packs the number of a brick into directory offsets, in the same way as GlusterFS.
 #include "core/leaf_offset.h"
 
 #include <algorithm>
@@ -33,7 +34,8 @@ bool LeafOffsets::is_plain(std::uint64_t offset) const {
 std::uint64_t LeafOffsets::pack(std::uint64_t offset) const {
   if (is_plain(offset)) return offset;
   const std::uint64_t mask = (std::uint64_t{1} << bits_) - 1;
-  // Hashes of names, as ext4 and xfs give them: they lose their lowest bits, of which few matter.
+  // Such large offsets are hashes of names, as in ext4. They lose their lowest bits, which rarely
+  // matter.
   if (offset >> (huge_bit - bits_) != 0)
     return huge | (((offset >> 1) & ~mask) & (huge - 1)) | leaf_;
   return offset * leaves_ + leaf_;

@@ -1,3 +1,4 @@
+// Directory offsets that identify the brick from which they came.
 #pragma once
 
 #include <cstddef>
@@ -8,10 +9,9 @@ namespace ashlar {
 
 class Xlator;
 
-/// Directory positions that tell which leaf of the client graph gave them: each leaf packs its
-/// number into the offsets of its entries and unpacks it from those that it is asked for; whoever
-/// reads several leaves one after another looks which leaf an offset belongs to.
-/// source  `spec/cluster.md` §2.14
+/// Each leaf of a client graph packs its number into the offsets of the entries that it returns,
+/// and unpacks the offsets of requests. A translator that reads several leaves in sequence finds
+/// from an offset which leaf to continue with.
 class LeafOffsets {
  public:
   LeafOffsets() = default;
@@ -22,7 +22,7 @@ class LeafOffsets {
   std::uint64_t pack(std::uint64_t offset) const;
   /// The brick's offset for one that the graph has shown.
   std::uint64_t unpack(std::uint64_t offset) const;
-  /// Whose offset it is; may be any number for one that no leaf has packed.
+  /// The leaf that packed the offset; arbitrary for an offset that no leaf has packed.
   std::uint64_t leaf_of(std::uint64_t offset) const;
 
  private:
@@ -32,7 +32,7 @@ class LeafOffsets {
   int bits_ = 0;  ///< That hold a leaf's number.
 };
 
-/// The xlators without children below `top`, in the order of a walk that goes down first.
+/// The xlators without children below `top`, in depth-first order.
 std::vector<const Xlator*> leaves_below(const Xlator& top);
 
 }  // namespace ashlar

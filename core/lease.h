@@ -1,3 +1,4 @@
+// The constants of the LEASE fop.
 #pragma once
 
 #include <array>
@@ -7,11 +8,11 @@
 
 namespace ashlar {
 
-/// With a fop: the 16 bytes that name the owner of leases for whom it is (`spec/wire.md` §5.5).
+/// In the xdata of any fop: the 16-byte id of the lease owner on whose behalf the fop is made.
 inline constexpr KeyName lease_id_key{"lease-id"};
 using LeaseId = std::array<std::uint8_t, 16>;
 
-/// What LEASE asks for (`spec/wire.md` §6.8).
+/// What LEASE asks for.
 namespace lease_cmd {
 inline constexpr std::uint32_t get = 1, set = 2, unlock = 3;
 }

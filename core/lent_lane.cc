@@ -1,4 +1,5 @@
-// A lane that a program's threads run themselves while they wait for it (real_lane.h).
+// A lent lane: the threads of an application run the lane while they wait for their calls
+// (docs/internals/runtime.md).
 #include <pthread.h>
 #include <unistd.h>
 
@@ -9,7 +10,7 @@
 namespace ashlar {
 namespace {
 
-/// Nobody may cancel a thread in the middle of other threads' work.
+/// Disables pthread cancellation, because the thread runs the work of other threads too.
 class NoThreadCancel {
  public:
   NoThreadCancel() { ::pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before_); }
@@ -21,8 +22,8 @@ class NoThreadCancel {
   int before_ = 0;
 };
 
-/// The system is asked once for each thread. In a forked child the number is the parent's, which only
-/// makes a standby take the lane over too soon.
+/// Cached for each thread. A forked child sees the parent's id, which only makes a standby take the
+/// lane over too early.
 [[gnu::noinline]] pid_t thread_id() {
   static thread_local const pid_t id = ::gettid();
   return id;
@@ -30,9 +31,10 @@ class NoThreadCancel {
 
 /// How long the thread in run() leaves the lane to a program whose calls follow each other.
 constexpr Nanos idle_check_interval = std::chrono::milliseconds(2);
-/// Without news from the bricks.
+/// The descriptors are polled on every so many visits, if nothing else has polled them.
 constexpr int visits_between_polls = 8;
-/// Rounds that a thread that waits for nothing more gives to other fibers: other threads may bring work without end.
+/// A thread whose own call is done runs other fibers for at most so many rounds, because other
+/// threads may supply work without end.
 constexpr int overtime_max = 16;
 
 }  // namespace
@@ -76,7 +78,8 @@ bool RealLane::may_leave(Runner& runner) {
       break;
     case Stay::until_done:
       if (runner.is_done->load(std::memory_order_relaxed) == 0) return false;
-      // What the call has left to others, such as a message to a brick, goes on its way first.
+      // First let the work that the call has left behind, such as a message to a brick, get under
+      // way.
       [[fallthrough]];
     case Stay::while_busy:
       if (++runner.overtime > overtime_max) return true;
@@ -97,7 +100,7 @@ void RealLane::leave() {
     runner_ = nullptr;
   }
   is_held_.store(false);
-  // Who came meanwhile saw that the lane is held, and relied on us.
+  // Threads that arrived meanwhile found the lane held, and rely on this thread to hand it on.
   if (has_more || calls_.load() > 0 || inbox_full_.load() || is_home_waiting_.load()) call_home();
 }
 

@@ -1,3 +1,4 @@
+// Finds translator modules and loads them with dlopen(3).
 #include "core/loader.h"
 
 #include <dlfcn.h>
@@ -25,7 +26,7 @@ Result<const XlatorModule*> XlatorLoader::find(const std::string& type) {
   for (std::string directory; std::getline(directories, directory, ':');) {
     if (directory.empty()) continue;
     const std::string stem = directory + "/" + type;
-    // The second form is how the build tree has them.
+    // The second path is that of the build tree.
     for (const std::string& file : {stem + ".so", stem + type.substr(type.rfind('/')) + ".so"}) {
       if (::access(file.c_str(), F_OK) != 0) continue;
       TRY(const XlatorModule* module, load(type, file));

@@ -1,3 +1,4 @@
+// Finds and loads translator modules by volfile type.
 #pragma once
 
 #include <map>

@@ -1,3 +1,4 @@
+// Formats, rate-limits and writes log lines.
 #include "core/log.h"
 
 #include <fcntl.h>
@@ -44,7 +45,8 @@ struct Sink {
 
 Sink& sink();
 
-/// A process that forks while another of its threads writes a line would leave its child mute, and waiting.
+/// If a process forked while another thread held the mutex, the child would block on its first
+/// line.
 Sink* make_sink() {
   ::pthread_atfork([] { sink().mutex.lock(); }, [] { sink().mutex.unlock(); },
                    [] { sink().mutex.unlock(); });
@@ -138,7 +140,7 @@ void set_observer(void (*observer)(LogLevel, std::string_view)) { sink().observe
 
 namespace {
 
-/// False when the line is to be dropped, as its place has had its share.
+/// Returns false if the line must be dropped, because its source line has reached the rate limit.
 bool count_line(Sink& s, const std::source_location& where, std::int64_t now_s, int& dropped) {
   Place& place = s.places[{where.file_name(), where.line()}];
   if (place.period != now_s / period_s) {

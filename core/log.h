@@ -1,3 +1,4 @@
+// Logging, in GlusterFS's line format.
 #pragma once
 
 #include <fmt/core.h>
@@ -40,8 +41,8 @@ LogLevel level();
 void set_observer(void (*observer)(LogLevel level, std::string_view line));
 /// Writes one line in GlusterFS's form:
 /// [YYYY-MM-DD HH:MM:SS.uuuuuu +0000] L [MSGID: n] [file.cc:line:function] 0-name: text
-/// A place that logs more than burst_max lines in a period of 10 s is muted for the rest of it, and
-/// says at its end how many lines were dropped.
+/// A source line that logs more than burst_max times in a period of 10 s is muted for the rest of
+/// the period. Its next message reports how many were dropped.
 void write(LogLevel level, std::string_view name, std::string_view text, int message_id,
            const std::source_location& where);
 
@@ -60,7 +61,7 @@ struct LogFormat {
       : text(s), where(w) {}
 };
 
-/// The voice of one part: log.warning("cannot keep {}: {}", path, describe(error)).
+/// The logger of one component: log.warning("cannot keep {}: {}", path, describe(error)).
 class Log {
  public:
   explicit Log(std::string name) : name_(std::move(name)) {}

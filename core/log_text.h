@@ -1,3 +1,4 @@
+// Escapes untrusted text for the log.
 #pragma once
 
 #include <string>

@@ -1,3 +1,4 @@
+// Logging without the rate limit.
 #pragma once
 
 #include "core/log.h"

@@ -1,3 +1,4 @@
+// The thread that writes the log file.
 #include "core/log_writer.h"
 
 #include <fcntl.h>

@@ -1,3 +1,4 @@
+// Writes the log from a thread of its own.
 #pragma once
 
 #include <string_view>

@@ -1,3 +1,4 @@
+// Identifies the current mount of a file system, from the boot id and sysfs or statx(2).
 #include "core/mount_identity.h"
 
 #include <fcntl.h>

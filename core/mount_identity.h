@@ -1,12 +1,13 @@
+// Detects reboots and remounts, after which unsynced changes may be lost.
 #pragma once
 
 #include <string>
 
 namespace ashlar {
 
-/// Returns a text that identifies the current mount of the file system that holds `path`. It changes
-/// when the machine reboots or the file system is mounted again, which are the events that discard
-/// unsynced changes. Empty: the kernel offers no way to tell. Blocks.
+/// Returns a text that identifies the current mount of the file system that holds `path`. It
+/// changes when the host reboots or the file system is mounted again, which are the events that
+/// discard unsynced changes. Empty: the kernel offers no way to tell. Blocks.
 std::string mount_identity(const std::string& path);
 
 }  // namespace ashlar

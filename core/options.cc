@@ -1,3 +1,4 @@
+// Parsers for option values.
 #include "core/options.h"
 
 #include <fmt/format.h>

@@ -1,3 +1,4 @@
+// Declares a translator's options as a struct, and loads them from the text of a volfile.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +18,7 @@ namespace ashlar {
 /// Options of one xlator as the volfile has them: name to text.
 using OptionMap = std::map<std::string, std::string, std::less<>>;
 
-/// Sizes in bytes ("64KB", "1MB", "4096"), times in seconds ("10", "5m"), shares in percent
+/// Sizes in bytes ("64KB", "1MB", "4096"), times in seconds ("10", "5m"), percentages
 /// ("20%"): types of their own, so that the member's type picks the parser.
 struct Size {
   std::uint64_t bytes = 0;
@@ -29,7 +30,7 @@ struct Percent {
   double value = 0;
 };
 
-/// Parsers of option values (`spec/volfiles.md` §2); the Error's detail says what was expected.
+/// Parsers of option values; the Error's detail says what was expected.
 namespace option_text {
 Result<bool> parse_bool(std::string_view text);
 Result<std::int64_t> parse_int(std::string_view text);

@@ -1,3 +1,4 @@
+// Chooses between the lane's thread and the pool for disk I/O, by the disk's recent latency.
 #pragma once
 
 #include <algorithm>
@@ -6,13 +7,12 @@
 
 namespace ashlar {
 
-/// How long pieces of work of one kind take on the lane's own thread, and so whether the next had
-/// better run there or in the pool. One for each kind, as reads and as writes of a disk. On one
-/// lane.
+/// A moving average of the time that one kind of work, such as the reads of one disk, takes on the
+/// lane's thread. It decides whether the next call runs there or in the pool. Used on one lane.
 class Pace {
  public:
-  /// Whether the calling fiber's work had better run on the lane's thread. Suspends, so that other
-  /// fibers that are ready for such work get to ask too.
+  /// Whether the calling fiber's work should run on the lane's thread. Suspends, so that other
+  /// ready fibers with such work are counted too.
   bool is_brief() {
     ++asking_;
     this_fiber::yield();
@@ -21,23 +21,24 @@ class Pace {
     if (usual_ < busy_max && Lane::current().is_short_of_processors()) return true;
     return ++in_pool_ % try_again_after == 0;
   }
-  /// The work took so long, on the lane's thread.
+  /// Records how long the work took on the lane's thread.
   void took(Nanos time) {
     const Nanos change = std::min(time, counted_max) - usual_;
     usual_ += change / (change > Nanos(0) ? memory_of_slow : memory_of_quick);
   }
 
  private:
-  /// Two switches of threads that sleep: a thread of its own gains nothing.
+  /// The cost of two switches to a sleeping thread. Shorter work gains nothing from the pool.
   static constexpr Nanos crowd_max = std::chrono::microseconds(50);
-  /// With nobody to wait for it, all that is lost is what comes meanwhile.
+  /// The limit when no other fiber is waiting: only requests that arrive meanwhile are delayed.
   static constexpr Nanos alone_max = std::chrono::microseconds(150);
-  /// With a thread of its own the work would wait for a processor as long, and cost more; unless the disk is really slow.
+  /// The limit when processors are scarce: a pool thread would wait as long for one, and cost more.
   static constexpr Nanos busy_max = std::chrono::microseconds(600);
   static constexpr Nanos counted_max = std::chrono::microseconds(1000);
-  /// The average forgets one part in so many with each piece of work. A single slow one does not decide.
+  /// Each sample has the weight 1/N, so a single slow call does not change the decision.
   static constexpr int memory_of_slow = 32, memory_of_quick = 8;
-  /// Of the work in the pool one piece in so many runs on the lane's thread, to learn of its pace.
+  /// While work goes to the pool, one call in so many runs on the lane's thread to measure the
+  /// disk.
   static constexpr unsigned try_again_after = 64;
 
   Nanos usual_{0};

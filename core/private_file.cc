@@ -1,3 +1,4 @@
+// Writes files that only their owner may read.
 #include "core/private_file.h"
 
 #include <fcntl.h>

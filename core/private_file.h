@@ -1,3 +1,4 @@
+// Writes files that only their owner may read, such as statedumps.
 #pragma once
 
 #include <string>

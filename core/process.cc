@@ -1,3 +1,4 @@
+// The identity of this process and host, with fixed values in the simulator.
 #include "core/process.h"
 
 #include <unistd.h>

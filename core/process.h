@@ -1,3 +1,5 @@
+// The identity that a process reports to its peers. On a simulated lane it is the same in every run
+// and on every host, because even the length of a message changes what happens after it.
 #pragma once
 
 #include <cstdint>
@@ -7,11 +9,9 @@
 
 namespace ashlar {
 
-/// What a process tells others of itself. On a simulated lane it is the same in every run and on
-/// every machine: even the length of a message changes what happens after it.
 std::int32_t process_number(const Lane& lane);  ///< Its pid.
 std::string host_name(const Lane& lane);
-/// Tells one run of a host's kernel from all others; empty where that is not known.
+/// The kernel's boot id, which differs for each boot of each host; empty if it is unknown.
 std::string boot_id(const Lane& lane);
 
 }  // namespace ashlar

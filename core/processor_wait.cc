@@ -1,3 +1,4 @@
+// Measures how long the calling thread waits for a processor.
 #include "core/processor_wait.h"
 
 #include <fcntl.h>
@@ -9,7 +10,9 @@
 namespace ashlar {
 namespace {
 
-/// source  the kernel's Documentation/scheduler/sched-stats.rst: time on a processor, time waited for one, turns
+/// Parses /proc/thread-self/schedstat: time on a processor, time spent waiting for one, time
+/// slices.
+/// source  the kernel's Documentation/scheduler/sched-stats.rst
 Nanos waited_of(std::string_view schedstat) {
   const std::string_view waited =
       schedstat.substr(std::min(schedstat.find(' ') + 1, schedstat.size()));

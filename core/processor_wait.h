@@ -1,10 +1,12 @@
+// Detects a shortage of processors.
 #pragma once
 
 #include "core/lane.h"
 
 namespace ashlar {
 
-/// Whether threads have to wait for a processor: then work does not get done sooner by one more thread.
+/// Detects whether threads wait for a processor, in which case another thread does not finish work
+/// sooner.
 class ProcessorWait {
  public:
   ProcessorWait();
@@ -12,8 +14,10 @@ class ProcessorWait {
   ProcessorWait(const ProcessorWait&) = delete;
   ProcessorWait& operator=(const ProcessorWait&) = delete;
 
-  /// Whether the calling thread, which made this, lately waited for a processor for an eighth of the time or more. False where
-  /// the system does not tell. cost  a system call every 5 ms
+  /// Whether the calling thread has recently waited for a processor for at least an eighth of the
+  /// time. It must be the thread that created this object. False if the kernel has no such
+  /// statistics.
+  /// cost  a system call every 5 ms
   bool is_long(Nanos now);
 
  private:

@@ -1,3 +1,4 @@
+// Seeded pseudo-random numbers for the simulator.
 #pragma once
 
 #include <cstdint>

@@ -1,3 +1,4 @@
+// The production lane: event loop, busy-polling, thread pool, and take-over by a standby thread.
 #include "core/real_lane.h"
 
 #include <fcntl.h>
@@ -158,12 +159,12 @@ void RealLane::loop(Runner& runner) {
   home_.notify_all();
 }
 
-/// Looks for news for a while, unless others need the processor: they are held up by each look, and who sleeps there is
-/// woken as soon as it is free. False when there is some.
+/// Busy-polls for up to busy_poll_time_, and returns false if it finds work. It stops early if
+/// other threads need the processor: each poll delays them, and a sleeping thread is woken as soon
+/// as the processor is free.
 bool RealLane::busy_poll_finds_nothing() {
-  constexpr int empty_polls_max =
-      8;  // in a row; then the waits are mostly long, and lingering a waste
-  constexpr int pause_between = 32;  // waits, until lingering is tried again
+  constexpr int empty_polls_max = 8;  // in a row; then most waits are long and polling is wasted
+  constexpr int pause_between = 32;   // sleeps before polling is tried again
   if (expects_news_ && !expects_news_()) return true;
   if (empty_polls_ >= empty_polls_max && ++empty_polls_ < empty_polls_max + pause_between)
     return true;
@@ -200,7 +201,7 @@ bool RealLane::poll_sources() {
   return has_news;
 }
 
-/// False: something has come while the lane said that it would sleep.
+/// Returns false if work has arrived while the lane was preparing to sleep.
 bool RealLane::may_sleep() {
   for (PolledSource* source : polled_sources_) source->prepare_to_sleep();
   const bool has_news = poll_sources();
@@ -356,8 +357,9 @@ void RealLane::stand_by() {
 
 namespace {
 
-/// How often to look whether a lane is stuck. A look wakes a thread: some microseconds of a processor that fops need.
-/// Calls that wait for a disk come in crowds, so looks are frequent only right after one.
+/// How often the standby checks whether a lane is blocked. Each check wakes a thread and takes some
+/// microseconds of processor time from fops. Calls that wait for a disk come in bursts, so checks
+/// are frequent only right after such a call.
 class TakeoverCheckRate {
  public:
   Nanos interval() const {
@@ -456,7 +458,8 @@ Wake FdWatch::wait_readable(Nanos deadline) {
 }
 
 Wake FdWatch::wait_writable(Nanos deadline) {
-  // Edge-triggered as the other one: libevent mixes no kinds. What is writable already is told of, too.
+  // Edge-triggered like the read event, because libevent cannot mix both kinds. A descriptor that
+  // is writable already fires too.
   if (!writable_event_)
     writable_event_ = event_new(
         lane_.base(), event_get_fd(event_), EV_WRITE | EV_ET,

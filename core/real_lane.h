@@ -1,3 +1,5 @@
+// RealLane, the lane of production processes, and waiting for file descriptors
+// (docs/internals/runtime.md).
 #pragma once
 
 #include <event2/event.h>
@@ -15,17 +17,18 @@
 
 namespace ashlar {
 
-/// News that no descriptor tells of, such as what another process writes to shared memory. A lane that was told to look out
-/// does so after each of its turns, until it sleeps.
+/// A source of events that has no descriptor, such as a ring in shared memory. After
+/// add_polled_source() the lane polls it after each turn, until the lane sleeps.
 class PolledSource {
  public:
   PolledSource() = default;
   PolledSource(const PolledSource&) = delete;
   PolledSource& operator=(const PolledSource&) = delete;
   virtual ~PolledSource() = default;
-  /// Wakes who waits for news, if there is some, and says so.
+  /// Wakes the waiting fiber if there is an event, and returns whether there was one.
   virtual bool poll_once() = 0;
-  /// From now on the lane has to be woken. It looks once more after this.
+  /// The lane is about to sleep, so the next event must wake it. It polls once more after this
+  /// call.
   virtual void prepare_to_sleep() = 0;
 
  private:
@@ -33,23 +36,23 @@ class PolledSource {
   bool is_used_ = false;
 };
 
-/// A lane of the machine: libevent for readiness, signals and the wait for the next timer, a pool
-/// of threads for blocking calls.
+/// A lane on the real host: libevent for descriptors, signals and timers, and a thread pool for
+/// blocking calls.
 ///
-/// Who runs the lane: one thread at a time. Work given to offload_brief runs on that thread; a
-/// second thread, the standby, looks every takeover_after whether the first one sleeps in the same
-/// piece of work, and if so takes the lane over and goes on with the other fibers. The first
-/// thread, when its call returns at last, hands the fiber to the new one and becomes a standby
-/// itself.
+/// One thread at a time runs the lane. Work given to offload_brief runs on that thread. A standby
+/// thread checks periodically whether the first thread is blocked in the same call, and if so takes
+/// the lane over and runs the other fibers. When the blocked call returns, its thread hands the
+/// fiber back to the lane and becomes a standby.
 ///
-/// How it waits: before it sleeps the lane looks for news for `busy_poll_time`, giving the processor away
-/// between looks. A thread that sleeps takes 20 to 50 µs to wake on a virtual machine, longer than
-/// a brick needs for most answers. Where news seldom comes that soon, the lane seldom lingers. Who serves others does so
-/// for `server_busy_poll_time`: whether something comes is up to its clients, which need the processors, too.
+/// Before it sleeps, an idle lane busy-polls for `busy_poll_time` and yields the processor between
+/// polls. Waking a sleeping thread takes 20 to 50 µs on a virtual machine, longer than a brick
+/// needs for most replies. The lane backs off when polling rarely finds work. A brick polls only
+/// for `server_busy_poll_time`, because it cannot know whether a request will come, and its clients
+/// need the processors too.
 ///
-/// A lane that is lent (lend()) has no thread of its own while a program is at work: who asks for
-/// something runs the lane meanwhile. The thread in run() rests then, and comes back when a call is
-/// left without anybody who waits on the lane, or when no more calls come.
+/// A lent lane (lend()) is run by the application's threads while they wait for their calls. The
+/// thread in run() sleeps meanwhile. It resumes when a call is left with no thread waiting on the
+/// lane, or when calls stop arriving.
 class RealLane final : public Lane {
  public:
   static constexpr Nanos takeover_after = std::chrono::microseconds(200);
@@ -77,24 +80,25 @@ class RealLane final : public Lane {
 
   /// Before run(): threads that ask for something may run the lane themselves.
   void lend() { is_lent_ = true; }
-  /// Work for the lane that counts as a call until it says answered(), which it does on its fiber. The
-  /// calling thread runs the lane itself until `is_done` is not 0, or, without it, as long as something is
-  /// ready; unless another thread runs it, or `may_run` is false: then this returns at once.
-  /// cost  no switch of threads, when this one runs the lane
+  /// Runs `work` on a fiber. It counts as a call until it calls answered(). The calling thread runs
+  /// the lane until `*is_done` is not 0 or, if `is_done` is null, while any fiber is ready. If
+  /// another thread runs the lane or `may_run` is false, the work is posted and this returns at
+  /// once.
+  /// cost  no thread switch if the calling thread runs the lane
   void ask(Task work, const std::atomic<std::uint32_t>* is_done, bool may_run);
   void answered() { calls_.fetch_sub(1); }
 
   event_base* base() const { return base_; }
-  /// From now on the lane lingers only while `expects_news()` holds: for who waits for somebody that
-  /// needs this processor, lingering is in the way. An empty function: always.
+  /// From now on the lane busy-polls only while `expects_news()` holds, because polling delays a
+  /// peer that needs this processor. With an empty function it always polls.
   void busy_poll_while(std::function<bool()> expects_news) {
     expects_news_ = std::move(expects_news);
   }
 
-  /// How long it looks for news before it sleeps; from the start `busy_poll_time`.
+  /// Sets how long the lane busy-polls before it sleeps. The default is `busy_poll_time`.
   void set_busy_poll_time(Nanos time) { busy_poll_time_ = time; }
 
-  /// Looks there until it sleeps. False: it does already.
+  /// Polls the source until the lane sleeps. Returns false if it is being polled already.
   bool add_polled_source(PolledSource& source);
   void forget(PolledSource& source);
 
@@ -158,7 +162,7 @@ class RealLane final : public Lane {
   std::uint64_t random_state_[2];
   std::function<bool()> expects_news_;
   Nanos busy_poll_time_ = busy_poll_time;
-  int empty_polls_ = 0;  // since the last that saw news
+  int empty_polls_ = 0;  // since the last poll that found work
   std::vector<PolledSource*> polled_sources_;
   Runner* runner_ = nullptr;
 
@@ -198,13 +202,13 @@ class RealLane final : public Lane {
   int visits_without_poll_ = 0;
 };
 
-/// Readiness of a non-blocking file descriptor. Does not own the descriptor. At most one fiber waits
-/// in each direction.
+/// Readiness of a non-blocking file descriptor. Does not own the descriptor. At most one fiber
+/// waits in each direction.
 class FdWatch {
  public:
   enum class Trigger : std::uint8_t {
     edge,  ///< read or write until EAGAIN before waiting
-    level  ///< for reading only: whatever is left is told of again
+    level  ///< for reading only: unread data is reported again
   };
   /// errors  whatever epoll_ctl(2) gives
   FdWatch(RealLane& lane, int fd, Trigger trigger = Trigger::edge);
@@ -216,17 +220,17 @@ class FdWatch {
   Wake wait_readable(Nanos deadline = never);
   /// Suspends until it may be written to.
   Wake wait_writable(Nanos deadline = never);
-  /// Whoever waits to read looks again.
+  /// Wakes the reader, which then checks again.
   void wake_readers() { readers_.wake_all(); }
   /// Whether it has become readable since this was asked last.
   bool has_news() { return std::exchange(readable_, false); }
-  /// Suspends until it has news, or wake_readers().
+  /// Suspends until has_news() would return true, or until wake_readers().
   Wake wait_news() { return readable_ ? Wake::signaled : readers_.wait(); }
 
  private:
   RealLane& lane_;
   event* event_;
-  /// Made and set only for who waits: a unix socket tells each time its peer has read something.
+  /// Armed only while a writer waits, because a unix socket fires each time its peer has read data.
   event* writable_event_ = nullptr;
   bool readable_ = true;
   WaitQueue readers_;

@@ -1,3 +1,4 @@
+// A preallocated file of fixed-size records.
 #include "core/record_file.h"
 
 #include <fcntl.h>

@@ -1,3 +1,4 @@
+// A preallocated file of fixed-size records that survive a crash of the process.
 #pragma once
 
 #include <cstddef>

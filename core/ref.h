@@ -1,3 +1,4 @@
+// Ref: an intrusive reference count for objects that stay on one lane.
 #pragma once
 
 #include <cstdint>

@@ -1,3 +1,4 @@
+// Generic access to the attributes in the reply of any fop.
 #pragma once
 
 #include <type_traits>
@@ -7,8 +8,8 @@
 
 namespace ashlar {
 
-/// The attributes that a reply tells of the inode that the fop was about, as it left them: null when
-/// it tells none. Those of changes of xattrs come in xdata. The reply owns them.
+/// Returns the attributes of the fop's inode after the fop, or null if the reply has none. For
+/// changes of xattrs they are in the xdata. The reply owns them.
 template <class Reply>
 auto attributes_in(Reply& reply) {
   using Told = std::conditional_t<std::is_const_v<Reply>, const Iatt, Iatt>;
@@ -20,7 +21,7 @@ auto attributes_in(Reply& reply) {
     return const_cast<Told*>(reply.xdata.get_iatt(keys::iatt_in_xattr));
 }
 
-/// The file's size, wherever the reply tells it, is the one that `other` tells.
+/// Copies the file's size and block count from `other` into all attributes of `reply`.
 template <class Reply>
 void take_sizes(Reply& reply, const Reply& other) {
   const auto take = [](Iatt& told, const Iatt& right) {

@@ -1,3 +1,4 @@
+// Formats errors.
 #include "core/result.h"
 
 #include <fmt/format.h>

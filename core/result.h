@@ -1,3 +1,5 @@
+// Result and Error, the outcome of every operation that can fail, and the TRY macros
+// (docs/internals/runtime.md).
 #pragma once
 
 #include <expected>
@@ -14,7 +16,7 @@ namespace ashlar {
 /// code    what the caller of the file system sees
 /// origin  the xlator or part that raised it; a literal or a name that lives as long as the graph
 /// detail  one sentence for people: the culprit and the remedy; empty for ordinary fop outcomes
-/// xdata   keys that travel with a failed reply (`spec/wire.md` §3.1)
+/// xdata   keys that travel with a failed reply
 struct Error {
   Errno code = Errno::io;
   std::string_view origin = {};

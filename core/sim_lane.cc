@@ -1,3 +1,4 @@
+// The simulated lane: virtual time and a seeded scheduler.
 #include "core/sim_lane.h"
 
 #include "core/check.h"

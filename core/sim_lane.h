@@ -1,3 +1,4 @@
+// SimLane: the deterministic lane of unit tests and the simulator.
 #pragma once
 
 #include <map>
@@ -21,7 +22,7 @@ class SimLane final : public Lane {
   void post(Task task) override;
   Nanos now() const override { return now_; }
   FileTime wall_time() const override;
-  /// What the clock shows jumps; time itself goes on as before.
+  /// Shifts the wall clock. Monotonic time is not affected.
   void shift_clock(std::chrono::seconds by) { clock_shift_ += by; }
   /// What boot_id() in core/process.h returns on this lane.
   const std::string& boot_id() const { return boot_id_; }
@@ -39,8 +40,8 @@ class SimLane final : public Lane {
   std::uint64_t trace_hash() const { return trace_hash_; }
   /// How often a fiber was resumed.
   std::uint64_t switches() const { return switches_; }
-  /// Starts the task on a fiber of its own once so many more switches have been: so a test comes
-  /// between any two steps of what runs.
+  /// Starts the task on a new fiber after so many more fiber switches. A test can thus intervene
+  /// between any two steps of the code under test.
   void spawn_after(std::uint64_t switches, Task task);
 
  private:

@@ -1,3 +1,4 @@
+// Slots: the private state that each translator attaches to an inode, an fd or a client.
 #pragma once
 
 #include <cstddef>

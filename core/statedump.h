@@ -1,3 +1,4 @@
+// The text of a statedump.
 #pragma once
 
 #include <fmt/core.h>
@@ -7,7 +8,7 @@
 
 namespace ashlar {
 
-/// Text of a statedump as it grows: sections of `key=value` lines (`spec/observable.md` §4).
+/// Text of a statedump as it grows: sections of `key=value` lines.
 class StateDump {
  public:
   void section(std::string_view name) { text_ += fmt::format("\n[{}]\n", name); }

@@ -1,3 +1,4 @@
+// Mutex, Semaphore and Nursery for fibers.
 #include "core/sync.h"
 
 #include "core/check.h"

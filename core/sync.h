@@ -1,3 +1,5 @@
+// Synchronization between the fibers of one lane, and running fibers in parallel
+// (docs/internals/runtime.md).
 #pragma once
 
 #include <memory>

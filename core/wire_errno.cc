@@ -1,3 +1,4 @@
+// The texts of error codes.
 #include "core/wire_errno.h"
 
 #include <cstring>

@@ -1,3 +1,4 @@
+// Errno: the error codes of fops and of the wire protocol.
 #pragma once
 
 #include <cerrno>
@@ -6,7 +7,7 @@
 
 namespace ashlar {
 
-/// The protocol's platform-neutral error codes; on Linux they equal errno (`spec/wire.md` §6.1).
+/// The protocol's platform-neutral error codes; on Linux they equal errno.
 /// Any 32-bit value may arrive from a peer, so values without an enumerator are legal.
 enum class Errno : std::int32_t {
   ok = 0,

@@ -1,3 +1,4 @@
+// The default behaviour of a translator: pass every fop down and every event up.
 #include "core/xlator.h"
 
 #include <fmt/format.h>
@@ -26,8 +27,8 @@ void Xlator::notify_parents(const Event& event) {
 
 std::unexpected<Error> Xlator::no_child(std::string_view fop_name) const {
   return raise(Errno::nosys,
-               fmt::format("{} reached the bottom of the graph: {} answers no {}, and "
-                           "has no subvolume that might",
+               fmt::format("{} reached the bottom of the graph: {} does not implement {}, and "
+                           "has no subvolume",
                            fop_name, type(), fop_name));
 }
 

@@ -1,3 +1,5 @@
+// Xlator, the base class of translators, and the macro that makes one a loadable module
+// (docs/internals/writing-a-translator.md).
 #pragma once
 
 #include <memory>
@@ -17,7 +19,7 @@ namespace ashlar {
 class Graph;
 class Xlator;
 
-/// What an xlator is given when it is made: its place in the world. `children` are made already.
+/// A translator's place in its graph, passed to its constructor. The children exist already.
 struct Setup {
   Graph* graph = nullptr;
   Lane* lane = nullptr;
@@ -49,16 +51,17 @@ class Xlator {
 
   /// Called children first, when all xlators of the graph are made. An Error fails the graph.
   virtual Result<Void> init() { return Void{}; }
-  /// Does what callers were told is done already, and returns when the children have it: the mount
-  /// is about to use another graph. Gives up after a while, and logs what is left.
+  /// Completes the work that has been acknowledged to callers but not yet passed to the children.
+  /// It is called before the mount switches to another graph. It gives up after a while, and logs
+  /// what is left.
   virtual void catch_up() {}
   /// Called parents first: end all work. The nursery is closed after it.
   virtual void fini() {}
   /// New option values; on an Error nothing has changed. The default accepts what did not change.
   virtual Result<Void> reconfigure(const OptionMap& options);
-  /// `from` is the child that has something to say. The default tells the parents.
+  /// Handles an event from the child `from`. The default passes it to the parents.
   virtual void notify(Xlator& from, const Event& event);
-  /// On bricks: the client is gone; drop what was its own.
+  /// On bricks: the client has disconnected; release everything that it holds.
   virtual void client_gone(Client&) {}
   /// Adds sections about its state; the section name begins with "xlator." and the type.
   virtual void dump(StateDump&) const {}
@@ -80,7 +83,7 @@ class Xlator {
   std::unexpected<Error> raise(Errno code, std::string detail = {}) const {
     return fail(code, setup_.name, std::move(detail));
   }
-  /// Tells the parents.
+  /// Passes the event to the parents.
   void notify_parents(const Event& event);
 
   const Setup setup_;
@@ -110,7 +113,8 @@ class EveryFopXlator : public Xlator {
 
 // --- Modules ------------------------------------------------------------------------------------
 
-/// What a module tells the loader. `abi_hash` is checked before anything else is read.
+/// The descriptor that a module exports to the loader. `abi_hash` is checked before anything else
+/// is read.
 struct XlatorModule {
   std::uint64_t abi_hash;
   const char* type;

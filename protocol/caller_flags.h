@@ -1,4 +1,4 @@
-// What Ashlar's clients tell a brick about a caller in addition to its uid, gid and groups.
+// Facts about a caller that Ashlar's clients send to a brick besides its uid, gid and groups.
 //
 // The credential of every request has a word of flags, of which GlusterFS uses the low six bits for
 // time stamps and ignores the others. The flags below share that word (Call::time_flags), so every

@@ -1,5 +1,6 @@
-// What our own clients let follow an operation, to save messages: the brick does it at once, on behalf of the same
-// caller, and says so in the reply. Bricks that do not know it pass it by, and the client asks in messages of its own.
+// Compound operations. To save a round trip, a client attaches a second step to a fop. The brick
+// runs that step at once for the same caller and confirms it in the reply. GlusterFS's bricks
+// ignore the keys, and the client then sends the step as a request of its own.
 #pragma once
 
 #include "core/call.h"
@@ -8,29 +9,31 @@
 
 namespace ashlar::compound_keys {
 
-/// Before the name of a counter: in the xdata of an (F)INODELK that locks, what an XATTROP then adds to it; in the
-/// reply, what that XATTROP answered.
+/// A prefix for the name of a counter. In an (F)INODELK that locks: the value that an XATTROP adds
+/// after the lock is granted. In the reply: the result of that XATTROP.
 inline constexpr std::string_view count = "ashlar.count.";
-/// With the value 1: these counters are made of numbers of 64 bits.
+/// With the value 1: the counters are arrays of 64-bit numbers instead of 32-bit ones.
 inline constexpr KeyName wide{"ashlar.wide-counts"};
-/// Before the name of a key: in the xdata of the (F)INODELK, what the XATTROP has in its own; in the reply, what the reply
-/// to that had there.
+/// A prefix for a key of the attached XATTROP's own xdata, in the request and in the reply.
 inline constexpr std::string_view along = "ashlar.along.";
 
-/// In the xdata of an (F)XATTROP: the domain in which the caller has locked the inode, from `unlock_start` on to the end;
-/// it is unlocked when the XATTROP has succeeded. In the reply, with the value 1: that was done.
+/// In an (F)XATTROP: a lock domain. If the XATTROP succeeds, the brick releases the caller's inode
+/// lock in that domain, from `unlock_start` to the end of the file. In the reply, with the value 1:
+/// the lock has been released.
 inline constexpr KeyName unlock{"ashlar.unlock"};
 inline constexpr KeyName unlock_start{"ashlar.unlock-start"};
 
-/// In the xdata of a CREATE: the domain in which the caller locks the whole file if it is new, and the lock's owner. The
-/// file is made with the counters that stand behind `count`. In the reply, with the value 1: the caller has the lock.
+/// In a CREATE: the domain and the owner of a lock on the whole file, which the brick takes if the
+/// file is new. The file is created with the counters under the prefix `count`. In the reply, with
+/// the value 1: the caller holds the lock.
 inline constexpr KeyName lock{"ashlar.lock"};
 inline constexpr KeyName lock_owner{"ashlar.lock-owner"};
 
-/// With the value 1: nobody waits for the answer, so that both messages may leave together with later ones.
+/// With the value 1: no application waits for this request, so the request and its reply may be
+/// delayed and sent together with later messages.
 inline constexpr KeyName deferrable{"ashlar.no-hurry"};
 
-/// Adds all of `entries`, each name behind `prefix`: count or along.
+/// Adds all `entries` with `prefix`, which is `count` or `along`, before their names.
 inline void add(Dict& xdata, std::string_view prefix, const Dict& entries) {
   for (const auto& [name, value] : entries)
     xdata.set(DictKey(std::string(prefix) + std::string(name.text())), value);
@@ -39,7 +42,7 @@ inline void add_lock(Dict& xdata, std::string_view domain, const LkOwner& owner)
   xdata.set_text(lock, std::string(domain));
   xdata.set_bytes(lock_owner, std::string(owner.view()));
 }
-/// Null when there is none.
+/// Returns the lock owner of a compound CREATE; a null owner if there is none.
 inline LkOwner owner_of(const Dict& xdata) {
   const std::string_view bytes = xdata.get_bytes(lock_owner).value_or(std::string_view());
   LkOwner owner;
@@ -48,7 +51,7 @@ inline LkOwner owner_of(const Dict& xdata) {
   std::memcpy(owner.bytes.data(), bytes.data(), bytes.size());
   return owner;
 }
-/// What was added to `xdata` so.
+/// The reverse of add(): returns the entries that have `prefix`, without it.
 inline Dict extract(const Dict& xdata, std::string_view prefix) {
   Dict entries;
   for (const auto& [name, value] : xdata)

@@ -9,8 +9,8 @@ namespace ashlar::handshake_keys {
 /// With the value 1: the brick has ended this client's earlier sessions, so none of their requests
 /// can still take effect.
 inline constexpr KeyName fenced{"ashlar.fenced"};
-/// The brick's cache epoch (cache_epoch_keys::epoch), as text. A different value after a reconnect
-/// means that writes which were not synced may be lost.
+/// The boot id of the brick's host, as text. A client with the same boot id runs on that host. For
+/// a brick without a cache epoch, a new boot id means that unsynced writes may be lost.
 inline constexpr KeyName boot_id{"ashlar.boot-id"};
 
 }  // namespace ashlar::handshake_keys

@@ -1,3 +1,4 @@
+// Encodes and decodes the statistics of a self-heal daemon's crawls.
 #include "protocol/heal.h"
 
 #include <fmt/format.h>

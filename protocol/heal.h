@@ -1,5 +1,5 @@
-// What self-heal is asked: numbers and names that glusterd, the daemon's process, the heal tool and
-// cluster/replicate share. source  `spec/cluster.md` §3.11 and §3.13; "ashlar." is our own
+// The names and numbers of self-heal that glusterd, the self-heal daemon, replicate, disperse and
+// the bricks share. Ashlar's own are listed in docs/internals/protocol-extensions.md.
 #pragma once
 
 #include <array>
@@ -24,24 +24,24 @@ enum class HealOp : int {
   latest_mtime = 14,
 };
 
-/// What the other copies count against an empty one: changes of data, metadata and entries. Where heal goes by noted names, a
-/// change of "data" asks for all names to be compared.
+/// The pending counters (data, metadata, entry) with which the other replicas blame an empty one.
+/// With granular entry heal, the data counter of a directory requests a comparison of all names.
 constexpr std::array<std::uint32_t, 3> all_changes(bool is_granular) { return {is_granular, 1, 1}; }
 
-/// Names of xattrs that ask a replica group, and of keys in questions and answers.
+/// The virtual xattrs that a replica set answers, and the keys of those requests and replies.
 namespace heal_names {
 inline constexpr std::string_view info = "glusterfs.heal-info", state = "heal-info";
 inline constexpr std::string_view split_brain = "glusterfs.heal-sbrain", op = "heal-op",
                                   child = "child-name", failure = "sh-fail-msg",
                                   gfid_message = "gfid-heal-msg";
-/// Of a heal daemon's group: look at the indices now, walk the whole tree, tell of crawls.
+/// Virtual xattrs of a self-heal daemon: start an index heal, start a full heal, list the crawls.
 inline constexpr std::string_view of_daemon = "ashlar.heal.",
                                   launch_index = "ashlar.heal.launch-index",
                                   launch_full = "ashlar.heal.launch-full",
                                   crawls = "ashlar.heal.crawls";
 }  // namespace heal_names
 
-/// One walk of a heal daemon through what one brick names, or has.
+/// One crawl of a self-heal daemon through the heal index of one brick, or through its whole tree.
 struct HealCrawl {
   bool is_full = false;
   bool is_running = true;
@@ -52,16 +52,17 @@ struct HealCrawl {
 
 /// As text, one crawl a line.
 std::string encode(const std::list<HealCrawl>& crawls);
-/// Ends at the first line that is none.
+/// Stops at the first malformed line.
 std::list<HealCrawl> decode_crawls(std::string_view text);
 
 }  // namespace ashlar
 
 namespace ashlar::checksum_keys {
 
-/// In the xdata of an RCHECKSUM: a key of `key_bytes` that nobody else knows, so that nobody can make two pieces with the same
-/// checksum. In the reply: `sum_bytes` for each piece, POLY1305 of what is in it; all zeros for one that holds zeros only. The
-/// other checksums are left out then.
+/// Asks an RCHECKSUM for one checksum per chunk of `piece_bytes`, so that heal copies only the
+/// chunks that differ. The request holds a random key of `key_bytes`, so that a user cannot
+/// construct two chunks with the same checksum. The reply holds `sum_bytes` for each chunk: its
+/// Poly1305 tag, or zeros for a chunk of zeros. The usual checksums are then left out.
 inline constexpr KeyName pieces{"ashlar.checksums"};
 inline constexpr std::uint32_t piece_bytes = 4096;
 inline constexpr std::size_t key_bytes = 32, sum_bytes = 16;

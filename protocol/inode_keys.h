@@ -1,4 +1,5 @@
-// What our own clients ask of a SETATTR beyond GlusterFS's protocol; bricks that do not know it pass it by.
+// Extensions of the fops on an existing inode, and the xattrs of locks and shard. GlusterFS's
+// bricks ignore these keys (docs/internals/protocol-extensions.md).
 #pragma once
 
 #include <sys/stat.h>
@@ -10,10 +11,10 @@
 
 namespace ashlar::setattr_keys {
 
-/// In the request: the permission bits that the object must have. With others all stays as it is, and the answer, which is no
-/// error, shows the same attributes before and after.
+/// In a SETATTR: the permission bits that the object must have. If it has others, the brick changes
+/// nothing and replies with success and equal attributes before and after.
 inline constexpr KeyName only_from_mode{"ashlar.setattr-only-from-mode"};
-/// In the request: a regular file with the mode of a linkto file stays as it is, in the same way.
+/// In a SETATTR: skip the change in the same way for a regular file with the mode of a linkto file.
 inline constexpr KeyName no_linkto{"ashlar.setattr-no-linkto"};
 
 inline bool has_conditions(const Dict& request) {
@@ -34,23 +35,26 @@ inline void drop_conditions(Dict& request) {
 
 namespace ashlar::open_keys {
 
-/// The content of the file is at hand, and stays so for this fd: it need not be open at the bricks to be read.
+/// In an OPEN, within the client: quick-read keeps the file's content for this fd, so the file need
+/// not be opened on the bricks in order to be read.
 inline constexpr KeyName content_is_here{"ashlar.content-is-here"};
 
 }  // namespace ashlar::open_keys
 
 namespace ashlar::counter_keys {
 
-/// In an xattrop, with the value 1: the caller has read what this is added to. Where a change was cut short, copies may
-/// differ: replicate and disperse make them equal, add nothing and answer EAGAIN, so that the caller reads it again. Distribute does
-/// not repeat it where a file has moved with the sum.
+/// In an XATTROP, with the value 1: the increment depends on a value that the caller has read.
+/// After an interrupted change the replicas may differ. Replicate and disperse then heal them, add
+/// nothing and fail with EAGAIN, so that the caller reads the value again. Distribute does not
+/// repeat the XATTROP if the file was migrated with the sum already applied.
 inline constexpr KeyName was_read{"ashlar.counter-was-read"};
 
 }  // namespace ashlar::counter_keys
 
 namespace ashlar::lock_keys {
 
-/// An xattr of the brick's root. It exists while clients may hold POSIX locks on the brick.
+/// An xattr of the brick's root, set when the brick grants a POSIX lock. It tells the next brick
+/// process to give clients time to reclaim their locks.
 inline constexpr KeyName posix_locks_xattr{"trusted.ashlar.posix-locks"};
 
 }  // namespace ashlar::lock_keys

@@ -1,3 +1,4 @@
+// Parses the description of a brick's open file, and opens that file.
 #include "protocol/local_file.h"
 
 #include <fcntl.h>
@@ -30,7 +31,7 @@ Result<int> LocalFile::open(int flags) const {
   const int fd =
       ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | (flags & O_DIRECT));
   if (fd < 0) return fail(last_errno());
-  // In another container the same numbers mean another process, or another file.
+  // In another PID namespace the same numbers may name another process or another file.
   struct stat found{};
   if (::fstat(fd, &found) == 0 && found.st_dev == device && found.st_ino == ino) return fd;
   ::close(fd);

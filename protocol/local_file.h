@@ -1,3 +1,5 @@
+// The extension behind short-circuit reads: a brick tells a client on the same host where it has a
+// file open (docs/internals/local-transport.md).
 #pragma once
 
 #include <fmt/format.h>
@@ -11,10 +13,11 @@
 
 namespace ashlar {
 
-/// Tells a client on a brick's own host where to find the file that the brick has open: a descriptor of
-/// the brick's process, and which file that must be.
+/// Identifies a file that a brick has open: a descriptor of the brick's process, and the device and
+/// inode number that the descriptor must lead to.
 struct LocalFile {
-  /// FGETXATTR with this name asks for it. An xlator that has to see reads refuses it with opnotsupp.
+  /// The virtual xattr that FGETXATTR asks for. A translator that must see all reads rejects the
+  /// request with opnotsupp.
   static constexpr KeyName key{"ashlar.near-file"};
 
   std::int32_t pid = 0;
@@ -24,10 +27,10 @@ struct LocalFile {
   std::string text() const { return fmt::format("{} {} {} {}", pid, descriptor, device, ino); }
   static std::optional<LocalFile> parse(std::string_view text);
 
-  /// A descriptor of our own, for reading only; the caller closes it. O_DIRECT is all that counts of
-  /// `flags`. Nothing is gained by it that this process may not do anyway: the kernel asks for the
-  /// rights to look into the brick's process.
-  /// errors  stale: another file is there · those of open(2)      cost  2 system calls
+  /// Opens the file read-only; the caller closes the descriptor. Of `flags`, only O_DIRECT is used.
+  /// This grants no new access, because the kernel requires ptrace access to the brick's process.
+  /// errors  stale: the descriptor leads to another file · those of open(2)
+  /// cost    2 system calls
   Result<int> open(int flags) const;
 };
 

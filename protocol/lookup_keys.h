@@ -1,21 +1,25 @@
-// Words of a LOOKUP that translators of one client share.
+// Keys of a LOOKUP that the translators of one client exchange. See
+// docs/internals/protocol-extensions.md.
 #pragma once
 
 #include "core/keys.h"
 
 namespace ashlar::lookup_keys {
 
-/// Whoever asks will believe the answer for a second or longer: it may be a second old by now. No brick gets to see it.
+/// The caller caches the reply for a second or longer, so a reply that is up to a second old will
+/// do. Replicate and disperse remove the key.
 inline constexpr KeyName may_be_old{"ashlar.may-be-old"};
 
-/// Whoever asks forgets the object when the name is gone. While no copy of the directory is there that has every change, the
-/// name may come back: such a lookup, or the unlink that looks, fails then. Bricks have no use for it.
+/// The caller discards the object if the name is missing. While no reachable replica of the
+/// directory has every change, the name may reappear, so the lookup, or the unlink that makes it,
+/// fails instead. Bricks do not use the key.
 inline constexpr KeyName for_certain{"ashlar.for-certain"};
 
-/// Asks replicas for the fewest names that any copy of a file has. Where they differ, more may go than one thinks.
+/// Asks for the lowest link count of a file on any replica. If the replicas differ, an unlink may
+/// remove the last link sooner than the usual count suggests.
 inline constexpr KeyName fewest_links{"ashlar.fewest-links"};
 
-/// A file has an xattr for each of its names; they begin so, and this pattern asks for all.
+/// A file has one xattr with this prefix for each of its links. The pattern requests all of them.
 inline constexpr std::string_view gfid2path_prefix = "trusted.gfid2path.";
 inline constexpr KeyName all_gfid2path{"trusted.gfid2path.*"};
 

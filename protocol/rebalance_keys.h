@@ -1,19 +1,20 @@
-// What a rebalance asks of a brick's root by GETXATTR, beyond GlusterFS's protocol. Bricks answer from their handles, which
-// stay where they are when files or directories are renamed. Linkto files do not count.
+// The extensions that a rebalance uses (docs/internals/protocol-extensions.md).
 #pragma once
 
 #include <cstddef>
 #include <string_view>
 
+/// The file inventory: virtual xattrs of a brick's root. The brick answers from its gfid handles,
+/// which renames do not affect. Linkto files are not counted.
 namespace ashlar::inventory_keys {
 
 inline constexpr std::string_view prefix = "ashlar.census.";
-/// About how many files the brick has, as decimal text.
+/// An estimate of the number of files on the brick, as decimal text.
 inline constexpr std::string_view count = "ashlar.census.count";
-/// With a hexadecimal digit after it: the gfids of files that begin so, separated by blanks.
+/// Followed by a hexadecimal digit: the gfids that begin with that digit, separated by spaces.
 inline constexpr std::string_view gfids = "ashlar.census.gfids.";
 inline constexpr std::string_view digits = "0123456789abcdef";
-/// A brick tells no more than so many in one answer.
+/// The maximum number of gfids in one reply.
 inline constexpr std::size_t gfids_max = 256;
 
 }  // namespace ashlar::inventory_keys

@@ -40,8 +40,8 @@ inline constexpr KeyName verified{"ashlar.verified"};
 /// this key in the xdata it does not, because the caller makes the blame durable in another way.
 inline constexpr KeyName skip_sync{"ashlar.skip-blame-sync"};
 
-/// In the xdata of an error of FSYNC from protocol/client: the brick has synced the file, but had lost
-/// earlier changes of this client in a crash.
+/// In the xdata of an error of FSYNC from protocol/client: the brick has synced the file, but had
+/// lost earlier changes of this client in a crash.
 inline constexpr KeyName earlier_loss{"ashlar.earlier-loss"};
 
 /// Asks for `unverified_since`.

@@ -1,5 +1,5 @@
-// What a brick of a dispersed volume records about the durability of a fragment. docs/internals/erasure-coding.md
-// describes how clients use it after a power loss.
+// What a brick of a dispersed volume records about the durability of a fragment.
+// docs/internals/erasure-coding.md describes how clients use it after a power loss.
 #pragma once
 
 #include <compare>

@@ -1,3 +1,4 @@
+// Client connections: one-shot, and with automatic reconnect.
 #include "rpc/client.h"
 
 #include <fmt/format.h>
@@ -7,7 +8,7 @@
 namespace ashlar {
 namespace {
 
-/// A connection at work for the life of this object.
+/// Runs a connection on a fiber for the life of this object.
 class Running {
  public:
   explicit Running(ConnectionPtr connection) : connection_(std::move(connection)) {
@@ -67,7 +68,7 @@ void RpcClient::keep_connected() {
     } else if (hooks_.failed && !hooks_.failed(ended.error())) {
       break;
     }
-    // A little chance, so that clients of a restarted server do not come all at once.
+    // Jitter keeps the clients of a restarted server from all reconnecting at once.
     const Nanos jitter(lane_.random() % static_cast<std::uint64_t>(pause.count() / 4 + 1));
     if (retry_.wait(lane_.now() + pause + jitter) == Wake::canceled) break;
     pause = std::min(pause * 2, retry_max);
@@ -76,7 +77,7 @@ void RpcClient::keep_connected() {
   changed_.notify_all();
 }
 
-/// One connection from its making to its end; an Error in any case.
+/// Makes one connection and runs it until it ends. Always returns an Error: the reason for the end.
 Result<Void> RpcClient::connect_once() {
   TRY(const Endpoint endpoint, hooks_.find());
   TRY(std::unique_ptr<Transport> transport, connect_transport(lane_, endpoint, transport_options_));
@@ -98,7 +99,7 @@ Result<Void> RpcClient::connect_once() {
   Error reason = running.finish();
   next_xid_ = connection->next_xid();
   if (was_usable_ && hooks_.down) hooks_.down(reason);
-  // That the peer does not accept this side's certificate says more than that the connection is lost.
+  // A rejected certificate is a more useful reason than the lost connection that it causes.
   const bool is_refusal = reason == Errno::acces && reason.origin == "tls";
   if (!greeted && !is_refusal) return greeted;
   return std::unexpected(std::move(reason));

@@ -1,3 +1,4 @@
+// Client connections: one-shot, and with automatic reconnect (docs/internals/reconnect.md).
 #pragma once
 
 #include <functional>
@@ -15,23 +16,23 @@ Result<Void> with_connection(Lane& lane, const Endpoint& endpoint,
                              const ConnectionOptions& connection_options, const std::string& name,
                              const std::function<Result<Void>(Connection&)>& body);
 
-/// Keeps one connection to a server that may come and go.
+/// Keeps one connection to a server, and reconnects whenever it is lost.
 class RpcClient {
  public:
-  /// Time from a failed attempt to the next, growing from the first value to GlusterFS's 3 s
-  /// (`spec/wire.md` §1.10).
+  /// The delay between attempts doubles from retry_first up to retry_max, GlusterFS's fixed delay.
   static constexpr Nanos retry_first = std::chrono::milliseconds(100);
   static constexpr Nanos retry_max = std::chrono::seconds(3);
 
   struct Hooks {
-    /// Where the server is now. May suspend.
+    /// Returns the server's current address. May suspend.
     std::function<Result<Endpoint>()> find;
-    /// Makes the new connection usable. May suspend. Empty: it is as it is.
+    /// Performs the handshake on a new connection. May suspend. If empty, there is no handshake.
     std::function<Result<Void>(Connection&)> greet;
-    /// The connection is usable, or was and is no more. Do not suspend.
+    /// Called when the connection becomes usable and when it is lost. These must not suspend.
     std::function<void(Connection&)> up;
     std::function<void(const Error&)> down;
-    /// An attempt failed. False: never try again. Does not suspend. Empty: try for ever.
+    /// Called after a failed attempt; returns false to stop retrying. Must not suspend. If empty,
+    /// the client retries for ever.
     std::function<bool(const Error&)> failed;
   };
 
@@ -40,19 +41,19 @@ class RpcClient {
   /// Programs that the server may call on this client; before start().
   void add(Program& program) { programs_.push_back(&program); }
   void start(ConnectionOptions connection_options, TransportOptions transport_options);
-  /// Closes the connection and waits for all that goes on. Suspends.
+  /// Closes the connection and waits for all its fibers. Suspends.
   void stop();
 
   /// The usable connection, or null.
   const ConnectionPtr& connection() const { return connection_; }
-  /// Does not wait longer for the next attempt.
+  /// Starts the next attempt without further delay.
   void retry_now() { retry_.notify_all(); }
   /// True when no further attempt will be made.
   bool gave_up() const { return gave_up_; }
   /// Waits until the connection is usable. Suspends.
   /// errors  notconn: not by `deadline`, or it never will be · canceled
   Result<ConnectionPtr> wait_usable(Nanos deadline);
-  /// For the connections to come.
+  /// The options of future connections.
   ConnectionOptions& connection_options() { return connection_options_; }
   TransportOptions& transport_options() { return transport_options_; }
 

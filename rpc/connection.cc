@@ -1,3 +1,4 @@
+// One RPC connection: outgoing calls, incoming calls, pings and timeouts.
 #include "rpc/connection.h"
 
 #include <fmt/format.h>
@@ -12,7 +13,7 @@ namespace {
 
 constexpr std::size_t posted_bytes_max = 2 * SendQueue::queued_bytes_max;
 constexpr std::size_t idle_calls_max = 64;
-/// Blocked lock requests of one peer that are not counted; beyond, they count like others.
+/// So many blocked lock requests of one peer are exempt from outstanding_max. Further ones count.
 constexpr std::size_t uncounted_max = 16 * 1024;
 
 std::string_view describe_status(std::uint32_t status) {
@@ -110,8 +111,9 @@ void Connection::post(XdrWriter request, FlushPolicy policy) {
   if (lost_) return;
   onc::finish(request, 0, next_xid_++);
   if (outgoing_.queued_bytes() > posted_bytes_max)
-    return close(Error(Errno::notconn, "rpc", "the peer does not read what it is told"));
-  // A failure has closed the connection, and what is posted may get lost.
+    return close(Error(Errno::notconn, "rpc",
+                       "the peer does not read its callbacks, and the send queue is full"));
+  // A failure has closed the connection, and a posted message may be lost.
   [[maybe_unused]] const auto sent = send(std::move(request), {}, policy);
 }
 
@@ -131,17 +133,18 @@ Result<Void> Connection::take_reply(RecordReader::Record record) {
   }
   Waiting* call = waiting_->find(header.xid);
   if (!call) {
-    log_.debug("a reply that nobody waits for, xid {}", header.xid);
+    log_.debug("ignoring a reply with xid {}: no call is waiting for it", header.xid);
     return Void{};
   }
   if (header.is_success()) {
     call->outcome =
         Reply{.record = record.body, .results = in.rest(), .payload = std::move(record.payload)};
   } else {
-    call->outcome = fail(Errno::notconn, "rpc",
-                         fmt::format("{} refused a call: {}", name_,
-                                     header.is_accepted ? describe_status(header.status)
-                                                        : "who called was not accepted"));
+    call->outcome =
+        fail(Errno::notconn, "rpc",
+             fmt::format("{} refused a call: {}", name_,
+                         header.is_accepted ? describe_status(header.status)
+                                            : "RPC call denied (authentication or RPC version)"));
   }
   waiting_->remove(*call);
   --waiting_count_;
@@ -191,7 +194,7 @@ Error Connection::run() {
   if (is_shutdown)
     calls_.close();
   else
-    calls_.join();  // what the peer asked for is done, though it will not hear of it
+    calls_.join();  // the peer's requests complete, although it gets no replies
   for (Program* program : programs_) program->connection_ended(*this);
   service_.close();
   state_.reset();
@@ -202,8 +205,8 @@ void Connection::close(Error reason) {
   if (lost_) return;
   lost_ = true;
   reason_ = std::move(reason);
-  transport_
-      ->shut_down();  // first: the peer may still read from the buffers that the queue lets go of
+  // This comes first: until then the peer may read from the buffers that the queue releases.
+  transport_->shut_down();
   outgoing_.shut();
   fail_waiting();
   served_.notify_all();
@@ -229,8 +232,8 @@ Nanos Connection::watch_interval() const {
   return std::min(longest, options_.ping_timeout / 4);
 }
 
-/// One fiber looks at all waiting calls from time to time, so that a call needs no timer. While no
-/// call waits it sleeps without a timer.
+/// One fiber checks all waiting calls periodically, so that a call needs no timer of its own. While
+/// no call waits, the fiber sleeps without a timer.
 void Connection::watch_time() {
   while (!lost_) {
     if (waiting_count_ == 0) {
@@ -242,8 +245,8 @@ void Connection::watch_time() {
   }
 }
 
-/// A peer counts as alive while bytes arrive, or while a full socket takes more of ours: then it is
-/// slow, not dead (`spec/wire.md` §1.10).
+/// A peer counts as alive while bytes arrive from it, or while its full socket accepts more of our
+/// data: such a peer is slow, not dead.
 void Connection::check_time() {
   const Nanos now = lane_.now();
   if (outgoing_.queued_bytes() > 0 && outgoing_.bytes_sent() != sent_while_full_) {
@@ -281,8 +284,7 @@ void Connection::send_ping() {
 
 // --- Reading ------------------------------------------------------------------------------------
 
-/// Looks into the heads of records: the program of a call and the xid of a reply tell whether
-/// there is a payload, and where.
+/// Finds the payload of a record from its header: by the program of a call, or the xid of a reply.
 class Connection::Splitter final : public RecordSplitter {
  public:
   explicit Splitter(Connection& connection) : connection_(connection) {}
@@ -320,7 +322,7 @@ class Connection::Splitter final : public RecordSplitter {
     if (credential > onc::credential_bytes_max) return Split::no_payload();
     const std::size_t header = onc::call_prefix_bytes + (credential + 3) / 4 * 4 + 8;
     if (head.size() < header) return Split::after_seeing(header);
-    if (word(head, header - 4) != 0) return Split::no_payload();  // nobody sends a verifier
+    if (word(head, header - 4) != 0) return Split::no_payload();  // no known peer sends a verifier
     return shifted(program->split(word(head, 20), head.subspan(header)), header);
   }
   Connection& connection_;
@@ -407,7 +409,7 @@ Result<Void> Connection::take_call(RecordReader::Record record) {
   return Void{};
 }
 
-/// Fibers may start in any order: whichever runs first serves the call that came first.
+/// Fibers may start in any order, so whichever runs first serves the call that arrived first.
 void Connection::serve_next_in_order() {
   in_order_turn_.lock();
   const auto [call, program] = in_order_.front();
@@ -489,7 +491,7 @@ XdrWriter IncomingCall::begin_reply() const {
 
 void IncomingCall::reply(XdrWriter results, Payload payload) {
   onc::finish(results, payload.size());
-  // Alone, a reply leaves at once; with others at work, together with theirs.
+  // A lone reply is sent at once. While other calls are in progress, replies are batched.
   FlushPolicy policy = connection_->counted_ > 1 ? FlushPolicy::turn : FlushPolicy::now;
   if (is_deferrable_) policy = FlushPolicy::deferred;
   if (connection_->send(std::move(results), std::move(payload), policy))

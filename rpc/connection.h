@@ -1,3 +1,4 @@
+// One RPC connection, which carries calls in both directions.
 #pragma once
 
 #include <deque>
@@ -21,13 +22,13 @@
 namespace ashlar {
 
 struct ConnectionOptions {
-  /// Calls of the peer at work at a time; reading stops above it. 0: no limit.
+  /// The maximum number of the peer's calls in progress; at the limit, reading stops. 0: no limit.
   std::size_t outstanding_max = 64;
-  /// A peer that answers nothing for so long while something is asked of it is lost; 0: never.
+  /// The connection is closed if the peer is silent for this long while a call waits. 0: never.
   Nanos ping_timeout{0};
-  /// A call without a reply for so long fails with notconn; 0: never. Looked at once a second.
+  /// A call without a reply for so long fails with notconn; 0: never. Checked once a second.
   Nanos frame_timeout = std::chrono::seconds(1800);
-  /// Calls from ports from 1024 on are refused.
+  /// Calls from source ports above 1023 are rejected.
   bool needs_privileged_port = false;
   /// Longest record before trust(), and after it.
   std::size_t untrusted_record_bytes = 1 << 20;
@@ -52,8 +53,7 @@ class Connection {
   struct CallOptions {
     Nanos deadline = never;  ///< Lane time; the frame timeout holds too.
     ReplySplit split = nullptr;
-    bool is_deferrable =
-        false;  ///< It may leave together with a later one, see FlushPolicy::little.
+    bool is_deferrable = false;  ///< Send the call with FlushPolicy::deferred.
   };
 
   Connection(Lane& lane, std::unique_ptr<Transport> transport, std::span<Program* const> programs,
@@ -62,8 +62,8 @@ class Connection {
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
-  /// Serves the connection until it is lost or closed, and gives the reason; nothing of it is at
-  /// work any more then. Suspends. Called once.
+  /// Serves the connection until it is lost or closed, and returns the reason. All of its fibers
+  /// have ended by then. Call it once. Suspends.
   Error run();
   /// Ends the connection: calls under way fail with notconn, run() returns soon. Does not suspend.
   void close(Error reason);
@@ -91,8 +91,8 @@ class Connection {
     XdrReader in(reply.results);
     return xdr::read<M>(in);
   }
-  /// Sends a call whose reply, if there is one, is of no interest: callbacks, RELEASE. Dropped when
-  /// the connection is lost; a peer that lets megabytes of them pile up is cut off. Does not
+  /// Sends a call without waiting for a reply: callbacks and RELEASE. The call is dropped if the
+  /// connection is lost. A peer that lets megabytes of them pile up is disconnected. Does not
   /// suspend.
   void post(XdrWriter request, FlushPolicy policy = FlushPolicy::turn);
   template <class M>
@@ -105,16 +105,15 @@ class Connection {
 
   onc::Flavor flavor() const { return flavor_; }
   void set_flavor(onc::Flavor flavor) { flavor_ = flavor; }
-  /// The xid of the next call; survives reconnects when the owner hands it on (`spec/wire.md`
-  /// §1.5).
+  /// The xid of the next call. The owner may carry it over to the next connection.
   std::uint32_t next_xid() const { return next_xid_; }
   void set_next_xid(std::uint32_t xid) { next_xid_ = xid; }
-  /// The peer has shown who it is: long records are accepted.
+  /// Marks the peer as authenticated: long records are accepted from now on.
   void trust() {
     reader_.set_limit(options_.record_bytes);
     ticket_.reset();
   }
-  /// The peer is a newcomer until trust(), or until its first message when that is enough to know it.
+  /// What ends a connection's pending state: the call of trust(), or the peer's first message.
   enum class KnownBy : std::uint8_t { trust, message };
   void set_pending(PendingConnections::TicketPtr ticket, KnownBy known_by) {
     ticket_ = std::move(ticket);
@@ -125,7 +124,7 @@ class Connection {
 
   const PeerAddress& peer() const { return transport_->peer(); }
   Transport& transport() { return *transport_; }
-  /// Large payloads stay where they are, see rpc/shm/memory.h.
+  /// Whether large payloads are passed in shared memory (rpc/shm/memory.h).
   bool has_lender() const { return transport_->lender() != nullptr; }
   /// Small messages go through shared memory, see rpc/shm/rings.h.
   bool has_rings() const { return transport_->has_rings(); }
@@ -133,12 +132,12 @@ class Connection {
   Lane& lane() const { return lane_; }
   std::size_t calls_waiting() const { return waiting_count_; }
   std::size_t calls_served() const { return serving_; }
-  /// Without those that wait for somebody else, as for a lock.
+  /// The calls being served, except those that wait for another client, such as blocked locks.
   std::size_t calls_in_progress() const { return counted_; }
   std::uint64_t bytes_received() const { return bytes_received_; }
   const SendQueue& outgoing() const { return outgoing_; }
 
-  /// What the server side keeps with the connection. T as it was set.
+  /// The server's state for this connection. T must be the type that was given to set_state().
   template <class T>
   T* state() const {
     return static_cast<T*>(state_.get());

@@ -1,7 +1,13 @@
 rpc_lib = shared_library('ashlar-rpc',
-  'codec/dict_codec.cc', 'codec/glfs4.cc', protocol_sources, 'codec/xdr.cc',
-  'client.cc', 'connection.cc', 'shm/link.cc', 'shm/memory.cc', 'shm/rings.cc', 'transport/pending_connections.cc', 'codec/onc.cc', 'codec/record.cc', 'send_queue.cc', 'server.cc', 'transport/sim.cc',
-  'tls/openssl.cc', 'transport/other_process.cc', 'transport/peer_user.cc', 'rdma/load_module.cc', 'rdma/stream.cc', 'tls/secure_access.cc', 'transport/socket_address.cc', 'transport/socket_stream.cc', 'transport/socket_transport.cc', 'tls/tls.cc', 'tls/context.cc', 'tls/options.cc', 'tls/diagnosis.cc', 'transport/transport.cc',
+  'client.cc', 'connection.cc', 'send_queue.cc', 'server.cc',
+  'codec/dict_codec.cc', 'codec/glfs4.cc', 'codec/onc.cc', 'codec/record.cc', 'codec/xdr.cc',
+  'rdma/load_module.cc', 'rdma/stream.cc',
+  'shm/link.cc', 'shm/memory.cc', 'shm/rings.cc',
+  'tls/context.cc', 'tls/diagnosis.cc', 'tls/openssl.cc', 'tls/options.cc', 'tls/secure_access.cc', 'tls/tls.cc',
+  'transport/other_process.cc', 'transport/peer_user.cc', 'transport/pending_connections.cc', 'transport/sim.cc',
+  'transport/socket_address.cc', 'transport/socket_stream.cc', 'transport/socket_transport.cc',
+  'transport/transport.cc',
+  protocol_sources,
   override_options: jumbo,
   dependencies: [core_dep, dependency('openssl', version: '>=3.0')], install: true)
 rpc_dep = declare_dependency(link_with: rpc_lib, dependencies: core_dep)

@@ -1,3 +1,4 @@
+// The interface of an RPC program, and of one call that it serves.
 #pragma once
 
 #include <string_view>
@@ -17,7 +18,7 @@ class IncomingCall {
   Connection& connection() const { return *connection_; }
   std::uint32_t procedure() const { return header_.procedure; }
   onc::Flavor flavor() const { return header_.flavor; }
-  /// Who calls, out of the credential.
+  /// The caller's identity, decoded from the credential.
   Call& caller() { return caller_; }
   /// Valid as long as this object.
   std::span<const std::byte> arguments() const { return arguments_; }
@@ -38,10 +39,10 @@ class IncomingCall {
   }
   /// Answers that the call could not be served.
   void refuse(onc::AcceptStatus status);
-  /// This call may wait for others (blocking locks), so it does not count against the limit of
-  /// calls at work, or those others might never be read.
+  /// Exempts this call from the limit on calls in progress. A blocking lock needs this, or the
+  /// unlock that it waits for might never be read.
   void do_not_count();
-  /// Nobody waits for the answer: it may leave together with a later one.
+  /// The peer does not wait for the reply, so it is sent with FlushPolicy::deferred.
   void defer_reply() { is_deferrable_ = true; }
 
  private:
@@ -56,7 +57,8 @@ class IncomingCall {
   bool is_deferrable_ = false;
 };
 
-/// What a peer can call. One object serves all connections that it is registered with.
+/// A set of procedures that a peer can call. One object serves all connections that it is
+/// registered with.
 class Program {
  public:
   Program(msg::ProgramId id, std::string_view name) : id_(id), name_(name) {}
@@ -76,15 +78,15 @@ class Program {
     (void)arguments;
     return Split::no_payload();
   }
-  /// Whether a connection's calls are served one after the other in the order of their coming: for
-  /// news, where the last word must win. serve() then holds up the calls behind it.
+  /// Whether a connection's calls are served one at a time, in order of arrival. This suits
+  /// notifications, of which the last must win. A suspended serve() then delays the calls behind
+  /// it.
   virtual bool is_ordered() const { return false; }
-  /// The connection is lost; calls that it brought may still be at work. May suspend.
+  /// The connection is lost; its calls may still be in progress. May suspend.
   virtual void connection_lost(Connection&) {}
   /// The last of those calls has ended.
   virtual void connection_ended(Connection&) {}
-  /// Procedures that a caller without a privileged port may use even where one is required
-  /// (`spec/wire.md` §1.13).
+  /// Procedures that a caller without a privileged port may use even where one is required.
   virtual bool is_unprivileged(std::uint32_t procedure) const {
     (void)procedure;
     return false;

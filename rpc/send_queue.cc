@@ -1,3 +1,4 @@
+// The outgoing queue of a connection, which batches messages into few system calls.
 #include "rpc/send_queue.h"
 
 #include "rpc/shm/memory.h"

@@ -1,3 +1,4 @@
+// The outgoing queue of a connection, which batches messages into few system calls.
 #pragma once
 
 #include <deque>
@@ -9,21 +10,21 @@
 
 namespace ashlar {
 
-/// When a message leaves at the latest.
+/// The latest time at which a message is sent.
 enum class FlushPolicy {
   now,
-  turn,      ///< At the end of the lane's turn, together with others of it.
-  deferred,  ///< With the next message that is in a hurry, or after SendQueue::patience.
+  turn,      ///< At the end of the lane's turn, with the other messages of that turn.
+  deferred,  ///< With the next other message, or after SendQueue::defer_time_max.
 };
 
-/// Messages on their way out of one connection, in order. Whoever sends tries the socket at once;
-/// what does not fit, or what is held back to leave together with others, goes out by the writer
-/// fiber. A peer that does not read holds back its own senders only.
-/// cost  1 system call for a message alone; one for up to batch_messages_max that become ready in
+/// The outgoing messages of one connection, in order. The sender tries the socket at once. The
+/// writer fiber sends what does not fit and what is held back for batching. A peer that does not
+/// read blocks only the senders on its own connection.
+/// cost  1 system call for a single message, or for up to batch_messages_max that become ready in
 ///       the same turn of the lane
 class SendQueue {
  public:
-  /// Held back messages leave without waiting for the turn's end when there are so many.
+  /// A batch is sent before the end of the turn when it reaches one of these limits.
   static constexpr std::size_t batch_messages_max = 16;
   static constexpr std::size_t batch_bytes_max = 128 * 1024;
   /// Senders that may suspend wait while more is queued than this.

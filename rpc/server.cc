@@ -1,3 +1,4 @@
+// Accepts connections and runs them.
 #include "rpc/server.h"
 
 #include <algorithm>
@@ -33,7 +34,7 @@ void RpcServer::accept_all(Listener& listener) {
       continue;
     }
     if (accepted.error() == Errno::canceled) return;
-    // Out of descriptors, most likely: others will end.
+    // Most likely the process is out of descriptors; other connections will end and free some.
     log_.error("{}; trying again in a second", describe(accepted.error()));
     if (this_fiber::sleep_for(std::chrono::seconds(1)) == Wake::canceled) return;
   }

@@ -1,3 +1,4 @@
+// An RPC server: listeners and the connections that they accept.
 #pragma once
 
 #include <functional>
@@ -8,7 +9,7 @@
 
 namespace ashlar {
 
-/// Listens and serves programs to all who connect.
+/// Listens and serves its programs on every accepted connection.
 class RpcServer {
  public:
   RpcServer(Lane& lane, std::string name, ConnectionOptions connection_options,
@@ -19,8 +20,8 @@ class RpcServer {
   /// Starts to listen; may be called for several endpoints. Gives the endpoint with the port that
   /// the system chose when 0 was asked for. Suspends. errors  as listen_transport
   Result<Endpoint> listen(const Endpoint& endpoint);
-  /// Ends connections that trust() is not called for in time, and the oldest of these when they are too many. Before
-  /// listen().
+  /// Limits the number and the age of connections for which trust() has not been called. Call it
+  /// before listen().
   void limit_pending(PendingConnections::Limits limits);
   /// Stops listening, closes every connection and waits for all calls to end. Suspends.
   void stop();
@@ -46,7 +47,7 @@ class RpcServer {
   ConnectionOptions connection_options_;
   TransportOptions transport_options_;
   std::vector<Program*> programs_;
-  std::unique_ptr<PendingConnections> pending_;  // null: nobody has to be trusted
+  std::unique_ptr<PendingConnections> pending_;  // null: no limit
   std::vector<ConnectionPtr> connections_;
   Nursery nursery_;
 };

@@ -1,4 +1,4 @@
-// The two wire forms of a Dict (`spec/wire.md` §3.3, §3.4).
+// Encodes and decodes the two wire forms of a Dict (docs/internals/wire-protocol.md).
 #include <fmt/format.h>
 
 #include "rpc/codec/xdr.h"
@@ -97,7 +97,7 @@ DictValue read_value(XdrReader& in) {
   }
 }
 
-/// What the classic form stores: numbers as text, with their terminator.
+/// The classic form stores numbers as text with a terminating NUL.
 std::string classic_bytes(const DictValue& value) { return on_disk(value); }
 
 }  // namespace

@@ -1,3 +1,4 @@
+// Encodes and decodes the requests and replies of all fops.
 #include "rpc/codec/glfs4.h"
 
 #include "rpc/codec/glfs4_layout.h"
@@ -6,7 +7,7 @@ namespace ashlar::glfs4 {
 namespace {
 
 // O_SYNC travels as the bit that O_DSYNC has on Linux and means full O_SYNC at the other end
-// (`spec/wire.md` §6.3).
+//.
 constexpr std::uint32_t wire_sync = 010000;
 constexpr std::uint32_t wire_flags_known = 03 | 040 | 03700 | 04000 | 010000 | 020000 | 040000 |
                                            0100000 | 0200000 | 0400000 | 01000000 | 02000000;
@@ -165,7 +166,7 @@ class ReplyReading : public xdr::Reading {
       DirEntry& entry = list.emplace_back();
       entry.d_ino = stream().u64();
       entry.d_off = stream().u64();
-      stream().u32();  // the length of the name, which the name itself tells
+      stream().u32();  // the name's length, which is encoded with the name again
       entry.d_type = stream().u32();
       entry.name = stream().text();
       if (with_attributes_) (*this)(entry.stat, entry.dict);
@@ -178,7 +179,7 @@ class ReplyReading : public xdr::Reading {
   bool with_attributes_;
 };
 
-/// op_ret of a success (`spec/wire.md` §3.7), and back.
+/// The op_ret of a successful reply.
 std::int32_t op_ret_of(const auto&) { return 0; }
 std::int32_t op_ret_of(const Read::Reply& r) { return static_cast<std::int32_t>(r.data.size()); }
 std::int32_t op_ret_of(const Write::Reply& r) { return static_cast<std::int32_t>(r.written); }
@@ -194,7 +195,7 @@ std::int32_t op_ret_of(const Readdir::Reply& r) {
 std::int32_t op_ret_of(const Getactivelk::Reply& r) {
   return static_cast<std::int32_t>(r.locks.size());
 }
-/// op_errno of a success: ENOENT tells the end of a file or directory.
+/// op_errno of a success: ENOENT signals the end of a file or directory.
 std::int32_t op_errno_of(const auto&) { return 0; }
 std::int32_t op_errno_of(const Read::Reply& r) { return r.at_end ? ENOENT : 0; }
 std::int32_t op_errno_of(const Readdir::Reply& r) { return r.at_end ? ENOENT : 0; }

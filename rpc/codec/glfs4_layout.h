@@ -1,7 +1,7 @@
+// The field order of every fop's request and reply. One function serves both encoding and decoding:
+// `x` is one of the Writing or Reading classes of glfs4.cc.
 #pragma once
 
-// Wire order of every v400 request and reply, once for writing and reading (`spec/wire.md` §3.5,
-// §3.6). `x` is a RequestWriting or RequestReading (requests), xdr::Writing or xdr::Reading (replies).
 #include <fcntl.h>
 
 #include "rpc/codec/xdr.h"

@@ -1,3 +1,5 @@
+// The RPC programs, their procedure numbers, and all messages other than fops
+// (docs/internals/wire-protocol.md).
 #pragma once
 
 #include <cstdint>
@@ -6,8 +8,8 @@
 
 #include "rpc/codec/xdr.h"
 
-/// Messages of all programs but the file operations, by `spec/wire.md` §2, §4, §7, §9.4. Each has a
-/// layout function that xdr::write and xdr::read use; the member order is the wire's.
+/// Each message has a layout function, which xdr::write and xdr::read use. Members are declared in
+/// wire order.
 namespace ashlar::msg {
 
 using xdr::DictBlob;
@@ -85,7 +87,7 @@ struct DumpReply {
   std::int32_t op_ret = 0, op_errno = 0;
   std::vector<DumpProgram> programs;
 };
-/// Replies that say only how it went: PING among them.
+/// A reply that carries only a status, such as that of PING.
 struct CommonReply {
   std::int32_t op_ret = 0, op_errno = 0;
   DictBlob xdata;
@@ -188,7 +190,7 @@ struct EntrylkContentionBody {
   std::string name, domain;
   DictBlob xdata;
 };
-/// Where one end of a pair of sockets is to be had; `pid` 0: there is none.
+/// Identifies one end of a socket pair in the sender's process. `pid` 0: no link is offered.
 struct LocalLink {
   std::int32_t pid = 0;
   std::int32_t descriptor = -1;

@@ -1,3 +1,4 @@
+// Encodes and decodes ONC RPC headers and credentials.
 #include "rpc/codec/onc.h"
 
 #include <endian.h>
@@ -10,7 +11,7 @@ namespace ashlar::onc {
 namespace {
 
 constexpr std::uint32_t rpc_version = 2;
-/// One unit for each group and for each byte of the lock owner (`spec/wire.md` §1.6.4).
+/// One unit for each group and for each byte of the lock owner.
 constexpr std::size_t units_max_v2 = 95, units_max_v3 = 91;
 constexpr std::size_t groups_max_v1 = 16;
 
@@ -133,7 +134,7 @@ void mark_lent(IoBuf& message, std::size_t places_bytes) {
 Result<CallHeader> read_call_header(XdrReader& in) {
   CallHeader header;
   header.xid = in.u32();
-  in.u32();  // the type, which brought the caller here
+  in.u32();  // the message type, which the caller has checked
   if (const std::uint32_t version = in.u32(); in.ok() && version != rpc_version)
     return fail(Errno::badmsg, "rpc", fmt::format("a call of RPC version {}", version));
   header.program.number = in.u32();

@@ -1,3 +1,4 @@
+// ONC RPC headers and credentials (docs/internals/wire-protocol.md).
 #pragma once
 
 #include <cstdint>
@@ -8,7 +9,7 @@
 #include "rpc/codec/messages.h"
 #include "rpc/codec/xdr.h"
 
-/// ONC RPC headers (RFC 5531) as GlusterFS uses them (`spec/wire.md` §1.2–1.7). A message is built
+/// ONC RPC headers (RFC 5531) as GlusterFS uses them. A message is built
 /// in one XdrWriter: record mark, header, body; finish() fills in what is known at the end.
 namespace ashlar::onc {
 
@@ -16,7 +17,8 @@ using msg::ProgramId;
 
 inline constexpr std::size_t mark_bytes = 4;
 inline constexpr std::uint32_t last_fragment = 0x80000000u;
-/// In place of the payload stand the places where it lies; only between processes that agreed, see rpc/shm/memory.h.
+/// A bit of the record mark: the record carries references to shared memory instead of its payload.
+/// It is valid only on connections that have negotiated it (rpc/shm/memory.h).
 inline constexpr std::uint32_t lent_payload = 0x40000000u;
 inline constexpr std::size_t credential_bytes_max = 400;
 /// xid, type, RPC version, program, version, procedure, flavor, length of the credential.
@@ -61,18 +63,19 @@ struct ReplyHeader {
 
 /// Starts a call: record mark, header and `caller`'s credential in the form of `flavor`; the xid
 /// comes with finish(). Groups that do not fit the 400 bytes are left out, and an empty lock owner
-/// is sent as the pid in 4 little-endian bytes (`spec/wire.md` §1.6.4).
+/// is sent as the pid in 4 little-endian bytes.
 void begin_call(XdrWriter& out, ProgramId program, std::uint32_t procedure, Flavor flavor,
                 const Call& caller);
 /// Starts an accepted reply. program_mismatch is followed by the versions, which the caller adds.
 void begin_reply(XdrWriter& out, std::uint32_t xid, AcceptStatus status);
-/// Writes a whole rejected reply: AUTH_ERROR with auth_stat 2 (`spec/wire.md` §1.13).
+/// Writes a whole rejected reply: AUTH_ERROR with auth_stat 2.
 void write_auth_error(XdrWriter& out, std::uint32_t xid);
 /// Fills in the length of the one fragment; `payload_bytes` follow the written bytes.
 void finish(XdrWriter& out, std::size_t payload_bytes);
 /// As above for a call, whose xid is now known.
 void finish(XdrWriter& out, std::size_t payload_bytes, std::uint32_t xid);
-/// Changes the mark of a finished message: `places_bytes` follow it, not the payload.
+/// Changes the record mark of a finished message: `places_bytes` of references to shared memory
+/// follow instead of the payload.
 void mark_lent(IoBuf& message, std::size_t places_bytes);
 
 /// Reads a call header from its first byte on; the reader then stands at the arguments. The
@@ -83,7 +86,7 @@ Result<CallHeader> read_call_header(XdrReader& in);
 Result<ReplyHeader> read_reply_header(XdrReader& in);
 
 /// Fills uid, gid, groups, pid, lock owner and time stamp of `caller`. A flavor that is not known
-/// counts as none: uid and gid 0 (`spec/wire.md` §1.6).
+/// counts as none: uid and gid 0.
 /// errors  badmsg: the bytes are no such credential; toobig: a lock owner over 91 bytes
 /// cost    one allocation when there are groups
 Result<Void> read_credential(Flavor flavor, std::span<const std::byte> bytes, Call& caller);

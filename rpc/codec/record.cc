@@ -1,3 +1,4 @@
+// Splits a byte stream into RPC records.
 #include "rpc/codec/record.h"
 
 #include <fmt/format.h>
@@ -12,7 +13,7 @@
 namespace ashlar {
 namespace {
 
-/// A head that needs more than this to tell where the payload begins is refused.
+/// A record is rejected if more bytes than this are needed to find its payload.
 constexpr std::size_t look_bytes_max = RecordReader::buffer_bytes / 2;
 
 std::unexpected<Error> bad_record(std::string detail) {
@@ -31,7 +32,7 @@ Mark read_mark(const std::byte* at) {
   return {.bytes = word & ~onc::last_fragment, .is_last = (word & onc::last_fragment) != 0};
 }
 
-/// With a peer that lends payloads, one bit more has a meaning.
+/// If the peer lends payloads, the record mark has one more flag.
 Mark read_mark_of_lender(const std::byte* at) {
   Mark mark = read_mark(at);
   mark.is_lent = mark.is_last && (mark.bytes & onc::lent_payload) != 0;
@@ -45,8 +46,8 @@ std::span<const std::byte> RecordReader::head(std::size_t limit) const {
   return {buffer_.data() + begin_, std::min(available(), limit)};
 }
 
-/// Makes the buffer hold `count` bytes from begin_ on, with room for a worthwhile receive. What was
-/// handed out keeps the old block alive.
+/// Makes room for `count` bytes from begin_ on, and for a receive of worthwhile size. Slices that
+/// were handed out keep the old block alive.
 void RecordReader::make_room(std::size_t count) {
   const std::size_t capacity = buffer_.size();
   if (begin_ + count <= capacity && capacity - end_ >= capacity / 4 && capacity > 0) return;
@@ -64,7 +65,9 @@ Result<Void> RecordReader::need(std::size_t count, bool is_within) {
     const iovec room{buffer_.data() + end_, buffer_.size() - end_};
     TRY(const std::size_t got, transport_.receive({&room, 1}));
     if (got == 0) {
-      if (is_within || available() > 0) return fail(Errno::connreset, "rpc", "the peer broke off");
+      if (is_within || available() > 0)
+        return fail(Errno::connreset, "rpc",
+                    "the peer closed the connection in the middle of a record");
       return fail(Errno::notconn, "rpc", "the peer closed the connection");
     }
     end_ += got;
@@ -72,7 +75,7 @@ Result<Void> RecordReader::need(std::size_t count, bool is_within) {
   return Void{};
 }
 
-/// Bytes before the payload. The mark has been consumed.
+/// Returns the number of bytes before the payload. The record mark has been consumed.
 Result<std::size_t> RecordReader::find_payload(RecordSplitter& splitter, std::size_t record_bytes) {
   for (;;) {
     const std::span<const std::byte> seen = head(record_bytes);
@@ -107,7 +110,9 @@ Result<Void> RecordReader::read_into(std::span<std::byte> target) {
     const iovec pieces[] = {{target.data(), target.size()},
                             {buffer_.data() + end_, buffer_.size() - end_}};
     TRY(const std::size_t got, transport_.receive(pieces));
-    if (got == 0) return fail(Errno::connreset, "rpc", "the peer broke off");
+    if (got == 0)
+      return fail(Errno::connreset, "rpc",
+                  "the peer closed the connection in the middle of a record");
     const std::size_t mine = std::min(got, target.size());
     end_ += got - mine;
     target = target.subspan(mine);
@@ -149,7 +154,8 @@ Result<RecordReader::Record> RecordReader::next(RecordSplitter& splitter) {
   return record;
 }
 
-/// Legal, but sent by nobody: copies everything.
+/// Reads a record of several fragments by copying them. They are legal, but no known peer sends
+/// them.
 Result<RecordReader::Record> RecordReader::next_of_fragments(RecordSplitter& splitter,
                                                              std::size_t first_bytes) {
   std::vector<std::byte> whole;

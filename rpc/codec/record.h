@@ -1,3 +1,4 @@
+// Splits a byte stream into RPC records, with bulk data in buffers of its own.
 #pragma once
 
 #include <cstddef>
@@ -9,9 +10,9 @@
 
 namespace ashlar {
 
-/// Where a record's payload begins, as far as the bytes seen so far tell.
+/// Where a record's payload begins, or how many bytes are needed to find that out.
 struct Split {
-  std::size_t bytes = 0;  ///< Before the payload; or that must be seen to tell.
+  std::size_t bytes = 0;  ///< If final, the bytes before the payload; else the bytes needed.
   bool is_final = true;
 
   static constexpr Split at(std::size_t bytes) { return {bytes, true}; }
@@ -28,7 +29,7 @@ class RecordSplitter {
   virtual Split split(std::span<const std::byte> head) = 0;
 };
 
-/// Takes a stream apart into records (`spec/wire.md` §1.2). Memory is bounded by what has really
+/// Takes a stream apart into records. Memory is bounded by what has really
 /// arrived: long payloads are allocated piece by piece.
 /// cost  one system call gets many small records, or a payload with the head of the next record;
 ///       payload bytes go straight into their page-aligned buffer but for those (at most
@@ -60,7 +61,7 @@ class RecordReader {
  private:
   std::size_t available() const { return end_ - begin_; }
   std::span<const std::byte> head(std::size_t limit) const;
-  /// `is_within`: a record has begun, which the end of the stream breaks.
+  /// `is_within`: a record has begun, so the end of the stream is an error.
   Result<Void> need(std::size_t count, bool is_within);
   void make_room(std::size_t count);
   Result<std::size_t> find_payload(RecordSplitter& splitter, std::size_t record_bytes);

@@ -1,3 +1,4 @@
+// XDR primitives, and the encodings of Iatt and Flock.
 #include "rpc/codec/xdr.h"
 
 #include <algorithm>

@@ -1,3 +1,4 @@
+// XDR (RFC 4506): a writer, a bounds-checked reader, and the layout functions built on them.
 #pragma once
 
 #include <bit>
@@ -61,8 +62,8 @@ class XdrWriter {
   std::size_t size_ = 0;
 };
 
-/// Reads XDR out of bytes that may be anything. A read past the end, or a length that does not fit,
-/// gives zeros and makes ok() false for good; nothing is ever read outside of the span.
+/// Reads XDR from untrusted bytes. A read past the end, or a length that does not fit, returns
+/// zeros and makes ok() false permanently. Nothing is ever read outside the span.
 class XdrReader {
  public:
   explicit XdrReader(std::span<const std::byte> bytes) : bytes_(bytes) {}
@@ -110,19 +111,19 @@ class XdrReader {
 
 namespace xdr {
 
-/// The typed dictionary of v400 (`spec/wire.md` §3.3). An empty dict is sent as a NULL one.
+/// The typed dictionary of v400. An empty dict is sent as a NULL one.
 void write_dict(XdrWriter& out, const Dict& dict);
-/// An empty dict is sent as one with no pairs: where the dict is what the message is about.
-/// GlusterFS's client crashes on a list of xattrs that is NULL.
+/// For a dict that is the message's main argument or result. An empty one is sent with no pairs
+/// instead of as NULL, because GlusterFS's client crashes on a NULL list of xattrs.
 void write_dict_itself(XdrWriter& out, const Dict& dict);
 void read_dict(XdrReader& in, Dict& dict);
-/// The classic serialized dictionary (`spec/wire.md` §3.4), inside a variable opaque.
+/// The classic serialized dictionary, inside a variable opaque.
 void write_dict_blob(XdrWriter& out, const Dict& dict);
 void read_dict_blob(XdrReader& in, Dict& dict);
 
 void write_iatt(XdrWriter& out, const Iatt& iatt);
 void read_iatt(XdrReader& in, Iatt& iatt);
-/// The 100-byte form (`spec/wire.md` §3.2.2).
+/// The 100-byte form.
 void write_iatt_old(XdrWriter& out, const Iatt& iatt);
 void read_iatt_old(XdrReader& in, Iatt& iatt);
 void write_flock(XdrWriter& out, const Flock& flock);
@@ -143,7 +144,7 @@ class Writing {
   void operator()(const T&... values) {
     (one(values), ...);
   }
-  /// A dict that is what the message is about, not just its xdata.
+  /// Writes a dict that is the message's main argument or result; see write_dict_itself.
   void dict_itself(const Dict& dict) { write_dict_itself(out_, dict); }
   XdrWriter& stream() { return out_; }
 
@@ -168,7 +169,7 @@ class Writing {
   void one(const std::array<std::uint8_t, N>& v) {
     out_.raw(std::as_bytes(std::span(v)));
   }
-  /// XDR optional-pointer list (`spec/wire.md` §0, list<T>).
+  /// An XDR linked list: 1 before each element, 0 at the end.
   template <class T>
   void one(const std::vector<T>& list) {
     for (const T& node : list) {

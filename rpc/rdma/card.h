@@ -1,3 +1,4 @@
+// The interface of an RDMA adapter, as one connection uses it. Tests substitute a simulated one.
 #pragma once
 
 #include <cstddef>
@@ -8,13 +9,13 @@
 
 namespace ashlar::rdma {
 
-/// Sizes that both ends of a connection have in common; whoever connects says which it has.
+/// Sizes that both ends of a connection must share. They are compared when it is set up.
 inline constexpr std::uint32_t slot_bytes = 8192;  ///< Longest message.
 inline constexpr std::uint32_t credits_max = 64;   ///< Messages that the peer has room for.
-inline constexpr std::uint32_t spare_slots = 8;    ///< For messages that give nothing but credit.
+inline constexpr std::uint32_t spare_slots = 8;    ///< For messages that only return credits.
 inline constexpr std::uint32_t incoming_slots = credits_max + spare_slots;
 inline constexpr std::uint32_t outgoing_slots = 32;
-inline constexpr std::uint32_t fetches_max = 32;  ///< At work at a time.
+inline constexpr std::uint32_t fetches_max = 32;  ///< Concurrent RDMA reads.
 
 /// Memory that the other end of the connection may read.
 struct Loan {
@@ -23,11 +24,12 @@ struct Loan {
   std::uint32_t bytes = 0;
 };
 
-/// What a card reports, in the order in which it was asked. Called from the lane's loop: none of these suspends.
+/// The completions of a card, in the order of the requests. These are called from the lane's event
+/// loop and must not suspend.
 class CardEvents {
  public:
   virtual ~CardEvents() = default;
-  /// A message lies at the beginning of the slot, which is the stream's until it calls Card::receive again.
+  /// A message has arrived in the slot. The stream owns the slot until it calls Card::receive.
   virtual void received(std::size_t slot, std::size_t bytes) = 0;
   /// The slot may be written to again.
   virtual void sent(std::size_t slot) = 0;
@@ -37,8 +39,8 @@ class CardEvents {
   virtual void lost(Error reason) = 0;
 };
 
-/// One connection as a network card sees it: messages between slots of fixed size, and reading of the peer's memory.
-/// Both are reliable and stay in order.
+/// One connection as a network card sees it: messages between slots of fixed size, and reading of
+/// the peer's memory. Both are reliable and stay in order.
 class Card {
  public:
   virtual ~Card() = default;
@@ -52,14 +54,16 @@ class Card {
   virtual Result<Void> send(std::size_t slot, std::size_t bytes) = 0;
   /// Lets the incoming slot take another message.
   virtual Result<Void> receive(std::size_t slot) = 0;
-  /// Copies what the peer has lent to `into`.
+  /// Reads the memory that the peer has lent into `into` (RDMA read).
   virtual Result<Void> fetch(const Loan& from, std::byte* into) = 0;
   /// Lets the peer read the bytes until end_loan().
-  /// cost  nothing for IoBufs that lie in slabs (core/io_slabs.h); as much as copying it for other memory
+  /// cost  nothing for IoBufs that lie in slabs (core/io_slabs.h); as much as copying it for other
+  /// memory
   virtual Result<Loan> lend(std::span<const std::byte> bytes) = 0;
   /// Ends the oldest loan.
   virtual void end_loan() = 0;
-  /// Ends the connection. From its return on, neither end reads or writes memory of the other, and nothing is reported.
+  /// Ends the connection. From its return on, neither end reads or writes memory of the other, and
+  /// nothing is reported.
   virtual void cut() = 0;
 };
 

@@ -1,3 +1,4 @@
+// Event channels of the RDMA connection manager.
 #include "rpc/rdma/cm_id.h"
 
 #include <fcntl.h>

@@ -1,3 +1,4 @@
+// Owning wrappers for the ids and event channels of librdmacm.
 #pragma once
 
 #include <rdma/rdma_cma.h>
@@ -11,12 +12,13 @@
 
 namespace ashlar::rdma {
 
-/// An event of librdmacm, copied: who handles it may destroy its id only after it is acknowledged.
+/// A copy of an event of librdmacm. The original is acknowledged at once, because an id can be
+/// destroyed only after its events have been.
 struct CmEvent {
   rdma_cm_event_type type{};
   int status = 0;
   rdma_cm_id* id = nullptr;
-  std::vector<std::byte> data;  ///< What the peer has sent with it.
+  std::vector<std::byte> data;  ///< The peer's private data.
   std::uint8_t responder_resources = 0;
   std::uint8_t initiator_depth = 0;
 };

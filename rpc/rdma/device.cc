@@ -1,3 +1,4 @@
+// Protection domains and memory registration of RDMA devices.
 #include "rpc/rdma/device.h"
 
 #include <fmt/format.h>
@@ -9,7 +10,7 @@
 namespace ashlar::rdma {
 namespace {
 
-/// More of them at a time gain nothing, and take memory of the card.
+/// More concurrent RDMA reads gain nothing and use memory of the card.
 constexpr int fetches_wanted = 16;
 
 std::uint8_t clipped(int count) {
@@ -31,8 +32,9 @@ Result<Device*> Device::of(ibv_context* context) {
   std::unique_ptr<Device> device(new Device(context));
   device->domain_ = ::ibv_alloc_pd(context);
   if (device->domain_ == nullptr)
-    return fail(last_errno(), "rdma",
-                fmt::format("device {} gives no protection domain", context->device->name));
+    return fail(
+        last_errno(), "rdma",
+        fmt::format("cannot allocate a protection domain on device {}", context->device->name));
   ibv_device_attr facts{};
   if (::ibv_query_device(context, &facts) == 0) {
     device->fetches_served_ = clipped(facts.max_qp_rd_atom);
@@ -60,7 +62,8 @@ Result<Region> Device::add(std::span<const std::byte> bytes, int access) const {
   if (region) return region;
   const Errno code = last_errno();
   if (code != Errno::nomem)
-    return fail(code, "rdma", fmt::format("device {} takes no memory", context_->device->name));
+    return fail(code, "rdma",
+                fmt::format("cannot register memory with device {}", context_->device->name));
   return fail(code, "rdma",
               "this process may not lock enough memory for RDMA: set LimitMEMLOCK=infinity in the "
               "unit that starts it, or ulimit -l unlimited");

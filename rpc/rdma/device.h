@@ -1,3 +1,4 @@
+// An RDMA device and the memory that is registered with it.
 #pragma once
 
 #include <infiniband/verbs.h>
@@ -14,10 +15,10 @@ namespace ashlar::rdma {
 struct Deregister {
   void operator()(ibv_mr* region) const { ::ibv_dereg_mr(region); }
 };
-/// Memory that a card has been told of; its pages stay where they are meanwhile.
+/// Memory that is registered with a card. Its pages are pinned meanwhile.
 using Region = std::unique_ptr<ibv_mr, Deregister>;
 
-/// A card of this machine, shared by all connections of the process, whatever lane they are on.
+/// A card of this host, shared by all connections of the process, whatever lane they are on.
 class Device {
  public:
   /// The device that librdmacm has opened. It stays open for the life of the process.
@@ -25,14 +26,15 @@ class Device {
   static Result<Device*> of(ibv_context* context);
 
   ibv_pd* domain() const { return domain_; }
-  /// A peer whose memory is read has to have the right to write into what it is read into.
+  /// With iWARP, the target buffer of an RDMA read must be writable by the peer.
   bool is_iwarp() const { return context_->device->transport_type == IBV_TRANSPORT_IWARP; }
-  /// How many fetches a peer may have at work, and this side.
+  /// How many RDMA reads the peer, and this side, may have in progress.
   std::uint8_t fetches_served() const { return fetches_served_; }
   std::uint8_t fetches_made() const { return fetches_made_; }
 
-  /// The region of the slab in which the bytes lie, made at first need; null: they lie in none, or it cannot be made.
-  /// cost  an array's look-up, later
+  /// Returns the region of the slab that holds the bytes, and registers it on first use. Null if
+  /// the bytes are in no slab or the registration fails.
+  /// cost  one lookup after the first use
   const ibv_mr* slab_of(std::span<const std::byte> bytes);
   /// errors  nomem: more than the process may lock; the text names the remedy
   Result<Region> add(std::span<const std::byte> bytes, int access) const;
@@ -44,8 +46,8 @@ class Device {
   ibv_pd* domain_ = nullptr;
   std::uint8_t fetches_served_ = 1;
   std::uint8_t fetches_made_ = 1;
-  std::mutex
-      mutex_;  // lanes of one process are threads; held for look-ups, and while a slab is made known
+  /// The lanes of a process are threads. Held for lookups and while a slab is registered.
+  std::mutex mutex_;
   std::map<std::size_t, Region> slabs_;
 };
 

@@ -1,3 +1,4 @@
+// Loads the RDMA module on demand, and checks whether this host can use RDMA.
 #include <dlfcn.h>
 #include <fmt/format.h>
 #include <unistd.h>
@@ -11,7 +12,7 @@
 namespace ashlar::rdma {
 namespace {
 
-/// Beside the library that this is a part of; the second place is how the build tree has it.
+/// The module lies beside this library. The second path is that of the build tree.
 std::string module_file() {
   Dl_info own{};
   static const char here = 0;

@@ -1,4 +1,4 @@
-// Making connections over RDMA, from both ends.
+// The module rdma.so: connecting and listening over RDMA.
 #include "rpc/rdma/module.h"
 
 #include <endian.h>
@@ -16,7 +16,8 @@
 namespace ashlar::rdma {
 namespace {
 
-/// What both ends tell each other when they connect, in network byte order: they must agree.
+/// The parameters that both ends exchange when they connect, in network byte order. They must
+/// match.
 struct Offer {
   std::uint32_t magic = htobe32(0x41534852);  // "ASHR"
   std::uint32_t slot_bytes = htobe32(rdma::slot_bytes);
@@ -38,7 +39,8 @@ std::unexpected<Error> failed(Errno code, const char* what, const Endpoint& endp
       fmt::format("cannot {} {}{}{}", what, describe(endpoint), why.empty() ? "" : ": ", why));
 }
 
-/// A lost message is sent again after 67 ms, and a link is dead after six times. 7 would mean: for ever.
+/// A lost message is resent after 67 ms, and the link fails after six retries. A count of 7 would
+/// mean no limit.
 void set_retry_limits(rdma_cm_id* id, rdma_conn_param& parameters) {
   std::uint8_t ack_timeout = 14;
   // iWARP leaves it to TCP, and refuses.
@@ -48,7 +50,7 @@ void set_retry_limits(rdma_cm_id* id, rdma_conn_param& parameters) {
   parameters.rnr_retry_count = 6;
 }
 
-/// Without a number of fetches, some devices let them wait for ever.
+/// Some devices let RDMA reads wait for ever unless their number is given.
 rdma_conn_param parameters_of(const VerbsCard& card, const Offer& offer) {
   rdma_conn_param parameters{};
   parameters.private_data = &offer;
@@ -69,7 +71,7 @@ PeerAddress peer_of(rdma_cm_id* id) {
 
 // --- Connecting ---------------------------------------------------------------------------------
 
-/// What an event that was not the wanted one says of the connection.
+/// Turns an unexpected event into the error of the connection attempt.
 std::unexpected<Error> not_connected(const CmEvent& event, const Endpoint& endpoint) {
   switch (event.type) {
     case RDMA_CM_EVENT_ADDR_ERROR:
@@ -93,11 +95,12 @@ Result<Void> await(RealLane& lane, const CmChannel& channel, rdma_cm_event_type 
   if (!event) return std::unexpected(std::move(event).error());
   if (event->type != wanted) return not_connected(*event, endpoint);
   if (wanted == RDMA_CM_EVENT_ESTABLISHED && !is_our_offer(event->data))
-    return failed(Errno::proto, "speak with", endpoint, "it speaks another protocol over RDMA");
+    return failed(Errno::proto, "connect to", endpoint, "the peer uses another RDMA protocol");
   return Void{};
 }
 
-/// Takes the highest free port below 1024, for bricks that want one; when none is to be had, the system picks another.
+/// Binds the highest free port below 1024, for bricks that require one. If none is free, the system
+/// picks another port.
 void bind_privileged_port(rdma_cm_id* id, sa_family_t family) {
   SocketAddress address;
   address.storage.ss_family = family;
@@ -125,10 +128,10 @@ Result<std::unique_ptr<Transport>> connect_one(RealLane& lane, const Endpoint& e
     bind_privileged_port(id.get(), address.storage.ss_family);
   SocketAddress target = address;
   if (::rdma_resolve_addr(id.get(), nullptr, target.get(), resolve_timeout_ms) != 0)
-    return failed(last_errno(), "find the way to", endpoint);
+    return failed(last_errno(), "find a route to", endpoint);
   TRY_VOID(await(lane, channel, RDMA_CM_EVENT_ADDR_RESOLVED, endpoint, deadline));
   if (::rdma_resolve_route(id.get(), resolve_timeout_ms) != 0)
-    return failed(last_errno(), "find the way to", endpoint);
+    return failed(last_errno(), "find a route to", endpoint);
   TRY_VOID(await(lane, channel, RDMA_CM_EVENT_ROUTE_RESOLVED, endpoint, deadline));
   TRY(std::unique_ptr<VerbsCard> card, VerbsCard::make(lane, {std::move(channel), std::move(id)}));
   const Offer offer;
@@ -168,12 +171,12 @@ class RdmaListener final : public Listener {
       if (event.type != RDMA_CM_EVENT_CONNECT_REQUEST) continue;
       Result<std::unique_ptr<Transport>> taken = take(CmId(event.id), event);
       if (taken) return taken;
-      log_.warning("a client is sent away: {}", describe(taken.error()));
+      log_.warning("rejected an RDMA connection: {}", describe(taken.error()));
     }
   }
 
  private:
-  /// The peer may send from now on, even before it has heard that it is accepted.
+  /// The peer may send from now on, even before it has received the acceptance.
   Result<std::unique_ptr<Transport>> take(CmId id, const CmEvent& event) {
     PeerAddress peer = peer_of(id.get());
     if (!is_our_offer(event.data)) {
@@ -233,7 +236,7 @@ Result<std::unique_ptr<Listener>> listen(RealLane& lane, const Endpoint& endpoin
     bound.port = ntohs(::rdma_get_src_port(id->get()));
     ids.push_back(*std::move(id));
   }
-  // One family will do: many machines have no other.
+  // One address family is enough: many hosts have only one.
   if (ids.empty()) return std::unexpected(std::move(reason));
   return std::make_unique<RdmaListener>(lane, std::move(bound), std::move(channel), std::move(ids));
 }

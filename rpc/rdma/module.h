@@ -1,3 +1,4 @@
+// The interface of the loadable RDMA transport.
 #pragma once
 
 #include <cstdint>
@@ -8,8 +9,8 @@
 
 namespace ashlar::rdma {
 
-/// What the module rdma.so gives. It is loaded when a connection over RDMA is wanted for the first time, so that who
-/// wants none needs neither librdmacm nor libibverbs.
+/// The entry points of rdma.so. The module is loaded for the first RDMA connection, so that other
+/// installations need neither librdmacm nor libibverbs.
 struct Module {
   std::uint64_t abi_hash;
   Result<std::unique_ptr<Transport>> (*connect)(RealLane& lane, const Endpoint& endpoint,
@@ -18,12 +19,14 @@ struct Module {
                                               const TransportOptions& options);
 };
 
-/// Whether programs of this machine can speak RDMA. Opens no device; blocks briefly.
-/// errors  opnotsupp: the module is not installed · nodev: there is no device, or none that programs may use; the text
+/// Whether programs on this host can use RDMA. Opens no device; blocks briefly.
+/// errors  opnotsupp: the module is not installed · nodev: there is no device, or none that
+///         programs may use; the text
 ///         names the remedy
 Result<Void> check_usable();
 
-/// errors  opnotsupp: the module is not installed, or a library that it needs is not; the text names the package
+/// errors  opnotsupp: the module is not installed, or a library that it needs is not; the text
+///         names the package
 Result<const Module*> load_module();
 
 }  // namespace ashlar::rdma

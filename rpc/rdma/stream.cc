@@ -1,3 +1,4 @@
+// A byte stream over RDMA messages and RDMA reads, with credit-based flow control.
 #include "rpc/rdma/stream.h"
 
 #include <endian.h>
@@ -8,7 +9,7 @@
 namespace ashlar::rdma {
 namespace {
 
-/// Before the bytes of each message; the numbers in network byte order.
+/// The header of each message, in network byte order.
 struct Header {
   std::uint32_t credits;  ///< Slots that the receiver of this message may use again.
   std::uint32_t loans;    ///< Loans of the receiver, the oldest first, that are over.
@@ -89,7 +90,7 @@ Result<std::size_t> Stream::put(std::span<const iovec> pieces, bool may_lend) {
   return rest.taken();
 }
 
-/// Sends a message with so many bytes behind its header, and all that the peer is owed.
+/// Sends a message with `bytes` after its header. The header returns all pending credits and loans.
 Result<Void> Stream::post(std::size_t slot, std::size_t bytes, const Loan& loan, bool is_counted) {
   const Header header{.credits = htobe32(owed_credits_),
                       .loans = htobe32(owed_loans_),
@@ -176,8 +177,9 @@ Result<std::size_t> Stream::receive(std::span<const iovec> into) {
   return take(into);
 }
 
-/// What was lent goes to the first piece only, and never behind bytes that were copied: a reader that looks for the
-/// beginning of a record offers all the room it has, and would have to move a payload that came along.
+/// Lent data is fetched only into the first buffer, and never after copied bytes. A reader that
+/// looks for the start of a record offers all its room, and would have to move a payload that came
+/// along.
 Result<std::size_t> Stream::take(std::span<const iovec> into) {
   std::size_t total = 0;
   for (std::size_t i = 0; i < into.size(); ++i) {
@@ -206,8 +208,8 @@ std::size_t Stream::copy_arrived(std::span<std::byte> into) {
   return total;
 }
 
-/// Fetches loans, one after the other, while they fit. Suspends until all have arrived: the card writes into the
-/// caller's memory meanwhile.
+/// Fetches loans, one after the other, while they fit. Suspends until all have arrived: the card
+/// writes into the caller's memory meanwhile.
 Result<std::size_t> Stream::fetch_lent(std::span<std::byte> into) {
   std::size_t total = 0;
   std::uint32_t loans = 0;
@@ -233,7 +235,7 @@ Result<std::size_t> Stream::fetch_lent(std::span<std::byte> into) {
     fetched_.wait_until([this] { return lost_ || fetching_ == 0; });
   }
   if (lost_)
-    return fail(Errno::connreset, "rdma", "the peer went away before its data was fetched");
+    return fail(Errno::connreset, "rdma", "the peer disconnected before its data was fetched");
   owed_loans_ += loans;
   owed_bytes_ += total;
   if (owed_bytes_ >= lent_bytes_max / 2) return_loans();
@@ -246,8 +248,8 @@ void Stream::fetched() {
 
 // --- What the peer is owed ----------------------------------------------------------------------
 
-/// Gives credits back before the peer runs out of them. That needs none, or two ends without credits would wait for
-/// each other; the spare slots are for it.
+/// Returns credits before the peer runs out. This message needs no credit, or two ends without
+/// credits would deadlock. It uses one of the spare slots.
 void Stream::return_credits() {
   if (lost_ || owed_credits_ < credits_max / 2 || free_slots_.empty()) return;
   const std::size_t slot = free_slots_.back();
@@ -255,7 +257,7 @@ void Stream::return_credits() {
   if (Result<Void> posted = post(slot, 0, {}, false); !posted) lost(std::move(posted).error());
 }
 
-/// Tells the peer that its buffers are free, unless something that is sent has done it or will.
+/// Reports to the peer that its buffers are free, unless another message has done so or will.
 void Stream::return_loans() {
   if (lost_ || owed_loans_ == 0 || !can_send()) return;
   const std::size_t slot = free_slots_.back();
@@ -275,7 +277,7 @@ void Stream::remind() {
 
 // --- The end ------------------------------------------------------------------------------------
 
-/// What has arrived may still be read, but for what would have to be fetched.
+/// Data that has arrived can still be read, except data that would have to be fetched.
 void Stream::lost(Error reason) {
   if (lost_) return;
   lost_ = std::move(reason);

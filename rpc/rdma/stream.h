@@ -1,3 +1,4 @@
+// A byte stream over RDMA messages and RDMA reads (docs/guide/rdma.md).
 #pragma once
 
 #include <deque>
@@ -12,24 +13,23 @@ namespace ashlar::rdma {
 
 /// A stream of bytes over messages and loans.
 ///
-/// What is small is copied into messages. Of what is large only the address is sent: the peer fetches it right into the
-/// buffer that its reader offers, and tells when it is done. Who sends needs a credit for each message, so that the
-/// peer always has a slot for it; used slots come back as credits with whatever is sent next, or with a message of
-/// their own when half of them are used up.
+/// Small buffers are copied into messages. For a large buffer only the address is sent: the peer
+/// fetches it directly into its reader's buffer and reports when it is done. The sender needs one
+/// credit for each message, so the peer always has a free slot. Credits return with the next
+/// message in the other direction, or in a message of their own when half are used up.
 ///
-/// cost  of 1 MiB of data in pieces of 128 KiB, each the payload of one call: no copy, and for each piece 1 message, 1
-///       fetch, and the message that answers the call
+/// cost  for each large payload: no copy, 1 message, 1 fetch, and the message that answers the call
 class Stream final : public Transport, private CardEvents {
  public:
   /// Pieces from this size on are lent.
   static constexpr std::size_t lent_bytes_min = slot_bytes;
-  /// Nothing is sent while the peer has more than this to fetch: it would keep that much memory from us.
+  /// Sending pauses while the peer has more than this to fetch, which bounds the memory it can pin.
   static constexpr std::size_t lent_bytes_max = 16 << 20;
-  /// How long an idle connection keeps what it was lent before it says that it is done with it.
+  /// How long an idle connection waits before it reports finished loans to the peer.
   static constexpr Nanos return_after = std::chrono::milliseconds(1);
-  /// With software iWARP the first message was seen to go unnoticed, as one may that comes while the connection is
-  /// accepted; another one makes the device look. So who has sent something, and has heard nothing for so long, sends
-  /// empty messages, a few at most.
+  /// Software iWARP can miss a first message that arrives while the connection is being accepted;
+  /// another message makes the device notice it. A sender that has had no answer for this long
+  /// therefore sends a few empty messages.
   static constexpr Nanos remind_after = std::chrono::milliseconds(200);
   static constexpr int reminders_max = 4;
 
@@ -46,7 +46,7 @@ class Stream final : public Transport, private CardEvents {
   void shut_down() override;
 
  private:
-  /// What a message has brought and nobody has read yet.
+  /// The unread part of a received message.
   struct Arrived {
     std::size_t slot;
     std::span<const std::byte> bytes;
@@ -97,7 +97,7 @@ class Stream final : public Transport, private CardEvents {
   std::uint64_t loans_ended_ = 0;
   std::deque<Kept> kept_;
 
-  bool has_heard_ = false;  ///< Of the peer, anything.
+  bool has_heard_ = false;  ///< A message has arrived from the peer.
   int reminders_ = 0;
 };
 

@@ -1,3 +1,4 @@
+// The Card interface on top of libibverbs.
 #include "rpc/rdma/verbs_card.h"
 
 #include <fcntl.h>
@@ -12,7 +13,7 @@ namespace {
 
 constexpr std::size_t memory_bytes = std::size_t{incoming_slots + outgoing_slots} * slot_bytes;
 
-/// What an order was, in its wr_id; the slot is in the lower half.
+/// The kind of a work request, in the upper half of its wr_id. The slot is in the lower half.
 enum class Order : std::uint64_t { receive, send, fetch };
 std::uint64_t order_id(Order order, std::size_t slot) {
   return static_cast<std::uint64_t>(order) << 32 | slot;
@@ -70,7 +71,7 @@ Result<Void> VerbsCard::set_up() {
   if (::rdma_create_qp(id(), device_.domain(), &wanted) != 0) return refused("a queue pair");
   has_queues_ = true;
   for (std::size_t slot = 0; slot < incoming_slots; ++slot) TRY_VOID(receive(slot));
-  if (::ibv_req_notify_cq(completions_, 0) != 0) return refused("to tell of completions");
+  if (::ibv_req_notify_cq(completions_, 0) != 0) return refused("completion notifications");
   return Void{};
 }
 
@@ -79,7 +80,8 @@ void VerbsCard::cut() {
   has_queues_ = false;
   on_completion_.reset();
   on_event_.reset();
-  // The peer hears of it, if it can. From the end of the queues on, the device touches no memory for them.
+  // The disconnect notifies the peer if it is reachable. Once the queue pair is destroyed, the
+  // device accesses no memory for it.
   ::rdma_disconnect(id());
   ::rdma_destroy_qp(id());
   lent_.clear();
@@ -109,7 +111,7 @@ Result<Void> VerbsCard::post(ibv_send_wr& order) {
   if (failed == 0) return Void{};
   // Some devices give the number, others -1 and errno.
   if (failed > 0) errno = failed;
-  return refused("an order");
+  return refused("a work request");
 }
 
 Result<Void> VerbsCard::send(std::size_t slot, std::size_t bytes) {
@@ -132,12 +134,12 @@ Result<Void> VerbsCard::receive(std::size_t slot) {
       .wr_id = order_id(Order::receive, slot), .next = nullptr, .sg_list = &piece, .num_sge = 1};
   ibv_recv_wr* bad = nullptr;
   if (!has_queues_) return fail(Errno::notconn, "rdma");
-  if (::ibv_post_recv(id()->qp, &order, &bad) != 0) return refused("a slot");
+  if (::ibv_post_recv(id()->qp, &order, &bad) != 0) return refused("a receive buffer");
   return Void{};
 }
 
-/// iWARP wants the peer to have the right to write where its memory is read into. It gets it for that memory only, and
-/// for as long as it takes.
+/// iWARP requires that the peer may write to the target of an RDMA read. The peer gets that right
+/// for this buffer only, and only during the read.
 Result<Void> VerbsCard::fetch(const Loan& from, std::byte* into) {
   const std::span bytes(into, from.bytes);
   const ibv_mr* target = device_.is_iwarp() ? nullptr : device_.slab_of(bytes);
@@ -203,7 +205,7 @@ void VerbsCard::look_at_completions() {
 }
 
 void VerbsCard::report(const ibv_wc& done) {
-  // Orders that a connection's end has overtaken; the end itself is an event.
+  // Work requests that the end of the connection has flushed. The end itself arrives as an event.
   if (done.status == IBV_WC_WR_FLUSH_ERR) return;
   if (done.status != IBV_WC_SUCCESS)
     return events_->lost(
@@ -227,7 +229,7 @@ void VerbsCard::look_at_events() {
     if (!event) return;
     if (event->type == RDMA_CM_EVENT_ESTABLISHED || event->type == RDMA_CM_EVENT_TIMEWAIT_EXIT)
       continue;
-    look_at_completions();  // what the peer had sent before it went
+    look_at_completions();  // deliver what the peer sent before it disconnected
     if (!has_queues_) return;
     if (event->type == RDMA_CM_EVENT_DISCONNECTED) return events_->lost(Errno::ok);
     return events_->lost(

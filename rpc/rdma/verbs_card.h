@@ -1,3 +1,4 @@
+// The Card interface on top of libibverbs.
 #pragma once
 
 #include <deque>
@@ -11,7 +12,8 @@ namespace ashlar::rdma {
 
 class VerbsCard;
 
-/// Calls a function on the lane's loop while a descriptor is readable. The function may destroy this.
+/// Calls a function on the lane's loop while a descriptor is readable. The function may destroy
+/// this.
 class Readable {
  public:
   Readable(const RealLane& lane, int fd, void (*handler)(VerbsCard&), VerbsCard& card);
@@ -25,7 +27,7 @@ class Readable {
   event* event_;
 };
 
-/// A Card of the machine: a queue pair, and 0.8 MiB of locked memory for the slots of its messages.
+/// A real Card: a queue pair, and 0.8 MiB of locked memory for the slots of its messages.
 class VerbsCard final : public Card {
  public:
   /// For an id that knows its device. The card can take messages from now on.

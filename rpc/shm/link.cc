@@ -1,3 +1,4 @@
+// Negotiates the local link and its two shared-memory extensions.
 #include "rpc/shm/link.h"
 
 #include <sys/socket.h>
@@ -10,11 +11,11 @@
 namespace ashlar {
 namespace {
 
-constexpr int buffer_bytes =
-    4 << 20;  // as much as tcp takes by itself: a large message goes in one piece
+/// As much as TCP's autotuning allows, so that a large message is sent with one call.
+constexpr int buffer_bytes = 4 << 20;
 
 void enlarge(const Socket& socket) {
-  // Without the right to more than the system's limit, that limit.
+  // SO_SNDBUFFORCE needs a privilege. Without it, the system's limit applies.
   for (const int name : {SO_SNDBUF, SO_SNDBUFFORCE}) [[maybe_unused]]
     const int done =
         ::setsockopt(socket.fd(), SOL_SOCKET, name, &buffer_bytes, sizeof buffer_bytes);
@@ -28,7 +29,8 @@ bool is_unix_stream(const Socket& socket) {
          type == SOCK_STREAM;
 }
 
-/// Only who has taken an end of a near link out of this process may have it look into others.
+/// A peer may make this process fetch descriptors from other processes only after it has proved its
+/// own privilege by fetching an end of the local link from this process.
 void borrow_memory(IncomingCall& call) {
   Transport& transport = call.connection().transport();
   XdrReader in(call.arguments());
@@ -41,7 +43,7 @@ void borrow_memory(IncomingCall& call) {
   call.reply_message(msg::Empty{});
 }
 
-/// Whatever is said after the answer goes the new way.
+/// Replies on the old channel, then switches to the new one.
 void reply_and(IncomingCall& call, void (Transport::*go_on)()) {
   Connection& connection = call.connection();
   call.reply_message(msg::Empty{});
@@ -76,16 +78,16 @@ void LocalLinkProgram::serve(IncomingCall& call) {
 
 Result<Void> switch_to_local_link(Connection& connection, Nanos deadline) {
   if (!connection.transport().is_same_host())
-    return fail(Errno::opnotsupp, "rpc", "the peer is elsewhere");
+    return fail(Errno::opnotsupp, "rpc", "the peer is on another host");
   TRY(const auto link, connection.ask<msg::LocalLink>(msg::programs::local, msg::local_offer,
                                                       msg::Empty{}, deadline));
-  if (link.pid <= 0) return fail(Errno::opnotsupp, "rpc", "the peer offers no near link");
+  if (link.pid <= 0) return fail(Errno::opnotsupp, "rpc", "the peer offers no local link");
   TRY_VOID(connection.transport().fetch_local_link(link));
   Result<msg::Empty> agreed =
       connection.ask<msg::Empty>(msg::programs::local, msg::local_use, msg::Empty{}, deadline);
   if (!agreed) {
-    // Nobody knows which way the peer listens to.
-    connection.close(Error(Errno::notconn, "rpc", "the near link failed"));
+    // It is unknown on which channel the peer listens now.
+    connection.close(Error(Errno::notconn, "rpc", "the switch to a local link failed"));
     return std::unexpected(std::move(agreed).error());
   }
   connection.transport().use_local_link();
@@ -106,9 +108,9 @@ Result<Void> open_rings(Connection& connection, Nanos deadline) {
   Result<msg::Empty> agreed =
       connection.ask<msg::Empty>(msg::programs::local, msg::local_rings, offer, deadline);
   if (!agreed) {
-    // Unless it has refused, nobody knows which way the peer listens to.
+    // Unless the peer has refused, it is unknown on which channel it listens now.
     if (agreed.error() != Errno::notconn)
-      connection.close(Error(Errno::notconn, "rpc", "the near link failed"));
+      connection.close(Error(Errno::notconn, "rpc", "the switch to a local link failed"));
     return std::unexpected(std::move(agreed).error());
   }
   connection.transport().use_rings();
@@ -131,7 +133,7 @@ Result<std::pair<Socket, Socket>> make_local_link(const Gfid& token) {
 Result<Socket> fetch_link_end(const msg::LocalLink& link) {
   TRY(const Socket process, open_process(link.pid));
   TRY(Socket end, take_descriptor(process, link.descriptor));
-  // In a container numbers of processes mean others.
+  // In another PID namespace the pid names another process, so check the token.
   Gfid token;
   const auto receive = [&](int flags) {
     return ::recv(end.fd(), token.bytes.data(), token.bytes.size(), flags | MSG_DONTWAIT) ==
@@ -139,7 +141,8 @@ Result<Socket> fetch_link_end(const msg::LocalLink& link) {
            token == link.token;
   };
   if (!is_unix_stream(end) || !receive(MSG_PEEK) || !receive(0))
-    return fail(Errno::badf, "transport", "the descriptor leads elsewhere");
+    return fail(Errno::badf, "transport",
+                "the peer's descriptor is not the socket that it offered");
   return end;
 }
 

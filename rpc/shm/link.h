@@ -1,3 +1,15 @@
+// The local link: two processes on one host move their TCP connection to a pair of unix sockets,
+// which costs less processor time (docs/internals/local-transport.md).
+//
+//   1  The client asks for a link (msg::local_offer).
+//   2  The server creates a socket pair and writes a token into it. It replies with its pid, the
+//      descriptor of the client's end, and the token.
+//   3  The client fetches the descriptor with pidfd_getfd(2), which requires ptrace access to the
+//      server, and checks the token.
+//   4  The client confirms (msg::local_use). After the reply both sides use the pair. The TCP
+//      connection stays open and idle.
+//
+// No other call may be made meanwhile. If step 3 fails, the connection stays on TCP.
 #pragma once
 
 #include <utility>
@@ -5,15 +17,6 @@
 #include "rpc/connection.h"
 #include "rpc/transport/socket.h"
 
-// Two processes of one host go on with their tcp connection over a pair of unix sockets, which costs a third less.
-//
-//   1  who has connected asks for a link (msg::local_offer)
-//   2  the other one makes a pair of sockets, and names its process, a descriptor there, and a token that waits in it
-//   3  the first one fetches that descriptor from the process (pidfd_getfd), which the kernel permits only to who may look
-//      into it, and finds the token
-//   4  it says so (msg::local_use). After the answer neither sends over tcp any more; that connection stays open, unused
-//
-// Nothing else is asked over the connection meanwhile. Where the third step fails, tcp goes on, and the pair stays unused.
 namespace ashlar {
 
 /// Serves steps 2 and 4, and those of lend_memory and open_rings.
@@ -23,20 +26,25 @@ class LocalLinkProgram final : public Program {
   void serve(IncomingCall& call) override;
 };
 
-/// Steps 1, 3 and 4, for a peer that serves LocalLinkProgram. Suspends. cost  2 round trips; none where the peer is elsewhere
-/// errors  opnotsupp, perm and others: the connection goes on as it was · notconn: it does not
+/// Performs steps 1, 3 and 4 with a peer that serves LocalLinkProgram. Suspends.
+/// errors  opnotsupp, perm and others: the connection stays on TCP · notconn: it is closed
+/// cost    2 round trips; none if the peer is on another host
 Result<Void> switch_to_local_link(Connection& connection, Nanos deadline);
 
-/// After switch_to_local_link: large payloads stay where they are, and the peer reads them there, see rpc/shm/memory.h. Suspends.
-/// cost  1 round trip. errors  opnotsupp and others: payloads go over the link
+/// After switch_to_local_link: lets the peer read large payloads from this process's buffers
+/// (rpc/shm/memory.h). Suspends.
+/// errors  opnotsupp and others: payloads are sent over the link
+/// cost    1 round trip
 Result<Void> lend_memory(Connection& connection, Nanos deadline);
 
-/// After switch_to_local_link: small messages go through shared memory, see rpc/shm/rings.h. Suspends; nothing else is asked over the
-/// connection meanwhile.
-/// cost  1 round trip. errors  opnotsupp and others: they go over the link · notconn: the connection is lost
+/// After switch_to_local_link: moves small messages to shared memory (rpc/shm/rings.h). No other
+/// call may be made meanwhile. Suspends.
+/// errors  opnotsupp and others: messages are sent over the link · notconn: the connection is lost
+/// cost    1 round trip
 Result<Void> open_rings(Connection& connection, Nanos deadline);
 
-/// This side's socket and the peer's, which has the token to read. errors  what socketpair(2) gives
+/// Returns this side's socket and the peer's, from which the token can be read.
+/// errors  those of socketpair(2)
 Result<std::pair<Socket, Socket>> make_local_link(const Gfid& token);
 /// errors  what pidfd_open(2) and pidfd_getfd(2) give · badf: it is not the socket that was meant
 Result<Socket> fetch_link_end(const msg::LocalLink& link);

@@ -1,3 +1,4 @@
+// Lends payload buffers to a brick on the same host through shared memory.
 #include "rpc/shm/memory.h"
 
 #include <fcntl.h>
@@ -25,7 +26,8 @@ bool has_ended(const Socket& process) {
   return ::poll(&look, 1, 0) == 1;
 }
 
-/// What was lent over connections that are gone: their bricks may still write it to their disks.
+/// Buffers that were lent over connections that have ended. Their bricks may still be writing them
+/// to disk, so they must not be reused yet.
 class Leftovers {
  public:
   struct Loan {
@@ -68,16 +70,17 @@ Result<Socket> make_shared_file(const char* name, std::size_t bytes) {
   Socket file(::memfd_create(name, MFD_CLOEXEC | MFD_ALLOW_SEALING));
   if (!file.is_open() || ::ftruncate(file.fd(), static_cast<off_t>(bytes)) != 0 ||
       ::fcntl(file.fd(), F_ADD_SEALS, F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL) != 0)
-    return fail(last_errno(), "transport", "no memory can be shared");
+    return fail(last_errno(), "transport", "cannot create a shared memory file");
   return file;
 }
 
 Result<MappedMemory> MappedMemory::of(int descriptor, Access access) {
   struct stat found{};
   const int seals = ::fcntl(descriptor, F_GET_SEALS);
-  // What could become shorter would end whoever reads it.
+  // A file that could shrink would kill its reader with SIGBUS.
   if (seals < 0 || (seals & F_SEAL_SHRINK) == 0 || ::fstat(descriptor, &found) != 0)
-    return fail(Errno::badf, "transport", "the descriptor leads elsewhere");
+    return fail(Errno::badf, "transport",
+                "the peer's descriptor is not the shared memory that it offered");
   const auto size = static_cast<std::size_t>(found.st_size);
   const int protection = access == Access::write ? PROT_READ | PROT_WRITE : PROT_READ;
   void* begin = ::mmap(nullptr, size, protection, MAP_SHARED | MAP_NORESERVE, descriptor, 0);
@@ -191,10 +194,11 @@ Result<std::unique_ptr<ShmBorrower>> ShmBorrower::fetch(const msg::ShmMemory& of
   TRY(const Socket process, open_process(offer.pid));
   TRY(const Socket ledger_file, take_descriptor(process, offer.ledger));
   TRY(MappedMemory ledger, MappedMemory::of(ledger_file.fd(), MappedMemory::Access::write));
-  // In a container numbers of processes mean others.
+  // In another PID namespace the pid names another process, so check the token.
   if (ledger.bytes().size() < sizeof(ShmLedger) ||
       reinterpret_cast<const ShmLedger*>(ledger.bytes().data())->token != offer.token)
-    return fail(Errno::badf, "transport", "the descriptor leads elsewhere");
+    return fail(Errno::badf, "transport",
+                "the peer's descriptor is not the shared memory that it offered");
   TRY(const Socket data_file, take_descriptor(process, offer.memory));
   TRY(MappedMemory data, MappedMemory::of(data_file.fd(), MappedMemory::Access::read));
   return std::unique_ptr<ShmBorrower>(
@@ -210,12 +214,12 @@ Result<Payload> ShmBorrower::borrow(std::span<const std::byte> places) const {
     const std::uint32_t size = in.u32(), place = in.u32();
     if (place >= ShmLedger::places_max || size == 0 || offset > data.size() ||
         size > data.size() - offset)
-      return fail(Errno::badmsg, "rpc", "a payload that lies nowhere");
+      return fail(Errno::badmsg, "rpc", "a payload refers to an invalid range of shared memory");
     payload.append(
         IoBuf::of_foreign(std::make_unique<Piece>(data.subspan(offset, size), memory_, place)));
   }
   if (places.size() % name_bytes != 0)
-    return fail(Errno::badmsg, "rpc", "a payload that lies nowhere");
+    return fail(Errno::badmsg, "rpc", "a payload refers to an invalid range of shared memory");
   return payload;
 }
 

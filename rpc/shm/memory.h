@@ -1,3 +1,13 @@
+// Shared payload buffers. Over a local link (rpc/shm/link.h) the client does not send large
+// payloads: the brick reads them from the client's memory, which saves two of three copies.
+//
+//   1  The client's buffers are in shared memory (core/io_slabs.h). It sends its pid and the
+//      descriptors of that memory and of a ledger (msg::local_memory). The brick maps both.
+//   2  A message carries references to its buffers instead of the payload, and its record mark has
+//      the flag onc::lent_payload.
+//   3  The ledger shows which buffers are lent. The brick clears an entry when it is done with the
+//      buffer. Until then the client leaves the buffer unchanged, even if the call or the
+//      connection fails.
 #pragma once
 
 #include <array>
@@ -11,17 +21,9 @@
 #include "rpc/codec/messages.h"
 #include "rpc/transport/socket.h"
 
-// Over a near link (rpc/shm/link.h), a client does not send large payloads: the brick reads them where they lie. That
-// saves two copies of three.
-//
-//   1  the client's buffers lie in shared memory (core/io_slabs.h). It names its process and the descriptors of that
-//      memory and of a ledger (msg::local_memory); the brick fetches and maps both
-//   2  in place of a payload, a message has the places of its pieces, and its mark says so (onc::lent_payload)
-//   3  the ledger says which pieces are lent. The brick strikes them out when it needs them no more; until then the client
-//      leaves them as they are, whatever becomes of the call or of the connection
 namespace ashlar {
 
-/// What both sides write to: one page of shared memory.
+/// One page of shared memory that both sides write to.
 struct ShmLedger {
   static constexpr std::size_t places_max = 1018;
   Gfid token;
@@ -30,14 +32,16 @@ struct ShmLedger {
 };
 static_assert(std::atomic<std::uint32_t>::is_always_lock_free && sizeof(ShmLedger) <= 4096);
 
-/// A file of no file system, all zeros, whose size nobody can change. errors  what memfd_create(2) and others give
+/// Creates a zero-filled memfd whose size is sealed.
+/// errors  those of memfd_create(2), ftruncate(2) and fcntl(2)
 Result<Socket> make_shared_file(const char* name, std::size_t bytes);
 
-/// Mapped memory, until it goes away.
+/// Owns a memory mapping.
 class MappedMemory {
  public:
   enum class Access : std::uint8_t { read, write };
-  /// All of a sealed file of no file system. errors  badf: another kind of file · what mmap(2) gives
+  /// Maps a whole sealed memfd.
+  /// errors  badf: another kind of file · those of mmap(2)
   static Result<MappedMemory> of(int descriptor, Access access);
   MappedMemory(MappedMemory&& other) noexcept : bytes_(std::exchange(other.bytes_, {})) {}
   MappedMemory& operator=(MappedMemory&& other) noexcept {
@@ -55,7 +59,7 @@ class MappedMemory {
 /// The client's side.
 class ShmLender {
  public:
-  /// At this size both ways cost the same.
+  /// Smaller payloads are cheaper to copy.
   static constexpr std::size_t bytes_min = 16 * 1024;
 
   /// errors  opnotsupp: this process has no shared buffers · what memfd_create(2) and others give
@@ -65,10 +69,10 @@ class ShmLender {
   ShmLender& operator=(const ShmLender&) = delete;
 
   msg::ShmMemory offer() const;
-  /// Puts places in place of the payload of a message that is ready to be sent. Leaves the message as it is when the
-  /// payload is short, or lies elsewhere, or too much is lent.
+  /// Replaces the payload of a finished message with references to its buffers. The message is left
+  /// unchanged if the payload is short or not in shared memory, or if the ledger is full.
   void lend(IoBuf& head, Payload& payload);
-  /// Lets go of what the brick has read.
+  /// Releases the buffers that the brick is done with.
   void reclaim();
 
  private:
@@ -88,8 +92,9 @@ class ShmBorrower {
   /// errors  badf: the descriptors lead elsewhere · what pidfd_getfd(2) and mmap(2) give
   static Result<std::unique_ptr<ShmBorrower>> fetch(const msg::ShmMemory& offer);
 
-  /// The payload whose places these are; its buffers can only be read, and go back when they are dropped.
-  /// errors  badmsg: there are no such places
+  /// Returns the payload that the references name. Its buffers are read-only, and return to the
+  /// lender when they are dropped.
+  /// errors  badmsg: a reference is invalid
   Result<Payload> borrow(std::span<const std::byte> places) const;
 
  private:

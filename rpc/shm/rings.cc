@@ -1,3 +1,4 @@
+// A byte stream over two rings in shared memory and the socket of a local link.
 #include "rpc/shm/rings.h"
 
 #include <sys/eventfd.h>
@@ -77,7 +78,7 @@ bool RingWriter::announce(std::size_t bytes) {
 }
 
 bool RingWriter::has_to_ring() {
-  // Either this sees that the other one sleeps, or that one sees what was written.
+  // Either the writer sees that the reader sleeps, or the reader sees what was written.
   std::atomic_thread_fence(std::memory_order_seq_cst);
   return ring_.is_asleep.load(std::memory_order_relaxed) != 0 && ring_.is_asleep.exchange(0) != 0;
 }
@@ -109,7 +110,7 @@ Result<Void> RingReader::advance() {
   is_on_socket_ = (head & on_socket) != 0;
   left_ = head & ~on_socket;
   if (left_ == 0 || (!is_on_socket_ && left_ > there - sizeof head))
-    return fail(Errno::badmsg, "rpc", "a part of a ring that is none");
+    return fail(Errno::badmsg, "rpc", "an invalid entry in the shared-memory ring");
   if (is_on_socket_) release();
   return Void{};
 }
@@ -143,9 +144,9 @@ Result<std::unique_ptr<ShmRings>> ShmRings::make(RealLane& lane) {
   Socket bell_of_client(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
   Socket bell_of_server(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
   if (!bell_of_client.is_open() || !bell_of_server.is_open())
-    return fail(last_errno(), "transport", "no bell can be had");
+    return fail(last_errno(), "transport", "cannot create an eventfd");
   TRY(MappedMemory memory, MappedMemory::of(file.fd(), MappedMemory::Access::write));
-  // Everything else is to begin with 0, and does.
+  // All other fields start at 0, as the new file does.
   reinterpret_cast<Shared*>(memory.bytes().data())->token = lane.new_gfid();
   return std::unique_ptr<ShmRings>(new ShmRings(lane, Side::client, std::move(file),
                                                 std::move(memory), std::move(bell_of_client),
@@ -164,10 +165,11 @@ Result<std::unique_ptr<ShmRings>> ShmRings::fetch(RealLane& lane, const msg::Shm
   TRY(const Socket process, open_process(offer.pid));
   TRY(Socket file, take_descriptor(process, offer.memory));
   TRY(MappedMemory memory, MappedMemory::of(file.fd(), MappedMemory::Access::write));
-  // In a container numbers of processes mean others.
+  // In another PID namespace the pid names another process, so check the token.
   if (memory.bytes().size() < sizeof(Shared) ||
       reinterpret_cast<const Shared*>(memory.bytes().data())->token != offer.token)
-    return fail(Errno::badf, "transport", "the descriptor leads elsewhere");
+    return fail(Errno::badf, "transport",
+                "the peer's descriptor is not the shared memory that it offered");
   TRY(Socket bell_of_client, take_descriptor(process, offer.bell_of_client));
   TRY(Socket bell_of_server, take_descriptor(process, offer.bell_of_server));
   return std::unique_ptr<ShmRings>(new ShmRings(lane, Side::server, std::move(file),
@@ -187,7 +189,7 @@ ShmRings::ShmRings(RealLane& lane, Side side, Socket file, MappedMemory memory,
       out_(side == Side::client ? shared().to_server : shared().to_client) {
   const Socket& mine = side == Side::client ? bell_of_client_ : bell_of_server_;
   in_.set_asleep(true);
-  // Its counter is never read: each stroke is an edge.
+  // Its counter is never read: each write is an edge.
   bell_ = event_new(
       lane.base(), mine.fd(), static_cast<short>(EV_READ | EV_PERSIST | EV_ET),
       [](evutil_socket_t, short, void* arg) {
@@ -216,7 +218,7 @@ void ShmRings::stay_awake() {
 }
 
 bool ShmRings::poll_once() {
-  // Who waits for the rest of a part on the socket hears of it from there.
+  // A fiber that waits for the rest of a part on the socket is woken by the socket.
   if (!is_receiving_ || in_.bytes_left() > 0 || !in_.has_more()) return false;
   is_receiving_ = false;
   watch_->wake_readers();
@@ -225,7 +227,7 @@ bool ShmRings::poll_once() {
 
 // --- As a stream --------------------------------------------------------------------------------
 
-/// The socket has nothing but its end, and what the ring has announced.
+/// The socket carries only the bytes that the ring has announced, and the end of the stream.
 bool ShmRings::has_ended() const {
   char byte = 0;
   const ssize_t got = ::recv(link_->fd(), &byte, 1, MSG_PEEK | MSG_DONTWAIT);
@@ -291,11 +293,11 @@ Result<std::size_t> ShmRings::try_send(std::span<const iovec> pieces) {
 void ShmRings::ring() const {
   const std::uint64_t one = 1;
   const Socket& bell = side_ == Side::client ? bell_of_server_ : bell_of_client_;
-  // The only failure is a full counter, after as many strokes as nobody lives to ring.
+  // The only possible failure is a full counter, which would take 2^64 writes.
   [[maybe_unused]] const ssize_t written = ::write(bell.fd(), &one, sizeof one);
 }
 
-/// A full ring is one whose reader has long stopped to read: nothing wakes who waits for it.
+/// The ring fills only if its reader has stalled. No wake-up exists for that case, so poll.
 Wake ShmRings::wait_sendable() {
   if (is_full_) return this_fiber::sleep_for(std::chrono::milliseconds(1));
   return watch_->wait_writable();

@@ -1,3 +1,15 @@
+// Shared-memory rings. Over a local link (rpc/shm/link.h) small messages go through shared memory,
+// and need no system call while the receiver is awake.
+//
+//   1  The client creates two rings and two eventfds (the bells), and sends its pid and their
+//      descriptors (msg::local_rings).
+//   2  The server fetches them. After its reply both sides send through the rings.
+//   3  A ring holds parts. Data that is too large goes over the link's socket, and a part gives its
+//      length, so that all bytes arrive in order.
+//   4  The receiver polls its ring after each turn of its lane. Before the lane sleeps it sets a
+//      flag in the ring, and the sender of the next part then rings the bell.
+//
+// The socket still signals the end of the connection.
 #pragma once
 
 #include <event2/event.h>
@@ -12,43 +24,31 @@
 #include "rpc/shm/memory.h"
 #include "rpc/transport/socket.h"
 
-// Over a near link (rpc/shm/link.h), small messages go through shared memory: as long as who receives them is awake, no
-// system call is needed.
-//
-//   1  who has connected makes two rings and two bells, and names its process and their descriptors there (msg::local_rings)
-//   2  the other one fetches them. After its answer both send through the rings
-//   3  a ring has parts. What is too large for it goes over the link's socket, and a part says how much. So all comes in
-//      the order in which it was sent
-//   4  who receives looks into its ring after each turn of its lane. Before the lane sleeps it says so in the ring, and the
-//      next part comes with a stroke of its bell
-//
-// The socket tells of the other one's end, as ever.
 namespace ashlar {
 
-/// One direction, in shared memory. A part is a word, its length and whether it goes over the socket, and what was sent,
-/// filled up to full words.
+/// One direction, in shared memory. A part begins with a word that holds its length and whether its
+/// data goes over the socket. Inline data follows, padded to whole words.
 struct ShmRing {
   static constexpr std::size_t data_bytes = 128 * 1024;
   static constexpr std::size_t cache_line = 64;
-  alignas(cache_line)
-      std::atomic<std::uint64_t> written;  ///< Bytes, since the beginning; by who sends.
-  alignas(cache_line) std::atomic<std::uint64_t> read;       ///< The same of who receives.
-  alignas(cache_line) std::atomic<std::uint32_t> is_asleep;  ///< Who receives waits for its bell.
+  alignas(cache_line) std::atomic<std::uint64_t> written;    ///< Total bytes written by the sender.
+  alignas(cache_line) std::atomic<std::uint64_t> read;       ///< Total bytes read.
+  alignas(cache_line) std::atomic<std::uint32_t> is_asleep;  ///< The receiver waits for its bell.
   alignas(cache_line) std::array<std::byte, data_bytes> data;
 };
 static_assert(std::atomic<std::uint64_t>::is_always_lock_free);
 
 class RingWriter {
  public:
-  /// Longer parts go over the socket: there the system copies as fast, and takes more of them.
+  /// Longer parts go over the socket, which copies them as fast and has a larger buffer.
   static constexpr std::size_t part_bytes_max = 32 * 1024;
 
   explicit RingWriter(ShmRing& ring) : ring_(ring) {}
-  /// False: they do not fit, at least not now.
+  /// Returns false if the bytes do not fit now.
   bool write(std::span<const iovec> pieces, std::size_t bytes);
-  /// Tells of so many bytes that go over the socket. False: there is no room for it now.
+  /// Announces bytes that go over the socket. Returns false if the ring is full.
   bool announce(std::size_t bytes);
-  /// Whether the other one has to be woken for what was written. Says so once.
+  /// Whether the reader must be woken for what was written. True only once for each sleep.
   bool has_to_ring();
 
  private:
@@ -62,7 +62,7 @@ class RingWriter {
 class RingReader {
  public:
   explicit RingReader(ShmRing& ring) : ring_(ring) {}
-  /// Goes to the next part, when this one is read. errors  badmsg: the other one breaks the format
+  /// Goes to the next part, when this one is read. errors  badmsg: the peer breaks the format
   Result<Void> advance();
   std::size_t bytes_left() const { return left_; }
   bool is_on_socket() const { return is_on_socket_; }
@@ -72,7 +72,7 @@ class RingReader {
   void skip(std::size_t bytes) { left_ -= bytes; }
 
   bool has_more() const { return ring_.written.load(std::memory_order_acquire) != read_; }
-  /// Whoever says that it sleeps looks once more before it does.
+  /// After setting the flag, the reader must check the ring once more before it sleeps.
   void set_asleep(bool is_asleep);
 
  private:
@@ -90,7 +90,8 @@ class ShmRings final : private PolledSource {
  public:
   /// errors  what memfd_create(2) and eventfd(2) give
   static Result<std::unique_ptr<ShmRings>> make(RealLane& lane);
-  /// The other side. errors  badf: the descriptors lead elsewhere · what pidfd_getfd(2) and mmap(2) give
+  /// The other side.
+  /// errors  badf: the descriptors lead elsewhere · what pidfd_getfd(2) and mmap(2) give
   static Result<std::unique_ptr<ShmRings>> fetch(RealLane& lane, const msg::ShmRings& offer);
   ~ShmRings() override;
   ShmRings(const ShmRings&) = delete;
@@ -127,10 +128,10 @@ class ShmRings final : private PolledSource {
   event* bell_;
   const Socket* link_ = nullptr;
   FdWatch* watch_ = nullptr;
-  bool is_receiving_ = false;    ///< Somebody waits for the next part.
-  bool is_over_ = false;         ///< The other one will send no more than is in the ring.
+  bool is_receiving_ = false;    ///< A fiber waits for the next part.
+  bool is_over_ = false;         ///< The peer sends nothing beyond what is in the ring.
   bool has_read_socket_ = true;  ///< Since the last check for the end of the stream.
-  bool is_full_ = false;         ///< The ring out takes no more.
+  bool is_full_ = false;         ///< The outgoing ring is full.
   std::size_t on_socket_ = 0;    ///< Bytes that were announced, and have yet to go over it.
 };
 

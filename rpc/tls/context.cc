@@ -1,3 +1,4 @@
+// Loads certificates, keys and verification rules into an OpenSSL context.
 #include "rpc/tls/context.h"
 
 #include <fmt/format.h>
@@ -21,7 +22,7 @@
 namespace ashlar {
 namespace {
 
-// Errors are kept by thread: ask at once.
+// OpenSSL keeps errors per thread, so call this before the fiber suspends.
 std::unexpected<Error> unusable(const std::string& what) {
   const std::string reason = tls::take_error();
   return fail(Errno::inval, "tls", reason.empty() ? what : fmt::format("{} ({})", what, reason));
@@ -36,7 +37,8 @@ std::string text_of(BIO* memory) {
 /// Any certificate passes: the caller looks at the key, and at what SSL_get_verify_result says.
 int accept_any(int, X509_STORE_CTX*) { return 1; }
 
-/// Keeps whose certificate it was, for the message: OpenSSL forgets it when the handshake fails.
+/// Saves the common name of a rejected certificate for the error message, because OpenSSL discards
+/// the certificate when the handshake fails.
 int record_refused_name(int is_good, X509_STORE_CTX* store) {
   if (is_good == 1) return 1;
   const auto* session =
@@ -52,7 +54,7 @@ Result<Void> check_readable(const std::string& path) {
   return fail(Errno::inval, "tls", fmt::format("cannot read {}: {}", path, std::strerror(errno)));
 }
 
-// --- Where GlusterFS has them -------------------------------------------------------------------
+// --- Default file locations ---------------------------------------------------------------------
 
 std::string found(const std::string& given, const std::string& name) {
   if (!given.empty()) return given;
@@ -66,10 +68,10 @@ TlsFiles found(const TlsFiles& given) {
           .authorities = found(given.authorities, "glusterfs.ca")};
 }
 
-/// Another text when a file, or one in the directory of revocation lists, has changed in any way.
+/// Returns a text that changes whenever one of the files or a revocation list changes.
 std::string state_of(const TlsFiles& files, const std::string& revocations) {
   std::vector<std::string> paths = {files.certificate, files.key, files.authorities, revocations};
-  std::error_code unreadable;  // which load() tells of
+  std::error_code unreadable;  // load() reports it
   for (const auto& entry : std::filesystem::directory_iterator(revocations, unreadable))
     paths.push_back(entry.path());
   std::string state;
@@ -200,12 +202,12 @@ Result<std::shared_ptr<const TlsContext>> TlsCredentials::current() {
   } else if (context_ != nullptr) {
     if (is_news) log_.warning("the last certificate stays in use: {}", loaded.error().detail);
   } else {
-    seen_.clear();  // to say again why
+    seen_.clear();  // so that the next attempt reports the reason again
     return fail(
         Errno::acces, "tls",
         loaded.error().detail +
             "; TLS is on (client.ssl, server.ssl) and needs a certificate of this host, its "
-            "key and the authorities, as docs/guide/security.md says");
+            "key and the authorities, as docs/guide/tls.md says");
   }
   TRY_VOID(context_->check_time());
   return context_;

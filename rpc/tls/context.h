@@ -1,4 +1,4 @@
-// What one side of TLS connections shows, and whom it believes.
+// The certificate that one side of a TLS connection presents, and the peers that it trusts.
 #pragma once
 
 #include <memory>
@@ -11,7 +11,7 @@ struct ssl_ctx_st;
 
 namespace ashlar {
 
-/// PEM files. `authorities` may be missing; with it TlsTransport::is_certified says something.
+/// PEM files. `authorities` may be missing; TlsTransport::is_certified needs it.
 struct TlsFiles {
   std::string certificate;
   std::string key;
@@ -20,8 +20,8 @@ struct TlsFiles {
 
 /// What a connection must fulfil.
 struct TlsRules {
-  /// The peer's certificate must be valid and signed by one of the authorities, or be listed among them. Otherwise any
-  /// will do, and the caller looks at its key.
+  /// The peer's certificate must be valid and signed by one of the authorities, or be listed among
+  /// them. Otherwise any will do, and the caller looks at its key.
   bool needs_authority = false;
   /// So many authorities may stand between a certificate and a listed one.
   int depth_max = 1;
@@ -30,7 +30,7 @@ struct TlsRules {
   /// Cipher suites and curves in OpenSSL's words; empty: its own choice.
   std::string ciphers = {};
   std::string curves = {};
-  /// What a client says in the clear that it wants to speak (ALPN), for who listens for several; empty: nothing.
+  /// The ALPN protocol name that a client sends, for a server that serves several; empty: none.
   std::string protocol = {};
 };
 
@@ -41,7 +41,7 @@ struct TlsIdentity {
 };
 Result<TlsIdentity> make_tls_identity(const std::string& name);
 
-/// What connections have in common: this side's certificate, authorities and rules.
+/// The settings that connections share: this side's certificate, the authorities and the rules.
 class TlsContext {
  public:
   /// Blocks. errors  inval: a file or rule cannot be used, and which
@@ -70,12 +70,12 @@ class TlsContext {
   bool needs_authority_ = false;
 };
 
-/// The certificate that this host shows as a client and as a brick, from files that may be renewed at any time: each
-/// connection gets them as they are when it begins.
+/// The certificate that this host shows as a client and as a brick, from files that may be renewed
+/// at any time: each connection gets them as they are when it begins.
 class TlsCredentials {
  public:
-  /// Empty names stand for GlusterFS's files: /etc/ssl/glusterfs.pem, .key and .ca, or the same in /usr/lib/ssl, where
-  /// Debian's GlusterFS has them.
+  /// Empty names stand for GlusterFS's files: /etc/ssl/glusterfs.pem, .key and .ca, or the same in
+  /// /usr/lib/ssl, where Debian's GlusterFS has them.
   TlsCredentials(TlsFiles files, TlsRules rules)
       : files_(std::move(files)), rules_(std::move(rules)) {}
 

@@ -1,3 +1,4 @@
+// Turns OpenSSL's handshake errors into messages with a remedy.
 #include "rpc/tls/diagnosis.h"
 
 #include <fmt/format.h>
@@ -12,7 +13,7 @@ namespace {
 constexpr const char* same_setting =
     "client.ssl and server.ssl of the volume must both be on, or both off";
 
-/// An alert says what the peer did not like about this side; 0 when the reason is none.
+/// The range of OpenSSL's reason codes that stand for an alert from the peer.
 constexpr int alert_first = SSL_AD_REASON_OFFSET, alert_last = SSL_AD_REASON_OFFSET + 255;
 
 bool is_about_certificate(int alert) {

@@ -1,4 +1,5 @@
-// Why two sides did not come to speak TLS, in terms of files and options.
+// Explains a failed TLS handshake in terms of the files and options that an administrator can
+// change.
 #pragma once
 
 #include <string>
@@ -10,12 +11,13 @@ struct ssl_st;
 
 namespace ashlar::tls {
 
-/// The Error for a call of OpenSSL that has just failed on this thread. `refused` is the common name of a certificate
-/// that did not pass. errors  acces: a certificate did not pass, here or there · proto: anything else
+/// The Error for a call of OpenSSL that has just failed on this thread. `refused` is the common
+/// name of a certificate that did not pass.
+/// errors  acces: a certificate did not pass, here or there · proto: anything else
 Error trouble(const ssl_st* session, const std::string& peer, const std::string& refused,
               const TlsFiles& own);
 
-/// The peer went away in the middle of the handshake.
+/// The peer closed the connection in the middle of the handshake.
 Error broken_off(const std::string& peer);
 
 }  // namespace ashlar::tls

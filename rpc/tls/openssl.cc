@@ -1,3 +1,4 @@
+// Small helpers for OpenSSL's certificates and errors.
 #include "rpc/tls/openssl.h"
 
 #include <fmt/format.h>

@@ -1,4 +1,4 @@
-// Owners of OpenSSL's objects, and what it says in words.
+// Owning pointers for OpenSSL's objects, and helpers for its certificates and errors.
 #pragma once
 
 #include <openssl/bio.h>
@@ -23,9 +23,10 @@ using BioPtr = std::unique_ptr<BIO, Freed<BIO, BIO_free_all>>;
 std::string hex(std::span<const unsigned char> bytes);
 /// SHA-256 of the certificate's public key, in hexadecimal digits; empty when it cannot be read.
 std::string digest_of_key(X509* certificate);
-/// The subject's common name; empty when it has none, or one with a zero byte, which could pass for another.
+/// The subject's common name; empty when it has none, or one with a zero byte, which could pass for
+/// another.
 std::string common_name(X509* certificate);
-/// What went wrong last on this thread, which forgets it; empty when nothing did.
+/// Returns and clears this thread's OpenSSL error; empty if there is none.
 std::string take_error();
 
 }  // namespace ashlar::tls

@@ -1,3 +1,4 @@
+// Builds TLS credentials from a translator's options.
 #include "rpc/tls/options.h"
 
 namespace ashlar {

@@ -1,4 +1,4 @@
-// The options of protocol/client and protocol/server that concern TLS (`spec/wire.md` §1.11).
+// The TLS options of protocol/client and protocol/server (docs/guide/tls.md).
 #pragma once
 
 #include <memory>
@@ -46,7 +46,7 @@ struct TlsOptions {
   };
 };
 
-/// What connections are made with; null when TLS is off.
+/// Returns the credentials for new connections; null when TLS is off.
 std::shared_ptr<TlsCredentials> credentials_of(const TlsOptions& options);
 
 }  // namespace ashlar

@@ -1,3 +1,4 @@
+// Reads the file secure-access, which turns on TLS for management connections.
 #include "rpc/tls/secure_access.h"
 
 #include <unistd.h>
@@ -37,7 +38,7 @@ std::shared_ptr<TlsCredentials> management_credentials(const std::string& direct
     Result<TlsOptions> options =
         load_options<TlsOptions>(read_options(path_in(directory)), path_in(directory));
     if (!options) {
-      Log("tls").error("{}; without it", options.error().detail);
+      Log("tls").error("{}; using the default TLS options", options.error().detail);
       options = TlsOptions{};
     }
     options->is_enabled = true;

@@ -1,5 +1,6 @@
-// TLS between glusterd and those who ask it for volfiles and ports: on where the operator has made the file
-// secure-access in glusterd's directory, on every host alike (`spec/glusterd.md` §26).
+// TLS between glusterd and the processes that ask it for volfiles and ports. It is on if the file
+// secure-access exists in glusterd's directory, which must be the same on every host
+// (docs/guide/tls.md).
 #pragma once
 
 #include <memory>
@@ -14,8 +15,8 @@ inline constexpr char secure_access_directory[] = "/var/lib/glusterd";
 /// Whether the file is there. Blocks.
 bool has_secure_access(const std::string& directory = secure_access_directory);
 
-/// What such connections are made with; null where the file is missing. A line "option
-/// transport.socket.ssl-cert-depth N" in it counts. Suspends.
+/// Returns the credentials for management connections; null if the file is missing. The file may
+/// contain the line "option transport.socket.ssl-cert-depth N". Suspends.
 std::shared_ptr<TlsCredentials> management_credentials(
     const std::string& directory = secure_access_directory);
 

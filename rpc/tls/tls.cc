@@ -1,3 +1,4 @@
+// The TLS transport: handshake, encryption and decryption through memory buffers.
 #include "rpc/tls/tls.h"
 
 #include <fmt/format.h>
@@ -110,7 +111,7 @@ Result<std::unique_ptr<TlsTransport>> TlsTransport::start(
   return made;
 }
 
-// A peer that says nothing must not be waited for for ever.
+// A timer ends the handshake with a silent peer.
 Result<Void> TlsTransport::shake_hands(Side side) {
   Nursery timer;
   timer.spawn([this] {
@@ -162,8 +163,8 @@ Error TlsTransport::broken_off() const {
   return {Errno::connreset, "tls", peer_.text + " ended the connection"};
 }
 
-// What is unread when a socket is closed makes the kernel reset the connection, and the alert that says why may be lost
-// with it.
+// Closing a socket with unread data makes the kernel reset the connection, and the alert that
+// explains the failure may be lost.
 void TlsTransport::wait_for_close() {
   for (;;) {
     buffers_.read = buffers_.end;
@@ -230,13 +231,13 @@ Result<std::size_t> TlsTransport::receive(std::span<const iovec> into) {
       }
       const int state = SSL_get_error(session_, 0);
       if (state != SSL_ERROR_WANT_READ && state != SSL_ERROR_ZERO_RETURN) broken_ = trouble();
-      if (done > 0) return done;  // the rest of the news comes with the next call
+      if (done > 0) return done;  // the next call reports the error or the end
       if (broken_) return std::unexpected(*broken_);
       if (state == SSL_ERROR_ZERO_RETURN) return std::size_t{0};
       TRY_VOID(flush());  // an answer of the session's own, if any
       const Result<bool> goes_on = pull();
       if (goes_on && *goes_on) continue;
-      // In TLS 1.3 a client hears only now that its certificate did not pass.
+      // In TLS 1.3 a client learns only now that its certificate did not pass.
       const bool is_cut = goes_on || goes_on.error() == Errno::connreset;
       if (is_cut && !has_heard_ && SSL_is_server(session_) == 0)
         return std::unexpected(broken_off());
@@ -247,8 +248,8 @@ Result<std::size_t> TlsTransport::receive(std::span<const iovec> into) {
   return done;
 }
 
-// What was encrypted once must not be encrypted again: what does not fit is kept, and its bytes are reported when it has
-// left.
+// Data must not be encrypted twice. Ciphertext that does not fit into the socket is kept, and its
+// plaintext bytes are reported as sent once it has left.
 Result<std::size_t> TlsTransport::try_send(std::span<const iovec> pieces) {
   TRY(bool is_sent, flush());
   if (!is_sent) return std::size_t{0};
@@ -260,8 +261,8 @@ Result<std::size_t> TlsTransport::try_send(std::span<const iovec> pieces) {
   return before;
 }
 
-// Each piece gets records of its own. GlusterFS waits for the socket after each message: one that came in the same record
-// as the last would lie in its TLS session until something else arrives.
+// Each piece gets records of its own. GlusterFS waits for the socket after each message: one that
+// came in the same record as the last would lie in its TLS session until something else arrives.
 Result<std::size_t> TlsTransport::encrypt(std::span<const iovec> pieces, std::size_t skip) {
   std::size_t done = 0;
   for (const iovec& piece : pieces) {
@@ -283,7 +284,7 @@ Result<std::size_t> TlsTransport::encrypt(std::span<const iovec> pieces, std::si
 void TlsTransport::shut_down() {
   ERR_clear_error();
   SSL_shutdown(session_);
-  (void)flush();  // a farewell that need not arrive
+  (void)flush();  // the close_notify alert is best effort
   below_->shut_down();
 }
 

@@ -1,5 +1,5 @@
-// TLS 1.3 around any transport, with certificates on both sides. Whom to talk to is the caller's to
-// decide, by the key that the peer has proved to own.
+// TLS 1.3 around any transport, with certificates on both sides. The caller decides whether to
+// trust the peer, by the key that the peer has proved to own.
 #pragma once
 
 #include <memory>
@@ -27,7 +27,8 @@ class TlsTransport final : public Transport {
   enum class Side : std::uint8_t { client, server };
 
   /// Shakes hands over `below`. Suspends.
-  /// errors  proto: the other side speaks no TLS 1.3 · acces: a certificate does not pass, here or there, and what to
+  /// errors  proto: the other side speaks no TLS 1.3 · acces: a certificate does not pass, here or
+  ///         there, and what to
   ///         do about it · as `below`
   static Result<std::unique_ptr<TlsTransport>> start(Side side, std::unique_ptr<Transport> below,
                                                      std::shared_ptr<const TlsContext> context);
@@ -43,7 +44,7 @@ class TlsTransport final : public Transport {
   const std::string& peer_key() const { return peer_key_; }
   /// One of the authorities has signed the peer's certificate.
   bool is_certified() const { return is_certified_; }
-  /// A secret that both ends of this very connection know, and nobody in between.
+  /// A secret that only the two ends of this connection know (a TLS exporter).
   std::string channel_secret() const;
 
  private:
@@ -51,9 +52,9 @@ class TlsTransport final : public Transport {
   Result<Void> shake_hands(Side side);
   Result<Void> agree(Side side);
   Result<Void> read_peer_certificate();
-  /// What the session has just failed at, on this thread.
+  /// The error of the OpenSSL call that has just failed on this thread.
   Error trouble() const;
-  /// The peer went away before it said anything.
+  /// The error for a peer that closed the connection before it sent any data.
   Error broken_off() const;
   /// Waits until the peer has seen why it is refused, and ended the connection.
   void wait_for_close();
@@ -76,11 +77,11 @@ class TlsTransport final : public Transport {
   bool is_certified_ = false;
 };
 
-/// 32 bytes that nobody can guess, as text of hexadecimal digits.
+/// Returns 32 cryptographically random bytes as hexadecimal digits.
 std::string make_secret();
 /// HMAC-SHA-256, in hexadecimal digits.
 std::string keyed_digest(std::string_view key, std::string_view text);
-/// Whether both are equal, in a time that does not tell where they differ.
+/// Compares in constant time.
 bool is_same_secret(std::string_view a, std::string_view b);
 
 }  // namespace ashlar

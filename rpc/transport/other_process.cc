@@ -1,7 +1,8 @@
+// Fetches descriptors from another process.
 #include "rpc/transport/other_process.h"
 
 extern "C" {
-#include <sys/pidfd.h>  // C's only, in glibc 2.36
+#include <sys/pidfd.h>  // lacks extern "C" in glibc 2.36
 }
 
 namespace ashlar {

@@ -1,3 +1,4 @@
+// Fetches descriptors from another process on this host.
 #pragma once
 
 #include "core/result.h"
@@ -5,10 +6,11 @@
 
 namespace ashlar {
 
-/// A descriptor that stands for the process; readable when it has ended. errors  what pidfd_open(2) gives
+/// Returns a pidfd, which becomes readable when the process ends.
+/// errors  those of pidfd_open(2)
 Result<Socket> open_process(int pid);
-/// A descriptor of the process, as our own. The kernel permits it only to who may look into that process.
-/// errors  what pidfd_getfd(2) gives
+/// Duplicates a descriptor of the process. The kernel requires ptrace access to it.
+/// errors  those of pidfd_getfd(2)
 Result<Socket> take_descriptor(const Socket& process, int descriptor);
 
 }  // namespace ashlar

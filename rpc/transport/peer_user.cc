@@ -46,7 +46,7 @@ struct TcpEnd {
   }
 };
 
-/// A socket that its process has closed lingers without an inode, and is then shown as root's.
+/// A socket that its process has closed remains without an inode, and is then shown as root's.
 bool is_in_use(unsigned state, std::uint64_t inode) {
   return state == TCP_ESTABLISHED && inode != 0;
 }

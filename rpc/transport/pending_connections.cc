@@ -1,3 +1,4 @@
+// Limits the number and the age of connections that have not completed a handshake.
 #include "rpc/transport/pending_connections.h"
 
 namespace ashlar {
@@ -13,7 +14,7 @@ PendingConnections::Ticket::~Ticket() {
 }
 
 PendingConnections::TicketPtr PendingConnections::admit(Transport& transport) {
-  while (tickets_.size() >= limits_.count_max) end_first("others wait at the door");
+  while (tickets_.size() >= limits_.count_max) end_first("too many connections are pending");
   TicketPtr ticket(new Ticket(*this, transport));
   arrived_.notify_all();
   return ticket;
@@ -23,7 +24,7 @@ void PendingConnections::end_first(std::string_view why) {
   Ticket& first = *tickets_.front();
   tickets_.pop_front();
   first.place_ = tickets_.end();
-  log_.warning("disconnecting {}, which has not said what it wants: {}",
+  log_.warning("disconnecting {}, which has not completed its handshake: {}",
                first.transport_.peer().text, why);
   first.transport_.shut_down();
 }
@@ -36,7 +37,7 @@ void PendingConnections::watch() {
     }
     const Nanos due = tickets_.front()->since_ + limits_.timeout;
     if (lane_.now() >= due) {
-      end_first("its time is up");
+      end_first("timed out");
     } else if (this_fiber::sleep_until(due) == Wake::canceled) {
       return;
     }

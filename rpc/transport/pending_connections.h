@@ -1,3 +1,4 @@
+// Limits the number and the age of connections that have not completed a handshake.
 #pragma once
 
 #include <list>
@@ -9,18 +10,18 @@
 
 namespace ashlar {
 
-/// Connections whose peers have not said yet what they want, or who they are. There is room for a number of them, for some
-/// time: whoever only holds connections open, or sends a byte a minute, keeps nobody else out.
+/// The connections whose peers have not yet sent a request or authenticated. The limits ensure that
+/// a peer that only holds connections open, or sends very slowly, cannot lock others out.
 class PendingConnections {
  public:
-  /// count_max  one more ends the one that has been here longest
-  /// patience   for each
+  /// count_max  one more connection closes the oldest
+  /// timeout    for each connection
   struct Limits {
     std::size_t count_max = 512;
     Nanos timeout = std::chrono::seconds(20);
   };
 
-  /// One of them, until this is destroyed.
+  /// A connection is pending until its ticket is destroyed.
   class Ticket {
    public:
     ~Ticket();
@@ -38,13 +39,14 @@ class PendingConnections {
   };
   using TicketPtr = std::unique_ptr<Ticket>;
 
-  /// `lane` outlives it, and it all stays. `name`: for the log.
+  /// `lane` must outlive this object, and this object all tickets. `name` is for the log.
   PendingConnections(Lane& lane, const std::string& name, Limits limits)
       : lane_(lane), log_(name), limits_(limits) {}
 
-  /// `transport` outlives the stay, or nothing suspends between their ends. Does not suspend.
+  /// `transport` must outlive the ticket, or nothing may suspend between the destruction of the
+  /// two. Does not suspend.
   TicketPtr admit(Transport& transport);
-  /// Ends those whose time is up. Suspends until the fiber is asked to end.
+  /// Closes connections that time out. Suspends until the fiber is canceled.
   void watch();
   std::size_t count() const { return tickets_.size(); }
 

@@ -1,3 +1,4 @@
+// The simulated network: in-memory streams with random delays and faults.
 #include "rpc/transport/sim.h"
 
 #include <fmt/format.h>

@@ -1,3 +1,4 @@
+// The simulated network that tests and the simulator use instead of sockets.
 #pragma once
 
 #include <map>
@@ -41,8 +42,9 @@ class SimNetwork {
 
   /// errors  addrinuse
   Result<std::unique_ptr<Listener>> listen(std::string name);
-  /// To the listener `name`. Who connects to "name@who" can be told apart below.
-  /// errors  connrefused: nobody listens there, or refuse() says so
+  /// Connects to the listener `name`. The form "name@who" labels the connection for the functions
+  /// below.
+  /// errors  connrefused: there is no such listener, or refuse() is in effect
   Result<std::unique_ptr<Transport>> connect(const std::string& name);
   /// Breaks every connection that was made to `name`, "name@who" included.
   void cut(std::string_view name);

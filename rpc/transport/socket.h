@@ -1,3 +1,4 @@
+// An owning wrapper for a file descriptor.
 #pragma once
 
 #include <unistd.h>
@@ -26,10 +27,10 @@ class Socket {
   int fd_;
 };
 
-/// errno of the call just made. Never inlined: a fiber that has waited may go on on another thread, and the compiler
-/// takes the address of errno for the same throughout a function.
+/// Returns errno. It is never inlined: a fiber may resume on another thread, but the compiler
+/// assumes that errno has one address throughout a function.
 [[gnu::noinline]] inline int errno_now() {
-  asm volatile("");  // or it would be taken for a function of constant value
+  asm volatile("");  // keeps the compiler from treating the function as pure
   return errno;
 }
 

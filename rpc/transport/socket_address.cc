@@ -1,3 +1,4 @@
+// Resolves host names and formats socket addresses.
 #include "rpc/transport/socket_address.h"
 
 #include <arpa/inet.h>
@@ -91,7 +92,8 @@ Result<std::vector<SocketAddress>> resolve(const Endpoint& endpoint, AddressFami
   return found;
 }
 
-// Volumes say "inet" unless told otherwise; a name that has only addresses of the other family leads there.
+// Volumes use the family "inet" by default. If the name has no address of the given family, use the
+// other one.
 Result<std::vector<SocketAddress>> resolve_peer(const Endpoint& endpoint, AddressFamily family) {
   Result<std::vector<SocketAddress>> found = resolve(endpoint, family, false);
   if (found || family == AddressFamily::any) return found;

@@ -1,3 +1,4 @@
+// Socket addresses and name resolution.
 #pragma once
 
 #include <netinet/in.h>
@@ -27,12 +28,15 @@ struct SocketAddress {
 
 PeerAddress peer_address(const SocketAddress& address);
 
-/// Addresses of the endpoint, in the order in which to try them. `passive`: to listen at. Suspends (pool).
+/// Addresses of the endpoint, in the order in which to try them. `passive`: to listen at. Suspends
+/// (pool).
 /// errors  noent: the host has none · nametoolong: the path of a unix socket
 Result<std::vector<SocketAddress>> resolve(const Endpoint& endpoint, AddressFamily family,
                                            bool passive);
 
-/// Addresses to connect to: of the family, or, where the host has none of it, of the other one. Suspends. errors  as resolve
+/// Addresses to connect to: of the family, or, where the host has none of it, of the other one.
+/// Suspends.
+/// errors  as resolve
 Result<std::vector<SocketAddress>> resolve_peer(const Endpoint& endpoint, AddressFamily family);
 
 }  // namespace ashlar

@@ -1,3 +1,4 @@
+// The transport over a connected socket, including the switch to a local link.
 #include "rpc/transport/socket_stream.h"
 
 #include <sys/socket.h>
@@ -60,9 +61,9 @@ Wake SocketStream::wait_sendable() {
   return rings_ ? rings_->wait_sendable() : line_->watch.wait_writable();
 }
 
-/// Who connects has had its answers when it goes. It resets the connection, as the port would be taken for a
-/// minute otherwise: a process that comes and goes thousands of times runs out of them. A copy of the descriptor
-/// in a forked child keeps nothing open.
+/// The connecting side has all its replies when it closes, so it resets the connection. Otherwise
+/// its port would stay in TIME_WAIT for a minute, and a process that connects thousands of times
+/// would run out of ports. A copy of the descriptor in a forked child keeps nothing open.
 void SocketStream::shut_down() {
   const Socket& first = first_ ? first_->socket : line_->socket;
   const sockaddr nowhere{.sa_family = AF_UNSPEC, .sa_data = {}};
@@ -72,9 +73,9 @@ void SocketStream::shut_down() {
   if (first_) ::shutdown(line_->socket.fd(), SHUT_RDWR);
 }
 
-// --- Near links ---------------------------------------------------------------------------------
+// --- Local links --------------------------------------------------------------------------------
 
-/// From an address of this host to the same one: both ends are in one network namespace.
+/// If both ends have the same address, they are in one network namespace.
 bool SocketStream::is_same_host() const {
   if (first_ || link_end_.is_open()) return false;
   SocketAddress here, there;

@@ -1,3 +1,4 @@
+// The transport over a connected TCP or unix socket.
 #pragma once
 
 #include <memory>
@@ -42,8 +43,8 @@ class SocketStream final : public Transport {
   RealLane& lane_;
   const Side side_;
   std::unique_ptr<Line> line_;   ///< In use.
-  std::unique_ptr<Line> first_;  ///< Where it began, if that is another one.
-  Socket link_end_;              ///< This side's end of the near link, until it is used.
+  std::unique_ptr<Line> first_;  ///< The original TCP socket, after a switch to a local link.
+  Socket link_end_;              ///< This side's end of the local link, until it is used.
   Socket link_end_of_peer_;
   int peer_process_ = 0;
   bool was_read_short_ = false;

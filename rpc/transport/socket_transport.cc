@@ -101,7 +101,7 @@ std::vector<std::pair<int, int>> reserved_ports() {
   return ranges;
 }
 
-/// Binds to the highest free port below the limit; when none is to be had, the system picks one.
+/// Binds to the highest free port below the limit; if none is free, the system picks one.
 void bind_local_port(const Socket& socket, int family, TransportOptions::LocalPort rule) {
   if (family == AF_UNIX || rule == TransportOptions::LocalPort::any) return;
   const auto reserved = reserved_ports();
@@ -152,7 +152,7 @@ Result<Socket> bind_and_listen(const Endpoint& endpoint, const SocketAddress& ad
   Socket socket(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (socket.fd() < 0) return socket_failed(last_errno(), "make a socket for", endpoint);
   if (family == AF_UNIX) {
-    ::unlink(endpoint.path.c_str());  // of an earlier process that did not end in order
+    ::unlink(endpoint.path.c_str());  // left by a process that did not exit cleanly
     // bind() gives the file this mode less the umask, so it is never more open than wanted.
     if (::fchmod(socket.fd(), options.socket_mode) != 0)
       return socket_failed(last_errno(), "set the mode of", endpoint);

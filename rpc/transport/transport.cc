@@ -1,3 +1,4 @@
+// Selects the transport for an endpoint, and adds TLS.
 #include "rpc/transport/transport.h"
 
 #include <fmt/format.h>
@@ -11,7 +12,7 @@
 namespace ashlar {
 namespace {
 
-/// What makes connections over RDMA, if it can be used on this lane and with these options.
+/// Returns the RDMA module, if RDMA can be used on this lane and with these options.
 Result<const rdma::Module*> rdma_for(const Lane& lane, const TransportOptions& options) {
   if (dynamic_cast<const RealLane*>(&lane) == nullptr)
     return fail(Errno::opnotsupp, "rdma", "RDMA needs a RealLane");
@@ -101,7 +102,7 @@ Result<std::unique_ptr<Transport>> connect_transport(Lane& lane, const Endpoint&
 
 Result<std::unique_ptr<Transport>> greet_accepted(std::unique_ptr<Transport> accepted,
                                                   const TransportOptions& options) {
-  // Who comes over a unix socket has no address, and the file system has let it in.
+  // A peer on a unix socket has no address, and the socket's file mode has admitted it.
   if (!options.tls || accepted->peer().host.empty()) return accepted;
   return secure(TlsTransport::Side::server, std::move(accepted), options.tls);
 }

@@ -1,3 +1,4 @@
+// The byte-stream interface below RPC, and the functions that connect and listen.
 #pragma once
 
 #include <sys/uio.h>
@@ -17,7 +18,7 @@ namespace ashlar {
 
 /// Where to connect to or to listen at.
 /// tcp   host (name or address) and port; an empty host when listening means every address
-/// unix  path of the socket, at most 107 bytes (`spec/wire.md` §1.9)
+/// unix  path of the socket, at most 107 bytes
 /// sim   `host` is a name in the lane's SimNetwork (rpc/transport/sim.h)
 /// rdma  as tcp, but the address must be one of an RDMA device: 127.0.0.1 never is
 struct Endpoint {
@@ -48,7 +49,7 @@ class ShmBorrower;
 class ShmLender;
 class TlsCredentials;
 
-/// How sockets are set up; names and defaults of `spec/wire.md` §1.1, §1.10.
+/// How sockets are set up.
 struct TransportOptions {
   AddressFamily family = AddressFamily::any;
   bool keepalive = true;
@@ -66,7 +67,8 @@ struct TransportOptions {
   std::uint32_t socket_mode = 0600;
   /// A listener finds out PeerAddress::is_privileged for TCP connections too.
   bool identifies_tcp_peers = false;
-  /// Connections but those over unix sockets speak TLS with it; null: none does. With rdma it is refused.
+  /// If set, all connections except those over unix sockets use TLS. It cannot be combined with
+  /// RDMA.
   std::shared_ptr<TlsCredentials> tls = {};
 };
 
@@ -105,38 +107,39 @@ class Transport {
   /// Sends as much of the pieces as fits now; 0 when nothing fits. Does not suspend.
   /// cost  1 system call, no copy in user space
   virtual Result<std::size_t> try_send(std::span<const iovec> pieces) = 0;
-  /// As try_send, but the peer may fetch large pieces from their place, now or later: who sends keeps them as they are,
-  /// and gives their buffers to keep() when all of a message is taken.
+  /// As try_send, but the peer may read large buffers in place, now or later. The sender must leave
+  /// them unchanged, and passes them to keep() once the whole message has been accepted.
   virtual Result<std::size_t> try_lend(std::span<const iovec> pieces) { return try_send(pieces); }
   /// Holds the buffers of a message that try_lend has taken until the peer needs them no more.
   virtual void keep(IoBuf /*head*/, Payload /*payload*/) {}  // NOLINT: overrides keep them
   /// Waits until try_send may send again. Suspends.
   virtual Wake wait_sendable() = 0;
-  /// Ends the stream in both directions: receive gives 0 or an error from now on, and the peer reads no more of what was
-  /// lent to it.
+  /// Ends the stream in both directions: receive gives 0 or an error from now on, and the peer
+  /// reads no more of what was lent to it.
   virtual void shut_down() = 0;
 
-  // Near links, see rpc/shm/link.h. errors  opnotsupp: not this kind, or not to this host
+  // Local links (rpc/shm/link.h). errors  opnotsupp: wrong transport, or the peer is on another
+  // host
 
-  /// The other end is on this host, and a link can be had.
+  /// The other end is on this host, and a local link is possible.
   virtual bool is_same_host() const { return false; }
   virtual Result<msg::LocalLink> offer_local_link();
   virtual Result<Void> fetch_local_link(const msg::LocalLink& link);
-  /// From now on everything goes that way.
+  /// Sends and receives over the local link from now on.
   virtual void use_local_link() {}
   virtual bool has_local_link() const { return false; }
   /// The process that offered the link; 0: it is not known.
   virtual int peer_process() const { return 0; }
 
-  // Small messages of a near link by shared memory, see rpc/shm/rings.h. errors  opnotsupp: there is no near link
+  // Shared-memory rings (rpc/shm/rings.h). errors  opnotsupp: there is no local link
 
   virtual Result<msg::ShmRings> offer_rings();
   virtual Result<Void> fetch_rings(const msg::ShmRings& offer);
-  /// From now on they go that way.
+  /// Sends and receives through the rings from now on.
   virtual void use_rings() {}
   virtual bool has_rings() const { return false; }
 
-  /// Payloads that stay where they are, see rpc/shm/memory.h; null: all go over the stream.
+  /// Shared payload buffers (rpc/shm/memory.h). Null: all payloads go over the stream.
   ShmLender* lender() const { return lender_.get(); }
   ShmBorrower* borrower() const { return borrower_.get(); }
   void set_lender(std::unique_ptr<ShmLender> lender);
@@ -181,8 +184,9 @@ Result<std::unique_ptr<Transport>> connect_transport(Lane& lane, const Endpoint&
 Result<std::unique_ptr<Listener>> listen_transport(Lane& lane, const Endpoint& endpoint,
                                                    const TransportOptions& options);
 
-/// What an accepted connection goes on with: itself, or TLS around it if the options want that. Suspends until the peer
-/// has shown who it is. errors  as TlsCredentials::current, TlsTransport::start
+/// Returns the accepted transport, wrapped in TLS if the options ask for it. Suspends during the
+/// TLS handshake.
+/// errors  as TlsCredentials::current and TlsTransport::start
 Result<std::unique_ptr<Transport>> greet_accepted(std::unique_ptr<Transport> accepted,
                                                   const TransportOptions& options);
 

@@ -1,4 +1,4 @@
-// Calls of the brick to this client become events for the xlators above.
+// Turns the brick's callbacks into events for the translators above.
 #include "xlators/protocol/client/client.h"
 
 namespace ashlar::client {
@@ -43,7 +43,8 @@ void ProtocolClient::handle_callback(std::uint32_t procedure, XdrReader& body) {
                                          .domain = std::move(m->domain)});
       return;
     default:
-      // Others are for management connections, or of a newer brick; a callback needs no answer.
+      // The other callbacks are for management connections, or come from a newer brick. A callback
+      // needs no reply.
       log_.debug("callback {} is ignored", procedure);
   }
 }

@@ -1,3 +1,4 @@
+// The translator protocol/client, which sends fops to one brick.
 #pragma once
 
 #include <memory>
@@ -17,7 +18,7 @@ namespace ashlar::client {
 
 class ProtocolClient;
 
-/// What bricks tell their clients (`spec/wire.md` §7).
+/// Receives the callbacks that a brick sends to its clients (docs/internals/wire-protocol.md).
 class CallbackProgram final : public Program {
  public:
   explicit CallbackProgram(ProtocolClient& client)
@@ -29,11 +30,11 @@ class CallbackProgram final : public Program {
   ProtocolClient& client_;
 };
 
-/// protocol/client: a brick elsewhere, as a child here.
+/// protocol/client: represents a remote brick in the graph.
 ///
 /// Place    leaf of a client graph.
-/// Promise  a request is answered, or fails with ENOTCONN; a request is sent again after a loss of
-///          the connection only where that cannot do harm (docs/internals/reconnect.md).
+/// Promise  every request is answered or fails with ENOTCONN. After a lost connection a request is
+///          resent only if that is safe (docs/internals/reconnect.md).
 class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs4::FdNumbers {
  public:
   using Options = client::Options;
@@ -49,7 +50,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op);
 
-  /// A callback came.
+  /// Decodes a callback and notifies the parents.
   void handle_callback(std::uint32_t procedure, XdrReader& body);
 
  private:
@@ -69,11 +70,12 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   bool may_replay(const F& op) const;
   template <class F>
   void count_unsynced_change(const F& op);
-  /// Empty if the brick has none. errors  the brick did not answer
+  /// Returns the brick's cache epoch, or an empty string if it has none. Suspends.
+  /// errors  notconn, timedout: the brick did not answer
   Result<std::string> ask_cache_epoch(const ConnectionPtr& connection, Nanos deadline);
   std::int64_t number(Fd& fd) override;
 
-  // settle.h
+  // lost_reply.h
   template <class F>
   std::optional<Result<typename F::Reply>> find_lost_outcome(const ConnectionPtr& connection,
                                                              Call& call, F& op);
@@ -100,19 +102,21 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
 
   // unsynced.cc
   void record_unsynced(const InodePtr& inode);
-  /// A sync has succeeded that began after `changes` changes. errors  io: earlier ones were lost
+  /// Records a successful sync that covers the first `changes` changes of the inode.
+  /// errors  io: the brick had lost earlier changes in a crash
   Result<Void> record_sync(Fd& fd, bool is_directory, std::uint64_t changes);
   /// After a handshake: finds out whether the brick still has all acknowledged changes. Suspends.
   Result<Void> check_cache_epoch(const ConnectionPtr& connection, Nanos deadline);
   void record_lost_cache();
 
-  // near_files.cc
+  // local_reads.cc
   std::optional<Read::Reply> read_locally(const Call& call, const Read& op);
   void open_local_reader(const FdPtr& fd, RemoteFd& remote);
 
   // connection.cc
   Result<ConnectionPtr> usable(const Call& call);
   std::unexpected<Error> not_connected() const;
+  std::unexpected<Error> too_many_attempts(std::string_view fop, const Inode* inode) const;
   TransportOptions transport_options() const;
   ConnectionOptions connection_options() const;
   Result<Endpoint> find_brick();
@@ -132,14 +136,14 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   TlsOptions tls_;
   CallbackProgram callbacks_{*this};
   std::unique_ptr<RpcClient> rpc_;
-  /// Between SETVOLUME and the loss: where fd numbers are valid.
+  /// The connection on which fd numbers are valid: set from SETVOLUME until the connection is lost.
   ConnectionPtr session_;
   std::vector<std::weak_ptr<RemoteFd>> remote_fds_;
 
   LeafOffsets offsets_;
   Gfid context_id_;
   std::string volume_id_;
-  std::string boot_id_;  ///< Of the brick's host, where the brick tells it.
+  std::string boot_id_;  ///< Of the brick's host; empty if the brick sends none.
   bool is_fenced_ = false;
   bool accepts_groups_ = false;  ///< The brick reads groups from xdata, see protocol/all_groups.h.
   bool is_same_host_ = false;    ///< The brick is on this host.
@@ -152,7 +156,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   std::uint64_t connection_count_ = 0;
   Nanos connected_at_{0}, lost_at_{0};
   std::string why_lost_ = "the first attempt is under way";
-  bool is_redundant_ = false;  ///< Replicate or disperse stand above.
+  bool is_redundant_ = false;  ///< An ancestor is replicate or disperse.
   bool was_ever_up_ = false;
   bool child_is_up_ = false;
   bool reported_down_ = false;

@@ -1,4 +1,4 @@
-// Finding the brick, the handshake with it, and what its coming and going mean.
+// Finds the brick, performs the handshake, and reports the connection's state to the parents.
 #include <algorithm>
 
 #include "core/process.h"
@@ -17,7 +17,7 @@ constexpr std::string_view client_version = "10.3";
 constexpr Nanos handshake_time = std::chrono::seconds(30);
 constexpr Nanos default_reconnect_wait = std::chrono::seconds(42);
 
-/// What the brick's RPC layer serves.
+/// Asks the peer for the list of RPC programs that it serves.
 Result<msg::DumpReply> ask_programs(Connection& connection) {
   return connection.ask<msg::DumpReply>(msg::programs::dump, msg::dump_dump, msg::DumpRequest{},
                                         connection.lane().now() + handshake_time);
@@ -129,10 +129,10 @@ Nanos ProtocolClient::reconnect_wait() const {
   return is_redundant_ ? Nanos(0) : default_reconnect_wait;
 }
 
-/// The connection for a request; waits for one that is being made, if the options want so.
+/// Returns the connection for a request. During a reconnect it waits for up to reconnect_wait().
 Result<ConnectionPtr> ProtocolClient::usable(const Call& call) {
   if (rpc_ && rpc_->connection() && rpc_->connection()->is_open()) return rpc_->connection();
-  // A connection that was lost just now has not told us yet: went_down() ends the session.
+  // The connection may have been lost just now, before went_down() has ended the session.
   const Nanos lost_at = session_ ? lane().now() : lost_at_;
   const Nanos until = std::min(lost_at + reconnect_wait(), call.deadline);
   const bool never_was_there = !was_ever_up_ && reported_down_;
@@ -148,6 +148,15 @@ std::unexpected<Error> ProtocolClient::not_connected() const {
                                            options_.remote_subvolume, why_lost_));
 }
 
+std::unexpected<Error> ProtocolClient::too_many_attempts(std::string_view fop,
+                                                         const Inode* inode) const {
+  return raise(
+      Errno::notconn,
+      fmt::format("{} of <gfid:{}>: the connection to brick {}:{} was lost in each of {} attempts",
+                  fop, (inode ? inode->gfid() : Gfid::null()).text(), options_.remote_host,
+                  options_.remote_subvolume, attempts_max));
+}
+
 // --- Finding the brick --------------------------------------------------------------------------
 
 Result<Endpoint> ProtocolClient::find_brick() {
@@ -161,9 +170,9 @@ Result<Endpoint> ProtocolClient::find_brick() {
   return brick;
 }
 
-/// The brick's port is glusterd's to know (`spec/wire.md` §4.4). A brick that listens at
-/// glusterd's own port is found too. Bricks have another port for RDMA, under a name of its own; glusterd itself is
-/// always asked over tcp.
+/// Asks glusterd's portmapper for the brick's port, always over TCP. If the peer serves no
+/// portmapper, it is taken to be the brick itself. The RDMA port is registered under the brick's
+/// name with the suffix ".rdma".
 Result<Endpoint> ProtocolClient::ask_glusterd(const Endpoint& glusterd) {
   Endpoint brick = glusterd;
   const bool is_rdma = options_.transport_type == "rdma";
@@ -195,18 +204,24 @@ Result<Void> ProtocolClient::greet(Connection& connection) {
   TRY(const msg::DumpReply dump, ask_programs(connection));
   if (!serves(dump, msg::programs::glfs4))
     return raise(Errno::proto,
-                 connection.peer().text + " serves no file operations 4.x: upgrade the brick");
+                 connection.peer().text +
+                     " serves no file operations 4.x: upgrade the brick to GlusterFS 4.0 or later");
   has_local_link_ = false;
   if (options_.uses_local_links && serves(dump, msg::programs::local)) {
     const Result<Void> linked = switch_to_local_link(connection, lane().now() + handshake_time);
-    if (!linked) log_.debug("the connection stays on tcp: {}", describe(linked.error()));
+    if (!linked)
+      log_.debug("no local link to the brick, staying on TCP: {}", describe(linked.error()));
     has_local_link_ = linked.has_value();
     const Result<Void> lent =
         linked ? lend_memory(connection, lane().now() + handshake_time) : Void{};
-    if (!lent) log_.debug("payloads go over the link: {}", describe(lent.error()));
+    if (!lent)
+      log_.debug("no shared buffers, payloads are sent over the local link: {}",
+                 describe(lent.error()));
     const Result<Void> opened =
         linked ? open_rings(connection, lane().now() + handshake_time) : Void{};
-    if (!opened) log_.debug("small messages go over the link: {}", describe(opened.error()));
+    if (!opened)
+      log_.debug("no shared rings, small messages are sent over the local link: {}",
+                 describe(opened.error()));
   }
   connection.set_flavor(onc::Flavor::glusterfs_v3);
   TRY_VOID(set_volume(connection));
@@ -266,7 +281,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
   return Void{};
 }
 
-// --- Coming and going ---------------------------------------------------------------------------
+// --- Connection state ---------------------------------------------------------------------------
 
 void ProtocolClient::went_up() {
   log_.info("connected to {}, brick {}", rpc_->connection()->peer().text,
@@ -276,7 +291,7 @@ void ProtocolClient::went_up() {
   if (child_is_up_) notify_parents(ChildUp{});
 }
 
-/// While requests wait for the brick to come back, it counts as slow, not as down.
+/// While requests wait for a reconnect, the parents see the brick as slow rather than down.
 void ProtocolClient::went_down(const Error& reason) {
   lost_at_ = lane().now();
   why_lost_ = describe(reason);
@@ -299,10 +314,11 @@ void ProtocolClient::went_down(const Error& reason) {
 
 bool ProtocolClient::attempt_failed(const Error& error) {
   const std::string before = std::exchange(why_lost_, describe(error));
-  // It may have broken while files were opened again; the next connection gives other numbers.
+  // The connection may have failed while files were being reopened. The next one assigns new fd
+  // numbers.
   session_ = {};
   forget_numbers();
-  // Certificates are renewed, here or there: it goes on trying.
+  // Keep retrying: the certificate may be renewed on either host.
   if (error == Errno::acces && error.origin == "tls") {
     if (why_lost_ != before)
       log_.error("cannot use brick {}: {}", options_.remote_subvolume, error.detail);

@@ -1,4 +1,5 @@
-// Files that are open on the brick, across connections (docs/internals/reconnect.md).
+// Tracks the files that are open on the brick, and reopens them after a reconnect
+// (docs/internals/reconnect.md).
 #include <fcntl.h>
 
 #include <algorithm>
@@ -12,7 +13,7 @@ namespace {
 
 constexpr std::uint32_t proc_release = 41, proc_releasedir = 42;
 constexpr std::int32_t flags_of_first_open = O_CREAT | O_EXCL | O_TRUNC;
-/// Reopens under way at a time.
+/// The maximum number of concurrent reopens.
 constexpr std::size_t reopens_max = 32;
 
 /// For requests that name objects by gfid only.
@@ -55,7 +56,7 @@ RemoteFdPtr ProtocolClient::remote_shared(Fd& fd) const {
   return slot ? slot->fd : RemoteFdPtr();
 }
 
-/// An fd that was not opened here is anonymous to the brick (`spec/wire.md` §5.4).
+/// An fd that was not opened here is anonymous to the brick.
 std::int64_t ProtocolClient::number(Fd& fd) {
   const RemoteFd* known = remote(fd);
   return known ? known->number : glfs4::anonymous_fd;
@@ -78,7 +79,7 @@ FdPtr ProtocolClient::make_fd(const ConnectionPtr& connection, InodePtr inode, s
   return fd;
 }
 
-/// Runs in a destructor: tells the brick without waiting for its answer.
+/// Sends RELEASE without waiting for the reply, because it runs in a destructor.
 void ProtocolClient::release(RemoteFd& fd) {
   fd.is_closed = true;
   if (fd.number < 0 || !session_) return;
@@ -102,7 +103,7 @@ void ProtocolClient::forget_numbers() {
     }
 }
 
-/// Before a request on the fd: it is open on the present connection. May suspend.
+/// Reopens the fd if it is not open on the current connection. May suspend.
 Result<Void> ProtocolClient::ensure_open(const FdPtr& fd) {
   const RemoteFdPtr known = fd ? remote_shared(*fd) : RemoteFdPtr();
   if (!known) return Void{};
@@ -114,13 +115,16 @@ Result<Void> ProtocolClient::ensure_open(const FdPtr& fd) {
   return Void{};  // or the request will find the connection lost
 }
 
-/// Opens the file on this connection and takes its locks again. errors  badfd: it cannot be had
-/// back, and the fd is bad for ever · others: it may work next time
+/// Opens the file on this connection and reclaims its locks. Suspends.
+/// errors  badfd: the file or one of its locks is lost, and the fd is permanently unusable ·
+///         others: a later attempt may succeed
 Result<Void> ProtocolClient::reopen(const ConnectionPtr& connection, const RemoteFdPtr& fd) {
   if (fd->is_bad || fd->is_closed) return raise(Errno::badfd);
   if (options_.strict_locks && !fd->locks.empty()) {
-    log_.warning("gfid {} held locks: strict-locks forbids to use it after a reconnect",
-                 fd->gfid.text());
+    log_.warning(
+        "gfid {} held locks before the reconnect and strict-locks is on: its fd now fails with "
+        "EBADFD; reopen the file",
+        fd->gfid.text());
     fd->is_bad = true;
     return raise(Errno::badfd);
   }
@@ -141,10 +145,11 @@ Result<Void> ProtocolClient::reopen(const ConnectionPtr& connection, const Remot
   if (!opened) {
     const Errno code = opened.error().code;
     if (code == Errno::noent || code == Errno::stale) fd->is_bad = true;
-    log_.warning("cannot open gfid {} again: {}", fd->gfid.text(), describe(opened.error()));
+    log_.warning("cannot reopen gfid {} after a reconnect: {}", fd->gfid.text(),
+                 describe(opened.error()));
     return raise(fd->is_bad ? Errno::badfd : code);
   }
-  // Closed meanwhile, or opened by another fiber: the brick's copy is not needed.
+  // The fd was closed meanwhile, or another fiber has reopened it: release the new number.
   if (fd->is_closed || fd->number != glfs4::no_fd) {
     RemoteFd surplus{.gfid = fd->gfid, .is_dir = fd->is_dir, .number = number};
     release(surplus);
@@ -165,15 +170,16 @@ Result<Void> ProtocolClient::reclaim_locks(const ConnectionPtr& connection, Remo
     std::int64_t ignored = 0;
     auto taken = ask_brick(*connection, caller, request, number, ignored);
     if (taken || !connection->is_open()) continue;
-    log_.warning("a lock on gfid {} could not be had back, its fd is bad now: {}", fd.gfid.text(),
-                 describe(taken.error()));
+    log_.warning(
+        "cannot reclaim a lock on gfid {} after a reconnect, its fd now fails with EBADFD: {}",
+        fd.gfid.text(), describe(taken.error()));
     fd.is_bad = true;
     return raise(Errno::badfd);
   }
   return Void{};
 }
 
-/// After a handshake, before any other request. Suspends.
+/// Reopens all files after a handshake, before any other request is sent. Suspends.
 void ProtocolClient::reopen_all(const ConnectionPtr& connection) {
   std::vector<RemoteFdPtr> open;
   for (const auto& weak : remote_fds_)
@@ -184,7 +190,7 @@ void ProtocolClient::reopen_all(const ConnectionPtr& connection) {
   for (const RemoteFdPtr& fd : open) {
     if (slots.acquire() == Wake::canceled || !connection->is_open()) break;
     nursery.spawn([this, &connection, &slots, fd] {
-      // What fails is tried again when somebody uses the fd, and logged.
+      // reopen() logs a failure, and the next request on the fd retries it.
       [[maybe_unused]] const auto outcome = reopen(connection, fd);
       slots.release();
     });

@@ -1,4 +1,4 @@
-// Every fop, by one template: sent, awaited, and sent again where that is safe.
+// The one template that sends every fop, awaits its reply, and resends it if that is safe.
 #include <fcntl.h>
 
 #include "protocol/all_groups.h"
@@ -12,7 +12,7 @@
 namespace ashlar::client {
 namespace {
 
-/// The fixed part of a READ reply and the dict that ends it (`spec/wire.md` §1.8).
+/// Finds the payload of a READ reply, which follows the fixed fields and the xdata.
 Split split_read(std::span<const std::byte> results) {
   constexpr std::size_t dict_at = 4 + 4 + 148 + 4, dict_header = 12;
   if (results.size() < dict_at + 4) return Split::after_seeing(dict_at + 4);
@@ -28,7 +28,7 @@ Payload payload_of(const F& op) {
     return {};
 }
 
-/// With FSETXATTR: the locks of a descriptor of another graph become this one's.
+/// An FSETXATTR of this name transfers the locks of an fd of another graph to this fd.
 constexpr std::string_view lock_info = "trusted.glusterfs.lockinfo";
 
 template <class F>
@@ -41,7 +41,7 @@ ProtocolClient::ProtocolClient(Setup setup, Options options)
 
 ProtocolClient::~ProtocolClient() = default;
 
-/// What need not go to the brick to be refused, and what the options change.
+/// Rejects requests that are invalid without asking the brick, and adapts the others for it.
 template <class F>
 Result<Void> ProtocolClient::prepare(F& op) const {
   if constexpr (AnyOf<F, Open, Create>) {
@@ -100,13 +100,13 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
   if constexpr (std::same_as<F, Fsetxattr>)
     if (op.dict.contains(lock_info)) record_lock_request(*op.fd);
   if constexpr (std::same_as<F, Flush>)
-    if (!may_have_locks(*op.fd)) return Flush::Reply{};  // all that a brick does is to end them
+    if (!may_have_locks(*op.fd)) return Flush::Reply{};  // a flush only drops locks
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
     TRY(const ConnectionPtr connection, usable(call));
     if (connected_at_ > call.locks_since)
-      return raise(Errno::notconn, "the caller's locks went with an earlier connection");
+      return raise(Errno::notconn, "the caller's locks were lost with an earlier connection");
     if constexpr (VerifiedBeforeResend<F>) {
-      // Whether it may go out again depends on the brick that is there now.
+      // Whether a resend is safe depends on the brick that answered the new handshake.
       if (attempt > 0 && !may_replay(op)) return raise(Errno::notconn);
       if (attempt > 0) {
         if (auto outcome_found = find_lost_outcome(connection, call, op))
@@ -123,11 +123,11 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
       if (outcome) TRY_VOID(record_sync(*op.fd, std::same_as<F, Fsyncdir>, changes));
     if (outcome || connection->is_open()) {
       if constexpr (AnyOf<F, Removexattr, Fremovexattr>) {
-        // The first one was carried out.
+        // The first attempt has removed the xattr.
         if (attempt > 0 && !outcome && outcome.error() == Errno::nodata) return typename F::Reply{};
       }
       if constexpr (NewEntry<F> || std::same_as<F, Link>) {
-        // Found by the look above only now: the first one was still at work.
+        // The first attempt was still in progress during the lookup above: check again.
         if (attempt > 0 && !outcome && outcome.error() == Errno::exist) {
           if (auto outcome_found = find_lost_outcome(connection, call, op))
             return *std::move(outcome_found);
@@ -137,10 +137,10 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
     }
     if (outcome.error() != Errno::notconn || !may_replay(op)) return outcome;
   }
-  return raise(Errno::notconn, "the connection was lost again and again");
+  return too_many_attempts(F::name, target_inode(op));
 }
 
-/// What the brick has under the name now, whatever this client expects there.
+/// Looks up the name, regardless of the inode that this client expects there.
 Result<Lookup::Reply> ProtocolClient::lookup_name(const ConnectionPtr& connection, Call& call,
                                                   const Loc& loc) {
   Lookup lookup{.loc = Loc::of(loc.parent, loc.name)};
@@ -159,7 +159,8 @@ Result<std::string> ProtocolClient::ask_cache_epoch(const ConnectionPtr& connect
   return std::string();
 }
 
-/// One request and its reply. cost  1 round trip
+/// Sends one request and decodes its reply.
+/// cost  1 round trip
 template <class F>
 Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connection, Call& call,
                                                    F& op) {
@@ -199,7 +200,7 @@ Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connecti
   return outcome;
 }
 
-/// What a successful reply means for this client.
+/// Validates a successful reply and updates the client's state from it.
 template <class F>
 Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call, F& op,
                                     typename F::Reply& reply, std::int64_t number) {
@@ -222,7 +223,8 @@ Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call,
     if constexpr (!is_dir) flags = op.flags;
     reply.fd = make_fd(connection, op.loc.inode, flags, is_dir, call.pid, number);
   } else if constexpr (std::same_as<F, Read>) {
-    if (reply.data.size() > op.size) return raise(Errno::io, "the brick sent more than was asked");
+    if (reply.data.size() > op.size)
+      return raise(Errno::io, "the brick returned more data than was requested");
   } else if constexpr (AnyOf<F, Readdir, Readdirp>) {
     for (DirEntry& entry : reply.entries) entry.d_off = offsets_.pack(entry.d_off);
   } else if constexpr (std::same_as<F, Lk>) {

@@ -1,3 +1,4 @@
+// Short-circuit reads: reading a brick's file directly.
 #include "xlators/protocol/client/local_reader.h"
 
 #include <sys/stat.h>
@@ -21,7 +22,8 @@ std::optional<Read::Reply> LocalReader::read(const Read& op, Priority priority) 
   const std::size_t size = std::min<std::size_t>(op.size, read_bytes_max);
   IoBuf buffer = IoBuf::allocate(size);
   std::size_t done = 0;
-  // After the data: distribute marks a file that moves before it takes its data away.
+  // The mode is checked after the read: distribute sets the sticky bit on a migrating file before
+  // it removes the data.
   struct stat st{};
   const auto look = [&] { return ::fstat(descriptor_, &st) == 0; };
   const auto read_cached_part = [&] {

@@ -1,3 +1,4 @@
+// Short-circuit reads: reading a brick's file directly (docs/internals/local-transport.md).
 #pragma once
 
 #include <optional>
@@ -8,19 +9,20 @@
 
 namespace ashlar::client {
 
-/// Reads a file of a brick on this host without asking the brick.   source docs/internals/local-transport.md
+/// Reads one file of a brick on this host without a request to the brick.
 class LocalReader {
  public:
-  /// Takes the descriptor. `pace`: of the brick's disk; outlives it.
+  /// Takes ownership of the descriptor. `pace` measures the brick's disk and must outlive the
+  /// reader.
   LocalReader(int descriptor, bool is_direct, Pace& pace, Nanos good_until);
   ~LocalReader();
   LocalReader(const LocalReader&) = delete;
   LocalReader& operator=(const LocalReader&) = delete;
 
   bool is_good(Nanos now) const { return now < good_until_; }
-  /// The reply has no attributes. Nothing: the brick must be asked, which tells what is wrong, or
-  /// where the file has gone. Suspends.
-  /// cost  from the page cache 2 system calls; else 1 more, in the pool unless the disk is quick
+  /// The reply has no attributes. An empty result means that the read failed or the file is
+  /// migrating: the caller must then read through the brick. Suspends.
+  /// cost  2 system calls from the page cache; else 1 more, in the pool unless the disk is fast
   std::optional<Read::Reply> read(const Read& op, Priority priority);
 
  private:

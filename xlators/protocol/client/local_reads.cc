@@ -1,4 +1,4 @@
-// Files of a brick on this host: when they are read without asking it (docs/internals/local-transport.md).
+// Decides when a file of a brick on this host is read directly (docs/internals/local-transport.md).
 #include <fcntl.h>
 
 #include "protocol/local_file.h"
@@ -7,10 +7,10 @@
 namespace ashlar::client {
 namespace {
 
-/// What is read less is not worth a question.
+/// A file that is read fewer times is not worth the extra request for its descriptor.
 constexpr std::uint32_t reads_before_request = 8;
-/// Then the brick is asked anew: its xlators may want to see reads by now, and a brick that hears
-/// nothing of a client takes it for uninterested in the file.
+/// After this time the client asks the brick again. The brick's translators may need to see reads
+/// by then, and a brick that gets no requests for a file assumes that the client no longer uses it.
 constexpr Nanos good_for = std::chrono::seconds(5);
 
 }  // namespace
@@ -35,7 +35,7 @@ std::optional<Read::Reply> ProtocolClient::read_locally(const Call& call, const 
   return {};
 }
 
-/// Asks the brick for its descriptor. Reads go on through the brick meanwhile. Suspends.
+/// Asks the brick for its descriptor of the file. Reads go through the brick meanwhile. Suspends.
 void ProtocolClient::open_local_reader(const FdPtr& fd, RemoteFd& remote) {
   Call call;
   Fgetxattr ask{.fd = fd, .name_ = std::string(LocalFile::key.text)};
@@ -47,8 +47,9 @@ void ProtocolClient::open_local_reader(const FdPtr& fd, RemoteFd& remote) {
   if (!file || asked != session_) return;
   const Result<int> descriptor = offload_brief([&] { return file->open(remote.flags); });
   if (!descriptor) {
-    log_.info("reads go through the brick, though it is on this host: {}",
-              describe(descriptor.error()));
+    log_.info(
+        "cannot open the files of the brick on this host directly; reads go through the brick: {}",
+        describe(descriptor.error()));
     is_same_host_ = false;
     return;
   }

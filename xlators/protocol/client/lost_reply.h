@@ -1,19 +1,19 @@
+// Finds out whether an entry operation whose reply was lost has been carried out, with one lookup
+// for each name (docs/internals/reconnect.md).
 #pragma once
 
 #include "protocol/entry_keys.h"
 #include "xlators/protocol/client/client.h"
 #include "xlators/protocol/client/replay.h"
 
-// After a loss of the connection: has a change of names been carried out? One look at each name
-// tells (docs/internals/reconnect.md). Empty: it has not, send it again.
 namespace ashlar::client {
 
-/// True, with the error, when the brick could not be asked.
+/// Whether the lookup failed without showing that the name is absent.
 inline bool is_unknown(const Result<Lookup::Reply>& seen) {
   return !seen && seen.error() != Errno::noent && seen.error() != Errno::stale;
 }
 
-/// The S_IFMT bits of what the request makes.
+/// The S_IFMT bits of the object that the request creates.
 template <NewEntry F>
 std::uint32_t type_made_by(const F& op) {
   if constexpr (std::same_as<F, Mkdir>) return S_IFDIR;
@@ -27,6 +27,7 @@ inline Gfid gfid_of(const Result<Lookup::Reply>& seen) {
   return seen ? seen->stat.gfid : Gfid::null();
 }
 
+/// Returns the outcome of the first attempt, or nothing if the request must be resent.
 template <class F>
 std::optional<Result<typename F::Reply>> ProtocolClient::find_lost_outcome(
     const ConnectionPtr& connection, Call& call, F& op) {
@@ -37,7 +38,7 @@ std::optional<Result<typename F::Reply>> ProtocolClient::find_lost_outcome(
   else
     place = &op.loc;
   const Result<Lookup::Reply> seen = lookup_name(connection, call, *place);
-  if (is_unknown(seen)) return std::nullopt;  // sending it again meets the same error
+  if (is_unknown(seen)) return std::nullopt;  // a resend will get the same error
   const Gfid found = gfid_of(seen);
   if constexpr (NewEntry<F>) {
     const auto wanted = op.xdata.get_gfid(keys::gfid_req);
@@ -47,7 +48,7 @@ std::optional<Result<typename F::Reply>> ProtocolClient::find_lost_outcome(
     Reply reply{.stat = seen->stat, .preparent = seen->postparent, .postparent = seen->postparent};
     if constexpr (std::same_as<F, Create>) {
       Open open{.loc = Loc::of(inodes().intern(seen->stat)), .flags = op.flags};
-      Call maker = call;  // who makes a file has it open, whatever its mode permits
+      Call maker = call;  // the creator may open the file regardless of its mode
       if (!call.is_internal() && call.uid != 0) maker.pid = pids::no_root_squash;
       auto opened = exchange(connection, maker, open);
       if (!opened) return std::unexpected(opened.error());
@@ -58,7 +59,7 @@ std::optional<Result<typename F::Reply>> ProtocolClient::find_lost_outcome(
     if (found != op.from.gfid()) return std::nullopt;
     return Reply{.stat = seen->stat, .preparent = seen->postparent, .postparent = seen->postparent};
   } else if constexpr (AnyOf<F, Unlink, Rmdir>) {
-    // Gone, or its name given to another object meanwhile.
+    // The removal has happened if the name is gone or now refers to another object.
     const bool is_there = seen && (!op.loc.inode || found == op.loc.gfid());
     if (is_there) return std::nullopt;
     Reply reply;
@@ -69,10 +70,11 @@ std::optional<Result<typename F::Reply>> ProtocolClient::find_lost_outcome(
     static_assert(std::same_as<F, Rename>);
     const Result<Lookup::Reply> source = lookup_name(connection, call, op.from);
     if (is_unknown(source) || gfid_of(source) == op.from.gfid()) return std::nullopt;
-    // Either it was done, and the new name has changed hands since, or somebody took the old one away before.
+    // Either the rename succeeded and the new name has been replaced since, or another client
+    // removed the old name first.
     if (found != op.from.gfid())
-      return raise(Errno::notconn,
-                   "nobody can tell whether a rename was done before the connection was lost");
+      return raise(Errno::notconn, fmt::format("rename {} to {}: connection lost, outcome unknown",
+                                               describe(op.from), describe(op.to)));
     Reply reply{.stat = seen->stat};
     reply.prenewparent = reply.postnewparent = seen->postparent;
     return reply;

@@ -1,4 +1,4 @@
-// The exported symbol, apart so that a test can link both ends.
+// The module's exported symbol. It has its own file so that a test can link client and server.
 #include "xlators/protocol/client/client.h"
 
 using ashlar::client::ProtocolClient;

@@ -1,3 +1,4 @@
+// The options of protocol/client.
 #pragma once
 
 #include <string>
@@ -73,7 +74,7 @@ struct Options {
           "but 0 below replicate and disperse, which go on with the other bricks")
           .range(-1, 86400),
       key("ashlar.near-links", &Options::uses_local_links,
-          "Speak with bricks on this host over unix sockets once connected"),
+          "Use unix sockets and shared memory for bricks on this host"),
       key("ashlar.near-reads", &Options::uses_local_reads,
           "Read files of a brick on the same host without asking it for each read"),
   };

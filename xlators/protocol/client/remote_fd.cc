@@ -1,3 +1,4 @@
+// Keeps the list of POSIX locks that were granted through an fd.
 #include "xlators/protocol/client/remote_fd.h"
 
 #include <algorithm>
@@ -8,13 +9,13 @@ namespace {
 
 constexpr std::int64_t end_of_file = std::numeric_limits<std::int64_t>::max();
 
-/// [first, last], both within.
+/// A byte range; both ends are inclusive.
 struct Range {
   std::int64_t first;
   std::int64_t last;
 };
 
-/// A negative length counts backwards from the start (`spec/wire.md` §6.5).
+/// A negative length counts backwards from the start.
 Range range_of(const Flock& lock) {
   if (lock.len == 0) return {lock.start, end_of_file};
   if (lock.len < 0) return {lock.start + lock.len, lock.start - 1};

@@ -1,3 +1,4 @@
+// The state that protocol/client keeps for each inode and each open file.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +12,7 @@
 
 namespace ashlar::client {
 
-/// The POSIX locks that were granted through one fd: what must be taken again on a new connection.
+/// The POSIX locks that were granted through one fd. They are reclaimed after a reconnect.
 class HeldLocks {
  public:
   struct Held {
@@ -20,9 +21,9 @@ class HeldLocks {
     Flock range;  ///< Start and length as granted; `len` 0: to the end.
   };
 
-  /// Notes a granted lock or unlock; ranges of one owner replace each other, as POSIX has it.
+  /// Records a granted lock or unlock. As in POSIX, it replaces the owner's overlapping ranges.
   void record(const LkOwner& owner, std::int32_t pid, const Flock& range);
-  /// The owner closes a file: its locks are gone.
+  /// Removes all locks of the owner, which has closed the file.
   void drop(const LkOwner& owner);
   bool empty() const { return held_.empty(); }
   const std::vector<Held>& all() const { return held_; }
@@ -43,8 +44,8 @@ struct RemoteInode final : Slot {
   bool lost_unsynced = false;
 };
 
-/// What the client knows of a file that it opened on the brick. Lives in the fd's slot; whoever
-/// suspends while using one holds a reference.
+/// A file that the client has opened on the brick. It lives in the fd's slot, so a fiber that
+/// suspends while using it must hold a reference.
 struct RemoteFd {
   Gfid gfid;
   bool is_dir = false;
@@ -56,15 +57,15 @@ struct RemoteFd {
   /// As in RemoteInode, so that each fd that was open at the time reports the loss.
   bool lost_unsynced = false;
   HeldLocks locks;
-  /// Where reads go while it is good, see near_files.cc.
+  /// Serves short-circuit reads until it expires; see local_reads.cc.
   std::shared_ptr<LocalReader> local_reader;
-  std::uint32_t reads = 0;  ///< Through the brick, since it was asked for such a reader.
+  std::uint32_t reads = 0;  ///< Reads through the brick since the last request for a reader.
   Nanos ask_after{0};
 };
 
 using RemoteFdPtr = std::shared_ptr<RemoteFd>;
 
-/// Slot of an open fd; tells when the fd goes away.
+/// The slot of an open fd. Its destructor releases the file on the brick.
 struct RemoteFdSlot final : Slot {
   RemoteFdSlot(RemoteFdPtr fd_, std::function<void(RemoteFd&)> on_release_)
       : fd(std::move(fd_)), on_release(std::move(on_release_)) {}

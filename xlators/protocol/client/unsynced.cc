@@ -1,5 +1,5 @@
-// Changes that the brick has acknowledged but not synced, and what fsync says when it has lost them
-// (docs/internals/reconnect.md).
+// Tracks changes that the brick has acknowledged but not synced, so that fsync fails if the brick
+// has lost them (docs/internals/reconnect.md).
 #include "protocol/recovery_keys.h"
 #include "xlators/protocol/client/client.h"
 
@@ -21,8 +21,8 @@ void ProtocolClient::record_unsynced(const InodePtr& inode) {
 Result<Void> ProtocolClient::record_sync(Fd& fd, bool is_directory, std::uint64_t changes) {
   RemoteInode& known = remote(*fd.inode());
   known.synced_changes = std::max(known.synced_changes, changes);
-  // Translators sync directories through anonymous fds to order their own steps. The loss is for
-  // the application to hear of.
+  // Translators sync directories through anonymous fds to order their own steps. The loss must be
+  // reported to the application, so such a sync does not consume it.
   if (fd.is_anonymous() && is_directory) return Void{};
   bool is_lost = std::exchange(known.lost_unsynced, false);
   if (RemoteFd* file = remote(fd)) is_lost |= std::exchange(file->lost_unsynced, false);

@@ -1,3 +1,4 @@
+// Evaluates the auth.* options: address lists, logins and certificate names.
 #include "xlators/protocol/server/auth.h"
 
 #include <arpa/inet.h>
@@ -33,7 +34,7 @@ std::vector<std::string_view> split(std::string_view text, std::string_view sepa
   return parts;
 }
 
-/// 16 bytes of an address of either family, IPv4 mapped; false when it is none.
+/// Parses an IPv4 or IPv6 address into `bytes`. Returns false if the text is neither.
 bool parse_address(std::string_view text, std::array<std::uint8_t, 16>& bytes, bool& is_v4) {
   const std::string copy(text);
   bytes = {};
@@ -62,7 +63,7 @@ bool in_range(std::string_view range, std::string_view address) {
   return true;
 }
 
-/// The addresses of one entry, when it applies to the directory: "/dir(a|b)" or "a".
+/// Returns the addresses of one list entry, "/dir(a|b)" or "a", if it applies to the subdirectory.
 std::vector<std::string_view> addresses_for(std::string_view entry, std::string_view subdir) {
   if (!entry.starts_with('/')) return split(entry, " ");
   const std::size_t open = entry.find('('), close = entry.rfind(')');
@@ -85,7 +86,7 @@ const std::string* find(const OptionMap& options, std::string_view prefix, std::
   return found == options.end() ? nullptr : &found->second;
 }
 
-/// Takes the same time wherever the texts differ.
+/// Compares in constant time.
 bool same_secret(std::string_view a, std::string_view b) {
   unsigned difference = a.size() == b.size() ? 0 : 1;
   for (std::size_t i = 0; i < a.size(); ++i)

@@ -1,3 +1,4 @@
+// Decides which clients a brick accepts (docs/internals/wire-protocol.md).
 #pragma once
 
 #include <functional>
@@ -10,14 +11,14 @@
 
 namespace ashlar::server {
 
-/// Who asks to be let in, as SETVOLUME and the connection tell (`spec/wire.md` §4.6).
+/// A client that asks for access, as its SETVOLUME request and its connection describe it.
 struct Applicant {
   std::string host;        ///< Numeric address; empty for unix sockets.
   std::uint16_t port = 0;  ///< 0 for unix sockets.
   std::string subdir;      ///< "/" when the whole volume is mounted.
   std::string username;
   std::string password;
-  std::optional<std::string> certified_name = {};  ///< The common name that it has proved with TLS.
+  std::optional<std::string> certified_name = {};  ///< The common name of its TLS certificate.
 };
 
 /// The path with one slash before each name and no other, so that a directory has one spelling.
@@ -34,14 +35,15 @@ Verdict judge_address(const OptionMap& options, std::string_view brick, const Ap
 /// The verdict of user name and password.
 Verdict judge_login(const OptionMap& options, std::string_view brick, const Applicant& applicant,
                     bool strict);
-/// The verdict of the list of common names auth.login.BRICK.ssl-allow, which concerns clients with TLS.
+/// The verdict of the list of common names auth.login.BRICK.ssl-allow, which concerns clients with
+/// TLS.
 Verdict judge_certificate(const OptionMap& options, std::string_view brick,
                           const Applicant& applicant);
 /// Any rejection refuses; otherwise one acceptance is needed.
 bool is_let_in(std::initializer_list<Verdict> verdicts);
 
-/// True when `address` is meant by one entry of a list: "*", an address, a pattern, a CIDR range, a
-/// host name, or "!" before one of them, which then means everybody else.
+/// Whether `address` matches one list entry: "*", an address, a pattern, a CIDR range or a host
+/// name. A leading "!" negates the entry.
 bool entry_matches(std::string_view entry, const std::string& address,
                    const NameCheck& has_address);
 

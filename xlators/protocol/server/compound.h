@@ -1,4 +1,5 @@
-// Does what our own clients let follow an operation, see protocol/compound_keys.h.
+// The brick's side of compound operations: the second step that a client attaches to a fop
+// (protocol/compound_keys.h).
 #pragma once
 
 #include "core/xlator.h"
@@ -6,10 +7,11 @@
 
 namespace ashlar::server {
 
-/// What a CREATE asks for beside the file: counters, which it is made with, and a lock, which comes right after it.
+/// The compound part of a CREATE: initial counters of the file, and a lock that is taken right
+/// after the file is created.
 class NewFileLock {
  public:
-  /// Takes from `op` what is not for the brick below.
+  /// Removes the compound keys from `op` and turns its counters into initial xattrs.
   static std::optional<NewFileLock> take_from(Create& op) {
     const std::optional<std::string_view> domain = op.xdata.get_text(compound_keys::lock);
     if (!domain) return {};
@@ -23,7 +25,8 @@ class NewFileLock {
     return lock;
   }
 
-  /// A file that was there before, or that another one has locked by now, has to be locked the usual way.
+  /// Takes the lock. If the file existed already or another client has locked it, the reply lacks
+  /// the key and the client locks the file with a request of its own.
   void apply(Xlator& brick, const Call& caller, const Create& op, Create::Reply& reply) const {
     if (op.xdata.get_gfid(keys::gfid_req) != reply.stat.gfid || owner_.is_null()) return;
     Call call{.pid = caller.pid, .lk_owner = owner_, .client = caller.client};
@@ -40,7 +43,8 @@ class NewFileLock {
   LkOwner owner_;
 };
 
-/// What fails here the client finds out by itself: it hears nothing of it, and asks again.
+/// Runs the step that is attached to a successful fop. If the step fails, the reply lacks its keys,
+/// and the client repeats it as a separate request.
 template <class F>
 void run_compound_step(Xlator& brick, Call& call, const F& op, typename F::Reply& reply) {
   if constexpr (AnyOf<F, Inodelk, Finodelk>) {

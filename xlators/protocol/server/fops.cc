@@ -1,4 +1,4 @@
-// Every fop that a client asks for, by one template.
+// The one template that decodes, checks, runs and answers every fop.
 #include <array>
 
 #include "protocol/all_groups.h"
@@ -12,12 +12,12 @@ namespace {
 constexpr std::uint32_t proc_release = 41, proc_releasedir = 42, proc_compound = 49;
 constexpr std::uint32_t procedures_max = 57;
 constexpr std::string_view clear_locks_prefix = "glusterfs.clrlk";
-/// From this version on, clients always name the owner of a lock (`spec/wire.md` §8.7).
+/// From this version on, clients always name the owner of a lock.
 constexpr std::int64_t op_version_with_owners = 70000;
 
 template <class F>
 constexpr bool is_lock_fop = AnyOf<F, Lk, Inodelk, Finodelk, Entrylk, Fentrylk>;
-/// Fops for which a request for the root means the client's sub-directory (`spec/wire.md` §5.8).
+/// Fops for which a request for the root means the client's sub-directory.
 template <class F>
 constexpr bool maps_root = !AnyOf<F, Open, Readlink, Read, Write, Fsync, Flush, Truncate, Ftruncate,
                                   Fallocate, Discard, Zerofill, Seek, CopyFileRange>;
@@ -40,7 +40,7 @@ Errno check_named(const Loc& loc) {
   return loc.name.find('/') == std::string::npos ? Errno::ok : Errno::perm;
 }
 
-/// What a well-formed request may still lack (`spec/wire.md` §5.3).
+/// Checks that a decoded request names the inodes and names that its fop needs.
 template <class F>
 Errno check(const F& op) {
   if constexpr (std::same_as<F, Lookup>) {
@@ -66,7 +66,7 @@ void hide_subdir(Iatt& iatt, const Gfid& subdir) {
   iatt.ino = 1;
 }
 
-/// The client's root shows itself as the root.
+/// Makes a mounted subdirectory appear as the root in the reply.
 template <class R>
 void hide_subdir(R& reply, const Gfid& subdir) {
   if constexpr (requires { reply.stat; }) hide_subdir(reply.stat, subdir);
@@ -83,14 +83,14 @@ void hide_subdir(R& reply, const Gfid& subdir) {
     for (DirEntry& entry : reply.entries) hide_subdir(entry.stat, subdir);
 }
 
-/// A gfid that the brick does not have is stale; only names are absent (`spec/wire.md` §5.3).
+/// An unknown gfid is reported as ESTALE; ENOENT is for names only.
 template <class F>
 void translate_error(const F& op, Error& error) {
   if constexpr (LocFop<F> && !AnyOf<F, Lookup, Getxattr>)
     if (!op.loc.is_named() && error.code == Errno::noent) error.code = Errno::stale;
 }
 
-/// The directory that the client has locked, as it is to go.
+/// Sets the inode of the directory that an RMDIR or RENAME is meant to remove.
 template <class F>
 void add_victim(Server& server, F& op) {
   if constexpr (AnyOf<F, Rmdir, Rename>) {
@@ -160,7 +160,7 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
   if (fd_error == Errno::ok) outcome = run(server, session, call.caller(), *op);
   std::int64_t number = glfs4::no_fd;
   if constexpr (AnyOf<F, Open, Opendir, Create>) {
-    // A client that is gone has no table any more; its file is closed as the reply goes away.
+    // A disconnected client has no fd table. Its file is closed when the reply is destroyed.
     if (outcome && !session.is_lost) {
       Result<std::int64_t> added = session.fds.add(outcome->fd);
       if (added)
@@ -169,7 +169,7 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
         outcome = std::unexpected(added.error());
     }
   }
-  // Lent memory goes back before the answer: so the client's next request finds it free.
+  // Return shared buffers before the reply, so that they are free for the client's next request.
   if constexpr (requires { op->data; }) op->data = Payload();
   Payload bulk;
   XdrWriter out = call.begin_reply();
@@ -188,7 +188,8 @@ void serve_release(Session& session, IncomingCall& call) {
   call.defer_reply();
   if (!session.fds.remove(number)) outcome = fail(Errno::badf, "server");
   XdrWriter out = call.begin_reply();
-  glfs4::encode_reply<Flush>(out, outcome, glfs4::no_fd);  // every plain status looks alike
+  glfs4::encode_reply<Flush>(out, outcome,
+                             glfs4::no_fd);  // all status-only replies have one layout
   call.reply(std::move(out));
 }
 
@@ -203,14 +204,14 @@ constexpr std::array<Handler, procedures_max> handlers_of(FopList<F...>) {
 
 constexpr std::array<Handler, procedures_max> handlers = handlers_of(AllFops{});
 
-/// Bytes of a dict from its first word on, padded, see `spec/wire.md` §1.8 and §3.3.
+/// The encoded size, with padding, of the dict at the start of `from`.
 std::size_t dict_bytes(std::span<const std::byte> from) {
   constexpr std::size_t header = 12;
   const std::size_t pairs = XdrReader(from).u32();
   return header + (pairs + 3) / 4 * 4;
 }
 
-/// Where a dict ends that begins at `at`.
+/// Finds the end of the dict that begins at `at`.
 Split after_dict(std::span<const std::byte> arguments, std::size_t at) {
   if (arguments.size() < at + 4) return Split::after_seeing(at + 4);
   return Split::at(at + dict_bytes(arguments.subspan(at)));

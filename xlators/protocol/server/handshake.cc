@@ -1,4 +1,5 @@
-// SETVOLUME and what belongs to it (`spec/wire.md` §4.5, §4.6).
+// The brick's side of the handshake: SETVOLUME, authorization and fencing
+// (docs/internals/wire-protocol.md).
 #include <algorithm>
 
 #include "core/process.h"
@@ -18,7 +19,7 @@ std::string text(const Dict& dict, std::string_view key) {
 /// Less than the time that clients give a handshake.
 constexpr Nanos fence_time = std::chrono::seconds(20);
 
-/// The uid up to its count of reconnects (`spec/wire.md` §4.5); empty when it has none.
+/// Returns the client's uid without its reconnect count; empty if the uid has no such count.
 std::string identity_of(std::string_view uid) {
   const std::size_t end = uid.find("-RECON_NO:");
   return end == std::string_view::npos ? "" : std::string(uid.substr(0, end));
@@ -124,9 +125,10 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   return Void{};
 }
 
-/// A client that comes again has lost its old connection, even if the brick has not noticed: that
-/// one is closed, and what it asked for is over before the client may send anything again
-/// (docs/internals/reconnect.md). Suspends. errors  again: old calls take too long
+/// A client that reconnects has lost its old connection, even if the brick has not noticed. This
+/// closes the old connection and waits for its requests to end, before the client may resend
+/// anything (docs/internals/reconnect.md). Suspends.
+/// errors  again: the old requests did not end within fence_time
 Result<Void> Server::fence(const Connection& connection, const std::string& identity) {
   if (identity.empty() || !identities_.contains(identity)) return Void{};
   rpc_->for_each([&](Connection& other) {

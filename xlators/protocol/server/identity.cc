@@ -1,3 +1,4 @@
+// Maps a caller's uid, gid and groups on the brick.
 #include "xlators/protocol/server/identity.h"
 
 #include <grp.h>

@@ -1,3 +1,4 @@
+// Maps a caller's uid, gid and groups on the brick: root-squash, all-squash and manage-gids.
 #pragma once
 
 #include <unordered_map>
@@ -8,8 +9,8 @@
 
 namespace ashlar::server {
 
-/// True when the options let nobody of this client keep uid or gid 0 (`spec/wire.md` §5.9).
-/// `is_trusted`: the client has shown the volume's user name and password.
+/// Whether the caller's ids must be squashed. Internal callers of a trusted client are exempt.
+/// `is_trusted`: the client has logged in with the volume's user name and password.
 bool must_squash(const Options& options, bool is_trusted, std::int32_t pid);
 /// Maps the caller's ids to the anonymous ones.
 void squash(const Options& options, Call& call);

@@ -1,3 +1,4 @@
+// The options of protocol/server.
 #pragma once
 
 #include <string>

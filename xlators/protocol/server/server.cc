@@ -1,4 +1,4 @@
-// protocol/server: life, options, callbacks.
+// protocol/server: start and stop, options, cleanup after a disconnect, and callbacks.
 #include "xlators/protocol/server/server.h"
 
 #include <algorithm>
@@ -23,7 +23,7 @@ TransportOptions transport_options(const Options& options) {
   return out;
 }
 
-/// The volume's id stands in the options of the io-stats or posix block below.
+/// The volume's id is an option of the io-stats or posix translator below.
 std::string find_volume_id(const GraphSpec& spec) {
   for (const XlatorSpec& one : spec)
     if (auto id = one.options.find("volume-id"); id != one.options.end()) return id->second;
@@ -49,7 +49,8 @@ Result<Endpoint> Server::endpoint_from_options() const {
   return Endpoint::tcp(options_.bind_address, options_.listen_port);
 }
 
-/// Beside tcp, RDMA may be missing: clients that want it hear of it when they look for the brick.
+/// With transport "tcp,rdma" a failure of RDMA is not fatal. A client that wants RDMA gets the
+/// error when it asks for the brick's port.
 Result<Void> Server::listen(const Endpoint& wanted) {
   // Volfiles name an address family for tcp only.
   const bool has_family = raw_options_.contains("transport.address-family");
@@ -115,7 +116,7 @@ Result<Void> Server::reconfigure(const OptionMap& options) {
   return Void{};
 }
 
-/// Clients come back at once, with TLS if client.ssl was changed as well.
+/// The clients reconnect at once, with TLS if client.ssl was changed as well.
 void Server::refuse_plain_connections() {
   rpc_->for_each([&](Connection& connection) {
     if (!connection.peer().host.empty() && !connection.peer().certified_name)
@@ -123,7 +124,7 @@ void Server::refuse_plain_connections() {
   });
 }
 
-/// Who would not be let in any more must go.
+/// Disconnects the clients that the current auth options no longer admit.
 void Server::check_sessions_again() {
   if (!rpc_) return;  // the brick has ended meanwhile
   std::vector<ConnectionPtr> all;
@@ -148,9 +149,10 @@ void Server::map_identity(Session& session, Call& call) {
 
 // --- Losing a client ----------------------------------------------------------------------------
 
-/// What the client held goes: locks first, so that others can go on; then the open files, with the
-/// flush that their owner can no longer send (`spec/wire.md` §8.3). But no lock goes before what it was for has ended: on a
-/// slow disk a change could still be under way when the next owner has looked.
+/// Releases what a disconnected client held: first its locks, so that other clients can proceed,
+/// then its open files, each with the flush that the client can no longer send.
+/// The client's requests must end first. On a slow disk a change could otherwise still be in
+/// progress after the next lock holder has read the file.
 void Server::lost(Connection& connection) {
   constexpr Nanos drain_timeout = std::chrono::seconds(90),
                   pause_max = std::chrono::milliseconds(50);
@@ -168,7 +170,7 @@ void Server::lost(Connection& connection) {
     if (!fd->inode()->is_dir()) {
       Call call{.client = session->client};
       Flush flush{.fd = fd};
-      // Best effort: the client has no one left to hear of a failure, but the log has.
+      // Best effort: the client is gone, so a failure can only be logged.
       if (auto flushed = session->brick->fop(call, flush);
           !flushed && flushed.error() != Errno::nosys)
         log_.debug("flush of {}: {}", fd->gfid().text(), describe(flushed.error()));
@@ -176,7 +178,7 @@ void Server::lost(Connection& connection) {
   }
 }
 
-/// Calls that were at work when the connection broke may have taken locks meanwhile.
+/// Calls that were in progress when the connection broke may have taken locks since.
 void Server::ended(Connection& connection) {
   if (auto* session = connection.state<Session>()) {
     session->fds.take_all();

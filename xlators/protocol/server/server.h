@@ -1,3 +1,4 @@
+// The translator protocol/server, which serves a brick's graph to clients.
 #pragma once
 
 #include <map>
@@ -34,7 +35,7 @@ class FopProgram final : public Program {
   Server& server_;
 };
 
-/// SETVOLUME, which makes the Session.
+/// The handshake program. Its SETVOLUME creates the Session.
 class HandshakeProgram final : public Program {
  public:
   explicit HandshakeProgram(Server& server)
@@ -45,10 +46,10 @@ class HandshakeProgram final : public Program {
   Server& server_;
 };
 
-/// protocol/server: gives clients the brick below it.
+/// protocol/server: serves the brick below it to clients.
 ///
 /// Place    top of a brick graph; one child, the brick.
-/// Promise  what a client held (fds, locks, leases) is gone when its connection is.
+/// Promise  a client's fds, locks and leases are released when its connection ends.
 class Server final : public Xlator, public ClientSource {
  public:
   using Options = server::Options;
@@ -68,7 +69,7 @@ class Server final : public Xlator, public ClientSource {
 
   // For the programs:
 
-  /// Serves one SETVOLUME (`spec/wire.md` §4.5). Suspends.
+  /// Serves one SETVOLUME. Suspends.
   msg::SetvolumeReply set_volume(Connection& connection, const Dict& dict);
   /// Maps the caller's ids and groups as the options want. May suspend (group look-up).
   void map_identity(Session& session, Call& call);
@@ -101,7 +102,7 @@ class Server final : public Xlator, public ClientSource {
   GroupCache groups_;
   std::string volume_id_;
   std::string boot_id_;
-  /// Sessions by who the client is without its count of reconnects; until their last call ended.
+  /// The number of sessions for each Session::identity. A session counts until its last call ends.
   std::map<std::string, int> identities_;
   Condition session_ended_;
   std::uint64_t last_call_id_ = 0;

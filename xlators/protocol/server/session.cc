@@ -1,3 +1,4 @@
+// The fd table and the request resolver of a client's session.
 #include "xlators/protocol/server/session.h"
 
 #include <fcntl.h>
@@ -8,7 +9,8 @@ namespace ashlar::server {
 
 Result<std::int64_t> FdTable::add(FdPtr fd) {
   if (count_ >= fds_max)
-    return fail(Errno::mfile, "server", "the client has a million files open: close some");
+    return fail(Errno::mfile, "server",
+                "the client has reached the limit of 1048576 open files on this brick: close some");
   while (lowest_free_ < fds_.size() && fds_[lowest_free_]) ++lowest_free_;
   if (lowest_free_ == fds_.size()) fds_.emplace_back();
   fds_[lowest_free_] = std::move(fd);

@@ -1,3 +1,4 @@
+// The state that a brick keeps for each connected client.
 #pragma once
 
 #include <optional>
@@ -14,8 +15,7 @@ class Xlator;
 
 namespace ashlar::server {
 
-/// A client's open files by the numbers it knows them by: the smallest free one from 0
-/// (`spec/wire.md` §8.2).
+/// A client's open files by fd number. A new file gets the smallest free number, starting at 0.
 class FdTable {
  public:
   static constexpr std::size_t fds_max = 1 << 20;
@@ -24,7 +24,7 @@ class FdTable {
   Result<std::int64_t> add(FdPtr fd);
   /// Null when there is no such number.
   FdPtr find(std::int64_t number) const;
-  /// What was there, which is null when there is no such number.
+  /// Removes and returns the file; null when there is no such number.
   FdPtr remove(std::int64_t number);
   /// Empties the table.
   std::vector<FdPtr> take_all();
@@ -39,7 +39,7 @@ class FdTable {
   std::size_t count_ = 0;
 };
 
-/// A fop that a client waits for: in its session's list from here to the end of the block.
+/// Keeps a fop in its session's list of calls for as long as this object lives.
 class CallInProgress {
  public:
   CallInProgress(CallInProgress*& first, const Call& call, std::string_view fop);
@@ -75,7 +75,7 @@ struct Session final : Slot {
   CallInProgress* calls = nullptr;  ///< Newest first.
 };
 
-/// Gives a request's gfids and fd numbers their meaning.
+/// Resolves the gfids and fd numbers of a request.
 class SessionResolver final : public glfs4::RequestResolver {
  public:
   SessionResolver(Session& session, InodeTable& inodes, bool maps_root)
