@@ -1,1 +1,2 @@
 test('local-file', executable('local_file_test', 'local_file_test.cc', dependencies: [rpc_dep, gtest_main_dep]))
+test('protocol-extensions', find_program('python3'), args: files('extensions_test.py'))

@@ -1,4 +1,4 @@
-// The wire formats against the sizes of `spec/wire.md` Appendix B, against libtirpc's XDR, and
+// The wire formats against the sizes of docs/internals/wire-protocol.md, against libtirpc's XDR, and
 // against themselves.
 #include <fcntl.h>
 #include <gtest/gtest.h>

@@ -1,0 +1,66 @@
+"""Every protocol extension is defined once, in protocol/, and is listed in the manual."""
+
+import re
+import unittest
+from collections import defaultdict
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[3]
+PAGE = ROOT / "docs/internals/protocol-extensions.md"
+PRODUCT = ["cli", "client", "core", "glusterd", "glusterfsd", "protocol", "rpc", "volfiles", "xlators"]
+# A name of our own. A bare prefix such as "trusted.ashlar." names no key.
+NAME = r"(?:[a-z]+\.)*ashlar\.[a-z][a-z0-9.-]*"
+# Volfile options, which key() declares, share the prefix but are not part of the protocol.
+OPTION = re.compile(r'\bkey\(\s*"[^"]*"')
+COMMENT = re.compile(r"^\s*//.*$", re.M)
+# An installed header keeps what it declares.
+INSTALLED = {"ashlar.lk.reclaim": ["core/keys.h"]}
+
+
+def keys_in(source):
+    return re.findall(f'"({NAME})"', OPTION.sub("", COMMENT.sub("", source)))
+
+
+def definitions():
+    """Maps each key to the files that spell it, with one entry for each occurrence."""
+    files = defaultdict(list)
+    for folder in PRODUCT:
+        for path in sorted((ROOT / folder).rglob("*")):
+            if path.suffix in (".h", ".cc"):
+                for key in keys_in(path.read_text(encoding="utf-8")):
+                    files[key].append(str(path.relative_to(ROOT)))
+    return dict(files)
+
+
+class Extensions(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.files = definitions()
+        cls.documented = set(re.findall(f"`({NAME})`", PAGE.read_text(encoding="utf-8")))
+
+    def test_the_search_finds_keys_but_no_options_or_comments(self):
+        source = """
+            // "ashlar.comment"
+            key("ashlar.option", &Options::option, "");
+            xdata.set_int(DictKey("ashlar.one"), 1);
+            KeyName two{"trusted.ashlar.two"};
+        """
+        self.assertEqual(keys_in(source), ["ashlar.one", "trusted.ashlar.two"])
+
+    def test_keys_are_defined_in_protocol_only(self):
+        outside = {
+            key: files
+            for key, files in self.files.items()
+            if not all(file.startswith("protocol/") for file in files)
+        }
+        self.assertEqual(outside, INSTALLED, "define these keys in a header of protocol/")
+
+    def test_no_key_is_defined_twice(self):
+        self.assertEqual({key: files for key, files in self.files.items() if len(files) > 1}, {})
+
+    def test_the_page_lists_exactly_the_defined_keys(self):
+        self.assertEqual(set(self.files), self.documented, f"update {PAGE.relative_to(ROOT)}")
+
+
+if __name__ == "__main__":
+    unittest.main()
