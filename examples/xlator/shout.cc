@@ -1,7 +1,7 @@
 // example/shout: new files and directories get names in capital letters.
 //
 // Place     client or brick graph, one child. Fops not named here pass through untouched.
-// Promise   what was created under a name is found under it, whatever the case it is asked for in.
+// Promise   a file that was created through it is found under its name in any case.
 // Skips     names on the list "except".
 #include <core/xlator.h>
 

@@ -1,4 +1,4 @@
-// A byte stream over RDMA messages and RDMA reads (docs/guide/rdma.md).
+// A byte stream over RDMA messages and RDMA reads (docs/internals/wire-protocol.md).
 #pragma once
 
 #include <deque>
