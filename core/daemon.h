@@ -13,7 +13,7 @@ namespace ashlar {
 class Daemon {
  public:
   /// Forks, unless `foreground`; only the child returns. Before any thread is started.
-  /// errors  what fork(2) or pipe(2) gives
+  /// errors  those of fork(2) or pipe(2)
   Result<Void> start(bool foreground);
   /// Called in the child when it has started. The waiting parent ends with status 0.
   void ready();
@@ -30,7 +30,7 @@ class Daemon {
 std::size_t raise_descriptor_limit();
 
 /// Writes this process's id; creates the file. It stays locked as long as the process lives.
-/// errors  again: another process holds it · what open(2) gives, with the path
+/// errors  again: another process holds it · those of open(2), with the path
 Result<int> write_pid_file(const std::string& path);
 
 }  // namespace ashlar

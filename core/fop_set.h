@@ -32,7 +32,7 @@ class FopSet {
     return set;
   }
   /// Names separated by commas or blanks, in any case; an empty list is an empty set.
-  /// errors  inval: a word is no fop's name; the detail says which
+  /// errors  inval: a word is not a fop's name; the detail says which
   static Result<FopSet> parse(std::string_view list) {
     constexpr std::string_view separators = ", \t";
     FopSet set;

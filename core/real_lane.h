@@ -210,7 +210,7 @@ class FdWatch {
     edge,  ///< read or write until EAGAIN before waiting
     level  ///< for reading only: unread data is reported again
   };
-  /// errors  whatever epoll_ctl(2) gives
+  /// errors  those of epoll_ctl(2)
   FdWatch(RealLane& lane, int fd, Trigger trigger = Trigger::edge);
   ~FdWatch();
   FdWatch(const FdWatch&) = delete;

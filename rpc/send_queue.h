@@ -38,7 +38,7 @@ class SendQueue {
     Payload payload;
   };
 
-  /// Sends the message or queues it. Does not suspend. errors  what Transport::try_send gives
+  /// Sends the message or queues it. Does not suspend. errors  those of Transport::try_send
   Result<Void> send(Message message, FlushPolicy policy);
   /// Suspends while the queue is over queued_bytes_max.
   void wait_for_room();

@@ -55,7 +55,7 @@ class RecordReader {
   /// The next record. Suspends.
   /// errors  notconn: the peer closed the stream between two records · connreset: within one ·
   ///         badmsg: a record that breaks the format or the limit, after which the stream is of no
-  ///         use · what Transport::receive gives
+  ///         use · those of Transport::receive
   Result<Record> next(RecordSplitter& splitter);
 
  private:

@@ -46,7 +46,7 @@ Result<Void> open_rings(Connection& connection, Nanos deadline);
 /// Returns this side's socket and the peer's, from which the token can be read.
 /// errors  those of socketpair(2)
 Result<std::pair<Socket, Socket>> make_local_link(const Gfid& token);
-/// errors  what pidfd_open(2) and pidfd_getfd(2) give · badf: it is not the socket that was meant
+/// errors  those of pidfd_open(2) and pidfd_getfd(2) · badf: it is not the socket that was meant
 Result<Socket> fetch_link_end(const msg::LocalLink& link);
 
 }  // namespace ashlar

@@ -62,7 +62,7 @@ class ShmLender {
   /// Smaller payloads are cheaper to copy.
   static constexpr std::size_t bytes_min = 16 * 1024;
 
-  /// errors  opnotsupp: this process has no shared buffers · what memfd_create(2) and others give
+  /// errors  opnotsupp: this process has no shared buffers · those of memfd_create(2) and others
   static Result<std::unique_ptr<ShmLender>> make(const Gfid& token, int pid_of_peer);
   ~ShmLender();
   ShmLender(const ShmLender&) = delete;
@@ -89,7 +89,7 @@ class ShmLender {
 /// The brick's side.
 class ShmBorrower {
  public:
-  /// errors  badf: the descriptors lead elsewhere · what pidfd_getfd(2) and mmap(2) give
+  /// errors  badf: not the offered descriptors · those of pidfd_getfd(2) and mmap(2)
   static Result<std::unique_ptr<ShmBorrower>> fetch(const msg::ShmMemory& offer);
 
   /// Returns the payload that the references name. Its buffers are read-only, and return to the

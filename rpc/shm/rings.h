@@ -88,10 +88,10 @@ class RingReader {
 /// Both rings, for one side of a link, with what goes over its socket. On one lane.
 class ShmRings final : private PolledSource {
  public:
-  /// errors  what memfd_create(2) and eventfd(2) give
+  /// errors  those of memfd_create(2) and eventfd(2)
   static Result<std::unique_ptr<ShmRings>> make(RealLane& lane);
   /// The other side.
-  /// errors  badf: the descriptors lead elsewhere · what pidfd_getfd(2) and mmap(2) give
+  /// errors  badf: not the offered descriptors · those of pidfd_getfd(2) and mmap(2)
   static Result<std::unique_ptr<ShmRings>> fetch(RealLane& lane, const msg::ShmRings& offer);
   ~ShmRings() override;
   ShmRings(const ShmRings&) = delete;

@@ -100,8 +100,8 @@ Result<Void> SocketStream::fetch_local_link(const msg::LocalLink& link) {
 }
 
 void SocketStream::use_local_link() {
-  // A link proves that the peer may look into this process, but only if the peer has really taken
-  // its end. It has then read the token from it.
+  // A link proves that the peer has ptrace access to this process, but only if the peer has
+  // really taken its end. It has then read the token from it.
   if (const Socket offered = std::exchange(link_end_of_peer_, Socket()); offered.is_open()) {
     char byte = 0;
     if (::recv(offered.fd(), &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0) link_end_ = Socket();

@@ -101,7 +101,7 @@ class Transport {
 
   /// Waits for data and receives into the pieces, one after the other; 0 means that the peer has
   /// ended the stream. Suspends when there is no data yet.
-  /// errors  what recvmsg(2) gives · canceled
+  /// errors  those of recvmsg(2) · canceled
   /// cost    1 system call when data is there, 2 otherwise
   virtual Result<std::size_t> receive(std::span<const iovec> into) = 0;
   /// Sends as much of the pieces as fits now; 0 when nothing fits. Does not suspend.
@@ -163,7 +163,7 @@ class Listener {
   Listener(const Listener&) = delete;
   Listener& operator=(const Listener&) = delete;
 
-  /// Waits for a connection. Suspends. errors  canceled, and what accept4(2) gives
+  /// Waits for a connection. Suspends. errors  canceled, and those of accept4(2)
   virtual Result<std::unique_ptr<Transport>> accept() = 0;
   /// Where it listens; the port that the system chose when 0 was asked for.
   const Endpoint& endpoint() const { return endpoint_; }

@@ -98,7 +98,7 @@ TEST(ShmMemory, BuffersAreUsedAgainWhenTheyWereRead) {
     }
     EXPECT_EQ(server.kept[0].to_string(), std::string(size, 'a'));
     server.kept.clear();
-    connection.transport().lender()->settle();
+    connection.transport().lender()->reclaim();
     std::vector<IoBuf> buffers;
     for (int i = 0; i < 3; ++i) buffers.push_back(IoBuf::allocate(size));
     EXPECT_TRUE(std::ranges::any_of(buffers, [&](const IoBuf& b) { return b.data() == first; }));
