@@ -14,7 +14,7 @@
 #include "core/lease.h"
 #include "core/near_file.h"
 #include "core/xlator.h"
-#include "xlators/features/leases/touched.h"
+#include "xlators/features/leases/fop_access.h"
 
 namespace ashlar::leases {
 

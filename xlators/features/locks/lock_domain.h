@@ -4,7 +4,7 @@
 #include <string>
 
 #include "xlators/features/locks/byte_range.h"
-#include "xlators/features/locks/census.h"
+#include "xlators/features/locks/client_lock_counts.h"
 #include "xlators/features/locks/ticket.h"
 
 namespace ashlar::locks {

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "core/process.h"
-#include "xlators/storage/posix/back_refs.h"
+#include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {

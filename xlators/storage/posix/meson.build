@@ -1,9 +1,9 @@
 posix_sources = files(
-  'acl_text.cc', 'attributes.cc', 'back_refs.cc', 'brick.cc', 'change_records.cc', 'create.cc', 'data.cc', 'getxattr.cc',
-  'handle.cc', 'init.cc', 'link.cc', 'lookup.cc', 'mdata.cc', 'node.cc', 'open.cc', 'options.cc', 'posix.cc',
-  'readdir.cc', 'remove.cc', 'remove_tree.cc', 'rename.cc', 'setxattr.cc', 'space.cc', 'sync.cc',
-  'target.cc', 'xattrop.cc', 'xattrs.cc', 'last_change.cc', 'census.cc', 'dispatch.cc',
-  'durability.cc', 'health.cc', 'writeback_errors.cc', 'xattr_room.cc', 'fragment_sync.cc', 'undo_logs.cc')
+  'metadata/acl_text.cc', 'metadata/attributes.cc', 'backend/back_refs.cc', 'backend/brick.cc', 'fragments/change_records.cc', 'entry/create.cc', 'data/data.cc', 'metadata/getxattr.cc',
+  'backend/handle.cc', 'init.cc', 'entry/link.cc', 'entry/lookup.cc', 'metadata/mdata.cc', 'backend/node.cc', 'data/open.cc', 'options.cc', 'posix.cc',
+  'entry/readdir.cc', 'entry/remove.cc', 'backend/remove_tree.cc', 'entry/rename.cc', 'metadata/setxattr.cc', 'data/space.cc', 'data/sync.cc',
+  'target.cc', 'metadata/xattrop.cc', 'metadata/xattrs.cc', 'fragments/last_change.cc', 'backend/inventory.cc', 'dispatch.cc',
+  'backend/durability.cc', 'health.cc', 'data/writeback_errors.cc', 'metadata/xattr_room.cc', 'fragments/fragment_sync.cc', 'fragments/undo_logs.cc')
 posix_deps = [core_dep, dependency('libxxhash'), dependency('libcrypto')]
 
 posix_lib = static_library('posix', posix_sources,

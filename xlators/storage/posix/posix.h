@@ -10,10 +10,10 @@
 
 #include "core/pace.h"
 #include "core/xlator.h"
-#include "xlators/storage/posix/backend.h"
-#include "xlators/storage/posix/mdata.h"
+#include "xlators/storage/posix/backend/backend.h"
+#include "xlators/storage/posix/metadata/mdata.h"
 #include "xlators/storage/posix/options.h"
-#include "xlators/storage/posix/writeback_errors.h"
+#include "xlators/storage/posix/data/writeback_errors.h"
 
 // storage/posix: GlusterFS's on-disk format, at the bottom of every brick.
 //

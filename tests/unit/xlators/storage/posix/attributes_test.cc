@@ -1,6 +1,6 @@
 #include "protocol/setattr_keys.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
-#include "xlators/storage/posix/mdata.h"
+#include "xlators/storage/posix/metadata/mdata.h"
 
 namespace ashlar::posix {
 namespace {

@@ -1,7 +1,7 @@
 #include <sys/wait.h>
 
 #include "tests/unit/xlators/storage/posix/posix_test.h"
-#include "xlators/storage/posix/change_records.h"
+#include "xlators/storage/posix/fragments/change_records.h"
 
 namespace ashlar::posix {
 namespace {

@@ -1,7 +1,7 @@
 #include "protocol/create_keys.h"
 #include "protocol/unlink_keys.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
-#include "xlators/storage/posix/back_refs.h"
+#include "xlators/storage/posix/backend/back_refs.h"
 
 namespace ashlar::posix {
 namespace {

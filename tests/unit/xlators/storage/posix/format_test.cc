@@ -1,11 +1,11 @@
 #include "core/call.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
-#include "xlators/storage/posix/acl_text.h"
-#include "xlators/storage/posix/back_refs.h"
-#include "xlators/storage/posix/data.h"
-#include "xlators/storage/posix/mdata.h"
-#include "xlators/storage/posix/xattrop.h"
-#include "xlators/storage/posix/xattrs.h"
+#include "xlators/storage/posix/metadata/acl_text.h"
+#include "xlators/storage/posix/backend/back_refs.h"
+#include "xlators/storage/posix/data/data.h"
+#include "xlators/storage/posix/metadata/mdata.h"
+#include "xlators/storage/posix/metadata/xattrop.h"
+#include "xlators/storage/posix/metadata/xattrs.h"
 
 namespace ashlar::posix {
 namespace {

@@ -18,7 +18,7 @@
 
 #include "core/graph.h"
 #include "core/real_lane.h"
-#include "xlators/storage/posix/backend.h"
+#include "xlators/storage/posix/backend/backend.h"
 
 extern "C" const ashlar::XlatorModule ashlar_xlator;
 

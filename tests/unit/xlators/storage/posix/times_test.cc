@@ -1,6 +1,6 @@
 // An unchanged object has the same attributes, whichever request fetches them.
 #include "tests/unit/xlators/storage/posix/posix_test.h"
-#include "xlators/storage/posix/mdata.h"
+#include "xlators/storage/posix/metadata/mdata.h"
 
 namespace ashlar::posix {
 namespace {

@@ -1,5 +1,5 @@
 #include "tests/unit/xlators/storage/posix/posix_test.h"
-#include "xlators/storage/posix/back_refs.h"
+#include "xlators/storage/posix/backend/back_refs.h"
 
 namespace ashlar::posix {
 namespace {

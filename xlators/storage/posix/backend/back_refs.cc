@@ -1,0 +1,180 @@
+#include "xlators/storage/posix/backend/back_refs.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <unistd.h>
+#include <xxhash.h>
+
+#include <algorithm>
+
+#include "xlators/storage/posix/metadata/xattr_room.h"
+
+namespace ashlar::posix {
+namespace {
+
+/// The names in the directory of the object with that inode number.
+Errno find_names(const Brick& brick, const Gfid& parent, ino_t ino,
+                 std::vector<DirectoryPlace>& places) {
+  Result<SharedFd> directory = brick.open_directory(parent);
+  // A count may outlive its parent.
+  if (!directory)
+    return is_storage_error(directory.error().code) ? directory.error().code : Errno::ok;
+  const int fd = ::openat((*directory)->get(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (fd < 0) return last_errno();
+  OpenDir dir(::fdopendir(fd));
+  if (!dir) {
+    ::close(fd);
+    return Errno::nomem;
+  }
+  for (errno = 0; const dirent* entry = ::readdir(dir.get()); errno = 0)
+    if (entry->d_ino == ino) places.push_back({.parent = parent, .name = entry->d_name});
+  return last_errno();
+}
+
+/// A crash within a rename or unlink leaves the reference to a name that is not the object's.
+bool leads_to(const Brick& brick, const Gfid& parent, const std::string& name,
+              const struct stat& object) {
+  Result<SharedFd> directory = brick.open_directory(parent);
+  struct stat found{};
+  return directory &&
+         ::fstatat((*directory)->get(), name.c_str(), &found, AT_SYMLINK_NOFOLLOW) == 0 &&
+         found.st_ino == object.st_ino && found.st_dev == object.st_dev;
+}
+
+std::string below(const std::string& directory, std::string_view name) {
+  return directory == "/" ? "/" + std::string(name) : directory + "/" + std::string(name);
+}
+
+}  // namespace
+
+Gfid2Path gfid2path(const Gfid& parent, std::string_view name) {
+  Gfid2Path result;
+  result.value = parent.text().append("/").append(name);
+  XXH64_canonical_t canonical;
+  XXH64_canonicalFromHash(&canonical, XXH64(result.value.data(), result.value.size(), 0));
+  result.key = names::gfid2path;
+  constexpr char digits[] = "0123456789abcdef";
+  for (const unsigned char byte : canonical.digest) {
+    result.key += digits[byte >> 4];
+    result.key += digits[byte & 15];
+  }
+  return result;
+}
+
+Errno add_gfid2path(const Brick& brick, const Node& node, const Gfid& parent,
+                    std::string_view name) {
+  const Gfid2Path reference = gfid2path(parent, name);
+  const Errno room = check_xattr_room(brick, node, reference.key, reference.value.size());
+  return room == Errno::ok ? node.set_xattr(reference.key.c_str(), reference.value, 0) : room;
+}
+
+std::string pgfid_key(const Gfid& parent) { return names::pgfid + parent.text(); }
+
+Errno add_to_pgfid(const Node& node, const Gfid& parent, int difference) {
+  const std::string key = pgfid_key(parent);
+  unsigned char bytes[8];
+  const ssize_t got = node.get_xattr(key.c_str(), bytes, sizeof bytes);
+  std::uint32_t count = 0;
+  if (got == 4) {
+    for (int i = 0; i < 4; ++i) count = count << 8 | bytes[i];
+  } else if (got == -ENODATA) {
+    if (difference < 0) return Errno::nodata;
+  } else {
+    return got < 0 ? static_cast<Errno>(-got) : Errno::io;
+  }
+  if (difference < 0 && count <= static_cast<std::uint32_t>(-difference))
+    return node.remove_xattr(key.c_str());
+  count += static_cast<std::uint32_t>(difference);
+  const char disk[4] = {static_cast<char>(count >> 24), static_cast<char>(count >> 16),
+                        static_cast<char>(count >> 8), static_cast<char>(count)};
+  return node.set_xattr(key.c_str(), {disk, sizeof disk}, 0);
+}
+
+Result<std::string> gfid_to_path(const Brick& brick, const Node& node, const struct stat& st,
+                                 const Gfid& gfid, std::string_view separator) {
+  if (S_ISDIR(st.st_mode)) return brick.volume_path(gfid);
+  TRY(const std::vector<std::string> present, node.list_xattrs());
+  std::string paths;
+  for (const std::string& name : present) {
+    if (!name.starts_with(names::gfid2path)) continue;
+    Result<std::string> value = node.get_xattr(name.c_str());
+    if (!value && is_storage_error(value.error().code)) return value;
+    if (!value || value->size() <= Gfid::text_length + 1) continue;
+    const auto parent = Gfid::parse(value->substr(0, Gfid::text_length));
+    if (!parent || (*value)[Gfid::text_length] != '/') continue;
+    const std::string last = value->substr(Gfid::text_length + 1);
+    Result<std::string> directory = brick.volume_path(*parent);
+    if (!directory && is_storage_error(directory.error().code)) return directory;
+    if (!directory || !leads_to(brick, *parent, last, st)) continue;
+    if (!paths.empty()) paths += separator;
+    paths += below(*directory, last);
+  }
+  if (paths.empty()) return brick.fail(Errno::nodata);
+  return paths;
+}
+
+void forget_name_below(const Brick& brick, int dirfd, const char* name, const struct stat& st) {
+  const Result<Gfid> parent = read_gfid(Node::of_fd(dirfd));
+  if (!parent || leads_to(brick, *parent, name, st)) return;
+  // There is none on files older than the feature.
+  Node::of_name(dirfd, name).remove_xattr(gfid2path(*parent, name).key.c_str());
+}
+
+void forget_all_names(const Node& node) {
+  const auto present = node.list_xattrs();
+  if (!present) return;  // a reference too many is found out when it is followed
+  for (const std::string& name : *present)
+    if (name.starts_with(names::gfid2path) || name.starts_with(names::pgfid))
+      node.remove_xattr(name.c_str());
+}
+
+Result<std::vector<Ancestor>> ancestors_of_directory(const Brick& brick, const Gfid& gfid) {
+  constexpr std::size_t depth_max = 4096;
+  std::vector<Ancestor> way;
+  Gfid at = gfid;
+  while (!at.is_root()) {
+    if (way.size() >= depth_max) return brick.fail(Errno::loop);
+    TRY(DirectoryPlace place, brick.directory_place(at));
+    way.push_back({.gfid = at, .name = std::move(place.name)});
+    at = place.parent;
+  }
+  way.push_back({.gfid = Gfid::root(), .name = "/"});
+  std::ranges::reverse(way);
+  return way;
+}
+
+Result<std::vector<DirectoryPlace>> places_by_pgfid(const Brick& brick, const Node& node,
+                                                    const struct stat& st) {
+  TRY(const std::vector<std::string> present, node.list_xattrs());
+  std::vector<DirectoryPlace> places;
+  for (const std::string& name : present) {
+    if (!name.starts_with(names::pgfid)) continue;
+    const auto parent = Gfid::parse(std::string_view(name).substr(std::strlen(names::pgfid)));
+    if (!parent || parent->is_null()) continue;
+    if (const Errno found = find_names(brick, *parent, st.st_ino, places); found != Errno::ok)
+      return brick.fail(found);
+  }
+  return places;
+}
+
+Result<std::string> ancestry_path(const Brick& brick, const Node& node, const struct stat& st,
+                                  const Gfid& gfid) {
+  if (S_ISDIR(st.st_mode)) {
+    Result<std::string> path = brick.volume_path(gfid);
+    if (!path && !is_storage_error(path.error().code)) return brick.fail(Errno::nodata);
+    return path;
+  }
+  TRY(const std::vector<DirectoryPlace> places, places_by_pgfid(brick, node, st));
+  std::string paths;
+  for (const DirectoryPlace& place : places) {
+    Result<std::string> directory = brick.volume_path(place.parent);
+    if (!directory && is_storage_error(directory.error().code)) return directory;
+    if (!directory) continue;
+    if (!paths.empty()) paths += ':';
+    paths += below(*directory, place.name);
+  }
+  if (paths.empty()) return brick.fail(Errno::nodata);
+  return paths;
+}
+
+}  // namespace ashlar::posix

@@ -1,0 +1,278 @@
+#pragma once
+
+#include <dirent.h>
+#include <sys/stat.h>
+
+#include <array>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/gfid.h"
+#include "core/iatt.h"
+#include "core/log.h"
+#include "core/result.h"
+#include "xlators/storage/posix/backend/change_counter.h"
+#include "xlators/storage/posix/fragments/change_records.h"
+#include "xlators/storage/posix/fragments/undo_logs.h"
+
+/// The brick as the kernel sees it: descriptors, handles, attributes. Nothing here knows lanes or
+/// inodes; everything may run on any thread, and may block as the system calls it makes.
+namespace ashlar::posix {
+
+/// Owns a file descriptor.
+class Descriptor {
+ public:
+  Descriptor() = default;
+  explicit Descriptor(int fd) : fd_(fd) {}
+  Descriptor(Descriptor&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
+  Descriptor& operator=(Descriptor other) noexcept {
+    std::swap(fd_, other.fd_);
+    return *this;
+  }
+  ~Descriptor();
+  int get() const { return fd_; }
+  explicit operator bool() const { return fd_ >= 0; }
+
+ private:
+  int fd_ = -1;
+};
+using OpenDir = std::unique_ptr<DIR, decltype([](DIR* dir) { ::closedir(dir); })>;
+/// Shared, so that work in flight keeps a descriptor that the cache lets go.
+using SharedFd = std::shared_ptr<const Descriptor>;
+
+namespace names {
+inline constexpr const char* private_dir = ".glusterfs";
+inline constexpr const char* gfid = "trusted.gfid";
+inline constexpr const char* mdata = "trusted.glusterfs.mdata";
+inline constexpr const char* gfid2path = "trusted.gfid2path.";
+inline constexpr const char* pgfid = "trusted.pgfid.";
+inline constexpr const char* counter = "trusted.afr.";
+inline constexpr const char* disperse_counter = "trusted.ec.dirty";
+inline constexpr const char* volume_id = "trusted.glusterfs.volume-id";
+inline constexpr const char* linkto = "trusted.glusterfs.dht.linkto";
+inline constexpr const char* protect_writes = "trusted.glusterfs.protect.writes";
+inline constexpr const char* acl_access = "system.posix_acl_access";
+inline constexpr const char* acl_default = "system.posix_acl_default";
+}  // namespace names
+
+/// The disk, the file system or the process has failed or is out of resources. Such an error says
+/// nothing about the object, so it must never be taken for "absent".
+bool is_storage_error(Errno code);
+
+/// "cd/<gfid>": the handle of `gfid` below the first-level directory (`spec/brick.md` §3.1).
+struct HandleName {
+  std::array<char, 40> text;
+  explicit HandleName(const Gfid& gfid);
+  const char* c_str() const { return text.data(); }
+  /// Its second-level directory, "cd".
+  std::string second_level() const { return std::string(text.data(), 2); }
+};
+
+/// One object on the backend for the length of an operation: an open descriptor, or a name below
+/// one. The calls by name do not follow symbolic links.
+class Node {
+ public:
+  Node() = default;
+  /// Borrows the descriptor.
+  static Node of_fd(int fd);
+  /// `base`, when given, is the path of `dirfd` with a slash at its end; it must outlive the node.
+  static Node of_name(int dirfd, std::string_view name, const std::string* base = nullptr);
+
+  /// The same object, for no longer than this node lives.
+  Node borrow() const { return fd_ >= 0 ? of_fd(fd_) : of_name(dirfd_, name_, base_); }
+
+  /// cost  1 syscall
+  Errno stat(struct stat& st) const;
+  /// Opens it for reading and acts on the descriptor from then on; for regular files and
+  /// directories only. cost  1 syscall, and another for the close
+  Errno open_for_xattrs();
+  bool is_open() const { return fd_ >= 0; }
+  int fd() const { return fd_; }
+  int dirfd() const { return dirfd_; }
+  const char* name() const { return name_.c_str(); }
+
+  /// Reads an xattr of at most `size` bytes. The number of bytes, or minus errno.
+  /// cost  1 syscall; by name on kernels before 6.13 it walks a path through /proc
+  ssize_t get_xattr(const char* name, void* value, std::size_t size) const;
+  /// The whole value, whatever its size. errors  nodata: none of that name
+  Result<std::string> get_xattr(const char* name) const;
+  /// Whether the xattr exists. cost  1 syscall
+  Result<bool> has_xattr(const char* name) const;
+  /// Removes optional xattrs if this one needs their room (see xattr_room.h).
+  /// flags  XATTR_CREATE, XATTR_REPLACE or 0
+  Errno set_xattr(const char* name, std::string_view value, int flags) const;
+  Errno remove_xattr(const char* name) const;
+  /// The names of all xattrs. cost  1 syscall in the common case
+  Result<std::vector<std::string>> list_xattrs() const;
+
+  Errno chown(std::uint32_t uid, std::uint32_t gid) const;
+  /// Symbolic links have no mode of their own: opnotsupp.
+  Errno chmod(std::uint32_t mode) const;
+  Errno set_times(const timespec (&times)[2]) const;
+  /// fsync or fdatasync of an open node. After a failure it drops the file's cached pages, because
+  /// the kernel marks them clean and would serve data that is not on the disk.
+  Errno sync(bool is_data_only) const;
+
+ private:
+  Errno set_xattr_once(const char* name, std::string_view value, int flags) const;
+  ssize_t list_into(char* names, std::size_t size) const;
+  std::string path() const;
+
+  int fd_ = -1;
+  int dirfd_ = -1;
+  std::string name_;
+  const std::string* base_ = nullptr;
+  Descriptor owned_;
+};
+
+/// The gfid in `trusted.gfid`. errors  nodata: has none · io: is not 16 bytes long
+/// cost  1 syscall
+Result<Gfid> read_gfid(const Node& node);
+
+/// Attributes as clients see them, times as the backend has them (`spec/brick.md` §8).
+Iatt attributes_of(const struct stat& st, const Gfid& gfid);
+
+/// A symbolic link whose link count is 1: the handle of a directory.
+inline bool is_directory_handle(const struct stat& st) {
+  return S_ISLNK(st.st_mode) && st.st_nlink == 1;
+}
+/// Of an object that was found by name: an interrupted creation or removal has left it so.
+inline bool lacks_handle(const struct stat& st) { return !S_ISDIR(st.st_mode) && st.st_nlink == 1; }
+inline bool is_linkto(const struct stat& st) {
+  return S_ISREG(st.st_mode) && (st.st_mode & 07777) == S_ISVTX;
+}
+
+/// Where a directory hangs, as its handle tells.
+struct DirectoryPlace {
+  Gfid parent;
+  std::string name;
+};
+/// The text of a directory's handle, and back (`spec/brick.md` §3.2, §3.3).
+std::string directory_handle_text(const Gfid& parent, std::string_view name);
+/// errors  inval: is no handle text
+Result<DirectoryPlace> parse_directory_handle(std::string_view text);
+
+struct BrickConfig {
+  std::string name;  ///< Of the xlator, for errors.
+  std::string directory;
+  std::string volume_id;  ///< Empty: not checked.
+  std::string boot_id;
+  bool mandate_attribute = true;
+  std::int64_t uid = -1, gid = -1;
+};
+
+/// The open brick directory and its handles. Immutable after open(), but for the records and counts of changes.
+class Brick {
+ public:
+  /// The start-up sequence of `spec/brick.md` §7. Blocks.
+  /// errors  each names what is wrong with which directory, and the remedy
+  static Result<std::unique_ptr<Brick>> open(BrickConfig config, const Log& log);
+
+  const std::string& path() const { return config_.directory; }
+  std::string_view name() const { return config_.name; }
+  int root() const { return root_.get(); }
+  const SharedFd& shared_root() const { return shared_root_; }
+  int private_dir() const { return private_.get(); }
+  int unlink_dir() const { return unlink_.get(); }
+  int landfill() const { return landfill_.get(); }
+  dev_t device() const { return device_; }
+  ChangeRecords& changes() const { return *changes_; }
+  UndoLogs& undo_logs() const { return *undo_logs_; }
+  int first_level(const Gfid& gfid) const { return first_level_[gfid.bytes[0]].get(); }
+
+  /// See xattr_limit_of().
+  std::size_t xattr_limit() const { return xattr_limit_; }
+
+  // durability.cc
+  /// Makes all earlier changes of names, attributes and xattrs on the file system durable.
+  Errno commit_metadata() const;
+  /// Makes new and renamed directories durable, where the fsync of a file below them does not.
+  Errno commit_directories() const;
+  /// See protocol/cache_epoch_keys.h.
+  const std::string& cache_epoch() const { return cache_epoch_; }
+  /// Syncs the file system and records that the cache epoch may continue after a reboot.
+  Errno sync_for_stop() const;
+
+  /// The handle itself, not what a directory's handle points at.
+  Node handle(const Gfid& gfid) const;
+  std::string handle_path(const Gfid& gfid) const;
+  Node unlinked(const Gfid& gfid) const;
+  /// Hard-links the object `name` in `dirfd`, whose attributes are `st`, to its handle.
+  /// A handle whose object has no name, as a power loss can leave one, is replaced.
+  /// errors  exist: the handle is another object's
+  /// cost  1 syscall; 3 when the second-level directory is new
+  Result<Void> link_handle(int dirfd, const char* name, const Gfid& gfid, dev_t dev,
+                           ino_t ino) const;
+  /// Makes the handle of a directory; one with another text is replaced.
+  /// cost  1 syscall; 3 when the second-level directory is new
+  Result<Void> link_directory_handle(const Gfid& gfid, const Gfid& parent,
+                                     std::string_view name) const;
+  /// ok also when there was none. cost  1 syscall
+  Errno remove_handle(const Gfid& gfid) const;
+  /// A file's last name goes: its handle does too, or, when somebody has the file open, moves to the unlink
+  /// directory. cost  1 syscall
+  Errno retire_handle(const Gfid& gfid, bool is_open) const;
+  /// Undoes retire_handle: the name, whose attributes are `st`, stays. cost  1 syscall
+  Result<Void> give_handle_back(const Gfid& gfid, bool is_open, int dirfd, const std::string& name,
+                                const struct stat& st) const;
+  /// Gives a file that was unlinked while open a name, and its handle back. Linkto files stay unlinked: their
+  /// data is elsewhere. cost  6 syscalls and 1 for each name that it had; 1 when there is none
+  /// errors  noent: there is no such file · exist: the name, or the handle, is taken
+  Result<Void> name_again(const Gfid& gfid, int dirfd, const std::string& name) const;
+  /// Removes a directory's handle if it says (parent, name). cost  2 syscalls
+  Errno remove_directory_handle(const Gfid& gfid, const Gfid& parent, std::string_view name) const;
+  /// errors  noent: no handle · inval: not a directory's
+  Result<DirectoryPlace> directory_place(const Gfid& gfid) const;
+  /// Opens a directory by its handle, checking that it is the one meant.
+  /// errors  noent: no handle, or one that dangles · notdir · stale: another directory is there
+  /// cost  2 syscalls; for directories more than 40 levels deep as many more
+  Result<SharedFd> open_directory(const Gfid& gfid) const;
+  /// The path in the volume, "/a/b". errors  as directory_place
+  Result<std::string> volume_path(const Gfid& gfid) const;
+
+  std::unexpected<Error> fail(Errno code, std::string detail = {}) const {
+    return ashlar::fail(code, config_.name, std::move(detail));
+  }
+
+ private:
+  explicit Brick(BrickConfig config) : config_(std::move(config)) {}
+  Result<Void> check_directory();
+  Result<Void> check_xattrs();
+  Result<Void> check_volume_id();
+  Result<Void> check_root_gfid();
+  Result<Void> open_private(const Log& log);
+  Errno forget_names();
+  Result<Void> check_root_handle();
+  Result<Void> prepare_landfill(const Log& log);
+  Result<Void> prepare_unlink(const Log& log);
+  Result<Void> own_root();
+  void begin_cache_epoch(const Log& log);
+  Result<Descriptor> open_deep_directory(const Gfid& gfid) const;
+  Errno make_second_level(const Gfid& gfid) const;
+
+  BrickConfig config_;
+  Descriptor root_;
+  SharedFd shared_root_;
+  Descriptor private_, unlink_, landfill_;
+  std::array<Descriptor, 256> first_level_;
+  std::array<std::string, 256> first_level_path_;
+  std::string unlink_path_;
+  dev_t device_ = 0;
+  std::int64_t file_system_ = 0;  ///< f_type of statfs(2).
+  std::size_t xattr_limit_ = 0;
+  std::string cache_epoch_;
+  mutable ChangeCounter directory_changes_;
+  std::unique_ptr<ChangeRecords> changes_ = std::make_unique<ChangeRecords>();
+  std::unique_ptr<UndoLogs> undo_logs_ = std::make_unique<UndoLogs>();
+};
+
+/// Removes everything below `name` in `dirfd` and, if `also_itself`, that directory too. Calls
+/// `removing(dirfd, name, st)` before each object goes. Bounded memory per level. Blocks.
+/// errors  the first that occurred; the rest is removed all the same
+Errno remove_tree(int dirfd, const char* name, bool also_itself,
+                  const std::function<void(int, const char*, const struct stat&)>& removing);
+
+}  // namespace ashlar::posix

@@ -1,0 +1,238 @@
+// gfid handles: how a gfid leads to an object (spec/brick.md §3).
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <climits>
+
+#include "xlators/storage/posix/backend/back_refs.h"
+
+namespace ashlar::posix {
+namespace {
+
+constexpr std::size_t handle_text_max = 512;
+constexpr std::size_t handle_prefix = 12;  // "../../aa/bb/"
+constexpr int depth_max = 4096;            // more levels than this is a loop of handles
+
+void write_hex(char* out, std::uint8_t byte) {
+  constexpr char digits[] = "0123456789abcdef";
+  out[0] = digits[byte >> 4];
+  out[1] = digits[byte & 15];
+}
+
+/// The text of the symbolic link, at most handle_text_max long.
+Result<std::string> read_link(int dirfd, const char* name) {
+  char text[handle_text_max + 1];
+  const ssize_t length = ::readlinkat(dirfd, name, text, sizeof text);
+  if (length < 0) return fail(last_errno());
+  if (length > static_cast<ssize_t>(handle_text_max)) return fail(Errno::inval);
+  return std::string(text, static_cast<std::size_t>(length));
+}
+
+}  // namespace
+
+HandleName::HandleName(const Gfid& gfid) {
+  write_hex(text.data(), gfid.bytes[1]);
+  text[2] = '/';
+  gfid.write_text(text.data() + 3);
+  text[39] = '\0';
+}
+
+std::string directory_handle_text(const Gfid& parent, std::string_view name) {
+  std::string text = "../../aa/bb/";
+  write_hex(&text[6], parent.bytes[0]);
+  write_hex(&text[9], parent.bytes[1]);
+  return text.append(parent.text()).append("/").append(name);
+}
+
+Result<DirectoryPlace> parse_directory_handle(std::string_view text) {
+  constexpr std::size_t name_at = handle_prefix + Gfid::text_length + 1;
+  const bool is_shaped = text.size() > name_at && text.size() < handle_text_max &&
+                         text.starts_with("../../") && text[8] == '/' && text[11] == '/' &&
+                         text[name_at - 1] == '/';
+  if (!is_shaped) return fail(Errno::inval);
+  const auto parent = Gfid::parse(text.substr(handle_prefix, Gfid::text_length));
+  if (!parent || parent->is_null()) return fail(Errno::inval);
+  const std::string_view name = text.substr(name_at);
+  if (name.find('/') != std::string_view::npos) return fail(Errno::inval);
+  return DirectoryPlace{.parent = *parent, .name = std::string(name)};
+}
+
+Node Brick::handle(const Gfid& gfid) const {
+  return Node::of_name(first_level(gfid), HandleName(gfid).c_str(),
+                       &first_level_path_[gfid.bytes[0]]);
+}
+
+std::string Brick::handle_path(const Gfid& gfid) const {
+  return first_level_path_[gfid.bytes[0]] + HandleName(gfid).c_str();
+}
+
+Node Brick::unlinked(const Gfid& gfid) const {
+  return Node::of_name(unlink_dir(), gfid.text(), &unlink_path_);
+}
+
+Errno Brick::make_second_level(const Gfid& gfid) const {
+  const std::string name = HandleName(gfid).second_level();
+  if (::mkdirat(first_level(gfid), name.c_str(), 0700) == 0 || errno == EEXIST) return Errno::ok;
+  return last_errno();
+}
+
+Result<Void> Brick::link_handle(int dirfd, const char* name, const Gfid& gfid, dev_t dev,
+                                ino_t ino) const {
+  const HandleName handle_name(gfid);
+  auto link = [&] { return ::linkat(dirfd, name, first_level(gfid), handle_name.c_str(), 0); };
+  int outcome = link();
+  if (outcome != 0 && errno == ENOENT) {
+    if (const Errno made = make_second_level(gfid); made != Errno::ok) return fail(made);
+    outcome = link();
+  }
+  if (outcome == 0) return Void{};
+  if (errno != EEXIST) return fail(last_errno());
+  struct stat st;
+  if (::fstatat(first_level(gfid), handle_name.c_str(), &st, AT_SYMLINK_NOFOLLOW) != 0)
+    return fail(last_errno());
+  if (st.st_dev == dev && st.st_ino == ino) return Void{};
+  if (st.st_nlink == 1 && !S_ISLNK(st.st_mode)) {
+    if (const Errno removed = remove_handle(gfid); removed != Errno::ok) return fail(removed);
+    if (link() != 0) return fail(last_errno());
+    return Void{};
+  }
+  return fail(Errno::exist, "the handle of gfid " + gfid.text() +
+                                " belongs to another object than " + name +
+                                ": two objects carry one gfid; remove trusted.gfid of the copy");
+}
+
+Result<Void> Brick::link_directory_handle(const Gfid& gfid, const Gfid& parent,
+                                          std::string_view name) const {
+  const std::string text = directory_handle_text(parent, name);
+  if (text.size() >= handle_text_max) return fail(Errno::nametoolong);
+  const HandleName handle_name(gfid);
+  auto link = [&] {
+    return ::symlinkat(text.c_str(), first_level(gfid), handle_name.c_str()) == 0 ? Errno::ok
+                                                                                  : last_errno();
+  };
+  Errno outcome = link();
+  if (outcome == Errno::noent) {
+    if (const Errno made = make_second_level(gfid); made != Errno::ok) return fail(made);
+    outcome = link();
+  }
+  if (outcome == Errno::exist) {
+    Result<std::string> present = read_link(first_level(gfid), handle_name.c_str());
+    if (present && *present == text) return Void{};
+    if (!present && is_storage_error(present.error().code)) return fail(present.error().code);
+    // Left behind by a rename on another brick, or dangling: the directory is here now.
+    if (const Errno removed = remove_handle(gfid); removed != Errno::ok) return fail(removed);
+    outcome = link();
+  }
+  if (outcome != Errno::ok) return fail(outcome);
+  directory_changes_.note_change();
+  return Void{};
+}
+
+Errno Brick::remove_handle(const Gfid& gfid) const {
+  if (::unlinkat(first_level(gfid), HandleName(gfid).c_str(), 0) == 0 || errno == ENOENT)
+    return Errno::ok;
+  return last_errno();
+}
+
+Errno Brick::retire_handle(const Gfid& gfid, bool is_open) const {
+  if (!is_open) return remove_handle(gfid);
+  const std::string text = gfid.text();
+  if (::renameat(first_level(gfid), HandleName(gfid).c_str(), unlink_dir(), text.c_str()) == 0 ||
+      errno == ENOENT)
+    return Errno::ok;
+  // A full file system must still delete files. Open descriptors work without the handle.
+  return errno == ENOSPC || errno == EDQUOT ? remove_handle(gfid) : last_errno();
+}
+
+Result<Void> Brick::give_handle_back(const Gfid& gfid, bool is_open, int dirfd,
+                                     const std::string& name, const struct stat& st) const {
+  if (is_open && ::renameat(unlink_dir(), gfid.text().c_str(), first_level(gfid),
+                            HandleName(gfid).c_str()) == 0)
+    return Void{};
+  return link_handle(dirfd, name.c_str(), gfid, st.st_dev, st.st_ino);
+}
+
+/// A crash in between leaves a name without a handle, which a lookup mends; what is in the unlink directory goes
+/// when the brick starts.
+Result<Void> Brick::name_again(const Gfid& gfid, int dirfd, const std::string& name) const {
+  const Node grave = unlinked(gfid);
+  struct stat st;
+  if (const Errno found = grave.stat(st); found != Errno::ok) return fail(found);
+  if (is_linkto(st)) return fail(Errno::noent);
+  forget_all_names(grave);
+  if (::linkat(grave.dirfd(), grave.name(), dirfd, name.c_str(), 0) != 0) return fail(last_errno());
+  if (Result<Void> linked = link_handle(dirfd, name.c_str(), gfid, st.st_dev, st.st_ino); !linked) {
+    ::unlinkat(dirfd, name.c_str(), 0);
+    return linked;
+  }
+  ::unlinkat(grave.dirfd(), grave.name(), 0);  // the last close may have done it
+  return Void{};
+}
+
+Errno Brick::remove_directory_handle(const Gfid& gfid, const Gfid& parent,
+                                     std::string_view name) const {
+  Result<std::string> text = read_link(first_level(gfid), HandleName(gfid).c_str());
+  if (!text && is_storage_error(text.error().code)) return text.error().code;
+  if (!text || *text != directory_handle_text(parent, name)) return Errno::ok;
+  return remove_handle(gfid);
+}
+
+Result<DirectoryPlace> Brick::directory_place(const Gfid& gfid) const {
+  Result<std::string> text = read_link(first_level(gfid), HandleName(gfid).c_str());
+  if (!text) return fail(text.error().code);
+  Result<DirectoryPlace> place = parse_directory_handle(*text);
+  if (!place)
+    return fail(Errno::inval, "the handle " + handle_path(gfid) + " holds \"" + *text +
+                                  "\", which is no directory handle; remove it, the next "
+                                  "lookup by name makes it anew");
+  return place;
+}
+
+Result<SharedFd> Brick::open_directory(const Gfid& gfid) const {
+  if (gfid.is_root()) return shared_root_;
+  const int fd =
+      ::openat(first_level(gfid), HandleName(gfid).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  Descriptor directory(fd);
+  if (fd < 0) {
+    if (errno != ELOOP && errno != ENAMETOOLONG) return fail(last_errno());
+    TRY(directory, open_deep_directory(gfid));
+  }
+  // A handle that an interrupted rename left behind may lead to another directory of that name.
+  Result<Gfid> found = read_gfid(Node::of_fd(directory.get()));
+  if (!found) return fail(found.error().code == Errno::nodata ? Errno::stale : found.error().code);
+  if (*found != gfid)
+    return fail(Errno::stale, "the handle of directory " + gfid.text() + " leads to " +
+                                  found->text() + "; a lookup by name mends it");
+  return std::make_shared<const Descriptor>(std::move(directory));
+}
+
+/// The kernel follows 40 symbolic links at most: walks up by the handles, then down by names.
+Result<Descriptor> Brick::open_deep_directory(const Gfid& gfid) const {
+  std::vector<std::string> way;
+  for (Gfid at = gfid; !at.is_root();) {
+    if (way.size() >= depth_max) return fail(Errno::loop);
+    TRY(DirectoryPlace place, directory_place(at));
+    way.push_back(std::move(place.name));
+    at = place.parent;
+  }
+  Descriptor at(::openat(root(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  for (auto step = way.rbegin(); at && step != way.rend(); ++step)
+    at = Descriptor(
+        ::openat(at.get(), step->c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+  if (!at) return fail(last_errno());
+  return at;
+}
+
+Result<std::string> Brick::volume_path(const Gfid& gfid) const {
+  std::string path;
+  int levels = 0;
+  for (Gfid at = gfid; !at.is_root();) {
+    if (++levels > depth_max) return fail(Errno::loop);
+    TRY(DirectoryPlace place, directory_place(at));
+    path.insert(0, "/" + place.name);
+    at = place.parent;
+  }
+  return path.empty() ? std::string("/") : path;
+}
+
+}  // namespace ashlar::posix

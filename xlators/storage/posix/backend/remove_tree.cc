@@ -1,0 +1,73 @@
+// Removing whole directories: landfill and left-overs.
+#include <dirent.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "xlators/storage/posix/backend/backend.h"
+
+namespace ashlar::posix {
+namespace {
+
+struct Level {
+  OpenDir dir;
+  std::string name;
+};
+
+OpenDir open_below(int dirfd, const char* name) {
+  const int fd = ::openat(dirfd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+  if (fd < 0) return nullptr;
+  OpenDir dir(::fdopendir(fd));
+  if (!dir) ::close(fd);
+  return dir;
+}
+
+}  // namespace
+
+// Depth first with a stack of its own: trees may be deeper than a fiber's stack bears.
+Errno remove_tree(int dirfd, const char* name, bool also_itself,
+                  const std::function<void(int, const char*, const struct stat&)>& removing) {
+  Errno first_error = Errno::ok;
+  auto note = [&first_error](long outcome) {
+    if (outcome < 0 && first_error == Errno::ok && errno != ENOENT) first_error = last_errno();
+  };
+  std::vector<Level> levels;
+  levels.push_back({open_below(dirfd, name), name});
+  if (!levels.back().dir) return last_errno();
+  while (!levels.empty()) {
+    const int at = ::dirfd(levels.back().dir.get());
+    errno = 0;
+    const dirent* entry = ::readdir(levels.back().dir.get());
+    if (!entry) {
+      if (errno != 0) note(-1);
+      const std::string done = std::move(levels.back().name);
+      levels.pop_back();
+      if (levels.empty() && !also_itself) break;
+      const int above = levels.empty() ? dirfd : ::dirfd(levels.back().dir.get());
+      struct stat st;
+      if (removing && ::fstatat(above, done.c_str(), &st, AT_SYMLINK_NOFOLLOW) == 0)
+        removing(above, done.c_str(), st);
+      note(::unlinkat(above, done.c_str(), AT_REMOVEDIR));
+      continue;
+    }
+    const std::string_view entry_name = entry->d_name;
+    if (entry_name == "." || entry_name == "..") continue;
+    struct stat st;
+    if (::fstatat(at, entry->d_name, &st, AT_SYMLINK_NOFOLLOW) != 0) {
+      note(-1);
+      continue;
+    }
+    if (S_ISDIR(st.st_mode)) {
+      Level below{open_below(at, entry->d_name), entry->d_name};
+      if (below.dir)
+        levels.push_back(std::move(below));
+      else
+        note(-1);
+      continue;
+    }
+    if (removing) removing(at, entry->d_name, st);
+    note(::unlinkat(at, entry->d_name, 0));
+  }
+  return first_error;
+}
+
+}  // namespace ashlar::posix

@@ -1,0 +1,358 @@
+// read, write, copy_file_range, rchecksum (spec/brick.md §12).
+#include "xlators/storage/posix/data/data.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <openssl/evp.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+#include <memory>
+
+#include "core/file_read.h"
+#include "protocol/checksum_keys.h"
+#include "xlators/storage/posix/fragments/last_change.h"
+#include "xlators/storage/posix/posix.h"
+#include "xlators/storage/posix/metadata/xattrs.h"
+
+namespace ashlar::posix {
+namespace {
+
+constexpr std::size_t transfer_bytes_max = 64 * 1024 * 1024;
+constexpr std::size_t page_bytes = 4096;
+
+/// An empty one, too.
+bool is_zero(std::span<const unsigned char> data) {
+  return data.empty() ||
+         (data[0] == 0 && std::memcmp(data.data(), data.data() + 1, data.size() - 1) == 0);
+}
+
+/// Writes all of it. Returns the bytes written, or minus errno when none were. As with write(2), an
+/// error after some bytes gives a short count, and the write of the rest reports the error.
+ssize_t write_fully(int fd, std::vector<iovec> parts, std::uint64_t offset) {
+  std::size_t done = 0;
+  std::size_t first = 0;
+  while (first < parts.size()) {
+    const int count = static_cast<int>(std::min<std::size_t>(parts.size() - first, IOV_MAX));
+    const ssize_t put = ::pwritev(fd, &parts[first], count, static_cast<off_t>(offset + done));
+    if (put < 0 && errno == EINTR) continue;
+    if (put < 0) return done ? static_cast<ssize_t>(done) : -errno;
+    if (put == 0) break;
+    auto left = static_cast<std::size_t>(put);
+    done += left;
+    while (first < parts.size() && left >= parts[first].iov_len) left -= parts[first++].iov_len;
+    if (left > 0) {
+      parts[first].iov_base = static_cast<char*>(parts[first].iov_base) + left;
+      parts[first].iov_len -= left;
+    }
+  }
+  return static_cast<ssize_t>(done);
+}
+
+bool is_aligned(const std::vector<iovec>& parts) {
+  return std::ranges::all_of(parts, [](const iovec& part) {
+    return reinterpret_cast<std::uintptr_t>(part.iov_base) % page_bytes == 0 &&
+           part.iov_len % 512 == 0;
+  });
+}
+
+}  // namespace
+
+Errno check_overwrite(const Node& node, const Dict& xdata) {
+  if (xdata.contains("glusterfs.avoid.overwrite")) {
+    const Result<bool> is_protected = node.has_xattr(names::protect_writes);
+    if (!is_protected) return is_protected.error().code;
+    if (*is_protected) return Errno::busy;
+  }
+  if (const DictValue* mark = xdata.find(names::protect_writes))
+    return node.set_xattr(names::protect_writes, on_disk(*mark), 0);
+  return Errno::ok;
+}
+
+bool is_within_allocated(const struct stat& st, std::uint64_t offset, std::uint64_t size) {
+  const auto file_bytes = static_cast<std::uint64_t>(st.st_size);
+  return offset + size <= file_bytes &&
+         static_cast<std::uint64_t>(st.st_blocks) * 512 >= file_bytes;
+}
+
+// --- read ---------------------------------------------------------------------------------------
+
+/// cost  from the page cache 2 syscalls (fstat, preadv2) on the lane's thread; else 1 more, in the
+///       pool unless the disk is quick. The bytes go straight into the reply's buffer.
+Result<Read::Reply> Posix::serve(Call& call, Read& op) {
+  if (!op.fd) return raise(Errno::badf);
+  if (op.size == 0) return raise(Errno::inval, "a read asks for no bytes");
+  const std::size_t size = std::min<std::size_t>(op.size, transfer_bytes_max);
+  if (op.offset > static_cast<std::uint64_t>(INT64_MAX) - size) return raise(Errno::inval);
+  Target target(*this, op.fd);
+  const Settings& settings = *settings_;
+  IoBuf buffer = IoBuf::allocate(size);
+  Read::Reply reply;
+  std::size_t done = 0;
+  struct stat st{};
+  auto read_rest = [&]() -> Result<Void> {
+    const ssize_t got =
+        read_fully(target.fd(), buffer.data() + done, size - done, op.offset + done);
+    if (got < 0) return fail(static_cast<Errno>(-got), name());
+    done += static_cast<std::size_t>(got);
+    if (::fstat(target.fd(), &st) != 0) return fail(last_errno(), name());
+    reply.stat = target.iatt(st);
+    return Void{};
+  };
+  // True when everything there is has been read.
+  TRY(const bool is_done, offload_brief([&]() -> Result<bool> {
+        TRY_VOID(target.resolve_open());
+        if (target.is_dir()) return fail(Errno::isdir, name());
+        st = target.before();
+        reply.stat = target.iatt();
+        const bool waits = (target.open_flags() & O_DIRECT) != 0 || size > brief_bytes_max;
+        if (waits) return false;
+        const ssize_t got = read_cached(target.fd(), buffer.data(), size, op.offset);
+        if (got == -EBADF || got == -EISDIR || got == -EINVAL)
+          return fail(static_cast<Errno>(-got), name());
+        if (got < 0) return false;
+        done = static_cast<std::size_t>(got);
+        return done == size || op.offset + done >= static_cast<std::uint64_t>(st.st_size);
+      }));
+  if (!is_done && size <= brief_bytes_max)
+    TRY_VOID(offload_paced(uncached_read_pace_, read_rest, call.priority));
+  else if (!is_done)
+    TRY_VOID(offload(read_rest, call.priority));
+  const std::uint32_t stamped = call.time_flags & time_flags::atime;
+  if (stamped && settings.options.ctime)
+    offload_brief([&] {
+      target.object().times.advance(target.node(), stamped, call.time);
+      reply.stat = target.iatt(st);
+    });
+  reply.data = Payload(buffer.slice(0, done));
+  reply.at_end = done < size || op.offset + done >= static_cast<std::uint64_t>(st.st_size);
+  return reply;
+}
+
+// --- write --------------------------------------------------------------------------------------
+
+namespace {
+
+/// A copy of the data that O_DIRECT takes.
+IoBuf aligned_copy(const Payload& data) {
+  IoBuf copy = IoBuf::allocate(data.size());
+  std::byte* to = copy.data();
+  for (const IoBuf& part : data.buffers())
+    to = std::copy(part.data(), part.data() + part.size(), to);
+  return copy;
+}
+
+/// GlusterFS's clients repeat an append at the target of a move, where the mover may have copied it already. So it goes to its
+/// offset, unless other bytes are there: then another client has appended, and it follows those. As write_fully().
+ssize_t repeat_append(int fd, const Write& op, std::vector<iovec> parts) {
+  const Descriptor anywhere(
+      ::open(fmt::format("/proc/self/fd/{}", fd).c_str(), O_RDWR | O_CLOEXEC));
+  if (anywhere.get() < 0) return -errno;
+  std::string there(op.data.size(), '\0');
+  const ssize_t got = read_fully(anywhere.get(), reinterpret_cast<std::byte*>(there.data()),
+                                 there.size(), op.offset);
+  if (got < 0) return got;
+  there.resize(static_cast<std::size_t>(got));
+  const bool fits = op.data.to_string().starts_with(there);
+  return write_fully(fits ? anywhere.get() : fd, std::move(parts), op.offset);
+}
+
+}  // namespace
+
+/// cost  3 syscalls (fstat, pwritev, fstat; see also write_counted), on the lane's thread unless the write is large,
+///       or direct on a slow disk; the data is not copied, unless O_DIRECT needs it aligned. mdata is
+///       written later, see MdataCache.
+Result<Write::Reply> Posix::serve(Call& call, Write& op) {
+  if (!op.fd) return raise(Errno::badf);
+  if (op.offset > static_cast<std::uint64_t>(INT64_MAX) - op.data.size()) return raise(Errno::fbig);
+  Target target(*this, op.fd);
+  const Settings& settings = *settings_;
+  const bool lacks_space = !check_space(call, op.xdata);
+  const bool wants_append = op.xdata.contains(keys::write_is_append);
+  const std::optional<CountedWrite> counted = CountedWrite::of(op.xdata);
+  const bool is_atomic = wants_append || counted || op.xdata.contains(keys::write_update_atomic);
+  const std::int32_t open_flags = target.open_flags();
+  const bool is_direct = (open_flags & O_DIRECT) != 0 || settings.options.o_direct;
+  std::vector<iovec> parts;
+  op.data.append_iovecs(parts);
+  IoBuf copy;
+  if (is_direct && !is_aligned(parts)) {
+    copy = aligned_copy(op.data);
+    parts = {{.iov_base = copy.data(), .iov_len = copy.size()}};
+  }
+  Write::Reply reply;
+  auto write = [&]() -> Result<Void> {
+    std::unique_lock<std::mutex> lock;
+    if (is_atomic) lock = std::unique_lock(target.object().update);
+    TRY_VOID(target.resolve_open());
+    if (lacks_space && !is_within_allocated(target.before(), op.offset, op.data.size()))
+      return fail(Errno::nospc, name());
+    reply.prestat = target.iatt();
+    const Errno allowed = check_overwrite(target.node(), op.xdata);
+    if (allowed != Errno::ok) return fail(allowed, name());
+    const auto put_data = [&] {
+      if ((open_flags & O_APPEND) && op.xdata.contains(names::protect_writes))
+        return repeat_append(target.fd(), op, std::move(parts));
+      return write_fully(target.fd(), std::move(parts), op.offset);
+    };
+    if (counted) {
+      std::atomic<std::uint32_t>& turns = target.object().counted_writes;
+      ++turns;
+      const Result<Void> done =
+          write_counted(*brick_, target.gfid(), target.node(), target.before(), *counted, op.offset,
+                        op.data.size(), put_data);
+      ++turns;
+      target.object().xattr_changes.note_change();
+      if (!done) return done;
+      reply.written = static_cast<std::uint32_t>(op.data.size());
+    } else {
+      const ssize_t put = put_data();
+      if (put < 0) return fail(static_cast<Errno>(-put), name());
+      reply.written = static_cast<std::uint32_t>(put);
+    }
+    TRY(reply.poststat, target.iatt_after_io(call, call.time_flags));
+    if (wants_append) {
+      const bool is_append = reply.prestat.size == op.offset || (open_flags & O_APPEND) != 0;
+      reply.xdata.set_uint(keys::write_is_append, is_append ? 1 : 0);
+    }
+    return Void{};
+  };
+  if (op.data.size() > brief_bytes_max)
+    TRY_VOID(offload(write, call.priority));
+  else if (is_direct)
+    TRY_VOID(offload_paced(direct_write_pace_, write, call.priority));
+  else
+    TRY_VOID(offload_brief(write));
+  add_fd_counts(op.xdata, op.fd->inode().get(), reply.xdata);
+  return reply;
+}
+
+// --- copy_file_range ----------------------------------------------------------------------------
+
+/// In the pool: it may copy much. cost  5 syscalls
+Result<CopyFileRange::Reply> Posix::serve(Call& call, CopyFileRange& op) {
+  if (!op.from || !op.to) return raise(Errno::badf);
+  if (std::max(op.off_in, op.off_out) > static_cast<std::uint64_t>(INT64_MAX) - op.size)
+    return raise(Errno::inval);
+  TRY_VOID(check_space(call, op.xdata));
+  Target from(*this, op.from);
+  Target to(*this, op.to);
+  const bool is_atomic = op.xdata.contains(keys::write_update_atomic);
+  CopyFileRange::Reply reply;
+  auto copy = [&]() -> Result<Void> {
+    std::unique_lock<std::mutex> lock;
+    if (is_atomic) lock = std::unique_lock(to.object().update);
+    TRY_VOID(from.resolve_open());
+    TRY_VOID(to.resolve_open());
+    if (!S_ISREG(from.before().st_mode) || !S_ISREG(to.before().st_mode))
+      return fail(Errno::inval, name());
+    reply.prestat = to.iatt();
+    const Errno allowed = check_overwrite(to.node(), op.xdata);
+    if (allowed != Errno::ok) return fail(allowed, name());
+    auto offset_in = static_cast<off64_t>(op.off_in), offset_out = static_cast<off64_t>(op.off_out);
+    const ssize_t copied =
+        ::copy_file_range(from.fd(), &offset_in, to.fd(), &offset_out, op.size, 0);
+    if (copied < 0) return fail(last_errno(), name());
+    reply.copied = static_cast<std::uint32_t>(copied);
+    TRY(reply.stat, from.iatt_after(call, call.time_flags & time_flags::atime));
+    TRY(reply.poststat,
+        to.iatt_after(call, call.time_flags & (time_flags::ctime | time_flags::mtime)));
+    return Void{};
+  };
+  TRY_VOID(offload(copy, call.priority));
+  return reply;
+}
+
+// --- rchecksum ----------------------------------------------------------------------------------
+
+std::uint32_t weak_checksum(const unsigned char* data, std::size_t size) {
+  constexpr std::uint32_t modulus = 65521;
+  constexpr std::size_t run = 5552;  // sums of so many bytes stay below 2^32
+  std::uint32_t low = 0, high = 0;
+  while (size > 0) {
+    const std::size_t count = std::min(size, run);
+    for (std::size_t i = 0; i < count; ++i) high += low += data[i];
+    low %= modulus;
+    high %= modulus;
+    data += count;
+    size -= count;
+  }
+  return high << 16 | low;
+}
+
+std::string strong_checksum(const unsigned char* data, std::size_t size, bool is_sha256) {
+  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
+  unsigned int length = 0;
+  if (EVP_Digest(data, size, digest.data(), &length, is_sha256 ? EVP_sha256() : EVP_md5(),
+                 nullptr) != 1)
+    return {};
+  return std::string(reinterpret_cast<const char*>(digest.data()), 32);
+}
+
+std::string piece_checksums(std::span<const unsigned char> data, std::string_view key) {
+  using namespace checksum_keys;
+  const std::unique_ptr<EVP_MAC, decltype(&EVP_MAC_free)> mac(
+      EVP_MAC_fetch(nullptr, "POLY1305", nullptr), EVP_MAC_free);
+  const std::unique_ptr<EVP_MAC_CTX, decltype(&EVP_MAC_CTX_free)> context(
+      mac ? EVP_MAC_CTX_new(mac.get()) : nullptr, EVP_MAC_CTX_free);
+  if (!context || key.size() != key_bytes) return {};
+  std::string sums((data.size() + piece_bytes - 1) / piece_bytes * sum_bytes, '\0');
+  auto* sum = reinterpret_cast<unsigned char*>(sums.data());
+  for (; !data.empty(); sum += sum_bytes) {
+    const auto piece = data.first(std::min<std::size_t>(piece_bytes, data.size()));
+    data = data.subspan(piece.size());
+    if (is_zero(piece)) continue;
+    const bool is_done =
+        EVP_MAC_init(context.get(), reinterpret_cast<const unsigned char*>(key.data()), key.size(),
+                     nullptr) == 1 &&
+        EVP_MAC_update(context.get(), piece.data(), piece.size()) == 1 &&
+        EVP_MAC_final(context.get(), sum, nullptr, sum_bytes) == 1;
+    if (!is_done) return {};
+  }
+  return sums;
+}
+
+/// In the pool. cost  2 syscalls and the digest
+Result<Rchecksum::Reply> Posix::serve(Call& call, Rchecksum& op) {
+  if (!op.fd) return raise(Errno::badf);
+  const std::size_t size = op.len;
+  if (size > transfer_bytes_max || op.offset > static_cast<std::uint64_t>(INT64_MAX) - size)
+    return raise(Errno::inval, "rchecksum of more than 64 MiB at once");
+  Target target(*this, op.fd);
+  const bool is_sha256 = settings_->options.fips_mode_rchecksum;
+  IoBuf buffer = IoBuf::allocate(std::max<std::size_t>(size, 1));
+  return offload(
+      [&]() -> Result<Rchecksum::Reply> {
+        TRY_VOID(target.resolve_open());
+        const ssize_t got = read_fully(target.fd(), buffer.data(), size, op.offset);
+        if (got < 0) return fail(static_cast<Errno>(-got), name());
+        const auto bytes = static_cast<std::size_t>(got);
+        const auto* data = reinterpret_cast<const unsigned char*>(buffer.data());
+        if (const auto key = op.xdata.get_bytes(checksum_keys::pieces)) {
+          if (std::string sums = piece_checksums({data, bytes}, *key); !sums.empty()) {
+            Rchecksum::Reply pieces;
+            pieces.xdata.set_bytes(checksum_keys::pieces, std::move(sums));
+            return pieces;
+          }
+        }
+        Rchecksum::Reply reply{.flags = is_sha256 ? 1u : 0u,
+                               .weak_checksum = weak_checksum(data, bytes),
+                               .strong_checksum = strong_checksum(data, bytes, is_sha256)};
+        if (reply.strong_checksum.empty())
+          return fail(Errno::opnotsupp, name(),
+                      "OpenSSL refuses MD5; set storage.fips-mode-rchecksum on");
+        if (is_sha256) reply.xdata.set_int(DictKey("fips-mode-rchecksum"), 1);
+        if (op.xdata.contains("check-zero-filled")) {
+          reply.xdata.set_uint(DictKey("buf-has-zeroes"), is_zero({data, bytes}) ? 1 : 0);
+        }
+        const std::uint32_t stamped = call.time_flags & time_flags::atime;
+        if (stamped) TRY_VOID(target.iatt_after(call, stamped));
+        return reply;
+      },
+      call.priority);
+}
+
+}  // namespace ashlar::posix

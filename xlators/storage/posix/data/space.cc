@@ -1,0 +1,158 @@
+// Size and allocation: truncate, fallocate, discard, zerofill, seek (spec/brick.md §12).
+#include <fcntl.h>
+#include <linux/falloc.h>
+#include <unistd.h>
+
+#include <algorithm>
+
+#include "xlators/storage/posix/data/data.h"
+#include "xlators/storage/posix/posix.h"
+
+namespace ashlar::posix {
+namespace {
+
+bool is_range(std::uint64_t offset, std::uint64_t size) {
+  return offset <= static_cast<std::uint64_t>(INT64_MAX) &&
+         size <= static_cast<std::uint64_t>(INT64_MAX) - offset;
+}
+
+/// Writes zeros where the file system has no operation for it.
+Errno write_zeros(int fd, std::uint64_t offset, std::uint64_t size) {
+  constexpr std::size_t piece_bytes = 64 * 1024;
+  static const std::vector<char> zeros(piece_bytes);
+  while (size > 0) {
+    const ssize_t put = ::pwrite(fd, zeros.data(), std::min<std::uint64_t>(size, piece_bytes),
+                                 static_cast<off_t>(offset));
+    if (put < 0 && errno == EINTR) continue;
+    if (put < 0) return last_errno();
+    offset += static_cast<std::uint64_t>(put);
+    size -= static_cast<std::uint64_t>(put);
+  }
+  return Errno::ok;
+}
+
+/// One change of a file's allocation, in the pool: the caller's `change` between two looks at the
+/// attributes.
+template <class F, class Change>
+Result<PrePostReply> change_allocation(const Brick& brick, const Call& call, F& op, Target& target,
+                                       Change change) {
+  const bool is_atomic = op.xdata.contains(keys::write_update_atomic);
+  return offload(
+      [&]() -> Result<PrePostReply> {
+        std::unique_lock<std::mutex> lock;
+        if (is_atomic) lock = std::unique_lock(target.object().update);
+        TRY_VOID(target.resolve_open());
+        PrePostReply reply{.prestat = target.iatt()};
+        Errno outcome = check_overwrite(target.node(), op.xdata);
+        if (outcome == Errno::ok) outcome = change();
+        if (outcome != Errno::ok) return brick.fail(outcome);
+        TRY(reply.poststat, target.iatt_after(call));
+        return reply;
+      },
+      call.priority);
+}
+
+}  // namespace
+
+/// cost  3 syscalls
+Result<Truncate::Reply> Posix::serve(Call& call, Truncate& op) {
+  if (!is_range(op.offset, 0)) return raise(Errno::inval);
+  TRY(InodePtr inode, inode_of(call, op.loc));
+  Target target(*this, std::move(inode));
+  return offload_brief([&]() -> Result<PrePostReply> {
+    TRY_VOID(target.resolve());
+    if (target.is_dir()) return fail(Errno::isdir, name());
+    if (!S_ISREG(target.before().st_mode)) return fail(Errno::inval, name());
+    PrePostReply reply{.prestat = target.iatt()};
+    const auto size = static_cast<off_t>(op.offset);
+    const int outcome = target.node().is_open()
+                            ? ::ftruncate(target.fd(), size)
+                            : ::truncate(brick_->handle_path(target.gfid()).c_str(), size);
+    if (outcome != 0) return fail(last_errno(), name());
+    TRY(reply.poststat, target.iatt_after(call));
+    return reply;
+  });
+}
+
+/// cost  3 syscalls
+Result<Ftruncate::Reply> Posix::serve(Call& call, Ftruncate& op) {
+  if (!op.fd) return raise(Errno::badf);
+  if (!is_range(op.offset, 0)) return raise(Errno::inval);
+  Target target(*this, op.fd);
+  return offload_brief([&]() -> Result<PrePostReply> {
+    TRY_VOID(target.resolve_open());
+    PrePostReply reply{.prestat = target.iatt()};
+    if (::ftruncate(target.fd(), static_cast<off_t>(op.offset)) != 0)
+      return fail(last_errno(), name());
+    TRY(reply.poststat, target.iatt_after(call));
+    return reply;
+  });
+}
+
+/// In the pool. cost  3 syscalls
+Result<Fallocate::Reply> Posix::serve(Call& call, Fallocate& op) {
+  if (!op.fd) return raise(Errno::badf);
+  if (!is_range(op.offset, op.size)) return raise(Errno::fbig);
+  if ((op.flags & ~std::uint32_t{FALLOC_FL_KEEP_SIZE}) != 0)
+    return raise(Errno::opnotsupp,
+                 "of fallocate's modes only KEEP_SIZE exists here; use discard "
+                 "or zerofill");
+  Target target(*this, op.fd);
+  const bool lacks_space = !check_space(call, op.xdata);
+  return change_allocation(*brick_, call, op, target, [&]() -> Errno {
+    const bool needs_none =
+        (op.flags & FALLOC_FL_KEEP_SIZE) != 0 ||
+        op.offset + op.size <= static_cast<std::uint64_t>(target.before().st_size);
+    if (lacks_space && !needs_none) return Errno::nospc;
+    return ::fallocate(target.fd(), static_cast<int>(op.flags), static_cast<off_t>(op.offset),
+                       static_cast<off_t>(op.size)) == 0
+               ? Errno::ok
+               : last_errno();
+  });
+}
+
+/// In the pool. cost  3 syscalls
+Result<Discard::Reply> Posix::serve(Call& call, Discard& op) {
+  if (!op.fd) return raise(Errno::badf);
+  if (!is_range(op.offset, op.size)) return raise(Errno::inval);
+  Target target(*this, op.fd);
+  return change_allocation(*brick_, call, op, target, [&]() -> Errno {
+    return ::fallocate(target.fd(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                       static_cast<off_t>(op.offset), static_cast<off_t>(op.size)) == 0
+               ? Errno::ok
+               : last_errno();
+  });
+}
+
+/// In the pool. cost  3 syscalls; where the file system cannot, one write for each 64 KiB
+Result<Zerofill::Reply> Posix::serve(Call& call, Zerofill& op) {
+  if (!op.fd) return raise(Errno::badf);
+  if (!is_range(op.offset, op.size)) return raise(Errno::inval);
+  Target target(*this, op.fd);
+  return change_allocation(*brick_, call, op, target, [&]() -> Errno {
+    Errno outcome = Errno::ok;
+    if (::fallocate(target.fd(), FALLOC_FL_ZERO_RANGE, static_cast<off_t>(op.offset),
+                    static_cast<off_t>(op.size)) != 0)
+      outcome = last_errno();
+    if (outcome == Errno::opnotsupp) outcome = write_zeros(target.fd(), op.offset, op.size);
+    return outcome;
+  });
+}
+
+/// cost  2 syscalls
+Result<Seek::Reply> Posix::serve(Call&, Seek& op) {
+  if (!op.fd) return raise(Errno::badf);
+  if (op.what != SeekWhat::data && op.what != SeekWhat::hole)
+    return raise(Errno::opnotsupp, "seek looks for data or holes only");
+  if (!is_range(op.offset, 0)) return raise(Errno::nxio);  // as lseek(2) of a negative offset
+  Target target(*this, op.fd);
+  return offload_brief([&]() -> Result<Seek::Reply> {
+    TRY_VOID(target.resolve_open());
+    const int whence = op.what == SeekWhat::data ? SEEK_DATA : SEEK_HOLE;
+    const off_t at = ::lseek(target.fd(), static_cast<off_t>(op.offset), whence);
+    if (at < 0) return fail(last_errno(), name());
+    return Seek::Reply{.offset = static_cast<std::uint64_t>(at)};
+  });
+}
+
+}  // namespace ashlar::posix

@@ -1,0 +1,50 @@
+#include "xlators/storage/posix/data/writeback_errors.h"
+
+#include <algorithm>
+
+namespace ashlar::posix {
+
+Writer writer_of(const Call& call) {
+  if (!call.client) return 0;
+  const std::string_view uid = call.client->uid();
+  return std::hash<std::string_view>()(uid.substr(0, uid.rfind("-RECON_NO:")));
+}
+
+void UnsyncedWriters::add(Writer writer) {
+  if (std::ranges::find(writers_, writer) == writers_.end()) writers_.push_back(writer);
+}
+
+void UnsyncedWriters::add(const UnsyncedWriters& others) {
+  for (const Writer writer : others.writers_) add(writer);
+}
+
+Errno WritebackErrors::run_sync(const Gfid& gfid, UnsyncedWriters& writers, bool is_shared,
+                                const std::function<Errno()>& sync) {
+  if (is_shared) {
+    // Otherwise this sync could succeed and reply before the one that took the error records it.
+    const Shield shield;
+    shared_sync_ended_.wait_until([&] { return !shared_syncs_.contains(gfid); });
+    shared_syncs_.insert(gfid);
+  }
+  UnsyncedWriters covered = std::exchange(writers, {});
+  const Errno outcome = sync();
+  if (outcome != Errno::ok) {
+    covered.add(writers);
+    for (const Writer writer : covered.all()) unreported_[gfid][writer] = outcome;
+  }
+  if (is_shared) {
+    shared_syncs_.erase(gfid);
+    shared_sync_ended_.notify_all();
+  }
+  return outcome;
+}
+
+Errno WritebackErrors::take(const Gfid& gfid, Writer writer) {
+  const auto file = unreported_.find(gfid);
+  if (file == unreported_.end()) return Errno::ok;
+  const auto error = file->second.extract(writer);
+  if (file->second.empty()) unreported_.erase(file);
+  return error ? error.mapped() : Errno::ok;
+}
+
+}  // namespace ashlar::posix

@@ -1,0 +1,177 @@
+// Names for what may be there already: mknod, link (spec/brick.md §9.4, §9.7).
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "xlators/storage/posix/backend/back_refs.h"
+#include "xlators/storage/posix/entry/entry.h"
+
+namespace ashlar::posix {
+
+// --- mknod --------------------------------------------------------------------------------------
+
+namespace {
+
+/// What an entry that stands in the way of mknod or link with force-replace must be.
+Errno replace_linkto(const Brick& brick, int dirfd, const std::string& name) {
+  const Node node = Node::of_name(dirfd, name);
+  struct stat st;
+  if (const Errno outcome = node.stat(st); outcome != Errno::ok) return outcome;
+  if (!is_linkto(st)) return Errno::exist;
+  const Result<Gfid> gfid = read_gfid(node);
+  if (!gfid && gfid.error() != Errno::nodata) return gfid.error().code;
+  if (gfid)
+    if (const Errno removed = brick.remove_handle(*gfid); removed != Errno::ok) return removed;
+  return ::unlinkat(dirfd, name.c_str(), 0) == 0 ? Errno::ok : last_errno();
+}
+
+/// Runs `make` again after removing a linkto file that stood in its way, if the request allows it.
+template <class Make>
+Errno make_replacing(const Brick& brick, int dirfd, const std::string& name, const Dict& xdata,
+                     Make make) {
+  const Errno outcome = make();
+  if (outcome != Errno::exist || !xdata.contains("force-replace")) return outcome;
+  if (const Errno replaced = replace_linkto(brick, dirfd, name); replaced != Errno::ok)
+    return replaced;
+  return make();
+}
+
+}  // namespace
+
+/// cost  a regular file: as create, and a close; others: 9 syscalls
+Result<Mknod::Reply> Posix::serve(Call& call, Mknod& op) {
+  TRY_VOID(check_entry(op.loc));
+  TRY_VOID(check_space(call, op.xdata));
+  TRY(const Gfid gfid, requested_gfid(call, op.xdata));
+  Target parent(*this, op.loc.parent);
+  NewObject made(*this, gfid);
+  const Settings& settings = *settings_;
+  const std::uint32_t type = op.mode & S_IFMT ? op.mode & S_IFMT : S_IFREG;
+  if (type == S_IFDIR || type == S_IFLNK)
+    return raise(Errno::inval, "mknod makes no directories or links");
+  const std::string& name_below = op.loc.name;
+  const bool may_exist = op.xdata.contains(keys::internal_fop);
+  // Clients that have it open go on with what heal makes.
+  const bool may_be_open =
+      may_exist && call.pid == pids::self_heal && type == S_IFREG && (op.mode & 07777) != S_ISVTX;
+  bool is_named_again = false;
+  Mknod::Reply reply;
+  struct stat st{};
+  auto work = [&]() -> Result<Void> {
+    TRY_VOID(parent.resolve_parent());
+    reply.preparent = parent.iatt();
+    TRY_VOID(check_place(parent, name_below, op.xdata, name()));
+    const std::uint32_t mode = settings.file_mode(masked(op.mode, op.umask));
+    bool is_linked = false;
+    Descriptor file;
+    auto make = [&]() -> Errno {
+      is_linked = may_exist && ::linkat(brick_->first_level(gfid), HandleName(gfid).c_str(),
+                                        parent.fd(), name_below.c_str(), 0) == 0;
+      if (is_linked) return Errno::ok;
+      if (may_exist && is_storage_error(last_errno())) return last_errno();
+      if (may_be_open) {
+        const Result<Void> named = brick_->name_again(gfid, parent.fd(), name_below);
+        is_named_again = named.has_value();
+        if (named || named.error().code != Errno::noent)
+          return named ? Errno::ok : named.error().code;
+      }
+      if (type != S_IFREG)
+        return ::mknodat(parent.fd(), name_below.c_str(), type | mode, op.dev) == 0 ? Errno::ok
+                                                                                    : last_errno();
+      file = Descriptor(::openat(parent.fd(), name_below.c_str(),
+                                 O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, mode));
+      return file ? Errno::ok : last_errno();
+    };
+    const Errno outcome = make_replacing(*brick_, parent.fd(), name_below, op.xdata, make);
+    if (outcome != Errno::ok) return fail(outcome, name());
+    UndoName undo(parent.fd(), name_below, 0, log_);
+    const Node node = file ? Node::of_fd(file.get()) : Node::of_name(parent.fd(), name_below);
+    const Birth birth{*brick_, settings, log_, call, op.xdata, gfid, parent.gfid(), name_below};
+    if (is_named_again) {
+      undo.keep();
+      TRY_VOID(set_requested_xattrs(birth, node, 0));
+    }
+    if (!is_linked && !is_named_again) {
+      TRY_VOID(
+          dress(birth, node, type | mode, ownership_below(parent.before(), call), made.object));
+      TRY_VOID(link_new_handle(birth, node, parent.fd(), made.object, st));
+    } else {
+      if (settings.options.gfid2path)
+        add_gfid2path(*brick_, node, parent.gfid(), name_below);  // a hint: may be missing
+      if (settings.options.update_link_count_parent) {
+        std::lock_guard lock(made.object.update);
+        add_to_pgfid(node, parent.gfid(), 1);  // mended by lookup
+      }
+      if (node.stat(st) != Errno::ok) return fail(last_errno(), name());
+    }
+    undo.keep();
+    reply.stat = attributes_of(st, gfid);
+    if (settings.options.ctime) made.object.times.show_in(node, reply.stat);
+    TRY(reply.postparent, parent.parent_after(call));
+    return Void{};
+  };
+  TRY_VOID(offload_brief(work));
+  made.made(st);
+  if (is_named_again) note_named_again(made.object);
+  return reply;
+}
+
+// --- link ---------------------------------------------------------------------------------------
+
+/// cost  6 syscalls (fstat parent, stat handle, link, gfid2path, fstat, fstat parent); by heal 1 more, or
+///       those of Brick::name_again
+Result<Link::Reply> Posix::serve(Call& call, Link& op) {
+  TRY_VOID(check_entry(op.to));
+  TRY_VOID(check_space(call, op.xdata));
+  TRY(const InodePtr inode, inode_of(call, op.from));
+  if (inode->is_dir()) return raise(Errno::perm, "directories cannot be hard-linked");
+  Target parent(*this, op.to.parent);
+  Target file(*this, inode);
+  const Settings& settings = *settings_;
+  Link::Reply reply;
+  bool is_named_again = false;
+  auto work = [&]() -> Result<Void> {
+    TRY_VOID(parent.resolve_parent());
+    reply.preparent = parent.iatt();
+    TRY_VOID(check_place(parent, op.to.name, op.xdata, name()));
+    const Gfid gfid = file.gfid();
+    if (call.pid == pids::self_heal) {
+      const Result<Void> named = brick_->name_again(gfid, parent.fd(), op.to.name);
+      is_named_again = named.has_value();
+      if (!named && named.error().code != Errno::noent) return fail(named.error().code, name());
+    }
+    TRY_VOID(file.resolve());
+    if (file.is_dir()) return fail(Errno::perm, name(), "directories cannot be hard-linked");
+    const std::uint64_t user_links = file.before().st_nlink - (is_named_again ? 2 : 1);
+    if (settings.options.max_hardlinks != 0 && user_links >= settings.options.max_hardlinks)
+      return fail(Errno::mlink, name(), "the file has storage.max-hardlinks links already");
+    const Errno outcome =
+        make_replacing(*brick_, parent.fd(), op.to.name, op.xdata, [&]() -> Errno {
+          if (is_named_again) return Errno::ok;
+          return ::linkat(brick_->first_level(gfid), HandleName(gfid).c_str(), parent.fd(),
+                          op.to.name.c_str(), 0) == 0
+                     ? Errno::ok
+                     : last_errno();
+        });
+    if (outcome != Errno::ok) return fail(outcome, name());
+    UndoName undo(parent.fd(), op.to.name, 0, log_);
+    if (settings.options.update_link_count_parent) {
+      std::lock_guard lock(file.object().update);
+      add_to_pgfid(file.node(), parent.gfid(), 1);  // mended by lookup
+    }
+    if (settings.options.gfid2path && user_links + 1 <= gfid2path_links_max) {
+      const Errno noted = add_gfid2path(*brick_, file.node(), parent.gfid(), op.to.name);
+      if (noted != Errno::ok && noted != Errno::nospc)
+        return fail(noted, name(), "cannot note the link in gfid2path");
+    }
+    undo.keep();
+    TRY(reply.stat, file.iatt_after(call));
+    TRY(reply.postparent, parent.parent_after(call));
+    return Void{};
+  };
+  TRY_VOID(offload_brief(work));
+  if (is_named_again) note_named_again(file.object());
+  note_staying(file.object());
+  return reply;
+}
+
+}  // namespace ashlar::posix

@@ -1,0 +1,285 @@
+// lookup: by name or by gfid, and the healing of gfids and handles on the way (spec/brick.md §10).
+#include <sys/xattr.h>
+
+#include "xlators/storage/posix/backend/back_refs.h"
+#include "xlators/storage/posix/posix.h"
+#include "xlators/storage/posix/metadata/xattrs.h"
+
+namespace ashlar::posix {
+namespace {
+
+/// One lookup by name: what its offloaded work needs beside the object.
+struct NamedLookup {
+  const Brick& brick;
+  const Settings& settings;
+  const Log& log;
+  const Lookup& op;
+  FileTime now;
+
+  std::string_view name() const { return op.loc.name; }
+  Gfid parent() const { return op.loc.pargfid(); }
+};
+
+bool can_open(const struct stat& st) { return S_ISREG(st.st_mode) || S_ISDIR(st.st_mode); }
+
+/// A creation whose next step is the gfid.
+bool is_just_made(const FileTime& ctime, const FileTime& now) {
+  if (ctime > now) return false;
+  const std::int64_t age_s = now.sec - ctime.sec;
+  return age_s == 0 || (age_s == 1 && now.nsec < ctime.nsec);
+}
+
+/// Gives an object without a gfid the one asked for (`spec/brick.md` §10.2).
+Result<Gfid> heal_gfid(const NamedLookup& lookup, const Node& node, const Found& found) {
+  FileTime ctime = attributes_of(found.st, {}).ctime;
+  if (found.mdata) ctime = found.mdata->ctime;
+  if (is_just_made(ctime, lookup.now)) return fail(Errno::noent);
+  const auto wanted = lookup.op.xdata.get_gfid(keys::gfid_req);
+  if (!wanted || wanted->is_null()) {
+    if (lookup.op.xdata.get_int(keys::gfidless_lookup).value_or(0) != 0) return Gfid::null();
+    return fail(Errno::nodata);
+  }
+  const std::string_view bytes(reinterpret_cast<const char*>(wanted->bytes.data()), 16);
+  const Errno set = node.set_xattr(names::gfid, bytes, XATTR_CREATE);
+  if (set == Errno::exist) return read_gfid(node);
+  if (set != Errno::ok) return fail(set);
+  lookup.log.info("gave gfid {} to {}", wanted->text(), describe(lookup.op.loc));
+  return *wanted;
+}
+
+/// Makes the handle of a file that an interrupted creation or removal left without one. No removal
+/// of the file is under way, but one may have ended since it was found.
+Result<Void> heal_file_handle(const NamedLookup& lookup, int dirfd, Found& found) {
+  const Node node = Node::of_name(dirfd, lookup.name());
+  struct stat st{};
+  Errno outcome = node.stat(st);
+  if (outcome == Errno::ok && st.st_ino == found.st.st_ino && lacks_handle(st)) {
+    TRY(const Gfid gfid, read_gfid(node));  // the inode number may have been reused
+    if (gfid != found.gfid) return Void{};
+    TRY_VOID(
+        lookup.brick.link_handle(dirfd, lookup.op.loc.name.c_str(), gfid, st.st_dev, st.st_ino));
+    outcome = node.stat(st);  // the new link has changed the link count and the ctime
+    if (outcome == Errno::ok && st.st_ino == found.st.st_ino) found.st = st;
+  }
+  if (outcome != Errno::ok) return fail(outcome);
+  return Void{};
+}
+
+/// The same for a directory, whose rename may have been interrupted too.
+Result<Void> heal_directory_handle(const NamedLookup& lookup, const Found& found) {
+  const Brick& brick = lookup.brick;
+  Result<DirectoryPlace> place = brick.directory_place(found.gfid);
+  if (!place && is_storage_error(place.error().code)) return std::unexpected(place.error());
+  if (place && place->parent == lookup.parent() && place->name == lookup.name()) return Void{};
+  const Result<SharedFd> other = place ? brick.open_directory(found.gfid) : fail(Errno::noent);
+  if (!other && is_storage_error(other.error().code)) return std::unexpected(other.error());
+  if (other) {
+    lookup.log.error("directories {}/{} and {} carry gfid {}; remove trusted.gfid of the copy",
+                     place->parent.text(), place->name, describe(lookup.op.loc), found.gfid.text());
+    return Void{};
+  }
+  return brick.link_directory_handle(found.gfid, lookup.parent(), lookup.name());
+}
+
+/// There is no such name. Distribute wants to know whether the parent still has the layout that made
+/// it look here: glusterfs.preop.parent.key is then the xattr's name, a zero, and its value, and
+/// glusterfs.preop.check.failed in the error's xdata is 0 or 1.
+Error miss(const Node& parent, const Dict& xdata, std::string_view origin) {
+  Error error(Errno::noent, origin);
+  const auto expected = xdata.get_bytes(keys::preop_parent_key);
+  if (!expected) return error;
+  const std::size_t zero = expected->find('\0');
+  if (zero == std::string_view::npos) return error;
+  const Result<std::string> present =
+      parent.get_xattr(std::string(expected->substr(0, zero)).c_str());
+  const bool is_as_expected = present && *present == expected->substr(zero + 1);
+  error.xdata.set_int(keys::preop_check_failed, is_as_expected ? 0 : 1);
+  return error;
+}
+
+/// Finds out what the lane does not know about the object and answers the request's keys.
+/// cost  for an unknown file: open, fstat, 2 xattrs, close; for a known one only its questions
+Result<Void> identify(const NamedLookup& lookup, int dirfd, Found& found) {
+  Node node = Node::of_name(dirfd, lookup.name());
+  const ino_t seen_ino = found.st.st_ino;
+  if (can_open(found.st)) {
+    if (const Errno opened = node.open_for_xattrs(); opened != Errno::ok) return fail(opened);
+    if (const Errno again = node.stat(found.st); again != Errno::ok) return fail(again);
+  }
+  if (found.st.st_ino != seen_ino) {
+    // A rename gave the name to another object meanwhile, of which nothing is known.
+    found.gfid = {};
+    found.mdata.reset();
+    found.is_mdata_known = false;
+  }
+  const bool is_unknown = found.gfid.is_null();
+  if (lookup.settings.options.ctime && !found.is_mdata_known) {
+    TRY(found.mdata, read_mdata(node));
+    found.is_mdata_known = true;
+  }
+  if (is_unknown) {
+    Result<Gfid> gfid = read_gfid(node);
+    if (!gfid && gfid.error().code == Errno::nodata) gfid = heal_gfid(lookup, node, found);
+    if (!gfid) return std::unexpected(gfid.error());
+    found.gfid = *gfid;
+    if (found.gfid.is_null()) return Void{};
+    if (S_ISDIR(found.st.st_mode)) TRY_VOID(heal_directory_handle(lookup, found));
+    if (lookup.settings.options.update_link_count_parent && !S_ISDIR(found.st.st_mode)) {
+      constexpr char one[] = {0, 0, 0, 1};
+      const std::string key = pgfid_key(lookup.parent());
+      TRY(const bool has_count, node.has_xattr(key.c_str()));
+      // If this fails, the next lookup tries again.
+      if (!has_count) node.set_xattr(key.c_str(), {one, sizeof one}, XATTR_CREATE);
+    }
+  }
+  if (lookup.op.xdata.contains("glusterfs.clean.writexattr")) {
+    // Looking first keeps a lookup from blocking on a frozen file system.
+    TRY(const bool is_protected, node.has_xattr(names::protect_writes));
+    const Errno removed = is_protected ? node.remove_xattr(names::protect_writes) : Errno::ok;
+    if (is_storage_error(removed)) return fail(removed);
+  }
+  TRY(found.xattrs, answer({lookup.brick, lookup.settings, lookup.op.xdata}, node, found.st,
+                           found.gfid, found.mdata));
+  return Void{};
+}
+
+}  // namespace
+
+/// cost  a name that there is not: 2 syscalls, 3 for distribute; known objects without questions: 2; with questions 5 and 1 for each answer;
+///       unknown ones 8 and 1 for each answer
+Result<Lookup::Reply> Posix::serve(Call& call, Lookup& op) {
+  return op.loc.is_named() ? lookup_named(call, op) : lookup_nameless(call, op);
+}
+
+Result<Lookup::Reply> Posix::lookup_named(Call&, Lookup& op) {
+  TRY_VOID(check_entry(op.loc));
+  Target parent(*this, op.loc.parent);
+  const NamedLookup lookup{*brick_, *settings_, log_, op, lane().wall_time()};
+  Lookup::Reply reply;
+  Found found;
+  auto work = [&]() -> Result<Void> {
+    TRY_VOID(parent.resolve_parent());
+    reply.postparent = parent.iatt();
+    const Errno outcome = Node::of_name(parent.fd(), op.loc.name).stat(found.st);
+    if (outcome == Errno::noent) return std::unexpected(miss(parent.node(), op.xdata, name()));
+    if (outcome != Errno::ok) return fail(outcome, name());
+    return Void{};
+  };
+  const std::uint64_t before = notes_;
+  TRY_VOID(offload_brief(work));
+  Object* known = lacks_handle(found.st) ? nullptr : find_by_ino(found.st, before);
+  if (known) {
+    found.gfid = known->gfid();
+    found.mdata = known->times.value();
+    found.is_mdata_known = known->times.is_known();
+  }
+  const std::uint32_t writes_before = known ? known->counted_writes.load() : 0;
+  const bool is_complete =
+      !found.gfid.is_null() && (found.is_mdata_known || !settings_->options.ctime);
+  if (!is_complete || has_questions(op.xdata)) {
+    auto ask = [&] { return identify(lookup, parent.fd(), found); };
+    Result<Void> identified = offload_brief(ask);
+    if (identified && known && find_by_ino(found.st, before) != known) {
+      // The number is another object's by now.
+      found = {.st = found.st};
+      identified = offload_brief(ask);
+    }
+    if (identified && !found.gfid.is_null() && lacks_handle(found.st)) {
+      // An unlink or a rename takes the handle away before the name.
+      const InodePtr inode = inodes().find(found.gfid);
+      if (!inode || !object_of(*inode).is_going)
+        identified = offload_brief([&] { return heal_file_handle(lookup, parent.fd(), found); });
+      if (lacks_handle(found.st)) ++found.st.st_nlink;
+    }
+    if (!identified) {
+      Error error = std::move(identified).error();
+      error.origin = name();
+      if (!error.detail.empty() && error != Errno::noent && !is_storage_error(error.code))
+        log_.error("lookup of {}: {}", describe(op.loc), error.detail);
+      return std::unexpected(std::move(error));
+    }
+  } else if (op.xdata.contains(keys::mdata) && found.mdata) {
+    found.xattrs.set_bytes(keys::mdata, found.mdata->encode());
+  }
+  reply.stat = note_found(found);
+  reply.xdata = std::move(found.xattrs);
+  drop_torn_content(found.gfid, writes_before, reply.xdata);
+  if (InodePtr inode = found.gfid.is_null() ? InodePtr{} : inodes().find(found.gfid))
+    add_fd_counts(op.xdata, inode.get(), reply.xdata);
+  return reply;
+}
+
+Result<Lookup::Reply> Posix::lookup_nameless(Call&, Lookup& op) {
+  if (!op.loc.inode) return raise(Errno::inval, "the request names no object");
+  Target target(*this, op.loc.inode);
+  const bool is_unknown = target.object().backend_ino == 0;
+  const std::uint32_t writes_before = target.object().counted_writes;
+  const Settings& settings = *settings_;
+  Lookup::Reply reply;
+  auto look = [&]() -> Result<Void> {
+    TRY_VOID(target.resolve());
+    if (is_unknown && !target.is_dir()) {
+      TRY(const Gfid gfid, read_gfid(target.node()));
+      if (gfid != target.gfid())
+        return fail(Errno::stale, name(),
+                    "the handle " + brick_->handle_path(target.gfid()) +
+                        " is that of an object with gfid " + gfid.text() + "; remove the handle");
+    }
+    reply.stat = target.iatt();
+    Node node = target.node().borrow();
+    TRY(reply.xdata, answer({*brick_, settings, op.xdata}, node, target.before(), target.gfid(),
+                            target.object().times.value()));
+    return Void{};
+  };
+  auto look_among_unlinked = [&]() -> Result<Void> {
+    struct stat st;
+    Node grave = brick_->unlinked(target.gfid());
+    if (const Errno outcome = grave.stat(st); outcome != Errno::ok) return fail(outcome, name());
+    reply.stat = attributes_of(st, target.gfid());
+    reply.stat.nlink = 0;
+    if (settings.options.ctime) {
+      MdataCache& times = target.object().times;
+      if (const Errno loaded = times.load(grave); loaded != Errno::ok) return fail(loaded, name());
+      times.show_in(grave, reply.stat);
+    }
+    // Among them is who lacks changes of the file, which may still be read.
+    TRY(reply.xdata, answer({*brick_, settings, op.xdata}, grave, st, target.gfid(),
+                            target.object().times.value()));
+    return Void{};
+  };
+  Result<Void> found = offload_brief([&]() -> Result<Void> {
+    Result<Void> outcome = look();
+    if (outcome) return outcome;
+    const Errno code = outcome.error().code;
+    const bool is_dangling = code == Errno::noent || code == Errno::stale;
+    struct stat st;
+    if (is_dangling && brick_->handle(target.gfid()).stat(st) == Errno::ok &&
+        is_directory_handle(st))
+      brick_->remove_handle(target.gfid());  // the next lookup by name makes it anew
+    if (code == Errno::noent && op.xdata.get_int(keys::unlinked_lookup).value_or(0) != 0)
+      return look_among_unlinked();
+    return outcome;
+  });
+  if (!found) {
+    forget_ino(target.object());
+    Error error = std::move(found).error();
+    error.origin = name();
+    if (!error.detail.empty() && error != Errno::noent && !is_storage_error(error.code))
+      log_.error("lookup of {}: {}", describe(op.loc), error.detail);
+    return std::unexpected(std::move(error));
+  }
+  drop_torn_content(op.loc.gfid(), writes_before, reply.xdata);
+  add_fd_counts(op.xdata, op.loc.inode.get(), reply.xdata);
+  return reply;
+}
+
+/// A write that came between may have left the content of one version beside the xattrs of another.
+void Posix::drop_torn_content(const Gfid& gfid, std::uint32_t writes_before, Dict& xattrs) const {
+  if (!xattrs.contains(keys::content)) return;
+  const InodePtr inode = inodes().find(gfid);
+  const Object* object = inode ? inode->slots().get<Object>(index()) : nullptr;
+  const std::uint32_t writes = object ? object->counted_writes.load() : 0;
+  if (writes != writes_before || writes % 2 != 0) xattrs.erase(keys::content);
+}
+
+}  // namespace ashlar::posix

@@ -1,0 +1,314 @@
+// readdir and readdirp (spec/brick.md §11).
+#include <dirent.h>
+#include <fcntl.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <algorithm>
+
+#include "xlators/storage/posix/backend/back_refs.h"
+#include "xlators/storage/posix/posix.h"
+#include "xlators/storage/posix/metadata/xattrs.h"
+
+namespace ashlar::posix {
+namespace {
+
+/// As release 10 charges an entry, so that replies are of a size that clients expect.
+constexpr std::uint64_t entry_bytes = 208;
+constexpr std::uint32_t size_default = 128 * 1024;
+constexpr std::size_t kernel_buffer_bytes = 32 * 1024;
+/// Looking at more entries than this takes longer than a switch of threads.
+constexpr std::size_t brief_entries_max = 32;
+
+/// A directory's names from some position on.
+struct Names {
+  std::vector<DirEntry> entries;
+  std::vector<ino_t> inos;  ///< Of the backend, one for each entry.
+  bool at_end = false;
+};
+
+struct NameRequest {
+  std::uint64_t offset = 0;
+  std::uint64_t budget = 0;
+  bool is_root = false;
+  bool skips_directories = false;
+};
+
+std::uint32_t type_of(int dirfd, const char* name) {
+  struct stat st;
+  if (::fstatat(dirfd, name, &st, AT_SYMLINK_NOFOLLOW) != 0) return DT_UNKNOWN;
+  return IFTODT(st.st_mode);
+}
+
+/// What getdents64 fills in.
+struct KernelEntry {
+  std::uint64_t d_ino;
+  std::int64_t d_off;
+  std::uint16_t d_reclen;
+  std::uint8_t d_type;
+  char d_name[];
+};
+
+/// True while there is room for more.
+bool take_entry(const NameRequest& request, int dirfd, const KernelEntry& entry,
+                std::uint64_t& used, Names& names) {
+  const std::string_view name = entry.d_name;
+  if (request.is_root && name == names::private_dir) return true;
+  std::uint32_t type = entry.d_type;
+  if (type == DT_UNKNOWN) type = type_of(dirfd, entry.d_name);
+  if (request.skips_directories && type == DT_DIR) return true;
+  const std::uint64_t cost = entry_bytes + name.size() + 1;
+  if (used + cost > request.budget) return false;
+  used += cost;
+  names.entries.push_back({.d_ino = entry.d_ino,
+                           .d_off = static_cast<std::uint64_t>(entry.d_off),
+                           .d_type = type,
+                           .name = std::string(name)});
+  names.inos.push_back(entry.d_ino);
+  return true;
+}
+
+/// cost  2 to 3 syscalls for each 32 KiB of names: getdents until the budget is spent or the end
+///       is there, and a seek when the descriptor stands elsewhere
+Errno read_names(OpenFile& directory, const NameRequest& request, Names& names) {
+  std::lock_guard lock(directory.reading);
+  const int fd = directory.fd();
+  auto seek = [&](std::uint64_t position) {
+    if (directory.position == position) return true;
+    if (::lseek(fd, static_cast<off_t>(position), SEEK_SET) < 0) return false;
+    directory.position = position;
+    return true;
+  };
+  // Offset 0 begins anew, also for what has changed since.
+  if (request.offset == 0) directory.position = ~std::uint64_t{0};
+  if (!seek(request.offset)) return last_errno();
+  std::unique_ptr<char[]> buffer(new char[kernel_buffer_bytes]);
+  std::uint64_t used = 0;
+  std::uint64_t position = request.offset;
+  for (;;) {
+    const long got = ::syscall(SYS_getdents64, fd, buffer.get(), kernel_buffer_bytes);
+    if (got < 0) {
+      directory.position = ~std::uint64_t{0};
+      return last_errno();
+    }
+    if (got == 0) {
+      names.at_end = true;
+      return Errno::ok;
+    }
+    for (long at = 0; at < got;) {
+      const auto& entry = *reinterpret_cast<const KernelEntry*>(buffer.get() + at);
+      if (!take_entry(request, fd, entry, used, names)) {
+        // The descriptor is past what the client has got.
+        directory.position = ~std::uint64_t{0};
+        return seek(position) ? Errno::ok : last_errno();
+      }
+      position = static_cast<std::uint64_t>(entry.d_off);
+      at += entry.d_reclen;
+    }
+    directory.position = position;
+    // A full buffer means that there may be more; otherwise the next call tells that this is all.
+  }
+}
+
+/// What the lane knows about an entry before it is looked at.
+struct Known {
+  Gfid gfid;
+  std::optional<Mdata> mdata;
+  bool is_mdata_known = false;
+};
+
+/// cost  a known entry without questions 1 syscall; an unknown file or directory 5, others 3
+Result<Void> examine(const XattrRequest& request, int dirfd, const DirEntry& entry,
+                     const Known& known, Found& found) {
+  Node node = Node::of_name(dirfd, entry.name);
+  found.gfid = known.gfid;
+  found.mdata = known.mdata;
+  found.is_mdata_known = known.is_mdata_known;
+  const bool reads_mdata = request.settings.options.ctime && !found.is_mdata_known;
+  const bool needs_more = found.gfid.is_null() || reads_mdata || has_questions(request.keys);
+  const bool can_open = entry.d_type == DT_REG || entry.d_type == DT_DIR;
+  Errno outcome = needs_more && can_open ? node.open_for_xattrs() : Errno::ok;
+  if (outcome == Errno::ok) outcome = node.stat(found.st);
+  if (outcome != Errno::ok) return fail(outcome);
+  // Only a lookup checks the handle of a directory.
+  found.may_lack_handle =
+      lacks_handle(found.st) || (S_ISDIR(found.st.st_mode) && found.gfid.is_null());
+  if (lacks_handle(found.st)) ++found.st.st_nlink;
+  if (found.gfid.is_null()) {
+    // Without a gfid it is no entry of the volume yet: the client looks it up, which heals it.
+    TRY(found.gfid, read_gfid(node));
+  }
+  if (reads_mdata) {
+    TRY(found.mdata, read_mdata(node));
+    found.is_mdata_known = true;
+  }
+  if (!request.keys.empty()) {
+    TRY(found.xattrs, answer(request, node, found.st, found.gfid, found.mdata));
+  }
+  return Void{};
+}
+
+/// Returns false if the entry must be listed without attributes. One unreadable object does not
+/// fail the listing; the client's lookup of that name gets the error.
+bool look_at(const XattrRequest& request, const Log& log, int dirfd, const DirEntry& entry,
+             const Known& known, Found& found) {
+  const Result<Void> examined = examine(request, dirfd, entry, known, found);
+  if (!examined && is_storage_error(examined.error().code))
+    log.error("readdirp cannot read the attributes of {} on {}: {}", entry.name,
+              request.brick.path(), describe(examined.error()));
+  return examined.has_value();
+}
+
+/// GlusterFS's sharding lists a directory through an fd that it never opened.
+Result<FdPtr> opened(Xlator& storage, Call& call, const FdPtr& fd) {
+  if (!fd || !fd->is_anonymous()) return fd;
+  Opendir open{.loc = Loc::of(fd->inode())};
+  TRY(Opendir::Reply reply, storage.fop(call, open));
+  return std::move(reply.fd);
+}
+
+}  // namespace
+
+/// cost  see read_names
+Result<Readdir::Reply> Posix::serve(Call& call, Readdir& op) {
+  TRY(op.fd, opened(*this, call, op.fd));
+  if (!op.fd) return raise(Errno::badf);
+  auto* directory = op.fd->slots().get<OpenFile>(index());
+  if (!directory) return raise(Errno::badf, "readdir of a directory that was not opened");
+  const NameRequest request{
+      .offset = op.offset,
+      .budget = op.size == 0 || op.size > size_default ? size_default : op.size,
+      .is_root = op.fd->inode()->is_root(),
+      .skips_directories = op.xdata.get_int(keys::readdir_filter_directories).value_or(0) != 0};
+  Names names;
+  const Errno outcome = offload_brief([&] { return read_names(*directory, request, names); });
+  if (outcome != Errno::ok) return raise(outcome);
+  return Readdir::Reply{.entries = std::move(names.entries), .at_end = names.at_end};
+}
+
+/// Heal compares listings and then addresses objects by their gfids, so it would never repair a missing
+/// handle. A lookup by name does. The lookup logs its failure, and the next listing tries again.
+void Posix::repair_handle(Call& call, const Loc& name) {
+  Lookup look{.loc = name};
+  (void)lookup_named(call, look);
+}
+
+/// cost  the names, then for each entry see look_at; more than 32 entries are looked at in the pool
+Result<Readdirp::Reply> Posix::serve(Call& call, Readdirp& op) {
+  if (op.fd && op.xdata.contains("glusterfs.ancestry.dentry")) return list_ancestry(call, op);
+  TRY(op.fd, opened(*this, call, op.fd));
+  Readdir plain{.fd = op.fd, .offset = op.offset, .size = op.size, .xdata = op.xdata};
+  TRY(Readdirp::Reply reply, serve(call, plain));
+  const Settings& settings = *settings_;
+  const int dirfd = op.fd->slots().get<OpenFile>(index())->fd();
+  const std::uint64_t before = notes_;
+  std::vector<Known> known(reply.entries.size());
+  for (std::size_t i = 0; i < known.size(); ++i) {
+    auto object = by_ino_.find(reply.entries[i].d_ino);
+    if (object == by_ino_.end()) continue;
+    known[i] = {.gfid = object->second->gfid(),
+                .mdata = object->second->times.value(),
+                .is_mdata_known = object->second->times.is_known()};
+  }
+  std::vector<Found> found(reply.entries.size());
+  std::vector<char> is_there(reply.entries.size());
+  const bool is_root = op.fd->inode()->is_root();
+  Gfid parent;
+  auto look = [&] {
+    const XattrRequest request{*brick_, settings, op.xdata};
+    for (std::size_t i = 0; i < found.size(); ++i) {
+      const DirEntry& entry = reply.entries[i];
+      if (entry.name == "..") {  // its attributes are nobody's business below a subdir
+        parent =
+            is_root ? Gfid::root() : read_gfid(Node::of_name(dirfd, "..")).value_or(Gfid::null());
+        continue;
+      }
+      is_there[i] = look_at(request, log_, dirfd, entry, known[i], found[i]);
+      // The inode number is another file system's that is mounted there, or the name another
+      // object's by now.
+      const bool is_another = found[i].st.st_dev != brick_->device() ||
+                              found[i].st.st_ino != static_cast<ino_t>(entry.d_ino);
+      if (is_there[i] && is_another && !known[i].gfid.is_null())
+        is_there[i] = look_at(request, log_, dirfd, entry, {}, found[i]);
+    }
+  };
+  if (found.size() > brief_entries_max)
+    offload(look, call.priority);
+  else
+    offload_brief(look);
+  // An inode number may be another object's by now.
+  auto is_outdated = [&](std::size_t i) {
+    if (!is_there[i] || known[i].gfid.is_null() || found[i].gfid != known[i].gfid) return false;
+    const Object* still = find_by_ino(found[i].st, before);
+    return !still || still->gfid() != known[i].gfid;
+  };
+  std::vector<std::size_t> outdated;
+  for (std::size_t i = 0; i < found.size(); ++i)
+    if (is_outdated(i)) outdated.push_back(i);
+  if (!outdated.empty())
+    offload_brief([&] {
+      const XattrRequest request{*brick_, settings, op.xdata};
+      for (std::size_t i : outdated)
+        is_there[i] = look_at(request, log_, dirfd, reply.entries[i], {}, found[i]);
+    });
+  for (std::size_t i = 0; i < found.size(); ++i) {
+    DirEntry& entry = reply.entries[i];
+    if (entry.name == ".." && !parent.is_null()) entry.d_ino = parent.ino();
+    if (!is_there[i]) continue;
+    if (found[i].may_lack_handle && call.pid == pids::self_heal && entry.name != ".")
+      repair_handle(call, Loc::of(op.fd->inode(), entry.name));
+    entry.stat = note_found(found[i]);
+    entry.d_ino = entry.stat.ino;
+    entry.d_type = IFTODT(entry.stat.mode);
+    entry.dict = std::move(found[i].xattrs);
+    if (op.xdata.contains(keys::open_fd_count) || op.xdata.contains(keys::open_active_fd_count))
+      add_fd_counts(op.xdata, inodes().find(entry.stat.gfid).get(), entry.dict);
+  }
+  return reply;
+}
+
+/// The way from the root to the fd's object, one entry a level (`spec/brick.md` §11.4).
+Result<Readdirp::Reply> Posix::list_ancestry(Call& call, Readdirp& op) {
+  Target target(*this, op.fd);
+  const Settings& settings = *settings_;
+  const XattrRequest request{*brick_, settings, op.xdata};
+  Readdirp::Reply reply{.at_end = true};
+  auto add = [&](const Gfid& gfid, const std::string& entry_name, Node node) -> Result<Void> {
+    struct stat st;
+    if (const Errno found = node.stat(st); found != Errno::ok) return fail(found, name());
+    DirEntry entry{.d_ino = gfid.ino(), .d_type = IFTODT(st.st_mode), .name = entry_name};
+    entry.stat = attributes_of(st, gfid);
+    entry.d_off = reply.entries.size() + 1;
+    if (settings.options.ctime) {
+      TRY(const std::optional<Mdata> mdata, read_mdata(node));
+      if (mdata) mdata->show_in(entry.stat);
+    }
+    TRY(entry.dict, answer(request, node, st, gfid, {}));
+    reply.entries.push_back(std::move(entry));
+    return Void{};
+  };
+  auto add_directories = [&](const Gfid& gfid) -> Result<Void> {
+    TRY(const std::vector<Ancestor> way, ancestors_of_directory(*brick_, gfid));
+    for (const Ancestor& step : way) {
+      TRY(const SharedFd directory, brick_->open_directory(step.gfid));
+      TRY_VOID(add(step.gfid, step.name, Node::of_fd(directory->get())));
+    }
+    return Void{};
+  };
+  auto work = [&]() -> Result<Void> {
+    TRY_VOID(target.resolve());
+    if (target.is_dir()) return add_directories(target.gfid());
+    TRY(const std::vector<DirectoryPlace> places,
+        places_by_pgfid(*brick_, target.node(), target.before()));
+    for (std::size_t i = 0; i < places.size(); ++i) {
+      if (i == 0 || places[i].parent != places[i - 1].parent)
+        TRY_VOID(add_directories(places[i].parent));
+      TRY_VOID(add(target.gfid(), places[i].name, target.node().borrow()));
+    }
+    return Void{};
+  };
+  TRY_VOID(offload(work, call.priority));
+  return reply;
+}
+
+}  // namespace ashlar::posix

@@ -1,0 +1,221 @@
+// unlink and rmdir (spec/brick.md §9.8, §9.9).
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "protocol/unlink_keys.h"
+#include "xlators/storage/posix/backend/back_refs.h"
+#include "xlators/storage/posix/entry/entry.h"
+
+namespace ashlar::posix {
+
+Result<Gfid> gfid_of_name(int dirfd, std::string_view name, const struct stat& st,
+                          const Object* known) {
+  if (known && known->backend_ino == st.st_ino) return known->gfid();
+  return read_gfid(Node::of_name(dirfd, name));
+}
+
+namespace {
+
+/// One unlink: the object that has the name, and what the lane knows about it.
+struct Victim {
+  InodePtr inode;  ///< On the lane only. Null while unknown.
+  Object* object = nullptr;
+  bool is_open = false;
+
+  struct stat st{};
+  Gfid gfid;  ///< Null for an object without one.
+  bool is_linked_elsewhere() const { return st.st_nlink > 2; }
+};
+
+Errno check_unlink_conditions(const Dict& xdata, const Node& node, const Victim& victim) {
+  if (xdata.get_int("dont-unlink-for-open-fd").value_or(0) != 0 && victim.is_open)
+    return Errno::busy;
+  if (xdata.get_int(unlink_keys::keeps_last).value_or(0) != 0 && !victim.is_linked_elsewhere())
+    return Errno::busy;
+  const bool must_be_linkto = xdata.get_int("unlink-only-if-dht-linkto-file").value_or(0) != 0;
+  // Of a file that moves, or was to, there may be two copies: when one goes, the other one would bring it back.
+  const bool must_lack_linkto = xdata.get_int(unlink_keys::no_linkto).value_or(0) != 0;
+  if (!must_be_linkto && !must_lack_linkto) return Errno::ok;
+  const Result<bool> has_linkto = node.has_xattr(names::linkto);
+  if (!has_linkto) return has_linkto.error().code;
+  const bool is_allowed = must_be_linkto ? is_linkto(victim.st) && *has_linkto : !*has_linkto;
+  return is_allowed ? Errno::ok : Errno::busy;
+}
+
+/// A name of several goes: what tells of it goes too. cost  1 syscall, 3 with pgfid
+void forget_link(const Settings& settings, const Node& node, Object& object, const Gfid& parent,
+                 std::string_view name) {
+  // Both may be missing, on files older than the feature.
+  if (settings.options.update_link_count_parent) {
+    std::lock_guard lock(object.update);
+    add_to_pgfid(node, parent, -1);
+  }
+  if (settings.options.gfid2path) node.remove_xattr(gfid2path(parent, name).key.c_str());
+}
+
+}  // namespace
+
+/// cost  8 syscalls (fstat parent, stat twice, xattr linkto, handle, unlink, fstat parent; the gfid's xattr unless the
+///       object is known); with other links 3 more
+Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
+  TRY_VOID(check_entry(op.loc));
+  std::lock_guard lock(object_of(*op.loc.parent).names);
+  Target parent(*this, op.loc.parent);
+  const Settings& settings = *settings_;
+  Victim victim;
+  Unlink::Reply reply;
+  // Which object has the name is known to the backend only; what is known of it, to the lane only.
+  auto look = [&]() -> Result<Void> {
+    TRY_VOID(parent.resolve_parent());
+    reply.preparent = parent.iatt();
+    const Errno found = Node::of_name(parent.fd(), op.loc.name).stat(victim.st);
+    if (found != Errno::ok) return fail(found, name());
+    if (S_ISDIR(victim.st.st_mode)) return fail(Errno::isdir, name());
+    return Void{};
+  };
+  TRY_VOID(offload_brief(look));
+  // The name is held, so that its object still has it, and its inode number.
+  const Object* known = find_by_ino(victim.st, notes_);
+  if (known) {
+    victim.gfid = known->gfid();
+  } else {
+    Result<Gfid> gfid =
+        offload_brief([&] { return gfid_of_name(parent.fd(), op.loc.name, victim.st, nullptr); });
+    // An object without a gfid has no handle either.
+    if (!gfid && gfid.error().code != Errno::nodata) return raise(gfid.error().code);
+    if (gfid) victim.gfid = *gfid;
+  }
+  if (!victim.gfid.is_null()) {
+    victim.inode = inodes().intern(victim.gfid, victim.st.st_mode);
+    victim.object = &object_of(*victim.inode);
+  }
+  std::unique_lock<Mutex> other_names;
+  if (victim.object) other_names = std::unique_lock(victim.object->names);
+  if (victim.object && victim.is_linked_elsewhere())
+    TRY_VOID(offload_brief([&]() -> Result<Void> {
+      const Errno found = Node::of_name(parent.fd(), op.loc.name).stat(victim.st);
+      return found == Errno::ok ? Result<Void>() : fail(found, name());
+    }));
+  const bool wants_iatt =
+      op.xdata.contains(keys::iatt_in_xattr) || settings.options.background_unlink;
+  const bool is_last = victim.object && !victim.is_linked_elsewhere();
+  Going going(*this, is_last ? victim.object : nullptr);
+  victim.is_open = victim.inode && victim.inode->open_fds() > 0;
+  auto act = [&]() -> Result<Void> {
+    Node node = Node::of_name(parent.fd(), op.loc.name);
+    const Errno allowed = check_unlink_conditions(op.xdata, node, victim);
+    if (allowed != Errno::ok) return fail(allowed, name());
+    // A link may have been made since.
+    if (struct stat now; is_last && node.stat(now) == Errno::ok) victim.st.st_nlink = now.st_nlink;
+    // Held open so that its last attributes can be told; a failure only means that they are not.
+    if (wants_iatt && S_ISREG(victim.st.st_mode)) node.open_for_xattrs();
+    Iatt before = attributes_of(victim.st, victim.gfid);
+    if (victim.object && settings.options.ctime) victim.object->times.show_in(node, before);
+    const bool has_handle = victim.object && !S_ISDIR(victim.st.st_mode);
+    if (has_handle && victim.is_linked_elsewhere())
+      forget_link(settings, node, *victim.object, parent.gfid(), op.loc.name);
+    if (has_handle && !victim.is_linked_elsewhere()) {
+      const Errno taken = brick_->retire_handle(victim.gfid, victim.is_open);
+      if (taken != Errno::ok) return fail(taken, name(), "cannot remove the gfid handle");
+    }
+    if (::unlinkat(parent.fd(), op.loc.name.c_str(), 0) != 0) {
+      const Errno code = last_errno();
+      if (!has_handle || victim.is_linked_elsewhere()) return fail(code, name());
+      if (auto undone = brick_->give_handle_back(victim.gfid, victim.is_open, parent.fd(),
+                                                 op.loc.name, victim.st);
+          !undone)
+        log_.error(
+            "cannot undo the unlink of {}: {}; the next lookup by name makes its handle anew",
+            op.loc.name, describe(undone.error()));
+      return fail(code, name());
+    }
+    if (!victim.is_linked_elsewhere()) going.gone();
+    Iatt after = before;
+    if (after.nlink > 0) --after.nlink;
+    if (victim.is_linked_elsewhere() && victim.object) {
+      const Node handle = brick_->handle(victim.gfid);
+      // The name is gone, so a failure here only leaves the attributes from before in the reply.
+      if (struct stat now; handle.stat(now) == Errno::ok) after = attributes_of(now, victim.gfid);
+      const std::uint32_t flags = call.time_flags & time_flags::ctime;
+      if (settings.options.ctime && flags)
+        victim.object->times.advance_and_flush(handle, flags, call.time);
+      if (settings.options.ctime) victim.object->times.show_in(handle, after);
+    }
+    reply.xdata.set_uint(keys::get_link_count,
+                         op.xdata.contains(keys::get_link_count) ? before.nlink : 0);
+    if (op.xdata.contains(keys::request_link_count))
+      reply.xdata.set_uint(keys::response_link_count, before.nlink);
+    if (op.xdata.contains(keys::get_file_block_count))
+      reply.xdata.set_uint(keys::get_file_block_count, before.blocks);
+    if (op.xdata.contains(keys::iatt_in_xattr)) {
+      reply.xdata.set_iatt(keys::iatt_in_xattr, after);
+      reply.xdata.set_iatt(keys::poststat, after);
+    }
+    TRY(reply.postparent, parent.parent_after(call));
+    return Void{};
+  };
+  TRY_VOID(offload_brief(act));
+  if (is_last && !victim.is_linked_elsewhere()) {
+    if (victim.is_open) note_unlinked(*victim.inode, *victim.object);
+  } else if (victim.object) {
+    queue_if_dirty(*victim.inode, *victim.object);
+  }
+  return reply;
+}
+
+/// cost  plain: 7 syscalls (fstat parent, stat, gfid's xattr unless known, rmdir, read and remove
+///       the handle, fstat parent)
+Result<Rmdir::Reply> Posix::serve(Call& call, Rmdir& op) {
+  TRY_VOID(check_entry(op.loc));
+  std::lock_guard lock(object_of(*op.loc.parent).names);
+  Target parent(*this, op.loc.parent);
+  Rmdir::Reply reply;
+  Gfid gfid;
+  struct stat st{};
+  auto look = [&]() -> Result<Void> {
+    TRY_VOID(parent.resolve_parent());
+    reply.preparent = parent.iatt();
+    const Errno found = Node::of_name(parent.fd(), op.loc.name).stat(st);
+    if (found != Errno::ok) return fail(found, name());
+    if (!S_ISDIR(st.st_mode)) return fail(Errno::notdir, name());
+    return Void{};
+  };
+  TRY_VOID(offload_brief(look));
+  if (const Object* known = find_by_ino(st, notes_)) {
+    gfid = known->gfid();
+  } else {
+    Result<Gfid> found =
+        offload_brief([&] { return gfid_of_name(parent.fd(), op.loc.name, st, nullptr); });
+    // A directory without a gfid has no handle either.
+    if (!found && found.error().code != Errno::nodata) return raise(found.error().code);
+    if (found) gfid = *found;
+  }
+  if (op.loc.inode && op.loc.gfid() != gfid)
+    return raise(Errno::stale, "the name leads to another directory than the request says");
+  const bool is_recursive = op.xflags != 0;
+  const InodePtr inode = gfid.is_null() ? InodePtr{} : inodes().intern(gfid, st.st_mode);
+  Going going(*this, inode ? &object_of(*inode) : nullptr);
+  auto act = [&]() -> Result<Void> {
+    // A directory of that gfid may lie there from an earlier time.
+    const std::string grave =
+        gfid.text() + (is_recursive ? "-" + std::to_string(st.st_ino) : std::string());
+    const int outcome = is_recursive ? ::renameat(parent.fd(), op.loc.name.c_str(),
+                                                  brick_->landfill(), grave.c_str())
+                                     : ::unlinkat(parent.fd(), op.loc.name.c_str(), AT_REMOVEDIR);
+    if (outcome != 0) return fail(errno == EEXIST ? Errno::notempty : last_errno(), name());
+    going.gone();
+    if (!gfid.is_null()) {
+      const Errno removed = brick_->remove_directory_handle(gfid, parent.gfid(), op.loc.name);
+      if (removed != Errno::ok)
+        log_.warning("cannot remove the handle of {}: {}; the janitor or the next lookup does",
+                     describe(op.loc), describe(removed));
+    }
+    TRY(reply.postparent, parent.parent_after(call));
+    return Void{};
+  };
+  TRY_VOID(offload_brief(act));
+  if (is_recursive) forget_all();  // whatever lies below it goes too
+  return reply;
+}
+
+}  // namespace ashlar::posix

@@ -1,0 +1,236 @@
+#include "xlators/storage/posix/fragments/change_records.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <sys/uio.h>
+#include <unistd.h>
+#include <xxhash.h>
+
+#include <cstring>
+
+#include "core/file_read.h"
+#include "xlators/storage/posix/backend/backend.h"
+
+namespace ashlar::posix {
+namespace {
+
+constexpr const char* directory = "last-changes";
+constexpr const char* places_path = "last-changes/places";
+/// The gfids of all places, then these.
+constexpr std::size_t file_bytes = (1 + ChangeRecords::places_max) * ChangeRecords::place_bytes;
+static_assert(ChangeRecords::places_max * sizeof(Gfid) == ChangeRecords::place_bytes);
+
+std::string path_of(const Gfid& gfid) { return std::string(directory) + "/" + gfid.text(); }
+
+/// A record that was cut short while it was written over an older one must not be taken for whole,
+/// nor one whose place has another owner, as a power loss can leave it.
+std::uint64_t hash_of(ChangeRecord record, std::span<const std::byte> saved, std::uint64_t seed) {
+  record.hash = 0;
+  return XXH64(saved.data(), saved.size(), XXH64(&record, sizeof record, seed));
+}
+
+std::uint64_t seed_of(const Gfid& gfid) { return XXH64(gfid.bytes.data(), gfid.bytes.size(), 0); }
+
+/// Earlier versions wrote their records with the seed 0.
+bool is_whole(const Gfid& gfid, const ChangeRecord& record, std::span<const std::byte> saved) {
+  return record.magic == ChangeRecord::format &&
+         (record.hash == hash_of(record, saved, seed_of(gfid)) ||
+          record.hash == hash_of(record, saved, 0));
+}
+
+}  // namespace
+
+Errno ChangeRecords::open(int private_dir) {
+  static_assert(sizeof(Place) == place_bytes);
+  private_dir_ = private_dir;
+  const int fd = ::openat(private_dir, directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (fd < 0) return errno == ENOENT ? Errno::ok : last_errno();
+  const OpenDir open_dir(::fdopendir(fd));
+  if (!open_dir) {
+    ::close(fd);
+    return Errno::nomem;
+  }
+  for (errno = 0; const dirent* entry = ::readdir(open_dir.get()); errno = 0)
+    if (const auto gfid = Gfid::parse(entry->d_name)) files_.insert(*gfid);
+  if (errno != 0) return last_errno();
+  const Errno loaded = load_places(false);
+  return loaded == Errno::noent ? Errno::ok : loaded;
+}
+
+Errno ChangeRecords::load_places(bool may_create) {
+  const Result<std::vector<std::byte>> content =
+      places_file_.open(private_dir_, places_path, file_bytes, may_create);
+  if (!content) return content.error().code;
+  std::lock_guard lock(mutex_);
+  places_.resize(places_max);
+  std::memcpy(places_.data(), content->data() + place_bytes, places_max * place_bytes);
+  for (std::uint32_t i = places_max; i > 0; --i) {
+    Gfid gfid;
+    std::memcpy(gfid.bytes.data(), content->data() + (i - 1) * sizeof(Gfid), sizeof(Gfid));
+    if (gfid.is_null())
+      free_.push_back(i - 1);
+    else
+      taken_.emplace(gfid, i - 1);
+  }
+  return Errno::ok;
+}
+
+Errno ChangeRecords::store_owner(std::uint32_t place, const Gfid& gfid) const {
+  return places_file_.write(place * sizeof(Gfid), std::as_bytes(std::span(gfid.bytes)));
+}
+
+Errno ChangeRecords::store_place(std::uint32_t place, std::size_t bytes) const {
+  return places_file_.write((1 + place) * place_bytes,
+                            std::as_bytes(std::span(&places_[place], 1)).first(bytes));
+}
+
+std::vector<Gfid> ChangeRecords::all() const {
+  std::lock_guard lock(mutex_);
+  std::vector<Gfid> gfids(files_.begin(), files_.end());
+  for (const auto& [gfid, place] : taken_)
+    if (!files_.contains(gfid)) gfids.push_back(gfid);
+  return gfids;
+}
+
+bool ChangeRecords::is_in_file(const Gfid& gfid) const {
+  std::lock_guard lock(mutex_);
+  return files_.contains(gfid);
+}
+
+std::optional<std::uint32_t> ChangeRecords::find(const Gfid& gfid) const {
+  std::lock_guard lock(mutex_);
+  const auto taken = taken_.find(gfid);
+  return taken == taken_.end() ? std::nullopt : std::optional(taken->second);
+}
+
+std::optional<std::uint32_t> ChangeRecords::take(const Gfid& gfid) {
+  std::call_once(places_created_, [this] {
+    if (places_file_.is_open()) return;
+    ::mkdirat(private_dir_, directory, 0700);  // it may be there
+    load_places(true);                         // a full disk: then each record is a file, or fails
+  });
+  std::unique_lock lock(mutex_);
+  if (free_.empty()) return std::nullopt;
+  const std::uint32_t place = free_.back();
+  free_.pop_back();
+  lock.unlock();
+  const bool is_stored = store_owner(place, gfid) == Errno::ok;
+  lock.lock();
+  if (!is_stored) {
+    free_.push_back(place);
+    return std::nullopt;
+  }
+  taken_.emplace(gfid, place);
+  return place;
+}
+
+void ChangeRecords::give_back(const Gfid& gfid) {
+  std::unique_lock lock(mutex_);
+  auto taken = taken_.extract(gfid);
+  if (!taken) return;
+  lock.unlock();
+  const std::uint32_t place = taken.mapped();
+  // First, and in this order: the next owner may be killed before it has a record of its own.
+  places_[place].record.magic = 0;
+  const bool is_free = store_place(place, sizeof(ChangeRecord::magic)) == Errno::ok &&
+                       store_owner(place, Gfid::null()) == Errno::ok;
+  lock.lock();
+  if (is_free)
+    free_.push_back(place);
+  else
+    taken_.insert(std::move(taken));  // the object's next record must overwrite the stale one
+}
+
+/// What lies in a file stays there until it is removed, so that a file is always newer than a place.
+Errno ChangeRecords::write(const Gfid& gfid, ChangeRecord& record,
+                           std::span<const std::byte> saved) {
+  record.hash = hash_of(record, saved, seed_of(gfid));
+  std::optional<std::uint32_t> place;
+  if (saved.size() <= Place::saved_max && !is_in_file(gfid)) {
+    place = find(gfid);
+    if (!place) place = take(gfid);
+  }
+  if (!place) {
+    const Errno written = write_file(gfid, record, saved);
+    if (written == Errno::ok) give_back(gfid);
+    return written;
+  }
+  Place& copy = places_[*place];
+  copy.record = record;
+  if (!saved.empty()) std::memcpy(copy.saved.data(), saved.data(), saved.size());
+  const Errno stored = store_place(*place, sizeof record + saved.size());
+  if (stored != Errno::ok) copy.record.magic = 0;
+  return stored;
+}
+
+Result<std::optional<ChangeRecord>> ChangeRecords::load(const Gfid& gfid,
+                                                        std::vector<std::byte>& saved) const {
+  if (is_in_file(gfid)) {
+    TRY(const std::optional<ChangeRecord> record, read_file(gfid, saved));
+    if (record) return record;
+  }
+  const std::optional<std::uint32_t> place = find(gfid);
+  if (!place) return std::nullopt;
+  const Place& copy = places_[*place];
+  if (copy.record.saved_bytes > Place::saved_max) return std::nullopt;
+  saved.assign(copy.saved.data(), copy.saved.data() + copy.record.saved_bytes);
+  if (!is_whole(gfid, copy.record, saved)) return std::nullopt;
+  return copy.record;
+}
+
+void ChangeRecords::remove(const Gfid& gfid) {
+  give_back(gfid);
+  {
+    std::lock_guard lock(mutex_);
+    if (files_.erase(gfid) == 0) return;
+  }
+  ::unlinkat(private_dir_, path_of(gfid).c_str(), 0);
+}
+
+// --- Files --------------------------------------------------------------------------------------
+
+Errno ChangeRecords::write_file(const Gfid& gfid, const ChangeRecord& record,
+                                std::span<const std::byte> saved) {
+  const std::string path = path_of(gfid);
+  constexpr int flags = O_CREAT | O_WRONLY | O_CLOEXEC | O_NOFOLLOW;
+  Descriptor file(::openat(private_dir_, path.c_str(), flags, 0600));
+  if (!file && errno == ENOENT) {
+    if (::mkdirat(private_dir_, directory, 0700) != 0 && errno != EEXIST) return last_errno();
+    file = Descriptor(::openat(private_dir_, path.c_str(), flags, 0600));
+  }
+  if (!file) return last_errno();
+  {
+    std::lock_guard lock(mutex_);
+    files_.insert(gfid);
+  }
+  iovec parts[] = {{.iov_base = const_cast<ChangeRecord*>(&record), .iov_len = sizeof record},
+                   {.iov_base = const_cast<std::byte*>(saved.data()), .iov_len = saved.size()}};
+  const ssize_t put = ::pwritev(file.get(), parts, 2, 0);
+  if (put < 0) return last_errno();
+  return static_cast<std::size_t>(put) == sizeof record + saved.size() ? Errno::ok : Errno::nospc;
+}
+
+Result<std::optional<ChangeRecord>> ChangeRecords::read_file(const Gfid& gfid,
+                                                             std::vector<std::byte>& saved) const {
+  const Descriptor file(
+      ::openat(private_dir_, path_of(gfid).c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW));
+  if (!file && errno == ENOENT) return std::nullopt;
+  if (!file) return fail(last_errno());
+  ChangeRecord record;
+  const ssize_t got =
+      read_fully(file.get(), reinterpret_cast<std::byte*>(&record), sizeof record, 0);
+  if (got < 0) return fail(static_cast<Errno>(-got));
+  if (got != sizeof record || record.magic != ChangeRecord::format) return std::nullopt;
+  struct stat st;
+  if (::fstat(file.get(), &st) != 0) return fail(last_errno());
+  if (record.saved_bytes > static_cast<std::uint64_t>(st.st_size) - sizeof record)
+    return std::nullopt;
+  saved.resize(record.saved_bytes);
+  const ssize_t got_saved = read_fully(file.get(), saved.data(), saved.size(), sizeof record);
+  if (got_saved < 0) return fail(static_cast<Errno>(-got_saved));
+  if (got_saved != static_cast<ssize_t>(saved.size()) || !is_whole(gfid, record, saved))
+    return std::nullopt;
+  return record;
+}
+
+}  // namespace ashlar::posix

@@ -1,0 +1,260 @@
+#include "xlators/storage/posix/fragments/undo_logs.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+#include <xxhash.h>
+
+#include <algorithm>
+#include <span>
+
+#include "core/file_read.h"
+#include "xlators/storage/posix/backend/backend.h"
+
+namespace ashlar::posix {
+namespace {
+
+constexpr const char* undo_directory = "undo";
+/// Ranges are saved in multiples of this, so that neighboring small writes share one sync.
+constexpr std::uint64_t undo_unit_bytes = 32 << 10;
+/// Sequential overwriting saves ahead as much as it has covered, up to this amount.
+constexpr std::uint64_t undo_ahead_bytes_max = 16 << 20;
+constexpr std::uint64_t undo_record_bytes_max = 1 << 20;
+
+using Ranges = std::map<std::uint64_t, std::uint64_t>;
+
+/// A log is a sequence of records, each followed by its bytes. It ends at the first record that is
+/// torn or has another base than the first.
+struct UndoRecord {
+  static constexpr std::uint64_t format = 0x3155'4c48'5341;
+
+  std::uint64_t magic = format;
+  SyncPoint base;
+  std::uint64_t offset = 0, bytes = 0;
+  std::uint64_t is_hole = 0;  ///< Then no bytes follow.
+  std::uint64_t hash = 0;
+
+  std::uint64_t hash_with(std::span<const std::byte> saved) const {
+    return XXH64(saved.data(), saved.size(), XXH64(this, offsetof(UndoRecord, hash), 0));
+  }
+};
+
+std::string undo_path(const Gfid& gfid) { return std::string(undo_directory) + "/" + gfid.text(); }
+
+void add_range(Ranges& ranges, std::uint64_t begin, std::uint64_t end) {
+  auto at = ranges.upper_bound(begin);
+  if (at != ranges.begin() && std::prev(at)->second >= begin) --at;
+  for (; at != ranges.end() && at->first <= end; at = ranges.erase(at)) {
+    begin = std::min(begin, at->first);
+    end = std::max(end, at->second);
+  }
+  ranges.emplace(begin, end);
+}
+
+Result<Void> put_all(int fd, std::span<const std::byte> data, std::uint64_t offset) {
+  while (!data.empty()) {
+    const ssize_t put = ::pwrite(fd, data.data(), data.size(), static_cast<off_t>(offset));
+    if (put < 0 && errno == EINTR) continue;
+    if (put <= 0) return fail(put < 0 ? last_errno() : Errno::nospc);
+    data = data.subspan(static_cast<std::size_t>(put));
+    offset += static_cast<std::uint64_t>(put);
+  }
+  return Void{};
+}
+
+/// False if the file ends before `data` is full.
+Result<bool> get_all(int fd, std::span<std::byte> data, std::uint64_t offset) {
+  const ssize_t got = data.empty() ? 0 : read_fully(fd, data.data(), data.size(), offset);
+  if (got < 0) return fail(static_cast<Errno>(-got));
+  return static_cast<std::size_t>(got) == data.size();
+}
+
+Result<Void> put_zeros(int fd, std::uint64_t offset, std::uint64_t bytes) {
+  if (::fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, static_cast<off_t>(offset),
+                  static_cast<off_t>(bytes)) == 0)
+    return Void{};
+  if (errno != EOPNOTSUPP) return fail(last_errno());
+  const std::vector<std::byte> zeros(std::min(bytes, undo_record_bytes_max));
+  for (std::uint64_t done = 0; done < bytes; done += zeros.size())
+    TRY_VOID(
+        put_all(fd, std::span(zeros).first(std::min(zeros.size(), bytes - done)), offset + done));
+  return Void{};
+}
+
+/// Calls `use(record, saved)` for each record, and returns the offset at which the log ends.
+template <class Use>
+Result<std::uint64_t> for_each_record(int private_dir, const Gfid& gfid, Use use) {
+  const Descriptor log(
+      ::openat(private_dir, undo_path(gfid).c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW));
+  if (!log) return fail(last_errno());
+  std::optional<SyncPoint> base;
+  std::vector<std::byte> saved;
+  for (std::uint64_t at = 0;; at += sizeof(UndoRecord) + saved.size()) {
+    UndoRecord record;
+    TRY(const bool has_record,
+        get_all(log.get(), std::as_writable_bytes(std::span(&record, 1)), at));
+    const std::uint64_t bytes = record.is_hole != 0 ? 0 : record.bytes;
+    if (!has_record || record.magic != UndoRecord::format || bytes > undo_record_bytes_max)
+      return at;
+    saved.resize(bytes);
+    TRY(const bool has_bytes, get_all(log.get(), saved, at + sizeof record));
+    if (!has_bytes || record.hash != record.hash_with(saved) || (base && *base != record.base))
+      return at;
+    base = record.base;
+    TRY_VOID(use(record, std::span<const std::byte>(saved)));
+  }
+}
+
+/// Reads the next record from `offset` up to `end`. A hole is taken whole, up to `limit`.
+Result<UndoRecord> read_record(int fd, std::uint64_t offset, std::uint64_t end, std::uint64_t limit,
+                               std::vector<std::byte>& saved) {
+  UndoRecord record{.base = {}, .offset = offset};
+  const off_t data = ::lseek(fd, static_cast<off_t>(offset), SEEK_DATA);
+  std::uint64_t hole_end = data < 0 ? offset : std::min(static_cast<std::uint64_t>(data), limit);
+  if (data < 0 && errno == ENXIO) hole_end = limit;
+  record.is_hole = hole_end > offset ? 1 : 0;
+  record.bytes =
+      hole_end > offset ? hole_end - offset : std::min(end - offset, undo_record_bytes_max);
+  saved.resize(record.is_hole != 0 ? 0 : record.bytes);
+  TRY(const bool is_complete, get_all(fd, saved, offset));
+  if (!is_complete) return fail(Errno::io, {}, "the fragment is shorter than at its last sync");
+  return record;
+}
+
+}  // namespace
+
+Errno UndoLogs::open(int private_dir) {
+  private_dir_ = private_dir;
+  const int fd = ::openat(private_dir, undo_directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (fd < 0) return errno == ENOENT ? Errno::ok : last_errno();
+  const OpenDir open_dir(::fdopendir(fd));
+  if (!open_dir) {
+    ::close(fd);
+    return Errno::nomem;
+  }
+  for (errno = 0; const dirent* entry = ::readdir(open_dir.get()); errno = 0)
+    if (const auto gfid = Gfid::parse(entry->d_name))
+      logs_.emplace(*gfid, std::make_shared<Index>());
+  return last_errno();
+}
+
+Result<std::shared_ptr<UndoLogs::Index>> UndoLogs::find(const Gfid& gfid) {
+  std::shared_ptr<Index> index;
+  {
+    std::lock_guard lock(mutex_);
+    if (const auto found = logs_.find(gfid); found != logs_.end()) index = found->second;
+  }
+  if (!index || index->is_loaded) return index;
+  Index loaded{.is_loaded = true, .base = {}, .saved = {}};
+  const auto note = [&](const UndoRecord& record, std::span<const std::byte>) -> Result<Void> {
+    loaded.base = record.base;
+    add_range(loaded.saved, record.offset, record.offset + record.bytes);
+    return Void{};
+  };
+  TRY(loaded.file_bytes, for_each_record(private_dir_, gfid, note));
+  // The last process may have been killed before it synced the last records.
+  TRY(const int fd, open_for_writing(gfid, loaded));
+  const Descriptor log(fd);
+  if (::fdatasync(log.get()) != 0) return fail(last_errno());
+  *index = std::move(loaded);
+  return index;
+}
+
+Result<std::optional<SyncPoint>> UndoLogs::base_of(const Gfid& gfid) {
+  TRY(const std::shared_ptr<Index> index, find(gfid));
+  return index ? index->base : std::nullopt;
+}
+
+/// The caller closes the descriptor.
+Result<int> UndoLogs::open_for_writing(const Gfid& gfid, Index& index) const {
+  constexpr int flags = O_CREAT | O_WRONLY | O_CLOEXEC | O_NOFOLLOW;
+  const std::string path = undo_path(gfid);
+  if (!index.has_durable_name) {
+    if (::mkdirat(private_dir_, undo_directory, 0700) == 0) {
+      const Descriptor parent(::openat(private_dir_, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+      if (!parent || ::fsync(parent.get()) != 0) return fail(last_errno());
+    }
+    const Descriptor log(::openat(private_dir_, path.c_str(), flags, 0600));
+    if (!log) return fail(last_errno());
+    const Descriptor parent(
+        ::openat(private_dir_, undo_directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    if (!parent || ::fsync(parent.get()) != 0) return fail(last_errno());
+    index.has_durable_name = true;
+  }
+  const int fd = ::openat(private_dir_, path.c_str(), flags, 0600);
+  if (fd < 0) return fail(last_errno());
+  return fd;
+}
+
+Result<Void> UndoLogs::save(const Gfid& gfid, int fd, const SyncPoint& base, std::uint64_t offset,
+                            std::uint64_t bytes) {
+  if (bytes == 0 || offset >= base.length) return Void{};
+  TRY(std::shared_ptr<Index> index, find(gfid));
+  if (!index) {
+    index = std::make_shared<Index>(Index{.is_loaded = true, .base = {}, .saved = {}});
+    std::lock_guard lock(mutex_);
+    logs_.emplace(gfid, index);
+  }
+  if (index->base != base) {
+    index->base.reset();
+    index->saved.clear();
+    index->file_bytes = 0;
+  }
+  std::uint64_t at = offset - offset % undo_unit_bytes;
+  std::uint64_t end = std::min(offset + bytes, base.length);
+  if (const auto next = index->saved.upper_bound(at);
+      next != index->saved.begin() && std::prev(next)->second >= at) {
+    const auto [saved_begin, saved_end] = *std::prev(next);
+    if (saved_end >= end) return Void{};
+    end += std::min(saved_end - saved_begin, undo_ahead_bytes_max);
+  }
+  end = std::min((end + undo_unit_bytes - 1) / undo_unit_bytes * undo_unit_bytes, base.length);
+
+  TRY(const int opened, open_for_writing(gfid, *index));
+  const Descriptor log(opened);
+  const std::uint64_t begin = at;
+  std::uint64_t file_bytes = index->file_bytes;
+  std::vector<std::byte> saved;
+  while (at < end) {
+    const auto next = index->saved.upper_bound(at);
+    if (next != index->saved.begin() && std::prev(next)->second > at) {
+      at = std::prev(next)->second;  // the fragment has newer bytes there
+      continue;
+    }
+    const std::uint64_t limit = next == index->saved.end() ? base.length : next->first;
+    TRY(UndoRecord record, read_record(fd, at, std::min(end, limit), limit, saved));
+    record.base = base;
+    record.hash = record.hash_with(saved);
+    TRY_VOID(put_all(log.get(), std::as_bytes(std::span(&record, 1)), file_bytes));
+    TRY_VOID(put_all(log.get(), saved, file_bytes + sizeof record));
+    file_bytes += sizeof record + saved.size();
+    at += record.bytes;
+  }
+  if (::fdatasync(log.get()) != 0) return fail(last_errno());
+  index->base = base;
+  index->file_bytes = file_bytes;
+  add_range(index->saved, begin, at);
+  return Void{};
+}
+
+Result<Void> UndoLogs::restore(const Gfid& gfid, int fd, const SyncPoint& base) {
+  TRY(const std::shared_ptr<Index> index, find(gfid));
+  if (!index || index->base != base) return Void{};
+  const auto put = [&](const UndoRecord& record, std::span<const std::byte> saved) {
+    return record.is_hole != 0 ? put_zeros(fd, record.offset, record.bytes)
+                               : put_all(fd, saved, record.offset);
+  };
+  TRY(const std::uint64_t end, for_each_record(private_dir_, gfid, put));
+  if (end < index->file_bytes) return fail(Errno::io, {}, "the undo log is damaged");
+  return Void{};
+}
+
+void UndoLogs::remove(const Gfid& gfid) {
+  {
+    std::lock_guard lock(mutex_);
+    if (logs_.erase(gfid) == 0) return;
+  }
+  ::unlinkat(private_dir_, undo_path(gfid).c_str(),
+             0);  // one that stays is found at the next start
+}
+
+}  // namespace ashlar::posix

@@ -1,0 +1,211 @@
+// Attributes: stat, setattr, access, readlink, statfs (spec/brick.md §12, §15).
+#include <fcntl.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include <cmath>
+#include <mutex>
+
+#include "protocol/setattr_keys.h"
+#include "xlators/storage/posix/posix.h"
+#include "xlators/storage/posix/metadata/xattrs.h"
+
+namespace ashlar::posix {
+namespace {
+
+timespec to_timespec(const FileTime& time) {
+  return {.tv_sec = time.sec, .tv_nsec = static_cast<long>(time.nsec)};
+}
+
+/// chown, chmod, utimes on the backend, in this order. cost  1 syscall for each kind
+Errno change(const Node& node, const struct stat& before, const Iatt& wanted, std::uint32_t valid,
+             std::uint32_t mode) {
+  namespace what = setattr_valid;
+  const bool has_owner = (valid & (what::uid | what::gid)) != 0;
+  if (has_owner) {
+    const Errno owned =
+        node.chown(valid & what::uid ? wanted.uid : ~0u, valid & what::gid ? wanted.gid : ~0u);
+    if (owned != Errno::ok) return owned;
+  }
+  if ((valid & what::mode) && !S_ISLNK(before.st_mode))
+    if (const Errno moded = node.chmod(mode); moded != Errno::ok) return moded;
+  if (valid & (what::atime | what::mtime)) {
+    const timespec omitted{.tv_sec = 0, .tv_nsec = UTIME_OMIT};
+    const timespec times[2] = {valid & what::atime ? to_timespec(wanted.atime) : omitted,
+                               valid & what::mtime ? to_timespec(wanted.mtime) : omitted};
+    if (const Errno timed = node.set_times(times); timed != Errno::ok) return timed;
+  }
+  return valid == 0 ? node.chown(~0u, ~0u) : Errno::ok;
+}
+
+/// The same in mdata (`spec/brick.md` §6.3).
+Errno change_mdata(const Call& call, const Node& node, MdataCache& times, const Iatt& wanted,
+                   std::uint32_t valid) {
+  namespace what = setattr_valid;
+  std::uint32_t flags = call.time_flags & time_flags::ctime;
+  if (valid & (what::atime | what::mtime)) {
+    const Errno set =
+        times.set_exactly(node, valid & what::atime ? std::optional(wanted.atime) : std::nullopt,
+                          valid & what::mtime ? std::optional(wanted.mtime) : std::nullopt,
+                          valid & what::ctime ? wanted.ctime : call.time);
+    if (set != Errno::ok) return set;
+    flags &= valid & (what::mode | what::uid | what::gid) ? ~0u : 0u;
+  }
+  if (valid & what::ctime)
+    if (const Errno set = times.advance_and_flush(node, time_flags::ctime, wanted.ctime);
+        set != Errno::ok)
+      return set;
+  return flags ? times.advance_and_flush(node, flags, call.time) : Errno::ok;
+}
+
+}  // namespace
+
+template <class F>
+Result<StatReply> Posix::stat_target(Call&, F& op, Target& target) {
+  const Settings& settings = *settings_;
+  return offload_brief([&]() -> Result<StatReply> {
+    TRY_VOID(target.resolve());
+    StatReply reply{.stat = target.iatt()};
+    if (has_questions(op.xdata) || op.xdata.contains(keys::mdata)) {
+      Node node = target.node().borrow();
+      TRY(reply.xdata, answer({*brick_, settings, op.xdata}, node, target.before(), target.gfid(),
+                              target.object().times.value()));
+    }
+    return reply;
+  });
+}
+
+/// cost  1 syscall; the first time 1 more for mdata
+Result<Stat::Reply> Posix::serve(Call& call, Stat& op) {
+  TRY(InodePtr inode, inode_of(call, op.loc));
+  Target target(*this, std::move(inode));
+  return stat_target(call, op, target);
+}
+
+/// cost  as stat
+Result<Fstat::Reply> Posix::serve(Call& call, Fstat& op) {
+  if (!op.fd) return raise(Errno::badf);
+  Target target(*this, op.fd);
+  return stat_target(call, op, target);
+}
+
+template <class F>
+Result<PrePostReply> Posix::set_attributes(Call& call, F& op, Target& target) {
+  const Settings& settings = *settings_;
+  return offload_brief([&]() -> Result<PrePostReply> {
+    std::lock_guard lock(target.object().update);
+    TRY_VOID(target.resolve());
+    PrePostReply reply{.prestat = target.iatt()};
+    if (!setattr_keys::applies_to(op.xdata, reply.prestat.mode)) {
+      reply.poststat = reply.prestat;
+      return reply;
+    }
+    const std::uint32_t mode = target.is_dir() ? settings.directory_mode(op.stbuf.mode & 07777)
+                                               : settings.file_mode(op.stbuf.mode & 07777);
+    const Errno changed = change(target.node(), target.before(), op.stbuf, op.valid, mode);
+    if (changed != Errno::ok) return fail(changed, name());
+    if (settings.options.ctime) {
+      const Errno timed =
+          change_mdata(call, target.node(), target.object().times, op.stbuf, op.valid);
+      if (timed != Errno::ok) return fail(timed, name());
+    }
+    TRY(reply.poststat, target.iatt_now());
+    if (has_questions(op.xdata)) {
+      Node node = target.node().borrow();
+      TRY(reply.xdata, answer({*brick_, settings, op.xdata}, node, target.before(), target.gfid(),
+                              target.object().times.value()));
+    }
+    return reply;
+  });
+}
+
+/// cost  3 syscalls for one kind of attribute (stat, change, stat); times also the mdata xattr
+Result<Setattr::Reply> Posix::serve(Call& call, Setattr& op) {
+  TRY(InodePtr inode, inode_of(call, op.loc));
+  Target target(*this, std::move(inode));
+  return set_attributes(call, op, target);
+}
+
+/// cost  as setattr
+Result<Fsetattr::Reply> Posix::serve(Call& call, Fsetattr& op) {
+  if (!op.fd) return raise(Errno::badf);
+  Target target(*this, op.fd);
+  return set_attributes(call, op, target);
+}
+
+/// Whether the brick process may: permissions of users are access-control's. cost  2 syscalls
+Result<Access::Reply> Posix::serve(Call& call, Access& op) {
+  TRY(InodePtr inode, inode_of(call, op.loc));
+  Target target(*this, std::move(inode));
+  return offload_brief([&]() -> Result<Access::Reply> {
+    TRY_VOID(target.resolve());
+    const int mask = static_cast<int>(op.mask & 7u);
+    const Node& node = target.node();
+    const int outcome = node.is_open()
+                            ? ::faccessat(node.fd(), "", mask, AT_EMPTY_PATH)
+                            : ::faccessat(node.dirfd(), node.name(), mask, AT_SYMLINK_NOFOLLOW);
+    if (outcome != 0) return fail(last_errno(), name());
+    return Access::Reply{};
+  });
+}
+
+/// cost  2 syscalls
+Result<Readlink::Reply> Posix::serve(Call& call, Readlink& op) {
+  TRY(InodePtr inode, inode_of(call, op.loc));
+  Target target(*this, std::move(inode));
+  return offload_brief([&]() -> Result<Readlink::Reply> {
+    TRY_VOID(target.resolve());
+    if (!S_ISLNK(target.before().st_mode)) return fail(Errno::inval, name());
+    const auto wanted = std::min<std::size_t>(op.size ? op.size : PATH_MAX, PATH_MAX);
+    Readlink::Reply reply{.path = std::string(wanted, '\0')};
+    const ssize_t got =
+        ::readlinkat(target.node().dirfd(), target.node().name(), reply.path.data(), wanted);
+    if (got < 0) return fail(last_errno(), name());
+    reply.path.resize(static_cast<std::size_t>(got));
+    reply.stat = target.iatt();
+    return reply;
+  });
+}
+
+namespace {
+
+/// Blocks that the reserve takes (`spec/brick.md` §15).
+std::uint64_t reserved_blocks(const struct statvfs& st, const Settings& settings) {
+  if (settings.reserve_bytes > 0)
+    return st.f_bsize ? (settings.reserve_bytes + st.f_bsize - 1) / st.f_bsize : 0;
+  return static_cast<std::uint64_t>(
+      std::llround(static_cast<double>(st.f_blocks) * settings.reserve_percent / 100));
+}
+
+}  // namespace
+
+/// cost  1 syscall
+Result<Statfs::Reply> Posix::serve(Call&, Statfs&) {
+  const Settings& settings = *settings_;
+  return offload_brief([&]() -> Result<Statfs::Reply> {
+    struct statvfs st;
+    if (::fstatvfs(brick_->root(), &st) != 0) return fail(last_errno(), name());
+    const std::uint64_t reserved = reserved_blocks(st, settings);
+    Statfs::Reply reply;
+    Statvfs& out = reply.statfs;
+    out = {.bsize = st.f_bsize,
+           .frsize = st.f_frsize,
+           .blocks = st.f_blocks,
+           .bfree = st.f_bfree > reserved ? st.f_bfree - reserved : 0,
+           .bavail = st.f_bavail,
+           .files = st.f_files,
+           .ffree = st.f_ffree,
+           .favail = st.f_favail,
+           .fsid = st.f_fsid,
+           .flag = st.f_flag,
+           .namemax = st.f_namemax};
+    out.bavail = std::min(out.bavail, out.bfree);
+    const std::uint64_t shares = std::max(1u, settings.options.shared_brick_count);
+    for (std::uint64_t* count :
+         {&out.blocks, &out.bfree, &out.bavail, &out.files, &out.ffree, &out.favail})
+      *count = settings.options.export_statfs_size ? *count / shares : 0;
+    return reply;
+  });
+}
+
+}  // namespace ashlar::posix

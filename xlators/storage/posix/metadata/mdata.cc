@@ -1,0 +1,224 @@
+// trusted.glusterfs.mdata: times that are the same on all bricks (spec/brick.md §6).
+#include "xlators/storage/posix/metadata/mdata.h"
+
+#include "core/call.h"
+
+namespace ashlar::posix {
+namespace {
+
+void put_u64(std::string& out, std::uint64_t value) {
+  for (int shift = 56; shift >= 0; shift -= 8) out.push_back(static_cast<char>(value >> shift));
+}
+
+std::uint64_t take_u64(std::string_view& in) {
+  std::uint64_t value = 0;
+  for (unsigned char byte : in.substr(0, 8)) value = value << 8 | byte;
+  in.remove_prefix(8);
+  return value;
+}
+
+FileTime take_time(std::string_view& in) {
+  FileTime time;
+  time.sec = static_cast<std::int64_t>(take_u64(in));
+  time.nsec = static_cast<std::uint32_t>(take_u64(in));
+  return time;
+}
+
+/// The times of an object that gets its first mdata. A change of content gives all replicas the
+/// same times. Any other change must not move the times that clients have seen so far.
+Result<Mdata> first_mdata(const Node& node, std::uint32_t flags, const FileTime& time) {
+  if (flags & time_flags::mtime) return Mdata::all(time);
+  struct stat st{};
+  if (const Errno found = node.stat(st); found != Errno::ok) return fail(found);
+  const Iatt backend = attributes_of(st, {});
+  return Mdata{.ctime = flags & time_flags::ctime ? time : backend.ctime,
+               .mtime = backend.mtime,
+               .atime = flags & time_flags::atime ? time : backend.atime};
+}
+
+}  // namespace
+
+std::string Mdata::encode() const {
+  std::string disk;
+  disk.reserve(disk_bytes);
+  disk.push_back(1);
+  put_u64(disk, 0);
+  for (const FileTime& time : {ctime, mtime, atime}) {
+    put_u64(disk, static_cast<std::uint64_t>(time.sec));
+    put_u64(disk, time.nsec);
+  }
+  return disk;
+}
+
+std::optional<Mdata> Mdata::decode(std::string_view disk) {
+  if (disk.size() != disk_bytes || disk[0] != 1) return {};
+  disk.remove_prefix(9);
+  Mdata mdata;
+  mdata.ctime = take_time(disk);
+  mdata.mtime = take_time(disk);
+  mdata.atime = take_time(disk);
+  return mdata;
+}
+
+void Mdata::advance(std::uint32_t flags, const FileTime& time) {
+  // Each change moves ctime. An mtime after it was set by hand, to a date to come, and ends with the next
+  // change; one at or before it is of a change that may have overtaken this one on its way here.
+  const bool is_set_by_hand = mtime > ctime && time >= ctime;
+  if (flags & time_flags::mtime) mtime = is_set_by_hand ? time : std::max(mtime, time);
+  if (flags & time_flags::ctime) ctime = std::max(ctime, time);
+  if (flags & time_flags::atime) atime = std::max(atime, time);
+}
+
+void Mdata::merge(const Mdata& other) {
+  ctime = std::max(ctime, other.ctime);
+  mtime = std::max(mtime, other.mtime);
+  atime = std::max(atime, other.atime);
+}
+
+void Mdata::show_in(Iatt& iatt) const {
+  iatt.ctime = ctime;
+  iatt.mtime = mtime;
+  iatt.atime = atime;
+}
+
+Result<std::optional<Mdata>> read_mdata(const Node& node) {
+  char disk[Mdata::disk_bytes + 1];
+  const ssize_t got = node.get_xattr(names::mdata, disk, sizeof disk);
+  if (got == -ENODATA || got == -ERANGE || got == -EOPNOTSUPP) return std::nullopt;
+  if (got < 0) return fail(static_cast<Errno>(-got));
+  return Mdata::decode({disk, static_cast<std::size_t>(got)});
+}
+
+Errno MdataCache::load(const Node& node) {
+  std::unique_lock lock(mutex_);
+  return load_locked(node, lock);
+}
+
+Errno MdataCache::load_locked(const Node& node, std::unique_lock<std::mutex>& lock) {
+  while (!known_) {
+    const std::uint32_t forgotten_before = forgotten_;
+    lock.unlock();
+    const Result<std::optional<Mdata>> stored = read_mdata(node);
+    lock.lock();
+    if (!stored) return stored.error().code;
+    if (known_ || forgotten_ != forgotten_before) continue;
+    value_ = *stored;
+    known_ = true;
+  }
+  return Errno::ok;
+}
+
+void MdataCache::show_in(const Node& node, Iatt& iatt) {
+  std::unique_lock lock(mutex_);
+  if (load_locked(node, lock) == Errno::ok && value_) value_->show_in(iatt);
+}
+
+Errno MdataCache::advance(const Node& node, std::uint32_t flags, const FileTime& time) {
+  std::unique_lock lock(mutex_);
+  if (const Errno loaded = load_locked(node, lock); loaded != Errno::ok) return loaded;
+  if (!value_) {
+    lock.unlock();
+    const Result<Mdata> first = first_mdata(node, flags, time);
+    lock.lock();
+    if (!first) return first.error().code;
+    if (!known_) return Errno::ok;  // the xattr has just been replaced
+    if (!value_) {
+      value_ = *first;
+      dirty_ = true;
+    }
+  }
+  const Mdata before = *value_;
+  value_->advance(flags, time);
+  dirty_ = dirty_ || *value_ != before;
+  return Errno::ok;
+}
+
+Errno MdataCache::advance_and_flush(const Node& node, std::uint32_t flags, const FileTime& time) {
+  const Errno advanced = advance(node, flags, time);
+  return advanced == Errno::ok ? flush(node) : advanced;
+}
+
+Errno MdataCache::set_exactly(const Node& node, const std::optional<FileTime>& atime,
+                              const std::optional<FileTime>& mtime, const FileTime& now) {
+  std::unique_lock lock(mutex_);
+  if (const Errno loaded = load_locked(node, lock); loaded != Errno::ok) return loaded;
+  if (!value_) return Errno::ok;
+  if (atime) value_->atime = *atime;
+  if (mtime) value_->mtime = *mtime;
+  value_->ctime = std::max(value_->ctime, now);
+  dirty_ = true;
+  lock.unlock();
+  return flush(node);
+}
+
+Errno MdataCache::merge(const Node& node, const Mdata& other) {
+  std::unique_lock lock(mutex_);
+  if (const Errno loaded = load_locked(node, lock); loaded != Errno::ok) return loaded;
+  Mdata next = value_.value_or(other);
+  next.merge(other);
+  value_ = next;
+  dirty_ = true;
+  lock.unlock();
+  return flush(node);
+}
+
+void MdataCache::know(const std::optional<Mdata>& value) {
+  std::lock_guard lock(mutex_);
+  value_ = value;
+  known_ = true;
+  dirty_ = false;
+}
+
+void MdataCache::know_if_unknown(const std::optional<Mdata>& value) {
+  std::lock_guard lock(mutex_);
+  if (known_) return;
+  value_ = value;
+  known_ = true;
+}
+
+void MdataCache::forget() {
+  std::lock_guard lock(mutex_);
+  known_ = dirty_ = false;
+  ++forgotten_;
+  value_.reset();
+}
+
+Errno MdataCache::flush(const Node& node) {
+  if (!is_dirty()) return Errno::ok;
+  std::lock_guard writing(writing_);
+  const std::optional<Mdata> written = unwritten();
+  if (!written) return Errno::ok;
+  const Errno outcome = node.set_xattr(names::mdata, written->encode(), 0);
+  std::lock_guard lock(mutex_);
+  if ((outcome == Errno::ok || outcome == Errno::noent) && value_ == written) dirty_ = false;
+  return outcome;
+}
+
+Errno MdataCache::replace(const Node& node, std::string_view disk, int flags) {
+  std::lock_guard writing(writing_);
+  const Errno outcome = node.set_xattr(names::mdata, disk, flags);
+  if (outcome == Errno::ok) forget();
+  return outcome;
+}
+
+std::optional<Mdata> MdataCache::unwritten() {
+  std::lock_guard lock(mutex_);
+  return dirty_ ? value_ : std::nullopt;
+}
+
+bool MdataCache::is_dirty() {
+  std::lock_guard lock(mutex_);
+  return dirty_;
+}
+
+bool MdataCache::is_known() {
+  std::lock_guard lock(mutex_);
+  return known_;
+}
+
+std::optional<Mdata> MdataCache::value() {
+  std::lock_guard lock(mutex_);
+  return value_;
+}
+
+}  // namespace ashlar::posix

@@ -1,0 +1,91 @@
+#pragma once
+
+#include <mutex>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "core/iatt.h"
+#include "xlators/storage/posix/backend/backend.h"
+
+namespace ashlar::posix {
+
+/// The times of an object as clients made them: xattr trusted.glusterfs.mdata.
+struct Mdata {
+  FileTime ctime, mtime, atime;
+
+  static constexpr std::size_t disk_bytes = 57;
+  /// The disk form (`spec/brick.md` §6.1).
+  std::string encode() const;
+  /// Nothing when it is no mdata of version 1.
+  static std::optional<Mdata> decode(std::string_view disk);
+  static Mdata all(const FileTime& time) { return {time, time, time}; }
+
+  /// Moves the flagged fields (time_flags ctime, mtime, atime) forward to `time`; mtime also back from a date
+  /// to come that somebody gave the file.
+  void advance(std::uint32_t flags, const FileTime& time);
+  /// The later one of each field.
+  void merge(const Mdata& other);
+  void show_in(Iatt& iatt) const;
+  friend bool operator==(const Mdata&, const Mdata&) = default;
+};
+
+/// What is known of one object's mdata. Any thread may use it; the calls without a Node never
+/// wait for the disk, so the lane may make them.
+///
+/// Most changes write the xattr at once. The times of reads and writes follow at the object's next
+/// fsync or xattrop, or within flush_interval_s, because writing them with each write(2) would cost
+/// as much as the write does. A killed brick can lose those, but on a redundant volume the file is
+/// then still marked dirty.
+class MdataCache {
+ public:
+  static constexpr int flush_interval_s = 1;
+
+  /// Reads the xattr unless it is known. After an error it stays unknown. cost  1 syscall, or none
+  Errno load(const Node& node);
+  /// The object's times over the backend's. Call load() first to learn of a read error.
+  void show_in(const Node& node, Iatt& iatt);
+  /// The flagged fields move forward; an object without mdata gets one. flush() writes the xattr.
+  /// cost  as load(); 1 syscall more for an object without mdata
+  Errno advance(const Node& node, std::uint32_t flags, const FileTime& time);
+  /// As advance(), and writes the xattr at once. If that fails, the times stay due to be written.
+  Errno advance_and_flush(const Node& node, std::uint32_t flags, const FileTime& time);
+  /// utimes: sets exactly what is given, ctime forward; nothing on an object without mdata.
+  Errno set_exactly(const Node& node, const std::optional<FileTime>& atime,
+                    const std::optional<FileTime>& mtime, const FileTime& now);
+  /// Per field the later one of what is there and `other`; makes it when there is none.
+  Errno merge(const Node& node, const Mdata& other);
+  /// Writes the xattr as given. `flags`: as setxattr(2) takes them.
+  Errno replace(const Node& node, std::string_view disk, int flags);
+  /// The object is new: it has this mdata, or none. Writes nothing.
+  void know(const std::optional<Mdata>& value);
+  /// As know, unless something is known already: what was read may be older than what is known.
+  void know_if_unknown(const std::optional<Mdata>& value);
+  /// The xattr was written or removed by other means.
+  void forget();
+  /// Writes what is not on disk yet. noent when the object is gone.
+  Errno flush(const Node& node);
+
+  bool is_dirty();
+  bool is_known();
+  /// Empty when absent or unknown.
+  std::optional<Mdata> value();
+  /// The value if the xattr does not have it yet.
+  std::optional<Mdata> unwritten();
+
+ private:
+  /// Releases the lock while it reads.
+  Errno load_locked(const Node& node, std::unique_lock<std::mutex>& lock);
+
+  std::mutex writing_;           ///< Orders writes of the xattr. Taken before mutex_.
+  std::mutex mutex_;             ///< Guards the members below. Never held during a system call.
+  std::uint32_t forgotten_ = 0;  ///< Counts forget(), which invalidates a read in progress.
+  bool known_ = false;
+  bool dirty_ = false;
+  std::optional<Mdata> value_;
+};
+
+/// The mdata xattr of the object. Empty when it has none, or one that is none.
+Result<std::optional<Mdata>> read_mdata(const Node& node);
+
+}  // namespace ashlar::posix

@@ -1,0 +1,183 @@
+// xattrop: counters in xattrs, changed atomically (spec/brick.md §14).
+#include "xlators/storage/posix/metadata/xattrop.h"
+
+#include <algorithm>
+
+#include "protocol/disperse_keys.h"
+#include "xlators/storage/posix/fragments/fragment_sync.h"
+#include "xlators/storage/posix/fragments/last_change.h"
+#include "xlators/storage/posix/posix.h"
+#include "xlators/storage/posix/metadata/xattrs.h"
+
+namespace ashlar::posix {
+namespace {
+
+bool has_defaults(XattropFlags type) {
+  return type == XattropFlags::add32_with_default || type == XattropFlags::add64_with_default;
+}
+
+std::size_t element_bytes(XattropFlags type) {
+  return type == XattropFlags::add64 || type == XattropFlags::add64_with_default ? 8 : 4;
+}
+
+std::uint64_t read_number(std::string_view bytes) {
+  std::uint64_t number = 0;
+  for (const unsigned char byte : bytes) number = number << 8 | byte;
+  return number;
+}
+
+void write_number(std::string& out, std::uint64_t number, std::size_t bytes) {
+  for (std::size_t left = bytes; left > 0; --left)
+    out.push_back(static_cast<char>(number >> (8 * (left - 1))));
+}
+
+bool is_zero(std::string_view bytes) {
+  return bytes.find_first_not_of('\0') == std::string_view::npos;
+}
+
+bool changes_counters(const Dict& operands) {
+  return std::ranges::any_of(operands, [](const Dict::Entry& entry) {
+    const auto* operand = std::get_if<DictBytes>(&entry.second);
+    return operand && !is_zero(operand->bytes);
+  });
+}
+
+/// One key of an xattrop. The caller holds the object's update lock. cost  2 syscalls; 1 for a read
+Result<Void> apply_one(const Node& node, XattropFlags type, const DictKey& key,
+                       std::string_view operand, Dict& reply) {
+  TRY(const std::size_t bytes, xattrop_value_bytes(type, operand));
+  const std::string name(key.text());
+  std::string current(bytes, '\0');
+  const ssize_t got = node.get_xattr(name.c_str(), current.data(), bytes);
+  if (got < 0 && got != -ENODATA) return fail(static_cast<Errno>(-got));
+  if (got >= 0 && bytes == 0) return fail(Errno::inval);
+  if (type == XattropFlags::get_and_set) {
+    const Errno set = node.set_xattr(name.c_str(), operand, 0);
+    if (set != Errno::ok) return fail(set);
+    if (got >= 0) reply.set_bytes(key, current.substr(0, static_cast<std::size_t>(got)));
+    return Void{};
+  }
+  if (!is_zero(operand)) {
+    current = xattrop_result(type, current, operand);
+    const Errno set = node.set_xattr(name.c_str(), current, 0);
+    if (set != Errno::ok) return fail(set);
+  }
+  reply.set_bytes(key, std::move(current));
+  return Void{};
+}
+
+/// What cluster/disperse asks for before the counters change. The caller holds the update lock.
+Result<Void> prepare_fragment(const Brick& brick, const Target& target, const Dict& counters,
+                              const Dict& xdata) {
+  if (const auto targets = xdata.get_int(disperse_keys::write_targets))
+    if (const auto step = counters.get_bytes(disperse_keys::version))
+      note_count(brick, target.gfid(), target.node(), *step, static_cast<std::uint64_t>(*targets));
+  if (xdata.contains(disperse_keys::rebuilt))
+    TRY_VOID(forget_sync_mark(brick, target.gfid(), target.node()));
+  if (!xdata.contains(disperse_keys::settled)) return Void{};
+  settle_change(brick, target.gfid());
+  return drop_obsolete_undo_log(brick, target.gfid(), target.node());
+}
+
+/// What cluster/disperse asks about when it locks an object.
+Result<Void> describe_last_change(const Brick& brick, const Target& target, std::int64_t now_s,
+                                  Dict& reply) {
+  reply.set_int(disperse_keys::whole_writes, 1);
+  std::lock_guard lock(target.object().update);
+  if (const auto targets = last_targets(brick, target.gfid(), target.node()))
+    reply.set_uint(disperse_keys::last_targets, *targets);
+  if (!S_ISREG(target.before().st_mode)) return Void{};
+  reply.set_int(disperse_keys::fragment_length, target.before().st_size);
+  return describe_fragment(brick, target.gfid(), target.node(), static_cast<std::uint64_t>(now_s),
+                           reply);
+}
+
+}  // namespace
+
+Result<std::size_t> xattrop_value_bytes(XattropFlags type, std::string_view operand) {
+  constexpr std::size_t xattr_bytes_max = 65536;
+  if (type == XattropFlags::or_ || type == XattropFlags::and_ ||
+      type > XattropFlags::add64_with_default)
+    return fail(Errno::inval, {}, "xattrop adds, or gets and sets; other types do not exist");
+  const std::size_t bytes = has_defaults(type) ? operand.size() / 2 : operand.size();
+  const bool is_array =
+      type == XattropFlags::get_and_set ||
+      (bytes % element_bytes(type) == 0 && (!has_defaults(type) || operand.size() % 2 == 0));
+  if (operand.empty() || !is_array || bytes > xattr_bytes_max)
+    return fail(Errno::inval, {}, "an xattrop operand is no array of its type's numbers");
+  return bytes;
+}
+
+std::string xattrop_result(XattropFlags type, std::string_view current, std::string_view operand) {
+  const std::size_t step = element_bytes(type);
+  std::string result;
+  result.reserve(current.size());
+  for (std::size_t at = 0; at + step <= current.size(); at += step) {
+    std::uint64_t value = read_number(current.substr(at, step));
+    if (has_defaults(type) && value == 0)
+      value = read_number(operand.substr(current.size() + at, step));
+    write_number(result, value + read_number(operand.substr(at, step)), step);
+  }
+  return result;
+}
+
+template <class F>
+Result<DictReply> Posix::apply_xattrop(Call& call, F& op, Target& target) {
+  const auto sync_request = [&]() -> Result<Void> {
+    std::lock_guard lock(target.object().update);
+    TRY_VOID(target.resolve_open());
+    return run_sync_request(*brick_, target.gfid(), target.node(), op.xdata);
+  };
+  if (has_sync_request(op.xdata)) TRY_VOID(offload(sync_request, call.priority));
+  const Settings& settings = *settings_;
+  const std::int64_t now_s = lane().wall_time().sec;
+  Result<DictReply> outcome = offload_brief([&]() -> Result<DictReply> {
+    // Questions and the type's mode need attributes; counters alone need none.
+    const bool needs_stat = !op.xdata.empty();
+    TRY_VOID(needs_stat ? target.resolve() : target.resolve_quickly());
+    DictReply reply;
+    {
+      std::lock_guard lock(target.object().update);
+      // The dirty mark covers the times of writes, so they go first. A failure is retried later.
+      if (changes_counters(op.dict)) target.object().times.flush(target.node());
+      TRY_VOID(prepare_fragment(*brick_, target, op.dict, op.xdata));
+      for (const auto& [key, value] : op.dict) {
+        const auto* bytes = std::get_if<DictBytes>(&value);
+        if (!bytes || !has_namespace(key.text()) || is_identity(key.text()))
+          return fail(Errno::inval, name(),
+                      "xattrop of " + std::string(key.text()) + " with a value that is no bytes");
+        Result<Void> applied = apply_one(target.node(), op.flags, key, bytes->bytes, reply.dict);
+        target.object().xattr_changes.note_change();
+        if (!applied) return fail(applied.error().code, name(), std::move(applied.error().detail));
+      }
+    }
+    if (needs_stat) {
+      Node node = target.node().borrow();
+      TRY(reply.xdata, answer({*brick_, settings, op.xdata}, node, target.before(), target.gfid(),
+                              target.object().times.value()));
+      if (op.xdata.contains(keys::mode_in_xattr) && S_ISREG(target.before().st_mode))
+        reply.xdata.set_int(keys::mode_in_xattr, target.before().st_mode);
+      if (op.xdata.contains(disperse_keys::whole_writes))
+        TRY_VOID(describe_last_change(*brick_, target, now_s, reply.xdata));
+    }
+    return reply;
+  });
+  if (outcome) add_fd_counts(op.xdata, &target.inode(), outcome->xdata);
+  return outcome;
+}
+
+/// cost  2 syscalls for each key, 1 for those that are only read; with xdata 1 more
+Result<Xattrop::Reply> Posix::serve(Call& call, Xattrop& op) {
+  TRY(InodePtr inode, inode_of(call, op.loc));
+  Target target(*this, std::move(inode));
+  return apply_xattrop(call, op, target);
+}
+
+/// cost  as xattrop
+Result<Fxattrop::Reply> Posix::serve(Call& call, Fxattrop& op) {
+  if (!op.fd) return raise(Errno::badf);
+  Target target(*this, op.fd);
+  return apply_xattrop(call, op, target);
+}
+
+}  // namespace ashlar::posix

@@ -1,0 +1,199 @@
+// Which xattr names mean what, and the answers to lookup's request keys.
+#include "xlators/storage/posix/metadata/xattrs.h"
+
+#include <fnmatch.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+
+#include "core/file_read.h"
+#include "protocol/disperse_keys.h"
+#include "xlators/storage/posix/metadata/acl_text.h"
+#include "xlators/storage/posix/backend/back_refs.h"
+
+namespace ashlar::posix {
+namespace {
+
+using namespace std::string_view_literals;
+
+constexpr std::uint64_t content_bytes_max = 16 * 1024 * 1024;
+
+constexpr std::array skipped_keys = {
+    keys::trusted_gfid.text,    keys::gfid_req.text,         keys::acl_access.text,
+    keys::acl_default.text,     keys::internal_fop.text,     keys::entrylk_count.text,
+    keys::inodelk_count.text,   keys::posixlk_count.text,    keys::parent_entrylk.text,
+    keys::gfidless_lookup.text, keys::inodelk_dom_count.text};
+/// Words of requests that other xlators, or the lane, answer.
+constexpr std::array answered_elsewhere = {
+    keys::open_fd_count.text,   keys::open_active_fd_count.text,
+    keys::link_count.text,      keys::multi_dom_lk_count.text,
+    keys::unlinked_lookup.text, keys::umask.text,
+    keys::connection_id.text,   keys::volume_id.text,
+    keys::preop_parent_key.text};
+
+bool matches(const char* pattern, std::string_view text) {
+  return ::fnmatch(pattern, std::string(text).c_str(), 0) == 0;
+}
+
+bool is_pattern(std::string_view key) { return key.find_first_of("*?[") != std::string_view::npos; }
+
+bool is_listed_by_list_xattr(std::string_view name) {
+  return !is_identity(name) && name != "security.selinux" && !is_gfid2path(name) &&
+         !is_georep(name) && !name.starts_with("trusted.glusterfs.quota.") &&
+         name != disperse_keys::sync_mark.text;
+}
+
+/// True for keys whose answers are xattrs on the disk.
+bool asks_for_xattr(std::string_view key) {
+  if (key == keys::list_xattr.text) return true;
+  if (key == keys::mdata.text || is_identity(key)) return false;
+  return has_namespace(key) || is_pattern(key);
+}
+
+Result<Void> add_value(const Node& node, const std::string& name, Dict& reply) {
+  Result<std::string> value = node.get_xattr(name.c_str());
+  if (value)
+    reply.set_bytes(DictKey(name), *std::move(value));
+  else if (value.error() != Errno::nodata)  // it may have been removed since it was listed
+    return fail(value.error().code, {}, "cannot read the xattr " + name);
+  return Void{};
+}
+
+/// Adds the value of a virtual xattr, if the object has one.
+Result<Void> add_text(std::string_view key, Result<std::string> text, Dict& reply) {
+  if (text)
+    reply.set_text(DictKey(key), *std::move(text));
+  else if (is_storage_error(text.error().code))
+    return std::unexpected(std::move(text).error());
+  return Void{};
+}
+
+void add_content(Node& node, const struct stat& st, const DictValue* limit, Dict& reply) {
+  const auto* unsigned_limit = std::get_if<std::uint64_t>(limit);
+  const auto* signed_limit = std::get_if<std::int64_t>(limit);
+  const std::uint64_t bytes_max = unsigned_limit ? *unsigned_limit
+                                  : signed_limit && *signed_limit > 0
+                                      ? static_cast<std::uint64_t>(*signed_limit)
+                                      : 0;
+  const auto size = static_cast<std::uint64_t>(st.st_size);
+  if (!S_ISREG(st.st_mode) || size > std::min(bytes_max, content_bytes_max)) return;
+  if (node.open_for_xattrs() != Errno::ok) return;
+  std::string bytes(size, '\0');
+  // The content is optional. Without it the client reads the file, and gets the error then.
+  const ssize_t got = read_fully(node.fd(), reinterpret_cast<std::byte*>(bytes.data()), size, 0);
+  if (got < 0) return;
+  bytes.resize(static_cast<std::size_t>(got));
+  reply.set_bytes(keys::content, std::move(bytes));
+}
+
+Result<Void> add_acl_text(std::string_view key, const Node& node, const struct stat& st,
+                          Dict& reply) {
+  const bool is_default = key.starts_with("glusterfs.posix.default_acl");
+  if (S_ISLNK(st.st_mode) || (is_default && !S_ISDIR(st.st_mode))) return Void{};
+  return add_text(key, read_acl_text(node, is_default), reply);
+}
+
+Result<Void> add_special(const XattrRequest& request, const Dict::Entry& entry, Node& node,
+                         const struct stat& st, const Gfid& gfid, Dict& reply) {
+  const std::string_view key = entry.first.text();
+  if (key == keys::content.text) {
+    add_content(node, st, &entry.second, reply);
+  } else if (key == keys::get_size.text) {
+    if (S_ISREG(st.st_mode)) reply.set_uint(keys::get_size, static_cast<std::uint64_t>(st.st_size));
+  } else if (key == keys::request_link_count.text) {
+    reply.set(keys::request_link_count, entry.second);
+  } else if (key == "glusterfs.ancestry.path") {
+    return add_text(key, ancestry_path(request.brick, node, st, gfid), reply);
+  } else if (key.starts_with("glusterfs.posix.acl") ||
+             key.starts_with("glusterfs.posix.default_acl")) {
+    return add_acl_text(key, node, st, reply);
+  }
+  return Void{};
+}
+
+/// The names to look for. If the object has more than the kernel can list, these are the names
+/// that the request spells out, so that a user's xattrs cannot make the object unreachable.
+Result<std::vector<std::string>> candidate_names(const Dict& wanted, const Node& node) {
+  Result<std::vector<std::string>> names = node.list_xattrs();
+  if (names || (names.error() != Errno::toobig && names.error() != Errno::opnotsupp)) return names;
+  std::vector<std::string> spelled_out;
+  if (names.error() == Errno::opnotsupp) return spelled_out;
+  for (const auto& [key, value] : wanted)
+    if (!is_pattern(key.text())) spelled_out.emplace_back(key.text());
+  return spelled_out;
+}
+
+Result<Void> add_listed(const Dict& wanted, const Node& node, Dict& reply) {
+  TRY(const std::vector<std::string> candidates, candidate_names(wanted, node));
+  for (const std::string& name : candidates) {
+    if (!has_namespace(name) || is_identity(name) || name == names::mdata) continue;
+    const bool is_wanted = std::ranges::any_of(wanted, [&](const Dict::Entry& entry) {
+      const std::string_view key = entry.first.text();
+      if (key == keys::list_xattr.text) return is_listed_by_list_xattr(name);
+      return key == name || (is_pattern(key) && matches(std::string(key).c_str(), name));
+    });
+    if (is_wanted) TRY_VOID(add_value(node, name, reply));
+  }
+  return Void{};
+}
+
+}  // namespace
+
+bool has_namespace(std::string_view name) {
+  return name.starts_with("trusted.") || name.starts_with("user.") || name.starts_with("system.") ||
+         name.starts_with("security.");
+}
+
+bool is_identity(std::string_view name) {
+  return name == keys::trusted_gfid.text || name == keys::volume_id.text;
+}
+
+bool is_gfid2path(std::string_view name) { return name.starts_with(names::gfid2path); }
+
+bool is_georep(std::string_view name) {
+  if (name.find(".glusterfs.") == std::string_view::npos) return false;
+  for (const char* pattern : {"*.glusterfs.*.stime", "*.glusterfs.*.xtime", "*.glusterfs.lockinfo",
+                              "*.glusterfs.*.entry_stime", "*.glusterfs.volume-mark.*"})
+    if (matches(pattern, name)) return true;
+  return false;
+}
+
+bool is_hidden_in_list(std::string_view name, std::int32_t pid) {
+  return is_identity(name) || is_gfid2path(name) || is_georep(name) ||
+         name == disperse_keys::sync_mark.text || (name == names::mdata && pid >= 0);
+}
+
+bool is_creation_key(std::string_view name) {
+  return std::ranges::find(skipped_keys, name) != skipped_keys.end() || is_identity(name) ||
+         name.starts_with("glusterfs.internal-ctx") || name.starts_with("force-replace") ||
+         is_gfid2path(name) || !has_namespace(name);
+}
+
+bool has_questions(const Dict& keys) {
+  return std::ranges::any_of(keys, [](const Dict::Entry& entry) {
+    const std::string_view key = entry.first.text();
+    return std::ranges::find(answered_elsewhere, key) == answered_elsewhere.end() &&
+           key != keys::gfid_req.text && key != keys::mdata.text;
+  });
+}
+
+Result<Dict> answer(const XattrRequest& request, Node& node, const struct stat& st,
+                    const Gfid& gfid, const std::optional<Mdata>& mdata) {
+  Dict reply;
+  std::size_t asked = 0;
+  for (const Dict::Entry& entry : request.keys) {
+    const std::string_view key = entry.first.text();
+    if (asks_for_xattr(key))
+      ++asked;
+    else
+      TRY_VOID(add_special(request, entry, node, st, gfid, reply));
+  }
+  if (asked > 0) TRY_VOID(add_listed(request.keys, node, reply));
+  const bool wants_mdata =
+      request.keys.contains(keys::mdata) || request.keys.contains(keys::list_xattr);
+  if (wants_mdata && mdata) reply.set_bytes(keys::mdata, mdata->encode());
+  return reply;
+}
+
+}  // namespace ashlar::posix
