@@ -5,6 +5,8 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
+#include "protocol/rebalance_keys.h"
+
 namespace ashlar {
 
 Result<nlohmann::json> answer_rebalance_question(Graph& graph, const nlohmann::json& question) {
@@ -14,7 +16,8 @@ Result<nlohmann::json> answer_rebalance_question(Graph& graph, const nlohmann::j
   if (dht == xlators.end())
     return fail(Errno::opnotsupp, "rebalance", "the volfile has no cluster/distribute");
   const bool is_stop = question.at("op") == "stop";
-  const std::string name = is_stop ? "ashlar.rebalance.stop" : "ashlar.rebalance.status";
+  const std::string name =
+      is_stop ? rebalance_keys::rebalance_stop : rebalance_keys::rebalance_status;
   Call call{.pid = pids::rebalance};
   Getxattr ask{.loc = Loc::of(graph.inodes().root()), .name_ = name};
   TRY(const Getxattr::Reply reply, (*dht)->fop(call, ask));

@@ -3,7 +3,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "protocol/create_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/entry/entry.h"
 #include "xlators/storage/posix/metadata/xattr_room.h"

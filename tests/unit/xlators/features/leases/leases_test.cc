@@ -1,7 +1,7 @@
 #include <fcntl.h>
 
 #include "core/lease.h"
-#include "core/near_file.h"
+#include "protocol/local_file.h"
 #include "tests/unit/xlators/xlator_test.h"
 
 extern "C" const ashlar::XlatorModule ashlar_xlator;
@@ -330,7 +330,7 @@ TEST_F(LeasesTest, ReadsDoNotGoPastIt) {
   with_leases([&] {
     child->on<Fgetxattr>([](Call&, Fgetxattr&) { return DictReply{}; });
     const FdPtr fd = *open('a', O_RDWR);
-    EXPECT_EQ(outcome('a', Fgetxattr{.fd = fd, .name_ = std::string(NearFile::key.text)}),
+    EXPECT_EQ(outcome('a', Fgetxattr{.fd = fd, .name_ = std::string(LocalFile::key.text)}),
               Errno::opnotsupp);
     EXPECT_EQ(outcome('a', Fgetxattr{.fd = fd, .name_ = "user.x"}), Errno::ok);
   });
