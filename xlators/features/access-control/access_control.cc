@@ -1,16 +1,16 @@
-// features/access-control: who may do what, by owner, mode and POSIX access control lists.
+// features/access-control: checks each request against owner, mode and POSIX ACLs.
 //
 // Place     brick graph, below locks; one child. Storage runs everything as root.
 // Promise   a caller gets EACCES or EPERM where the kernel would return it on a local file system
-//           (rules.h). Root, super-uid, internal callers and a client's housekeeping are exempt, and
-//           checks that the client's kernel has made for a privileged process are not repeated
+//           (rules.h). Root, super-uid, internal callers and a client's housekeeping are exempt,
+//           and checks that the client's kernel has made for a privileged process are not repeated
 //           (protocol/caller_flags.h). New objects inherit the default ACL of their directory. The
 //           permissions of an inode are read from the child once and follow every change that
 //           passes here.
-// Leaves    reads and writes to those who opened the file, as the kernel does; the NFS server's
-//           question which rights it has (it gets "all" or EACCES).
-// Cost      root: nothing, but for new objects in a directory not seen before 1 lookup
-// source    `spec/brick.md` §18.15
+// Skips     reads and writes on an open file, as the kernel does. The access fop succeeds or
+//           fails with EACCES; it does not list the granted rights for GlusterFS's NFS server.
+// Cost      for root: none, except 1 lookup for a new object in a directory not seen before
+// source    docs/reference/permissions.md
 #include <fcntl.h>
 
 #include <algorithm>
@@ -47,7 +47,8 @@ acl::Handle handle_of(const F& op) {
   return acl::Handle::none;
 }
 
-/// The extended attributes that a request sets or removes. A removal without a name lists them in its xdata.
+/// Returns the xattrs that a request sets or removes. A removal without a name lists them in its
+/// xdata.
 template <class F>
 std::vector<std::string_view> changed_xattrs(const F& op) {
   std::vector<std::string_view> names;
@@ -161,17 +162,17 @@ class AccessControl final : public Xlator {
     return next(call, op);
   }
 
-  // What is known of inodes
+  // The cache of permissions
 
   PermissionsPtr known(Inode& inode) const;
-  /// Asks the child when they are not known. Suspends then.
+  /// Returns the cached permissions, or looks them up in the child, which suspends.
   Result<PermissionsPtr> permissions(Inode& inode);
-  /// Keeps what a lookup told, unless something has changed since `changes` was read.
+  /// Caches the result of a lookup, unless a change has happened since `changes` was read.
   PermissionsPtr learn(Inode& inode, const Lookup::Reply& reply, std::uint64_t changes);
   void note(Inode& inode, const Iatt& stat);
   void forget(Inode& inode);
 
-  // What callers may do
+  // Permission checks
 
   /// Applies `rule`, a function from Permissions to Errno, unless the caller is exempt.
   /// errors  that of the rule · whatever the child gives when asked. May suspend.
@@ -201,7 +202,7 @@ class AccessControl final : public Xlator {
   Result<typename F::Reply> change_xattrs(Call& call, F& op);
 
   Options options_;
-  std::uint64_t changes_ = 0;  ///< Counts what may have made a lookup's answer old.
+  std::uint64_t changes_ = 0;  ///< Counts the changes that may have outdated a lookup's reply.
 };
 
 PermissionsPtr AccessControl::known(Inode& inode) const {
@@ -230,8 +231,8 @@ PermissionsPtr AccessControl::learn(Inode& inode, const Lookup::Reply& reply,
   return fresh;
 }
 
-/// Attributes may have changed in ways that do not pass here (another brick process, healing
-/// tools).
+/// Drops cached permissions that differ from `stat`. Attributes can change without passing through
+/// this translator, for example by a repair tool or another brick process.
 void AccessControl::note(Inode& inode, const Iatt& stat) {
   const PermissionsPtr before = known(inode);
   if (before && !before->is_as_in(stat)) forget(inode);
@@ -244,7 +245,7 @@ void AccessControl::forget(Inode& inode) {
 
 template <class Rule>
 Result<Void> AccessControl::check(const Call& call, const InodePtr& inode, Rule rule) {
-  if (is_exempt(call) || !inode) return Void{};  // without an inode the child has the say
+  if (is_exempt(call) || !inode) return Void{};  // without an inode, the child decides
   TRY(const PermissionsPtr found, permissions(*inode));
   if (const Errno refusal = rule(*found); refusal != Errno::ok) return raise(refusal);
   return Void{};
@@ -435,7 +436,7 @@ Result<typename F::Reply> AccessControl::change_xattrs(Call& call, F& op) {
     return Errno::ok;
   }));
   Result<typename F::Reply> reply = next(call, op);
-  // Some virtual names set lists too; to ask again is cheap.
+  // Some virtual xattrs set ACLs too, and reading them again is cheap.
   if (inode) forget(*inode);
   if (reply && sets_acl) TRY_VOID(clear_setgid_after_acl(call, inode, reply->xdata));
   return reply;
@@ -456,13 +457,13 @@ Result<Void> AccessControl::clear_setgid_after_acl(Call& call, const InodePtr& i
   return Void{};
 }
 
-/// The directory's default list takes the place of the caller's umask. Suspends when the directory
-/// is not known.
+/// The directory's default ACL replaces the caller's umask. Suspends if the directory's permissions
+/// are not cached.
 template <class F>
 Result<Void> AccessControl::prepare_new(const Call& call, F& op) {
   constexpr bool is_directory = std::same_as<F, Mkdir>;
   TRY_VOID(check_rights(call, op.loc.parent, change_names));
-  // GlusterFS's clients tell the mode before their umask beside the one after it.
+  // GlusterFS's clients send the umask and the unmasked mode in the xdata.
   if (const auto umask = op.xdata.get_int(keys::umask)) {
     op.umask = static_cast<std::uint32_t>(*umask) & 0777;
     const auto mode = op.xdata.get_int(mode_key);

@@ -1,3 +1,4 @@
+// Evaluates a mode and a POSIX ACL for a caller.
 #include "permissions.h"
 
 #include <algorithm>
@@ -24,7 +25,7 @@ bool Permissions::permits(const Call& call, std::uint32_t rights) const {
   return allows(is_in_group(call, gid) ? mode >> 3 : mode);
 }
 
-/// Of several groups one that has all the rights is enough.
+/// It is enough that one of the caller's groups has all the rights.
 bool Permissions::permits_group(const Call& call, std::uint32_t rights) const {
   bool is_member = false;
   for (const Acl::Entry& entry : access->entries()) {

@@ -1,3 +1,4 @@
+// The owner, mode and ACLs of an object.
 #pragma once
 
 #include <sys/stat.h>
@@ -11,11 +12,11 @@
 
 namespace ashlar::acl {
 
-/// Rights, as they stand in each triple of a mode.
+/// The rights, as the bits of each triple of a mode.
 inline constexpr std::uint32_t read = 4, write = 2, execute = 1;
 
-/// What decides who may do what with an object. The owner, the mask and the others' rights are
-/// the mode's, which follows chmod; the lists add the rest.
+/// The attributes that decide access to an object. The rights of the owner, the mask and the rights
+/// of others come from the mode, which follows chmod. The ACLs add the rest.
 struct Permissions {
   std::uint32_t uid = 0, gid = 0, mode = 0;
   std::optional<Acl> access, default_acl;
@@ -39,7 +40,7 @@ struct Permissions {
   bool permits_group(const Call& call, std::uint32_t rights) const;
 };
 
-/// True when it is one of the caller's groups.
+/// True when `gid` is one of the caller's groups.
 bool is_in_group(const Call& call, std::uint32_t gid);
 
 }  // namespace ashlar::acl

@@ -1,3 +1,4 @@
+// The kernel's permission rules for each kind of operation.
 #include "rules.h"
 
 #include <fcntl.h>
@@ -69,9 +70,9 @@ bool may_chown(const Call& call, const Permissions& object, const Iatt& stat, st
   return (valid & setattr_valid::gid) == 0 || stat.gid == object.gid || is_in_group(call, stat.gid);
 }
 
-/// Storage changes owners as root, which keeps set-group-ID on a file that its group cannot execute.
-/// The kernel clears it for a caller outside of the old group. When set-user-ID goes too, the kernel
-/// treats that as a chmod, for which the new group counts as well.
+/// Storage changes owners as root, which keeps set-group-ID on a file that its group cannot
+/// execute. The kernel clears it for a caller outside of the old group. When set-user-ID goes too,
+/// the kernel treats that as a chmod, for which the new group counts as well.
 bool chown_clears_inert_setgid(const Call& call, const Permissions& object, const Iatt& stat,
                                std::uint32_t valid) {
   if (S_ISDIR(object.mode) || (object.mode & runs_as_group) != S_ISGID) return false;

@@ -1,9 +1,9 @@
 // features/arbiter: a brick that keeps everything of a file but its data.
 //
 // Place     brick graph of an arbiter brick, right above storage/posix. One child.
-// Promise   changes of data are answered as done, with the file's attributes as they are, and never
-//           reach the child: files stay empty. Reads of data fail with nosys. All else passes, so
-//           that locks and replicate's marks are exact.   source `spec/brick.md` §18.19
+// Promise   changes of data succeed with the file's current attributes, but never reach the child,
+//           so files stay empty. Reads of data fail with nosys. All other fops pass, so that
+//           locks and replicate's changelog xattrs are exact.
 #include "core/xlator.h"
 #include "protocol/local_file.h"
 
@@ -13,7 +13,7 @@ namespace {
 /// Changes of data whose reply is the attributes before and after.
 template <class F>
 concept DataChange = AnyOf<F, Truncate, Ftruncate, Fallocate, Discard, Zerofill>;
-/// Fops whose answer is made of data.
+/// Fops whose reply depends on file data.
 template <class F>
 concept DataRead = AnyOf<F, Read, Seek, Rchecksum, CopyFileRange>;
 

@@ -1,10 +1,9 @@
-// features/barrier: holds answers to changes back, so that a snapshot of a brick's disk has nothing that
-// was acknowledged after it.
+// features/barrier: delays the replies to changes, so that a snapshot of a brick's disk contains no
+// such change that was acknowledged after the barrier went up.
 //
 // Place     brick graph, above marker. One child.
-// Promise   while option barrier is on, changes are carried out, but nobody hears that they were; all
-//           answers go when it is switched off, or barrier-timeout after it was switched on.
-//           source `spec/brick.md` §18.7
+// Promise   while option barrier is on, changes are executed but not acknowledged. All replies
+//           are sent when it is switched off, or barrier-timeout after it was switched on.
 #include <fcntl.h>
 
 #include "core/xlator.h"
@@ -18,7 +17,7 @@ template <class F>
 concept AlwaysHeld =
     ChangeOfNames<F> || AnyOf<F, Truncate, Ftruncate, Removexattr, Fremovexattr, Fsync>;
 
-/// Whether a promise goes with the answer that an outage would break.
+/// True if the barrier delays the reply to this fop.
 template <class F>
 bool is_lasting(const F& op) {
   if constexpr (AnyOf<F, Write>)
@@ -52,7 +51,7 @@ class Barrier final : public EveryFopXlator<Barrier> {
   Result<Void> reconfigure(const OptionMap& map) override {
     const bool was_on = options_.barrier;
     TRY(options_, load_options<Options>(map, name()));
-    // One that lifted by itself is not raised by a change of something else.
+    // A barrier that has timed out is not raised again by a change of another option.
     if (options_.barrier && !was_on) raise_barrier();
     if (!options_.barrier) lift();
     return Void{};

@@ -1,3 +1,4 @@
+// Walks the gfid handles of a brick and compares each object's ctime with a checkpoint.
 #include "changed_objects.h"
 
 #include <fcntl.h>

@@ -1,3 +1,4 @@
+// Finds the objects that changed after a checkpoint, for recovery from a power loss.
 #pragma once
 
 #include <cstdint>

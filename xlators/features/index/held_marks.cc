@@ -1,3 +1,4 @@
+// Reads and writes the file held-marks. See docs/internals/on-disk-format.md.
 #include "held_marks.h"
 
 #include <fcntl.h>

@@ -1,3 +1,4 @@
+// Deferred index entries for files that are created with a dirty xattr.
 #pragma once
 
 #include <cstddef>
@@ -12,21 +13,21 @@
 
 namespace ashlar {
 
-/// The gfids of marked objects that have no entry in the index, as whoever marked them has them locked and will soon
-/// take the mark away. They are in one preallocated file: to note one costs a single write, and the
-/// process may be killed at any time.
+/// The gfids of dirty files that have no index entry, because the client that created them holds
+/// their lock and will soon clear the dirty xattr. They are kept in one preallocated file: adding
+/// one costs a single write, and the process may be killed at any time.
 class HeldMarks {
  public:
   static constexpr std::size_t places_max = 4096;
 
-  /// Opens the file, which is made if there is none. Blocks. errors  whatever the system gives
+  /// Opens or creates the file. Blocks. errors  those of the file system
   Result<Void> open(const std::string& path);
-  /// What the last process left; it stays until clear().
+  /// The gfids that the previous process left. They stay until clear().
   std::vector<Gfid> left() const { return left_; }
   /// Suspends.
   void clear();
 
-  /// The place where it is noted; empty when there is none left, or the file cannot be written.
+  /// Returns the slot that holds the gfid, or nothing if no slot is free or the write fails.
   /// Suspends.
   std::optional<std::uint32_t> add(const Gfid& gfid);
   /// Suspends.

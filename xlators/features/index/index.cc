@@ -1,4 +1,4 @@
-// features/index: what xattrops mean for the index, counts, life.
+// features/index: start and stop, the index updates that xattrops cause, and the entry counts.
 #include "index.h"
 
 #include <fcntl.h>
@@ -22,7 +22,7 @@ bool is_zero(const DictValue& counters) {
   return on_disk(counters).find_first_not_of('\0') == std::string::npos;
 }
 
-/// Some counter among the big-endian ones grows.
+/// True if the operand increases one of its big-endian counters.
 bool raises(const DictValue& counters, bool is_64) {
   const std::string bytes = on_disk(counters);
   const std::size_t step = is_64 ? 8 : 4;
@@ -75,11 +75,11 @@ void Index::fini() {
   if (recovery_.is_started() && options_.records_clean_stop) recovery_.stop();
 }
 
-/// What was marked when the last process ended gets the entries that it lacks.
+/// Creates the deferred index entries that the previous process left.
 Result<Void> Index::take_over_marks() {
   const std::string path = options_.base + "/held-marks";
   if (const Result<Void> opened = offload([&] { return held_.open(path); }); !opened) {
-    // A full brick must start all the same; then every mark gets its entry at once.
+    // A full brick must still start. No index entry is deferred then.
     log_.warning("{}: {}; new files cost more until the next start", opened.error().detail,
                  describe(opened.error().code));
     return Void{};
@@ -126,8 +126,10 @@ Result<Xattrop::Reply> Index::fop(Call& call, Xattrop& op) {
   return with_recovery_state(op, [&] { return track(call, op, op.loc.inode); });
 }
 
-/// A new file has no entries: nobody need look for one to remove. It may be made with a mark, which needs no entry as
-/// long as its maker has it locked: features/locks asks for one when the maker goes. cost  none
+/// A new file has no index entries, which spares later attempts to remove one. If it is created
+/// with a dirty xattr, its entry is deferred while the creating client holds the lock;
+/// features/locks triggers the entry when that client disconnects.
+/// cost  none
 Result<Create::Reply> Index::fop(Call& call, Create& op) {
   const std::optional<Gfid> wanted = op.xdata.get_gfid(keys::gfid_req);
   const std::size_t place = place_of_marks();
@@ -140,7 +142,7 @@ Result<Create::Reply> Index::fop(Call& call, Create& op) {
   const bool is_new = reply && reply->fd && wanted == reply->stat.gfid;
   if (!is_new && held && (reply || note_half_made(call, *wanted))) held_.remove(*held);
   const bool counts_changes =
-      changes_ > 0 || is_marked;  // else the state would be memory for nothing
+      changes_ > 0 || is_marked;  // otherwise the state would only waste memory
   if (!is_new || !counts_changes) return reply;
   IndexedInode& state = state_of(*reply->fd->inode());
   state.presence.fill(IndexedInode::Presence::absent);
@@ -149,8 +151,9 @@ Result<Create::Reply> Index::fop(Call& call, Create& op) {
   return reply;
 }
 
-/// What could not be made to its end may be there all the same, with its mark: then it gets its entry. False: it has none.
-/// cost  1 lookup below
+/// A failed creation may still have left the file with its dirty xattr, so this creates the index
+/// entry if the file exists. Returns false if a needed entry could not be created.
+/// cost  1 lookup in the child
 bool Index::note_half_made(const Call& caller, const Gfid& gfid) {
   const InodePtr inode = inodes().intern(gfid, S_IFREG);
   Call call = caller;
@@ -186,7 +189,7 @@ Index::Plan Index::plan_of(XattropFlags flags, const Dict& operands, const Dict&
   return plan;
 }
 
-/// cost  for an entry that comes or goes 1 syscall each, else none; 1 fsync when a blame begins
+/// cost  1 syscall for each entry that is added or removed; 1 fsync when a blame begins
 template <class F>
 Result<DictReply> Index::track(Call& call, F& op, const InodePtr& inode) {
   const Plan plan = plan_of(op.flags, op.dict, op.xdata);
@@ -256,7 +259,7 @@ void Index::settle(const Plan& plan, const Gfid& gfid, IndexedInode& state, cons
           gfid.text(), describe(outcome.error()));
   };
   if (!plan.name_removed.empty()) note(remove_name(gfid, plan.name_removed));
-  // A change in doubt is healed by its name, as one that somebody lacks is.
+  // An entry change that is in doubt is healed by name, like one that a replica has missed.
   bool may_purge = plan.purges && plan.is_watched[pending_place];
   for (const std::size_t kind : {pending_place, dirty_place}) {
     if (!plan.is_watched[kind]) continue;

@@ -1,3 +1,4 @@
+// The translator features/index, which lists the objects that need heal.
 #pragma once
 
 #include <array>
@@ -18,28 +19,28 @@ struct VirtualDirectory {
   std::string below;  ///< As in IndexPlace.
 };
 
-/// What is kept with an inode whose counters were seen, or that is a virtual directory.
+/// The state of an inode whose counters were seen, or that is a virtual directory.
 struct IndexedInode final : Slot {
   enum class Presence : std::uint8_t { unknown, absent, present };
 
-  /// Orders xattrops with what they mean for the index.
+  /// Serializes each xattrop together with its index update.
   Mutex mutex;
   /// Of its entries in `pending` and `dirty`.
   std::array<Presence, 2> presence{};
   std::optional<VirtualDirectory> shows;
-  std::optional<std::uint32_t> held;  ///< Its place in HeldMarks.
+  std::optional<std::uint32_t> held;  ///< Its slot in DeferredEntries.
 };
 
 /// features/index: remembers on disk which objects need heal.
 ///
 /// Place    brick graph, one child.
-/// Promise  before a counter of a watched xattr leaves zero, and as long as it is not zero, the
-///          object has an entry in the index, whatever crashes. An entry may stay that is not
-///          needed any more; heal removes it. A file that is made with a mark gets its entry when
-///          its maker, or this process, goes. Fops that touch no watched xattr pass untouched.
+/// Promise  from before a counter of a watched xattr leaves zero until it is zero again, the
+///          object has an entry in the index, whatever crashes. An obsolete entry may stay; heal
+///          removes it. A file that is created dirty gets its entry when its client disconnects
+///          or this process restarts. Fops that touch no watched xattr pass unchanged.
 ///          The blame of a replica is on the disk before it is acknowledged. A brick that may have
-///          lost changes reports that until it is verified, see Recovery.
-/// source   `spec/brick.md` §18.6
+///          lost changes reports that until it is verified; see Recovery.
+/// source   docs/internals/on-disk-format.md
 class Index final : public Xlator {
  public:
   struct Options {
@@ -87,7 +88,7 @@ class Index final : public Xlator {
   void dump(StateDump& out) const override;
 
  private:
-  /// What one xattrop means for the index, by kind (`pending`, `dirty`).
+  /// The effect of one xattrop on the index, by kind (`pending`, `dirty`).
   struct Plan {
     std::array<bool, 2> is_watched{}, is_raised{};
     std::string name_added, name_removed;
@@ -98,7 +99,7 @@ class Index final : public Xlator {
     }
   };
   void apply(const Options& options);
-  /// Where marks belong that files are made with.
+  /// The kind of index in which a file that is created dirty belongs.
   std::size_t place_of_marks() const { return dirty_.empty() ? 0 : 1; }
   const Watchlist& watchlist(std::size_t kind) const { return kind == 0 ? pending_ : dirty_; }
   Result<Void> make_directories();
@@ -125,20 +126,20 @@ class Index final : public Xlator {
     xdata.set_int(recovery_keys::token, recovery_.token());
     return reply;
   }
-  /// All that must be in the index before the fop. Suspends.
+  /// Adds the entries that must exist before the fop runs. Suspends.
   Result<Void> prepare(const Plan& plan, const Gfid& gfid, IndexedInode& state);
-  /// What follows from its results. Suspends.
+  /// Adds and removes entries according to the counters that the fop returned. Suspends.
   void settle(const Plan& plan, const Gfid& gfid, IndexedInode& state, const Dict& results);
   Result<Void> purge(const Gfid& gfid);
   Result<Void> remove_name(const Gfid& gfid, const std::string& entry);
   Result<Void> add(const Gfid& gfid, std::size_t kind, IndexedInode& state);
   /// Makes sure that there is no such entry; the caller holds the inode's mutex.
   Result<Void> remove(const Gfid& gfid, std::size_t kind, IndexedInode& state);
-  /// Adds an entry under today's base file, or under a new one when that is full. Suspends.
+  /// Adds an entry as a link to the current base file, or to a new one if that is full. Suspends.
   Result<bool> link(const IndexPlace& place);
 
   IndexedInode& state_of(Inode& inode) { return inode.slots().get_or_make<IndexedInode>(index()); }
-  /// Tells, if it is asked, whether anything waits for heal; with an error too.
+  /// If the request asks, adds to the reply or the error whether anything is pending heal.
   template <class F>
   Result<typename F::Reply> next_with_link_count(Call& call, F& op) {
     if (op.xdata.empty() || op.xdata.get_text(keys::link_count) != keys::xattrop_index_count.text)
@@ -149,7 +150,7 @@ class Index final : public Xlator {
     xdata.set_int(keys::link_count, counts_.front() > 0 || recovery_.unverified_since() ? 1 : 0);
     return reply;
   }
-  /// Counts on disk, which mends the count in memory should somebody else have changed the index.
+  /// Counts the entries on disk. This corrects the cached count after outside changes to the index.
   Result<std::uint64_t> recount(std::size_t kind);
 
   // virtual_directories.cc
@@ -172,8 +173,7 @@ class Index final : public Xlator {
   std::array<Gfid, index_kinds> gfids_;   ///< Of the virtual directories, while this brick runs.
   std::array<VirtualDirectory, index_kinds> tops_;
   std::array<std::uint64_t, 2> counts_{};  ///< Entries in `pending` and `dirty`.
-  std::uint64_t changes_ =
-      0;  ///< Entries added and removed: a count during which it grows is void.
+  std::uint64_t changes_ = 0;  ///< Counts updates; one during a recount voids that recount.
 };
 
 }  // namespace ashlar

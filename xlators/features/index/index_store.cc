@@ -1,3 +1,4 @@
+// Creates, removes and lists the entries of the heal index on disk.
 #include "index_store.h"
 
 #include <fcntl.h>
@@ -9,7 +10,8 @@ namespace ashlar {
 namespace {
 
 constexpr mode_t directory_mode = 0600;
-/// As storage/posix charges an entry, so that replies are of a size that clients expect.
+/// storage/posix counts this much for each entry; doing the same keeps replies at the size that
+/// clients expect.
 constexpr std::uint64_t entry_bytes = 208;
 
 Errno outcome_of(int result) { return result == 0 ? Errno::ok : last_errno(); }
@@ -30,7 +32,8 @@ bool is_base_file(IndexKind kind, std::string_view name) {
          name[directory.size()] == '-';
 }
 
-/// The caller holds the directory's lock. Null at the end; `error` tells why before it.
+/// Returns null at the end, or on a failure, which sets `error`. The caller holds the directory's
+/// lock.
 const dirent* next_entry(DIR* dir, Errno& error) {
   errno = 0;
   const dirent* entry = ::readdir(dir);
@@ -65,7 +68,7 @@ Errno IndexStore::make(IndexKind kind) const {
   return made == Errno::ok ? make_directory(path(kind)) : made;
 }
 
-/// Whatever an entry needs that is not there.
+/// Creates the directories and the base file that an entry needs.
 Errno IndexStore::make_base(const IndexPlace& place, const Gfid& token) const {
   Errno made = make(place.kind);
   if (made == Errno::ok && !place.below.empty())
@@ -80,7 +83,7 @@ Errno IndexStore::make_base(const IndexPlace& place, const Gfid& token) const {
 
 Result<bool> IndexStore::add(const IndexPlace& place, const Gfid& token) const {
   const std::string from = base_file(place.kind, token), to = path(place);
-  // Whoever lists the index may take an unused base file away once more.
+  // A concurrent listing may remove an unused base file again.
   for (int tries = 0; tries < 4; ++tries) {
     const Errno linked = outcome_of(::link(from.c_str(), to.c_str()));
     if (linked == Errno::ok) return true;
@@ -163,7 +166,7 @@ Result<IndexListing> IndexStore::list(IndexKind kind, const std::string& below,
       struct stat st;
       if (name != current && ::fstatat(::dirfd(dir), entry->d_name, &st, 0) == 0 &&
           st.st_nlink == 1)
-        ::unlinkat(::dirfd(dir), entry->d_name, 0);  // what is left goes with the next listing
+        ::unlinkat(::dirfd(dir), entry->d_name, 0);  // the next listing retries
       continue;
     }
     used += entry_bytes + name.size() + 1;

@@ -1,3 +1,4 @@
+// The heal index on disk. See docs/internals/on-disk-format.md.
 #pragma once
 
 #include <dirent.h>
@@ -14,14 +15,14 @@
 
 namespace ashlar {
 
-/// The lists of work for heal, each a directory below index-base (`spec/brick.md` §18.6).
+/// The lists of work for heal. Each is a directory below index-base.
 enum class IndexKind : std::uint8_t { pending, dirty, entry_changes };
 inline constexpr std::size_t index_kinds = 3;
 /// Name of its directory.
 std::string_view directory_of(IndexKind kind);
 
-/// Where an index entry stands: a name in the directory of a kind, or for entry_changes, with
-/// `below`, in that directory of it.
+/// The location of an index entry: `name` in the directory of `kind`. For entry_changes, `below`
+/// may name a subdirectory of it.
 struct IndexPlace {
   IndexKind kind = IndexKind::pending;
   std::string below;
@@ -34,7 +35,7 @@ struct IndexPlace {
   }
 };
 
-/// Opened for listing. Any thread.
+/// An index directory that is open for listing. Any thread.
 struct IndexDirectory {
   explicit IndexDirectory(DIR* opened) : dir(opened) {}
   ~IndexDirectory() { ::closedir(dir); }
@@ -64,9 +65,9 @@ class IndexStore {
   Result<bool> add(const IndexPlace& place, const Gfid& token) const;
   /// cost  1 syscall
   Errno remove(const IndexPlace& place) const;
-  /// Drops the names that changed in a directory; what cannot go at once gets the name `aside`.
+  /// Drops the changed names of a directory. A non-empty list is renamed to `aside` instead.
   Errno purge(const Gfid& directory, const Gfid& aside) const;
-  /// Removes a directory of entry_changes, with `also_entries` whatever is in it.
+  /// Removes a subdirectory of entry_changes and, with `also_entries`, its content.
   Errno remove_directory(const std::string& name, bool also_entries) const;
   Errno stat(const IndexPlace& place, struct stat& st) const;
   /// Entries of a kind, base files not counted.
@@ -74,8 +75,8 @@ class IndexStore {
 
   /// `below` as in IndexPlace.
   Result<std::unique_ptr<IndexDirectory>> open(IndexKind kind, const std::string& below) const;
-  /// Lists from the position `offset` on, no more than `budget` bytes as replies count them.
-  /// Removes base files of earlier starts that have no links any more, `token` being today's.
+  /// Lists from the position `offset` on, at most `budget` bytes as replies count them. Removes
+  /// unused base files, except that of the current `token`.
   Result<IndexListing> list(IndexKind kind, const std::string& below, IndexDirectory& directory,
                             std::uint64_t offset, std::uint64_t budget, const Gfid& token) const;
 

@@ -1,3 +1,5 @@
+// Takes checkpoints, tracks the unverified state, and serves the self-heal daemon's requests about
+// it.
 #include "recovery.h"
 
 #include "changed_objects.h"

@@ -1,3 +1,5 @@
+// Detection of changes that a brick has lost in a power loss or a write-back error. See
+// docs/reference/durability.md.
 #pragma once
 
 #include "core/xlator.h"

@@ -1,3 +1,4 @@
+// Reads and writes the file "recovery". See docs/internals/on-disk-format.md.
 #include "recovery_file.h"
 
 #include <fcntl.h>

@@ -1,3 +1,4 @@
+// The recovery state of a brick as it is stored on disk.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +9,7 @@
 
 namespace ashlar {
 
-/// What a brick's process leaves for the next one.
+/// The state that a brick process leaves for the next one.
 struct RecoveryRecord {
   /// Every change before this time, in seconds since 1970, is on the disk.
   std::int64_t checkpoint_s = 0;

@@ -1,4 +1,4 @@
-// features/index: the index as directories that heal lists and cleans.
+// features/index: presents the index as virtual directories, which heal lists and cleans.
 #include <fcntl.h>
 #include <sys/stat.h>
 
@@ -54,7 +54,7 @@ Result<Void> Index::check_name(const std::string& entry) const {
   return Void{};
 }
 
-/// Of an entry, or with an empty name of the directory it would stand in, shown as `gfid`.
+/// Returns the attributes of an entry under the identity `gfid`. An empty name means the directory.
 Result<Iatt> Index::attributes(const Gfid& gfid, const IndexPlace& place) {
   struct stat st{};
   const Errno found = offload_brief([&] { return store_.stat(place, st); });
@@ -131,7 +131,7 @@ Result<Readdir::Reply> Index::list(Call& call, F& op) {
   return reply;
 }
 
-/// Tells the types of the objects that the entries mean; DT_UNKNOWN when they are gone.
+/// Sets the type of each entry to that of the object it names, or to DT_UNKNOWN if that is gone.
 void Index::look_up_types(const Call& call, std::vector<DirEntry>& entries) {
   Call own = call;
   for (DirEntry& entry : entries) {

@@ -1,3 +1,4 @@
+// Watchlist selects the xattrs that features/index tracks.
 #pragma once
 
 #include <algorithm>
@@ -7,7 +8,7 @@
 
 namespace ashlar {
 
-/// The xattrs whose counters tell that an object needs heal: prefixes, comma separated.
+/// A comma-separated list of prefixes of the xattrs whose counters show that an object needs heal.
 class Watchlist {
  public:
   Watchlist() = default;

@@ -1,3 +1,4 @@
+// The leases of one file, and the rules for their conflicts.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +14,8 @@
 
 namespace ashlar::leases {
 
-/// `read`: the content must not be changed by others meanwhile that have not written it yet.
+/// How a fop uses a file. `read` conflicts with a read-write lease, whose holder may have cached
+/// writes; `change` conflicts with any lease.
 enum class Access : std::uint8_t { read, change };
 enum class LeaseType : std::uint32_t {
   none = lease_type::none,
@@ -21,27 +23,27 @@ enum class LeaseType : std::uint32_t {
   read_write = lease_type::read_write
 };
 
-/// Who asks for something, has a file open or holds a lease.
+/// The party that sends a request, has a file open or holds a lease.
 struct Owner {
   ClientPtr client;
-  std::optional<LeaseId> id;  ///< Of programs with leases.
+  std::optional<LeaseId> id;  ///< Only programs that use leases send one.
 
-  /// An id is one owner, whichever client sends it. What comes without one is its client's, as
-  /// caches there write for whoever filled them.
+  /// A lease id is one owner, whichever client sends it. A request without an id belongs to its
+  /// client, because a client's caches write on behalf of any of its programs.
   bool is_other(const Owner& from) const {
     return id && from.id ? *id != *from.id : client != from.client;
   }
-  /// The file that `opener` has open may be this one's.
+  /// True if the file that `opener` has open may belong to this owner.
   bool may_have(const Owner& opener) const { return client == opener.client && !is_other(opener); }
 };
 
-/// What a brick knows of one file: its leases, and what stands in the way of new ones.
+/// The leases of one file, and the uses of the file that prevent new ones.
 class FileLeases final : public Slot {
  public:
   struct Grant {
     Owner owner;
     std::uint32_t reads = 0,
-                  read_writes = 0;  ///< A lease that was taken twice is given back twice.
+                  read_writes = 0;  ///< A lease that was taken twice must be released twice.
   };
   /// An open file, or a fop under way.
   struct Use {
@@ -56,13 +58,13 @@ class FileLeases final : public Slot {
   bool is_recalled = false;
   Condition changed;
 
-  /// Somebody else has a lease that forbids it.
+  /// True if another owner has a lease that forbids this access.
   bool forbids(const Owner& owner, Access access) const {
     return std::ranges::any_of(grants, [&](const Grant& grant) {
       return owner.is_other(grant.owner) && (access == Access::change || grant.read_writes > 0);
     });
   }
-  /// Somebody else uses the file in a way that the lease would forbid.
+  /// True if another owner uses the file in a way that the wanted lease would forbid.
   bool is_used_beside(const Owner& owner, LeaseType wanted) const {
     return std::ranges::any_of(uses, [&](const Use& use) {
       return owner.is_other(use.owner) &&
@@ -78,7 +80,7 @@ class FileLeases final : public Slot {
     if (found == grants.end()) found = grants.insert(found, Grant{.owner = owner});
     ++count_of(*found, type);
   }
-  /// False: it holds no such lease.
+  /// Returns false if the owner holds no such lease.
   bool give_back(const Owner& owner, LeaseType type) {
     const auto found = find(owner);
     if (found == grants.end() || count_of(*found, type) == 0) return false;
@@ -86,7 +88,7 @@ class FileLeases final : public Slot {
     if (found->reads + found->read_writes == 0) grants.erase(found);
     return true;
   }
-  /// The strongest that anybody holds.
+  /// Returns the strongest lease on the file.
   LeaseType type() const {
     if (grants.empty()) return LeaseType::none;
     const bool is_written =

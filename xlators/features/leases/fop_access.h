@@ -1,3 +1,4 @@
+// Classifies fops by the access to a file that they need, for conflicts with leases.
 #pragma once
 
 #include <fcntl.h>
@@ -5,17 +6,16 @@
 #include "core/fops.h"
 #include "xlators/features/leases/file_leases.h"
 
-// Which fops leases bind, and how.
 namespace ashlar::leases {
 
 template <class F>
 concept ReadsContent = AnyOf<F, Read, Seek>;
-/// Not those that set xattrs, as in GlusterFS, nor flush and fsync, which change nothing.
+/// Excludes the fops that set xattrs, as GlusterFS does, and flush and fsync, which change nothing.
 template <class F>
 concept ChangesFile =
     AnyOf<F, Write, Truncate, Ftruncate, Setattr, Fsetattr, Fallocate, Discard, Zerofill, Link>;
-/// Also the locks that translators of clients take before they change all copies of a file: who
-/// waits for a lease while it holds them would keep the lease's owner from writing back.
+/// Includes the inode locks that cluster translators take before they change a file. A client that
+/// held those while it waited for a lease would keep the lease's owner from writing back.
 template <class F>
 concept LocksRange = AnyOf<F, Lk, Inodelk, Finodelk>;
 
@@ -23,7 +23,7 @@ inline Access access_of_open(std::int32_t flags) {
   return (flags & O_ACCMODE) == O_RDONLY && !(flags & O_TRUNC) ? Access::read : Access::change;
 }
 
-/// Nothing: no lease forbids it.
+/// Returns nothing if no lease can forbid the fop.
 template <class F>
 std::optional<Access> access_of(const F& op) {
   if constexpr (ReadsContent<F>) return Access::read;
@@ -36,7 +36,7 @@ std::optional<Access> access_of(const F& op) {
   return {};
 }
 
-/// False: who asks wants to hear at once that it would have to wait.
+/// False if the caller wants an immediate error instead of waiting.
 template <class F>
 bool may_wait(const F& op) {
   if constexpr (AnyOf<F, Open, Create>) return (op.flags & O_NONBLOCK) == 0;

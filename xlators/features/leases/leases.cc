@@ -1,12 +1,12 @@
-// features/leases: a program keeps a file to itself until somebody else wants it.
+// features/leases: lets a program cache a file until another program wants to use it.
 //
-// Place     brick graph, below upcall, which hands recalls up. One child.
-// Promise   nobody changes a file on which another one has a lease, nor reads or opens it when that
-//           is a read-write lease: who tries makes the brick recall the lease, and waits until it is
-//           given back, or taken away after lease-lock-recall-timeout. Internal callers do not wait.
-//           Leases live in memory, and end with the last open file of their owner, or its client.
-//           Off, no fop is touched.
-// source    `spec/wire.md` §6.8, `spec/brick.md` §18.12
+// Place     brick graph, below upcall, which passes recalls up. One child.
+// Promise   a change of a file waits while another owner has a lease on it; a read or an open
+//           waits for a read-write lease. The brick recalls the lease, and revokes it if it is
+//           not released within lease-lock-recall-timeout. Internal callers do not wait.
+//           Leases live in memory, and end with their owner's last open file or with its client.
+//           With the option off, all fops pass unchanged.
+// source    docs/internals/locks.md
 #include <algorithm>
 #include <cstring>
 
@@ -67,7 +67,7 @@ class Leases final : public EveryFopXlator<Leases> {
   void dump(StateDump& out) const override;
 
  private:
-  /// A fop under way, for those that ask for a lease meanwhile.
+  /// Registers a fop in progress, so that a conflicting lease is refused meanwhile.
   class Passage {
    public:
     Passage(Leases& leases, InodePtr inode, const Owner& owner, Access access)
@@ -91,7 +91,7 @@ class Leases final : public EveryFopXlator<Leases> {
     Inode& inode;  ///< Of the fd, which keeps it.
     const std::uint64_t number;
   };
-  /// Kept with clients that have left: what they still ask for waits no more.
+  /// Attached to a client that has disconnected, so that its remaining requests stop waiting.
   struct Gone final : Slot {};
 
   bool binds(const Call& call, const Dict& xdata) const {
@@ -111,7 +111,7 @@ class Leases final : public EveryFopXlator<Leases> {
   void await_return(const InodePtr& inode);
   Result<Void> take(const Owner& owner, const InodePtr& inode, LeaseType type);
   void drop_all();
-  /// To be called after every change of its grants.
+  /// Call this after every change of the file's grants. Updates leased_ and wakes waiting fops.
   void list(const InodePtr& inode);
 
   std::uint64_t begin_use(Inode& inode, const Owner& owner, Access access, bool is_open_file);
@@ -123,7 +123,7 @@ class Leases final : public EveryFopXlator<Leases> {
 
   Options options_;
   std::vector<InodePtr> leased_;  ///< Files that have leases.
-  std::uint64_t uses_ = 0;        ///< Numbers them.
+  std::uint64_t uses_ = 0;        ///< The number of the latest use.
   std::uint64_t recalls_ = 0, revocations_ = 0;
 };
 
@@ -135,10 +135,10 @@ Owner Leases::owner_of(const Call& call, const Dict& xdata) {
   return owner;
 }
 
-// --- Fops that leases of others forbid ----------------------------------------------------------
+// --- Fops that conflict with a lease ------------------------------------------------------------
 
-/// Suspends while somebody else's lease forbids it.
-/// errors  again: it would have to wait · intr · notconn: the client has left meanwhile
+/// Suspends while another owner's lease forbids the access.
+/// errors  again: the fop would have to wait · intr · notconn: the client has disconnected
 Result<Void> Leases::admit(const Owner& owner, const InodePtr& inode, Access access,
                            bool may_wait) {
   const FileLeases* leases = find(*inode);
@@ -153,14 +153,15 @@ Result<Void> Leases::admit(const Owner& owner, const InodePtr& inode, Access acc
   return Void{};
 }
 
-/// Also looks up what has the name, when anybody has a lease; null: nothing, or nobody has. Suspends.
+/// As admit, for the object that `loc` names. Returns its inode, or null if the name does not exist
+/// or no file has a lease. Suspends.
 Result<InodePtr> Leases::admit_change_of_name(Call& call, const Owner& owner, const Loc& loc,
                                               bool may_wait) {
   if (leased_.empty()) return InodePtr();
   InodePtr inode = loc.inode;
   if (!inode) {
     Lookup lookup{.loc = loc};
-    // What fails here fails in the fop itself, or has no lease.
+    // If the lookup fails, the fop itself fails too, or there is no lease.
     if (const Result<Lookup::Reply> found = next(call, lookup); found && found->stat.is_valid())
       inode = inodes().intern(found->stat);
   }
@@ -168,7 +169,7 @@ Result<InodePtr> Leases::admit_change_of_name(Call& call, const Owner& owner, co
   return inode;
 }
 
-/// Content that comes with a lookup is a read; who does not get it reads, and waits there.
+/// Content in a lookup's reply counts as a read. Without it, the client sends a read, which waits.
 Result<Lookup::Reply> Leases::fop(Call& call, Lookup& op) {
   Result<Lookup::Reply> reply = next(call, op);
   if (!reply || leased_.empty() || !binds(call, op.xdata)) return reply;
@@ -234,19 +235,19 @@ Result<Lease::Reply> Leases::fop(Call& call, Lease& op) {
     return reply;
   }
   FileLeases& leases = of(*inode);
-  // Who is late has lost it already.
+  // A late release succeeds: the lease has been revoked already.
   if (!leases.grants.empty() && !leases.give_back(owner, type)) return raise(Errno::inval);
   list(inode);
   return reply;
 }
 
-/// errors  perm: others use the file, or have a lease, which is recalled
+/// errors  perm: another owner uses the file, or has a lease, which is then recalled
 Result<Void> Leases::take(const Owner& owner, const InodePtr& inode, LeaseType type) {
   if (inode->is_dir()) return raise(Errno::perm, "leases are for files");
   FileLeases& leases = of(*inode);
   const Access access = type == LeaseType::read_write ? Access::change : Access::read;
   if (leases.forbids(owner, access)) recall(inode);
-  // Who has opened it before leases were switched on is not known.
+  // Opens from before leases were switched on have no known owner.
   const bool has_unknown_users = inode->open_fds() > leases.open_files();
   if (leases.is_recalled || has_unknown_users || leases.is_used_beside(owner, type))
     return raise(Errno::perm);
@@ -268,7 +269,7 @@ void Leases::recall(const InodePtr& inode) {
     notify_parents(RecallLease{.client = holder, .gfid = inode->gfid()});
 }
 
-/// Ends a recall: when all leases have been given back, or by taking them away.
+/// Ends a recall: waits until all leases are released, and revokes them at the timeout.
 void Leases::await_return(const InodePtr& inode) {
   FileLeases& leases = *find(*inode);
   const Nanos deadline = lane().now() + std::chrono::seconds(options_.recall_timeout.count);
@@ -308,7 +309,7 @@ void Leases::client_gone(Client& client) {
   }
 }
 
-// --- Who uses a file ----------------------------------------------------------------------------
+// --- Uses of a file -----------------------------------------------------------------------------
 
 std::uint64_t Leases::begin_use(Inode& inode, const Owner& owner, Access access,
                                 bool is_open_file) {
@@ -317,7 +318,7 @@ std::uint64_t Leases::begin_use(Inode& inode, const Owner& owner, Access access,
   return uses_;
 }
 
-/// An owner that closes its last file has no more use for its leases.
+/// An owner that closes its last open file loses its leases.
 void Leases::end_use(Inode& inode, std::uint64_t number) {
   FileLeases* leases = find(inode);
   if (!leases) return;

@@ -1,10 +1,10 @@
-// features/locks: changes that a client was in the middle of when it went.
+// features/locks: flags for heal the changes that a client abandons when it disconnects.
 //
-// Replicate and disperse mark names and attributes before they change them only while a brick is
-// away: that would cost each change a round trip. A client that is killed when it has told some
-// bricks and not the others leaves copies that differ, and no mark says so. But every brick has the
-// lock that it held, and marks as "dirty" what that was for; the self-heal daemon looks there, and
-// mostly finds nothing.
+// Replicate and disperse set the dirty xattr before an entry or metadata change only while a brick
+// is down, because that costs a round trip. A client that is killed after it has reached only some
+// bricks therefore leaves replicas that differ, with no xattr that says so. But every brick has the
+// client's lock, and sets the dirty xattr on the locked object. The self-heal daemon then checks
+// the object, and usually finds nothing to repair.
 #include "core/connected_client.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/index_keys.h"
@@ -16,10 +16,10 @@ namespace {
 /// More than a client changes at a time in one directory.
 constexpr std::size_t names_max = 256;
 
-/// Where replicate locks the attributes of an inode. source  `spec/cluster.md` §3.4
+/// The start of the range that replicate locks for a metadata change.
 constexpr std::int64_t metadata_start = ByteRange::infinity - 1;
 
-/// Healers have a domain of their own, and find what they left by the marks that led them there.
+/// Excludes the domain of self-heal, which finds its unfinished work by the xattrs that led to it.
 bool is_of_replicate(std::string_view domain) {
   return domain.find("-replicate-") != std::string_view::npos && !domain.ends_with(":self-heal");
 }
@@ -28,8 +28,8 @@ bool is_of_disperse(std::string_view domain) {
   return domain.find("-disperse-") != std::string_view::npos && !domain.ends_with(":self-heal");
 }
 
-/// What must be added to trusted.ec.dirty: two counters, for names and for attributes. Data is marked
-/// before it is written.
+/// Builds the xattrop that raises trusted.ec.dirty for entries and metadata. The client itself
+/// raises it for file data, before it writes.
 Xattrop disperse_mark(const InodePtr& inode) {
   std::string counters(16, '\0');
   counters[7] = inode->is_dir() ? 1 : 0;
@@ -39,7 +39,7 @@ Xattrop disperse_mark(const InodePtr& inode) {
   return op;
 }
 
-/// What must be added to trusted.afr.dirty: three counters, for data, attributes and names.
+/// Builds the xattrop that raises one counter of trusted.afr.dirty: 0 data, 1 metadata, 2 entry.
 Xattrop dirty_mark(const InodePtr& inode, std::size_t counter) {
   std::string counters(12, '\0');
   counters[counter * 4 + 3] = 1;
@@ -54,8 +54,8 @@ Xattrop name_mark(const InodePtr& directory, const std::string& name) {
   return op;
 }
 
-/// Data is marked already. But the mark that a file was made with is not in the index: an xattrop that adds nothing has
-/// features/index look.
+/// The client has set the dirty xattr for data already, but features/index defers the entry of a
+/// file that was created dirty. An xattrop that adds zero makes it create the entry.
 Xattrop known_mark(const InodePtr& inode) {
   Xattrop op{.loc = Loc::of(inode)};
   op.dict.set_bytes(DictKey("trusted.afr.dirty"), std::string(12, '\0'));
@@ -64,7 +64,7 @@ Xattrop known_mark(const InodePtr& inode) {
 
 }  // namespace
 
-/// What to mark for the locks that the client holds on the inode.
+/// Appends the xattrops for the locks that the client holds on the inode.
 void Locks::add_abandoned(const InodeLocks& locks, const ClientPtr& client,
                           std::vector<Xattrop>& marks) const {
   const InodePtr inode(&locks.inode);
@@ -86,7 +86,7 @@ void Locks::add_abandoned(const InodeLocks& locks, const ClientPtr& client,
     }
 }
 
-/// A lock of the whole directory does not say which names its client changes.
+/// Records the name, because a lock on the whole directory does not say which names are changed.
 void Locks::note_change(const Call& call, const Loc& name) {
   InodeLocks* locks = name.parent ? find_locks(*name.parent) : nullptr;
   if (!locks) return;
@@ -101,7 +101,7 @@ void Locks::note_change(const Call& call, const Loc& name) {
   locks->changed_names.push_back(name.name);
 }
 
-/// From the top of the brick, so that features/index notes them.
+/// Sends the xattrops from the top of the brick's graph, so that features/index sees them.
 void Locks::mark_abandoned(std::vector<Xattrop> marks) {
   if (marks.empty()) return;
   Xlator* top = this;

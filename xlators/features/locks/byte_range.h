@@ -1,3 +1,4 @@
+// The byte ranges of POSIX and inode locks.
 #pragma once
 
 #include <limits>
@@ -13,16 +14,16 @@ struct ByteRange {
   std::int64_t end = infinity;
 
   bool overlaps(const ByteRange& other) const { return start <= other.end && other.start <= end; }
-  /// Overlaps, or lies right beside.
+  /// True if the ranges overlap or are adjacent.
   bool touches(const ByteRange& other) const {
     return start - 1 <= other.end && other.start - 1 <= end;
   }
-  /// As the protocol has it: 0 is "to the end of the file".
+  /// The length as the protocol has it: 0 means "to the end of the file".
   std::int64_t len() const { return end == infinity ? 0 : end - start + 1; }
   friend bool operator==(const ByteRange&, const ByteRange&) = default;
 
   /// The range of POSIX locks; a negative `len` means the bytes before `start`, as in fcntl(2).
-  /// errors  inval: the range begins below 0 or ends beyond what an offset can say
+  /// errors  inval: the range begins below 0 or ends beyond the largest offset
   static Result<ByteRange> of_posix(std::int64_t start, std::int64_t len) {
     if (start < 0) return fail(Errno::inval);
     if (len == 0) return ByteRange{start, infinity};

@@ -1,4 +1,4 @@
-// features/locks: locks that are taken away by hand.
+// features/locks: clears locks for `gluster volume clear-locks`, and interrupts waiting requests.
 #include <array>
 #include <charconv>
 #include <utility>
@@ -14,7 +14,7 @@ constexpr std::string_view interrupt_prefix = "glusterfs.intrlk";
 constexpr std::array kind_names = {std::string_view("inode"), std::string_view("entry"),
                                    std::string_view("posix")};
 
-/// Takes `text` off the front; false when it is not there.
+/// Removes the prefix `text` from `from`. Returns false if it is not there.
 bool take(std::string_view& from, std::string_view text) {
   if (!from.starts_with(text)) return false;
   from.remove_prefix(text.size());
@@ -114,7 +114,7 @@ std::optional<Result<DictReply>> Locks::clear(const Call& call, Inode* inode,
 /// The line that `volume clear-locks` prints. Suspends.
 std::string Locks::describe(const ClearCommand& command) {
   if (command.granted + command.waiting == 0) return "No locks cleared.";
-  // <POSIX(BASE):HOST:PATH>: base and path may have colons, but no host.
+  // The format is <POSIX(BASE):HOST:PATH>. BASE and PATH may contain colons; HOST may not.
   const std::string place = pathinfo().value_or("");
   const std::size_t begin = place.find("):"), end = place.rfind('>');
   const bool is_known = begin != std::string::npos && end != std::string::npos && begin + 2 < end;
@@ -139,7 +139,7 @@ void Locks::clear_in_domains(InodeLocks& locks, ClearCommand& command) {
 }
 
 void Locks::clear_posix(const Call& call, InodeLocks& locks, ClearCommand& command) {
-  // Of two that wait for the same, an interrupt means the caller's own, if that can be told.
+  // If several requests wait for the range, an interrupt prefers those with the caller's lk-owner.
   const bool has_own = std::ranges::any_of(locks.posix.waiting(), [&](const auto& request) {
     return command.is_meant(request.lock.range) &&
            is_same_holder(request.lock.holder, Holder::of(call));

@@ -1,3 +1,4 @@
+// The parser for the virtual xattrs that clear locks.
 #pragma once
 
 #include <optional>
@@ -8,11 +9,10 @@
 
 namespace ashlar::locks {
 
-/// What the name of a virtual xattr says to do with locks:
-/// glusterfs.clrlk.t{inode|entry|posix}.k{blocked|granted|all}[.RANGE or .NAME] takes locks away;
-/// glusterfs.intrlk.tposix.kblocked[.RANGE] ends what the caller's client waits for.
-/// RANGE is WHENCE,START-LEN, whence having no meaning; it and NAME must match exactly.
-/// source  `spec/brick.md` §18.14
+/// A command that is encoded in the name of a virtual xattr:
+/// glusterfs.clrlk.t{inode|entry|posix}.k{blocked|granted|all}[.RANGE or .NAME] clears locks;
+/// glusterfs.intrlk.tposix.kblocked[.RANGE] cancels waiting requests of the caller's client.
+/// RANGE is WHENCE,START-LEN, and WHENCE is ignored. RANGE and NAME must match exactly.
 struct ClearCommand {
   enum class Kind : std::uint8_t { inode, entry, posix };
 
@@ -21,9 +21,9 @@ struct ClearCommand {
   bool takes_granted = false, takes_waiting = false;
   std::optional<ByteRange> range;
   std::optional<std::string> name;
-  std::size_t granted = 0, waiting = 0;  ///< How many were taken away.
+  std::size_t granted = 0, waiting = 0;  ///< The numbers of locks cleared.
 
-  /// True when the name is meant to be a command, well-formed or not.
+  /// True if the name has the prefix of a command, whether or not the rest is well-formed.
   static bool is_one(std::string_view name);
   /// errors  inval, saying what is wrong
   static Result<ClearCommand> parse(std::string_view name);

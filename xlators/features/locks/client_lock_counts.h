@@ -1,3 +1,4 @@
+// Counts locks by client, so that a removal can skip its checks when no other client holds any.
 #pragma once
 
 #include <unordered_map>
@@ -6,7 +7,7 @@
 
 namespace ashlar::locks {
 
-/// Which clients hold locks anywhere, and how many. Internal callers do not count.
+/// The number of locks that each client holds on this brick. Internal callers are not counted.
 class Census {
  public:
   void add(const Holder& holder) {

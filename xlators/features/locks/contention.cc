@@ -1,5 +1,5 @@
-// features/locks: what happens to holders of locks that others wait for: they are told, and, when
-// they have had them too long, they lose them.
+// features/locks: notifies the holder of a lock that another request waits for, and revokes locks
+// that are held too long.
 #include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {
@@ -85,7 +85,7 @@ template <class Extent>
 void Locks::revoke_for_waiting(InodeLocks& locks) {
   bool has_revoked = false;
   for (auto& domain : locks.domains<Extent>()) {
-    // Sending those away that wait changes the list that is walked here.
+    // Iterate over a copy, because a revocation may remove waiting requests.
     std::vector<LockIn<Extent>> waiting(domain.waiting.begin(), domain.waiting.end());
     for (const auto& lock : waiting)
       if (revoke(locks, domain, lock)) has_revoked = true;
@@ -93,7 +93,7 @@ void Locks::revoke_for_waiting(InodeLocks& locks) {
   if (has_revoked) serve_waiting<Extent>(locks);
 }
 
-/// Requests that came before their rival was too old would wait for the next request else.
+/// Without this, a lock that gets too old while requests wait would stay until the next request.
 void Locks::revoke_from_time_to_time() {
   while (options_.revocation_age.count > 0) {
     if (this_fiber::sleep_for(revocation_period) == Wake::canceled) break;

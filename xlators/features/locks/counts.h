@@ -1,3 +1,4 @@
+// The requests for lock counts that any fop may carry.
 #pragma once
 
 #include <string>
@@ -7,12 +8,11 @@
 
 namespace ashlar::locks {
 
-/// The lock counts that a fop's xdata asks for (`spec/wire.md` §5.5.1).
+/// The lock counts that a fop's xdata asks for.
 struct CountRequest {
   bool inodelk = false, entrylk = false, posixlk = false, parent_entrylk = false;
-  std::string
-      domain;  ///< Count inode locks in this one; not looked at when `inodelk` asks for all.
-  /// Keys that name a domain each, as they stand in request and reply.
+  std::string domain;  ///< Count the inode locks of this domain; ignored if `inodelk` is set.
+  /// Keys that each name a domain. The reply uses the same keys.
   std::vector<std::string> domain_keys;
 
   static constexpr std::string_view domain_prefix = "glusterfs.inodelk-dom-prefix:";

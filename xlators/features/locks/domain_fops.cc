@@ -4,8 +4,8 @@
 namespace ashlar::locks {
 namespace {
 
-/// Replicate's and disperse's lock of the metadata has a domain of its own, so that it does not
-/// stand against whole-file locks of the data.
+/// Replicate's and disperse's metadata lock gets a domain of its own, so that it does not conflict
+/// with data locks on the whole file.
 std::string range_domain_name(std::string_view volume, const Flock& flock) {
   std::string name(volume);
   if (flock.start == ByteRange::infinity - 1 && flock.len == 0) name += ":metadata";
@@ -119,7 +119,7 @@ Errno Locks::try_acquire(InodeLocks& locks, LockDomain<Extent>& domain, LockIn<E
   note_contention(locks, domain, wanted, notices);
   send(notices);
   if (!revoke(locks, domain, wanted)) return Errno::again;
-  // Those that waited already come first; what is left may be enough for this one.
+  // Requests that were waiting come first. This one may still be granted after them.
   domain.grant_waiting(lane().now(), locks.removals == 0);
   const bool may_grant = !wanted.is_held_back && domain.may_grant(wanted, domain.waiting.end());
   if (may_grant) domain.grant(wanted);
@@ -135,7 +135,7 @@ Errno Locks::wait(InodeLocks& locks, LockDomain<Extent>& domain, LockIn<Extent> 
   list(locks);
   if (ticket.wait() == Wake::signaled) return ticket.outcome();
   domain.waiting.erase(place);
-  serve_waiting<Extent>(locks);  // those behind may have waited for this one only
+  serve_waiting<Extent>(locks);  // later requests may have waited only for this one
   return Errno::intr;
 }
 

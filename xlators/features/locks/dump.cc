@@ -1,4 +1,4 @@
-// features/locks: statedump, in the form that people and scripts know from GlusterFS.
+// features/locks: the statedump, in GlusterFS's format.
 #include <fmt/format.h>
 
 #include <ctime>

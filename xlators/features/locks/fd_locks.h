@@ -1,10 +1,11 @@
+// Ties POSIX locks to the fd through which they were taken.
 #pragma once
 
 #include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {
 
-/// Says that POSIX locks were taken through an fd: its end is theirs.
+/// Attached to an fd that has taken POSIX locks. Its destructor releases them.
 struct Locks::FdLocks final : Slot {
   FdLocks(Locks& owner_, Inode& inode_, std::uint64_t number_)
       : owner(owner_), inode(inode_), number(number_) {}

@@ -1,10 +1,10 @@
-// features/locks: the time after a brick's start in which POSIX locks go to those only who had
-// them.
+// features/locks: the grace period after a brick's start, in which only former holders get POSIX
+// locks.
 //
-// A brick that ends takes its clients' locks with it, and the clients take them again when they are
-// back. Until then nobody else may have them, or two programs would hold the same lock. So a brick
-// that grants POSIX locks marks its root, and the next process on a marked root lets strangers wait
-// for `grace`. Clients of GlusterFS do not take locks again; they lose them, as they always did.
+// Locks are lost when a brick process ends, and clients reclaim them when they reconnect. Until
+// then no other client may get them, or two programs would hold the same lock. So a brick that
+// grants POSIX locks sets an xattr on its root, and a process that starts with that xattr delays
+// new lock requests for `grace`. GlusterFS's clients do not reclaim locks; they lose them.
 #include "protocol/inode_keys.h"
 #include "xlators/features/locks/locks.h"
 
@@ -29,7 +29,7 @@ Result<Void> Locks::begin_grace() {
 void Locks::end_grace() {
   if (this_fiber::sleep_until(grace_ends_) == Wake::canceled) return;
   if (has_granted_posix_ || !is_marked_) return;
-  // Nobody came back. A lock that is granted from here on sets the mark again.
+  // No client has reclaimed a lock. The next lock that is granted sets the xattr again.
   is_marked_ = false;
   Call own = own_call();
   Removexattr remove{.loc = Loc::of(inodes().root()), .name_ = std::string(posix_locks_xattr.text)};
@@ -43,7 +43,7 @@ Errno Locks::wait_for_reclaims(const Lk& op) {
   return this_fiber::sleep_until(grace_ends_) == Wake::canceled ? Errno::intr : Errno::ok;
 }
 
-/// cost  nothing but for the first lock in the life of the process
+/// cost  1 setxattr for the first lock in the life of the process, then none
 void Locks::mark_locked() {
   has_granted_posix_ = true;
   if (std::exchange(is_marked_, true)) return;

@@ -1,3 +1,4 @@
+// The lock state of one inode.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +14,7 @@
 
 namespace ashlar::locks {
 
-/// Everything this xlator knows of one inode. Made with the inode's first lock.
+/// All locks of one inode. Created with the inode's first lock.
 struct InodeLocks final : Slot {
   InodeLocks(Inode& inode_, Census& census) : inode(inode_), range_census(census) {}
 
@@ -26,17 +27,17 @@ struct InodeLocks final : Slot {
   std::uint32_t removals = 0;  ///< Calls that remove the inode, or wait to.
   WaitQueue range_locks_changed;
 
-  ClientPtr migrator;        ///< Moves the POSIX locks elsewhere; new ones wait for it.
-  bool is_migrated = false;  ///< The POSIX locks are elsewhere.
+  ClientPtr migrator;        ///< Is migrating the POSIX locks; new requests wait for it.
+  bool is_migrated = false;  ///< The POSIX locks have moved to another brick.
   WaitQueue migration_ended;
 
-  /// Whether the file is marked so that I/O needs a lock; nothing: not known yet.
+  /// Whether the file has the xattr that makes I/O require a lock; empty until it is read.
   std::optional<bool> is_enforced;
 
-  /// Names that were changed last by who has the directory locked as a whole.
+  /// The names changed most recently by the client that has the whole directory locked.
   std::deque<std::string> changed_names;
 
-  /// Its place in the xlator's list of inodes with locks, which keeps the inode alive.
+  /// Its position in the translator's list of inodes with locks, which keeps the inode alive.
   std::list<InodePtr>::iterator place = {};
   bool is_listed = false;
 
@@ -48,7 +49,7 @@ struct InodeLocks final : Slot {
     else
       return name_domains;
   }
-  /// Null when it has no locks.
+  /// Returns null if the domain has no locks.
   template <class Extent>
   LockDomain<Extent>* find_domain(std::string_view name) {
     for (auto& domain : domains<Extent>())

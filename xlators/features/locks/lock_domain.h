@@ -1,3 +1,4 @@
+// Lock domains: the granted and waiting inode locks or entry locks of one inode under one name.
 #pragma once
 
 #include <list>
@@ -29,10 +30,10 @@ struct NameExtent {
   friend bool operator==(const NameExtent&, const NameExtent&) = default;
 };
 
-/// The locks of one name space of an inode: those granted, and those that wait, in order of
-/// arrival. A lock is granted when no granted one conflicts, and no one before it waits that
-/// conflicts – unless its holder has or awaits a lock here already: a nested lock must not wait for
-/// itself. source  `spec/brick.md` §18.14
+/// The locks of one domain of an inode: those granted, and those waiting, in order of arrival. A
+/// request is granted if no granted lock and no earlier waiting request conflicts with it. Waiting
+/// requests are ignored if its holder already has or awaits a lock here, because a nested lock must
+/// not wait for itself. See docs/internals/locks.md.
 template <class Extent>
 class LockDomain {
  public:
@@ -40,19 +41,20 @@ class LockDomain {
     Holder holder;
     Extent extent;
     Nanos asked_at{0}, granted_at{0};  ///< Lane time.
-    /// When its holder was last told that somebody waits.
+    /// When its holder last got a contention notice.
     std::optional<Nanos> noticed_at = {};
-    Ticket* ticket = nullptr;  ///< Of one that waits.
-    /// It came while its inode was being removed: it waits for that, and nobody waits for it.
+    Ticket* ticket = nullptr;  ///< Set while the request waits.
+    /// It arrived during a removal of its inode. It waits for the removal and blocks no other
+    /// request.
     bool is_held_back = false;
   };
   using List = std::list<Lock>;
 
-  /// `census` learns of each lock granted and given back; null: nobody does.
+  /// `lock_counts`, unless null, is updated for each lock that is granted or released.
   LockDomain(std::string_view name_, Census* census) : name(name_), census_(census) {}
 
   const std::string name;
-  /// To be read; to take out of `granted` there are release and drop_granted.
+  /// Remove from `granted` only through release and drop_granted, which update the counts.
   List granted, waiting;
 
   bool empty() const { return granted.empty() && waiting.empty(); }
@@ -76,8 +78,8 @@ class LockDomain {
     if (census_) census_->add(lock.holder);
     granted.push_back(std::move(lock));
   }
-  /// Grants what can be granted; `opens`: also of those held back until now. The tickets are
-  /// settled.
+  /// Grants every waiting request that can be granted, and completes its ticket. With `opens`,
+  /// deferred requests take part again.
   void grant_waiting(Nanos now, bool opens) {
     for (auto place = waiting.begin(); place != waiting.end();) {
       auto lock = place++;
@@ -90,7 +92,7 @@ class LockDomain {
     }
   }
 
-  /// Takes one of the holder's locks of exactly this extent away. False when there is none.
+  /// Releases one of the holder's locks with exactly this extent. Returns false if there is none.
   bool release(const Holder& holder, const Extent& extent) {
     for (auto lock = granted.begin(); lock != granted.end(); ++lock) {
       if (lock->extent != extent || !is_same_holder(lock->holder, holder)) continue;
@@ -101,7 +103,7 @@ class LockDomain {
     return false;
   }
 
-  /// Takes granted locks away for which `is_meant(lock)` holds; gives their number.
+  /// Removes the granted locks for which `matches(lock)` holds, and returns their number.
   template <class IsMeant>
   std::size_t drop_granted(IsMeant is_meant) {
     return granted.remove_if([&](const Lock& lock) {
@@ -110,7 +112,7 @@ class LockDomain {
       return true;
     });
   }
-  /// Sends those away that wait and are meant; gives their number.
+  /// Completes the matching waiting requests with `outcome`, and returns their number.
   template <class IsMeant>
   std::size_t drop_waiting(Errno outcome, IsMeant is_meant) {
     return waiting.remove_if([&](Lock& lock) {

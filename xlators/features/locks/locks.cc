@@ -1,3 +1,4 @@
+// features/locks: start, stop, options, and the cleanup after a client disconnects.
 #include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {
@@ -70,7 +71,7 @@ void Locks::client_gone(Client& client) {
   mark_abandoned(std::move(marks));
 }
 
-/// Nobody is left to hold or want a lock: the graph above has ended its work.
+/// Drops all locks: the graph above has stopped, so no holder or waiter is left.
 void Locks::fini() {
   const auto any = [](const auto&) { return true; };
   for (const InodePtr& inode : locked_inodes()) {

@@ -1,3 +1,4 @@
+// The translator features/locks. docs/internals/locks.md describes its rules.
 #pragma once
 
 #include <list>
@@ -10,32 +11,32 @@
 
 namespace ashlar::locks {
 
-/// What an fd holds, for whoever moves it to another graph.
+/// The virtual xattr with which a client transfers the POSIX locks of an fd to a new graph.
 inline constexpr KeyName lockinfo_name{"trusted.glusterfs.lockinfo"};
 
 struct ClearCommand;
 
 inline constexpr KeyName enforce_key{"trusted.glusterfs.enforce-mandatory-lock"};
 
-/// What is asked of a LockDomain.
+/// The action that a request wants from a LockDomain.
 enum class Ask : std::uint8_t { lock, try_lock, unlock };
 
-/// features/locks: byte ranges, inodes and names that one caller at a time may have.
+/// features/locks: POSIX locks, inode locks and entry locks.
 ///
 /// Place     brick graph, below the xlators that do not know locks; one child.
-/// Promise   lock fops end here. No lock outlives its holder's connection, nor, a POSIX lock, its
-///           file descriptor; after a restart POSIX locks go to their former holders first. Who
-///           waits is served in order of arrival. An inode that a client has locked is not removed
-///           under it. Other fops pass; their replies carry the lock counts that they ask for.
+/// Promise   lock fops end here. No lock outlives its holder's connection, and no POSIX lock
+///           outlives its fd. After a restart, former holders get POSIX locks first. Waiting
+///           requests are served in order of arrival. The removal of an inode waits for the inode
+///           locks of other clients. Other fops pass; their replies carry the requested lock
+///           counts.
 /// Cost      fops on inodes without locks: one look at the inode's slot, no allocation
-/// source    `spec/brick.md` §18.14, `spec/wire.md` §6.5, §8.3, §8.4
 class Locks final : public EveryFopXlator<Locks> {
  public:
   using Options = locks::Options;
-  /// A removal that has waited this long for the locks of clients goes ahead: the holders may wait
-  /// for what the remover has.
+  /// A removal that has waited this long for the locks of clients goes ahead, because their holders
+  /// may be waiting for a lock of the removing client.
   static constexpr Nanos removal_patience = std::chrono::seconds(60);
-  /// What clients need at most to come back to a brick that is there again.
+  /// The longest time that clients need to reconnect to a restarted brick.
   static constexpr Nanos grace = std::chrono::seconds(5);
 
   Locks(Setup setup, Options options)
@@ -99,11 +100,11 @@ class Locks final : public EveryFopXlator<Locks> {
   void apply(const Options& fresh);
   InodeLocks* find_locks(Inode& inode) const;
   InodeLocks& locks_of(Inode& inode);
-  /// To be called after every change: the inode is listed as long as it has locks. `locks` may be
-  /// gone after it unless the caller holds the inode.
+  /// Call this after every change. It keeps the inode in locked_ while the inode has locks. `locks`
+  /// may be destroyed by the call unless the caller holds the inode.
   void list(InodeLocks& locks);
   std::vector<InodePtr> locked_inodes() const { return {locked_.begin(), locked_.end()}; }
-  /// A call of the brick itself, for what it must know whoever asks.
+  /// Returns the identity for the brick's own requests, which must succeed for any caller.
   static Call own_call() { return {.pid = pids::no_root_squash}; }
 
   // Locks in domains, domain_fops.cc
@@ -123,29 +124,29 @@ class Locks final : public EveryFopXlator<Locks> {
   Errno try_acquire(InodeLocks& locks, LockDomain<Extent>& domain, LockIn<Extent>& wanted);
   template <class Extent>
   Errno wait(InodeLocks& locks, LockDomain<Extent>& domain, LockIn<Extent> wanted);
-  /// Serves those that wait after locks have gone, and tells the new holders of those that still
-  /// do.
+  /// Grants waiting requests after locks were released, and sends contention notices for the
+  /// requests that still wait.
   template <class Extent>
   void serve_waiting(InodeLocks& locks);
   template <class Extent>
   void drop_of_client(InodeLocks& locks, const ClientPtr& client);
 
-  // What clients leave half done, abandoned.cc
+  // Changes that disconnected clients left incomplete, abandoned.cc
 
   void note_change(const Call& call, const Loc& name);
   void add_abandoned(const InodeLocks& locks, const ClientPtr& client,
                      std::vector<Xattrop>& marks) const;
   void mark_abandoned(std::vector<Xattrop> marks);
 
-  // Who is told of contention, and whose locks are taken away for it, contention.cc
+  // Contention notices and revocation, contention.cc
 
-  /// Adds notices to those that hold what `wanted` wants.
+  /// Appends a notice for each holder of a lock that conflicts with `wanted`.
   template <class Extent>
   void note_contention(const InodeLocks& locks, LockDomain<Extent>& domain,
                        const LockIn<Extent>& wanted, std::vector<Event>& notices);
   void send(const std::vector<Event>& notices);
-  /// Takes away what stands in the way of `wanted` and has been held too long, or all of it when
-  /// too many wait. The caller serves those that wait. True when something went.
+  /// Revokes the locks that conflict with `wanted` and are too old, or all conflicting locks if too
+  /// many requests wait. Returns true if it revoked any; the caller then serves the queue.
   template <class Extent>
   bool revoke(const InodeLocks& locks, LockDomain<Extent>& domain, const LockIn<Extent>& wanted);
   template <class Extent>
@@ -170,19 +171,19 @@ class Locks final : public EveryFopXlator<Locks> {
   Errno wait(InodeLocks& locks, const PosixLock& wanted);
   Result<Lk::Reply> unlock(const Call& call, const Lk& op, const ByteRange& range);
   bool is_mandatory(const Lk& op) const;
-  /// The number that locks through this fd carry.
+  /// Returns the number that locks through this fd carry, and assigns one if necessary.
   std::uint64_t note_fd(Fd& fd);
   std::uint64_t fd_number(Fd& fd) const;
   void serve_waiting_posix(InodeLocks& locks);
 
   // After a restart, grace.cc
 
-  /// Reads what the last process left. Suspends.
+  /// Starts the grace period if the previous process granted POSIX locks. Suspends.
   Result<Void> begin_grace();
   void end_grace();
   /// ok or intr. Suspends.
   Errno wait_for_reclaims(const Lk& op);
-  /// Leaves word for the next process that locks were held. Suspends the first time.
+  /// Records for the next process that POSIX locks were held. Suspends the first time.
   void mark_locked();
 
   // Moving POSIX locks to another fd or another brick, migration.cc
@@ -205,7 +206,7 @@ class Locks final : public EveryFopXlator<Locks> {
   };
   bool binds_io() const;
   static Inode* inode_of(const FdPtr& fd) { return fd ? fd->inode().get() : nullptr; }
-  /// Waits until locks allow the I/O, or says why they do not. Suspends.
+  /// Waits until the locks allow the I/O, or returns the error that refuses it. Suspends.
   Errno admit(const Call& call, const Io& io);
   Errno admit_marked(InodeLocks& locks, const PosixLock& io) const;
   Errno wait_for_io(InodeLocks& locks, const PosixLock& io);
@@ -214,19 +215,19 @@ class Locks final : public EveryFopXlator<Locks> {
   void preempt(InodeLocks& locks, const PosixLock& wanted);
   template <class F>
   Result<typename F::Reply> do_io(Call& call, F& op, const Io& io);
-  /// Passes a fop that sets or removes the mark of enforcement.
+  /// Passes a fop that sets or removes the enforcement xattr, and caches the new state.
   template <class F>
   Result<typename F::Reply> mark(Call& call, F& op, Inode* inode, bool is_enforced);
 
-  // Clearing locks by hand, clear.cc
+  // Clearing locks on request, clear.cc
 
-  /// Does what the name of a virtual xattr says; nothing when it is no such name. Suspends.
+  /// Runs the command in a virtual xattr's name; returns nothing for other names. Suspends.
   std::optional<Result<DictReply>> clear(const Call& call, Inode* inode, const std::string& name);
   template <class Extent>
   void clear_in_domains(InodeLocks& locks, ClearCommand& command);
   void clear_posix(const Call& call, InodeLocks& locks, ClearCommand& command);
   std::string describe(const ClearCommand& command);
-  /// What storage says of the place of the brick's root. Suspends.
+  /// Returns the pathinfo of the brick's root. Suspends.
   Result<std::string> pathinfo();
 
   // Log lines of option trace, trace.cc
@@ -239,7 +240,7 @@ class Locks final : public EveryFopXlator<Locks> {
   // Counts in replies, counts.cc
 
   void add_counts(const CountRequest& asked, Inode* inode, Dict& counts) const;
-  /// `found` is what the name leads to, when the reply told; else null.
+  /// `found` is the inode that the name leads to, or null if the reply does not say.
   void add_counts(const CountRequest& asked, const Loc& loc, const InodePtr& found,
                   Dict& counts) const;
   template <class F>
@@ -251,7 +252,7 @@ class Locks final : public EveryFopXlator<Locks> {
   Census range_census_;
   bool revoker_runs_ = false;
   Nanos grace_ends_{0};
-  bool is_marked_ = false;  ///< The brick's root says that POSIX locks were held.
+  bool is_marked_ = false;  ///< The brick's root has trusted.ashlar.posix-locks.
   bool has_granted_posix_ = false;
 };
 

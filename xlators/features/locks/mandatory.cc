@@ -1,8 +1,8 @@
-// features/locks: I/O that POSIX locks of others forbid.
+// features/locks: mandatory locks, which block the I/O of other holders.
 //
-// A mandatory lock makes the I/O of others wait. On a file that is marked
-// (trusted.glusterfs.enforce-mandatory-lock) I/O needs a lock of the caller's own, and who asks for
-// one takes it from those who have it: that is how a new owner fences an old one off.
+// A mandatory lock makes the I/O of other holders wait. On a file with the xattr
+// trusted.glusterfs.enforce-mandatory-lock, I/O requires a lock of the caller's own, and a lock
+// request preempts the current holders. That is how a new owner fences an old one.
 #include <fcntl.h>
 
 #include <algorithm>
@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::uint64_t to_end = std::numeric_limits<std::uint64_t>::max();
 
-/// Nothing when no byte is concerned that a lock could lie on.
+/// Returns nothing if the I/O touches no byte that can be locked.
 std::optional<ByteRange> range_of(std::uint64_t offset, std::uint64_t size) {
   constexpr auto infinity = static_cast<std::uint64_t>(ByteRange::infinity);
   if (offset > infinity || size == 0) return {};
@@ -85,7 +85,7 @@ void Locks::preempt(InodeLocks& locks, const PosixLock& wanted) {
 template <class F>
 Result<typename F::Reply> Locks::do_io(Call& call, F& op, const Io& io) {
   const Errno outcome = admit(call, io);
-  // Only who writes learns that it has lost the file.
+  // Only a write reports with EBUSY that the caller was fenced.
   if (outcome == Errno::busy && !AnyOf<F, Write>) return raise(Errno::again);
   if (outcome != Errno::ok) return raise(outcome);
   return every(call, op);

@@ -1,15 +1,15 @@
-// features/locks: POSIX locks that move: to another fd, when a client changes its graph; to another
-// brick, when rebalance moves a file.
+// features/locks: transfers POSIX locks to another fd when a client changes its graph, and to
+// another brick when rebalance migrates a file.
 #include "rpc/codec/xdr.h"
 #include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {
 namespace {
 
-/// How GlusterFS tells mandatory locks in GETACTIVELK.
+/// GlusterFS's flag for a mandatory lock in GETACTIVELK.
 constexpr std::uint32_t mandatory_flag = 1;
 
-/// The classic serialized dictionary, bare (`spec/wire.md` §3.4).
+/// Serializes a dictionary in GlusterFS's classic format, without the XDR length.
 std::string serialized(const Dict& dict) {
   XdrWriter out;
   xdr::write_dict_blob(out, dict);
@@ -41,8 +41,8 @@ Result<DictReply> Locks::get_lockinfo(Fd& fd) {
   return reply;
 }
 
-/// The locks that the recorded fd has become the locks of this one. What other bricks recorded, and
-/// what an earlier life of this one did, finds nothing here.
+/// Transfers the locks of the fd that `lockinfo` names to `fd`. Entries from other bricks, or from
+/// an earlier process of this brick, match no lock.
 Result<Void> Locks::set_lockinfo(const Call& call, Fd& fd, std::string_view lockinfo) {
   bool ok = false;
   const Dict info = parsed(lockinfo, ok);
@@ -63,7 +63,7 @@ Result<Void> Locks::set_lockinfo(const Call& call, Fd& fd, std::string_view lock
   return Void{};
 }
 
-/// Bricks of one volume differ in it.
+/// Returns a key that differs between the bricks of a volume.
 Result<std::string> Locks::lockinfo_key() {
   TRY(const std::string place, pathinfo());
   return place.substr(0, place.rfind(':'));

@@ -1,13 +1,14 @@
+// The options of features/locks.
 #pragma once
 
 #include "core/options.h"
 
 namespace ashlar::locks {
 
-/// Which POSIX locks bind I/O. `file` binds none, as in GlusterFS 10.
+/// Selects the POSIX locks that block I/O. `file` selects none, as in GlusterFS 10.
 enum class Mandatory : std::uint8_t { off, file, forced, optimal };
 
-/// source  `spec/brick.md` §18.14, `spec/options.tsv` rows of features/locks
+/// docs/internals/locks.md explains their effects.
 struct Options {
   std::string mandatory = "off";
   bool enforces = false;

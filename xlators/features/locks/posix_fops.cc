@@ -1,4 +1,4 @@
-// features/locks: lk and flush, and the end of POSIX locks with their file descriptor.
+// features/locks: lk and flush, and the release of POSIX locks when their fd closes.
 #include "xlators/features/locks/fd_locks.h"
 #include "xlators/features/locks/locks.h"
 
@@ -7,7 +7,7 @@ namespace ashlar::locks {
 std::uint64_t Locks::note_fd(Fd& fd) {
   if (fd.is_anonymous()) return 0;
   if (!fd.slots().get<FdLocks>(index()))
-    // Drawn at random: a number from before a restart must not mean an fd of today.
+    // The number is random, so that one from before a restart cannot match a current fd.
     fd.slots().put(index(),
                    std::make_unique<FdLocks>(*this, *fd.inode(), lane().random() >> 1 | 1));
   return fd_number(fd);
@@ -98,12 +98,12 @@ bool Locks::is_mandatory(const Lk& op) const {
 Errno Locks::try_acquire(InodeLocks& locks, const PosixLock& wanted) {
   if (locks.posix.conflict(wanted)) return Errno::again;
   locks.posix.set(wanted);
-  serve_waiting_posix(locks);  // a weaker lock in place of a stronger one may be what others need
+  serve_waiting_posix(locks);  // a downgraded lock may unblock other requests
   return Errno::ok;
 }
 
-/// The holder gives up what it has there already: two that hold a read lock and both want to write
-/// would wait for each other for ever. Suspends.
+/// The holder first loses its own locks on the range. Otherwise two holders of a read lock that
+/// both upgrade would deadlock. Suspends.
 Errno Locks::wait(InodeLocks& locks, const PosixLock& wanted) {
   locks.posix.clear(wanted.holder, wanted.range);
   locks.posix.grant_waiting(lane().now());
@@ -140,7 +140,7 @@ Result<Flush::Reply> Locks::fop(Call& call, Flush& op) {
                               [&](const auto& request) { return is_of_fd(request.lock); });
     locks->posix.drop_granted(is_of_fd);
   } else {
-    // What another thread of the process waits for is not the closed file's.
+    // Requests of the process's other threads keep waiting: they do not belong to the closed file.
     const Holder holder = Holder::of(call);
     locks->posix.drop_granted(
         [&](const PosixLock& lock) { return is_same_holder(lock.holder, holder); });

@@ -1,3 +1,4 @@
+// Conflict checks, splitting and merging of POSIX locks.
 #include "xlators/features/locks/posix_locks.h"
 
 #include <algorithm>

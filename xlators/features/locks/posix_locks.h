@@ -1,3 +1,4 @@
+// The POSIX locks of one inode.
 #pragma once
 
 #include <list>
@@ -8,16 +9,16 @@
 
 namespace ashlar::locks {
 
-/// A lock as fcntl(2) knows them.
+/// A byte-range lock as in fcntl(2).
 struct PosixLock {
   Holder holder;
   ByteRange range;
   bool is_write = false;
   bool is_mandatory = false;
-  std::uint64_t fd_number = 0;       ///< Of the fd that took it; 0: of none that closes.
+  std::uint64_t fd_number = 0;       ///< Of the fd that took it; 0 if no close releases it.
   Nanos asked_at{0}, granted_at{0};  ///< Lane time.
 
-  /// Flock as peers see this lock.
+  /// Returns the lock in its wire form.
   Flock flock() const {
     return {.type = is_write ? Flock::write : Flock::read,
             .start = range.start,
@@ -27,12 +28,13 @@ struct PosixLock {
   }
 };
 
-/// The POSIX locks of one inode, and what waits for them. A holder has at most one lock on a byte:
-/// a new one takes the place of what it overlaps, splits it where it lies inside, and grows
-/// together with neighbours of the same kind. cost  linear in the number of locks
+/// The POSIX locks of one inode, and the requests that wait for them. A holder has at most one lock
+/// on a byte. A new lock replaces the holder's locks on its range, splits one that surrounds it,
+/// and merges with adjacent locks of the same kind.
+/// cost  linear in the number of locks
 class PosixLocks {
  public:
-  /// A request that waits: for a lock, or, `is_io`, for mandatory locks to go.
+  /// A waiting request: for a lock or, with `is_io`, for I/O that mandatory locks block.
   struct Request {
     PosixLock lock;
     bool is_io = false;
@@ -47,9 +49,9 @@ class PosixLocks {
   bool has_mandatory() const;
   static bool is_rival(const PosixLock& a, const PosixLock& b);
 
-  /// A granted lock of another holder that does not go with it; null when there is none.
+  /// Returns a conflicting granted lock of another holder, or null.
   const PosixLock* conflict(const PosixLock& wanted) const;
-  /// As conflict, among mandatory locks only: what stands in the way of I/O.
+  /// As conflict, but considers only mandatory locks, which block I/O.
   const PosixLock* io_conflict(const PosixLock& io) const;
   /// True when locks of the holder, of whatever type, cover the whole range.
   bool covers(const PosixLock& io) const;
@@ -57,9 +59,9 @@ class PosixLocks {
 
   /// Grants the lock.
   void set(const PosixLock& lock);
-  /// The holder's locks end on these bytes.
+  /// Releases the holder's locks on these bytes.
   void clear(const Holder& holder, const ByteRange& range);
-  /// Takes granted locks away for which `is_meant(lock)` holds; gives their number.
+  /// Removes the granted locks for which `matches(lock)` holds, and returns their number.
   template <class IsMeant>
   std::size_t drop_granted(IsMeant is_meant) {
     return std::erase_if(granted_, is_meant);
@@ -72,9 +74,9 @@ class PosixLocks {
   Queue::iterator enqueue(Request request) {
     return waiting_.insert(waiting_.end(), std::move(request));
   }
-  /// Without settling it.
+  /// Removes the request without completing its ticket.
   void withdraw(Queue::iterator place) { waiting_.erase(place); }
-  /// Sends those away that wait and are meant; gives their number.
+  /// Completes the matching waiting requests with `outcome`, and returns their number.
   template <class IsMeant>
   std::size_t drop_waiting(Errno outcome, IsMeant is_meant) {
     return waiting_.remove_if([&](Request& request) {
@@ -83,7 +85,7 @@ class PosixLocks {
       return true;
     });
   }
-  /// Grants what can be granted, in order of arrival; settles the tickets.
+  /// Grants every request that can be granted, in order of arrival, and completes its ticket.
   void grant_waiting(Nanos now);
 
  private:

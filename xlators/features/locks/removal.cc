@@ -1,7 +1,8 @@
 // features/locks: unlink, rmdir and rename of inodes that clients have locked.
 //
-// A client that holds a range lock is in the middle of something that the removal would cut short:
-// its bricks would differ in what they saw of it. So it is told, and the removal waits.
+// A client that holds an inode lock is in the middle of a change. A removal would interrupt that
+// change at a different point on each brick. So the holder gets a contention notice, and the
+// removal waits.
 #include "protocol/entry_keys.h"
 #include "xlators/features/locks/locks.h"
 
@@ -26,13 +27,13 @@ Result<typename F::Reply> Locks::remove(Call& call, F& op, const Loc& victim) {
   return reply;
 }
 
-/// The inode that the name leads to, if it is one that this graph knows; others have no locks.
+/// Returns the inode that the name leads to, if this graph knows it; other inodes have no locks.
 /// Suspends.
 InodePtr Locks::find_victim(Call& call, const Loc& victim) {
   if (victim.inode) return victim.inode;
   Lookup lookup{.loc = victim};
   const Result<Lookup::Reply> found = next(call, lookup);
-  // Whatever is wrong with the name, the removal will say so.
+  // If the lookup fails, the removal reports the error.
   return found ? inodes().find(found->stat.gfid) : InodePtr();
 }
 
@@ -59,7 +60,7 @@ Errno Locks::wait_for_holders(const Call& call, InodeLocks& locks) {
   return Errno::ok;
 }
 
-/// While an inode is being removed, only those go on that have begun.
+/// During a removal, only internal callers and clients that already hold an inode lock get more.
 bool Locks::is_open_to(const InodeLocks& locks, const Holder& holder) const {
   return locks.removals == 0 || holder.pid < 0 || locks.has_range_lock_of(holder.client);
 }

@@ -1,3 +1,4 @@
+// The identity of a lock's holder, and the ticket on which a blocked request waits.
 #pragma once
 
 #include <optional>
@@ -8,16 +9,16 @@
 
 namespace ashlar::locks {
 
-/// Who holds or wants a lock (`spec/wire.md` §8.4).
+/// The party that holds or wants a lock: a client and an lk-owner.
 struct Holder {
   ClientPtr client;  ///< Null: the brick itself.
   LkOwner owner;
-  std::int32_t pid = 0;  ///< Told to others, not compared.
+  std::int32_t pid = 0;  ///< Reported to other clients, but not compared.
 
   static Holder of(const Call& call) { return {call.client, call.lk_owner, call.pid}; }
 };
 
-/// Locks that came with a migrated file carry a stand-in with the uid of their client.
+/// Compares uids too, because a migrated lock has a stand-in Client with the uid of its client.
 inline bool is_same_client(const ClientPtr& a, const ClientPtr& b) {
   return a == b || (a && b && a->uid() == b->uid());
 }
@@ -25,23 +26,24 @@ inline bool is_same_holder(const Holder& a, const Holder& b) {
   return a.owner == b.owner && is_same_client(a.client, b.client);
 }
 
-/// The place in a queue of one fiber that waits; lives on its stack. Who settles it takes it out of
-/// the queue, and the fiber touches nothing but the ticket until it has looked at the outcome.
+/// Represents one waiting fiber in a queue, and lives on that fiber's stack. The code that
+/// completes a ticket also removes it from the queue. The fiber touches nothing but the ticket
+/// until it has read the outcome.
 class Ticket {
  public:
   void settle(Errno outcome) {
     outcome_ = outcome;
     sleeper_.wake_all();
   }
-  /// Waits until settled, which is `signaled`; else, timed out or asked to stop, the ticket is
-  /// still in its queue, and the caller takes it out or waits again. Suspends.
+  /// Returns `signaled` once the ticket is completed. After a timeout or a cancellation the ticket
+  /// is still in its queue, and the caller removes it or waits again. Suspends.
   Wake wait(Nanos deadline = never) {
     while (!outcome_)
       if (const Wake wake = sleeper_.wait(deadline); wake != Wake::signaled && !outcome_)
         return wake;
     return Wake::signaled;
   }
-  /// Once settled.
+  /// Valid once the ticket is completed.
   Errno outcome() const { return *outcome_; }
 
  private:

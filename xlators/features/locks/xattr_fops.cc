@@ -1,4 +1,4 @@
-// features/locks: xattrs that are commands, requests and marks.
+// features/locks: the xattrs that clear, transfer, migrate or enforce locks.
 #include "protocol/local_file.h"
 #include "xlators/features/locks/locks.h"
 

@@ -2,8 +2,8 @@
 //
 // Place     brick graph; client graph of a snapshot volume. One child.
 // Promise   with option read-only on, fops of callers with pid >= 0 that would change anything fail
-//           with rofs; internal callers (heal, rebalance) still may. (f)xattrop passes when it only
-//           asks (all arrays zero), as replicate's reads need it. source `spec/brick.md` §18.13
+//           with rofs; internal callers (heal, rebalance) pass. An (f)xattrop whose operands are
+//           all zero only reads, and passes because replicate's reads need it.
 #include <fcntl.h>
 
 #include <algorithm>

@@ -1,9 +1,8 @@
 // features/selinux: keeps the clients' SELinux labels apart from those of the brick's own host.
 //
 // Place     brick graph, one child.
-// Promise   security.selinux of clients is stored as trusted.glusterfs.selinux, and given back
-// under
-//           the clients' name. Listings are not renamed. source `spec/brick.md` §18.9
+// Promise   a client's security.selinux is stored as trusted.glusterfs.selinux, and returned
+//           under the client's name. Listings show the stored name.
 #include "core/xlator.h"
 
 namespace ashlar {

@@ -1,3 +1,4 @@
+// Computes the names and gfids of objects in the trash, and compares paths.
 #include "names.h"
 
 #include <limits.h>

@@ -1,3 +1,4 @@
+// Names, gfids and path rules of features/trash, as pure functions.
 #pragma once
 
 #include <string>
@@ -9,20 +10,21 @@
 
 namespace ashlar::trash {
 
-/// The trash folder and what has the same identity on all bricks (`spec/brick.md` §1.1).
+/// The reserved gfid of the trash directory, which is the same on all bricks.
 inline constexpr Gfid folder_gfid = Gfid::reserved(5);
 
-/// Name of a deleted file in the trash: the old one and the local time. `attempt` > 0 tells apart what went
-/// in one second. Never longer than a name may be.
+/// Returns the name of a deleted file in the trash: its old name and the local time. An `attempt`
+/// above 0 distinguishes files deleted in the same second. The result is at most NAME_MAX long.
 std::string kept_name(std::string_view name, FileTime when, unsigned attempt);
 
-/// The gfid of a folder or copy that each brick makes for itself in the trash: the same for one path everywhere.
+/// Returns the gfid of a directory or copy that a brick creates in the trash. A path has the same
+/// gfid on every brick.
 Gfid gfid_of(std::string_view path);
 
 /// The parts of "/a/b/c".
 std::vector<std::string_view> components(std::string_view path);
 
-/// Whether `path` is `folder` or lies below it; a missing first slash is taken for granted.
+/// True if `path` is `folder` or lies below it. The leading slash is optional.
 bool is_within(std::string_view path, std::string_view folder);
 
 /// Whether `path` lies within one of the comma separated `folders`.

@@ -1,3 +1,4 @@
+// features/trash: moves deleted files into the trash, and copies files there before a truncation.
 #include "trash.h"
 
 #include <fcntl.h>
@@ -11,7 +12,7 @@ constexpr std::string_view path_key = "glusterfs.ancestry.path";
 constexpr std::uint64_t copy_step = 1u << 20;
 constexpr unsigned attempts_max = 20;
 
-/// The brick's own call at the user's time, so that all copies of a replicated file get the same name.
+/// Returns the brick's own identity with the user's time, so that all replicas get the same name.
 Call own_call(const Call& call) {
   Call own = call;
   own.uid = own.gid = 0;
@@ -71,7 +72,7 @@ bool Trash::is_worth_keeping(const Iatt& stat) const {
          !is_pointer;
 }
 
-// Where things go
+// Locations in the trash
 
 Result<std::string> Trash::path_of(Call& own, const InodePtr& inode) {
   Getxattr ask{.loc = Loc::of(inode), .name_ = std::string(path_key)};
@@ -108,7 +109,7 @@ Result<InodePtr> Trash::enter(Call& own, const InodePtr& parent, std::string_vie
   Mkdir make{.loc = Loc::of(parent, name), .mode = original.mode & 07777};
   make.xdata.set_gfid(keys::gfid_req, trash::gfid_of(path));
   if (const auto made = next(maker, make)) return inodes().intern(made->stat);
-  TRY(const Lookup::Reply found, next(own, look));  // somebody else was quicker
+  TRY(const Lookup::Reply found, next(own, look));  // a concurrent request may have created it
   return inodes().intern(found.stat);
 }
 
@@ -153,7 +154,7 @@ Result<Unlink::Reply> Trash::fop(Call& call, Unlink& op) {
   return next(call, op);
 }
 
-// Cutting short
+// Truncating
 
 Result<Void> Trash::keep_copy(const Call& call, const InodePtr& inode, std::uint64_t new_size) {
   Call own = own_call(call);
@@ -178,7 +179,7 @@ Result<Void> Trash::keep_copy(const Call& call, const InodePtr& inode, std::uint
   Result<Void> copied = copy_data(own, inode, made.fd, file.stat.size);
   if (!copied) {
     Unlink half{.loc = target};
-    static_cast<void>(next(own, half));  // the failure that counts is the copy's
+    static_cast<void>(next(own, half));  // the error of the copy is reported
   }
   return copied;
 }
@@ -216,7 +217,7 @@ Result<Open::Reply> Trash::fop(Call& call, Open& op) {
   return next(call, op);
 }
 
-// The folder itself
+// The trash directory itself
 
 Result<Mkdir::Reply> Trash::fop(Call& call, Mkdir& op) {
   if (is_trash_folder(call, op.loc)) return raise(Errno::perm, "the name is the trash folder's");

@@ -1,10 +1,12 @@
+// The translator features/trash and its options.
 #pragma once
 
 #include "core/xlator.h"
 
 namespace ashlar {
 
-/// Of a folder in the root of the volume. Anything else is refused as it is read, so that `volume set` refuses it too.
+/// The name of a directory in the volume's root. The parser refuses anything else, so that `volume
+/// set` refuses it too.
 struct FolderName {
   std::string text = ".trashcan";
 };
@@ -22,12 +24,12 @@ struct detail::OptionType<FolderName> {
   static std::string print(const FolderName& value) { return value.text; }
 };
 
-// features/trash: what users delete goes to a folder of the volume, and so does a copy of what they cut short.
+// features/trash: keeps deleted files, and copies of truncated ones, in a directory of the volume.
 //
 // Place     brick graph, above storage. One child.
-// Promise   with option trash on, a file of up to trash-max-filesize whose last name is removed gets another name
-//           below trash-dir, and one that loses data is copied there first. If that fails (no room, say), the file is
-//           deleted all the same, and the log has it. source `spec/brick.md` §18.18
+// Promise   with option trash on, a file of up to trash-max-filesize whose last name is removed
+//           is renamed into trash-dir, and one that is truncated is copied there first. If that
+//           fails, for example for lack of space, the fop goes ahead and the brick logs it.
 class Trash final : public Xlator {
  public:
   struct Options {
@@ -63,29 +65,31 @@ class Trash final : public Xlator {
   Result<Rename::Reply> fop(Call& call, Rename& op) override;
 
  private:
-  /// Makes the trash folder, or gives it its new name. Suspends.
+  /// Creates the trash directory, or renames it to the configured name. Suspends.
   Result<Void> prepare();
   bool concerns(const Call& call) const {
-    // An arbiter does not know how large a file is: heal gives it the names that the others keep.
+    // An arbiter does not know the size of a file. Heal gives it the names that the other bricks
+    // keep.
     return options_.trash && !is_arbiter_ && (!call.is_internal() || options_.internal);
   }
-  /// Whether a user asks for the trash folder itself.
+  /// True if a user's request names the trash directory itself.
   bool is_trash_folder(const Call& call, const Loc& loc) const;
   bool is_worth_keeping(const Iatt& stat) const;
 
-  /// Path of a folder, or the only path of a file. Suspends.
+  /// Returns the path of a directory, or the only path of a file. Suspends.
   Result<std::string> path_of(Call& own, const InodePtr& inode);
-  /// The folder in the trash for what lies in `path`, made like the original; null if nothing from there is kept.
+  /// Returns the directory in the trash that mirrors `path`, and creates it with the original's
+  /// owner and mode. Returns null if files from `path` are not kept.
   Result<InodePtr> place_for(Call& own, std::string_view path);
   Result<InodePtr> enter(Call& own, const InodePtr& parent, std::string_view name,
                          const Iatt& original, std::string_view path);
   Result<Loc> free_name(Call& own, const InodePtr& place, std::string_view name, FileTime when);
 
-  /// Null: the file is none that is kept.
+  /// Returns nothing if the file is not to be kept.
   Result<std::optional<Unlink::Reply>> move_away(const Call& call, const Loc& loc);
   Result<Void> keep_copy(const Call& call, const InodePtr& inode, std::uint64_t new_size);
   Result<Void> copy_data(Call& own, const InodePtr& from, const FdPtr& to, std::uint64_t size);
-  /// keep_copy, if anybody wants it; a failure is for the log only.
+  /// Calls keep_copy if the trash applies to this request. A failure is only logged.
   void before_cut(const Call& call, const InodePtr& inode, std::uint64_t new_size);
 
   Options options_;

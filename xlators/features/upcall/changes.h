@@ -1,3 +1,4 @@
+// Maps each fop to the objects that it changes, and to the invalidation flags for them.
 #pragma once
 
 #include <fcntl.h>
@@ -9,7 +10,7 @@
 
 namespace ashlar {
 
-/// What changed about an object (`spec/wire.md` §7.2).
+/// The flags of a cache invalidation, with the values that they have on the wire.
 namespace changed {
 inline constexpr std::uint32_t nlink = 0x1, mode = 0x2, own = 0x4, size = 0x8, times = 0x10,
                                perm = 0x40, rename = 0x80, forget = 0x100, parent_times = 0x200,
@@ -30,7 +31,7 @@ template <class F>
 concept RemovesXattr = AnyOf<F, Removexattr, Fremovexattr>;
 template <class F>
 concept CountsInXattrs = AnyOf<F, Xattrop, Fxattrop>;
-/// Fops whose answer a client may keep.
+/// Fops whose reply a client may cache.
 template <class F>
 concept Looks = InodeRead<F> || AnyOf<F, Lookup, Open, Opendir, Readdir, Readdirp>;
 template <class F>
@@ -40,15 +41,15 @@ concept RemovesName = AnyOf<F, Unlink, Rmdir>;
 
 /// One object that a fop changed; `event.client` and `event.gfid` are left to the sender.
 struct Change {
-  InodePtr inode;  ///< Null: it is not known, and nobody hears of it.
+  InodePtr inode;  ///< Null if it is unknown; then no client is notified.
   CacheInvalidation event;
 };
 using Changes = std::vector<Change>;
 
-/// What is asked before a fop, since its reply does not tell.
+/// Facts that are collected before a fop, because its reply lacks them.
 struct Before {
-  Dict xattrs;      ///< Those that it changes, as far as clients keep them.
-  InodePtr victim;  ///< What loses a name.
+  Dict xattrs;      ///< The xattrs that it changes, as far as clients cache them.
+  InodePtr victim;  ///< The object that loses a name.
 };
 
 /// The xattrs, with their values as far as known, that a fop is about to change or may change.
@@ -61,7 +62,7 @@ Dict xattrs_to_change(const F& op) {
     one.set_bytes(DictKey(op.name_), {});
     return one;
   } else if constexpr (CountsInXattrs<F>) {
-    // An operand of zeros only asks.
+    // An operand of zeros only reads.
     Dict counted;
     for (const auto& [key, value] : op.dict)
       if (on_disk(value).find_first_not_of('\0') != std::string::npos) counted.set(key, value);
@@ -88,7 +89,7 @@ Changes xattr_changes(const F& op, const typename F::Reply& reply, const Before&
     event.stat = *after;
     event.flags |= changed::times;
   }
-  // An ACL shows in the mode bits too, which every client keeps.
+  // An ACL shows in the mode bits too, which every client caches.
   if constexpr (SetsXattrs<F>)
     if (op.dict.contains(keys::acl_access)) event.flags |= changed::mode | changed::perm;
   const bool is_seen = !event.xdata.empty() || (event.flags & changed::mode);
@@ -124,7 +125,7 @@ Changes name_changes(InodeTable& inodes, const F& op, const typename F::Reply& r
   }
 }
 
-/// What a fop that succeeded has changed; empty for those that only look.
+/// Returns the changes that a successful fop has made; none for a fop that only reads.
 template <class F>
 Changes changes_of(InodeTable& inodes, const F& op, const typename F::Reply& reply,
                    const Before& before) {

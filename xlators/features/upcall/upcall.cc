@@ -1,14 +1,13 @@
-// features/upcall: bricks tell clients that what they have seen has changed.
+// features/upcall: notifies clients when an object that they may have cached changes.
 //
 // Place     brick graph, one child.
-// Promise   with cache-invalidation on, whoever has seen an object within the last
-//           cache-invalidation-timeout hears of every change that another one makes to it, and of
-//           the brick forgetting the object. The causing client hears nothing of its own changes;
-//           but who gets an answer that may be older than another's change hears of that after it.
-//           Off, no fop is touched.
+// Promise   with cache-invalidation on, a client that has accessed an object within the last
+//           cache-invalidation-timeout is notified when another client changes the object, and
+//           when the brick forgets it. A client is not notified of its own changes. If a reply
+//           may predate another client's change, a notification follows that reply.
+//           With the option off, all fops pass unchanged.
 // Memory    a watch for each client and object seen within twice the timeout, and no more than
 //           WatchRegistry's bound.
-// source    `spec/brick.md` §18.11, `spec/wire.md` §7.2
 #include "changes.h"
 #include "core/xlator.h"
 #include "watch_registry.h"
@@ -17,7 +16,7 @@
 namespace ashlar {
 namespace {
 
-constexpr std::uint32_t ipc_target_upcall = 2;  ///< `spec/wire.md` §6.10
+constexpr std::uint32_t ipc_target_upcall = 2;  ///< GlusterFS's IPC number for this translator.
 
 }  // namespace
 
@@ -74,7 +73,7 @@ class Upcall final : public EveryFopXlator<Upcall> {
   void dump(StateDump& out) const override;
 
  private:
-  /// Whose fop it is, and how many changes there were when it began.
+  /// The client of a fop, and the value of changes_ when the fop began.
   struct Cause {
     ClientPtr client;
     std::uint64_t began = 0;
@@ -95,11 +94,11 @@ class Upcall final : public EveryFopXlator<Upcall> {
   }
   InodePtr find(Call& call, const Loc& loc);
 
-  /// Notes what the caller gets to see.
+  /// Registers a watch on each object that the reply shows to the caller.
   template <class F>
   void note_seen(const F& op, const Result<typename F::Reply>& reply, const Cause& cause) {
     if constexpr (std::same_as<F, Lookup>)
-      note_seen(op.loc.parent.get(), cause);  // also that the name is absent
+      note_seen(op.loc.parent.get(), cause);  // the client may also cache that the name is absent
     if (!reply) return;
     if constexpr (Looks<F> || InodeWrite<F>) note_seen(target_inode(op), cause);
     if constexpr (AnyOf<F, Lookup, Link, Rename> || AddsName<F>)
@@ -125,7 +124,7 @@ class Upcall final : public EveryFopXlator<Upcall> {
   Options options_;
   WatchRegistry watches_;
   XattrInterest interest_;
-  /// To be sent when the running fiber has gone on: it may be about to answer, or inside an inode.
+  /// Sent after the running fiber yields: it may be about to reply, or be destroying an inode.
   std::vector<Notice> outbox_;
   Condition outbox_filled_;
   std::uint64_t changes_ = 0;  ///< Counts changes of any object.
@@ -145,7 +144,7 @@ void Upcall::apply(const Options& fresh) {
   nursery_.spawn([this] { run(); });
 }
 
-/// Sends what waits, and drops what nobody has looked at for long.
+/// Sends the queued notices, and drops expired watches.
 void Upcall::run() {
   while (options_.is_on) {
     const Nanos pause = std::max<Nanos>(timeout(), std::chrono::seconds(1));
@@ -160,12 +159,13 @@ void Upcall::run() {
 }
 
 /// The object with that name; null when there is none. Suspends.
-/// order  when the name changes hands between this and the fop, only the parent's change is told
+/// order  if another object takes the name before the fop runs, only the parent's change is
+///        reported
 InodePtr Upcall::find(Call& call, const Loc& loc) {
   if (loc.inode) return loc.inode;
   Lookup lookup{.loc = loc};
   Result<Lookup::Reply> found = next(call, lookup);
-  // What fails here fails in the fop itself too, or has no name to lose.
+  // If the lookup fails, the fop itself fails too, or no object loses a name.
   return found && found->stat.is_valid() ? inodes().intern(found->stat) : InodePtr();
 }
 

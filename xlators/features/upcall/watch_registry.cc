@@ -1,3 +1,4 @@
+// Adds, renews and expires the watches of clients on objects.
 #include "watch_registry.h"
 
 #include <algorithm>
@@ -5,7 +6,7 @@
 namespace ashlar {
 namespace {
 
-/// What the brick keeps with a client: all that it watches.
+/// The state that this translator keeps with a client: all its watches.
 struct ClientWatches final : Slot {
   WatchList<detail::ByClient> watches;
 };

@@ -1,3 +1,4 @@
+// Records which clients have recently accessed which objects.
 #pragma once
 
 #include <boost/intrusive/list.hpp>
@@ -24,7 +25,7 @@ using WatchHook =
 /// One client's interest in one object.
 struct Watch : detail::WatchHook<detail::ByAge>, detail::WatchHook<detail::ByClient> {
   Watch(WatchedObject& object_, ClientPtr client_) : object(object_), client(std::move(client_)) {}
-  /// Leaves the lists first: letting go of the client may take one of them away.
+  /// Unlinks the watch first, because releasing the client may destroy one of the lists.
   ~Watch() {
     detail::WatchHook<detail::ByAge>::unlink();
     detail::WatchHook<detail::ByClient>::unlink();
@@ -38,8 +39,8 @@ template <class Tag>
 using WatchList = boost::intrusive::list<Watch, boost::intrusive::base_hook<detail::WatchHook<Tag>>,
                                          boost::intrusive::constant_time_size<false>>;
 
-/// What the brick keeps with an inode for upcalls: who has seen it, and when it changed, in numbers
-/// that grow with each change of any object.
+/// The state that this translator keeps with an inode: its watches and its last changes. Changes
+/// are numbered in one sequence for all objects.
 class WatchedObject final : public Slot {
  public:
   WatchedObject(WatchRegistry& registry, const Gfid& gfid) : registry_(registry), gfid_(gfid) {}
@@ -58,12 +59,12 @@ class WatchedObject final : public Slot {
   const Gfid gfid_;
   std::vector<std::unique_ptr<Watch>> watches_;  ///< One for each client.
   std::uint64_t changed_ = 0;                    ///< The last change.
-  std::uint64_t changed_before_ = 0;             ///< The last one by anybody but changed_by_.
-  const Client* changed_by_ = nullptr;           ///< To be compared only: it may be gone.
+  std::uint64_t changed_before_ = 0;    ///< The last one by another client than changed_by_.
+  const Client* changed_by_ = nullptr;  ///< To be compared only: it may be gone.
 };
 
-/// Who has seen which object, and when. Bounded: beyond `max` watches the oldest goes. `lost` hears
-/// of each watch that goes while its client may still rely on it; it must not suspend.
+/// All watches of the brick. Beyond `max` watches, the oldest is dropped. `lost` is called for each
+/// watch that is dropped while its client may still rely on it, and must not suspend.
 class WatchRegistry {
  public:
   static constexpr std::size_t watches_max = 1 << 18;
@@ -74,7 +75,7 @@ class WatchRegistry {
       : slot_(slot), max_(max), lost_(std::move(lost)) {}
 
   WatchedObject& object_of(Inode& inode);
-  /// The client has seen the object just now.   cost  linear in the clients of the object
+  /// Adds or renews the client's watch. cost  linear in the clients of the object
   void note(WatchedObject& object, const ClientPtr& client, Nanos now);
   /// Calls `tell(const ClientPtr&)` for each client but `cause` that has seen it since `oldest`.
   template <class Tell>
@@ -82,7 +83,7 @@ class WatchRegistry {
     for (const auto& watch : object.watches_)
       if (watch->client.get() != cause && watch->last_access >= oldest) tell(watch->client);
   }
-  /// Drops the watches that were not renewed since `oldest`; nobody hears of it.
+  /// Drops the watches that were not renewed since `oldest`, without calling `lost`.
   void reap(Nanos oldest);
   void drop_client(Client& client);
   std::size_t size() const { return count_; }

@@ -1,3 +1,4 @@
+// Matches xattr names against the patterns that clients have registered.
 #include "xattr_interest.h"
 
 #include <fnmatch.h>

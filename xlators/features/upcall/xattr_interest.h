@@ -1,3 +1,4 @@
+// The set of xattrs whose changes clients want to be notified of.
 #pragma once
 
 #include <set>
@@ -7,9 +8,9 @@
 
 namespace ashlar {
 
-/// The xattrs that clients keep copies of, as fnmatch(3) patterns: only those are worth an upcall.
-/// Grows only, as nobody takes an interest back (`spec/brick.md` §18.11); beyond patterns_max
-/// every xattr is of interest.
+/// The xattrs that clients cache, as fnmatch(3) patterns. Only changes of those cause an upcall.
+/// The set only grows, because clients never unregister a pattern. Beyond patterns_max, every xattr
+/// matches.
 class XattrInterest {
  public:
   static constexpr std::size_t patterns_max = 1024;

@@ -1,11 +1,11 @@
-// features/utime: the client, not the bricks, says when an operation happened, so that all replicas
-// of an object carry the same times.
+// features/utime: stamps each operation with the client's clock, so that all replicas of an object
+// get the same times.
 //
 // Place     client graph, above the cluster xlators; one child.
 // Promise   each fop leaves with Call::time set to now, and Call::time_flags to the times of the
 //           object and its parent that the fop changes. Objects without stored times (made before
 //           the feature) get them after a lookup; when that fails the lookup succeeds all the same.
-// source    `spec/wire.md` §1.6.1, `spec/brick.md` §6.2, §6.4
+// source    docs/internals/brick-xattrs.md
 #include "core/xlator.h"
 #include "protocol/caller_flags.h"
 
@@ -14,8 +14,8 @@ namespace {
 
 using namespace time_flags;  // NOLINT(google-build-using-namespace): constants of core/call.h
 
-/// The times that a fop changes, whatever its arguments, as on a local file system. GlusterFS's client leaves
-/// some out (`spec/wire.md` §1.6.1). With `noatime`, reading changes none.
+/// Returns the times that a fop changes, whatever its arguments, as on a local file system.
+/// GlusterFS's client omits some of them. With `noatime`, reading changes none.
 template <class F>
 constexpr std::uint32_t times_changed(bool noatime) {
   if constexpr (NewEntry<F>)
@@ -85,7 +85,8 @@ class Utime final : public EveryFopXlator<Utime> {
   }
 
  private:
-  /// Has the bricks keep the times that they show now. Suspends; cost 1 round trip, once an object.
+  /// Makes the bricks store the times that they report now. Suspends.
+  /// cost  1 round trip, once for each object
   void store_times(const Call& call, const Loc& loc, const Iatt& stat) {
     if (!stat.is_valid()) return;
     Call own = call;

@@ -1,9 +1,9 @@
 // features/worm: write once, read many.
 //
 // Place     brick graph, in the place of read-only. One child.
-// Promise   with option worm on, users write files only through the descriptor that made them, and
-//           neither remove nor rename them nor give them further names (rofs). Internal callers (heal,
-//           rebalance) may. Retention of single files is not built. source `spec/brick.md` §18.13
+// Promise   with option worm on, a user can write a file only through the descriptor that created
+//           it. Removing, renaming and linking files fail with rofs. Internal callers (heal,
+//           rebalance) pass. Retention of single files is not built.
 #include <fcntl.h>
 
 #include "core/xlator.h"
@@ -28,7 +28,7 @@ bool is_refused(const F& op) {
 
 }  // namespace
 
-/// A switch that can only be off. Refused as it is read, so that `volume set` refuses it too.
+/// A switch that can only be off. The parser refuses "on", so that `volume set` refuses it too.
 struct Unbuilt {};
 
 template <>

@@ -1,4 +1,5 @@
-// Life of the brick: start, options, and what runs beside the fops (spec/brick.md §7, §15).
+// Start, stop and reconfiguration of the brick, and its background tasks: writing times, checking
+// the reserve, and emptying the landfill.
 #include <fcntl.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -14,7 +15,7 @@ using std::chrono::seconds;
 
 constexpr seconds reserve_interval{5};
 
-/// Whether only the reserve is left (`spec/brick.md` §15).
+/// True if the free space has shrunk to storage.reserve.
 bool is_reserve_reached(int fd, const Settings& settings, const Log& log) {
   struct statvfs st;
   if (::fstatvfs(fd, &st) != 0) {
@@ -36,7 +37,7 @@ Result<Void> Posix::apply(Options options) {
   return Void{};
 }
 
-/// In the pool: the checks read and write the disk.
+/// Opens the brick in the thread pool, because the checks read and write the disk.
 Result<Void> Posix::init() {
   if (!children().empty())
     return raise(Errno::inval, "storage/posix is the bottom of a brick: it has no subvolumes");
@@ -184,8 +185,8 @@ void Posix::reserve_loop() {
 }
 
 void Posix::janitor_loop() {
-  // An object that lies in the landfill alone takes its handle along; another one forgets this
-  // name.
+  // An object whose only name is in the landfill loses its handle too. A file with other names
+  // loses only its back reference to this one.
   auto forget = [this](int dirfd, const char* entry, const struct stat& st) {
     Result<Gfid> gfid = read_gfid(Node::of_name(dirfd, entry));
     if (!gfid) return;
@@ -195,7 +196,7 @@ void Posix::janitor_loop() {
       const Result<SharedFd> opened = brick_->open_directory(*gfid);
       is_dangling = !opened && !is_storage_error(opened.error().code);
     }
-    if (is_last_link || is_dangling) brick_->remove_handle(*gfid);  // a stale handle harms nobody
+    if (is_last_link || is_dangling) brick_->remove_handle(*gfid);  // a stale handle is harmless
     if (!is_last_link && !S_ISDIR(st.st_mode)) forget_name_below(*brick_, dirfd, entry, st);
   };
   while (!this_fiber::stopping()) {

@@ -1,3 +1,4 @@
+// Validates the options of storage/posix.
 #include "xlators/storage/posix/options.h"
 
 #include <unistd.h>

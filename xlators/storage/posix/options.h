@@ -1,10 +1,12 @@
+// The options of storage/posix.
 #pragma once
 
 #include "core/options.h"
 
 namespace ashlar::posix {
 
-/// Options of `spec/brick.md` §16. Some have nothing to switch here; each says so.
+/// The options as the volfile has them. Some are accepted without effect; their descriptions say
+/// so.
 struct Options {
   std::string directory;
   std::string volume_id;
@@ -94,13 +96,13 @@ struct Options {
   };
 };
 
-/// Options made ready for use. Never changes; a reconfigure makes a new one.
+/// The validated options. Immutable; a reconfigure creates a new instance.
 struct Settings {
   Options options;
   std::uint32_t force_create_mode = 0, force_directory_mode = 0;
   std::uint32_t create_mask = 0777, create_directory_mask = 0777;
-  double reserve_percent = 0;       ///< Below 100, or
-  std::uint64_t reserve_bytes = 0;  ///< when this is not 0.
+  double reserve_percent = 0;       ///< Below 100.
+  std::uint64_t reserve_bytes = 0;  ///< Replaces reserve_percent unless it is 0.
   std::string hostname;
 
   /// errors  inval, naming option, value and what was expected

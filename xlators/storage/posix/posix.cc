@@ -1,4 +1,4 @@
-// What the lane keeps about objects, and small helpers of all fops.
+// The lane's caches of objects and descriptors, and the request checks that several fops use.
 #include "xlators/storage/posix/posix.h"
 
 #include <sys/resource.h>
@@ -57,7 +57,7 @@ void Posix::note_unlinked(Inode& inode, Object& object) {
 }
 
 void Posix::released(Inode& inode, Object& object, Descriptor descriptor) {
-  // The fd that goes is still counted.
+  // open_fds() still counts the fd that is being released.
   if (!object.is_unlinked || inode.open_fds() > 1) {
     if (descriptor) close_later(std::make_shared<const Descriptor>(std::move(descriptor)));
     return;
@@ -66,7 +66,7 @@ void Posix::released(Inode& inode, Object& object, Descriptor descriptor) {
   fds_.drop(object);
   auto remove = [brick = brick_.get(), name = inode.gfid().text(),
                  fd = std::move(descriptor)]() mutable {
-    ::unlinkat(brick->unlink_dir(), name.c_str(), 0);  // what is left goes at the next start
+    ::unlinkat(brick->unlink_dir(), name.c_str(), 0);  // the next start removes leftovers
     fd = Descriptor();
   };
   // Freeing a big file's blocks takes long.
@@ -239,7 +239,7 @@ NewObject::NewObject(Posix& owner, const Gfid& new_gfid)
 
 NewObject::~NewObject() {
   if (is_made) return;
-  // What was noted of the object that failed may not hold for one of that gfid that is there.
+  // The cached times of the failed object may not apply to an existing object with the same gfid.
   if (!object.times.is_dirty()) object.times.forget();
   InodeTable& table = inode->table();
   inode = {};

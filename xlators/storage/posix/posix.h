@@ -1,3 +1,10 @@
+// storage/posix: the bottom of every brick. It stores a volume's objects in a local directory, in
+// GlusterFS's on-disk format (docs/internals/on-disk-format.md).
+//
+// Each fop makes its system calls in one function that offload_brief runs: on the lane's thread
+// while they are quick, and without holding up the lane when the disk is slow. So every fop has two
+// kinds of code. Before and after that function it runs on the lane and may use inodes, caches and
+// slots. Inside it may touch only the backend, the request, and members that say "any thread".
 #pragma once
 
 #include <fcntl.h>
@@ -11,16 +18,10 @@
 #include "core/pace.h"
 #include "core/xlator.h"
 #include "xlators/storage/posix/backend/backend.h"
+#include "xlators/storage/posix/data/writeback_errors.h"
 #include "xlators/storage/posix/metadata/mdata.h"
 #include "xlators/storage/posix/options.h"
-#include "xlators/storage/posix/data/writeback_errors.h"
 
-// storage/posix: GlusterFS's on-disk format, at the bottom of every brick.
-//
-// Each fop makes its system calls in one piece of work that offload_brief runs: on the lane's
-// thread while they are quick, beside it when the disk is slow. So every fop has two kinds of code:
-// before and after that work it is on the lane and may use inodes, caches, slots; inside it touches
-// the backend, the request, and objects marked "any thread".
 namespace ashlar::posix {
 
 class Posix;
@@ -29,7 +30,7 @@ class Posix;
 /// the sync covers the xattrs that the change sets.
 inline constexpr std::int32_t sync_open_flags = O_SYNC | O_DSYNC;
 
-/// What is kept with an inode.
+/// The state that this translator keeps with an inode.
 class Object final : public Slot {
  public:
   Object(Posix& posix, const Gfid& gfid) : posix_(posix), gfid_(gfid) {}
@@ -39,10 +40,10 @@ class Object final : public Slot {
 
   // Any thread.
   MdataCache times;
-  /// Held while something is read, changed and written back. Never with another one.
+  /// Held during a read-modify-write. Never held together with that of another object.
   std::mutex update;
-  /// Odd while one is under way. Whoever reads beside them must not give a client the data of one with the version of
-  /// another.
+  /// Odd while a versioned write is in progress. A concurrent reader uses it to avoid returning the
+  /// data of one version with the xattrs of another.
   std::atomic<std::uint32_t> counted_writes = 0;
   ChangeCounter xattr_changes;
 
@@ -50,14 +51,15 @@ class Object final : public Slot {
   SharedFd fd;                              ///< See FdCache.
   std::list<Object*>::iterator fd_place{};  ///< Valid while fd is set.
   ino_t backend_ino = 0;                    ///< On the brick's device; 0 while unknown.
-  std::uint64_t noted_at = 0;               ///< Posix::notes_ when backend_ino was noted.
-  bool is_going = false;                    ///< Its last name goes, or has gone: see note_going.
+  std::uint64_t noted_at = 0;               ///< Posix::ino_generation_ at that time.
+  bool is_going = false;                    ///< Loses its last name; see set_dying.
   bool is_queued = false;                   ///< In Posix::unflushed_.
-  bool is_unlinked = false;                 ///< Lies in .glusterfs/unlink.
+  bool is_unlinked = false;                 ///< It is in .glusterfs/unlink.
   bool is_written_anonymously = false;      ///< Through `fd`.
   UnsyncedWriters writers;
-  /// Of a directory: held while a name goes or moves, so that it is still the object looked at. Of a file:
-  /// while a name goes, so that the last one is known to be it. Directories come first.
+  /// On a directory: held while one of its names is removed or renamed, so that the name still
+  /// leads to the object that was examined. On a file: held while one of its names is removed, so
+  /// that the last name is recognized. Directories are locked first.
   Mutex names;
 
  private:
@@ -71,10 +73,11 @@ class FdCache {
  public:
   static constexpr std::size_t capacity_max = 1024;
   explicit FdCache(Posix& posix) : posix_(posix) {}
-  /// A share of the descriptors that the process may have.
+  /// Limits the cache to a quarter of the descriptors that the process may open.
   void fit_to_limit();
   SharedFd get(Object& object);
-  /// Does nothing for an object whose last name goes: the descriptor would still lead to it.
+  /// Does nothing for an object that loses its last name, which the descriptor would keep
+  /// reachable.
   void put(Object& object, SharedFd fd);
   void drop(Object& object);
   void drop_all();
@@ -86,7 +89,7 @@ class FdCache {
   std::list<Object*> used_;  ///< Most recently used first.
 };
 
-/// What is kept with an fd: the open file or directory.
+/// The state that this translator keeps with an fd: the open file or directory.
 class OpenFile final : public Slot {
  public:
   OpenFile(Posix& posix, InodePtr inode, Descriptor descriptor, std::int32_t flags);
@@ -104,9 +107,9 @@ class OpenFile final : public Slot {
   const std::int32_t flags_;
 };
 
-/// The object that a fop acts on by inode or fd. Made, and gone, on the lane; the rest is for the
-/// offloaded work. When it goes, descriptors that it opened are cached, and times that changed are
-/// queued for writing.
+/// The object that a fop acts on by inode or fd. It is constructed and destroyed on the lane; its
+/// methods are for the offloaded work. The destructor caches the descriptors that it opened, and
+/// queues changed times for writing.
 class Target {
  public:
   Target(Posix& posix, InodePtr inode);
@@ -115,7 +118,7 @@ class Target {
   Target(const Target&) = delete;
   Target& operator=(const Target&) = delete;
 
-  /// Finds the object and its attributes, in before().
+  /// Finds the object and reads its attributes into before().
   /// errors  noent: gone · stale: see Brick::open_directory · badf: the fd was not opened here
   /// cost  1 syscall; a directory whose descriptor is not cached 3
   Result<Void> resolve();
@@ -134,7 +137,7 @@ class Target {
   Gfid gfid() const { return object_.gfid(); }
   Inode& inode() const { return *inode_; }
   bool is_dir() const { return S_ISDIR(before_.st_mode); }
-  /// Null unless made of an fd that was opened.
+  /// Null unless the target is an fd that was opened on this brick.
   OpenFile* file() const { return file_; }
   /// O_… flags that it was opened with.
   std::int32_t open_flags() const { return file_ ? file_->flags() : 0; }
@@ -142,9 +145,9 @@ class Target {
   /// before() as clients see it.
   Iatt iatt() const { return iatt(before_); }
   Iatt iatt(const struct stat& st) const;
-  /// What it is now. cost  1 syscall
+  /// Reads the current attributes. cost  1 syscall
   Result<Iatt> iatt_now() const;
-  /// Times as the call has them, then what it is now. `flags`: those of the object.
+  /// Advances the times in `flags` to the time of the call, and returns the current attributes.
   Result<Iatt> iatt_after(const Call& call, std::uint32_t flags) const;
   Result<Iatt> iatt_after(const Call& call) const { return iatt_after(call, call.time_flags); }
   /// As iatt_after, but the times are written later; see MdataCache.
@@ -173,11 +176,11 @@ class Target {
   struct stat before_{};
 };
 
-/// An inode for an object about to be made. On the lane.
+/// Holds the inode of an object that is about to be created. On the lane.
 struct NewObject {
   NewObject(Posix& posix, const Gfid& gfid);
   ~NewObject();
-  /// The object is there: keeps the inode, notes what is known of it.
+  /// Call this once the object exists. Keeps the inode, and caches its type and inode number.
   void made(const struct stat& st);
 
   Posix& posix;
@@ -187,16 +190,16 @@ struct NewObject {
   bool is_made = false;
 };
 
-/// While a fop takes the last name of an object away. Made, and gone, on the lane.
+/// Guards the removal of an object's last name. Constructed and destroyed on the lane.
 class Going {
  public:
-  /// `object` may be null: nothing goes for good.
+  /// `object` is null if the fop does not remove a last name.
   Going(Posix& posix, Object* object);
-  /// The object stays if it is not gone().
+  /// Treats the object as alive again unless confirm() was called.
   ~Going();
   Going(const Going&) = delete;
   Going& operator=(const Going&) = delete;
-  /// The name has gone, whatever fails after it. Any thread.
+  /// Records that the name is gone, even if a later step fails. Any thread.
   void gone();
 
  private:
@@ -205,7 +208,7 @@ class Going {
   bool is_gone_ = false;
 };
 
-/// An object found by name, before the lane has seen it.
+/// An object that was found by name and is not in the lane's caches yet.
 struct Found {
   struct stat st{};
   Gfid gfid;
@@ -317,43 +320,48 @@ class Posix final : public EveryFopXlator<Posix> {
 
   // On the lane.
   Object& object_of(Inode& inode);
-  /// Null while no object of that backend inode number is known, or when it became known after
-  /// `since`, a value of notes_: then `st` may be of the number's owner before.
+  /// Returns null if no object with that backend inode number is cached. Also returns null if it
+  /// was cached after `since`, a value of ino_generation_, because `st` may then describe the
+  /// number's previous owner.
   Object* find_by_ino(const struct stat& st, std::uint64_t since) const;
   void note_ino(Object& object, const struct stat& st);
   /// The next lookup by name then identifies the object anew, and repairs its handle.
   void forget_ino(Object& object);
-  /// The object's last name is about to go. From the moment it has gone, the backend may give its
-  /// inode number to another object, so the number tells nothing any more.
+  /// Call this before the object's last name is removed. From then on the backend may reuse the
+  /// inode number, so the number no longer identifies the object.
   void note_going(Object& object);
-  /// The object has a name again.
+  /// Call this when the object keeps its name, or has one again.
   void note_staying(Object& object) { object.is_going = false; }
-  /// The object lies in the unlink directory, until the last fd goes: that may have been just now.
+  /// Records that the object is in the unlink directory. Removes it if its last fd is closed
+  /// already.
   void note_unlinked(Inode& inode, Object& object);
-  /// As note_staying; it lay in the unlink directory.
+  /// As clear_dying, for an object that was in the unlink directory.
   void note_named_again(Object& object) { object.is_going = object.is_unlinked = false; }
   /// Closes all cached descriptors and forgets all inode numbers.
   void forget_all();
   /// Queues the object if its times are not on disk.
   void queue_if_dirty(Inode& inode, Object& object);
-  /// Closes the descriptor, and what else a release takes, beside the lane.
+  /// Closes the descriptor off the lane. The last release of an unlinked file also deletes the
+  /// file.
   void released(Inode& inode, Object& object, Descriptor descriptor);
-  /// Closes the descriptor beside the lane, because close(2) can block on a frozen file system.
+  /// Closes the descriptor off the lane, because close(2) can block on a frozen file system.
   void close_later(SharedFd fd);
   /// Closes a descriptor that has left the cache.
   void close_cached(Object& object, SharedFd fd);
   /// Syncs the descriptor in the background, records a failure for its writers, and closes it.
   void sync_and_close(Object& object, SharedFd fd);
-  /// What a fop with a Loc acts on: its inode, looked up by name when it has none. Suspends.
+  /// Returns the inode of `loc`, which is looked up by name if `loc` has none. Suspends.
   Result<InodePtr> inode_of(Call& call, const Loc& loc);
-  /// errors  what a name below a parent must not be (`spec/brick.md` §9.1)
+  /// Validates the parent and the name of a directory entry.
+  /// errors  inval: no parent, or an empty name, ".", ".." or a NUL · nametoolong ·
+  ///         perm: a slash, or .glusterfs in the root
   Result<Void> check_entry(const Loc& loc) const;
-  /// errors  nospc: the reserve is all that is left, and the caller is an ordinary one
+  /// errors  nospc: only the reserve is left, and the caller is not an internal one
   Result<Void> check_space(const Call& call, const Dict& xdata) const;
-  /// The gfid that a new object is to have. errors  inval: the request has none
+  /// Returns the gfid for a new object. errors  inval: the request has none
   Result<Gfid> requested_gfid(const Call& call, const Dict& xdata);
-  /// Notes what a fop found by name, and gives its attributes as clients see them. Null gfids
-  /// (objects without one) are not noted.
+  /// Caches what a fop found by name, and returns the attributes as clients see them. Objects
+  /// without a gfid are not cached.
   Iatt note_found(const Found& found);
   FdPtr open_fd(const InodePtr& inode, std::int32_t flags, std::int32_t pid, Descriptor descriptor);
 
@@ -401,11 +409,11 @@ class Posix final : public EveryFopXlator<Posix> {
   WritebackErrors writeback_errors_;
   Semaphore change_permits_{changes_max};
   std::unordered_map<ino_t, Object*> by_ino_;
-  std::uint64_t notes_ = 0;  ///< How often an inode number was noted.
+  std::uint64_t notes_ = 0;  ///< Counts the insertions into by_ino_.
   std::vector<InodePtr> unflushed_;
   Pace uncached_read_pace_;
   Pace direct_write_pace_;
-  std::atomic<bool> is_full_ = false;  ///< The reserve is all that is left.
+  std::atomic<bool> is_full_ = false;  ///< Only the reserve is left.
   bool is_failed_ = false;
   Condition settings_changed_;
 };

@@ -1,4 +1,4 @@
-// How a fop gets at the object it acts on.
+// Target resolves the inode or fd of a fop to an object on the backend.
 #include <fcntl.h>
 
 #include "xlators/storage/posix/posix.h"
@@ -24,7 +24,7 @@ Target::Target(Posix& posix, const FdPtr& fd) : Target(posix, fd->inode()) {
 Target::~Target() {
   if (is_fresh_ && !inode_->is_root()) posix_.fds_.put(object_, std::move(cached_));
   if (before_.st_ino != 0) {
-    // A directory's handle is no longer before_ once the directory is open.
+    // Once a directory is open, before_ describes the directory and not its handle.
     inode_->set_type(before_.st_mode);
     posix_.note_ino(object_, before_);
   }
@@ -61,11 +61,11 @@ Result<Void> Target::locate(bool with_stat) {
   if (!with_stat && (type_ != 0 || node_.is_open())) return Void{};
   Errno found = node_.stat(before_);
   if (found == Errno::noent && is_anonymous_) {
-    // Unlinked while open elsewhere.
+    // The file may have been unlinked while another fd has it open.
     node_ = posix_.brick_->unlinked(gfid());
     found = node_.stat(before_);
   }
-  // A cached descriptor outlives its object.
+  // A cached descriptor can outlive its object.
   if (found == Errno::ok && !file_ && before_.st_nlink == 0) found = Errno::noent;
   if (found != Errno::ok) {
     before_ = {};
@@ -99,7 +99,7 @@ Result<Void> Target::resolve_open() {
   const int fd = ::openat(node_.dirfd(), node_.name(), O_RDWR | O_NOFOLLOW | O_CLOEXEC);
   if (fd < 0) return fail(last_errno(), posix_.name());
   cached_ = std::make_shared<const Descriptor>(fd);
-  // One that is only reached through an open fd must not be found by its inode.
+  // Do not cache the descriptor of an unlinked file: a request by inode must not find that file.
   is_fresh_ = node_.dirfd() != posix_.brick_->unlink_dir();
   node_ = Node::of_fd(fd);
   return Void{};

@@ -1,3 +1,4 @@
+// Maintains and follows the gfid2path and pgfid xattrs, which lead from an object to its names.
 #include "xlators/storage/posix/backend/back_refs.h"
 
 #include <dirent.h>
@@ -12,11 +13,11 @@
 namespace ashlar::posix {
 namespace {
 
-/// The names in the directory of the object with that inode number.
+/// Appends the entries of the directory `parent` that have the inode number `ino`.
 Errno find_names(const Brick& brick, const Gfid& parent, ino_t ino,
                  std::vector<DirectoryPlace>& places) {
   Result<SharedFd> directory = brick.open_directory(parent);
-  // A count may outlive its parent.
+  // A pgfid xattr may outlive the directory that it names.
   if (!directory)
     return is_storage_error(directory.error().code) ? directory.error().code : Errno::ok;
   const int fd = ::openat((*directory)->get(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -31,7 +32,8 @@ Errno find_names(const Brick& brick, const Gfid& parent, ino_t ino,
   return last_errno();
 }
 
-/// A crash within a rename or unlink leaves the reference to a name that is not the object's.
+/// Checks a reference: a crash in a rename or unlink can leave one to a name that the object does
+/// not have.
 bool leads_to(const Brick& brick, const Gfid& parent, const std::string& name,
               const struct stat& object) {
   Result<SharedFd> directory = brick.open_directory(parent);
@@ -116,13 +118,13 @@ Result<std::string> gfid_to_path(const Brick& brick, const Node& node, const str
 void forget_name_below(const Brick& brick, int dirfd, const char* name, const struct stat& st) {
   const Result<Gfid> parent = read_gfid(Node::of_fd(dirfd));
   if (!parent || leads_to(brick, *parent, name, st)) return;
-  // There is none on files older than the feature.
+  // Files that are older than the gfid2path feature have no reference to remove.
   Node::of_name(dirfd, name).remove_xattr(gfid2path(*parent, name).key.c_str());
 }
 
 void forget_all_names(const Node& node) {
   const auto present = node.list_xattrs();
-  if (!present) return;  // a reference too many is found out when it is followed
+  if (!present) return;  // a stale reference is detected when it is followed
   for (const std::string& name : *present)
     if (name.starts_with(names::gfid2path) || name.starts_with(names::pgfid))
       node.remove_xattr(name.c_str());

@@ -1,13 +1,15 @@
+// Back references: the xattrs that record under which names an object is linked. See
+// docs/internals/brick-xattrs.md.
 #pragma once
 
 #include <mutex>
 
 #include "xlators/storage/posix/backend/backend.h"
 
-/// How an object tells where it is linked (`spec/brick.md` §5, §11.4). Any thread.
+/// Any thread.
 namespace ashlar::posix {
 
-/// Links beyond this one are not noted in gfid2path any more.
+/// Links beyond this number get no gfid2path xattr.
 inline constexpr std::uint64_t gfid2path_links_max = 500;
 
 struct Gfid2Path {
@@ -16,37 +18,43 @@ struct Gfid2Path {
 };
 Gfid2Path gfid2path(const Gfid& parent, std::string_view name);
 /// Records a further name of the object in gfid2path.
-/// errors  nospc: there is no room, and the name is only missing from the object's list of paths
+/// errors  nospc: there is no room; the only effect is that the object's list of paths lacks the
+///         name
 Errno add_gfid2path(const Brick& brick, const Node& node, const Gfid& parent,
                     std::string_view name);
 /// "trusted.pgfid.<pgfid>"
 std::string pgfid_key(const Gfid& parent);
-/// Adds `difference` to the count of links below `parent`; at 0 the xattr goes. The caller holds
-/// the object's update lock. cost  2 syscalls
-/// errors  nodata: a missing count was to be lowered · io: the xattr is not 4 bytes long
+/// Adds `difference` to the count of links in `parent`, and removes the xattr at 0. The caller
+/// holds the object's update lock.
+/// cost  2 syscalls
+/// errors  nodata: a count to be lowered does not exist · io: the xattr is not 4 bytes long
 Errno add_to_pgfid(const Node& node, const Gfid& parent, int difference);
 
-/// The paths in the volume, by gfid2path xattrs; for directories by their handles.
-/// errors  nodata: none is noted
+/// Returns the object's paths in the volume. Directories are resolved by their handles, other
+/// objects by their gfid2path xattrs.
+/// errors  nodata: no path is recorded
 Result<std::string> gfid_to_path(const Brick& brick, const Node& node, const struct stat& st,
                                  const Gfid& gfid, std::string_view separator);
-/// The paths of glusterfs.ancestry.path: directories by their handles, others by trusted.pgfid.*,
-/// several joined by ':'. errors  nodata
+/// Returns the value of glusterfs.ancestry.path: the object's paths, separated by ':'. Directories
+/// are resolved by their handles, other objects by trusted.pgfid.*.
+/// errors  nodata
 Result<std::string> ancestry_path(const Brick& brick, const Node& node, const struct stat& st,
                                   const Gfid& gfid);
-/// Before a file loses a name with the whole directory `dirfd`: takes the reference to it away,
-/// unless the volume has a directory of the same gfid with that name. cost  3 syscalls
+/// Removes a file's reference to `name` before the whole directory `dirfd` is purged. The reference
+/// stays if a live directory with the same gfid has the file under that name.
+/// cost  3 syscalls
 void forget_name_below(const Brick& brick, int dirfd, const char* name, const struct stat& st);
-/// The file has no name: what tells of those that it had goes. cost  1 syscall and 1 for each
+/// Removes all back references of a file that has no name left.
+/// cost  1 syscall and 1 for each reference
 void forget_all_names(const Node& node);
-/// One way from the root to an object: gfids and names of the directories, the root first and named
-/// "/". errors  as Brick::directory_place
+/// One directory on the path from the root to an object. The root comes first and is named "/".
+/// errors  as Brick::directory_location
 struct Ancestor {
   Gfid gfid;
   std::string name;
 };
 Result<std::vector<Ancestor>> ancestors_of_directory(const Brick& brick, const Gfid& gfid);
-/// For an object that is no directory: every (parent, name) below the parents of trusted.pgfid.*.
+/// Finds every (parent, name) of a non-directory in the parents that trusted.pgfid.* lists.
 Result<std::vector<DirectoryPlace>> places_by_pgfid(const Brick& brick, const Node& node,
                                                     const struct stat& st);
 

@@ -1,3 +1,5 @@
+// The backend: the brick directory as the kernel sees it, with descriptors, gfid handles and
+// attributes. docs/internals/on-disk-format.md describes the layout.
 #pragma once
 
 #include <dirent.h>
@@ -18,8 +20,8 @@
 #include "xlators/storage/posix/fragments/change_records.h"
 #include "xlators/storage/posix/fragments/undo_logs.h"
 
-/// The brick as the kernel sees it: descriptors, handles, attributes. Nothing here knows lanes or
-/// inodes; everything may run on any thread, and may block as the system calls it makes.
+/// Nothing here uses lanes or inodes. Everything may run on any thread, and may block in its system
+/// calls.
 namespace ashlar::posix {
 
 /// Owns a file descriptor.
@@ -40,7 +42,7 @@ class Descriptor {
   int fd_ = -1;
 };
 using OpenDir = std::unique_ptr<DIR, decltype([](DIR* dir) { ::closedir(dir); })>;
-/// Shared, so that work in flight keeps a descriptor that the cache lets go.
+/// Shared, so that work in flight keeps a descriptor open that the cache has evicted.
 using SharedFd = std::shared_ptr<const Descriptor>;
 
 namespace names {
@@ -62,7 +64,7 @@ inline constexpr const char* acl_default = "system.posix_acl_default";
 /// nothing about the object, so it must never be taken for "absent".
 bool is_storage_error(Errno code);
 
-/// "cd/<gfid>": the handle of `gfid` below the first-level directory (`spec/brick.md` §3.1).
+/// "cd/<gfid>": the path of a handle, relative to its first-level directory.
 struct HandleName {
   std::array<char, 40> text;
   explicit HandleName(const Gfid& gfid);
@@ -81,7 +83,7 @@ class Node {
   /// `base`, when given, is the path of `dirfd` with a slash at its end; it must outlive the node.
   static Node of_name(int dirfd, std::string_view name, const std::string* base = nullptr);
 
-  /// The same object, for no longer than this node lives.
+  /// Returns a view of the same object, which must not outlive this one.
   Node borrow() const { return fd_ >= 0 ? of_fd(fd_) : of_name(dirfd_, name_, base_); }
 
   /// cost  1 syscall
@@ -94,10 +96,10 @@ class Node {
   int dirfd() const { return dirfd_; }
   const char* name() const { return name_.c_str(); }
 
-  /// Reads an xattr of at most `size` bytes. The number of bytes, or minus errno.
+  /// Reads an xattr of at most `size` bytes. Returns the number of bytes, or minus errno.
   /// cost  1 syscall; by name on kernels before 6.13 it walks a path through /proc
   ssize_t get_xattr(const char* name, void* value, std::size_t size) const;
-  /// The whole value, whatever its size. errors  nodata: none of that name
+  /// Reads the whole value, whatever its size. errors  nodata: no such xattr
   Result<std::string> get_xattr(const char* name) const;
   /// Whether the xattr exists. cost  1 syscall
   Result<bool> has_xattr(const char* name) const;
@@ -128,31 +130,31 @@ class Node {
   Descriptor owned_;
 };
 
-/// The gfid in `trusted.gfid`. errors  nodata: has none · io: is not 16 bytes long
+/// Reads `trusted.gfid`. errors  nodata: the object has none · io: it is not 16 bytes long
 /// cost  1 syscall
 Result<Gfid> read_gfid(const Node& node);
 
-/// Attributes as clients see them, times as the backend has them (`spec/brick.md` §8).
+/// Converts to the attributes that clients see. The times are the backend's, not those of mdata.
 Iatt attributes_of(const struct stat& st, const Gfid& gfid);
 
 /// A symbolic link whose link count is 1: the handle of a directory.
 inline bool is_directory_handle(const struct stat& st) {
   return S_ISLNK(st.st_mode) && st.st_nlink == 1;
 }
-/// Of an object that was found by name: an interrupted creation or removal has left it so.
+/// True if an interrupted creation or removal has left an object, found by name, without a handle.
 inline bool lacks_handle(const struct stat& st) { return !S_ISDIR(st.st_mode) && st.st_nlink == 1; }
 inline bool is_linkto(const struct stat& st) {
   return S_ISREG(st.st_mode) && (st.st_mode & 07777) == S_ISVTX;
 }
 
-/// Where a directory hangs, as its handle tells.
+/// The parent and the name of a directory entry.
 struct DirectoryPlace {
   Gfid parent;
   std::string name;
 };
-/// The text of a directory's handle, and back (`spec/brick.md` §3.2, §3.3).
+/// Builds the target of the symbolic link that is a directory's handle.
 std::string directory_handle_text(const Gfid& parent, std::string_view name);
-/// errors  inval: is no handle text
+/// errors  inval: `text` is not the target of a directory handle
 Result<DirectoryPlace> parse_directory_handle(std::string_view text);
 
 struct BrickConfig {
@@ -164,11 +166,12 @@ struct BrickConfig {
   std::int64_t uid = -1, gid = -1;
 };
 
-/// The open brick directory and its handles. Immutable after open(), but for the records and counts of changes.
+/// The open brick directory and its handles. Immutable after open(), except for the change records,
+/// the undo logs and the change counter.
 class Brick {
  public:
-  /// The start-up sequence of `spec/brick.md` §7. Blocks.
-  /// errors  each names what is wrong with which directory, and the remedy
+  /// Checks the brick directory and prepares .glusterfs. Blocks.
+  /// errors  each names the directory, the fault and the remedy
   static Result<std::unique_ptr<Brick>> open(BrickConfig config, const Log& log);
 
   const std::string& path() const { return config_.directory; }
@@ -202,33 +205,35 @@ class Brick {
   Node unlinked(const Gfid& gfid) const;
   /// Hard-links the object `name` in `dirfd`, whose attributes are `st`, to its handle.
   /// A handle whose object has no name, as a power loss can leave one, is replaced.
-  /// errors  exist: the handle is another object's
+  /// errors  exist: the handle belongs to another object
   /// cost  1 syscall; 3 when the second-level directory is new
   Result<Void> link_handle(int dirfd, const char* name, const Gfid& gfid, dev_t dev,
                            ino_t ino) const;
-  /// Makes the handle of a directory; one with another text is replaced.
+  /// Creates the handle of a directory. An existing handle with another target is replaced.
   /// cost  1 syscall; 3 when the second-level directory is new
   Result<Void> link_directory_handle(const Gfid& gfid, const Gfid& parent,
                                      std::string_view name) const;
-  /// ok also when there was none. cost  1 syscall
+  /// Also succeeds if there was no handle. cost  1 syscall
   Errno remove_handle(const Gfid& gfid) const;
-  /// A file's last name goes: its handle does too, or, when somebody has the file open, moves to the unlink
-  /// directory. cost  1 syscall
+  /// Call this before a file loses its last name. Removes the handle or, if the file is open, moves
+  /// the handle to the unlink directory.
+  /// cost  1 syscall
   Errno retire_handle(const Gfid& gfid, bool is_open) const;
-  /// Undoes retire_handle: the name, whose attributes are `st`, stays. cost  1 syscall
+  /// Undoes retire_handle when the name, whose attributes are `st`, stays. cost  1 syscall
   Result<Void> give_handle_back(const Gfid& gfid, bool is_open, int dirfd, const std::string& name,
                                 const struct stat& st) const;
-  /// Gives a file that was unlinked while open a name, and its handle back. Linkto files stay unlinked: their
-  /// data is elsewhere. cost  6 syscalls and 1 for each name that it had; 1 when there is none
+  /// Gives a name and a handle back to a file that was unlinked while open. Linkto files stay
+  /// unlinked, because their data is elsewhere.
+  /// cost  6 syscalls and 1 for each name that the file had; 1 if there is no such file
   /// errors  noent: there is no such file · exist: the name, or the handle, is taken
   Result<Void> name_again(const Gfid& gfid, int dirfd, const std::string& name) const;
-  /// Removes a directory's handle if it says (parent, name). cost  2 syscalls
+  /// Removes a directory's handle if it points to (parent, name). cost  2 syscalls
   Errno remove_directory_handle(const Gfid& gfid, const Gfid& parent, std::string_view name) const;
-  /// errors  noent: no handle · inval: not a directory's
+  /// errors  noent: no handle · inval: not the handle of a directory
   Result<DirectoryPlace> directory_place(const Gfid& gfid) const;
-  /// Opens a directory by its handle, checking that it is the one meant.
+  /// Opens a directory by its handle, and verifies its gfid.
   /// errors  noent: no handle, or one that dangles · notdir · stale: another directory is there
-  /// cost  2 syscalls; for directories more than 40 levels deep as many more
+  /// cost  2 syscalls; beyond a depth of 40 levels, more in proportion to the depth
   Result<SharedFd> open_directory(const Gfid& gfid) const;
   /// The path in the volume, "/a/b". errors  as directory_place
   Result<std::string> volume_path(const Gfid& gfid) const;
@@ -270,8 +275,8 @@ class Brick {
 };
 
 /// Removes everything below `name` in `dirfd` and, if `also_itself`, that directory too. Calls
-/// `removing(dirfd, name, st)` before each object goes. Bounded memory per level. Blocks.
-/// errors  the first that occurred; the rest is removed all the same
+/// `removing(dirfd, name, st)` before it removes each object. Bounded memory per level. Blocks.
+/// errors  the first one that occurred; the removal continues after an error
 Errno remove_tree(int dirfd, const char* name, bool also_itself,
                   const std::function<void(int, const char*, const struct stat&)>& removing);
 

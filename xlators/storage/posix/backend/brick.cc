@@ -1,4 +1,4 @@
-// Opening a brick: the checks of spec/brick.md §7, each of which ends in a clear error.
+// Opens a brick directory: the checks at start-up, and the creation of .glusterfs.
 #include <dirent.h>
 #include <fcntl.h>
 #include <sys/resource.h>
@@ -162,8 +162,8 @@ Result<Void> Brick::open_private(const Log& log) {
   return Void{};
 }
 
-/// A brick without handles is new, or was emptied: then the root's version tells of names that are gone, and disperse would
-/// take them for removed.
+/// A brick without handles is new or was emptied. The root's trusted.ec.version then describes
+/// names that the brick does not have, and disperse would conclude that they were deleted.
 Errno Brick::forget_names() {
   const Errno code = Node::of_fd(root()).remove_xattr(disperse_keys::version.text.data());
   return code == Errno::nodata ? Errno::ok : code;
@@ -194,7 +194,8 @@ Result<Void> Brick::prepare_landfill(const Log& log) {
     const Errno code = last_errno();
     return fail(code, "cannot open or make " + path() + "/.glusterfs/landfill" + because(code));
   }
-  // Before release 3.3 the trash was a visible directory; a user's own one has a gfid.
+  // Before GlusterFS 3.3 the landfill was a visible directory. A user's directory of that name has
+  // a gfid.
   struct stat st;
   const Node old = Node::of_name(root(), ".landfill");
   if (old.stat(st) != Errno::ok || !S_ISDIR(st.st_mode)) return Void{};
@@ -213,7 +214,7 @@ Result<Void> Brick::prepare_unlink(const Log& log) {
     const Errno code = last_errno();
     return fail(code, "cannot open or make " + path() + "/.glusterfs/unlink" + because(code));
   }
-  // What is in there was unlinked while open when the brick went down; nobody has it open now.
+  // These files were unlinked while open when the brick went down. No client has them open now.
   const Errno cleaned = remove_tree(unlink_.get(), ".", false, {});
   if (cleaned != Errno::ok)
     log.error("cannot empty {}/.glusterfs/unlink: {}; its files take space until they are removed",

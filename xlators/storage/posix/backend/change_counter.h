@@ -1,3 +1,4 @@
+// ChangeCounter lets a sync skip work when nothing has changed since the last one.
 #pragma once
 
 #include <atomic>

@@ -1,4 +1,4 @@
-// What the brick needs from its file system to survive a power loss.
+// Makes a brick's metadata durable on each kind of file system, and keeps the cache epoch.
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <linux/btrfs.h>

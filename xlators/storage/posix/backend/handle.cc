@@ -1,4 +1,5 @@
-// gfid handles: how a gfid leads to an object (spec/brick.md §3).
+// gfid handles: the links below .glusterfs that lead from a gfid to its object. See
+// docs/internals/on-disk-format.md.
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -119,7 +120,7 @@ Result<Void> Brick::link_directory_handle(const Gfid& gfid, const Gfid& parent,
     Result<std::string> present = read_link(first_level(gfid), handle_name.c_str());
     if (present && *present == text) return Void{};
     if (!present && is_storage_error(present.error().code)) return fail(present.error().code);
-    // Left behind by a rename on another brick, or dangling: the directory is here now.
+    // The old handle dangles, or predates a rename on another brick. The directory is here now.
     if (const Errno removed = remove_handle(gfid); removed != Errno::ok) return fail(removed);
     outcome = link();
   }
@@ -152,8 +153,8 @@ Result<Void> Brick::give_handle_back(const Gfid& gfid, bool is_open, int dirfd,
   return link_handle(dirfd, name.c_str(), gfid, st.st_dev, st.st_ino);
 }
 
-/// A crash in between leaves a name without a handle, which a lookup mends; what is in the unlink directory goes
-/// when the brick starts.
+/// A crash between the steps leaves a name without a handle, which a lookup repairs. The brick
+/// empties the unlink directory when it starts.
 Result<Void> Brick::name_again(const Gfid& gfid, int dirfd, const std::string& name) const {
   const Node grave = unlinked(gfid);
   struct stat st;
@@ -165,7 +166,7 @@ Result<Void> Brick::name_again(const Gfid& gfid, int dirfd, const std::string& n
     ::unlinkat(dirfd, name.c_str(), 0);
     return linked;
   }
-  ::unlinkat(grave.dirfd(), grave.name(), 0);  // the last close may have done it
+  ::unlinkat(grave.dirfd(), grave.name(), 0);  // the last close may have removed it
   return Void{};
 }
 
@@ -206,7 +207,7 @@ Result<SharedFd> Brick::open_directory(const Gfid& gfid) const {
   return std::make_shared<const Descriptor>(std::move(directory));
 }
 
-/// The kernel follows 40 symbolic links at most: walks up by the handles, then down by names.
+/// The kernel follows at most 40 symbolic links, so this walks up by handles, then down by names.
 Result<Descriptor> Brick::open_deep_directory(const Gfid& gfid) const {
   std::vector<std::string> way;
   for (Gfid at = gfid; !at.is_root();) {

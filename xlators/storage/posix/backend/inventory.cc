@@ -1,3 +1,4 @@
+// Counts and lists the files of a brick by walking its gfid handles.
 #include "xlators/storage/posix/backend/inventory.h"
 
 #include <fcntl.h>
@@ -16,7 +17,7 @@ namespace {
 
 constexpr unsigned folders_of_level = 256;
 
-/// Sorted, without those that begin with a dot.
+/// Returns the sorted names in a directory, except those that begin with a dot.
 Result<std::vector<std::string>> names_in_folder(int parent, const char* name) {
   const int fd = ::openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (fd < 0) return fail(last_errno());
@@ -38,7 +39,8 @@ struct CountedFile {
   struct stat st;
 };
 
-/// Of the handles in one folder of the second level, those of files that have a name.
+/// Returns the files that have a handle in one second-level directory and also a name. Linkto files
+/// are left out.
 Result<std::vector<CountedFile>> files_in_folder(const Brick& brick, int parent,
                                                  const std::string& folder) {
   TRY(const std::vector<std::string> handles, names_in_folder(parent, folder.c_str()));
@@ -57,7 +59,8 @@ Result<std::vector<CountedFile>> files_in_folder(const Brick& brick, int parent,
   return files;
 }
 
-/// A rough walk believes a folder's count of links, which a few file systems make up, and does not open it to find it empty.
+/// A rough walk skips a directory whose link count says that it is empty, although a few file
+/// systems report a constant link count.
 enum class Walk : std::uint8_t { rough, exact };
 
 bool seems_empty(int folder) {
@@ -65,8 +68,9 @@ bool seems_empty(int folder) {
   return ::fstat(folder, &st) == 0 && st.st_nlink == 2;
 }
 
-/// Gives `goes_on` the files of each folder below those of the first level from `first` up to `end`, until it says no.
-/// Returns how many of all 65,536 folders, whether they exist or not, come before the next one.
+/// Calls `visit` with the files of each second-level directory below the first-level directories
+/// `first` to `end` - 1, until it returns false. Returns how many of the 65,536 possible
+/// second-level directories precede the first one that was not visited.
 template <class Visit>
 Result<unsigned> walk_handles(const Brick& brick, Walk walk, unsigned first, unsigned end,
                               Visit goes_on) {
@@ -100,7 +104,7 @@ Result<std::string> estimate_files(const Brick& brick) {
   return std::to_string(files * folders_of_level * folders_of_level / covered);
 }
 
-/// All its names are in the trash, or where heal keeps what has lost its name.
+/// True if all names of the file are in the trash or in self-heal's anonymous-inode directory.
 bool is_put_away(const Brick& brick, const CountedFile& file) {
   const Result<std::string> paths =
       gfid_to_path(brick, brick.handle(file.gfid), file.st, file.gfid, std::string_view("\0", 1));

@@ -1,12 +1,14 @@
+// The file inventory of a brick, which rebalance uses to estimate its work and to find files by
+// gfid.
 #pragma once
 
 #include "xlators/storage/posix/backend/backend.h"
 
 namespace ashlar::posix {
 
-/// The answer to a name of protocol/rebalance_keys.h. Blocks; any thread.
-/// errors  nodata: no such question · those of the disk
-/// cost    a count reads some thousand handles; gfids a sixteenth of all
+/// Answers a virtual xattr of protocol/rebalance_keys.h. Blocks; any thread.
+/// errors  nodata: unknown name · those of the disk
+/// cost    a count reads a few thousand handles; a list of gfids reads a sixteenth of all handles
 Result<std::string> take_census(const Brick& brick, std::string_view question);
 
 }  // namespace ashlar::posix

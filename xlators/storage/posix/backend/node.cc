@@ -1,4 +1,4 @@
-// One object on the backend and what the kernel says about it.
+// The system calls on one object of the backend, and the conversion of its attributes.
 #include <fcntl.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
@@ -25,7 +25,7 @@ struct XattrArgs {
 
 std::atomic<bool> has_xattrat = true;
 
-/// True when the kernel answered; false, from then on for good, when it does not know the call.
+/// False if the kernel lacks the system call, which is then never tried again.
 bool answered(long outcome) {
   if (outcome >= 0 || errno != ENOSYS) return true;
   has_xattrat.store(false, std::memory_order_relaxed);
@@ -45,7 +45,8 @@ bool is_storage_error(Errno code) {
 }
 
 Descriptor::~Descriptor() {
-  // EIO of a close tells of data that an fsync before would have told of; nobody is left to hear.
+  // An error of close(2) is ignored: an earlier fsync would have reported it, and no caller is
+  // left.
   if (fd_ >= 0) ::close(fd_);
 }
 
@@ -104,7 +105,7 @@ Result<std::string> Node::get_xattr(const char* name) const {
       return value;
     }
     if (got != -ERANGE) return fail(static_cast<Errno>(-got));
-    // An xattr that grows between the calls makes for another round; 64 KiB is the kernel's limit.
+    // The buffer was too small. Retry with 64 KiB, the kernel's limit.
     if (value.size() >= 65536) return fail(Errno::range);
     value.resize(65536);
   }
@@ -182,7 +183,7 @@ Errno Node::chown(std::uint32_t uid, std::uint32_t gid) const {
 
 Errno Node::chmod(std::uint32_t mode) const {
   if (fd_ >= 0) return as_errno(::fchmod(fd_, mode));
-  // fchmodat would follow a link; the callers have seen that it is none.
+  // fchmodat would follow a symbolic link; the callers have checked that this is not one.
   return as_errno(::fchmodat(dirfd_, name_.c_str(), mode, 0));
 }
 

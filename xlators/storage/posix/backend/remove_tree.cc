@@ -1,4 +1,4 @@
-// Removing whole directories: landfill and left-overs.
+// Removes directory trees, for the landfill and the unlink directory.
 #include <dirent.h>
 #include <fcntl.h>
 #include <unistd.h>
@@ -23,7 +23,7 @@ OpenDir open_below(int dirfd, const char* name) {
 
 }  // namespace
 
-// Depth first with a stack of its own: trees may be deeper than a fiber's stack bears.
+// Depth first with an explicit stack, because a tree may be too deep for recursion on a fiber.
 Errno remove_tree(int dirfd, const char* name, bool also_itself,
                   const std::function<void(int, const char*, const struct stat&)>& removing) {
   Errno first_error = Errno::ok;

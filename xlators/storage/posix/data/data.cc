@@ -1,4 +1,4 @@
-// read, write, copy_file_range, rchecksum (spec/brick.md §12).
+// Fops on file data: read, write, copy_file_range and rchecksum.
 #include "xlators/storage/posix/data/data.h"
 
 #include <fcntl.h>
@@ -15,8 +15,8 @@
 #include "core/file_read.h"
 #include "protocol/heal.h"
 #include "xlators/storage/posix/fragments/last_change.h"
-#include "xlators/storage/posix/posix.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
+#include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {
 namespace {
@@ -24,7 +24,7 @@ namespace {
 constexpr std::size_t transfer_bytes_max = 64 * 1024 * 1024;
 constexpr std::size_t page_bytes = 4096;
 
-/// An empty one, too.
+/// True if all bytes are zero, or if there are none.
 bool is_zero(std::span<const unsigned char> data) {
   return data.empty() ||
          (data[0] == 0 && std::memcmp(data.data(), data.data() + 1, data.size() - 1) == 0);
@@ -136,7 +136,7 @@ Result<Read::Reply> Posix::serve(Call& call, Read& op) {
 
 namespace {
 
-/// A copy of the data that O_DIRECT takes.
+/// Returns a copy of the data that is aligned for O_DIRECT.
 IoBuf aligned_copy(const Payload& data) {
   IoBuf copy = IoBuf::allocate(data.size());
   std::byte* to = copy.data();
@@ -145,8 +145,9 @@ IoBuf aligned_copy(const Payload& data) {
   return copy;
 }
 
-/// GlusterFS's clients repeat an append at the target of a move, where the mover may have copied it already. So it goes to its
-/// offset, unless other bytes are there: then another client has appended, and it follows those. As write_fully().
+/// GlusterFS's clients repeat an append on the destination of a migration, where the migrator may
+/// have copied it already. So the data is written at its offset. If different bytes are there,
+/// another client has appended, and the data is appended after them. Returns as write_fully().
 ssize_t repeat_append(int fd, const Write& op, std::vector<iovec> parts) {
   const Descriptor anywhere(
       ::open(fmt::format("/proc/self/fd/{}", fd).c_str(), O_RDWR | O_CLOEXEC));
@@ -162,9 +163,9 @@ ssize_t repeat_append(int fd, const Write& op, std::vector<iovec> parts) {
 
 }  // namespace
 
-/// cost  3 syscalls (fstat, pwritev, fstat; see also write_counted), on the lane's thread unless the write is large,
-///       or direct on a slow disk; the data is not copied, unless O_DIRECT needs it aligned. mdata is
-///       written later, see MdataCache.
+/// cost  3 syscalls (fstat, pwritev, fstat; see also write_versioned). They run on the lane's
+///       thread unless the write is large, or direct on a slow disk. The data is copied only if
+///       O_DIRECT needs it aligned. mdata is written later; see MdataCache.
 Result<Write::Reply> Posix::serve(Call& call, Write& op) {
   if (!op.fd) return raise(Errno::badf);
   if (op.offset > static_cast<std::uint64_t>(INT64_MAX) - op.data.size()) return raise(Errno::fbig);
@@ -232,7 +233,7 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
 
 // --- copy_file_range ----------------------------------------------------------------------------
 
-/// In the pool: it may copy much. cost  5 syscalls
+/// Runs in the thread pool, because it may copy a lot. cost  5 syscalls
 Result<CopyFileRange::Reply> Posix::serve(Call& call, CopyFileRange& op) {
   if (!op.from || !op.to) return raise(Errno::badf);
   if (std::max(op.off_in, op.off_out) > static_cast<std::uint64_t>(INT64_MAX) - op.size)
@@ -315,7 +316,7 @@ std::string piece_checksums(std::span<const unsigned char> data, std::string_vie
   return sums;
 }
 
-/// In the pool. cost  2 syscalls and the digest
+/// Runs in the thread pool. cost  2 syscalls and the digest
 Result<Rchecksum::Reply> Posix::serve(Call& call, Rchecksum& op) {
   if (!op.fd) return raise(Errno::badf);
   const std::size_t size = op.len;

@@ -1,4 +1,4 @@
-// open, opendir, flush (spec/brick.md §12).
+// open, opendir and flush.
 #include <fcntl.h>
 
 #include "xlators/storage/posix/posix.h"

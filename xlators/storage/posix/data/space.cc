@@ -1,4 +1,4 @@
-// Size and allocation: truncate, fallocate, discard, zerofill, seek (spec/brick.md §12).
+// Fops on size and allocation: truncate, fallocate, discard, zerofill and seek.
 #include <fcntl.h>
 #include <linux/falloc.h>
 #include <unistd.h>
@@ -31,8 +31,7 @@ Errno write_zeros(int fd, std::uint64_t offset, std::uint64_t size) {
   return Errno::ok;
 }
 
-/// One change of a file's allocation, in the pool: the caller's `change` between two looks at the
-/// attributes.
+/// Runs `change` in the thread pool, and returns the file's attributes before and after it.
 template <class F, class Change>
 Result<PrePostReply> change_allocation(const Brick& brick, const Call& call, F& op, Target& target,
                                        Change change) {
@@ -89,7 +88,7 @@ Result<Ftruncate::Reply> Posix::serve(Call& call, Ftruncate& op) {
   });
 }
 
-/// In the pool. cost  3 syscalls
+/// Runs in the thread pool. cost  3 syscalls
 Result<Fallocate::Reply> Posix::serve(Call& call, Fallocate& op) {
   if (!op.fd) return raise(Errno::badf);
   if (!is_range(op.offset, op.size)) return raise(Errno::fbig);
@@ -111,7 +110,7 @@ Result<Fallocate::Reply> Posix::serve(Call& call, Fallocate& op) {
   });
 }
 
-/// In the pool. cost  3 syscalls
+/// Runs in the thread pool. cost  3 syscalls
 Result<Discard::Reply> Posix::serve(Call& call, Discard& op) {
   if (!op.fd) return raise(Errno::badf);
   if (!is_range(op.offset, op.size)) return raise(Errno::inval);
@@ -124,7 +123,7 @@ Result<Discard::Reply> Posix::serve(Call& call, Discard& op) {
   });
 }
 
-/// In the pool. cost  3 syscalls; where the file system cannot, one write for each 64 KiB
+/// Runs in the thread pool. cost  3 syscalls; without FALLOC_FL_ZERO_RANGE, 1 write for each 64 KiB
 Result<Zerofill::Reply> Posix::serve(Call& call, Zerofill& op) {
   if (!op.fd) return raise(Errno::badf);
   if (!is_range(op.offset, op.size)) return raise(Errno::inval);

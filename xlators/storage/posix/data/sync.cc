@@ -1,4 +1,4 @@
-// fsync and fsyncdir (spec/brick.md §12, §11.3).
+// fsync and fsyncdir.
 #include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {
@@ -21,11 +21,12 @@ Errno sync_file(const Target& target, bool is_data_only) {
 
 }  // namespace
 
-/// In the pool. Times not written yet go to the disk with the data.
-/// cost  3 syscalls, 1 more when times are due; on btrfs a transaction commit if directories are new
+/// Runs in the thread pool. Times that are not written yet go to the disk with the data.
+/// cost  3 syscalls, 1 more when times are due; on btrfs a transaction commit if directories are
+///       new
 ///
 /// batch-fsync makes no difference here: requests of many fibers wait in the pool at the same time,
-/// and the file system's journal joins them.
+/// and the file system's journal combines them.
 Result<Fsync::Reply> Posix::serve(Call& call, Fsync& op) {
   if (!op.fd) return raise(Errno::badf);
   Target target(*this, op.fd);
@@ -70,7 +71,7 @@ void Posix::sync_and_close(Object& object, SharedFd fd) {
   });
 }
 
-/// In the pool. Release 10 answers without a sync; POSIX programs that ask for one mean it.
+/// Runs in the thread pool. GlusterFS 10 replies without a sync, but POSIX programs rely on one.
 ///
 /// An fsync of the directory itself covers its names, but not the gfids, owners and handles of the
 /// objects that they lead to. So this commits all metadata of the file system, which is also the

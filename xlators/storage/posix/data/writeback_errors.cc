@@ -1,3 +1,5 @@
+// Tracks the unsynced writers of each file, and the write-back errors that they have yet to
+// receive.
 #include "xlators/storage/posix/data/writeback_errors.h"
 
 #include <algorithm>

@@ -1,3 +1,4 @@
+// Reporting of failed write-backs to the clients whose data they affect.
 #pragma once
 
 #include <functional>

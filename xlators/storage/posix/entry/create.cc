@@ -1,4 +1,4 @@
-// New objects: create, mkdir, symlink (spec/brick.md §9.3 to §9.6).
+// Fops that create an object: create, mkdir, symlink and put.
 #include <fcntl.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -25,7 +25,7 @@ Result<Void> set_initial_xattr(const Birth& birth, const Node& node, const std::
   Errno set = birth.call.is_internal() ? Errno::ok
                                        : check_xattr_room(birth.brick, node, name, value.size());
   if (set == Errno::ok) set = node.set_xattr(name.c_str(), value, flags);
-  // A counter is counted down later.
+  // The client decrements a counter later, so the counter must exist.
   const bool is_counter = name.starts_with(names::counter) || name == names::disperse_counter;
   if (is_storage_error(set) || (set != Errno::ok && is_counter))
     return birth.brick.fail(set, "cannot set " + name);
@@ -38,7 +38,7 @@ struct ParentXattr {
   std::string_view value;
 };
 
-/// What the request says of the parent, in GlusterFS's words or in ours.
+/// Returns the xattr that the request expects on the parent, given by GlusterFS's key or by ours.
 std::optional<ParentXattr> demanded_of_parent(const Dict& xdata) {
   if (const auto ours = xdata.get_bytes(create_keys::parent_xattr)) {
     const std::size_t zero = ours->find('\0');
@@ -93,7 +93,7 @@ Result<Void> dress(const Birth& birth, const Node& node, std::uint32_t mode, con
   if (owner.uid != 0 || owner.gid != 0) {
     if (const Errno owned = node.chown(owner.uid, owner.gid); owned != Errno::ok)
       return birth.brick.fail(owned);
-    // The kernel takes set-id bits away from a file that changes hands.
+    // The kernel clears the set-ID bits of a file whose owner changes.
     if ((mode & 06000) != 0 && !S_ISLNK(mode))
       if (const Errno moded = node.chmod(mode & 07777); moded != Errno::ok)
         return birth.brick.fail(moded);
@@ -117,7 +117,7 @@ Result<Void> dress(const Birth& birth, const Node& node, std::uint32_t mode, con
   if (!birth.settings.options.ctime) return Void{};
   const std::uint32_t flags =
       birth.call.time_flags & (time_flags::ctime | time_flags::mtime | time_flags::atime);
-  // What is known may be of an earlier object with this gfid. A failed write is retried later.
+  // Cached times may belong to an earlier object with this gfid. A failed write is retried later.
   if (birth.xdata.contains(names::mdata)) {
     object.times.forget();
     if (flags) optional(names::mdata, object.times.advance(node, flags, birth.call.time));
@@ -186,7 +186,7 @@ Result<Create::Reply> Posix::serve(Call& call, Create& op) {
   return reply;
 }
 
-/// The name is there already, and may be: as a lookup and an open.
+/// Handles a create without O_EXCL of an existing name, as a lookup and an open.
 Result<Create::Reply> Posix::create_existing(Call& call, Create& op) {
   Lookup lookup{.loc = Loc::of(op.loc.parent, op.loc.name)};
   lookup.xdata.set_gfid(keys::gfid_req, op.xdata.get_gfid(keys::gfid_req).value_or(Gfid::null()));
@@ -244,7 +244,7 @@ Result<Mkdir::Reply> Posix::serve(Call& call, Mkdir& op) {
   };
   TRY_VOID(offload_brief(work));
   made.made(st);
-  fds_.drop(made.object);  // of a directory of that gfid that was elsewhere
+  fds_.drop(made.object);  // may belong to an earlier directory with this gfid
   fds_.put(made.object, std::move(opened));
   return reply;
 }
@@ -296,7 +296,7 @@ Result<Namelink::Reply> Posix::serve(Call&, Namelink&) {
   return raise(Errno::nosys, "no GlusterFS 10 brick names such inodes; use link");
 }
 
-/// As create, write, fsetxattr, flush: not atomic (`spec/brick.md` §9.11).
+/// Runs create, write and fsetxattr in turn. It is not atomic.
 Result<Put::Reply> Posix::serve(Call& call, Put& op) {
   Create create{.loc = op.loc,
                 .flags = O_CREAT | O_RDWR | static_cast<std::int32_t>(op.flag & O_EXCL),

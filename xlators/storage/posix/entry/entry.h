@@ -1,3 +1,4 @@
+// Steps that the fops on directory entries have in common.
 #pragma once
 
 #include <fcntl.h>
@@ -5,10 +6,10 @@
 
 #include "xlators/storage/posix/posix.h"
 
-/// Steps that the operations on names have in common. Any thread.
+/// Any thread.
 namespace ashlar::posix {
 
-/// Takes a new name away again unless keep() is called.
+/// Removes a new name again unless keep() is called.
 class UndoName {
  public:
   UndoName(int dirfd, const std::string& name, int flags, const Log& log)
@@ -33,14 +34,14 @@ inline std::uint32_t masked(std::uint32_t mode, std::uint32_t umask) {
   return mode & 07777 & ~umask;
 }
 
-/// Who owns a new object, and its group's bits.
+/// The owner and group of a new object.
 struct Ownership {
   std::uint32_t uid = 0, gid = 0;
   bool has_setgid = false;  ///< New directories inherit the bit.
 };
 Ownership ownership_below(const struct stat& parent, const Call& call);
 
-/// What is written on a new object besides data.
+/// The context of one request that creates an object.
 struct Birth {
   const Brick& brick;
   const Settings& settings;
@@ -52,26 +53,29 @@ struct Birth {
   std::string_view name;
 };
 
-/// The xattrs that the request gives the object. `flags`: as setxattr(2) takes them. cost  1 syscall each
+/// Sets the xattrs that the request has for the object. `flags` is as for setxattr(2).
+/// cost  1 syscall each
 Result<Void> set_requested_xattrs(const Birth& birth, const Node& node, int flags);
-/// Owner, ACLs, back references, xattrs of the request, gfid, times, in the order of
-/// `spec/brick.md` §9.3. `node` is the object, made a moment ago with `mode`.
+/// Sets owner, ACLs, back references, the request's xattrs, gfid and times, in this order, on
+/// `node`, which was just created with `mode`.
 /// cost  2 to 4 syscalls and 1 for each xattr of the request
 Result<Void> dress(const Birth& birth, const Node& node, std::uint32_t mode, const Ownership& owner,
                    Object& object);
-/// Links the new object, which is no directory, to its handle. `st` gets its attributes after that.
+/// Links a new non-directory to its handle. `st` receives its attributes after the link.
 /// cost  2 syscalls; 3 for an object without mdata
 Result<Void> link_new_handle(const Birth& birth, const Node& node, int dirfd, Object& object,
                              struct stat& st);
-/// glusterfs.preop.parent.key, create_keys::parent_xattr: the parent's xattr is as the request says.
+/// Verifies that the parent's xattr has the value that the request expects, by
+/// glusterfs.preop.parent.key or create_keys::parent_xattr.
 /// errors  io with glusterfs.preop.check.failed
 Result<Void> check_parent_xattr(const Node& parent, const Dict& xdata, std::string_view origin);
-/// The same for a new name. One that is there already is told first.
+/// As check_parent_xattr, but passes if the name exists, so that the caller reports EEXIST instead.
 Result<Void> check_place(const Target& parent, const std::string& new_name, const Dict& xdata,
                          std::string_view origin);
 
-/// The gfid of what has this name now; `known` is tried first, by inode number.
-/// errors  nodata: has none. cost  none when it is the known one, else 1 syscall
+/// Returns the gfid of the object that has this name. `known` is tried first, by inode number.
+/// errors  nodata: the object has no gfid
+/// cost  none if it is `known`, else 1 syscall
 Result<Gfid> gfid_of_name(int dirfd, std::string_view name, const struct stat& st,
                           const Object* known);
 

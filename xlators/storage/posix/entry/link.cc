@@ -1,4 +1,4 @@
-// Names for what may be there already: mknod, link (spec/brick.md §9.4, §9.7).
+// mknod and link: the fops that may give a name to an object that exists already.
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -11,7 +11,7 @@ namespace ashlar::posix {
 
 namespace {
 
-/// What an entry that stands in the way of mknod or link with force-replace must be.
+/// Removes the entry that blocks a mknod or link with force-replace, if it is a linkto file.
 Errno replace_linkto(const Brick& brick, int dirfd, const std::string& name) {
   const Node node = Node::of_name(dirfd, name);
   struct stat st;
@@ -50,7 +50,7 @@ Result<Mknod::Reply> Posix::serve(Call& call, Mknod& op) {
     return raise(Errno::inval, "mknod makes no directories or links");
   const std::string& name_below = op.loc.name;
   const bool may_exist = op.xdata.contains(keys::internal_fop);
-  // Clients that have it open go on with what heal makes.
+  // Heal relinks a file that was unlinked while open, so that its clients keep using the same file.
   const bool may_be_open =
       may_exist && call.pid == pids::self_heal && type == S_IFREG && (op.mode & 07777) != S_ISVTX;
   bool is_named_again = false;
@@ -99,7 +99,7 @@ Result<Mknod::Reply> Posix::serve(Call& call, Mknod& op) {
         add_gfid2path(*brick_, node, parent.gfid(), name_below);  // a hint: may be missing
       if (settings.options.update_link_count_parent) {
         std::lock_guard lock(made.object.update);
-        add_to_pgfid(node, parent.gfid(), 1);  // mended by lookup
+        add_to_pgfid(node, parent.gfid(), 1);  // lookup repairs a missing count
       }
       if (node.stat(st) != Errno::ok) return fail(last_errno(), name());
     }
@@ -117,8 +117,8 @@ Result<Mknod::Reply> Posix::serve(Call& call, Mknod& op) {
 
 // --- link ---------------------------------------------------------------------------------------
 
-/// cost  6 syscalls (fstat parent, stat handle, link, gfid2path, fstat, fstat parent); by heal 1 more, or
-///       those of Brick::name_again
+/// cost  6 syscalls (fstat parent, stat handle, link, gfid2path, fstat, fstat parent); for heal 1
+///       more, or those of Brick::relink
 Result<Link::Reply> Posix::serve(Call& call, Link& op) {
   TRY_VOID(check_entry(op.to));
   TRY_VOID(check_space(call, op.xdata));
@@ -156,7 +156,7 @@ Result<Link::Reply> Posix::serve(Call& call, Link& op) {
     UndoName undo(parent.fd(), op.to.name, 0, log_);
     if (settings.options.update_link_count_parent) {
       std::lock_guard lock(file.object().update);
-      add_to_pgfid(file.node(), parent.gfid(), 1);  // mended by lookup
+      add_to_pgfid(file.node(), parent.gfid(), 1);  // lookup repairs a missing count
     }
     if (settings.options.gfid2path && user_links + 1 <= gfid2path_links_max) {
       const Errno noted = add_gfid2path(*brick_, file.node(), parent.gfid(), op.to.name);

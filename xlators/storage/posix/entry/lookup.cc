@@ -1,14 +1,14 @@
-// lookup: by name or by gfid, and the healing of gfids and handles on the way (spec/brick.md §10).
+// lookup by name or by gfid, which also repairs missing gfids and handles.
 #include <sys/xattr.h>
 
 #include "xlators/storage/posix/backend/back_refs.h"
-#include "xlators/storage/posix/posix.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
+#include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {
 namespace {
 
-/// One lookup by name: what its offloaded work needs beside the object.
+/// The arguments of the offloaded part of one lookup by name.
 struct NamedLookup {
   const Brick& brick;
   const Settings& settings;
@@ -22,14 +22,14 @@ struct NamedLookup {
 
 bool can_open(const struct stat& st) { return S_ISREG(st.st_mode) || S_ISDIR(st.st_mode); }
 
-/// A creation whose next step is the gfid.
+/// True if the object is less than a second old: its creation may be about to set the gfid.
 bool is_just_made(const FileTime& ctime, const FileTime& now) {
   if (ctime > now) return false;
   const std::int64_t age_s = now.sec - ctime.sec;
   return age_s == 0 || (age_s == 1 && now.nsec < ctime.nsec);
 }
 
-/// Gives an object without a gfid the one asked for (`spec/brick.md` §10.2).
+/// Assigns the request's gfid-req to an object that has no gfid.
 Result<Gfid> heal_gfid(const NamedLookup& lookup, const Node& node, const Found& found) {
   FileTime ctime = attributes_of(found.st, {}).ctime;
   if (found.mdata) ctime = found.mdata->ctime;
@@ -81,9 +81,10 @@ Result<Void> heal_directory_handle(const NamedLookup& lookup, const Found& found
   return brick.link_directory_handle(found.gfid, lookup.parent(), lookup.name());
 }
 
-/// There is no such name. Distribute wants to know whether the parent still has the layout that made
-/// it look here: glusterfs.preop.parent.key is then the xattr's name, a zero, and its value, and
-/// glusterfs.preop.check.failed in the error's xdata is 0 or 1.
+/// Builds the ENOENT for a missing name. Distribute needs to know whether the parent still has the
+/// layout that led it here. It sends the xattr's name, a NUL and the expected value in
+/// glusterfs.preop.parent.key, and finds 0 or 1 in glusterfs.preop.check.failed of the error's
+/// xdata.
 Error miss(const Node& parent, const Dict& xdata, std::string_view origin) {
   Error error(Errno::noent, origin);
   const auto expected = xdata.get_bytes(keys::preop_parent_key);
@@ -97,8 +98,8 @@ Error miss(const Node& parent, const Dict& xdata, std::string_view origin) {
   return error;
 }
 
-/// Finds out what the lane does not know about the object and answers the request's keys.
-/// cost  for an unknown file: open, fstat, 2 xattrs, close; for a known one only its questions
+/// Reads what the lane has not cached about the object, and answers the request's keys.
+/// cost  an unknown file: open, fstat, 2 xattrs, close; a known one: only what the keys need
 Result<Void> identify(const NamedLookup& lookup, int dirfd, Found& found) {
   Node node = Node::of_name(dirfd, lookup.name());
   const ino_t seen_ino = found.st.st_ino;
@@ -107,7 +108,7 @@ Result<Void> identify(const NamedLookup& lookup, int dirfd, Found& found) {
     if (const Errno again = node.stat(found.st); again != Errno::ok) return fail(again);
   }
   if (found.st.st_ino != seen_ino) {
-    // A rename gave the name to another object meanwhile, of which nothing is known.
+    // A rename has given the name to another object meanwhile, so the cached facts do not apply.
     found.gfid = {};
     found.mdata.reset();
     found.is_mdata_known = false;
@@ -145,8 +146,8 @@ Result<Void> identify(const NamedLookup& lookup, int dirfd, Found& found) {
 
 }  // namespace
 
-/// cost  a name that there is not: 2 syscalls, 3 for distribute; known objects without questions: 2; with questions 5 and 1 for each answer;
-///       unknown ones 8 and 1 for each answer
+/// cost  a missing name: 2 syscalls, 3 for distribute; a known object: 2, or with request keys 5
+///       and 1 for each answer; an unknown object: 8 and 1 for each answer
 Result<Lookup::Reply> Posix::serve(Call& call, Lookup& op) {
   return op.loc.is_named() ? lookup_named(call, op) : lookup_nameless(call, op);
 }
@@ -180,12 +181,12 @@ Result<Lookup::Reply> Posix::lookup_named(Call&, Lookup& op) {
     auto ask = [&] { return identify(lookup, parent.fd(), found); };
     Result<Void> identified = offload_brief(ask);
     if (identified && known && find_by_ino(found.st, before) != known) {
-      // The number is another object's by now.
+      // The inode number belongs to another object by now.
       found = {.st = found.st};
       identified = offload_brief(ask);
     }
     if (identified && !found.gfid.is_null() && lacks_handle(found.st)) {
-      // An unlink or a rename takes the handle away before the name.
+      // An unlink or a rename removes the handle before the name.
       const InodePtr inode = inodes().find(found.gfid);
       if (!inode || !object_of(*inode).is_going)
         identified = offload_brief([&] { return heal_file_handle(lookup, parent.fd(), found); });
@@ -242,7 +243,7 @@ Result<Lookup::Reply> Posix::lookup_nameless(Call&, Lookup& op) {
       if (const Errno loaded = times.load(grave); loaded != Errno::ok) return fail(loaded, name());
       times.show_in(grave, reply.stat);
     }
-    // Among them is who lacks changes of the file, which may still be read.
+    // The xattrs show which replicas are stale, and the file may still be read.
     TRY(reply.xdata, answer({*brick_, settings, op.xdata}, grave, st, target.gfid(),
                             target.object().times.value()));
     return Void{};
@@ -255,7 +256,7 @@ Result<Lookup::Reply> Posix::lookup_nameless(Call&, Lookup& op) {
     struct stat st;
     if (is_dangling && brick_->handle(target.gfid()).stat(st) == Errno::ok &&
         is_directory_handle(st))
-      brick_->remove_handle(target.gfid());  // the next lookup by name makes it anew
+      brick_->remove_handle(target.gfid());  // the next lookup by name recreates it
     if (code == Errno::noent && op.xdata.get_int(keys::unlinked_lookup).value_or(0) != 0)
       return look_among_unlinked();
     return outcome;
@@ -273,7 +274,8 @@ Result<Lookup::Reply> Posix::lookup_nameless(Call&, Lookup& op) {
   return reply;
 }
 
-/// A write that came between may have left the content of one version beside the xattrs of another.
+/// Drops the file content from the reply if a versioned write ran during the lookup: the content
+/// and the xattrs could belong to different versions.
 void Posix::drop_torn_content(const Gfid& gfid, std::uint32_t writes_before, Dict& xattrs) const {
   if (!xattrs.contains(keys::content)) return;
   const InodePtr inode = inodes().find(gfid);

@@ -1,4 +1,4 @@
-// readdir and readdirp (spec/brick.md §11).
+// readdir and readdirp.
 #include <dirent.h>
 #include <fcntl.h>
 #include <sys/syscall.h>
@@ -7,13 +7,14 @@
 #include <algorithm>
 
 #include "xlators/storage/posix/backend/back_refs.h"
-#include "xlators/storage/posix/posix.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
+#include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {
 namespace {
 
-/// As release 10 charges an entry, so that replies are of a size that clients expect.
+/// GlusterFS 10 counts this much for each entry; doing the same keeps replies at the size that
+/// clients expect.
 constexpr std::uint64_t entry_bytes = 208;
 constexpr std::uint32_t size_default = 128 * 1024;
 constexpr std::size_t kernel_buffer_bytes = 32 * 1024;
@@ -49,7 +50,7 @@ struct KernelEntry {
   char d_name[];
 };
 
-/// True while there is room for more.
+/// Appends the entry unless it is filtered out. Returns false if it does not fit.
 bool take_entry(const NameRequest& request, int dirfd, const KernelEntry& entry,
                 std::uint64_t& used, Names& names) {
   const std::string_view name = entry.d_name;
@@ -79,7 +80,7 @@ Errno read_names(OpenFile& directory, const NameRequest& request, Names& names) 
     directory.position = position;
     return true;
   };
-  // Offset 0 begins anew, also for what has changed since.
+  // Offset 0 always rewinds, so that the listing shows changes since the last one.
   if (request.offset == 0) directory.position = ~std::uint64_t{0};
   if (!seek(request.offset)) return last_errno();
   std::unique_ptr<char[]> buffer(new char[kernel_buffer_bytes]);
@@ -98,7 +99,7 @@ Errno read_names(OpenFile& directory, const NameRequest& request, Names& names) 
     for (long at = 0; at < got;) {
       const auto& entry = *reinterpret_cast<const KernelEntry*>(buffer.get() + at);
       if (!take_entry(request, fd, entry, used, names)) {
-        // The descriptor is past what the client has got.
+        // The descriptor has moved past the last entry of the reply.
         directory.position = ~std::uint64_t{0};
         return seek(position) ? Errno::ok : last_errno();
       }
@@ -106,18 +107,18 @@ Errno read_names(OpenFile& directory, const NameRequest& request, Names& names) 
       at += entry.d_reclen;
     }
     directory.position = position;
-    // A full buffer means that there may be more; otherwise the next call tells that this is all.
+    // Only a call that returns no entries proves that the end is reached.
   }
 }
 
-/// What the lane knows about an entry before it is looked at.
+/// The facts that the lane has cached about an entry.
 struct Known {
   Gfid gfid;
   std::optional<Mdata> mdata;
   bool is_mdata_known = false;
 };
 
-/// cost  a known entry without questions 1 syscall; an unknown file or directory 5, others 3
+/// cost  a known entry without request keys 1 syscall; an unknown file or directory 5, others 3
 Result<Void> examine(const XattrRequest& request, int dirfd, const DirEntry& entry,
                      const Known& known, Found& found) {
   Node node = Node::of_name(dirfd, entry.name);
@@ -135,7 +136,7 @@ Result<Void> examine(const XattrRequest& request, int dirfd, const DirEntry& ent
       lacks_handle(found.st) || (S_ISDIR(found.st.st_mode) && found.gfid.is_null());
   if (lacks_handle(found.st)) ++found.st.st_nlink;
   if (found.gfid.is_null()) {
-    // Without a gfid it is no entry of the volume yet: the client looks it up, which heals it.
+    // An object without a gfid is listed without attributes. The client's lookup then heals it.
     TRY(found.gfid, read_gfid(node));
   }
   if (reads_mdata) {
@@ -186,14 +187,15 @@ Result<Readdir::Reply> Posix::serve(Call& call, Readdir& op) {
   return Readdir::Reply{.entries = std::move(names.entries), .at_end = names.at_end};
 }
 
-/// Heal compares listings and then addresses objects by their gfids, so it would never repair a missing
-/// handle. A lookup by name does. The lookup logs its failure, and the next listing tries again.
+/// Heal compares listings and then addresses objects by their gfids, so it would never repair a
+/// missing handle. A lookup by name does. The lookup logs its failure, and the next listing tries
+/// again.
 void Posix::repair_handle(Call& call, const Loc& name) {
   Lookup look{.loc = name};
   (void)lookup_named(call, look);
 }
 
-/// cost  the names, then for each entry see look_at; more than 32 entries are looked at in the pool
+/// cost  read_names, then examine for each entry; in the thread pool for more than 32 entries
 Result<Readdirp::Reply> Posix::serve(Call& call, Readdirp& op) {
   if (op.fd && op.xdata.contains("glusterfs.ancestry.dentry")) return list_ancestry(call, op);
   TRY(op.fd, opened(*this, call, op.fd));
@@ -218,14 +220,14 @@ Result<Readdirp::Reply> Posix::serve(Call& call, Readdirp& op) {
     const XattrRequest request{*brick_, settings, op.xdata};
     for (std::size_t i = 0; i < found.size(); ++i) {
       const DirEntry& entry = reply.entries[i];
-      if (entry.name == "..") {  // its attributes are nobody's business below a subdir
+      if (entry.name == "..") {  // a subdirectory mount must not see its attributes
         parent =
             is_root ? Gfid::root() : read_gfid(Node::of_name(dirfd, "..")).value_or(Gfid::null());
         continue;
       }
       is_there[i] = look_at(request, log_, dirfd, entry, known[i], found[i]);
-      // The inode number is another file system's that is mounted there, or the name another
-      // object's by now.
+      // The entry may be the mount point of another file system, or the name may belong to another
+      // object by now.
       const bool is_another = found[i].st.st_dev != brick_->device() ||
                               found[i].st.st_ino != static_cast<ino_t>(entry.d_ino);
       if (is_there[i] && is_another && !known[i].gfid.is_null())
@@ -236,7 +238,7 @@ Result<Readdirp::Reply> Posix::serve(Call& call, Readdirp& op) {
     offload(look, call.priority);
   else
     offload_brief(look);
-  // An inode number may be another object's by now.
+  // An inode number may belong to another object by now.
   auto is_outdated = [&](std::size_t i) {
     if (!is_there[i] || known[i].gfid.is_null() || found[i].gfid != known[i].gfid) return false;
     const Object* still = find_by_ino(found[i].st, before);
@@ -267,7 +269,7 @@ Result<Readdirp::Reply> Posix::serve(Call& call, Readdirp& op) {
   return reply;
 }
 
-/// The way from the root to the fd's object, one entry a level (`spec/brick.md` §11.4).
+/// Lists the path from the root to the fd's object, one entry for each level.
 Result<Readdirp::Reply> Posix::list_ancestry(Call& call, Readdirp& op) {
   Target target(*this, op.fd);
   const Settings& settings = *settings_;

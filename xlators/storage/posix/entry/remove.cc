@@ -1,4 +1,4 @@
-// unlink and rmdir (spec/brick.md §9.8, §9.9).
+// unlink and rmdir.
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -16,7 +16,7 @@ Result<Gfid> gfid_of_name(int dirfd, std::string_view name, const struct stat& s
 
 namespace {
 
-/// One unlink: the object that has the name, and what the lane knows about it.
+/// The object that an unlink removes a name of.
 struct Victim {
   InodePtr inode;  ///< On the lane only. Null while unknown.
   Object* object = nullptr;
@@ -33,7 +33,8 @@ Errno check_unlink_conditions(const Dict& xdata, const Node& node, const Victim&
   if (xdata.get_int(unlink_keys::keeps_last).value_or(0) != 0 && !victim.is_linked_elsewhere())
     return Errno::busy;
   const bool must_be_linkto = xdata.get_int("unlink-only-if-dht-linkto-file").value_or(0) != 0;
-  // Of a file that moves, or was to, there may be two copies: when one goes, the other one would bring it back.
+  // A file that is or was being migrated may exist on two bricks. If only one instance is removed,
+  // the other brings the file back.
   const bool must_lack_linkto = xdata.get_int(unlink_keys::no_linkto).value_or(0) != 0;
   if (!must_be_linkto && !must_lack_linkto) return Errno::ok;
   const Result<bool> has_linkto = node.has_xattr(names::linkto);
@@ -42,7 +43,7 @@ Errno check_unlink_conditions(const Dict& xdata, const Node& node, const Victim&
   return is_allowed ? Errno::ok : Errno::busy;
 }
 
-/// A name of several goes: what tells of it goes too. cost  1 syscall, 3 with pgfid
+/// Removes the back references to one of several names. cost  1 syscall, 3 with pgfid
 void forget_link(const Settings& settings, const Node& node, Object& object, const Gfid& parent,
                  std::string_view name) {
   // Both may be missing, on files older than the feature.
@@ -55,8 +56,8 @@ void forget_link(const Settings& settings, const Node& node, Object& object, con
 
 }  // namespace
 
-/// cost  8 syscalls (fstat parent, stat twice, xattr linkto, handle, unlink, fstat parent; the gfid's xattr unless the
-///       object is known); with other links 3 more
+/// cost  8 syscalls (fstat parent, stat twice, xattr linkto, handle, unlink, fstat parent; the
+///       gfid's xattr unless the object is known); with other links 3 more
 Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
   TRY_VOID(check_entry(op.loc));
   std::lock_guard lock(object_of(*op.loc.parent).names);
@@ -64,7 +65,7 @@ Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
   const Settings& settings = *settings_;
   Victim victim;
   Unlink::Reply reply;
-  // Which object has the name is known to the backend only; what is known of it, to the lane only.
+  // Only the backend knows which object has the name, and only the lane has the object's state.
   auto look = [&]() -> Result<Void> {
     TRY_VOID(parent.resolve_parent());
     reply.preparent = parent.iatt();
@@ -74,7 +75,7 @@ Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
     return Void{};
   };
   TRY_VOID(offload_brief(look));
-  // The name is held, so that its object still has it, and its inode number.
+  // The parent's names are locked, so the object keeps this name and its inode number.
   const Object* known = find_by_ino(victim.st, notes_);
   if (known) {
     victim.gfid = known->gfid();
@@ -107,7 +108,7 @@ Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
     if (allowed != Errno::ok) return fail(allowed, name());
     // A link may have been made since.
     if (struct stat now; is_last && node.stat(now) == Errno::ok) victim.st.st_nlink = now.st_nlink;
-    // Held open so that its last attributes can be told; a failure only means that they are not.
+    // Keep the file open to report its last attributes. A failure only leaves them out.
     if (wants_iatt && S_ISREG(victim.st.st_mode)) node.open_for_xattrs();
     Iatt before = attributes_of(victim.st, victim.gfid);
     if (victim.object && settings.options.ctime) victim.object->times.show_in(node, before);
@@ -196,7 +197,7 @@ Result<Rmdir::Reply> Posix::serve(Call& call, Rmdir& op) {
   const InodePtr inode = gfid.is_null() ? InodePtr{} : inodes().intern(gfid, st.st_mode);
   Going going(*this, inode ? &object_of(*inode) : nullptr);
   auto act = [&]() -> Result<Void> {
-    // A directory of that gfid may lie there from an earlier time.
+    // The landfill may still hold an earlier directory with this gfid.
     const std::string grave =
         gfid.text() + (is_recursive ? "-" + std::to_string(st.st_ino) : std::string());
     const int outcome = is_recursive ? ::renameat(parent.fd(), op.loc.name.c_str(),
@@ -214,7 +215,7 @@ Result<Rmdir::Reply> Posix::serve(Call& call, Rmdir& op) {
     return Void{};
   };
   TRY_VOID(offload_brief(act));
-  if (is_recursive) forget_all();  // whatever lies below it goes too
+  if (is_recursive) forget_all();  // everything below the directory is gone too
   return reply;
 }
 

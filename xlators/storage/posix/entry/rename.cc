@@ -1,4 +1,4 @@
-// rename (spec/brick.md §9.10).
+// rename, which also keeps handles and back references in step.
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -38,7 +38,7 @@ Result<Void> find_gfid(Party& party, int dirfd, const std::string& name) {
   return Void{};
 }
 
-/// One rename, when everything about its parties is known.
+/// One rename whose source and victim have been identified.
 struct Move {
   const Brick& brick;
   const Settings& settings;
@@ -56,8 +56,9 @@ struct Move {
   bool ends_a_file() const { return replaces() && !victim.is_dir() && victim.user_links() <= 1; }
 };
 
-/// The back reference to the new name. Made before the name is: a crash between both must leave a
-/// reference too many, which gfid_to_path finds out, and not a file without one. cost  1 syscall
+/// Adds the back reference to the new name before that name exists. A crash in between then leaves
+/// a surplus reference, which gfid_to_path detects, and never a file without one.
+/// cost  1 syscall
 void note_new_name(const Move& move) {
   if (!move.object || move.source.is_dir() || !move.settings.options.gfid2path) return;
   const Errno noted = add_gfid2path(move.brick, move.brick.handle(move.source.gfid), move.to_parent,
@@ -67,7 +68,7 @@ void note_new_name(const Move& move) {
                      describe(noted));
 }
 
-/// Takes the back reference to a name away that is not the file's (any more).
+/// Removes the back reference to a name that the file does not have.
 void forget_name(const Move& move, const Gfid& parent, const std::string& name) {
   if (!move.object || move.source.is_dir() || !move.settings.options.gfid2path) return;
   // May be missing on files older than the feature.
@@ -78,10 +79,11 @@ void count_in_new_parent(const Move& move) {
   if (!move.object || move.source.is_dir() || !move.settings.options.update_link_count_parent)
     return;
   std::lock_guard lock(move.object->update);
-  add_to_pgfid(move.brick.handle(move.source.gfid), move.to_parent, 1);  // mended by lookup
+  add_to_pgfid(move.brick.handle(move.source.gfid), move.to_parent, 1);  // lookup repairs it
 }
 
-/// A replaced directory's handle goes, or what tells of a replaced file's name. cost  1 syscall
+/// Removes the handle of a replaced directory, or the back reference of a replaced hard link.
+/// cost  1 syscall
 void forget_victim(const Move& move) {
   if (!move.replaces() || move.ends_a_file()) return;
   const Gfid& gfid = move.victim.gfid;
@@ -95,8 +97,8 @@ void forget_victim(const Move& move) {
                      gfid.text(), describe(move.op.from), describe(removed));
 }
 
-/// A file's handle goes before its last name: a crash in between leaves a name, which a lookup mends,
-/// and not a handle without one, whose space nobody would free.
+/// Removes a file's handle before its last name. A crash in between then leaves a name without a
+/// handle, which a lookup repairs, and never a handle without a name, whose space would leak.
 Errno replace_on_backend(const Move& move) {
   const Party& victim = move.victim;
   if (move.ends_a_file())
@@ -131,7 +133,7 @@ Errno rename_on_backend(const Move& move) {
   note_new_name(move);
   const Errno code = replace_on_backend(move);
   if (code == Errno::ok) return code;
-  if (is_counted) count(1);  // mended by lookup if this fails too
+  if (is_counted) count(1);  // if this fails too, lookup repairs the count
   forget_name(move, move.to_parent, move.op.to.name);
   if (move.moves_directory()) {
     Result<Void> restored =
@@ -173,7 +175,7 @@ Result<struct stat> carry_out(const Move& move, std::string_view origin) {
 Result<Rename::Reply> Posix::serve(Call& call, Rename& op) {
   TRY_VOID(check_entry(op.from));
   TRY_VOID(check_entry(op.to));
-  // Always in the same order, lest two renames wait for each other.
+  // Lock the parents in gfid order, so that two renames cannot deadlock.
   const bool is_one_parent = op.from.parent == op.to.parent;
   Object* parents[] = {&object_of(*op.from.parent), &object_of(*op.to.parent)};
   if (parents[1]->gfid() < parents[0]->gfid()) std::swap(parents[0], parents[1]);
@@ -201,7 +203,7 @@ Result<Rename::Reply> Posix::serve(Call& call, Rename& op) {
   TRY_VOID(offload_brief(look));
   const int from_dir = from.fd();
   const int to_dir = is_one_parent ? from.fd() : to.fd();
-  // The names are held, so that their objects still have them, and their inode numbers.
+  // The parents' names are locked, so both objects keep their names and inode numbers.
   if (const Object* known = find_by_ino(source.st, notes_)) source.gfid = known->gfid();
   if (const Object* known = victim.exists ? find_by_ino(victim.st, notes_) : nullptr)
     victim.gfid = known->gfid();

@@ -1,3 +1,4 @@
+// Stores change records in .glusterfs/last-changes. See docs/internals/on-disk-format.md.
 #include "xlators/storage/posix/fragments/change_records.h"
 
 #include <fcntl.h>
@@ -16,14 +17,14 @@ namespace {
 
 constexpr const char* directory = "last-changes";
 constexpr const char* places_path = "last-changes/places";
-/// The gfids of all places, then these.
+/// The file begins with the gfid that owns each slot; the slots follow.
 constexpr std::size_t file_bytes = (1 + ChangeRecords::places_max) * ChangeRecords::place_bytes;
 static_assert(ChangeRecords::places_max * sizeof(Gfid) == ChangeRecords::place_bytes);
 
 std::string path_of(const Gfid& gfid) { return std::string(directory) + "/" + gfid.text(); }
 
-/// A record that was cut short while it was written over an older one must not be taken for whole,
-/// nor one whose place has another owner, as a power loss can leave it.
+/// The hash detects a record that was only partly written over an older one. Its seed detects a
+/// record in a slot that has another owner, which a power loss can leave.
 std::uint64_t hash_of(ChangeRecord record, std::span<const std::byte> saved, std::uint64_t seed) {
   record.hash = 0;
   return XXH64(saved.data(), saved.size(), XXH64(&record, sizeof record, seed));
@@ -106,8 +107,8 @@ std::optional<std::uint32_t> ChangeRecords::find(const Gfid& gfid) const {
 std::optional<std::uint32_t> ChangeRecords::take(const Gfid& gfid) {
   std::call_once(places_created_, [this] {
     if (places_file_.is_open()) return;
-    ::mkdirat(private_dir_, directory, 0700);  // it may be there
-    load_places(true);                         // a full disk: then each record is a file, or fails
+    ::mkdirat(private_dir_, directory, 0700);  // it may exist
+    load_places(true);                         // on failure, each record gets its own file
   });
   std::unique_lock lock(mutex_);
   if (free_.empty()) return std::nullopt;
@@ -130,7 +131,8 @@ void ChangeRecords::give_back(const Gfid& gfid) {
   if (!taken) return;
   lock.unlock();
   const std::uint32_t place = taken.mapped();
-  // First, and in this order: the next owner may be killed before it has a record of its own.
+  // Invalidate the record before freeing the slot: the brick may be killed before the next owner
+  // has written its own record.
   places_[place].record.magic = 0;
   const bool is_free = store_place(place, sizeof(ChangeRecord::magic)) == Errno::ok &&
                        store_owner(place, Gfid::null()) == Errno::ok;
@@ -141,7 +143,8 @@ void ChangeRecords::give_back(const Gfid& gfid) {
     taken_.insert(std::move(taken));  // the object's next record must overwrite the stale one
 }
 
-/// What lies in a file stays there until it is removed, so that a file is always newer than a place.
+/// Once an object has a record file, it keeps using that file until remove(). So a file is always
+/// newer than a slot.
 Errno ChangeRecords::write(const Gfid& gfid, ChangeRecord& record,
                            std::span<const std::byte> saved) {
   record.hash = hash_of(record, saved, seed_of(gfid));

@@ -1,3 +1,4 @@
+// Change records, with which a brick can roll back the last change of a disperse client.
 #pragma once
 
 #include <array>
@@ -15,26 +16,27 @@
 
 namespace ashlar::posix {
 
-/// How to take a change back; behind it lie the bytes that it has replaced.
+/// Describes how to roll back one change. On disk, the bytes that the change replaced follow it.
 struct ChangeRecord {
-  using Version = std::array<char, 16>;                      ///< As the xattr has it.
-  static constexpr std::uint64_t format = 0x3143'4c48'5341;  ///< Of another one nothing is known.
+  using Version = std::array<char, 16>;                      ///< As in trusted.ec.version.
+  static constexpr std::uint64_t format = 0x3143'4c48'5341;  ///< Other formats are ignored.
 
   std::uint64_t magic = format;
   Version before{}, after{};
-  std::uint64_t size_before = 0, size_after = 0;  ///< Of the file; what a brick has is shorter.
-  std::uint64_t offset = 0, saved_bytes = 0;      ///< On this brick.
-  std::uint64_t length = 0;                       ///< On this brick, before.
+  std::uint64_t size_before = 0, size_after = 0;  ///< Of the whole file, not of the fragment.
+  std::uint64_t offset = 0, saved_bytes = 0;      ///< In the fragment.
+  std::uint64_t length = 0;                       ///< Of the fragment, before the change.
   std::uint64_t has_data = 0;                     ///< 0: only the version changes.
-  std::uint64_t targets = 0;                      ///< Bricks that are asked for it, bit by bit.
-  std::uint64_t hash = 0;                         ///< Of all this, and of the saved bytes.
+  std::uint64_t targets = 0;                      ///< Bit mask of the bricks sent the change.
+  std::uint64_t hash = 0;                         ///< Of this record and the saved bytes.
 };
 
-/// One record for each object whose last change may have to be taken back. They survive this process, whenever it is
-/// killed. Small ones have a place in one preallocated file, of which a copy is kept in memory; large ones,
-/// and those that find no place there, in files of their own: .glusterfs/last-changes/GFID.
+/// Keeps one record for each object whose last change may have to be rolled back. The records
+/// survive a kill of the process at any point. A small record takes a slot in one preallocated
+/// file, which is mirrored in memory. A large record, or one that finds no free slot, gets a file
+/// of its own: .glusterfs/last-changes/GFID.
 ///
-/// Any thread; the callers agree on who writes and reads the record of one object.
+/// Any thread. The callers must serialize the access to the record of one object.
 class ChangeRecords {
  public:
   static constexpr std::size_t places_max = 256, place_bytes = 4096;
@@ -48,16 +50,16 @@ class ChangeRecords {
   std::vector<Gfid> all() const;
 
   /// Replaces the object's record. cost  1 or 2 syscalls, or 3 for a file
-  /// errors  whatever the system gives; nospc: there is a part of it
+  /// errors  those of the file system; nospc: the record was only partly written
   Errno write(const Gfid& gfid, ChangeRecord& record, std::span<const std::byte> saved);
-  /// Empty where there is none, or where it was cut short: then its change had not begun.
+  /// Returns nothing if there is no record, or a torn one: in that case the change had not begun.
   /// errors  those of reading a record that has a file of its own
   Result<std::optional<ChangeRecord>> load(const Gfid& gfid, std::vector<std::byte>& saved) const;
   /// As load(), for callers that may treat an unreadable record as a missing one.
   std::optional<ChangeRecord> read(const Gfid& gfid, std::vector<std::byte>& saved) const {
     return load(gfid, saved).value_or(std::nullopt);
   }
-  /// There may be none. cost  none if so, else 2 syscalls, or 1 for a file
+  /// Removes the object's record, if any. cost  none without one, else 2 syscalls, or 1 for a file
   void remove(const Gfid& gfid);
 
  private:
@@ -81,7 +83,7 @@ class ChangeRecords {
   int private_dir_ = -1;
   RecordFile places_file_;
   std::once_flag places_created_;
-  mutable std::mutex mutex_;  ///< Guards the members below, but not the content of a place.
+  mutable std::mutex mutex_;  ///< Guards the members below, but not the content of a slot.
   std::vector<Place> places_;
   std::vector<std::uint32_t> free_;
   std::unordered_map<Gfid, std::uint32_t, GfidHash> taken_;

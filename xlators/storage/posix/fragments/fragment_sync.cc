@@ -1,3 +1,4 @@
+// Maintains the SyncMark of each fragment, and rolls fragments back to their last sync.
 #include "xlators/storage/posix/fragments/fragment_sync.h"
 
 #include <unistd.h>
@@ -12,8 +13,8 @@ namespace ashlar::posix {
 namespace {
 
 constexpr const char* sync_mark_xattr = disperse_keys::sync_mark.text.data();
-/// SyncMark::last_write_s runs ahead of the clock by an amount between these. The lower bound covers
-/// small steps of the clock, and the difference spares most writes a setxattr.
+/// SyncMark::last_write_s runs ahead of the clock by an amount between these. The lower bound
+/// covers small steps of the clock, and the difference spares most writes a setxattr.
 constexpr std::uint64_t lead_min_s = 2, lead_max_s = 5;
 
 constexpr std::array sync_requests = {disperse_keys::mark_synced, disperse_keys::mark_failed,

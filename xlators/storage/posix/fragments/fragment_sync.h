@@ -1,15 +1,16 @@
+// The brick's part in keeping the synced data of dispersed files through a power loss: the SyncMark
+// of each fragment, and its undo log. Clients make the decisions; protocol/disperse_keys.h has the
+// requests. See docs/internals/erasure-coding.md.
 #pragma once
 
 #include "core/dict.h"
 #include "protocol/sync_mark.h"
 #include "xlators/storage/posix/backend/backend.h"
 
-/// The brick's part in keeping synced data of dispersed files through a power loss: the SyncMark of
-/// each fragment and its undo log. Clients make the decisions; protocol/disperse_keys.h has the requests.
 /// Any thread; the caller holds the object's update lock.
 namespace ashlar::posix {
 
-/// What a write of a fragment says about the last sync.
+/// The information about the last sync that comes with a write to a fragment.
 struct UnsyncedWrite {
   std::optional<SyncPoint> base;  ///< Empty: the client names none, so no rollback is possible.
   std::uint64_t token = 0, now_s = 0;
@@ -18,7 +19,8 @@ struct UnsyncedWrite {
 /// Empty if the fragment has none. cost  1 syscall
 Result<std::optional<SyncMark>> read_sync_mark(const Node& file);
 
-/// Before a write: marks the fragment as unsynced, and saves the synced bytes that will be replaced.
+/// Before a write: marks the fragment as unsynced, and saves the synced bytes that will be
+/// replaced.
 /// cost  1 syscall, 2 for the first write and every few seconds; see also UndoLogs::save
 Result<Void> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, const Node& file,
                                     const UnsyncedWrite& write, std::uint64_t offset,
@@ -28,14 +30,14 @@ Result<Void> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, const 
 Result<Void> describe_fragment(const Brick& brick, const Gfid& gfid, const Node& file,
                                std::uint64_t now_s, Dict& reply);
 
-/// The xdata of an xattrop has a request that waits for the disk.
+/// True if the xdata of an xattrop has a request that waits for the disk.
 bool has_sync_request(const Dict& xdata);
-/// Carries it out. `file` is open for writing.
+/// Executes that request. `file` is open for writing.
 /// errors  inval: malformed · io: the fragment cannot reach that state · those of the file system
 Result<Void> run_sync_request(const Brick& brick, const Gfid& gfid, const Node& file,
                               const Dict& xdata);
 
-/// Heal has made the fragment right and durable.
+/// Removes the SyncMark and the undo log, after heal has rebuilt and synced the fragment.
 Result<Void> forget_sync_mark(const Brick& brick, const Gfid& gfid, const Node& file);
 /// Removes the undo log if a later sync has made it unnecessary. cost  none without a log
 Result<Void> drop_obsolete_undo_log(const Brick& brick, const Gfid& gfid, const Node& file);

@@ -1,3 +1,4 @@
+// Versioned writes of fragments, their rollback, and their recovery when the brick starts.
 #include "xlators/storage/posix/fragments/last_change.h"
 
 #include <fcntl.h>
@@ -52,7 +53,8 @@ Result<std::uint64_t> read_size(const Node& node) {
   return size;
 }
 
-/// A fragment that has lost its end in a power loss is never extended, because that would hide the loss.
+/// A fragment that has lost its end in a power loss is never extended, because that would hide the
+/// loss.
 Errno restore_data(int fd, const ChangeRecord& record, std::span<const std::byte> saved) {
   struct stat st;
   if (::fstat(fd, &st) != 0) return last_errno();
@@ -70,7 +72,7 @@ Errno restore_data(int fd, const ChangeRecord& record, std::span<const std::byte
   return ::ftruncate(fd, static_cast<off_t>(record.length)) == 0 ? Errno::ok : last_errno();
 }
 
-/// The object's file, open for writing.
+/// Opens the object's file for reading and writing.
 Descriptor open_file(const Brick& brick, const Gfid& gfid) {
   return Descriptor(::open(brick.handle_path(gfid).c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW));
 }
@@ -146,7 +148,7 @@ void note_count(const Brick& brick, const Gfid& gfid, const Node& node, std::str
   const Result<Version> version = read_version(node);
   ChangeRecord record{.before = version.value_or(Version{}), .targets = targets};
   record.after = counted_up(record.before, step);
-  // Without it the client cannot take the count back, and asks heal instead.
+  // Without a record the client cannot roll the version back, and relies on heal instead.
   if (!version || brick.changes().write(gfid, record, {}) != Errno::ok) settle_change(brick, gfid);
 }
 
@@ -166,7 +168,7 @@ Errno take_back(const Brick& brick, const Gfid& gfid, const Node& node, std::str
     return Errno::nodata;
   Errno outcome = Errno::ok;
   if (record->has_data != 0) {
-    // A power loss can bring back the record of a write that was synced and settled afterwards.
+    // A power loss can bring back the record of a write that was later synced and committed.
     const Result<std::optional<SyncMark>> mark = read_sync_mark(node);
     if (!mark) return mark.error().code;
     if (*mark && (*mark)->synced) return Errno::nodata;
@@ -195,7 +197,7 @@ void mend_changes(const Brick& brick, const Log& log) {
     if (record && record->has_data == 0) continue;
     const Descriptor file = open_file(brick, gfid);
     if (!record || !file) {
-      settle_change(brick, gfid);  // cut short before the write began, or the file is gone
+      settle_change(brick, gfid);  // the write had not begun, or the file is gone
       continue;
     }
     const Node node = Node::of_fd(file.get());

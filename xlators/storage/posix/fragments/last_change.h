@@ -1,3 +1,6 @@
+// The brick's part in making a change of cluster/disperse atomic: it takes effect on enough bricks
+// or on none. Each brick keeps a record of an object's last change (see ChangeRecords) until the
+// client commits it. protocol/disperse_keys.h has the requests.
 #pragma once
 
 #include <functional>
@@ -7,24 +10,23 @@
 #include "core/log.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"
 
-/// Changes by cluster/disperse, which are on enough bricks or on none: each brick remembers the last
-/// one of an object, see ChangeRecords, until the client says that it is settled. See protocol/disperse_keys.h.
 /// Any thread; the caller holds the object's update lock.
 namespace ashlar::posix {
 
-/// A write as the client wants it.
+/// The parameters of a write that also advances the version and sets the size.
 struct CountedWrite {
   std::uint64_t step = 0, size = 0, targets = 0;
   UnsyncedWrite unsynced;
-  /// Empty for other writes. On a lane only.
+  /// Returns nothing for an ordinary write. Call it on a lane only.
   static std::optional<CountedWrite> of(const Dict& xdata);
 };
 
-/// Remembers what is there, lets `write` write `bytes` at `offset`, counts the version up and sets the
-/// size; or changes nothing. `file`: open for reading and writing, `st`: what it was.
-/// cost  4 syscalls more than the write's (version and size, read and written), 1 more where it replaces data, and
-///       those of ChangeRecords::write and prepare_unsynced_write
-/// errors  those of the write; nospc where it was cut short
+/// Saves the old bytes, calls `write` to write `bytes` at `offset`, advances the version and sets
+/// the size. On failure it changes nothing. `file` is open for reading and writing, and `st` has
+/// its attributes before the write.
+/// cost  4 syscalls beyond the write (version and size, read and written), 1 more if it replaces
+///       data, and those of ChangeRecords::write and prepare_unsynced_write
+/// errors  those of the write; nospc after a short write
 Result<Void> write_counted(const Brick& brick, const Gfid& gfid, const Node& file,
                            const struct stat& st, const CountedWrite& wanted, std::uint64_t offset,
                            std::uint64_t bytes, const std::function<ssize_t()>& write);
@@ -32,16 +34,18 @@ Result<Void> write_counted(const Brick& brick, const Gfid& gfid, const Node& fil
 /// Sets the file's size and its data version; the version of its attributes stays.
 Result<Void> set_data_version(const Node& file, std::uint64_t version, std::uint64_t size);
 
-/// An xattrop is about to count the version up.
+/// Records that an xattrop is about to advance the version by `step`.
 void note_count(const Brick& brick, const Gfid& gfid, const Node& node, std::string_view step,
                 std::uint64_t targets);
-/// Who was asked for the last change, if that has led to the version of today.
+/// Returns the bricks that were sent the last change, if that change produced the current version.
 std::optional<std::uint64_t> last_targets(const Brick& brick, const Gfid& gfid, const Node& node);
-/// nodata: another change has led to `version`, the object has another one, or the write is synced.
+/// Rolls back the last change, which must have produced `version`.
+/// errors  nodata: it did not, the object has another version by now, or the write is synced
 Errno take_back(const Brick& brick, const Gfid& gfid, const Node& node, std::string_view version);
-/// It is never taken back.
+/// Removes the record, after which the change cannot be rolled back.
 void settle_change(const Brick& brick, const Gfid& gfid);
-/// Before the brick serves: writes in the middle of which it was killed never were.
+/// Runs before the brick serves requests. Rolls back each write that a kill interrupted before it
+/// had advanced the version, and sets the size for each one that had.
 void mend_changes(const Brick& brick, const Log& log);
 
 }  // namespace ashlar::posix

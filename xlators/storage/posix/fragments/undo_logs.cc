@@ -1,3 +1,4 @@
+// Writes and replays the undo logs in .glusterfs/undo. See docs/internals/on-disk-format.md.
 #include "xlators/storage/posix/fragments/undo_logs.h"
 
 #include <fcntl.h>
@@ -254,7 +255,7 @@ void UndoLogs::remove(const Gfid& gfid) {
     if (logs_.erase(gfid) == 0) return;
   }
   ::unlinkat(private_dir_, undo_path(gfid).c_str(),
-             0);  // one that stays is found at the next start
+             0);  // the next start finds a leftover
 }
 
 }  // namespace ashlar::posix

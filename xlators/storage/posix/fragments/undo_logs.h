@@ -1,3 +1,4 @@
+// Undo logs, with which a fragment of a dispersed file can return to its last synced state.
 #pragma once
 
 #include <map>
@@ -12,11 +13,11 @@
 
 namespace ashlar::posix {
 
-/// The synced bytes that writes have replaced in fragments of dispersed files. They are on the disk,
-/// in .glusterfs/undo/GFID, before the write begins, so that all bricks can return to the same state
-/// after a power loss.
+/// The synced bytes that writes have replaced in fragments of dispersed files. They are on the
+/// disk, in .glusterfs/undo/GFID, before the write begins, so that all bricks can return to the
+/// same state after a power loss.
 ///
-/// Any thread; the callers agree on who uses the log of one file. Everything may block.
+/// Any thread. The callers must serialize the use of one file's log. Everything may block.
 class UndoLogs {
  public:
   /// Finds the logs that the last process left below `private_dir`, which stays open.
@@ -32,7 +33,7 @@ class UndoLogs {
                     std::uint64_t bytes);
   /// Writes the saved bytes back to `fd`, if the log leads to `base`. The log stays.
   Result<Void> restore(const Gfid& gfid, int fd, const SyncPoint& base);
-  /// There may be none.
+  /// Removes the file's log, if it has one.
   void remove(const Gfid& gfid);
 
  private:

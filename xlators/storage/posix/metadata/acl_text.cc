@@ -1,3 +1,4 @@
+// Converts POSIX ACLs between the kernel's xattr format and text.
 #include "xlators/storage/posix/metadata/acl_text.h"
 
 #include <algorithm>
@@ -113,7 +114,7 @@ Result<std::string> acl_from_text(std::string_view text) {
     entries.push_back(entry);
   }
   if (entries.empty()) return fail(Errno::inval, {}, "the ACL text has no entries");
-  // The kernel wants them in the order of tags, then ids.
+  // The kernel requires the entries sorted by tag, then by id.
   std::ranges::sort(entries, {}, [](const Acl::Entry& e) { return std::pair(e.tag, e.id); });
   return Acl(std::move(entries)).xattr();
 }

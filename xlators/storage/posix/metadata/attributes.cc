@@ -1,4 +1,4 @@
-// Attributes: stat, setattr, access, readlink, statfs (spec/brick.md §12, §15).
+// Fops on attributes: stat, setattr, access, readlink and statfs.
 #include <fcntl.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -7,8 +7,8 @@
 #include <mutex>
 
 #include "protocol/inode_keys.h"
-#include "xlators/storage/posix/posix.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
+#include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {
 namespace {
@@ -38,7 +38,7 @@ Errno change(const Node& node, const struct stat& before, const Iatt& wanted, st
   return valid == 0 ? node.chown(~0u, ~0u) : Errno::ok;
 }
 
-/// The same in mdata (`spec/brick.md` §6.3).
+/// Applies the same change to the times in the mdata xattr.
 Errno change_mdata(const Call& call, const Node& node, MdataCache& times, const Iatt& wanted,
                    std::uint32_t valid) {
   namespace what = setattr_valid;
@@ -133,7 +133,8 @@ Result<Fsetattr::Reply> Posix::serve(Call& call, Fsetattr& op) {
   return set_attributes(call, op, target);
 }
 
-/// Whether the brick process may: permissions of users are access-control's. cost  2 syscalls
+/// Checks the access of the brick process only; features/access-control checks that of users.
+/// cost  2 syscalls
 Result<Access::Reply> Posix::serve(Call& call, Access& op) {
   TRY(InodePtr inode, inode_of(call, op.loc));
   Target target(*this, std::move(inode));
@@ -169,7 +170,7 @@ Result<Readlink::Reply> Posix::serve(Call& call, Readlink& op) {
 
 namespace {
 
-/// Blocks that the reserve takes (`spec/brick.md` §15).
+/// Returns the size of storage.reserve in blocks.
 std::uint64_t reserved_blocks(const struct statvfs& st, const Settings& settings) {
   if (settings.reserve_bytes > 0)
     return st.f_bsize ? (settings.reserve_bytes + st.f_bsize - 1) / st.f_bsize : 0;

@@ -1,4 +1,4 @@
-// getxattr: names on disk, listings, and names that exist only as questions (spec/brick.md §13.2).
+// getxattr and fgetxattr: stored xattrs, listings and virtual xattrs.
 #include <dirent.h>
 #include <fcntl.h>
 #include <unistd.h>
@@ -7,18 +7,18 @@
 #include "protocol/local_file.h"
 #include "protocol/rebalance_keys.h"
 #include "protocol/recovery_keys.h"
-#include "xlators/storage/posix/metadata/acl_text.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/backend/inventory.h"
-#include "xlators/storage/posix/posix.h"
+#include "xlators/storage/posix/metadata/acl_text.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
+#include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {
 namespace {
 
 constexpr std::string_view real_filename = "glusterfs.get_real_filename:";
 
-/// One getxattr in its offloaded part.
+/// The arguments of the offloaded part of one getxattr.
 struct XattrQuestion {
   const Brick& brick;
   const Settings& settings;
@@ -32,7 +32,7 @@ bool is_pathinfo(std::string_view name) {
   return name.starts_with("trusted.glusterfs.pathinfo") || name.starts_with("glusterfs.pathinfo");
 }
 
-/// The first name in the directory that differs in case only.
+/// Returns the first name in the directory that matches, ignoring case.
 Result<std::string> find_real_filename(const XattrQuestion& question) {
   if (!question.target.is_dir()) return fail(Errno::notdir);
   const std::string wanted(question.name.substr(real_filename.size()));
@@ -48,8 +48,7 @@ Result<std::string> find_real_filename(const XattrQuestion& question) {
   return fail(errno == 0 ? Errno::nodata : last_errno());
 }
 
-/// Where the object lies on the backend: below the brick by its path if one is known, else by its
-/// handle.
+/// Returns the object's path on the backend, or the path of its handle if no name is known.
 std::string backend_path(const XattrQuestion& question) {
   const Target& target = question.target;
   Result<std::string> path =
@@ -66,7 +65,7 @@ std::string pathinfo(const XattrQuestion& question) {
   return "<POSIX(" + question.brick.path() + "):" + host + ":" + backend_path(question) + ">";
 }
 
-/// The answer to a name that is not on the disk; nothing when it is an ordinary one.
+/// Returns the value of a virtual xattr, or nothing if the name is that of an ordinary xattr.
 std::optional<Result<DictValue>> ask_virtual(const XattrQuestion& question) {
   const std::string_view name = question.name;
   const Target& target = question.target;
@@ -96,7 +95,7 @@ std::optional<Result<DictValue>> ask_virtual(const XattrQuestion& question) {
   return {};
 }
 
-/// Times that are due to be written count as written.
+/// Reads a stored xattr. For mdata, returns the times that are still waiting to be written.
 Result<std::string> read_stored(const Target& target, const std::string& name) {
   if (name == names::mdata)
     if (const std::optional<Mdata> times = target.object().times.unwritten())
@@ -171,7 +170,7 @@ Result<Getxattr::Reply> Posix::serve(Call& call, Getxattr& op) {
   return get_xattrs(call, op, target);
 }
 
-/// Where a client on this host finds the open file.
+/// Returns the process and descriptor through which a client on this host can read the open file.
 Result<Fgetxattr::Reply> Posix::tell_near_file(Target& target) {
   if (!target.file()) return raise(Errno::opnotsupp);
   TRY_VOID(offload_brief([&] { return target.resolve_open(); }));

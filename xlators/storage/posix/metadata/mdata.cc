@@ -1,4 +1,4 @@
-// trusted.glusterfs.mdata: times that are the same on all bricks (spec/brick.md §6).
+// Encodes and caches trusted.glusterfs.mdata, which keeps an object's times equal on all bricks.
 #include "xlators/storage/posix/metadata/mdata.h"
 
 #include "core/call.h"
@@ -61,8 +61,9 @@ std::optional<Mdata> Mdata::decode(std::string_view disk) {
 }
 
 void Mdata::advance(std::uint32_t flags, const FileTime& time) {
-  // Each change moves ctime. An mtime after it was set by hand, to a date to come, and ends with the next
-  // change; one at or before it is of a change that may have overtaken this one on its way here.
+  // Each change advances ctime. An mtime later than ctime was set explicitly to a future date, and
+  // the next change replaces it. Any other mtime comes from a change that may have overtaken this
+  // one on its way here, so it never moves back.
   const bool is_set_by_hand = mtime > ctime && time >= ctime;
   if (flags & time_flags::mtime) mtime = is_set_by_hand ? time : std::max(mtime, time);
   if (flags & time_flags::ctime) ctime = std::max(ctime, time);

@@ -1,3 +1,4 @@
+// The times that clients assign to an object, and their cache on the brick.
 #pragma once
 
 #include <mutex>
@@ -10,28 +11,28 @@
 
 namespace ashlar::posix {
 
-/// The times of an object as clients made them: xattr trusted.glusterfs.mdata.
+/// The value of the xattr trusted.glusterfs.mdata.
 struct Mdata {
   FileTime ctime, mtime, atime;
 
   static constexpr std::size_t disk_bytes = 57;
-  /// The disk form (`spec/brick.md` §6.1).
+  /// Returns the on-disk form; see docs/internals/brick-xattrs.md.
   std::string encode() const;
-  /// Nothing when it is no mdata of version 1.
+  /// Returns nothing unless `disk` is an mdata of version 1.
   static std::optional<Mdata> decode(std::string_view disk);
   static Mdata all(const FileTime& time) { return {time, time, time}; }
 
-  /// Moves the flagged fields (time_flags ctime, mtime, atime) forward to `time`; mtime also back from a date
-  /// to come that somebody gave the file.
+  /// Moves the flagged fields (time_flags ctime, mtime, atime) forward to `time`. An mtime that was
+  /// set explicitly to a future date moves back.
   void advance(std::uint32_t flags, const FileTime& time);
-  /// The later one of each field.
+  /// Keeps the later value of each field.
   void merge(const Mdata& other);
   void show_in(Iatt& iatt) const;
   friend bool operator==(const Mdata&, const Mdata&) = default;
 };
 
-/// What is known of one object's mdata. Any thread may use it; the calls without a Node never
-/// wait for the disk, so the lane may make them.
+/// Caches one object's mdata. Any thread may use it. The methods without a Node never wait for the
+/// disk, so the lane may call them.
 ///
 /// Most changes write the xattr at once. The times of reads and writes follow at the object's next
 /// fsync or xattrop, or within flush_interval_s, because writing them with each write(2) would cost
@@ -43,27 +44,28 @@ class MdataCache {
 
   /// Reads the xattr unless it is known. After an error it stays unknown. cost  1 syscall, or none
   Errno load(const Node& node);
-  /// The object's times over the backend's. Call load() first to learn of a read error.
+  /// Overwrites the times in `iatt` with the cached ones. Call load() first to detect a read error.
   void show_in(const Node& node, Iatt& iatt);
   /// The flagged fields move forward; an object without mdata gets one. flush() writes the xattr.
   /// cost  as load(); 1 syscall more for an object without mdata
   Errno advance(const Node& node, std::uint32_t flags, const FileTime& time);
   /// As advance(), and writes the xattr at once. If that fails, the times stay due to be written.
   Errno advance_and_flush(const Node& node, std::uint32_t flags, const FileTime& time);
-  /// utimes: sets exactly what is given, ctime forward; nothing on an object without mdata.
+  /// For utimes: sets the given times exactly and advances ctime. Skips an object without mdata.
   Errno set_exactly(const Node& node, const std::optional<FileTime>& atime,
                     const std::optional<FileTime>& mtime, const FileTime& now);
-  /// Per field the later one of what is there and `other`; makes it when there is none.
+  /// Keeps the later value of each field, and creates the xattr if there is none.
   Errno merge(const Node& node, const Mdata& other);
-  /// Writes the xattr as given. `flags`: as setxattr(2) takes them.
+  /// Writes the xattr as given. `flags` is as for setxattr(2).
   Errno replace(const Node& node, std::string_view disk, int flags);
-  /// The object is new: it has this mdata, or none. Writes nothing.
+  /// Sets the cached value of a new object, which may have no mdata. Writes nothing.
   void know(const std::optional<Mdata>& value);
-  /// As know, unless something is known already: what was read may be older than what is known.
+  /// As set_cached, unless a value is cached already, which may be newer than the one that was
+  /// read.
   void know_if_unknown(const std::optional<Mdata>& value);
-  /// The xattr was written or removed by other means.
+  /// Invalidates the cache, after the xattr was written or removed by other means.
   void forget();
-  /// Writes what is not on disk yet. noent when the object is gone.
+  /// Writes the times if they are not on disk yet. Returns noent if the object is gone.
   Errno flush(const Node& node);
 
   bool is_dirty();
@@ -85,7 +87,7 @@ class MdataCache {
   std::optional<Mdata> value_;
 };
 
-/// The mdata xattr of the object. Empty when it has none, or one that is none.
+/// Reads the object's mdata xattr. Returns nothing if the xattr is absent or malformed.
 Result<std::optional<Mdata>> read_mdata(const Node& node);
 
 }  // namespace ashlar::posix

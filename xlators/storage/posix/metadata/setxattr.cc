@@ -1,4 +1,4 @@
-// setxattr and removexattr (spec/brick.md §13.1, §13.3).
+// setxattr and removexattr, by path and by fd.
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -6,16 +6,16 @@
 #include <array>
 
 #include "protocol/disperse_keys.h"
-#include "xlators/storage/posix/metadata/acl_text.h"
 #include "xlators/storage/posix/fragments/last_change.h"
-#include "xlators/storage/posix/posix.h"
+#include "xlators/storage/posix/metadata/acl_text.h"
 #include "xlators/storage/posix/metadata/xattr_room.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
+#include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {
 namespace {
 
-/// What sync_backend_xattrs makes equal to the request, beside user.*.
+/// The xattrs, besides user.*, that sync_backend_xattrs makes equal to those of the request.
 constexpr std::array healed_names = {std::string_view(names::acl_access),
                                      std::string_view(names::acl_default),
                                      std::string_view("trusted.glusterfs.quota.limit-set"),
@@ -27,7 +27,7 @@ bool is_acl_text(std::string_view key) {
   return key.starts_with("glusterfs.posix.acl") || key.starts_with("glusterfs.posix.default_acl");
 }
 
-/// One (f)setxattr in its offloaded part.
+/// The arguments of the offloaded part of one (f)setxattr.
 struct XattrChange {
   const Brick& brick;
   const Target& target;
@@ -92,7 +92,7 @@ Errno set_all(const XattrChange& change) {
   return Errno::ok;
 }
 
-/// Makes the directory's user-level xattrs exactly the request's.
+/// Removes the user-level xattrs that the request does not have.
 Errno drop_others(const XattrChange& change) {
   Result<std::vector<std::string>> present = change.target.node().list_xattrs();
   if (!present) return present.error().code;

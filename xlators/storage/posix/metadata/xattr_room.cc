@@ -1,3 +1,4 @@
+// Accounts for the space that an object's xattrs take on ext4.
 #include "xlators/storage/posix/metadata/xattr_room.h"
 
 #include <linux/magic.h>

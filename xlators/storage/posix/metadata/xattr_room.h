@@ -1,3 +1,4 @@
+// Keeps room for the brick's own xattrs on file systems that limit their total size.
 #pragma once
 
 #include "xlators/storage/posix/backend/backend.h"

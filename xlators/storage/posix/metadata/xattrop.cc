@@ -1,4 +1,4 @@
-// xattrop: counters in xattrs, changed atomically (spec/brick.md §14).
+// xattrop and fxattrop: atomic updates of counters in xattrs.
 #include "xlators/storage/posix/metadata/xattrop.h"
 
 #include <algorithm>
@@ -6,8 +6,8 @@
 #include "protocol/disperse_keys.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"
 #include "xlators/storage/posix/fragments/last_change.h"
-#include "xlators/storage/posix/posix.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
+#include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {
 namespace {
@@ -66,7 +66,8 @@ Result<Void> apply_one(const Node& node, XattropFlags type, const DictKey& key,
   return Void{};
 }
 
-/// What cluster/disperse asks for before the counters change. The caller holds the update lock.
+/// Executes the requests of cluster/disperse that must precede the update of the counters. The
+/// caller holds the update lock.
 Result<Void> prepare_fragment(const Brick& brick, const Target& target, const Dict& counters,
                               const Dict& xdata) {
   if (const auto targets = xdata.get_int(disperse_keys::write_targets))
@@ -79,7 +80,7 @@ Result<Void> prepare_fragment(const Brick& brick, const Target& target, const Di
   return drop_obsolete_undo_log(brick, target.gfid(), target.node());
 }
 
-/// What cluster/disperse asks about when it locks an object.
+/// Adds the state that cluster/disperse requests when it locks an object.
 Result<Void> describe_last_change(const Brick& brick, const Target& target, std::int64_t now_s,
                                   Dict& reply) {
   reply.set_int(disperse_keys::atomic_writes, 1);
@@ -132,13 +133,14 @@ Result<DictReply> Posix::apply_xattrop(Call& call, F& op, Target& target) {
   const Settings& settings = *settings_;
   const std::int64_t now_s = lane().wall_time().sec;
   Result<DictReply> outcome = offload_brief([&]() -> Result<DictReply> {
-    // Questions and the type's mode need attributes; counters alone need none.
+    // Request keys in the xdata need the attributes; the counters alone do not.
     const bool needs_stat = !op.xdata.empty();
     TRY_VOID(needs_stat ? target.resolve() : target.resolve_quickly());
     DictReply reply;
     {
       std::lock_guard lock(target.object().update);
-      // The dirty mark covers the times of writes, so they go first. A failure is retried later.
+      // The dirty xattr covers the times of writes, so write those first. A failure is retried
+      // later.
       if (changes_counters(op.dict)) target.object().times.flush(target.node());
       TRY_VOID(prepare_fragment(*brick_, target, op.dict, op.xdata));
       for (const auto& [key, value] : op.dict) {

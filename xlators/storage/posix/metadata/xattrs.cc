@@ -1,4 +1,4 @@
-// Which xattr names mean what, and the answers to lookup's request keys.
+// Classifies xattr names, and answers the keys that lookup and other fops carry in their xdata.
 #include "xlators/storage/posix/metadata/xattrs.h"
 
 #include <fnmatch.h>
@@ -9,8 +9,8 @@
 
 #include "core/file_read.h"
 #include "protocol/disperse_keys.h"
-#include "xlators/storage/posix/metadata/acl_text.h"
 #include "xlators/storage/posix/backend/back_refs.h"
+#include "xlators/storage/posix/metadata/acl_text.h"
 
 namespace ashlar::posix {
 namespace {
@@ -24,7 +24,7 @@ constexpr std::array skipped_keys = {
     keys::acl_default.text,     keys::internal_fop.text,     keys::entrylk_count.text,
     keys::inodelk_count.text,   keys::posixlk_count.text,    keys::parent_entrylk.text,
     keys::gfidless_lookup.text, keys::inodelk_dom_count.text};
-/// Words of requests that other xlators, or the lane, answer.
+/// Request keys that other translators, or the code on the lane, answer.
 constexpr std::array answered_elsewhere = {
     keys::open_fd_count.text,   keys::open_active_fd_count.text,
     keys::link_count.text,      keys::multi_dom_lk_count.text,
