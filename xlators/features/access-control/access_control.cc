@@ -168,8 +168,8 @@ class AccessControl final : public Xlator {
   /// Returns the cached permissions, or looks them up in the child, which suspends.
   Result<PermissionsPtr> permissions(Inode& inode);
   /// Caches the result of a lookup, unless a change has happened since `changes` was read.
-  PermissionsPtr learn(Inode& inode, const Lookup::Reply& reply, std::uint64_t changes);
-  void note(Inode& inode, const Iatt& stat);
+  PermissionsPtr cache_permissions(Inode& inode, const Lookup::Reply& reply, std::uint64_t changes);
+  void revalidate(Inode& inode, const Iatt& stat);
   void forget(Inode& inode);
 
   // Permission checks
@@ -219,11 +219,11 @@ Result<PermissionsPtr> AccessControl::permissions(Inode& inode) {
   ask.xdata.set_int(keys::unlinked_lookup, 1);
   const std::uint64_t changes = changes_;
   TRY(const Lookup::Reply reply, next(call, ask));
-  return learn(inode, reply, changes);
+  return cache_permissions(inode, reply, changes);
 }
 
-PermissionsPtr AccessControl::learn(Inode& inode, const Lookup::Reply& reply,
-                                    std::uint64_t changes) {
+PermissionsPtr AccessControl::cache_permissions(Inode& inode, const Lookup::Reply& reply,
+                                                std::uint64_t changes) {
   auto fresh = std::make_shared<Permissions>(reply.stat);
   fresh->access = acl_in(reply.xdata, keys::acl_access);
   fresh->default_acl = acl_in(reply.xdata, keys::acl_default);
@@ -233,7 +233,7 @@ PermissionsPtr AccessControl::learn(Inode& inode, const Lookup::Reply& reply,
 
 /// Drops cached permissions that differ from `stat`. Attributes can change without passing through
 /// this translator, for example by a repair tool or another brick process.
-void AccessControl::note(Inode& inode, const Iatt& stat) {
+void AccessControl::revalidate(Inode& inode, const Iatt& stat) {
   const PermissionsPtr before = known(inode);
   if (before && !before->is_as_in(stat)) forget(inode);
 }
@@ -347,7 +347,7 @@ Result<Lookup::Reply> AccessControl::fop(Call& call, Lookup& op) {
   if (op.loc.is_named()) TRY_VOID(check_rights(call, op.loc.parent, acl::execute));
   if (is_exempt(call)) {
     TRY(Lookup::Reply reply, next(call, op));
-    if (const InodePtr inode = inodes().find(reply.stat.gfid)) note(*inode, reply.stat);
+    if (const InodePtr inode = inodes().find(reply.stat.gfid)) revalidate(*inode, reply.stat);
     return reply;
   }
   std::array<KeyName, 2> wanted = {keys::acl_access, keys::acl_default};
@@ -358,7 +358,7 @@ Result<Lookup::Reply> AccessControl::fop(Call& call, Lookup& op) {
   }
   const std::uint64_t changes = changes_;
   TRY(Lookup::Reply reply, next(call, op));
-  if (!reply.stat.gfid.is_null()) learn(*inodes().intern(reply.stat), reply, changes);
+  if (!reply.stat.gfid.is_null()) cache_permissions(*inodes().intern(reply.stat), reply, changes);
   for (std::size_t i = 0; i < wanted.size(); ++i)
     if (is_added[i]) reply.xdata.erase(wanted[i]);
   return reply;
@@ -382,7 +382,7 @@ template <class F>
 Result<typename F::Reply> AccessControl::look(Call& call, F& op) {
   const InodePtr inode = inode_of(op);
   TRY(typename F::Reply reply, next(call, op));
-  if (inode) note(*inode, reply.stat);
+  if (inode) revalidate(*inode, reply.stat);
   return reply;
 }
 

@@ -19,7 +19,7 @@ concept AlwaysHeld =
 
 /// True if the barrier delays the reply to this fop.
 template <class F>
-bool is_lasting(const F& op) {
+bool is_delayed(const F& op) {
   if constexpr (AnyOf<F, Write>)
     return op.fd &&
            ((op.fd->flags() | static_cast<std::int32_t>(op.flag)) & (O_SYNC | O_DSYNC)) != 0;
@@ -61,7 +61,7 @@ class Barrier final : public EveryFopXlator<Barrier> {
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
     Result<typename F::Reply> reply = next(call, op);
-    if (reply && until_ != Nanos::zero() && is_lasting(op)) await_lift();
+    if (reply && until_ != Nanos::zero() && is_delayed(op)) await_lift();
     return reply;
   }
 

@@ -10,44 +10,44 @@ namespace ashlar {
 
 static_assert(sizeof(Gfid) == 16, "the file is an array of gfids");
 
-Result<Void> HeldMarks::open(const std::string& path) {
+Result<Void> DeferredEntries::open(const std::string& path) {
   const Result<std::vector<std::byte>> content =
-      file_.open(AT_FDCWD, path.c_str(), places_max * sizeof(Gfid), true);
+      file_.open(AT_FDCWD, path.c_str(), slots_max * sizeof(Gfid), true);
   if (!content) return fail(content.error().code, {}, "cannot use " + path);
-  left_.resize(places_max);
+  left_.resize(slots_max);
   std::memcpy(left_.data(), content->data(), content->size());
   std::erase(left_, Gfid::null());
   left_.shrink_to_fit();
   return Void{};
 }
 
-Errno HeldMarks::store(std::size_t place, std::span<const Gfid> gfids) {
+Errno DeferredEntries::store(std::size_t slot, std::span<const Gfid> gfids) {
   std::lock_guard lock(writing_);
-  return offload_brief([&] { return file_.write(place * sizeof(Gfid), std::as_bytes(gfids)); });
+  return offload_brief([&] { return file_.write(slot * sizeof(Gfid), std::as_bytes(gfids)); });
 }
 
 // A gfid that cannot be erased is harmless: it gets an index entry at the next start, and heal
 // removes that entry.
-void HeldMarks::clear() {
-  if (!left_.empty()) store(0, std::vector<Gfid>(places_max));
+void DeferredEntries::clear() {
+  if (!left_.empty()) store(0, std::vector<Gfid>(slots_max));
   left_.clear();
   free_.clear();
-  for (std::uint32_t place = places_max; place > 0; --place) free_.push_back(place - 1);
+  for (std::uint32_t slot = slots_max; slot > 0; --slot) free_.push_back(slot - 1);
 }
 
-std::optional<std::uint32_t> HeldMarks::add(const Gfid& gfid) {
+std::optional<std::uint32_t> DeferredEntries::add(const Gfid& gfid) {
   if (free_.empty()) return {};
-  const std::uint32_t place = free_.back();
+  const std::uint32_t slot = free_.back();
   free_.pop_back();
-  if (store(place, {&gfid, 1}) == Errno::ok) return place;
-  free_.push_back(place);
+  if (store(slot, {&gfid, 1}) == Errno::ok) return slot;
+  free_.push_back(slot);
   return {};
 }
 
-void HeldMarks::remove(std::uint32_t place) {
+void DeferredEntries::remove(std::uint32_t slot) {
   const Gfid none = Gfid::null();
-  store(place, {&none, 1});
-  free_.push_back(place);
+  store(slot, {&none, 1});
+  free_.push_back(slot);
 }
 
 }  // namespace ashlar

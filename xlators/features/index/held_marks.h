@@ -16,9 +16,9 @@ namespace ashlar {
 /// The gfids of dirty files that have no index entry, because the client that created them holds
 /// their lock and will soon clear the dirty xattr. They are kept in one preallocated file: adding
 /// one costs a single write, and the process may be killed at any time.
-class HeldMarks {
+class DeferredEntries {
  public:
-  static constexpr std::size_t places_max = 4096;
+  static constexpr std::size_t slots_max = 4096;
 
   /// Opens or creates the file. Blocks. errors  those of the file system
   Result<Void> open(const std::string& path);
@@ -31,10 +31,10 @@ class HeldMarks {
   /// Suspends.
   std::optional<std::uint32_t> add(const Gfid& gfid);
   /// Suspends.
-  void remove(std::uint32_t place);
+  void remove(std::uint32_t slot);
 
  private:
-  Errno store(std::size_t place, std::span<const Gfid> gfids);
+  Errno store(std::size_t slot, std::span<const Gfid> gfids);
 
   RecordFile file_;
   Mutex writing_;  ///< On a frozen file system, only one thread blocks in a write.

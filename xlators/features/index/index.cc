@@ -14,7 +14,7 @@ namespace {
 constexpr KeyName dirty_count{"glusterfs.xattrop_dirty_count"};
 constexpr std::string_view own_prefix = "glusterfs.xattrop_";
 
-constexpr std::size_t pending_place = 0, dirty_place = 1;
+constexpr std::size_t pending_index = 0, dirty_index = 1;
 static_assert(index_keys::lists.size() == index_kinds);
 constexpr IndexKind kind_of(std::size_t place) { return static_cast<IndexKind>(place); }
 
@@ -60,9 +60,9 @@ Result<Void> Index::init() {
                  "option index-base is not set; name the directory of the index, "
                  "BRICK/.glusterfs/indices");
   TRY_VOID(make_directories());
-  TRY_VOID(take_over_marks());
-  TRY_VOID(recount(pending_place));
-  if (!dirty_.empty()) TRY_VOID(recount(dirty_place));
+  TRY_VOID(link_deferred_entries());
+  TRY_VOID(recount(pending_index));
+  if (!dirty_.empty()) TRY_VOID(recount(dirty_index));
   if (options_.checkpoint_interval.count <= 0) return Void{};
   return recovery_.start(
       {.directory = options_.base,
@@ -76,23 +76,23 @@ void Index::fini() {
 }
 
 /// Creates the deferred index entries that the previous process left.
-Result<Void> Index::take_over_marks() {
+Result<Void> Index::link_deferred_entries() {
   const std::string path = options_.base + "/held-marks";
-  if (const Result<Void> opened = offload([&] { return held_.open(path); }); !opened) {
+  if (const Result<Void> opened = offload([&] { return deferred_.open(path); }); !opened) {
     // A full brick must still start. No index entry is deferred then.
     log_.warning("{}: {}; new files cost more until the next start", opened.error().detail,
                  describe(opened.error().code));
     return Void{};
   }
-  for (const Gfid& gfid : held_.left())
-    TRY_VOID(link(IndexPlace::of(kind_of(place_of_marks()), gfid)));
-  held_.clear();
+  for (const Gfid& gfid : deferred_.left())
+    TRY_VOID(link(IndexPlace::of(kind_of(kind_for_new_files()), gfid)));
+  deferred_.clear();
   return Void{};
 }
 
-void Index::let_go(IndexedInode& state) {
-  if (state.held) held_.remove(*state.held);
-  state.held.reset();
+void Index::release_deferred(IndexedInode& state) {
+  if (state.deferred_slot) deferred_.remove(*state.deferred_slot);
+  state.deferred_slot.reset();
 }
 
 Result<Void> Index::reconfigure(const OptionMap& map) {
@@ -132,29 +132,31 @@ Result<Xattrop::Reply> Index::fop(Call& call, Xattrop& op) {
 /// cost  none
 Result<Create::Reply> Index::fop(Call& call, Create& op) {
   const std::optional<Gfid> wanted = op.xdata.get_gfid(keys::gfid_req);
-  const std::size_t place = place_of_marks();
-  const bool is_marked = wanted && std::ranges::any_of(op.xdata, [&](const Dict::Entry& entry) {
-                           return watchlist(place).includes(entry.first.text());
-                         });
-  const std::optional<std::uint32_t> held = is_marked ? held_.add(*wanted) : std::nullopt;
-  if (is_marked && !held) TRY_VOID(link(IndexPlace::of(kind_of(place), *wanted)));
+  const std::size_t place = kind_for_new_files();
+  const bool is_dirty = wanted && std::ranges::any_of(op.xdata, [&](const Dict::Entry& entry) {
+                          return watchlist(place).includes(entry.first.text());
+                        });
+  const std::optional<std::uint32_t> deferred_slot =
+      is_dirty ? deferred_.add(*wanted) : std::nullopt;
+  if (is_dirty && !deferred_slot) TRY_VOID(link(IndexPlace::of(kind_of(place), *wanted)));
   Result<Create::Reply> reply = next(call, op);
   const bool is_new = reply && reply->fd && wanted == reply->stat.gfid;
-  if (!is_new && held && (reply || note_half_made(call, *wanted))) held_.remove(*held);
+  if (!is_new && deferred_slot && (reply || index_failed_create(call, *wanted)))
+    deferred_.remove(*deferred_slot);
   const bool counts_changes =
-      changes_ > 0 || is_marked;  // otherwise the state would only waste memory
+      changes_ > 0 || is_dirty;  // otherwise the state would only waste memory
   if (!is_new || !counts_changes) return reply;
   IndexedInode& state = state_of(*reply->fd->inode());
   state.presence.fill(IndexedInode::Presence::absent);
-  state.held = held;
-  if (is_marked && !held) state.presence[place] = IndexedInode::Presence::present;
+  state.deferred_slot = deferred_slot;
+  if (is_dirty && !deferred_slot) state.presence[place] = IndexedInode::Presence::present;
   return reply;
 }
 
 /// A failed creation may still have left the file with its dirty xattr, so this creates the index
 /// entry if the file exists. Returns false if a needed entry could not be created.
 /// cost  1 lookup in the child
-bool Index::note_half_made(const Call& caller, const Gfid& gfid) {
+bool Index::index_failed_create(const Call& caller, const Gfid& gfid) {
   const InodePtr inode = inodes().intern(gfid, S_IFREG);
   Call call = caller;
   Lookup look{.loc = Loc::of(inode)};
@@ -162,7 +164,7 @@ bool Index::note_half_made(const Call& caller, const Gfid& gfid) {
   if (!found && (found.error() == Errno::noent || found.error() == Errno::stale)) return true;
   IndexedInode& state = state_of(*inode);
   std::lock_guard lock(state.mutex);
-  return add(gfid, place_of_marks(), state).has_value();
+  return add(gfid, kind_for_new_files(), state).has_value();
 }
 
 Result<Fxattrop::Reply> Index::fop(Call& call, Fxattrop& op) {
@@ -175,13 +177,13 @@ Index::Plan Index::plan_of(XattropFlags flags, const Dict& operands, const Dict&
   const bool is_64 = flags == XattropFlags::add64;
   if (flags != XattropFlags::add32 && !is_64) return plan;
   for (const auto& [key, operand] : operands) {
-    for (const std::size_t kind : {pending_place, dirty_place}) {
+    for (const std::size_t kind : {pending_index, dirty_index}) {
       if (!watchlist(kind).includes(key.text())) continue;
       plan.is_watched[kind] = true;
       plan.is_raised[kind] |= raises(operand, is_64);
     }
   }
-  if (is_64 && !plan.is_watched[pending_place]) return {};
+  if (is_64 && !plan.is_watched[pending_index]) return {};
   if (xdata.empty()) return plan;
   plan.name_added = std::string(xdata.get_text(index_keys::entry_create).value_or(""));
   plan.name_removed = std::string(xdata.get_text(index_keys::entry_delete).value_or(""));
@@ -200,11 +202,11 @@ Result<DictReply> Index::track(Call& call, F& op, const InodePtr& inode) {
   std::lock_guard lock(state.mutex);
   TRY_VOID(prepare(plan, keep->gfid(), state));
   const bool may_sync = !op.xdata.erase(recovery_keys::skip_sync) && recovery_.is_started() &&
-                        op.flags == XattropFlags::add32 && plan.is_raised[pending_place];
+                        op.flags == XattropFlags::add32 && plan.is_raised[pending_index];
   const Dict operands = may_sync ? op.dict : Dict();
   Result<DictReply> reply = next(call, op);
   if (!reply) return reply;
-  settle(plan, keep->gfid(), state, reply->dict);
+  apply_results(plan, keep->gfid(), state, reply->dict);
   // If a power loss erased the blame, the replica that is behind would pass for a good one.
   if (begins_blame(operands, reply->dict)) TRY_VOID(sync_object(keep));
   return reply;
@@ -242,7 +244,7 @@ Result<Void> Index::sync_object(const InodePtr& inode) {
 }
 
 Result<Void> Index::prepare(const Plan& plan, const Gfid& gfid, IndexedInode& state) {
-  for (const std::size_t kind : {pending_place, dirty_place})
+  for (const std::size_t kind : {pending_index, dirty_index})
     if (plan.is_raised[kind]) TRY_VOID(add(gfid, kind, state));
   if (plan.name_added.empty()) return Void{};
   TRY_VOID(check_name(plan.name_added));
@@ -250,18 +252,19 @@ Result<Void> Index::prepare(const Plan& plan, const Gfid& gfid, IndexedInode& st
   return Void{};
 }
 
-void Index::settle(const Plan& plan, const Gfid& gfid, IndexedInode& state, const Dict& results) {
-  auto note = [&](const Result<Void>& outcome) {
+void Index::apply_results(const Plan& plan, const Gfid& gfid, IndexedInode& state,
+                          const Dict& results) {
+  auto log_failure = [&](const Result<Void>& outcome) {
     if (!outcome)
       log_.warning(
           "index of <gfid:{}>: {}; heal looks at the object in vain, or not before its "
           "next change",
           gfid.text(), describe(outcome.error()));
   };
-  if (!plan.name_removed.empty()) note(remove_name(gfid, plan.name_removed));
+  if (!plan.name_removed.empty()) log_failure(remove_name(gfid, plan.name_removed));
   // An entry change that is in doubt is healed by name, like one that a replica has missed.
-  bool may_purge = plan.purges && plan.is_watched[pending_place];
-  for (const std::size_t kind : {pending_place, dirty_place}) {
+  bool may_purge = plan.purges && plan.is_watched[pending_index];
+  for (const std::size_t kind : {pending_index, dirty_index}) {
     if (!plan.is_watched[kind]) continue;
     std::size_t known = 0, clean = 0;
     for (const auto& [key, counters] : results) {
@@ -270,15 +273,15 @@ void Index::settle(const Plan& plan, const Gfid& gfid, IndexedInode& state, cons
       clean += is_zero(counters);
     }
     if (known == 0) {
-      may_purge = may_purge && kind != pending_place;
+      may_purge = may_purge && kind != pending_index;
     } else if (clean < known) {
-      note(add(gfid, kind, state));
+      log_failure(add(gfid, kind, state));
       may_purge = false;
     } else {
-      note(remove(gfid, kind, state));
+      log_failure(remove(gfid, kind, state));
     }
   }
-  if (may_purge) note(purge(gfid));
+  if (may_purge) log_failure(purge(gfid));
 }
 
 Result<Void> Index::purge(const Gfid& gfid) {
@@ -301,7 +304,7 @@ Result<Void> Index::add(const Gfid& gfid, std::size_t kind, IndexedInode& state)
   using enum IndexedInode::Presence;
   if (state.presence[kind] == present) return Void{};
   TRY(const bool is_new, link(IndexPlace::of(kind_of(kind), gfid)));
-  if (kind == place_of_marks()) let_go(state);
+  if (kind == kind_for_new_files()) release_deferred(state);
   state.presence[kind] = present;
   counts_[kind] += is_new;
   ++changes_;
@@ -310,7 +313,7 @@ Result<Void> Index::add(const Gfid& gfid, std::size_t kind, IndexedInode& state)
 
 Result<Void> Index::remove(const Gfid& gfid, std::size_t kind, IndexedInode& state) {
   using enum IndexedInode::Presence;
-  if (kind == place_of_marks()) let_go(state);
+  if (kind == kind_for_new_files()) release_deferred(state);
   if (state.presence[kind] == absent) return Void{};
   const IndexPlace place = IndexPlace::of(kind_of(kind), gfid);
   const Errno removed = offload_brief([&] { return store_.remove(place); });
@@ -348,7 +351,7 @@ Result<Getxattr::Reply> Index::fop(Call& call, Getxattr& op) {
                            std::string(gfids_[i].bytes.begin(), gfids_[i].bytes.end()));
   const bool is_pending = op.name_ == keys::xattrop_index_count.text;
   if (is_pending || op.name_ == dirty_count.text) {
-    TRY(const std::uint64_t count, recount(is_pending ? pending_place : dirty_place));
+    TRY(const std::uint64_t count, recount(is_pending ? pending_index : dirty_index));
     // An unverified brick counts as one entry, so that monitoring does not report it clean.
     const bool is_unverified = is_pending && recovery_.unverified_since();
     reply.dict.set_uint(is_pending ? keys::xattrop_index_count : dirty_count,
@@ -367,7 +370,7 @@ Result<Write::Reply> Index::fop(Call& call, Write& op) {
 
 Result<Setxattr::Reply> Index::fop(Call& call, Setxattr& op) {
   if (!recovery_.is_started() || !Recovery::is_command(op.dict)) return next(call, op);
-  TRY_VOID(recovery_.obey(call, op.dict));
+  TRY_VOID(recovery_.run_command(call, op.dict));
   return Setxattr::Reply{};
 }
 
@@ -383,8 +386,8 @@ Result<std::uint64_t> Index::recount(std::size_t kind) {
 void Index::dump(StateDump& out) const {
   out.section("xlator.features.index." + name());
   out.value("index-base", store_.base());
-  out.value("xattrop-pending-count", counts_[pending_place]);
-  out.value("xattrop-dirty-count", counts_[dirty_place]);
+  out.value("xattrop-pending-count", counts_[pending_index]);
+  out.value("xattrop-dirty-count", counts_[dirty_index]);
   out.value("unverified", recovery_.unverified_since() ? 1 : 0);
 }
 

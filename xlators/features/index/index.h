@@ -28,7 +28,7 @@ struct IndexedInode final : Slot {
   /// Of its entries in `pending` and `dirty`.
   std::array<Presence, 2> presence{};
   std::optional<VirtualDirectory> shows;
-  std::optional<std::uint32_t> held;  ///< Its slot in DeferredEntries.
+  std::optional<std::uint32_t> deferred_slot;  ///< Its slot in DeferredEntries.
 };
 
 /// features/index: remembers on disk which objects need heal.
@@ -100,12 +100,12 @@ class Index final : public Xlator {
   };
   void apply(const Options& options);
   /// The kind of index in which a file that is created dirty belongs.
-  std::size_t place_of_marks() const { return dirty_.empty() ? 0 : 1; }
+  std::size_t kind_for_new_files() const { return dirty_.empty() ? 0 : 1; }
   const Watchlist& watchlist(std::size_t kind) const { return kind == 0 ? pending_ : dirty_; }
   Result<Void> make_directories();
-  Result<Void> take_over_marks();
-  bool note_half_made(const Call& caller, const Gfid& gfid);
-  void let_go(IndexedInode& state);
+  Result<Void> link_deferred_entries();
+  bool index_failed_create(const Call& caller, const Gfid& gfid);
+  void release_deferred(IndexedInode& state);
   Plan plan_of(XattropFlags flags, const Dict& operands, const Dict& xdata) const;
   template <class F>
   Result<DictReply> track(Call& call, F& op, const InodePtr& inode);
@@ -129,7 +129,7 @@ class Index final : public Xlator {
   /// Adds the entries that must exist before the fop runs. Suspends.
   Result<Void> prepare(const Plan& plan, const Gfid& gfid, IndexedInode& state);
   /// Adds and removes entries according to the counters that the fop returned. Suspends.
-  void settle(const Plan& plan, const Gfid& gfid, IndexedInode& state, const Dict& results);
+  void apply_results(const Plan& plan, const Gfid& gfid, IndexedInode& state, const Dict& results);
   Result<Void> purge(const Gfid& gfid);
   Result<Void> remove_name(const Gfid& gfid, const std::string& entry);
   Result<Void> add(const Gfid& gfid, std::size_t kind, IndexedInode& state);
@@ -167,7 +167,7 @@ class Index final : public Xlator {
   Options options_;
   Watchlist pending_, dirty_;
   IndexStore store_;
-  HeldMarks held_;
+  DeferredEntries deferred_;
   Recovery recovery_{lane(), log_};
   std::array<Gfid, index_kinds> tokens_;  ///< Of the base files.
   std::array<Gfid, index_kinds> gfids_;   ///< Of the virtual directories, while this brick runs.

@@ -151,7 +151,7 @@ bool Recovery::is_command(const Dict& xattrs) {
   return xattrs.contains(recovery_keys::checkpoint) || xattrs.contains(recovery_keys::verified);
 }
 
-Result<Void> Recovery::obey(const Call& call, const Dict& xattrs) {
+Result<Void> Recovery::run_command(const Call& call, const Dict& xattrs) {
   TRY_VOID(check_daemon(call));
   if (xattrs.contains(recovery_keys::checkpoint)) return checkpoint();
   std::lock_guard turn(mutex_);

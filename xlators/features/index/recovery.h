@@ -42,7 +42,7 @@ class Recovery {
   Result<DictReply> answer(const Call& call, const Getxattr& op);
   static bool is_command(const Dict& xattrs);
   /// errors  perm: not the self-heal daemon · again: stale token · as checkpoint(). Suspends.
-  Result<Void> obey(const Call& call, const Dict& xattrs);
+  Result<Void> run_command(const Call& call, const Dict& xattrs);
 
  private:
   /// Syncs the file system. Suspends. errors  those of syncfs(2); the brick is unverified then

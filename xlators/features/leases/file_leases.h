@@ -65,7 +65,7 @@ class FileLeases final : public Slot {
     });
   }
   /// True if another owner uses the file in a way that the wanted lease would forbid.
-  bool is_used_beside(const Owner& owner, LeaseType wanted) const {
+  bool is_used_by_other(const Owner& owner, LeaseType wanted) const {
     return std::ranges::any_of(uses, [&](const Use& use) {
       return owner.is_other(use.owner) &&
              (wanted == LeaseType::read_write || use.access == Access::change);
@@ -81,7 +81,7 @@ class FileLeases final : public Slot {
     ++count_of(*found, type);
   }
   /// Returns false if the owner holds no such lease.
-  bool give_back(const Owner& owner, LeaseType type) {
+  bool release(const Owner& owner, LeaseType type) {
     const auto found = find(owner);
     if (found == grants.end() || count_of(*found, type) == 0) return false;
     --count_of(*found, type);

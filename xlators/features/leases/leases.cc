@@ -42,7 +42,7 @@ class Leases final : public EveryFopXlator<Leases> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    if (!binds(call, op.xdata)) return next(call, op);
+    if (!applies_to(call, op.xdata)) return next(call, op);
     if (asks_for_local_file(op)) return raise(Errno::opnotsupp, "leases bind reads");
     const std::optional<Access> access = access_of(op);
     const InodePtr inode(access ? target_inode(op) : nullptr);
@@ -50,10 +50,10 @@ class Leases final : public EveryFopXlator<Leases> {
     const Owner owner = owner_of(call, op.xdata);
     TRY_VOID(admit(owner, inode, *access, may_wait(op)));
     if constexpr (LocksRange<F>) return next(call, op);  // may take long, and changes nothing yet
-    const Passage passage(*this, inode, owner, *access);
+    const FopInProgress in_progress(*this, inode, owner, *access);
     Result<typename F::Reply> reply = next(call, op);
     if constexpr (std::same_as<F, Open>)
-      if (reply) note_open(*reply->fd, owner, *access);
+      if (reply) record_open(*reply->fd, owner, *access);
     return reply;
   }
 
@@ -68,15 +68,15 @@ class Leases final : public EveryFopXlator<Leases> {
 
  private:
   /// Registers a fop in progress, so that a conflicting lease is refused meanwhile.
-  class Passage {
+  class FopInProgress {
    public:
-    Passage(Leases& leases, InodePtr inode, const Owner& owner, Access access)
+    FopInProgress(Leases& leases, InodePtr inode, const Owner& owner, Access access)
         : leases_(leases),
           inode_(std::move(inode)),
           number_(leases.begin_use(*inode_, owner, access, false)) {}
-    ~Passage() { leases_.end_use(*inode_, number_); }
-    Passage(const Passage&) = delete;
-    Passage& operator=(const Passage&) = delete;
+    ~FopInProgress() { leases_.end_use(*inode_, number_); }
+    FopInProgress(const FopInProgress&) = delete;
+    FopInProgress& operator=(const FopInProgress&) = delete;
 
    private:
     Leases& leases_;
@@ -92,9 +92,9 @@ class Leases final : public EveryFopXlator<Leases> {
     const std::uint64_t number;
   };
   /// Attached to a client that has disconnected, so that its remaining requests stop waiting.
-  struct Gone final : Slot {};
+  struct Disconnected final : Slot {};
 
-  bool binds(const Call& call, const Dict& xdata) const {
+  bool applies_to(const Call& call, const Dict& xdata) const {
     return options_.is_on && !call.is_internal() && call.client &&
            !xdata.contains(keys::internal_fop);
   }
@@ -108,7 +108,7 @@ class Leases final : public EveryFopXlator<Leases> {
   Result<InodePtr> admit_change_of_name(Call& call, const Owner& owner, const Loc& loc,
                                         bool may_wait = true);
   void recall(const InodePtr& inode);
-  void await_return(const InodePtr& inode);
+  void await_release(const InodePtr& inode);
   Result<Void> take(const Owner& owner, const InodePtr& inode, LeaseType type);
   void drop_all();
   /// Call this after every change of the file's grants. Updates leased_ and wakes waiting fops.
@@ -116,7 +116,7 @@ class Leases final : public EveryFopXlator<Leases> {
 
   std::uint64_t begin_use(Inode& inode, const Owner& owner, Access access, bool is_open_file);
   void end_use(Inode& inode, std::uint64_t number);
-  void note_open(Fd& fd, const Owner& owner, Access access) {
+  void record_open(Fd& fd, const Owner& owner, Access access) {
     const std::uint64_t number = begin_use(*fd.inode(), owner, access, true);
     fd.slots().put(index(), std::make_unique<OpenFile>(*this, *fd.inode(), number));
   }
@@ -146,7 +146,7 @@ Result<Void> Leases::admit(const Owner& owner, const InodePtr& inode, Access acc
   recall(inode);
   if (!may_wait) return raise(Errno::again);
   const auto is_over = [&] {
-    return !leases->forbids(owner, access) || owner.client->slots().get<Gone>(index());
+    return !leases->forbids(owner, access) || owner.client->slots().get<Disconnected>(index());
   };
   if (find(*inode)->changed.wait_until(is_over) != Wake::signaled) return raise(Errno::intr);
   if (leases->forbids(owner, access)) return raise(Errno::notconn);
@@ -172,7 +172,7 @@ Result<InodePtr> Leases::admit_change_of_name(Call& call, const Owner& owner, co
 /// Content in a lookup's reply counts as a read. Without it, the client sends a read, which waits.
 Result<Lookup::Reply> Leases::fop(Call& call, Lookup& op) {
   Result<Lookup::Reply> reply = next(call, op);
-  if (!reply || leased_.empty() || !binds(call, op.xdata)) return reply;
+  if (!reply || leased_.empty() || !applies_to(call, op.xdata)) return reply;
   if (!reply->xdata.contains(keys::content)) return reply;
   const InodePtr inode = inodes().find(reply->stat.gfid);
   const FileLeases* leases = inode ? find(*inode) : nullptr;
@@ -182,21 +182,22 @@ Result<Lookup::Reply> Leases::fop(Call& call, Lookup& op) {
 }
 
 Result<Create::Reply> Leases::fop(Call& call, Create& op) {
-  if (!binds(call, op.xdata)) return next(call, op);
+  if (!applies_to(call, op.xdata)) return next(call, op);
   const Owner owner = owner_of(call, op.xdata);
   if (!(op.flags & O_EXCL)) TRY_VOID(admit_change_of_name(call, owner, op.loc, may_wait(op)));
   Result<Create::Reply> reply = next(call, op);
-  if (reply) note_open(*reply->fd, owner, access_of_open(op.flags));
+  if (reply) record_open(*reply->fd, owner, access_of_open(op.flags));
   return reply;
 }
 
 Result<Unlink::Reply> Leases::fop(Call& call, Unlink& op) {
-  if (binds(call, op.xdata)) TRY_VOID(admit_change_of_name(call, owner_of(call, op.xdata), op.loc));
+  if (applies_to(call, op.xdata))
+    TRY_VOID(admit_change_of_name(call, owner_of(call, op.xdata), op.loc));
   return next(call, op);
 }
 
 Result<Rename::Reply> Leases::fop(Call& call, Rename& op) {
-  if (binds(call, op.xdata)) {
+  if (applies_to(call, op.xdata)) {
     const Owner owner = owner_of(call, op.xdata);
     TRY_VOID(admit_change_of_name(call, owner, op.from));
     TRY_VOID(admit_change_of_name(call, owner, op.to));
@@ -205,18 +206,18 @@ Result<Rename::Reply> Leases::fop(Call& call, Rename& op) {
 }
 
 Result<CopyFileRange::Reply> Leases::fop(Call& call, CopyFileRange& op) {
-  if (!binds(call, op.xdata) || !op.from || !op.to) return next(call, op);
+  if (!applies_to(call, op.xdata) || !op.from || !op.to) return next(call, op);
   const Owner owner = owner_of(call, op.xdata);
   TRY_VOID(admit(owner, op.from->inode(), Access::read, true));
   TRY_VOID(admit(owner, op.to->inode(), Access::change, true));
-  const Passage passage(*this, op.to->inode(), owner, Access::change);
+  const FopInProgress in_progress(*this, op.to->inode(), owner, Access::change);
   return next(call, op);
 }
 
 // --- Leases -------------------------------------------------------------------------------------
 
 Result<Lease::Reply> Leases::fop(Call& call, Lease& op) {
-  if (!binds(call, op.xdata)) return next(call, op);
+  if (!applies_to(call, op.xdata)) return next(call, op);
   const InodePtr& inode = op.loc.inode;
   if (!inode || op.lease.lease_id == LeaseId{}) return raise(Errno::inval);
   const Owner owner{.client = call.client, .id = op.lease.lease_id};
@@ -236,7 +237,7 @@ Result<Lease::Reply> Leases::fop(Call& call, Lease& op) {
   }
   FileLeases& leases = of(*inode);
   // A late release succeeds: the lease has been revoked already.
-  if (!leases.grants.empty() && !leases.give_back(owner, type)) return raise(Errno::inval);
+  if (!leases.grants.empty() && !leases.release(owner, type)) return raise(Errno::inval);
   list(inode);
   return reply;
 }
@@ -249,7 +250,7 @@ Result<Void> Leases::take(const Owner& owner, const InodePtr& inode, LeaseType t
   if (leases.forbids(owner, access)) recall(inode);
   // Opens from before leases were switched on have no known owner.
   const bool has_unknown_users = inode->open_fds() > leases.open_files();
-  if (leases.is_recalled || has_unknown_users || leases.is_used_beside(owner, type))
+  if (leases.is_recalled || has_unknown_users || leases.is_used_by_other(owner, type))
     return raise(Errno::perm);
   leases.grant(owner, type);
   list(inode);
@@ -264,13 +265,13 @@ void Leases::recall(const InodePtr& inode) {
   for (const FileLeases::Grant& grant : leases.grants)
     if (std::ranges::find(holders, grant.owner.client) == holders.end())
       holders.push_back(grant.owner.client);
-  nursery_.spawn([this, inode] { await_return(inode); });
+  nursery_.spawn([this, inode] { await_release(inode); });
   for (const ClientPtr& holder : holders)
     notify_parents(RecallLease{.client = holder, .gfid = inode->gfid()});
 }
 
 /// Ends a recall: waits until all leases are released, and revokes them at the timeout.
-void Leases::await_return(const InodePtr& inode) {
+void Leases::await_release(const InodePtr& inode) {
   FileLeases& leases = *find(*inode);
   const Nanos deadline = lane().now() + std::chrono::seconds(options_.recall_timeout.count);
   const Wake wake = leases.changed.wait_until([&] { return leases.grants.empty(); }, deadline);
@@ -300,7 +301,7 @@ void Leases::drop_all() {
 }
 
 void Leases::client_gone(Client& client) {
-  client.slots().get_or_make<Gone>(index());
+  client.slots().get_or_make<Disconnected>(index());
   for (const InodePtr& inode : std::vector(leased_)) {
     std::erase_if(find(*inode)->grants, [&](const FileLeases::Grant& grant) {
       return grant.owner.client.get() == &client;

@@ -30,7 +30,7 @@ bool is_of_disperse(std::string_view domain) {
 
 /// Builds the xattrop that raises trusted.ec.dirty for entries and metadata. The client itself
 /// raises it for file data, before it writes.
-Xattrop disperse_mark(const InodePtr& inode) {
+Xattrop disperse_dirty_op(const InodePtr& inode) {
   std::string counters(16, '\0');
   counters[7] = inode->is_dir() ? 1 : 0;
   counters[15] = 1;
@@ -40,7 +40,7 @@ Xattrop disperse_mark(const InodePtr& inode) {
 }
 
 /// Builds the xattrop that raises one counter of trusted.afr.dirty: 0 data, 1 metadata, 2 entry.
-Xattrop dirty_mark(const InodePtr& inode, std::size_t counter) {
+Xattrop afr_dirty_op(const InodePtr& inode, std::size_t counter) {
   std::string counters(12, '\0');
   counters[counter * 4 + 3] = 1;
   Xattrop op{.loc = Loc::of(inode)};
@@ -48,15 +48,15 @@ Xattrop dirty_mark(const InodePtr& inode, std::size_t counter) {
   return op;
 }
 
-Xattrop name_mark(const InodePtr& directory, const std::string& name) {
-  Xattrop op = dirty_mark(directory, 2);
+Xattrop entry_dirty_op(const InodePtr& directory, const std::string& name) {
+  Xattrop op = afr_dirty_op(directory, 2);
   op.xdata.set_text(index_keys::entry_create, name);
   return op;
 }
 
 /// The client has set the dirty xattr for data already, but features/index defers the entry of a
 /// file that was created dirty. An xattrop that adds zero makes it create the entry.
-Xattrop known_mark(const InodePtr& inode) {
+Xattrop index_refresh_op(const InodePtr& inode) {
   Xattrop op{.loc = Loc::of(inode)};
   op.dict.set_bytes(DictKey("trusted.afr.dirty"), std::string(12, '\0'));
   return op;
@@ -66,55 +66,57 @@ Xattrop known_mark(const InodePtr& inode) {
 
 /// Appends the xattrops for the locks that the client holds on the inode.
 void Locks::add_abandoned(const InodeLocks& locks, const ClientPtr& client,
-                          std::vector<Xattrop>& marks) const {
+                          std::vector<Xattrop>& xattrops) const {
   const InodePtr inode(&locks.inode);
   for (const RangeDomain& domain : locks.range_domains)
     for (const auto& lock : domain.granted) {
       if (!is_same_client(lock.holder.client, client)) continue;
       if (is_of_replicate(domain.name))
-        marks.push_back(lock.extent.range.start == metadata_start ? dirty_mark(inode, 1)
-                                                                  : known_mark(inode));
-      if (is_of_disperse(domain.name)) marks.push_back(disperse_mark(inode));
+        xattrops.push_back(lock.extent.range.start == metadata_start ? afr_dirty_op(inode, 1)
+                                                                     : index_refresh_op(inode));
+      if (is_of_disperse(domain.name)) xattrops.push_back(disperse_dirty_op(inode));
     }
   for (const NameDomain& domain : locks.name_domains)
     for (const auto& lock : domain.granted) {
       if (!is_same_client(lock.holder.client, client) || !is_of_replicate(domain.name)) continue;
       if (!lock.extent.name.empty())
-        marks.push_back(name_mark(inode, lock.extent.name));
+        xattrops.push_back(entry_dirty_op(inode, lock.extent.name));
       else
-        for (const std::string& name : locks.changed_names) marks.push_back(name_mark(inode, name));
+        for (const std::string& name : locks.changed_names)
+          xattrops.push_back(entry_dirty_op(inode, name));
     }
 }
 
 /// Records the name, because a lock on the whole directory does not say which names are changed.
-void Locks::note_change(const Call& call, const Loc& name) {
+void Locks::record_name_change(const Call& call, const Loc& name) {
   InodeLocks* locks = name.parent ? find_locks(*name.parent) : nullptr;
   if (!locks) return;
-  const bool is_whole = std::ranges::any_of(locks->name_domains, [&](const NameDomain& domain) {
-    return is_of_replicate(domain.name) &&
-           std::ranges::any_of(domain.granted, [&](const NameDomain::Lock& lock) {
-             return lock.extent.name.empty() && is_same_client(lock.holder.client, call.client);
-           });
-  });
-  if (!is_whole) return;
+  const bool holds_directory =
+      std::ranges::any_of(locks->name_domains, [&](const NameDomain& domain) {
+        return is_of_replicate(domain.name) &&
+               std::ranges::any_of(domain.granted, [&](const NameDomain::Lock& lock) {
+                 return lock.extent.name.empty() && is_same_client(lock.holder.client, call.client);
+               });
+      });
+  if (!holds_directory) return;
   if (locks->changed_names.size() == names_max) locks->changed_names.pop_front();
   locks->changed_names.push_back(name.name);
 }
 
 /// Sends the xattrops from the top of the brick's graph, so that features/index sees them.
-void Locks::mark_abandoned(std::vector<Xattrop> marks) {
-  if (marks.empty()) return;
+void Locks::flag_abandoned(std::vector<Xattrop> xattrops) {
+  if (xattrops.empty()) return;
   Xlator* top = this;
   while (!top->parents().empty() && !dynamic_cast<ClientSource*>(top->parents().front()))
     top = top->parents().front();
-  nursery_.spawn([this, top, marks = std::move(marks)]() mutable {
-    for (Xattrop& op : marks) {
+  nursery_.spawn([this, top, xattrops = std::move(xattrops)]() mutable {
+    for (Xattrop& op : xattrops) {
       Call call = own_call();
-      const Result<Xattrop::Reply> marked = top->fop(call, op);
-      if (!marked && marked.error() != Errno::noent && marked.error() != Errno::stale)
+      const Result<Xattrop::Reply> flagged = top->fop(call, op);
+      if (!flagged && flagged.error() != Errno::noent && flagged.error() != Errno::stale)
         log_.warning(
             "<gfid:{}>: a client went while it changed it, and it cannot be marked for heal: {}",
-            op.loc.gfid().text(), ashlar::describe(marked.error()));
+            op.loc.gfid().text(), ashlar::describe(flagged.error()));
     }
   });
 }

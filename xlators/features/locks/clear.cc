@@ -69,7 +69,7 @@ bool take_object(std::string_view& rest, ClearCommand& command) {
 
 }  // namespace
 
-bool ClearCommand::is_one(std::string_view name) {
+bool ClearCommand::is_command(std::string_view name) {
   return name.starts_with(clear_prefix) || name.starts_with(interrupt_prefix);
 }
 
@@ -92,7 +92,7 @@ std::string_view ClearCommand::kind_name() const {
 
 std::optional<Result<DictReply>> Locks::clear(const Call& call, Inode* inode,
                                               const std::string& name) {
-  if (!inode || !ClearCommand::is_one(name)) return {};
+  if (!inode || !ClearCommand::is_command(name)) return {};
   Result<ClearCommand> command = ClearCommand::parse(name);
   if (!command) return raise(command.error().code, command.error().detail);
   // An interrupt cancels only requests of the caller's own client.
@@ -125,15 +125,15 @@ std::string Locks::describe(const ClearCommand& command) {
 
 template <class Extent>
 void Locks::clear_in_domains(InodeLocks& locks, ClearCommand& command) {
-  const auto is_meant = [&](const LockIn<Extent>& lock) {
+  const auto matches = [&](const LockIn<Extent>& lock) {
     if constexpr (std::same_as<Extent, RangeExtent>)
-      return command.is_meant(lock.extent.range);
+      return command.matches(lock.extent.range);
     else
-      return command.is_meant(lock.extent.name);
+      return command.matches(lock.extent.name);
   };
   for (auto& domain : locks.domains<Extent>()) {
-    if (command.takes_waiting) command.waiting += domain.drop_waiting(Errno::again, is_meant);
-    if (command.takes_granted) command.granted += domain.drop_granted(is_meant);
+    if (command.takes_waiting) command.waiting += domain.drop_waiting(Errno::again, matches);
+    if (command.takes_granted) command.granted += domain.drop_granted(matches);
   }
   serve_waiting<Extent>(locks);
 }
@@ -141,20 +141,20 @@ void Locks::clear_in_domains(InodeLocks& locks, ClearCommand& command) {
 void Locks::clear_posix(const Call& call, InodeLocks& locks, ClearCommand& command) {
   // If several requests wait for the range, an interrupt prefers those with the caller's lk-owner.
   const bool has_own = std::ranges::any_of(locks.posix.waiting(), [&](const auto& request) {
-    return command.is_meant(request.lock.range) &&
+    return command.matches(request.lock.range) &&
            is_same_holder(request.lock.holder, Holder::of(call));
   });
-  const auto is_meant = [&](const PosixLocks::Request& request) {
-    if (request.is_io || !command.is_meant(request.lock.range)) return false;
+  const auto matches = [&](const PosixLocks::Request& request) {
+    if (request.is_io || !command.matches(request.lock.range)) return false;
     if (!command.is_interrupt) return true;
     const Holder& holder = request.lock.holder;
     return is_same_client(holder.client, call.client) &&
            (!has_own || holder.owner == call.lk_owner);
   };
-  if (command.takes_waiting) command.waiting = locks.posix.drop_waiting(Errno::intr, is_meant);
+  if (command.takes_waiting) command.waiting = locks.posix.drop_waiting(Errno::intr, matches);
   if (command.takes_granted)
     command.granted = locks.posix.drop_granted(
-        [&](const PosixLock& lock) { return command.is_meant(lock.range); });
+        [&](const PosixLock& lock) { return command.matches(lock.range); });
   serve_waiting_posix(locks);
 }
 

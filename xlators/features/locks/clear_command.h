@@ -24,13 +24,13 @@ struct ClearCommand {
   std::size_t granted = 0, waiting = 0;  ///< The numbers of locks cleared.
 
   /// True if the name has the prefix of a command, whether or not the rest is well-formed.
-  static bool is_one(std::string_view name);
+  static bool is_command(std::string_view name);
   /// errors  inval, saying what is wrong
   static Result<ClearCommand> parse(std::string_view name);
 
   std::string_view kind_name() const;
-  bool is_meant(const ByteRange& other) const { return !range || *range == other; }
-  bool is_meant(std::string_view other) const { return !name || *name == other; }
+  bool matches(const ByteRange& other) const { return !range || *range == other; }
+  bool matches(std::string_view other) const { return !name || *name == other; }
 };
 
 }  // namespace ashlar::locks

@@ -8,7 +8,7 @@
 namespace ashlar::locks {
 
 /// The number of locks that each client holds on this brick. Internal callers are not counted.
-class Census {
+class ClientLockCounts {
  public:
   void add(const Holder& holder) {
     if (counts(holder)) ++locks_[holder.client.get()];

@@ -35,12 +35,12 @@ std::string_view kind_of(const NameDomain&) { return "entry"; }
 }  // namespace
 
 template <class Extent>
-void Locks::note_contention(const InodeLocks& locks, LockDomain<Extent>& domain,
+void Locks::collect_notices(const InodeLocks& locks, LockDomain<Extent>& domain,
                             const LockIn<Extent>& wanted, std::vector<Event>& notices) {
   if (!options_.notifies) return;
   const Nanos now = lane().now();
   for (auto& held : domain.granted) {
-    if (!held.holder.client || !domain.is_rival(held, wanted)) continue;
+    if (!held.holder.client || !domain.are_in_conflict(held, wanted)) continue;
     const Nanos delay = std::chrono::seconds(options_.notice_delay.count);
     if (held.noticed_at && now - *held.noticed_at < delay) continue;
     held.noticed_at = now;
@@ -62,7 +62,7 @@ bool Locks::revoke(const InodeLocks& locks, LockDomain<Extent>& domain,
   if (!are_too_many && age_max == Nanos{0}) return false;
   Nanos oldest{0};
   const std::size_t granted = domain.drop_granted([&](const LockIn<Extent>& held) {
-    if (!domain.is_rival(held, wanted)) return false;
+    if (!domain.are_in_conflict(held, wanted)) return false;
     const Nanos age = now - held.granted_at;
     if (!are_too_many && age <= age_max) return false;
     oldest = std::max(oldest, age);
@@ -94,7 +94,7 @@ void Locks::revoke_for_waiting(InodeLocks& locks) {
 }
 
 /// Without this, a lock that gets too old while requests wait would stay until the next request.
-void Locks::revoke_from_time_to_time() {
+void Locks::revoke_periodically() {
   while (options_.revocation_age.count > 0) {
     if (this_fiber::sleep_for(revocation_period) == Wake::canceled) break;
     for (const InodePtr& inode : locked_inodes()) {
@@ -106,9 +106,9 @@ void Locks::revoke_from_time_to_time() {
   revoker_runs_ = false;
 }
 
-template void Locks::note_contention<RangeExtent>(const InodeLocks&, RangeDomain&,
+template void Locks::collect_notices<RangeExtent>(const InodeLocks&, RangeDomain&,
                                                   const RangeDomain::Lock&, std::vector<Event>&);
-template void Locks::note_contention<NameExtent>(const InodeLocks&, NameDomain&,
+template void Locks::collect_notices<NameExtent>(const InodeLocks&, NameDomain&,
                                                  const NameDomain::Lock&, std::vector<Event>&);
 template bool Locks::revoke<RangeExtent>(const InodeLocks&, RangeDomain&, const RangeDomain::Lock&);
 template bool Locks::revoke<NameExtent>(const InodeLocks&, NameDomain&, const NameDomain::Lock&);

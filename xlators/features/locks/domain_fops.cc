@@ -12,21 +12,21 @@ std::string range_domain_name(std::string_view volume, const Flock& flock) {
   return name;
 }
 
-Result<Ask> what_is_asked(LockCmd cmd, std::uint32_t type) {
+Result<LockAction> action_of(LockCmd cmd, std::uint32_t type) {
   if (cmd != LockCmd::setlk && cmd != LockCmd::setlkw) return fail(Errno::opnotsupp);
   if (type > Flock::unlock) return fail(Errno::inval);
-  if (type == Flock::unlock) return Ask::unlock;
-  return cmd == LockCmd::setlkw ? Ask::lock : Ask::try_lock;
+  if (type == Flock::unlock) return LockAction::unlock;
+  return cmd == LockCmd::setlkw ? LockAction::lock : LockAction::try_lock;
 }
 
-Result<Ask> what_is_asked(EntrylkCmd cmd) {
+Result<LockAction> action_of(EntrylkCmd cmd) {
   switch (cmd) {
     case EntrylkCmd::lock:
-      return Ask::lock;
+      return LockAction::lock;
     case EntrylkCmd::lock_nb:
-      return Ask::try_lock;
+      return LockAction::try_lock;
     case EntrylkCmd::unlock:
-      return Ask::unlock;
+      return LockAction::unlock;
   }
   return fail(Errno::inval);
 }
@@ -55,7 +55,7 @@ Result<Fentrylk::Reply> Locks::fop(Call& call, Fentrylk& op) {
 
 Result<XdataReply> Locks::inodelk(const Call& call, Inode& inode, std::string_view volume,
                                   LockCmd cmd, const Flock& flock) {
-  const Result<Ask> what = what_is_asked(cmd, flock.type);
+  const Result<LockAction> what = action_of(cmd, flock.type);
   if (!what) return raise(what.error().code);
   const Result<ByteRange> range = ByteRange::of_inode(flock.start, flock.len);
   if (!range) return raise(range.error().code);
@@ -65,23 +65,23 @@ Result<XdataReply> Locks::inodelk(const Call& call, Inode& inode, std::string_vi
 
 Result<XdataReply> Locks::entrylk(const Call& call, Inode& inode, std::string_view volume,
                                   EntrylkCmd cmd, NameExtent extent) {
-  const Result<Ask> what = what_is_asked(cmd);
+  const Result<LockAction> what = action_of(cmd);
   if (!what) return raise(what.error().code);
   return ask<NameExtent>(call, inode, volume, *what, std::move(extent));
 }
 
 template <class Extent>
 Result<XdataReply> Locks::ask(const Call& call, Inode& inode, std::string_view domain_name,
-                              Ask what, Extent extent) {
+                              LockAction what, Extent extent) {
   trace("REQUEST", call, inode, what, extent, domain_name);
-  if (what == Ask::unlock) return release(call, inode, domain_name, extent);
+  if (what == LockAction::unlock) return release(call, inode, domain_name, extent);
   InodeLocks& locks = locks_of(inode);
   auto& domain = locks.domain<Extent>(domain_name);
   const Nanos now = lane().now();
   LockIn<Extent> wanted{
       .holder = Holder::of(call), .extent = extent, .asked_at = now, .granted_at = now};
   Errno outcome = try_acquire(locks, domain, wanted);
-  if (outcome == Errno::again && what == Ask::lock) {
+  if (outcome == Errno::again && what == LockAction::lock) {
     trace("BLOCKED", call, inode, what, extent, domain_name);
     outcome = wait(locks, domain, std::move(wanted));
   }
@@ -109,19 +109,19 @@ Result<XdataReply> Locks::release(const Call& call, Inode& inode, std::string_vi
 template <class Extent>
 Errno Locks::try_acquire(InodeLocks& locks, LockDomain<Extent>& domain, LockIn<Extent>& wanted) {
   if constexpr (std::same_as<Extent, RangeExtent>)
-    wanted.is_held_back = !is_open_to(locks, wanted.holder);
-  if (!wanted.is_held_back && domain.may_grant(wanted, domain.waiting.end())) {
+    wanted.is_deferred = !is_open_to(locks, wanted.holder);
+  if (!wanted.is_deferred && domain.may_grant(wanted, domain.waiting.end())) {
     domain.grant(wanted);
     list(locks);
     return Errno::ok;
   }
   std::vector<Event> notices;
-  note_contention(locks, domain, wanted, notices);
+  collect_notices(locks, domain, wanted, notices);
   send(notices);
   if (!revoke(locks, domain, wanted)) return Errno::again;
   // Requests that were waiting come first. This one may still be granted after them.
   domain.grant_waiting(lane().now(), locks.removals == 0);
-  const bool may_grant = !wanted.is_held_back && domain.may_grant(wanted, domain.waiting.end());
+  const bool may_grant = !wanted.is_deferred && domain.may_grant(wanted, domain.waiting.end());
   if (may_grant) domain.grant(wanted);
   list(locks);
   return may_grant ? Errno::ok : Errno::again;
@@ -145,7 +145,7 @@ void Locks::serve_waiting(InodeLocks& locks) {
   for (auto& domain : locks.domains<Extent>()) {
     if (domain.waiting.empty()) continue;
     domain.grant_waiting(lane().now(), locks.removals == 0);
-    for (const auto& waiting : domain.waiting) note_contention(locks, domain, waiting, notices);
+    for (const auto& waiting : domain.waiting) collect_notices(locks, domain, waiting, notices);
   }
   if constexpr (std::same_as<Extent, RangeExtent>) locks.range_locks_changed.wake_all();
   list(locks);

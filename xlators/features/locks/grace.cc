@@ -20,7 +20,7 @@ Result<Void> Locks::begin_grace() {
   if (!found)
     log_.warning("the mark of POSIX locks cannot be read; strangers wait for {} s: {}",
                  grace / std::chrono::seconds(1), ashlar::describe(found.error()));
-  is_marked_ = found.has_value();
+  has_grace_xattr_ = found.has_value();
   grace_ends_ = lane().now() + grace;
   nursery_.spawn([this] { end_grace(); });
   return Void{};
@@ -28,9 +28,9 @@ Result<Void> Locks::begin_grace() {
 
 void Locks::end_grace() {
   if (this_fiber::sleep_until(grace_ends_) == Wake::canceled) return;
-  if (has_granted_posix_ || !is_marked_) return;
+  if (has_granted_posix_ || !has_grace_xattr_) return;
   // No client has reclaimed a lock. The next lock that is granted sets the xattr again.
-  is_marked_ = false;
+  has_grace_xattr_ = false;
   Call own = own_call();
   Removexattr remove{.loc = Loc::of(inodes().root()), .name_ = std::string(posix_locks_xattr.text)};
   if (auto removed = next(own, remove); !removed)
@@ -44,9 +44,9 @@ Errno Locks::wait_for_reclaims(const Lk& op) {
 }
 
 /// cost  1 setxattr for the first lock in the life of the process, then none
-void Locks::mark_locked() {
+void Locks::set_grace_xattr() {
   has_granted_posix_ = true;
-  if (std::exchange(is_marked_, true)) return;
+  if (std::exchange(has_grace_xattr_, true)) return;
   Call own = own_call();
   Setxattr set{.loc = Loc::of(inodes().root())};
   set.dict.set_bytes(posix_locks_xattr, "1");

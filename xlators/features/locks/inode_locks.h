@@ -16,10 +16,11 @@ namespace ashlar::locks {
 
 /// All locks of one inode. Created with the inode's first lock.
 struct InodeLocks final : Slot {
-  InodeLocks(Inode& inode_, Census& census) : inode(inode_), range_census(census) {}
+  InodeLocks(Inode& inode_, ClientLockCounts& lock_counts)
+      : inode(inode_), range_lock_counts(lock_counts) {}
 
   Inode& inode;
-  Census& range_census;
+  ClientLockCounts& range_lock_counts;
   PosixLocks posix;
   std::list<RangeDomain> range_domains;
   std::list<NameDomain> name_domains;
@@ -60,7 +61,7 @@ struct InodeLocks final : Slot {
   LockDomain<Extent>& domain(std::string_view name) {
     if (auto* found = find_domain<Extent>(name)) return *found;
     return domains<Extent>().emplace_back(
-        name, std::same_as<Extent, RangeExtent> ? &range_census : nullptr);
+        name, std::same_as<Extent, RangeExtent> ? &range_lock_counts : nullptr);
   }
   template <class Extent>
   std::size_t count() {
@@ -87,7 +88,7 @@ struct InodeLocks final : Slot {
   }
 
   /// Forgets domains without locks. True when no locks are left at all.
-  bool tidy() {
+  bool drop_empty_domains() {
     range_domains.remove_if([](const RangeDomain& domain) { return domain.empty(); });
     name_domains.remove_if([](const NameDomain& domain) { return domain.empty(); });
     if (name_domains.empty()) changed_names.clear();

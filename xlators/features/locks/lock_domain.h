@@ -46,12 +46,13 @@ class LockDomain {
     Ticket* ticket = nullptr;  ///< Set while the request waits.
     /// It arrived during a removal of its inode. It waits for the removal and blocks no other
     /// request.
-    bool is_held_back = false;
+    bool is_deferred = false;
   };
   using List = std::list<Lock>;
 
   /// `lock_counts`, unless null, is updated for each lock that is granted or released.
-  LockDomain(std::string_view name_, Census* census) : name(name_), census_(census) {}
+  LockDomain(std::string_view name_, ClientLockCounts* lock_counts)
+      : name(name_), lock_counts_(lock_counts) {}
 
   const std::string name;
   /// Remove from `granted` only through release and drop_granted, which update the counts.
@@ -63,19 +64,19 @@ class LockDomain {
   /// True when `wanted` would be granted if it stood before `place` in the queue.
   bool may_grant(const Lock& wanted, typename List::iterator place) const {
     for (const Lock& held : granted)
-      if (is_rival(held, wanted)) return false;
+      if (are_in_conflict(held, wanted)) return false;
     for (auto other = waiting.begin(); other != place; ++other) {
-      if (other->is_held_back || !is_rival(*other, wanted)) continue;
+      if (other->is_deferred || !are_in_conflict(*other, wanted)) continue;
       return has_lock(wanted.holder, place);
     }
     return true;
   }
-  static bool is_rival(const Lock& a, const Lock& b) {
+  static bool are_in_conflict(const Lock& a, const Lock& b) {
     return a.extent.conflicts_with(b.extent) && !is_same_holder(a.holder, b.holder);
   }
 
   void grant(Lock lock) {
-    if (census_) census_->add(lock.holder);
+    if (lock_counts_) lock_counts_->add(lock.holder);
     granted.push_back(std::move(lock));
   }
   /// Grants every waiting request that can be granted, and completes its ticket. With `opens`,
@@ -83,12 +84,12 @@ class LockDomain {
   void grant_waiting(Nanos now, bool opens) {
     for (auto place = waiting.begin(); place != waiting.end();) {
       auto lock = place++;
-      lock->is_held_back = lock->is_held_back && !opens;
-      if (lock->is_held_back || !may_grant(*lock, lock)) continue;
+      lock->is_deferred = lock->is_deferred && !opens;
+      if (lock->is_deferred || !may_grant(*lock, lock)) continue;
       lock->granted_at = now;
-      if (census_) census_->add(lock->holder);
+      if (lock_counts_) lock_counts_->add(lock->holder);
       granted.splice(granted.end(), waiting, lock);
-      std::exchange(lock->ticket, nullptr)->settle(Errno::ok);
+      std::exchange(lock->ticket, nullptr)->complete(Errno::ok);
     }
   }
 
@@ -96,7 +97,7 @@ class LockDomain {
   bool release(const Holder& holder, const Extent& extent) {
     for (auto lock = granted.begin(); lock != granted.end(); ++lock) {
       if (lock->extent != extent || !is_same_holder(lock->holder, holder)) continue;
-      if (census_) census_->remove(lock->holder);
+      if (lock_counts_) lock_counts_->remove(lock->holder);
       granted.erase(lock);
       return true;
     }
@@ -104,26 +105,26 @@ class LockDomain {
   }
 
   /// Removes the granted locks for which `matches(lock)` holds, and returns their number.
-  template <class IsMeant>
-  std::size_t drop_granted(IsMeant is_meant) {
+  template <class Predicate>
+  std::size_t drop_granted(Predicate matches) {
     return granted.remove_if([&](const Lock& lock) {
-      if (!is_meant(lock)) return false;
-      if (census_) census_->remove(lock.holder);
+      if (!matches(lock)) return false;
+      if (lock_counts_) lock_counts_->remove(lock.holder);
       return true;
     });
   }
   /// Completes the matching waiting requests with `outcome`, and returns their number.
-  template <class IsMeant>
-  std::size_t drop_waiting(Errno outcome, IsMeant is_meant) {
+  template <class Predicate>
+  std::size_t drop_waiting(Errno outcome, Predicate matches) {
     return waiting.remove_if([&](Lock& lock) {
-      if (!is_meant(lock)) return false;
-      lock.ticket->settle(outcome);
+      if (!matches(lock)) return false;
+      lock.ticket->complete(outcome);
       return true;
     });
   }
 
  private:
-  Census* const census_;
+  ClientLockCounts* const lock_counts_;
 
   bool has_lock(const Holder& holder, typename List::iterator place) const {
     for (const Lock& lock : granted)

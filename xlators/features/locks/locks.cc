@@ -7,11 +7,11 @@ InodeLocks* Locks::find_locks(Inode& inode) const { return inode.slots().get<Ino
 
 InodeLocks& Locks::locks_of(Inode& inode) {
   if (InodeLocks* locks = find_locks(inode)) return *locks;
-  return inode.slots().put(index(), std::make_unique<InodeLocks>(inode, range_census_));
+  return inode.slots().put(index(), std::make_unique<InodeLocks>(inode, range_lock_counts_));
 }
 
 void Locks::list(InodeLocks& locks) {
-  const bool has_locks = !locks.tidy();
+  const bool has_locks = !locks.drop_empty_domains();
   if (has_locks == locks.is_listed) return;
   locks.is_listed = has_locks;
   if (has_locks) {
@@ -36,7 +36,7 @@ Result<Void> Locks::reconfigure(const OptionMap& map) {
 void Locks::apply(const Options& fresh) {
   options_ = fresh;
   mode_ = options_.mode();
-  if (!binds_io())
+  if (!has_mandatory_locking())
     for (const InodePtr& inode : locked_inodes()) {
       InodeLocks& locks = *find_locks(*inode);
       locks.posix.drop_waiting(Errno::ok, [](const auto& request) { return request.is_io; });
@@ -44,16 +44,16 @@ void Locks::apply(const Options& fresh) {
     }
   if (options_.revocation_age.count > 0 && !revoker_runs_) {
     revoker_runs_ = true;
-    nursery_.spawn([this] { revoke_from_time_to_time(); });
+    nursery_.spawn([this] { revoke_periodically(); });
   }
 }
 
 void Locks::client_gone(Client& client) {
   const ClientPtr gone(&client);
-  std::vector<Xattrop> marks;
+  std::vector<Xattrop> xattrops;
   for (const InodePtr& inode : locked_inodes()) {
     InodeLocks& locks = *find_locks(*inode);
-    add_abandoned(locks, gone, marks);
+    add_abandoned(locks, gone, xattrops);
     drop_of_client<RangeExtent>(locks, gone);
     drop_of_client<NameExtent>(locks, gone);
     const auto is_its_own = [&](const PosixLock& lock) {
@@ -68,7 +68,7 @@ void Locks::client_gone(Client& client) {
     }
     serve_waiting_posix(locks);
   }
-  mark_abandoned(std::move(marks));
+  flag_abandoned(std::move(xattrops));
 }
 
 /// Drops all locks: the graph above has stopped, so no holder or waiter is left.

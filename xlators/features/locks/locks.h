@@ -19,7 +19,7 @@ struct ClearCommand;
 inline constexpr KeyName enforce_key{"trusted.glusterfs.enforce-mandatory-lock"};
 
 /// The action that a request wants from a LockDomain.
-enum class Ask : std::uint8_t { lock, try_lock, unlock };
+enum class LockAction : std::uint8_t { lock, try_lock, unlock };
 
 /// features/locks: POSIX locks, inode locks and entry locks.
 ///
@@ -35,7 +35,7 @@ class Locks final : public EveryFopXlator<Locks> {
   using Options = locks::Options;
   /// A removal that has waited this long for the locks of clients goes ahead, because their holders
   /// may be waiting for a lock of the removing client.
-  static constexpr Nanos removal_patience = std::chrono::seconds(60);
+  static constexpr Nanos removal_timeout = std::chrono::seconds(60);
   /// The longest time that clients need to reconnect to a restarted brick.
   static constexpr Nanos grace = std::chrono::seconds(5);
 
@@ -75,9 +75,10 @@ class Locks final : public EveryFopXlator<Locks> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    if constexpr (AnyOf<F, Rename, Link>) note_change(call, op.to);
-    if constexpr (AnyOf<F, Rename>) note_change(call, op.from);
-    if constexpr (AnyOf<F, Create, Mknod, Mkdir, Symlink, Unlink, Rmdir>) note_change(call, op.loc);
+    if constexpr (AnyOf<F, Rename, Link>) record_name_change(call, op.to);
+    if constexpr (AnyOf<F, Rename>) record_name_change(call, op.from);
+    if constexpr (AnyOf<F, Create, Mknod, Mkdir, Symlink, Unlink, Rmdir>)
+      record_name_change(call, op.loc);
     if (op.xdata.empty()) return next(call, op);
     const CountRequest asked = CountRequest::in(op.xdata);
     if (!asked.any()) return next(call, op);
@@ -114,7 +115,7 @@ class Locks final : public EveryFopXlator<Locks> {
   Result<XdataReply> entrylk(const Call& call, Inode& inode, std::string_view volume,
                              EntrylkCmd cmd, NameExtent extent);
   template <class Extent>
-  Result<XdataReply> ask(const Call& call, Inode& inode, std::string_view domain, Ask what,
+  Result<XdataReply> ask(const Call& call, Inode& inode, std::string_view domain, LockAction what,
                          Extent extent);
   template <class Extent>
   Result<XdataReply> release(const Call& call, Inode& inode, std::string_view domain,
@@ -133,16 +134,16 @@ class Locks final : public EveryFopXlator<Locks> {
 
   // Changes that disconnected clients left incomplete, abandoned.cc
 
-  void note_change(const Call& call, const Loc& name);
+  void record_name_change(const Call& call, const Loc& name);
   void add_abandoned(const InodeLocks& locks, const ClientPtr& client,
-                     std::vector<Xattrop>& marks) const;
-  void mark_abandoned(std::vector<Xattrop> marks);
+                     std::vector<Xattrop>& xattrops) const;
+  void flag_abandoned(std::vector<Xattrop> xattrops);
 
   // Contention notices and revocation, contention.cc
 
   /// Appends a notice for each holder of a lock that conflicts with `wanted`.
   template <class Extent>
-  void note_contention(const InodeLocks& locks, LockDomain<Extent>& domain,
+  void collect_notices(const InodeLocks& locks, LockDomain<Extent>& domain,
                        const LockIn<Extent>& wanted, std::vector<Event>& notices);
   void send(const std::vector<Event>& notices);
   /// Revokes the locks that conflict with `wanted` and are too old, or all conflicting locks if too
@@ -151,7 +152,7 @@ class Locks final : public EveryFopXlator<Locks> {
   bool revoke(const InodeLocks& locks, LockDomain<Extent>& domain, const LockIn<Extent>& wanted);
   template <class Extent>
   void revoke_for_waiting(InodeLocks& locks);
-  void revoke_from_time_to_time();
+  void revoke_periodically();
 
   // Removal of locked inodes, removal.cc
 
@@ -172,7 +173,7 @@ class Locks final : public EveryFopXlator<Locks> {
   Result<Lk::Reply> unlock(const Call& call, const Lk& op, const ByteRange& range);
   bool is_mandatory(const Lk& op) const;
   /// Returns the number that locks through this fd carry, and assigns one if necessary.
-  std::uint64_t note_fd(Fd& fd);
+  std::uint64_t assign_fd_number(Fd& fd);
   std::uint64_t fd_number(Fd& fd) const;
   void serve_waiting_posix(InodeLocks& locks);
 
@@ -184,7 +185,7 @@ class Locks final : public EveryFopXlator<Locks> {
   /// ok or intr. Suspends.
   Errno wait_for_reclaims(const Lk& op);
   /// Records for the next process that POSIX locks were held. Suspends the first time.
-  void mark_locked();
+  void set_grace_xattr();
 
   // Moving POSIX locks to another fd or another brick, migration.cc
 
@@ -204,11 +205,11 @@ class Locks final : public EveryFopXlator<Locks> {
     std::uint64_t offset = 0, size = 0;
     bool is_write = false;
   };
-  bool binds_io() const;
+  bool has_mandatory_locking() const;
   static Inode* inode_of(const FdPtr& fd) { return fd ? fd->inode().get() : nullptr; }
   /// Waits until the locks allow the I/O, or returns the error that refuses it. Suspends.
   Errno admit(const Call& call, const Io& io);
-  Errno admit_marked(InodeLocks& locks, const PosixLock& io) const;
+  Errno admit_enforced(InodeLocks& locks, const PosixLock& io) const;
   Errno wait_for_io(InodeLocks& locks, const PosixLock& io);
   /// Whether I/O on the file needs a lock. Suspends the first time.
   bool is_enforced(Inode& inode);
@@ -217,7 +218,7 @@ class Locks final : public EveryFopXlator<Locks> {
   Result<typename F::Reply> do_io(Call& call, F& op, const Io& io);
   /// Passes a fop that sets or removes the enforcement xattr, and caches the new state.
   template <class F>
-  Result<typename F::Reply> mark(Call& call, F& op, Inode* inode, bool is_enforced);
+  Result<typename F::Reply> set_enforcement(Call& call, F& op, Inode* inode, bool is_enforced);
 
   // Clearing locks on request, clear.cc
 
@@ -233,7 +234,7 @@ class Locks final : public EveryFopXlator<Locks> {
   // Log lines of option trace, trace.cc
 
   template <class Extent>
-  void trace(std::string_view what, const Call& call, const Inode& inode, Ask ask,
+  void trace(std::string_view what, const Call& call, const Inode& inode, LockAction ask,
              const Extent& extent, std::string_view domain) const;
   void trace(std::string_view what, const Call& call, const Lk& op) const;
 
@@ -249,10 +250,10 @@ class Locks final : public EveryFopXlator<Locks> {
   Options options_;
   Mandatory mode_ = Mandatory::off;
   std::list<InodePtr> locked_;  ///< Inodes that have locks.
-  Census range_census_;
+  ClientLockCounts range_lock_counts_;
   bool revoker_runs_ = false;
   Nanos grace_ends_{0};
-  bool is_marked_ = false;  ///< The brick's root has trusted.ashlar.posix-locks.
+  bool has_grace_xattr_ = false;  ///< The brick's root has trusted.ashlar.posix-locks.
   bool has_granted_posix_ = false;
 };
 

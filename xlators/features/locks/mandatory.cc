@@ -24,27 +24,29 @@ std::optional<ByteRange> range_of(std::uint64_t offset, std::uint64_t size) {
 
 }  // namespace
 
-bool Locks::binds_io() const { return mode_ == Mandatory::forced || mode_ == Mandatory::optimal; }
+bool Locks::has_mandatory_locking() const {
+  return mode_ == Mandatory::forced || mode_ == Mandatory::optimal;
+}
 
 Errno Locks::admit(const Call& call, const Io& io) {
-  if (!binds_io() || call.is_internal() || !io.inode) return Errno::ok;
+  if (!has_mandatory_locking() || call.is_internal() || !io.inode) return Errno::ok;
   const std::optional<ByteRange> range = range_of(io.offset, io.size);
   if (!range) return Errno::ok;
   const PosixLock wanted{.holder = Holder::of(call), .range = *range, .is_write = io.is_write};
-  if (is_enforced(*io.inode)) return admit_marked(locks_of(*io.inode), wanted);
+  if (is_enforced(*io.inode)) return admit_enforced(locks_of(*io.inode), wanted);
   InodeLocks* locks = find_locks(*io.inode);
   if (!locks || !locks->posix.io_conflict(wanted)) return Errno::ok;
   if (!io.fd || (io.fd->flags() & O_NONBLOCK) != 0) return Errno::again;
   return wait_for_io(*locks, wanted);
 }
 
-Errno Locks::admit_marked(InodeLocks& locks, const PosixLock& io) const {
+Errno Locks::admit_enforced(InodeLocks& locks, const PosixLock& io) const {
   const bool is_allowed = locks.posix.covers(io) && !locks.posix.conflict(io);
   return is_allowed ? Errno::ok : Errno::busy;
 }
 
 Errno Locks::wait_for_io(InodeLocks& locks, const PosixLock& io) {
-  while (binds_io() && locks.posix.io_conflict(io)) {
+  while (has_mandatory_locking() && locks.posix.io_conflict(io)) {
     Ticket ticket;
     const auto place = locks.posix.enqueue({.lock = io, .is_io = true, .ticket = &ticket});
     list(locks);
@@ -59,7 +61,7 @@ Errno Locks::wait_for_io(InodeLocks& locks, const PosixLock& io) {
 }
 
 bool Locks::is_enforced(Inode& inode) {
-  if (!binds_io() || !options_.enforces) return false;
+  if (!has_mandatory_locking() || !options_.enforces) return false;
   InodeLocks& locks = locks_of(inode);
   if (!locks.is_enforced) {
     Call call = own_call();
@@ -72,7 +74,7 @@ bool Locks::is_enforced(Inode& inode) {
 void Locks::preempt(InodeLocks& locks, const PosixLock& wanted) {
   std::vector<Holder> losers;
   locks.posix.drop_granted([&](const PosixLock& held) {
-    if (!PosixLocks::is_rival(held, wanted)) return false;
+    if (!PosixLocks::are_in_conflict(held, wanted)) return false;
     losers.push_back(held.holder);
     return true;
   });
@@ -117,7 +119,7 @@ Result<CopyFileRange::Reply> Locks::fop(Call& call, CopyFileRange& op) {
 
 Result<Open::Reply> Locks::fop(Call& call, Open& op) {
   const bool truncates = (op.flags & O_TRUNC) != 0 && op.loc.inode;
-  if (truncates && binds_io() && !call.is_internal()) {
+  if (truncates && has_mandatory_locking() && !call.is_internal()) {
     InodeLocks* locks = find_locks(*op.loc.inode);
     if (locks && locks->posix.has_mandatory()) return raise(Errno::again);
   }
@@ -125,8 +127,9 @@ Result<Open::Reply> Locks::fop(Call& call, Open& op) {
 }
 
 template <class F>
-Result<typename F::Reply> Locks::mark(Call& call, F& op, Inode* inode, bool is_enforced) {
-  if (!binds_io() || !options_.enforces)
+Result<typename F::Reply> Locks::set_enforcement(Call& call, F& op, Inode* inode,
+                                                 bool is_enforced) {
+  if (!has_mandatory_locking() || !options_.enforces)
     return raise(Errno::inval,
                  fmt::format("{} needs the volume options locks.mandatory-locking and "
                              "features.enforce-mandatory-lock",
@@ -137,15 +140,15 @@ Result<typename F::Reply> Locks::mark(Call& call, F& op, Inode* inode, bool is_e
 }
 
 Result<Removexattr::Reply> Locks::fop(Call& call, Removexattr& op) {
-  if (op.name_ == enforce_key.text) return mark(call, op, op.loc.inode.get(), false);
+  if (op.name_ == enforce_key.text) return set_enforcement(call, op, op.loc.inode.get(), false);
   return every(call, op);
 }
 Result<Fremovexattr::Reply> Locks::fop(Call& call, Fremovexattr& op) {
-  if (op.name_ == enforce_key.text) return mark(call, op, inode_of(op.fd), false);
+  if (op.name_ == enforce_key.text) return set_enforcement(call, op, inode_of(op.fd), false);
   return every(call, op);
 }
 
-template Result<Setxattr::Reply> Locks::mark(Call&, Setxattr&, Inode*, bool);
-template Result<Fsetxattr::Reply> Locks::mark(Call&, Fsetxattr&, Inode*, bool);
+template Result<Setxattr::Reply> Locks::set_enforcement(Call&, Setxattr&, Inode*, bool);
+template Result<Fsetxattr::Reply> Locks::set_enforcement(Call&, Fsetxattr&, Inode*, bool);
 
 }  // namespace ashlar::locks

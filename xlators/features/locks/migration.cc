@@ -54,7 +54,7 @@ Result<Void> Locks::set_lockinfo(const Call& call, Fd& fd, std::string_view lock
   const auto former = static_cast<std::uint64_t>(info.get_int(key).value_or(0));
   InodeLocks* locks = find_locks(*fd.inode());
   if (former == 0 || !locks) return Void{};
-  const std::uint64_t number = note_fd(fd);
+  const std::uint64_t number = assign_fd_number(fd);
   locks->posix.for_each_granted([&](PosixLock& lock) {
     if (lock.fd_number != former) return;
     lock.fd_number = number;

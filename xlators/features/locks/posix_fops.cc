@@ -4,7 +4,7 @@
 
 namespace ashlar::locks {
 
-std::uint64_t Locks::note_fd(Fd& fd) {
+std::uint64_t Locks::assign_fd_number(Fd& fd) {
   if (fd.is_anonymous()) return 0;
   if (!fd.slots().get<FdLocks>(index()))
     // The number is random, so that one from before a restart cannot match a current fd.
@@ -44,13 +44,13 @@ Result<Lk::Reply> Locks::get_lock(const Call& call, const Lk& op) {
   const Result<ByteRange> range = ByteRange::of_posix(op.flock.start, op.flock.len);
   if (!range) return raise(range.error().code);
   InodeLocks* locks = find_locks(*op.fd->inode());
-  const PosixLock* rival = nullptr;
+  const PosixLock* conflicting = nullptr;
   if (locks)
-    rival = locks->posix.conflict(
+    conflicting = locks->posix.conflict(
         {.holder = Holder::of(call), .range = *range, .is_write = op.flock.type == Flock::write});
   Lk::Reply reply{.flock = op.flock};
-  if (rival)
-    reply.flock = rival->flock();
+  if (conflicting)
+    reply.flock = conflicting->flock();
   else
     reply.flock.type = Flock::unlock;
   return reply;
@@ -66,13 +66,13 @@ Result<Lk::Reply> Locks::set_lock(const Call& call, const Lk& op) {
   if (const Errno outcome = wait_for_migration(locks); outcome != Errno::ok) return raise(outcome);
   if (op.flock.type == Flock::unlock) return unlock(call, op, *range);
   if (const Errno outcome = wait_for_reclaims(op); outcome != Errno::ok) return raise(outcome);
-  mark_locked();
+  set_grace_xattr();
   const Nanos now = lane().now();
   const PosixLock wanted{.holder = Holder::of(call),
                          .range = *range,
                          .is_write = op.flock.type == Flock::write,
                          .is_mandatory = is_mandatory(op),
-                         .fd_number = note_fd(*op.fd),
+                         .fd_number = assign_fd_number(*op.fd),
                          .asked_at = now,
                          .granted_at = now};
   if (is_fencing) preempt(locks, wanted);

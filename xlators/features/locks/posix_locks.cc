@@ -6,7 +6,7 @@
 namespace ashlar::locks {
 namespace {
 
-bool grows_together(const PosixLock& a, const PosixLock& b) {
+bool can_merge(const PosixLock& a, const PosixLock& b) {
   return a.is_write == b.is_write && a.is_mandatory == b.is_mandatory &&
          a.fd_number == b.fd_number && a.range.touches(b.range) &&
          is_same_holder(a.holder, b.holder);
@@ -14,7 +14,7 @@ bool grows_together(const PosixLock& a, const PosixLock& b) {
 
 }  // namespace
 
-bool PosixLocks::is_rival(const PosixLock& a, const PosixLock& b) {
+bool PosixLocks::are_in_conflict(const PosixLock& a, const PosixLock& b) {
   return (a.is_write || b.is_write) && a.range.overlaps(b.range) &&
          !is_same_holder(a.holder, b.holder);
 }
@@ -25,13 +25,13 @@ bool PosixLocks::has_mandatory() const {
 
 const PosixLock* PosixLocks::conflict(const PosixLock& wanted) const {
   for (const PosixLock& held : granted_)
-    if (is_rival(held, wanted)) return &held;
+    if (are_in_conflict(held, wanted)) return &held;
   return nullptr;
 }
 
 const PosixLock* PosixLocks::io_conflict(const PosixLock& io) const {
   for (const PosixLock& held : granted_)
-    if (held.is_mandatory && is_rival(held, io)) return &held;
+    if (held.is_mandatory && are_in_conflict(held, io)) return &held;
   return nullptr;
 }
 
@@ -58,7 +58,7 @@ void PosixLocks::set(const PosixLock& lock) {
   clear(lock.holder, lock.range);
   PosixLock grown = lock;
   std::erase_if(granted_, [&](const PosixLock& held) {
-    if (!grows_together(held, lock)) return false;
+    if (!can_merge(held, lock)) return false;
     grown.range.start = std::min(grown.range.start, held.range.start);
     grown.range.end = std::max(grown.range.end, held.range.end);
     return true;
@@ -93,7 +93,7 @@ void PosixLocks::grant_waiting(Nanos now) {
     }
     Ticket* ticket = request->ticket;
     waiting_.erase(request);
-    ticket->settle(Errno::ok);
+    ticket->complete(Errno::ok);
   }
 }
 

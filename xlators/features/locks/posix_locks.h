@@ -47,7 +47,7 @@ class PosixLocks {
   const std::vector<PosixLock>& granted() const { return granted_; }
   const Queue& waiting() const { return waiting_; }
   bool has_mandatory() const;
-  static bool is_rival(const PosixLock& a, const PosixLock& b);
+  static bool are_in_conflict(const PosixLock& a, const PosixLock& b);
 
   /// Returns a conflicting granted lock of another holder, or null.
   const PosixLock* conflict(const PosixLock& wanted) const;
@@ -62,9 +62,9 @@ class PosixLocks {
   /// Releases the holder's locks on these bytes.
   void clear(const Holder& holder, const ByteRange& range);
   /// Removes the granted locks for which `matches(lock)` holds, and returns their number.
-  template <class IsMeant>
-  std::size_t drop_granted(IsMeant is_meant) {
-    return std::erase_if(granted_, is_meant);
+  template <class Predicate>
+  std::size_t drop_granted(Predicate matches) {
+    return std::erase_if(granted_, matches);
   }
   template <class Change>
   void for_each_granted(Change change) {
@@ -77,11 +77,11 @@ class PosixLocks {
   /// Removes the request without completing its ticket.
   void withdraw(Queue::iterator place) { waiting_.erase(place); }
   /// Completes the matching waiting requests with `outcome`, and returns their number.
-  template <class IsMeant>
-  std::size_t drop_waiting(Errno outcome, IsMeant is_meant) {
+  template <class Predicate>
+  std::size_t drop_waiting(Errno outcome, Predicate matches) {
     return waiting_.remove_if([&](Request& request) {
-      if (!is_meant(request)) return false;
-      request.ticket->settle(outcome);
+      if (!matches(request)) return false;
+      request.ticket->complete(outcome);
       return true;
     });
   }

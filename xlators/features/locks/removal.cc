@@ -14,7 +14,7 @@ Result<Rename::Reply> Locks::fop(Call& call, Rename& op) { return remove(call, o
 
 template <class F>
 Result<typename F::Reply> Locks::remove(Call& call, F& op, const Loc& victim) {
-  if (!range_census_.has_other_than(call.client)) return every(call, op);
+  if (!range_lock_counts_.has_other_than(call.client)) return every(call, op);
   if (op.xdata.contains(victim_keys::is_locked)) return every(call, op);
   const InodePtr inode = find_victim(call, victim);
   if (!inode) return every(call, op);
@@ -39,13 +39,13 @@ InodePtr Locks::find_victim(Call& call, const Loc& victim) {
 
 /// errors  intr. Suspends.
 Errno Locks::wait_for_holders(const Call& call, InodeLocks& locks) {
-  const Nanos deadline = lane().now() + removal_patience;
+  const Nanos deadline = lane().now() + removal_timeout;
   while (locks.has_other_range_holder(call.client)) {
     std::vector<Event> notices;
     const RangeDomain::Lock everything{.holder = {.client = call.client},
                                        .extent = {.range = {}, .is_write = true}};
     for (RangeDomain& domain : locks.range_domains)
-      note_contention(locks, domain, everything, notices);
+      collect_notices(locks, domain, everything, notices);
     send(notices);
     const Wake wake = locks.range_locks_changed.wait(deadline);
     if (wake == Wake::canceled) return Errno::intr;
@@ -54,7 +54,7 @@ Errno Locks::wait_for_holders(const Call& call, InodeLocks& locks) {
         "<gfid:{}> is removed although clients have held locks on it for {} s since asked "
         "to let go; they may get stale errors",
         locks.inode.gfid().text(),
-        std::chrono::duration_cast<std::chrono::seconds>(removal_patience).count());
+        std::chrono::duration_cast<std::chrono::seconds>(removal_timeout).count());
     return Errno::ok;
   }
   return Errno::ok;

@@ -31,7 +31,7 @@ inline bool is_same_holder(const Holder& a, const Holder& b) {
 /// until it has read the outcome.
 class Ticket {
  public:
-  void settle(Errno outcome) {
+  void complete(Errno outcome) {
     outcome_ = outcome;
     sleeper_.wake_all();
   }

@@ -13,27 +13,27 @@ std::string_view type_text(std::uint32_t type) {
   return type == Flock::unlock ? "UNLOCK" : type == Flock::write ? "WRITE" : "READ";
 }
 
-std::string lock_text(Ask ask, const RangeExtent& extent, std::string_view domain) {
-  const std::uint32_t type = ask == Ask::unlock ? Flock::unlock
-                             : extent.is_write  ? Flock::write
-                                                : Flock::read;
+std::string lock_text(LockAction ask, const RangeExtent& extent, std::string_view domain) {
+  const std::uint32_t type = ask == LockAction::unlock ? Flock::unlock
+                             : extent.is_write         ? Flock::write
+                                                       : Flock::read;
   return fmt::format("lock=INODELK, cmd={}, type={}, domain: {}, start={}, len={}",
-                     ask == Ask::lock ? "SETLKW" : "SETLK", type_text(type), domain,
+                     ask == LockAction::lock ? "SETLKW" : "SETLK", type_text(type), domain,
                      extent.range.start, extent.range.len());
 }
 
-std::string lock_text(Ask ask, const NameExtent& extent, std::string_view domain) {
+std::string lock_text(LockAction ask, const NameExtent& extent, std::string_view domain) {
   return fmt::format("lock=ENTRYLK, cmd={}, type={}, basename={}, domain: {}",
-                     ask == Ask::unlock ? "ENTRYLK_UNLOCK"
-                     : ask == Ask::lock ? "ENTRYLK_LOCK"
-                                        : "ENTRYLK_LOCK_NB",
+                     ask == LockAction::unlock ? "ENTRYLK_UNLOCK"
+                     : ask == LockAction::lock ? "ENTRYLK_LOCK"
+                                               : "ENTRYLK_LOCK_NB",
                      type_text(static_cast<std::uint32_t>(extent.type)), extent.name, domain);
 }
 
 }  // namespace
 
 template <class Extent>
-void Locks::trace(std::string_view what, const Call& call, const Inode& inode, Ask ask,
+void Locks::trace(std::string_view what, const Call& call, const Inode& inode, LockAction ask,
                   const Extent& extent, std::string_view domain) const {
   if (!options_.is_traced) return;
   log_.info("[{}] Locker = {{{}}} Lockee = {{gfid={}}} Lock = {{{}}}", what, locker_text(call),
@@ -49,9 +49,9 @@ void Locks::trace(std::string_view what, const Call& call, const Lk& op) const {
       type_text(op.flock.type), op.flock.start, op.flock.len);
 }
 
-template void Locks::trace<RangeExtent>(std::string_view, const Call&, const Inode&, Ask,
+template void Locks::trace<RangeExtent>(std::string_view, const Call&, const Inode&, LockAction,
                                         const RangeExtent&, std::string_view) const;
-template void Locks::trace<NameExtent>(std::string_view, const Call&, const Inode&, Ask,
+template void Locks::trace<NameExtent>(std::string_view, const Call&, const Inode&, LockAction,
                                        const NameExtent&, std::string_view) const;
 
 }  // namespace ashlar::locks

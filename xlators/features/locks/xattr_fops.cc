@@ -19,13 +19,14 @@ Result<Getxattr::Reply> Locks::fop(Call& call, Getxattr& op) {
 Result<Fgetxattr::Reply> Locks::fop(Call& call, Fgetxattr& op) {
   if (auto cleared = clear(call, inode_of(op.fd), op.name_)) return *std::move(cleared);
   if (op.name_ == lockinfo_name.text && op.fd) return get_lockinfo(*op.fd);
-  if (binds_io() && asks_for_local_file(op)) return raise(Errno::opnotsupp, "locks bind reads");
+  if (has_mandatory_locking() && asks_for_local_file(op))
+    return raise(Errno::opnotsupp, "locks bind reads");
   return every(call, op);
 }
 
 Result<Setxattr::Reply> Locks::fop(Call& call, Setxattr& op) {
   Inode* inode = op.loc.inode.get();
-  if (op.dict.contains(enforce_key)) return mark(call, op, inode, true);
+  if (op.dict.contains(enforce_key)) return set_enforcement(call, op, inode, true);
   const bool is_migration =
       op.dict.contains(begin_migration_key) || op.dict.contains(end_migration_key);
   if (is_migration && call.uid != 0) return raise(Errno::perm, "only root may migrate locks");
@@ -36,7 +37,7 @@ Result<Setxattr::Reply> Locks::fop(Call& call, Setxattr& op) {
 }
 
 Result<Fsetxattr::Reply> Locks::fop(Call& call, Fsetxattr& op) {
-  if (op.dict.contains(enforce_key)) return mark(call, op, inode_of(op.fd), true);
+  if (op.dict.contains(enforce_key)) return set_enforcement(call, op, inode_of(op.fd), true);
   if (const auto lockinfo = op.dict.get_bytes(lockinfo_name); lockinfo && op.fd) {
     TRY_VOID(set_lockinfo(call, *op.fd, *lockinfo));
     op.dict.erase(lockinfo_name);

@@ -20,7 +20,7 @@ bool opens_for_change(std::int32_t flags) {
   return (flags & O_ACCMODE) != O_RDONLY || (flags & (O_TRUNC | O_CREAT | O_APPEND)) != 0;
 }
 
-bool only_asks(const Dict& arrays) {
+bool only_reads(const Dict& arrays) {
   return std::ranges::all_of(arrays, [](const Dict::Entry& entry) {
     return on_disk(entry.second).find_first_not_of('\0') == std::string::npos;
   });
@@ -53,7 +53,7 @@ class ReadOnly final : public EveryFopXlator<ReadOnly> {
   template <class F>
   static bool modifies(const F& op) {
     if constexpr (AnyOf<F, Xattrop, Fxattrop>)
-      return !only_asks(op.dict);
+      return !only_reads(op.dict);
     else if constexpr (AnyOf<F, Open>)
       return opens_for_change(op.flags);
     else

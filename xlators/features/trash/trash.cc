@@ -67,9 +67,8 @@ bool Trash::is_trash_folder(const Call& call, const Loc& loc) const {
 
 bool Trash::is_worth_keeping(const Iatt& stat) const {
   // Distribute's linkto files are empty and have no right but the sticky bit.
-  const bool is_pointer = stat.size == 0 && (stat.mode & 07777) == S_ISVTX;
-  return stat.is_regular() && stat.nlink == 1 && stat.size <= options_.max_size.bytes &&
-         !is_pointer;
+  const bool is_linkto = stat.size == 0 && (stat.mode & 07777) == S_ISVTX;
+  return stat.is_regular() && stat.nlink == 1 && stat.size <= options_.max_size.bytes && !is_linkto;
 }
 
 // Locations in the trash
@@ -83,7 +82,7 @@ Result<std::string> Trash::path_of(Call& own, const InodePtr& inode) {
   return std::string(*path);
 }
 
-Result<InodePtr> Trash::place_for(Call& own, std::string_view path) {
+Result<InodePtr> Trash::trash_directory_for(Call& own, std::string_view path) {
   if (trash::is_within(path, options_.folder.text) ||
       trash::is_within_any(path, options_.eliminated))
     return InodePtr{};
@@ -128,13 +127,13 @@ Result<Loc> Trash::free_name(Call& own, const InodePtr& place, std::string_view 
 
 // Deleting
 
-Result<std::optional<Unlink::Reply>> Trash::move_away(const Call& call, const Loc& loc) {
+Result<std::optional<Unlink::Reply>> Trash::move_to_trash(const Call& call, const Loc& loc) {
   Call own = own_call(call);
   Lookup look{.loc = Loc::of(loc.parent, loc.name)};
   TRY(const Lookup::Reply file, next(own, look));
   if (!is_worth_keeping(file.stat)) return std::nullopt;
   TRY(const std::string path, path_of(own, loc.parent));
-  TRY(const InodePtr place, place_for(own, path));
+  TRY(const InodePtr place, trash_directory_for(own, path));
   if (!place) return std::nullopt;
   TRY(Loc target, free_name(own, place, loc.name, call.time));
   Rename move{.from = Loc::of(loc.parent, loc.name, inodes().intern(file.stat)),
@@ -145,7 +144,7 @@ Result<std::optional<Unlink::Reply>> Trash::move_away(const Call& call, const Lo
 
 Result<Unlink::Reply> Trash::fop(Call& call, Unlink& op) {
   if (concerns(call) && op.loc.parent && op.loc.is_named()) {
-    Result<std::optional<Unlink::Reply>> moved = move_away(call, op.loc);
+    Result<std::optional<Unlink::Reply>> moved = move_to_trash(call, op.loc);
     if (moved && *moved) return std::move(**moved);
     if (!moved && moved.error() != Errno::noent)
       log_.warning("\"{}\" is deleted at once, for it cannot be kept: {}", op.loc.name,
@@ -166,7 +165,7 @@ Result<Void> Trash::keep_copy(const Call& call, const InodePtr& inode, std::uint
   if (next(own, fragment)) return Void{};
   TRY(const std::string path, path_of(own, inode));
   const std::size_t slash = path.rfind('/');
-  TRY(const InodePtr place, place_for(own, std::string_view(path).substr(0, slash)));
+  TRY(const InodePtr place, trash_directory_for(own, std::string_view(path).substr(0, slash)));
   if (!place) return Void{};
   TRY(const Loc target, free_name(own, place, std::string_view(path).substr(slash + 1), call.time));
 
@@ -197,7 +196,7 @@ Result<Void> Trash::copy_data(Call& own, const InodePtr& from, const FdPtr& to,
   return Void{};
 }
 
-void Trash::before_cut(const Call& call, const InodePtr& inode, std::uint64_t new_size) {
+void Trash::before_truncate(const Call& call, const InodePtr& inode, std::uint64_t new_size) {
   if (!concerns(call) || !inode) return;
   if (const Result<Void> kept = keep_copy(call, inode, new_size); !kept)
     log_.warning("<gfid:{}> is cut short without a copy in the trash: {}", inode->gfid().text(),
@@ -205,15 +204,15 @@ void Trash::before_cut(const Call& call, const InodePtr& inode, std::uint64_t ne
 }
 
 Result<Truncate::Reply> Trash::fop(Call& call, Truncate& op) {
-  before_cut(call, op.loc.inode, op.offset);
+  before_truncate(call, op.loc.inode, op.offset);
   return next(call, op);
 }
 Result<Ftruncate::Reply> Trash::fop(Call& call, Ftruncate& op) {
-  if (op.fd) before_cut(call, op.fd->inode(), op.offset);
+  if (op.fd) before_truncate(call, op.fd->inode(), op.offset);
   return next(call, op);
 }
 Result<Open::Reply> Trash::fop(Call& call, Open& op) {
-  if (op.flags & O_TRUNC) before_cut(call, op.loc.inode, 0);
+  if (op.flags & O_TRUNC) before_truncate(call, op.loc.inode, 0);
   return next(call, op);
 }
 

@@ -80,17 +80,17 @@ class Trash final : public Xlator {
   Result<std::string> path_of(Call& own, const InodePtr& inode);
   /// Returns the directory in the trash that mirrors `path`, and creates it with the original's
   /// owner and mode. Returns null if files from `path` are not kept.
-  Result<InodePtr> place_for(Call& own, std::string_view path);
+  Result<InodePtr> trash_directory_for(Call& own, std::string_view path);
   Result<InodePtr> enter(Call& own, const InodePtr& parent, std::string_view name,
                          const Iatt& original, std::string_view path);
   Result<Loc> free_name(Call& own, const InodePtr& place, std::string_view name, FileTime when);
 
   /// Returns nothing if the file is not to be kept.
-  Result<std::optional<Unlink::Reply>> move_away(const Call& call, const Loc& loc);
+  Result<std::optional<Unlink::Reply>> move_to_trash(const Call& call, const Loc& loc);
   Result<Void> keep_copy(const Call& call, const InodePtr& inode, std::uint64_t new_size);
   Result<Void> copy_data(Call& own, const InodePtr& from, const FdPtr& to, std::uint64_t size);
   /// Calls keep_copy if the trash applies to this request. A failure is only logged.
-  void before_cut(const Call& call, const InodePtr& inode, std::uint64_t new_size);
+  void before_truncate(const Call& call, const InodePtr& inode, std::uint64_t new_size);
 
   Options options_;
   const bool is_arbiter_;

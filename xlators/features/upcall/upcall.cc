@@ -36,7 +36,7 @@ class Upcall final : public EveryFopXlator<Upcall> {
   Upcall(Setup setup, Options options)
       : EveryFopXlator<Upcall>(std::move(setup)),
         options_(options),
-        watches_(index(), [this](const Watch& watch) { note_lost(watch); }) {}
+        watches_(index(), [this](const Watch& watch) { notify_lost(watch); }) {}
 
   using EveryFopXlator<Upcall>::fop;
   Result<Ipc::Reply> fop(Call& call, Ipc& op) override {
@@ -53,9 +53,9 @@ class Upcall final : public EveryFopXlator<Upcall> {
                         .victim = victim_of(call, op)};
     Result<typename F::Reply> reply = next(call, op);
     if (!options_.is_on) return reply;  // switched off meanwhile
-    note_seen(op, reply, cause);
+    record_access(op, reply, cause);
     if (reply)
-      for (Change& change : changes_of(inodes(), op, *reply, before)) note_change(change, cause);
+      for (Change& change : changes_of(inodes(), op, *reply, before)) record_change(change, cause);
     return reply;
   }
 
@@ -96,23 +96,24 @@ class Upcall final : public EveryFopXlator<Upcall> {
 
   /// Registers a watch on each object that the reply shows to the caller.
   template <class F>
-  void note_seen(const F& op, const Result<typename F::Reply>& reply, const Cause& cause) {
+  void record_access(const F& op, const Result<typename F::Reply>& reply, const Cause& cause) {
     if constexpr (std::same_as<F, Lookup>)
-      note_seen(op.loc.parent.get(), cause);  // the client may also cache that the name is absent
+      record_access(op.loc.parent.get(),
+                    cause);  // the client may also cache that the name is absent
     if (!reply) return;
-    if constexpr (Looks<F> || InodeWrite<F>) note_seen(target_inode(op), cause);
+    if constexpr (Looks<F> || InodeWrite<F>) record_access(target_inode(op), cause);
     if constexpr (AnyOf<F, Lookup, Link, Rename> || AddsName<F>)
       if constexpr (requires { reply->stat; })
-        if (reply->stat.is_valid()) note_seen(inodes().intern(reply->stat).get(), cause);
+        if (reply->stat.is_valid()) record_access(inodes().intern(reply->stat).get(), cause);
     if constexpr (std::same_as<F, Readdirp>)
       for (const DirEntry& entry : reply->entries)
-        if (entry.stat.is_valid()) note_seen(inodes().intern(entry.stat).get(), cause);
+        if (entry.stat.is_valid()) record_access(inodes().intern(entry.stat).get(), cause);
   }
-  void note_seen(Inode* inode, const Cause& cause);
-  void note_change(Change& change, const Cause& cause);
-  void note_lost(const Watch& watch);
+  void record_access(Inode* inode, const Cause& cause);
+  void record_change(Change& change, const Cause& cause);
+  void notify_lost(const Watch& watch);
   void post(const ClientPtr& client, const Gfid& gfid, std::uint32_t flags);
-  void tell(CacheInvalidation event);
+  void notify(CacheInvalidation event);
 
   /// A message without attributes.
   struct Notice {
@@ -152,7 +153,7 @@ void Upcall::run() {
         [this] { return !outbox_.empty() || !options_.is_on; }, lane().now() + pause);
     if (wake == Wake::canceled) break;
     for (const Notice& notice : std::exchange(outbox_, {}))
-      tell({.client = notice.client, .gfid = notice.gfid, .flags = notice.flags});
+      notify({.client = notice.client, .gfid = notice.gfid, .flags = notice.flags});
     watches_.reap(lane().now() - 2 * timeout());
   }
   is_running_ = false;
@@ -169,28 +170,28 @@ InodePtr Upcall::find(Call& call, const Loc& loc) {
   return found && found->stat.is_valid() ? inodes().intern(found->stat) : InodePtr();
 }
 
-void Upcall::note_seen(Inode* inode, const Cause& cause) {
+void Upcall::record_access(Inode* inode, const Cause& cause) {
   if (!inode || !cause.client) return;
   WatchedObject& object = watches_.object_of(*inode);
-  watches_.note(object, cause.client, lane().now());
-  if (object.last_change_beside(cause.client.get()) > cause.began)
+  watches_.renew(object, cause.client, lane().now());
+  if (object.last_change_by_other(cause.client.get()) > cause.began)
     post(cause.client, object.gfid(), changed::inval_attr | changed::data);
 }
 
-void Upcall::note_change(Change& change, const Cause& cause) {
+void Upcall::record_change(Change& change, const Cause& cause) {
   if (!change.inode) return;
-  note_seen(change.inode.get(), cause);
+  record_access(change.inode.get(), cause);
   WatchedObject& object = watches_.object_of(*change.inode);
-  object.note_change(cause.client.get(), ++changes_);
+  object.record_change(cause.client.get(), ++changes_);
   change.event.gfid = object.gfid();
   watches_.for_others(object, cause.client.get(), lane().now() - timeout(),
                       [&](const ClientPtr& client) {
                         change.event.client = client;
-                        tell(change.event);
+                        notify(change.event);
                       });
 }
 
-void Upcall::note_lost(const Watch& watch) {
+void Upcall::notify_lost(const Watch& watch) {
   if (is_stopping_ || watch.last_access < lane().now() - timeout()) return;
   post(watch.client, watch.object.gfid(), changed::forget);
 }
@@ -200,7 +201,7 @@ void Upcall::post(const ClientPtr& client, const Gfid& gfid, std::uint32_t flags
   outbox_filled_.notify_one();
 }
 
-void Upcall::tell(CacheInvalidation event) {
+void Upcall::notify(CacheInvalidation event) {
   ++sent_;
   event.expire_time_s = static_cast<std::uint32_t>(options_.timeout_s);
   notify_parents(event);

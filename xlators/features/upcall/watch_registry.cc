@@ -15,7 +15,7 @@ struct ClientWatches final : Slot {
 
 WatchedObject::~WatchedObject() { registry_.forgotten(*this); }
 
-void WatchedObject::note_change(const Client* by, std::uint64_t number) {
+void WatchedObject::record_change(const Client* by, std::uint64_t number) {
   if (changed_by_ != by) changed_before_ = changed_;
   changed_by_ = by;
   changed_ = number;
@@ -26,7 +26,7 @@ WatchedObject& WatchRegistry::object_of(Inode& inode) {
   return inode.slots().put(slot_, std::make_unique<WatchedObject>(*this, inode.gfid()));
 }
 
-void WatchRegistry::note(WatchedObject& object, const ClientPtr& client, Nanos now) {
+void WatchRegistry::renew(WatchedObject& object, const ClientPtr& client, Nanos now) {
   auto found = std::ranges::find(object.watches_, client.get(),
                                  [](const auto& watch) { return watch->client.get(); });
   Watch* watch = nullptr;

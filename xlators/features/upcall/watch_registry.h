@@ -47,9 +47,9 @@ class WatchedObject final : public Slot {
   ~WatchedObject() override;
 
   const Gfid& gfid() const { return gfid_; }
-  void note_change(const Client* by, std::uint64_t number);
+  void record_change(const Client* by, std::uint64_t number);
   /// The last change that was not made by this client; 0: none is known.
-  std::uint64_t last_change_beside(const Client* client) const {
+  std::uint64_t last_change_by_other(const Client* client) const {
     return changed_by_ == client ? changed_before_ : changed_;
   }
 
@@ -76,12 +76,13 @@ class WatchRegistry {
 
   WatchedObject& object_of(Inode& inode);
   /// Adds or renews the client's watch. cost  linear in the clients of the object
-  void note(WatchedObject& object, const ClientPtr& client, Nanos now);
-  /// Calls `tell(const ClientPtr&)` for each client but `cause` that has seen it since `oldest`.
-  template <class Tell>
-  void for_others(const WatchedObject& object, const Client* cause, Nanos oldest, Tell tell) const {
+  void renew(WatchedObject& object, const ClientPtr& client, Nanos now);
+  /// Calls `notify(const ClientPtr&)` for each client but `cause` that has seen it since `oldest`.
+  template <class Notify>
+  void for_others(const WatchedObject& object, const Client* cause, Nanos oldest,
+                  Notify notify) const {
     for (const auto& watch : object.watches_)
-      if (watch->client.get() != cause && watch->last_access >= oldest) tell(watch->client);
+      if (watch->client.get() != cause && watch->last_access >= oldest) notify(watch->client);
   }
   /// Drops the watches that were not renewed since `oldest`, without calling `lost`.
   void reap(Nanos oldest);

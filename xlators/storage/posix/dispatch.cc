@@ -61,10 +61,10 @@ Result<typename F::Reply> Posix::every(Call& call, F& op) {
 
 template <class F>
 Result<typename F::Reply> Posix::serve_and_sync(Call& call, F& op) {
-  if constexpr (ChangesData<F>) note_writer(call, changed_fd(op));
+  if constexpr (ChangesData<F>) record_writer(call, changed_fd(op));
   Result<typename F::Reply> reply = serve(call, op);
   // A sync that ran meanwhile has removed the writer, but may not have covered this change.
-  if constexpr (ChangesData<F>) note_writer(call, changed_fd(op));
+  if constexpr (ChangesData<F>) record_writer(call, changed_fd(op));
   if constexpr (ChangesData<F> || std::same_as<F, Fsetxattr>) {
     if (reply && is_synchronous(op)) {
       Fsync sync{.fd = changed_fd(op)};
@@ -74,7 +74,7 @@ Result<typename F::Reply> Posix::serve_and_sync(Call& call, F& op) {
   return reply;
 }
 
-void Posix::note_writer(const Call& call, const FdPtr& fd) {
+void Posix::record_writer(const Call& call, const FdPtr& fd) {
   if (!fd) return;
   Object& object = object_of(*fd->inode());
   object.writers.add(writer_of(call));

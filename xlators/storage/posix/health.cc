@@ -11,7 +11,7 @@ namespace {
 
 using std::chrono::seconds;
 
-constexpr seconds farewell{30};
+constexpr seconds exit_delay{30};
 constexpr const char* health_file = "health_check";
 
 std::string local_time_text() {
@@ -114,7 +114,7 @@ void Posix::fail_brick(const Error& error) {
   log_.error("{}; the brick goes down", describe(error));
   notify_parents(ChildDown{});
   for (const int signal : {SIGTERM, SIGKILL}) {
-    if (this_fiber::sleep_for(farewell) == Wake::canceled) return;
+    if (this_fiber::sleep_for(exit_delay) == Wake::canceled) return;
     log_.error("still-alive! {} brick process", signal == SIGTERM ? "ending the" : "killing the");
     ::kill(::getpid(), signal);
   }

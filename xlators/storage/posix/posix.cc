@@ -8,7 +8,7 @@ namespace ashlar::posix {
 
 Object::~Object() {
   posix_.fds_.drop(*this);  // first, because the file still has a name and may need a sync
-  posix_.note_going(*this);
+  posix_.set_dying(*this);
 }
 
 // --- FdCache ------------------------------------------------------------------------------------
@@ -25,7 +25,7 @@ SharedFd FdCache::get(Object& object) {
 }
 
 void FdCache::put(Object& object, SharedFd fd) {
-  if (object.fd || object.is_going) return;
+  if (object.fd || object.is_dying) return;
   object.fd = std::move(fd);
   used_.push_front(&object);
   object.fd_place = used_.begin();
@@ -51,7 +51,7 @@ OpenFile::~OpenFile() {
   posix_.released(*inode_, posix_.object_of(*inode_), std::move(descriptor_));
 }
 
-void Posix::note_unlinked(Inode& inode, Object& object) {
+void Posix::track_unlinked(Inode& inode, Object& object) {
   object.is_unlinked = true;
   if (inode.open_fds() == 0) released(inode, object, {});
 }
@@ -91,7 +91,7 @@ void Posix::close_later(SharedFd fd) {
 
 void Posix::close_cached(Object& object, SharedFd fd) {
   const bool needs_sync = std::exchange(object.is_written_anonymously, false) &&
-                          !object.writers.empty() && !object.is_going;
+                          !object.writers.empty() && !object.is_dying;
   if (needs_sync && !nursery_.is_closing() && this_fiber::exists())
     sync_and_close(object, std::move(fd));
   else
@@ -108,20 +108,20 @@ Object& Posix::object_of(Inode& inode) {
 Object* Posix::find_by_ino(const struct stat& st, std::uint64_t since) const {
   if (st.st_dev != brick_->device()) return nullptr;
   auto found = by_ino_.find(st.st_ino);
-  return found == by_ino_.end() || found->second->noted_at > since ? nullptr : found->second;
+  return found == by_ino_.end() || found->second->ino_cached_at > since ? nullptr : found->second;
 }
 
-void Posix::note_ino(Object& object, const struct stat& st) {
-  if (st.st_dev != brick_->device() || object.backend_ino == st.st_ino || object.is_going) return;
+void Posix::cache_ino(Object& object, const struct stat& st) {
+  if (st.st_dev != brick_->device() || object.backend_ino == st.st_ino || object.is_dying) return;
   auto old = by_ino_.find(object.backend_ino);
   if (old != by_ino_.end() && old->second == &object) by_ino_.erase(old);
   object.backend_ino = st.st_ino;
-  object.noted_at = ++notes_;
+  object.ino_cached_at = ++ino_generation_;
   by_ino_[st.st_ino] = &object;
 }
 
-void Posix::note_going(Object& object) {
-  object.is_going = true;
+void Posix::set_dying(Object& object) {
+  object.is_dying = true;
   fds_.drop(object);
   forget_ino(object);
 }
@@ -132,22 +132,22 @@ void Posix::forget_ino(Object& object) {
   object.backend_ino = 0;
 }
 
-Going::Going(Posix& posix, Object* object) : posix_(posix), object_(object) {
-  if (object_) posix_.note_going(*object_);
+LastNameRemoval::LastNameRemoval(Posix& posix, Object* object) : posix_(posix), object_(object) {
+  if (object_) posix_.set_dying(*object_);
 }
 
-Going::~Going() {
+LastNameRemoval::~LastNameRemoval() {
   if (!object_) return;
-  if (!is_gone_) {
-    posix_.note_staying(*object_);
+  if (!is_confirmed_) {
+    posix_.clear_dying(*object_);
     return;
   }
   posix_.fds_.drop(*object_);  // opened by another fop meanwhile
   if (!object_->is_unlinked) posix_.writeback_errors_.forget(object_->gfid());
 }
 
-void Going::gone() {
-  is_gone_ = true;
+void LastNameRemoval::confirm() {
+  is_confirmed_ = true;
   if (!object_) return;
   posix_.brick_->changes().remove(object_->gfid());
   posix_.brick_->undo_logs().remove(object_->gfid());
@@ -199,14 +199,14 @@ Result<Gfid> Posix::requested_gfid(const Call& call, const Dict& xdata) {
   return raise(Errno::inval, "the request gives no gfid-req for the new object");
 }
 
-Iatt Posix::note_found(const Found& found) {
+Iatt Posix::cache_found(const Found& found) {
   Iatt iatt = attributes_of(found.st, found.gfid);
   if (found.gfid.is_null()) return iatt;
   InodePtr inode = inodes().intern(iatt);
   Object& object = object_of(*inode);
-  if (!found.may_lack_handle) note_ino(object, found.st);
+  if (!found.may_lack_handle) cache_ino(object, found.st);
   if (!settings_->options.ctime) return iatt;
-  if (found.is_mdata_known) object.times.know_if_unknown(found.mdata);
+  if (found.is_mdata_known) object.times.set_cached_if_unknown(found.mdata);
   if (const auto known = object.times.value()) known->show_in(iatt);
   return iatt;
 }
@@ -249,8 +249,8 @@ NewObject::~NewObject() {
 void NewObject::made(const struct stat& st) {
   is_made = true;
   inode->set_type(st.st_mode);
-  posix.note_staying(object);
-  posix.note_ino(object, st);
+  posix.clear_dying(object);
+  posix.cache_ino(object, st);
   posix.queue_if_dirty(*inode, object);
 }
 

@@ -44,15 +44,15 @@ class Object final : public Slot {
   std::mutex update;
   /// Odd while a versioned write is in progress. A concurrent reader uses it to avoid returning the
   /// data of one version with the xattrs of another.
-  std::atomic<std::uint32_t> counted_writes = 0;
+  std::atomic<std::uint32_t> versioned_writes = 0;
   ChangeCounter xattr_changes;
 
   // On the lane.
   SharedFd fd;                              ///< See FdCache.
   std::list<Object*>::iterator fd_place{};  ///< Valid while fd is set.
   ino_t backend_ino = 0;                    ///< On the brick's device; 0 while unknown.
-  std::uint64_t noted_at = 0;               ///< Posix::ino_generation_ at that time.
-  bool is_going = false;                    ///< Loses its last name; see set_dying.
+  std::uint64_t ino_cached_at = 0;          ///< Posix::ino_generation_ at that time.
+  bool is_dying = false;                    ///< Loses its last name; see set_dying.
   bool is_queued = false;                   ///< In Posix::unflushed_.
   bool is_unlinked = false;                 ///< It is in .glusterfs/unlink.
   bool is_written_anonymously = false;      ///< Through `fd`.
@@ -191,21 +191,21 @@ struct NewObject {
 };
 
 /// Guards the removal of an object's last name. Constructed and destroyed on the lane.
-class Going {
+class LastNameRemoval {
  public:
   /// `object` is null if the fop does not remove a last name.
-  Going(Posix& posix, Object* object);
+  LastNameRemoval(Posix& posix, Object* object);
   /// Treats the object as alive again unless confirm() was called.
-  ~Going();
-  Going(const Going&) = delete;
-  Going& operator=(const Going&) = delete;
+  ~LastNameRemoval();
+  LastNameRemoval(const LastNameRemoval&) = delete;
+  LastNameRemoval& operator=(const LastNameRemoval&) = delete;
   /// Records that the name is gone, even if a later step fails. Any thread.
-  void gone();
+  void confirm();
 
  private:
   Posix& posix_;
   Object* const object_;
-  bool is_gone_ = false;
+  bool is_confirmed_ = false;
 };
 
 /// An object that was found by name and is not in the lane's caches yet.
@@ -240,7 +240,7 @@ class Posix final : public EveryFopXlator<Posix> {
 
   template <class F>
   Result<typename F::Reply> serve_and_sync(Call& call, F& op);
-  void note_writer(const Call& call, const FdPtr& fd);
+  void record_writer(const Call& call, const FdPtr& fd);
   void log_storage_error(std::string_view fop_name, const std::string& object,
                          const Error& error) const;
 
@@ -312,7 +312,7 @@ class Posix final : public EveryFopXlator<Posix> {
   Result<Ipc::Reply> serve(Call& call, Ipc& op);
 
   friend class FdCache;
-  friend class Going;
+  friend class LastNameRemoval;
   friend class Object;
   friend class OpenFile;
   friend class Target;
@@ -324,19 +324,19 @@ class Posix final : public EveryFopXlator<Posix> {
   /// was cached after `since`, a value of ino_generation_, because `st` may then describe the
   /// number's previous owner.
   Object* find_by_ino(const struct stat& st, std::uint64_t since) const;
-  void note_ino(Object& object, const struct stat& st);
+  void cache_ino(Object& object, const struct stat& st);
   /// The next lookup by name then identifies the object anew, and repairs its handle.
   void forget_ino(Object& object);
   /// Call this before the object's last name is removed. From then on the backend may reuse the
   /// inode number, so the number no longer identifies the object.
-  void note_going(Object& object);
+  void set_dying(Object& object);
   /// Call this when the object keeps its name, or has one again.
-  void note_staying(Object& object) { object.is_going = false; }
+  void clear_dying(Object& object) { object.is_dying = false; }
   /// Records that the object is in the unlink directory. Removes it if its last fd is closed
   /// already.
-  void note_unlinked(Inode& inode, Object& object);
+  void track_unlinked(Inode& inode, Object& object);
   /// As clear_dying, for an object that was in the unlink directory.
-  void note_named_again(Object& object) { object.is_going = object.is_unlinked = false; }
+  void clear_unlinked(Object& object) { object.is_dying = object.is_unlinked = false; }
   /// Closes all cached descriptors and forgets all inode numbers.
   void forget_all();
   /// Queues the object if its times are not on disk.
@@ -362,7 +362,7 @@ class Posix final : public EveryFopXlator<Posix> {
   Result<Gfid> requested_gfid(const Call& call, const Dict& xdata);
   /// Caches what a fop found by name, and returns the attributes as clients see them. Objects
   /// without a gfid are not cached.
-  Iatt note_found(const Found& found);
+  Iatt cache_found(const Found& found);
   FdPtr open_fd(const InodePtr& inode, std::int32_t flags, std::int32_t pid, Descriptor descriptor);
 
   // init.cc
@@ -391,7 +391,7 @@ class Posix final : public EveryFopXlator<Posix> {
   Result<PrePostReply> set_attributes(Call& call, F& op, Target& target);
   template <class F>
   Result<DictReply> get_xattrs(Call& call, F& op, Target& target);
-  Result<Fgetxattr::Reply> tell_near_file(Target& target);
+  Result<Fgetxattr::Reply> describe_local_file(Target& target);
   template <class F>
   Result<XdataReply> set_xattrs(Call& call, F& op, Target& target);
   template <class F>
@@ -409,7 +409,7 @@ class Posix final : public EveryFopXlator<Posix> {
   WritebackErrors writeback_errors_;
   Semaphore change_permits_{changes_max};
   std::unordered_map<ino_t, Object*> by_ino_;
-  std::uint64_t notes_ = 0;  ///< Counts the insertions into by_ino_.
+  std::uint64_t ino_generation_ = 0;  ///< Counts the insertions into by_ino_.
   std::vector<InodePtr> unflushed_;
   Pace uncached_read_pace_;
   Pace direct_write_pace_;

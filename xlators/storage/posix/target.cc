@@ -26,7 +26,7 @@ Target::~Target() {
   if (before_.st_ino != 0) {
     // Once a directory is open, before_ describes the directory and not its handle.
     inode_->set_type(before_.st_mode);
-    posix_.note_ino(object_, before_);
+    posix_.cache_ino(object_, before_);
   }
   posix_.queue_if_dirty(*inode_, object_);
 }

@@ -15,7 +15,7 @@ namespace {
 
 /// Appends the entries of the directory `parent` that have the inode number `ino`.
 Errno find_names(const Brick& brick, const Gfid& parent, ino_t ino,
-                 std::vector<DirectoryPlace>& places) {
+                 std::vector<EntryLocation>& locations) {
   Result<SharedFd> directory = brick.open_directory(parent);
   // A pgfid xattr may outlive the directory that it names.
   if (!directory)
@@ -28,7 +28,7 @@ Errno find_names(const Brick& brick, const Gfid& parent, ino_t ino,
     return Errno::nomem;
   }
   for (errno = 0; const dirent* entry = ::readdir(dir.get()); errno = 0)
-    if (entry->d_ino == ino) places.push_back({.parent = parent, .name = entry->d_name});
+    if (entry->d_ino == ino) locations.push_back({.parent = parent, .name = entry->d_name});
   return last_errno();
 }
 
@@ -115,14 +115,14 @@ Result<std::string> gfid_to_path(const Brick& brick, const Node& node, const str
   return paths;
 }
 
-void forget_name_below(const Brick& brick, int dirfd, const char* name, const struct stat& st) {
+void remove_back_ref_below(const Brick& brick, int dirfd, const char* name, const struct stat& st) {
   const Result<Gfid> parent = read_gfid(Node::of_fd(dirfd));
   if (!parent || leads_to(brick, *parent, name, st)) return;
   // Files that are older than the gfid2path feature have no reference to remove.
   Node::of_name(dirfd, name).remove_xattr(gfid2path(*parent, name).key.c_str());
 }
 
-void forget_all_names(const Node& node) {
+void remove_all_back_refs(const Node& node) {
   const auto present = node.list_xattrs();
   if (!present) return;  // a stale reference is detected when it is followed
   for (const std::string& name : *present)
@@ -132,31 +132,31 @@ void forget_all_names(const Node& node) {
 
 Result<std::vector<Ancestor>> ancestors_of_directory(const Brick& brick, const Gfid& gfid) {
   constexpr std::size_t depth_max = 4096;
-  std::vector<Ancestor> way;
+  std::vector<Ancestor> chain;
   Gfid at = gfid;
   while (!at.is_root()) {
-    if (way.size() >= depth_max) return brick.fail(Errno::loop);
-    TRY(DirectoryPlace place, brick.directory_place(at));
-    way.push_back({.gfid = at, .name = std::move(place.name)});
-    at = place.parent;
+    if (chain.size() >= depth_max) return brick.fail(Errno::loop);
+    TRY(EntryLocation location, brick.directory_location(at));
+    chain.push_back({.gfid = at, .name = std::move(location.name)});
+    at = location.parent;
   }
-  way.push_back({.gfid = Gfid::root(), .name = "/"});
-  std::ranges::reverse(way);
-  return way;
+  chain.push_back({.gfid = Gfid::root(), .name = "/"});
+  std::ranges::reverse(chain);
+  return chain;
 }
 
-Result<std::vector<DirectoryPlace>> places_by_pgfid(const Brick& brick, const Node& node,
-                                                    const struct stat& st) {
+Result<std::vector<EntryLocation>> locations_by_pgfid(const Brick& brick, const Node& node,
+                                                      const struct stat& st) {
   TRY(const std::vector<std::string> present, node.list_xattrs());
-  std::vector<DirectoryPlace> places;
+  std::vector<EntryLocation> locations;
   for (const std::string& name : present) {
     if (!name.starts_with(names::pgfid)) continue;
     const auto parent = Gfid::parse(std::string_view(name).substr(std::strlen(names::pgfid)));
     if (!parent || parent->is_null()) continue;
-    if (const Errno found = find_names(brick, *parent, st.st_ino, places); found != Errno::ok)
+    if (const Errno found = find_names(brick, *parent, st.st_ino, locations); found != Errno::ok)
       return brick.fail(found);
   }
-  return places;
+  return locations;
 }
 
 Result<std::string> ancestry_path(const Brick& brick, const Node& node, const struct stat& st,
@@ -166,14 +166,14 @@ Result<std::string> ancestry_path(const Brick& brick, const Node& node, const st
     if (!path && !is_storage_error(path.error().code)) return brick.fail(Errno::nodata);
     return path;
   }
-  TRY(const std::vector<DirectoryPlace> places, places_by_pgfid(brick, node, st));
+  TRY(const std::vector<EntryLocation> locations, locations_by_pgfid(brick, node, st));
   std::string paths;
-  for (const DirectoryPlace& place : places) {
-    Result<std::string> directory = brick.volume_path(place.parent);
+  for (const EntryLocation& location : locations) {
+    Result<std::string> directory = brick.volume_path(location.parent);
     if (!directory && is_storage_error(directory.error().code)) return directory;
     if (!directory) continue;
     if (!paths.empty()) paths += ':';
-    paths += below(*directory, place.name);
+    paths += below(*directory, location.name);
   }
   if (paths.empty()) return brick.fail(Errno::nodata);
   return paths;

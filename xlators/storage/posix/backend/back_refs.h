@@ -43,10 +43,10 @@ Result<std::string> ancestry_path(const Brick& brick, const Node& node, const st
 /// Removes a file's reference to `name` before the whole directory `dirfd` is purged. The reference
 /// stays if a live directory with the same gfid has the file under that name.
 /// cost  3 syscalls
-void forget_name_below(const Brick& brick, int dirfd, const char* name, const struct stat& st);
+void remove_back_ref_below(const Brick& brick, int dirfd, const char* name, const struct stat& st);
 /// Removes all back references of a file that has no name left.
 /// cost  1 syscall and 1 for each reference
-void forget_all_names(const Node& node);
+void remove_all_back_refs(const Node& node);
 /// One directory on the path from the root to an object. The root comes first and is named "/".
 /// errors  as Brick::directory_location
 struct Ancestor {
@@ -55,7 +55,7 @@ struct Ancestor {
 };
 Result<std::vector<Ancestor>> ancestors_of_directory(const Brick& brick, const Gfid& gfid);
 /// Finds every (parent, name) of a non-directory in the parents that trusted.pgfid.* lists.
-Result<std::vector<DirectoryPlace>> places_by_pgfid(const Brick& brick, const Node& node,
-                                                    const struct stat& st);
+Result<std::vector<EntryLocation>> locations_by_pgfid(const Brick& brick, const Node& node,
+                                                      const struct stat& st);
 
 }  // namespace ashlar::posix

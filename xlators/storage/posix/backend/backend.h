@@ -148,14 +148,14 @@ inline bool is_linkto(const struct stat& st) {
 }
 
 /// The parent and the name of a directory entry.
-struct DirectoryPlace {
+struct EntryLocation {
   Gfid parent;
   std::string name;
 };
 /// Builds the target of the symbolic link that is a directory's handle.
 std::string directory_handle_text(const Gfid& parent, std::string_view name);
 /// errors  inval: `text` is not the target of a directory handle
-Result<DirectoryPlace> parse_directory_handle(std::string_view text);
+Result<EntryLocation> parse_directory_handle(std::string_view text);
 
 struct BrickConfig {
   std::string name;  ///< Of the xlator, for errors.
@@ -220,22 +220,22 @@ class Brick {
   /// cost  1 syscall
   Errno retire_handle(const Gfid& gfid, bool is_open) const;
   /// Undoes retire_handle when the name, whose attributes are `st`, stays. cost  1 syscall
-  Result<Void> give_handle_back(const Gfid& gfid, bool is_open, int dirfd, const std::string& name,
-                                const struct stat& st) const;
+  Result<Void> restore_handle(const Gfid& gfid, bool is_open, int dirfd, const std::string& name,
+                              const struct stat& st) const;
   /// Gives a name and a handle back to a file that was unlinked while open. Linkto files stay
   /// unlinked, because their data is elsewhere.
   /// cost  6 syscalls and 1 for each name that the file had; 1 if there is no such file
   /// errors  noent: there is no such file · exist: the name, or the handle, is taken
-  Result<Void> name_again(const Gfid& gfid, int dirfd, const std::string& name) const;
+  Result<Void> relink(const Gfid& gfid, int dirfd, const std::string& name) const;
   /// Removes a directory's handle if it points to (parent, name). cost  2 syscalls
   Errno remove_directory_handle(const Gfid& gfid, const Gfid& parent, std::string_view name) const;
   /// errors  noent: no handle · inval: not the handle of a directory
-  Result<DirectoryPlace> directory_place(const Gfid& gfid) const;
+  Result<EntryLocation> directory_location(const Gfid& gfid) const;
   /// Opens a directory by its handle, and verifies its gfid.
   /// errors  noent: no handle, or one that dangles · notdir · stale: another directory is there
   /// cost  2 syscalls; beyond a depth of 40 levels, more in proportion to the depth
   Result<SharedFd> open_directory(const Gfid& gfid) const;
-  /// The path in the volume, "/a/b". errors  as directory_place
+  /// The path in the volume, "/a/b". errors  as directory_location
   Result<std::string> volume_path(const Gfid& gfid) const;
 
   std::unexpected<Error> fail(Errno code, std::string detail = {}) const {
@@ -249,7 +249,7 @@ class Brick {
   Result<Void> check_volume_id();
   Result<Void> check_root_gfid();
   Result<Void> open_private(const Log& log);
-  Errno forget_names();
+  Errno remove_root_version();
   Result<Void> check_root_handle();
   Result<Void> prepare_landfill(const Log& log);
   Result<Void> prepare_unlink(const Log& log);

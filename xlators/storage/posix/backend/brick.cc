@@ -62,7 +62,7 @@ Result<std::unique_ptr<Brick>> Brick::open(BrickConfig config, const Log& log) {
     return brick->fail(opened, "cannot read " + brick->path() + "/.glusterfs/undo" +
                                    because(opened) +
                                    "; repair the file system or replace the brick");
-  mend_changes(*brick, log);
+  recover_changes(*brick, log);
   return brick;
 }
 
@@ -164,7 +164,7 @@ Result<Void> Brick::open_private(const Log& log) {
 
 /// A brick without handles is new or was emptied. The root's trusted.ec.version then describes
 /// names that the brick does not have, and disperse would conclude that they were deleted.
-Errno Brick::forget_names() {
+Errno Brick::remove_root_version() {
   const Errno code = Node::of_fd(root()).remove_xattr(disperse_keys::version.text.data());
   return code == Errno::nodata ? Errno::ok : code;
 }
@@ -176,7 +176,7 @@ Result<Void> Brick::check_root_handle() {
   const HandleName handle_name(gfid);
   if (::fstatat(first_level(gfid), handle_name.c_str(), &st, 0) != 0) {
     Errno code = last_errno();
-    if (code == Errno::noent) code = forget_names();
+    if (code == Errno::noent) code = remove_root_version();
     if (code == Errno::ok) code = make_second_level(gfid);
     if (code == Errno::ok && ::symlinkat("../../..", first_level(gfid), handle_name.c_str()) != 0)
       code = last_errno();

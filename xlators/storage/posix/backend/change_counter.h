@@ -12,13 +12,13 @@ namespace ashlar::posix {
 class ChangeCounter {
  public:
   /// Call this after the change.
-  void note_change() { ++changes_; }
-  /// Call this before a sync. If there is a value, pass it to note_synced() when the sync succeeds.
+  void record_change() { ++changes_; }
+  /// Call this before a sync. If there is a value, pass it to record_synced() when the sync succeeds.
   std::optional<std::uint64_t> unsynced() const {
     const std::uint64_t changes = changes_;
     return changes == synced_ ? std::nullopt : std::optional(changes);
   }
-  void note_synced(std::uint64_t changes) { synced_ = changes; }
+  void record_synced(std::uint64_t changes) { synced_ = changes; }
 
  private:
   std::atomic<std::uint64_t> changes_ = 1;

@@ -48,7 +48,7 @@ Errno Brick::commit_directories() const {
   const std::optional<std::uint64_t> changes = directory_changes_.unsynced();
   if (!changes) return Errno::ok;
   const Errno committed = commit_metadata();
-  if (committed == Errno::ok) directory_changes_.note_synced(*changes);
+  if (committed == Errno::ok) directory_changes_.record_synced(*changes);
   return committed;
 }
 

@@ -45,7 +45,7 @@ std::string directory_handle_text(const Gfid& parent, std::string_view name) {
   return text.append(parent.text()).append("/").append(name);
 }
 
-Result<DirectoryPlace> parse_directory_handle(std::string_view text) {
+Result<EntryLocation> parse_directory_handle(std::string_view text) {
   constexpr std::size_t name_at = handle_prefix + Gfid::text_length + 1;
   const bool is_shaped = text.size() > name_at && text.size() < handle_text_max &&
                          text.starts_with("../../") && text[8] == '/' && text[11] == '/' &&
@@ -55,7 +55,7 @@ Result<DirectoryPlace> parse_directory_handle(std::string_view text) {
   if (!parent || parent->is_null()) return fail(Errno::inval);
   const std::string_view name = text.substr(name_at);
   if (name.find('/') != std::string_view::npos) return fail(Errno::inval);
-  return DirectoryPlace{.parent = *parent, .name = std::string(name)};
+  return EntryLocation{.parent = *parent, .name = std::string(name)};
 }
 
 Node Brick::handle(const Gfid& gfid) const {
@@ -125,7 +125,7 @@ Result<Void> Brick::link_directory_handle(const Gfid& gfid, const Gfid& parent,
     outcome = link();
   }
   if (outcome != Errno::ok) return fail(outcome);
-  directory_changes_.note_change();
+  directory_changes_.record_change();
   return Void{};
 }
 
@@ -145,8 +145,8 @@ Errno Brick::retire_handle(const Gfid& gfid, bool is_open) const {
   return errno == ENOSPC || errno == EDQUOT ? remove_handle(gfid) : last_errno();
 }
 
-Result<Void> Brick::give_handle_back(const Gfid& gfid, bool is_open, int dirfd,
-                                     const std::string& name, const struct stat& st) const {
+Result<Void> Brick::restore_handle(const Gfid& gfid, bool is_open, int dirfd,
+                                   const std::string& name, const struct stat& st) const {
   if (is_open && ::renameat(unlink_dir(), gfid.text().c_str(), first_level(gfid),
                             HandleName(gfid).c_str()) == 0)
     return Void{};
@@ -155,18 +155,19 @@ Result<Void> Brick::give_handle_back(const Gfid& gfid, bool is_open, int dirfd,
 
 /// A crash between the steps leaves a name without a handle, which a lookup repairs. The brick
 /// empties the unlink directory when it starts.
-Result<Void> Brick::name_again(const Gfid& gfid, int dirfd, const std::string& name) const {
-  const Node grave = unlinked(gfid);
+Result<Void> Brick::relink(const Gfid& gfid, int dirfd, const std::string& name) const {
+  const Node unlinked_file = unlinked(gfid);
   struct stat st;
-  if (const Errno found = grave.stat(st); found != Errno::ok) return fail(found);
+  if (const Errno found = unlinked_file.stat(st); found != Errno::ok) return fail(found);
   if (is_linkto(st)) return fail(Errno::noent);
-  forget_all_names(grave);
-  if (::linkat(grave.dirfd(), grave.name(), dirfd, name.c_str(), 0) != 0) return fail(last_errno());
+  remove_all_back_refs(unlinked_file);
+  if (::linkat(unlinked_file.dirfd(), unlinked_file.name(), dirfd, name.c_str(), 0) != 0)
+    return fail(last_errno());
   if (Result<Void> linked = link_handle(dirfd, name.c_str(), gfid, st.st_dev, st.st_ino); !linked) {
     ::unlinkat(dirfd, name.c_str(), 0);
     return linked;
   }
-  ::unlinkat(grave.dirfd(), grave.name(), 0);  // the last close may have removed it
+  ::unlinkat(unlinked_file.dirfd(), unlinked_file.name(), 0);  // the last close may have removed it
   return Void{};
 }
 
@@ -178,10 +179,10 @@ Errno Brick::remove_directory_handle(const Gfid& gfid, const Gfid& parent,
   return remove_handle(gfid);
 }
 
-Result<DirectoryPlace> Brick::directory_place(const Gfid& gfid) const {
+Result<EntryLocation> Brick::directory_location(const Gfid& gfid) const {
   Result<std::string> text = read_link(first_level(gfid), HandleName(gfid).c_str());
   if (!text) return fail(text.error().code);
-  Result<DirectoryPlace> place = parse_directory_handle(*text);
+  Result<EntryLocation> place = parse_directory_handle(*text);
   if (!place)
     return fail(Errno::inval, "the handle " + handle_path(gfid) + " holds \"" + *text +
                                   "\", which is no directory handle; remove it, the next "
@@ -209,15 +210,15 @@ Result<SharedFd> Brick::open_directory(const Gfid& gfid) const {
 
 /// The kernel follows at most 40 symbolic links, so this walks up by handles, then down by names.
 Result<Descriptor> Brick::open_deep_directory(const Gfid& gfid) const {
-  std::vector<std::string> way;
+  std::vector<std::string> chain;
   for (Gfid at = gfid; !at.is_root();) {
-    if (way.size() >= depth_max) return fail(Errno::loop);
-    TRY(DirectoryPlace place, directory_place(at));
-    way.push_back(std::move(place.name));
+    if (chain.size() >= depth_max) return fail(Errno::loop);
+    TRY(EntryLocation place, directory_location(at));
+    chain.push_back(std::move(place.name));
     at = place.parent;
   }
   Descriptor at(::openat(root(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  for (auto step = way.rbegin(); at && step != way.rend(); ++step)
+  for (auto step = chain.rbegin(); at && step != chain.rend(); ++step)
     at = Descriptor(
         ::openat(at.get(), step->c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
   if (!at) return fail(last_errno());
@@ -229,7 +230,7 @@ Result<std::string> Brick::volume_path(const Gfid& gfid) const {
   int levels = 0;
   for (Gfid at = gfid; !at.is_root();) {
     if (++levels > depth_max) return fail(Errno::loop);
-    TRY(DirectoryPlace place, directory_place(at));
+    TRY(EntryLocation place, directory_location(at));
     path.insert(0, "/" + place.name);
     at = place.parent;
   }

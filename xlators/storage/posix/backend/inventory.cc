@@ -15,10 +15,10 @@
 namespace ashlar::posix {
 namespace {
 
-constexpr unsigned folders_of_level = 256;
+constexpr unsigned directories_per_level = 256;
 
 /// Returns the sorted names in a directory, except those that begin with a dot.
-Result<std::vector<std::string>> names_in_folder(int parent, const char* name) {
+Result<std::vector<std::string>> names_in_directory(int parent, const char* name) {
   const int fd = ::openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (fd < 0) return fail(last_errno());
   const OpenDir folder(::fdopendir(fd));
@@ -41,9 +41,9 @@ struct CountedFile {
 
 /// Returns the files that have a handle in one second-level directory and also a name. Linkto files
 /// are left out.
-Result<std::vector<CountedFile>> files_in_folder(const Brick& brick, int parent,
-                                                 const std::string& folder) {
-  TRY(const std::vector<std::string> handles, names_in_folder(parent, folder.c_str()));
+Result<std::vector<CountedFile>> files_in_directory(const Brick& brick, int parent,
+                                                    const std::string& folder) {
+  TRY(const std::vector<std::string> handles, names_in_directory(parent, folder.c_str()));
   std::vector<CountedFile> files;
   for (const std::string& name : handles) {
     const auto gfid = Gfid::parse(name);
@@ -73,39 +73,39 @@ bool seems_empty(int folder) {
 /// second-level directories precede the first one that was not visited.
 template <class Visit>
 Result<unsigned> walk_handles(const Brick& brick, Walk walk, unsigned first, unsigned end,
-                              Visit goes_on) {
+                              Visit visit) {
   for (unsigned upper = first; upper < end; ++upper) {
     Gfid any = Gfid::null();
     any.bytes[0] = static_cast<std::uint8_t>(upper);
     const int parent = brick.first_level(any);
     if (walk == Walk::rough && seems_empty(parent)) continue;
-    TRY(const std::vector<std::string> folders, names_in_folder(parent, "."));
+    TRY(const std::vector<std::string> folders, names_in_directory(parent, "."));
     for (const std::string& folder : folders) {
       unsigned lower = 0;
       const char* const last = folder.data() + folder.size();
       if (folder.size() != 2 || std::from_chars(folder.data(), last, lower, 16).ptr != last)
         continue;
-      TRY(const std::vector<CountedFile> files, files_in_folder(brick, parent, folder));
-      if (!goes_on(files)) return upper * folders_of_level + lower + 1;
+      TRY(const std::vector<CountedFile> files, files_in_directory(brick, parent, folder));
+      if (!visit(files)) return upper * directories_per_level + lower + 1;
     }
   }
-  return end * folders_of_level;
+  return end * directories_per_level;
 }
 
 /// Gfids are random, so the first ones are a fair sample.
 Result<std::string> estimate_files(const Brick& brick) {
-  constexpr std::uint64_t looks_max = 2000;
+  constexpr std::uint64_t samples_max = 2000;
   std::uint64_t files = 0, folders = 0;
   const auto count = [&](const std::vector<CountedFile>& some) {
     files += some.size();
-    return files + ++folders < looks_max;
+    return files + ++folders < samples_max;
   };
-  TRY(const unsigned covered, walk_handles(brick, Walk::rough, 0, folders_of_level, count));
-  return std::to_string(files * folders_of_level * folders_of_level / covered);
+  TRY(const unsigned covered, walk_handles(brick, Walk::rough, 0, directories_per_level, count));
+  return std::to_string(files * directories_per_level * directories_per_level / covered);
 }
 
 /// True if all names of the file are in the trash or in self-heal's anonymous-inode directory.
-bool is_put_away(const Brick& brick, const CountedFile& file) {
+bool is_in_hidden_directory(const Brick& brick, const CountedFile& file) {
   const Result<std::string> paths =
       gfid_to_path(brick, brick.handle(file.gfid), file.st, file.gfid, std::string_view("\0", 1));
   if (!paths) return false;
@@ -120,25 +120,24 @@ bool is_put_away(const Brick& brick, const CountedFile& file) {
 
 Result<std::string> list_files(const Brick& brick, unsigned digit) {
   std::vector<std::string> gfids;
-  const auto note = [&](const std::vector<CountedFile>& some) {
+  const auto collect = [&](const std::vector<CountedFile>& some) {
     for (const CountedFile& file : some)
-      if (gfids.size() < inventory_keys::gfids_max && !is_put_away(brick, file))
+      if (gfids.size() < inventory_keys::gfids_max && !is_in_hidden_directory(brick, file))
         gfids.push_back(file.gfid.text());
     return gfids.size() < inventory_keys::gfids_max;
   };
-  constexpr unsigned each = folders_of_level / inventory_keys::digits.size();
-  TRY_VOID(walk_handles(brick, Walk::exact, digit * each, (digit + 1) * each, note));
+  constexpr unsigned each = directories_per_level / inventory_keys::digits.size();
+  TRY_VOID(walk_handles(brick, Walk::exact, digit * each, (digit + 1) * each, collect));
   return fmt::format("{}", fmt::join(gfids, " "));
 }
 
 }  // namespace
 
-Result<std::string> take_census(const Brick& brick, std::string_view question) {
-  if (question == inventory_keys::count) return estimate_files(brick);
-  if (!question.starts_with(inventory_keys::gfids) ||
-      question.size() != inventory_keys::gfids.size() + 1)
+Result<std::string> read_inventory(const Brick& brick, std::string_view query) {
+  if (query == inventory_keys::count) return estimate_files(brick);
+  if (!query.starts_with(inventory_keys::gfids) || query.size() != inventory_keys::gfids.size() + 1)
     return fail(Errno::nodata);
-  const std::size_t digit = inventory_keys::digits.find(question.back());
+  const std::size_t digit = inventory_keys::digits.find(query.back());
   if (digit == std::string_view::npos) return fail(Errno::nodata);
   return list_files(brick, static_cast<unsigned>(digit));
 }

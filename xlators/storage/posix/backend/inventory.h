@@ -9,6 +9,6 @@ namespace ashlar::posix {
 /// Answers a virtual xattr of protocol/rebalance_keys.h. Blocks; any thread.
 /// errors  nodata: unknown name · those of the disk
 /// cost    a count reads a few thousand handles; a list of gfids reads a sixteenth of all handles
-Result<std::string> take_census(const Brick& brick, std::string_view question);
+Result<std::string> read_inventory(const Brick& brick, std::string_view query);
 
 }  // namespace ashlar::posix

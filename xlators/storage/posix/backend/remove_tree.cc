@@ -27,7 +27,7 @@ OpenDir open_below(int dirfd, const char* name) {
 Errno remove_tree(int dirfd, const char* name, bool also_itself,
                   const std::function<void(int, const char*, const struct stat&)>& removing) {
   Errno first_error = Errno::ok;
-  auto note = [&first_error](long outcome) {
+  auto keep_first_error = [&first_error](long outcome) {
     if (outcome < 0 && first_error == Errno::ok && errno != ENOENT) first_error = last_errno();
   };
   std::vector<Level> levels;
@@ -38,7 +38,7 @@ Errno remove_tree(int dirfd, const char* name, bool also_itself,
     errno = 0;
     const dirent* entry = ::readdir(levels.back().dir.get());
     if (!entry) {
-      if (errno != 0) note(-1);
+      if (errno != 0) keep_first_error(-1);
       const std::string done = std::move(levels.back().name);
       levels.pop_back();
       if (levels.empty() && !also_itself) break;
@@ -46,14 +46,14 @@ Errno remove_tree(int dirfd, const char* name, bool also_itself,
       struct stat st;
       if (removing && ::fstatat(above, done.c_str(), &st, AT_SYMLINK_NOFOLLOW) == 0)
         removing(above, done.c_str(), st);
-      note(::unlinkat(above, done.c_str(), AT_REMOVEDIR));
+      keep_first_error(::unlinkat(above, done.c_str(), AT_REMOVEDIR));
       continue;
     }
     const std::string_view entry_name = entry->d_name;
     if (entry_name == "." || entry_name == "..") continue;
     struct stat st;
     if (::fstatat(at, entry->d_name, &st, AT_SYMLINK_NOFOLLOW) != 0) {
-      note(-1);
+      keep_first_error(-1);
       continue;
     }
     if (S_ISDIR(st.st_mode)) {
@@ -61,11 +61,11 @@ Errno remove_tree(int dirfd, const char* name, bool also_itself,
       if (below.dir)
         levels.push_back(std::move(below));
       else
-        note(-1);
+        keep_first_error(-1);
       continue;
     }
     if (removing) removing(at, entry->d_name, st);
-    note(::unlinkat(at, entry->d_name, 0));
+    keep_first_error(::unlinkat(at, entry->d_name, 0));
   }
   return first_error;
 }

@@ -173,7 +173,7 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
   const Settings& settings = *settings_;
   const bool lacks_space = !check_space(call, op.xdata);
   const bool wants_append = op.xdata.contains(keys::write_is_append);
-  const std::optional<CountedWrite> counted = CountedWrite::of(op.xdata);
+  const std::optional<VersionedWrite> counted = VersionedWrite::of(op.xdata);
   const bool is_atomic = wants_append || counted || op.xdata.contains(keys::write_update_atomic);
   const std::int32_t open_flags = target.open_flags();
   const bool is_direct = (open_flags & O_DIRECT) != 0 || settings.options.o_direct;
@@ -200,13 +200,13 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
       return write_fully(target.fd(), std::move(parts), op.offset);
     };
     if (counted) {
-      std::atomic<std::uint32_t>& turns = target.object().counted_writes;
-      ++turns;
+      std::atomic<std::uint32_t>& sequence = target.object().versioned_writes;
+      ++sequence;
       const Result<Void> done =
-          write_counted(*brick_, target.gfid(), target.node(), target.before(), *counted, op.offset,
-                        op.data.size(), put_data);
-      ++turns;
-      target.object().xattr_changes.note_change();
+          write_versioned(*brick_, target.gfid(), target.node(), target.before(), *counted,
+                          op.offset, op.data.size(), put_data);
+      ++sequence;
+      target.object().xattr_changes.record_change();
       if (!done) return done;
       reply.written = static_cast<std::uint32_t>(op.data.size());
     } else {

@@ -15,7 +15,7 @@ Errno sync_file(const Target& target, bool is_data_only) {
   ChangeCounter& xattrs = target.object().xattr_changes;
   const std::optional<std::uint64_t> changes = xattrs.unsynced();
   const Errno synced = target.node().sync(is_data_only && !changes);
-  if (synced == Errno::ok && changes) xattrs.note_synced(*changes);
+  if (synced == Errno::ok && changes) xattrs.record_synced(*changes);
   return synced;
 }
 

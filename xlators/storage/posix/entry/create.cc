@@ -12,24 +12,25 @@
 namespace ashlar::posix {
 namespace {
 
-void warn_unless_set(const Birth& birth, const char* what, Errno outcome) {
+void warn_unless_set(const Creation& creation, const char* what, Errno outcome) {
   if (outcome != Errno::ok)
-    birth.log.warning("cannot set {} on {}/{}: {}", what, birth.parent.text(), birth.name,
-                      describe(outcome));
+    creation.log.warning("cannot set {} on {}/{}: {}", what, creation.parent.text(), creation.name,
+                         describe(outcome));
 }
 
 /// A refusal of the xattr is only logged, because requests also carry keys that are no xattrs of
 /// this object. A disk error fails the creation: the object would lack its ACL, layout or linkto.
-Result<Void> set_initial_xattr(const Birth& birth, const Node& node, const std::string& name,
+Result<Void> set_initial_xattr(const Creation& creation, const Node& node, const std::string& name,
                                std::string_view value, int flags) {
-  Errno set = birth.call.is_internal() ? Errno::ok
-                                       : check_xattr_room(birth.brick, node, name, value.size());
+  Errno set = creation.call.is_internal()
+                  ? Errno::ok
+                  : check_xattr_room(creation.brick, node, name, value.size());
   if (set == Errno::ok) set = node.set_xattr(name.c_str(), value, flags);
   // The client decrements a counter later, so the counter must exist.
   const bool is_counter = name.starts_with(names::counter) || name == names::disperse_counter;
   if (is_storage_error(set) || (set != Errno::ok && is_counter))
-    return birth.brick.fail(set, "cannot set " + name);
-  warn_unless_set(birth, name.c_str(), set);
+    return creation.brick.fail(set, "cannot set " + name);
+  warn_unless_set(creation, name.c_str(), set);
   return Void{};
 }
 
@@ -39,7 +40,7 @@ struct ParentXattr {
 };
 
 /// Returns the xattr that the request expects on the parent, given by GlusterFS's key or by ours.
-std::optional<ParentXattr> demanded_of_parent(const Dict& xdata) {
+std::optional<ParentXattr> expected_parent_xattr(const Dict& xdata) {
   if (const auto ours = xdata.get_bytes(create_keys::parent_xattr)) {
     const std::size_t zero = ours->find('\0');
     if (zero == std::string_view::npos) return std::nullopt;
@@ -53,11 +54,11 @@ std::optional<ParentXattr> demanded_of_parent(const Dict& xdata) {
 
 }  // namespace
 
-Result<Void> set_requested_xattrs(const Birth& birth, const Node& node, int flags) {
-  const auto checked_key = birth.xdata.get_text(keys::preop_parent_key);
-  for (const auto& [key, value] : birth.xdata) {
+Result<Void> set_requested_xattrs(const Creation& creation, const Node& node, int flags) {
+  const auto checked_key = creation.xdata.get_text(keys::preop_parent_key);
+  for (const auto& [key, value] : creation.xdata) {
     if (is_creation_key(key.text()) || key.text() == checked_key) continue;
-    TRY_VOID(set_initial_xattr(birth, node, std::string(key.text()), on_disk(value), flags));
+    TRY_VOID(set_initial_xattr(creation, node, std::string(key.text()), on_disk(value), flags));
   }
   return Void{};
 }
@@ -68,7 +69,7 @@ Ownership ownership_below(const struct stat& parent, const Call& call) {
 }
 
 Result<Void> check_parent_xattr(const Node& parent, const Dict& xdata, std::string_view origin) {
-  const std::optional<ParentXattr> expected = demanded_of_parent(xdata);
+  const std::optional<ParentXattr> expected = expected_parent_xattr(xdata);
   if (!expected) return Void{};
   Result<std::string> present = parent.get_xattr(expected->name.c_str());
   if (present && *present == expected->value) return Void{};
@@ -79,61 +80,64 @@ Result<Void> check_parent_xattr(const Node& parent, const Dict& xdata, std::stri
   return std::unexpected(std::move(error));
 }
 
-Result<Void> check_place(const Target& parent, const std::string& new_name, const Dict& xdata,
-                         std::string_view origin) {
+Result<Void> check_parent_for_new_name(const Target& parent, const std::string& new_name,
+                                       const Dict& xdata, std::string_view origin) {
   struct stat present;
-  if (!demanded_of_parent(xdata) || Node::of_name(parent.fd(), new_name).stat(present) == Errno::ok)
+  if (!expected_parent_xattr(xdata) ||
+      Node::of_name(parent.fd(), new_name).stat(present) == Errno::ok)
     return Void{};
   return check_parent_xattr(parent.node(), xdata, origin);
 }
 
-Result<Void> dress(const Birth& birth, const Node& node, std::uint32_t mode, const Ownership& owner,
-                   Object& object) {
-  auto optional = [&](const char* what, Errno outcome) { warn_unless_set(birth, what, outcome); };
+Result<Void> initialize_object(const Creation& creation, const Node& node, std::uint32_t mode,
+                               const Ownership& owner, Object& object) {
+  auto optional = [&](const char* what, Errno outcome) {
+    warn_unless_set(creation, what, outcome);
+  };
   if (owner.uid != 0 || owner.gid != 0) {
     if (const Errno owned = node.chown(owner.uid, owner.gid); owned != Errno::ok)
-      return birth.brick.fail(owned);
+      return creation.brick.fail(owned);
     // The kernel clears the set-ID bits of a file whose owner changes.
     if ((mode & 06000) != 0 && !S_ISLNK(mode))
       if (const Errno moded = node.chmod(mode & 07777); moded != Errno::ok)
-        return birth.brick.fail(moded);
+        return creation.brick.fail(moded);
   }
   for (const char* acl : {names::acl_access, names::acl_default})
-    if (const auto value = birth.xdata.get_bytes(acl); value && !S_ISLNK(mode))
-      TRY_VOID(set_initial_xattr(birth, node, acl, *value, 0));
+    if (const auto value = creation.xdata.get_bytes(acl); value && !S_ISLNK(mode))
+      TRY_VOID(set_initial_xattr(creation, node, acl, *value, 0));
   if (!S_ISDIR(mode)) {
-    if (birth.settings.options.update_link_count_parent)
-      optional("trusted.pgfid", add_to_pgfid(node, birth.parent, 1));
-    if (birth.settings.options.gfid2path) {
-      const Gfid2Path reference = gfid2path(birth.parent, birth.name);
+    if (creation.settings.options.update_link_count_parent)
+      optional("trusted.pgfid", add_to_pgfid(node, creation.parent, 1));
+    if (creation.settings.options.gfid2path) {
+      const Gfid2Path reference = gfid2path(creation.parent, creation.name);
       optional(reference.key.c_str(),
                node.set_xattr(reference.key.c_str(), reference.value, XATTR_CREATE));
     }
   }
-  TRY_VOID(set_requested_xattrs(birth, node, XATTR_CREATE));
-  const std::string_view bytes(reinterpret_cast<const char*>(birth.gfid.bytes.data()), 16);
+  TRY_VOID(set_requested_xattrs(creation, node, XATTR_CREATE));
+  const std::string_view bytes(reinterpret_cast<const char*>(creation.gfid.bytes.data()), 16);
   const Errno identified = node.set_xattr(names::gfid, bytes, XATTR_CREATE);
-  if (identified != Errno::ok) return birth.brick.fail(identified);
-  if (!birth.settings.options.ctime) return Void{};
+  if (identified != Errno::ok) return creation.brick.fail(identified);
+  if (!creation.settings.options.ctime) return Void{};
   const std::uint32_t flags =
-      birth.call.time_flags & (time_flags::ctime | time_flags::mtime | time_flags::atime);
+      creation.call.time_flags & (time_flags::ctime | time_flags::mtime | time_flags::atime);
   // Cached times may belong to an earlier object with this gfid. A failed write is retried later.
-  if (birth.xdata.contains(names::mdata)) {
+  if (creation.xdata.contains(names::mdata)) {
     object.times.forget();
-    if (flags) optional(names::mdata, object.times.advance(node, flags, birth.call.time));
+    if (flags) optional(names::mdata, object.times.advance(node, flags, creation.call.time));
     optional(names::mdata, object.times.flush(node));
   } else {
-    object.times.know({});
-    if (flags) optional(names::mdata, object.times.merge(node, Mdata::all(birth.call.time)));
+    object.times.set_cached({});
+    if (flags) optional(names::mdata, object.times.merge(node, Mdata::all(creation.call.time)));
   }
   return Void{};
 }
 
-Result<Void> link_new_handle(const Birth& birth, const Node& node, int dirfd, Object& object,
+Result<Void> link_new_handle(const Creation& creation, const Node& node, int dirfd, Object& object,
                              struct stat& st) {
-  if (const Errno found = node.stat(st); found != Errno::ok) return birth.brick.fail(found);
-  const std::string name(birth.name);
-  TRY_VOID(birth.brick.link_handle(dirfd, name.c_str(), birth.gfid, st.st_dev, st.st_ino));
+  if (const Errno found = node.stat(st); found != Errno::ok) return creation.brick.fail(found);
+  const std::string name(creation.name);
+  TRY_VOID(creation.brick.link_handle(dirfd, name.c_str(), creation.gfid, st.st_dev, st.st_ino));
   // The link has changed the backend's ctime, which clients see if the object has no mdata.
   if (object.times.value() || node.stat(st) != Errno::ok) ++st.st_nlink;
   return Void{};
@@ -160,16 +164,17 @@ Result<Create::Reply> Posix::serve(Call& call, Create& op) {
   Result<Void> outcome = offload_brief([&]() -> Result<Void> {
     TRY_VOID(parent.resolve_parent());
     reply.preparent = parent.iatt();
-    TRY_VOID(check_place(parent, op.loc.name, op.xdata, name()));
+    TRY_VOID(check_parent_for_new_name(parent, op.loc.name, op.xdata, name()));
     const std::uint32_t mode = settings.file_mode(masked(op.mode, op.umask));
     file = Descriptor(::openat(parent.fd(), op.loc.name.c_str(), open_flags, mode));
     if (!file) return fail(last_errno(), name());
     UndoName undo(parent.fd(), op.loc.name, 0, log_);
-    const Birth birth{*brick_, settings, log_, call, op.xdata, gfid, parent.gfid(), op.loc.name};
+    const Creation creation{*brick_,  settings, log_,          call,
+                            op.xdata, gfid,     parent.gfid(), op.loc.name};
     const Node node = Node::of_fd(file.get());
-    TRY_VOID(
-        dress(birth, node, mode | S_IFREG, ownership_below(parent.before(), call), made.object));
-    TRY_VOID(link_new_handle(birth, node, parent.fd(), made.object, st));
+    TRY_VOID(initialize_object(creation, node, mode | S_IFREG,
+                               ownership_below(parent.before(), call), made.object));
+    TRY_VOID(link_new_handle(creation, node, parent.fd(), made.object, st));
     undo.keep();
     reply.stat = attributes_of(st, gfid);
     if (settings.options.ctime) made.object.times.show_in(node, reply.stat);
@@ -232,8 +237,9 @@ Result<Mkdir::Reply> Posix::serve(Call& call, Mkdir& op) {
     // mkdir(2) may leave the set-id bits out.
     if ((mode & 06000) != 0 && owner.uid == 0 && owner.gid == 0)
       if (const Errno moded = node.chmod(mode); moded != Errno::ok) return fail(moded, name());
-    const Birth birth{*brick_, settings, log_, call, op.xdata, gfid, parent.gfid(), op.loc.name};
-    TRY_VOID(dress(birth, node, S_IFDIR | mode, owner, made.object));
+    const Creation creation{*brick_,  settings, log_,          call,
+                            op.xdata, gfid,     parent.gfid(), op.loc.name};
+    TRY_VOID(initialize_object(creation, node, S_IFDIR | mode, owner, made.object));
     TRY_VOID(brick_->link_directory_handle(gfid, parent.gfid(), op.loc.name));
     undo.keep();
     if (node.stat(st) != Errno::ok) return fail(last_errno(), name());
@@ -266,15 +272,16 @@ Result<Symlink::Reply> Posix::serve(Call& call, Symlink& op) {
   auto work = [&]() -> Result<Void> {
     TRY_VOID(parent.resolve_parent());
     reply.preparent = parent.iatt();
-    TRY_VOID(check_place(parent, op.loc.name, op.xdata, name()));
+    TRY_VOID(check_parent_for_new_name(parent, op.loc.name, op.xdata, name()));
     if (::symlinkat(op.linkname.c_str(), parent.fd(), op.loc.name.c_str()) != 0)
       return fail(last_errno(), name());
     UndoName undo(parent.fd(), op.loc.name, 0, log_);
     const Node node = Node::of_name(parent.fd(), op.loc.name);
-    const Birth birth{*brick_, settings, log_, call, op.xdata, gfid, parent.gfid(), op.loc.name};
-    TRY_VOID(
-        dress(birth, node, S_IFLNK | 0777, ownership_below(parent.before(), call), made.object));
-    TRY_VOID(link_new_handle(birth, node, parent.fd(), made.object, st));
+    const Creation creation{*brick_,  settings, log_,          call,
+                            op.xdata, gfid,     parent.gfid(), op.loc.name};
+    TRY_VOID(initialize_object(creation, node, S_IFLNK | 0777,
+                               ownership_below(parent.before(), call), made.object));
+    TRY_VOID(link_new_handle(creation, node, parent.fd(), made.object, st));
     undo.keep();
     reply.stat = attributes_of(st, gfid);
     if (settings.options.ctime) made.object.times.show_in(node, reply.stat);

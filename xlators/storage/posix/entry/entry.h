@@ -42,7 +42,7 @@ struct Ownership {
 Ownership ownership_below(const struct stat& parent, const Call& call);
 
 /// The context of one request that creates an object.
-struct Birth {
+struct Creation {
   const Brick& brick;
   const Settings& settings;
   const Log& log;
@@ -55,23 +55,23 @@ struct Birth {
 
 /// Sets the xattrs that the request has for the object. `flags` is as for setxattr(2).
 /// cost  1 syscall each
-Result<Void> set_requested_xattrs(const Birth& birth, const Node& node, int flags);
+Result<Void> set_requested_xattrs(const Creation& creation, const Node& node, int flags);
 /// Sets owner, ACLs, back references, the request's xattrs, gfid and times, in this order, on
 /// `node`, which was just created with `mode`.
 /// cost  2 to 4 syscalls and 1 for each xattr of the request
-Result<Void> dress(const Birth& birth, const Node& node, std::uint32_t mode, const Ownership& owner,
-                   Object& object);
+Result<Void> initialize_object(const Creation& creation, const Node& node, std::uint32_t mode,
+                               const Ownership& owner, Object& object);
 /// Links a new non-directory to its handle. `st` receives its attributes after the link.
 /// cost  2 syscalls; 3 for an object without mdata
-Result<Void> link_new_handle(const Birth& birth, const Node& node, int dirfd, Object& object,
+Result<Void> link_new_handle(const Creation& creation, const Node& node, int dirfd, Object& object,
                              struct stat& st);
 /// Verifies that the parent's xattr has the value that the request expects, by
 /// glusterfs.preop.parent.key or create_keys::parent_xattr.
 /// errors  io with glusterfs.preop.check.failed
 Result<Void> check_parent_xattr(const Node& parent, const Dict& xdata, std::string_view origin);
 /// As check_parent_xattr, but passes if the name exists, so that the caller reports EEXIST instead.
-Result<Void> check_place(const Target& parent, const std::string& new_name, const Dict& xdata,
-                         std::string_view origin);
+Result<Void> check_parent_for_new_name(const Target& parent, const std::string& new_name,
+                                       const Dict& xdata, std::string_view origin);
 
 /// Returns the gfid of the object that has this name. `known` is tried first, by inode number.
 /// errors  nodata: the object has no gfid

@@ -53,13 +53,13 @@ Result<Mknod::Reply> Posix::serve(Call& call, Mknod& op) {
   // Heal relinks a file that was unlinked while open, so that its clients keep using the same file.
   const bool may_be_open =
       may_exist && call.pid == pids::self_heal && type == S_IFREG && (op.mode & 07777) != S_ISVTX;
-  bool is_named_again = false;
+  bool is_relinked = false;
   Mknod::Reply reply;
   struct stat st{};
   auto work = [&]() -> Result<Void> {
     TRY_VOID(parent.resolve_parent());
     reply.preparent = parent.iatt();
-    TRY_VOID(check_place(parent, name_below, op.xdata, name()));
+    TRY_VOID(check_parent_for_new_name(parent, name_below, op.xdata, name()));
     const std::uint32_t mode = settings.file_mode(masked(op.mode, op.umask));
     bool is_linked = false;
     Descriptor file;
@@ -69,8 +69,8 @@ Result<Mknod::Reply> Posix::serve(Call& call, Mknod& op) {
       if (is_linked) return Errno::ok;
       if (may_exist && is_storage_error(last_errno())) return last_errno();
       if (may_be_open) {
-        const Result<Void> named = brick_->name_again(gfid, parent.fd(), name_below);
-        is_named_again = named.has_value();
+        const Result<Void> named = brick_->relink(gfid, parent.fd(), name_below);
+        is_relinked = named.has_value();
         if (named || named.error().code != Errno::noent)
           return named ? Errno::ok : named.error().code;
       }
@@ -85,15 +85,16 @@ Result<Mknod::Reply> Posix::serve(Call& call, Mknod& op) {
     if (outcome != Errno::ok) return fail(outcome, name());
     UndoName undo(parent.fd(), name_below, 0, log_);
     const Node node = file ? Node::of_fd(file.get()) : Node::of_name(parent.fd(), name_below);
-    const Birth birth{*brick_, settings, log_, call, op.xdata, gfid, parent.gfid(), name_below};
-    if (is_named_again) {
+    const Creation creation{*brick_,  settings, log_,          call,
+                            op.xdata, gfid,     parent.gfid(), name_below};
+    if (is_relinked) {
       undo.keep();
-      TRY_VOID(set_requested_xattrs(birth, node, 0));
+      TRY_VOID(set_requested_xattrs(creation, node, 0));
     }
-    if (!is_linked && !is_named_again) {
-      TRY_VOID(
-          dress(birth, node, type | mode, ownership_below(parent.before(), call), made.object));
-      TRY_VOID(link_new_handle(birth, node, parent.fd(), made.object, st));
+    if (!is_linked && !is_relinked) {
+      TRY_VOID(initialize_object(creation, node, type | mode,
+                                 ownership_below(parent.before(), call), made.object));
+      TRY_VOID(link_new_handle(creation, node, parent.fd(), made.object, st));
     } else {
       if (settings.options.gfid2path)
         add_gfid2path(*brick_, node, parent.gfid(), name_below);  // a hint: may be missing
@@ -111,7 +112,7 @@ Result<Mknod::Reply> Posix::serve(Call& call, Mknod& op) {
   };
   TRY_VOID(offload_brief(work));
   made.made(st);
-  if (is_named_again) note_named_again(made.object);
+  if (is_relinked) clear_unlinked(made.object);
   return reply;
 }
 
@@ -128,25 +129,25 @@ Result<Link::Reply> Posix::serve(Call& call, Link& op) {
   Target file(*this, inode);
   const Settings& settings = *settings_;
   Link::Reply reply;
-  bool is_named_again = false;
+  bool is_relinked = false;
   auto work = [&]() -> Result<Void> {
     TRY_VOID(parent.resolve_parent());
     reply.preparent = parent.iatt();
-    TRY_VOID(check_place(parent, op.to.name, op.xdata, name()));
+    TRY_VOID(check_parent_for_new_name(parent, op.to.name, op.xdata, name()));
     const Gfid gfid = file.gfid();
     if (call.pid == pids::self_heal) {
-      const Result<Void> named = brick_->name_again(gfid, parent.fd(), op.to.name);
-      is_named_again = named.has_value();
+      const Result<Void> named = brick_->relink(gfid, parent.fd(), op.to.name);
+      is_relinked = named.has_value();
       if (!named && named.error().code != Errno::noent) return fail(named.error().code, name());
     }
     TRY_VOID(file.resolve());
     if (file.is_dir()) return fail(Errno::perm, name(), "directories cannot be hard-linked");
-    const std::uint64_t user_links = file.before().st_nlink - (is_named_again ? 2 : 1);
+    const std::uint64_t user_links = file.before().st_nlink - (is_relinked ? 2 : 1);
     if (settings.options.max_hardlinks != 0 && user_links >= settings.options.max_hardlinks)
       return fail(Errno::mlink, name(), "the file has storage.max-hardlinks links already");
     const Errno outcome =
         make_replacing(*brick_, parent.fd(), op.to.name, op.xdata, [&]() -> Errno {
-          if (is_named_again) return Errno::ok;
+          if (is_relinked) return Errno::ok;
           return ::linkat(brick_->first_level(gfid), HandleName(gfid).c_str(), parent.fd(),
                           op.to.name.c_str(), 0) == 0
                      ? Errno::ok
@@ -159,9 +160,9 @@ Result<Link::Reply> Posix::serve(Call& call, Link& op) {
       add_to_pgfid(file.node(), parent.gfid(), 1);  // lookup repairs a missing count
     }
     if (settings.options.gfid2path && user_links + 1 <= gfid2path_links_max) {
-      const Errno noted = add_gfid2path(*brick_, file.node(), parent.gfid(), op.to.name);
-      if (noted != Errno::ok && noted != Errno::nospc)
-        return fail(noted, name(), "cannot note the link in gfid2path");
+      const Errno recorded = add_gfid2path(*brick_, file.node(), parent.gfid(), op.to.name);
+      if (recorded != Errno::ok && recorded != Errno::nospc)
+        return fail(recorded, name(), "cannot note the link in gfid2path");
     }
     undo.keep();
     TRY(reply.stat, file.iatt_after(call));
@@ -169,8 +170,8 @@ Result<Link::Reply> Posix::serve(Call& call, Link& op) {
     return Void{};
   };
   TRY_VOID(offload_brief(work));
-  if (is_named_again) note_named_again(file.object());
-  note_staying(file.object());
+  if (is_relinked) clear_unlinked(file.object());
+  clear_dying(file.object());
   return reply;
 }
 

@@ -23,7 +23,7 @@ struct NamedLookup {
 bool can_open(const struct stat& st) { return S_ISREG(st.st_mode) || S_ISDIR(st.st_mode); }
 
 /// True if the object is less than a second old: its creation may be about to set the gfid.
-bool is_just_made(const FileTime& ctime, const FileTime& now) {
+bool is_being_created(const FileTime& ctime, const FileTime& now) {
   if (ctime > now) return false;
   const std::int64_t age_s = now.sec - ctime.sec;
   return age_s == 0 || (age_s == 1 && now.nsec < ctime.nsec);
@@ -33,7 +33,7 @@ bool is_just_made(const FileTime& ctime, const FileTime& now) {
 Result<Gfid> heal_gfid(const NamedLookup& lookup, const Node& node, const Found& found) {
   FileTime ctime = attributes_of(found.st, {}).ctime;
   if (found.mdata) ctime = found.mdata->ctime;
-  if (is_just_made(ctime, lookup.now)) return fail(Errno::noent);
+  if (is_being_created(ctime, lookup.now)) return fail(Errno::noent);
   const auto wanted = lookup.op.xdata.get_gfid(keys::gfid_req);
   if (!wanted || wanted->is_null()) {
     if (lookup.op.xdata.get_int(keys::gfidless_lookup).value_or(0) != 0) return Gfid::null();
@@ -68,7 +68,7 @@ Result<Void> heal_file_handle(const NamedLookup& lookup, int dirfd, Found& found
 /// The same for a directory, whose rename may have been interrupted too.
 Result<Void> heal_directory_handle(const NamedLookup& lookup, const Found& found) {
   const Brick& brick = lookup.brick;
-  Result<DirectoryPlace> place = brick.directory_place(found.gfid);
+  Result<EntryLocation> place = brick.directory_location(found.gfid);
   if (!place && is_storage_error(place.error().code)) return std::unexpected(place.error());
   if (place && place->parent == lookup.parent() && place->name == lookup.name()) return Void{};
   const Result<SharedFd> other = place ? brick.open_directory(found.gfid) : fail(Errno::noent);
@@ -166,7 +166,7 @@ Result<Lookup::Reply> Posix::lookup_named(Call&, Lookup& op) {
     if (outcome != Errno::ok) return fail(outcome, name());
     return Void{};
   };
-  const std::uint64_t before = notes_;
+  const std::uint64_t before = ino_generation_;
   TRY_VOID(offload_brief(work));
   Object* known = lacks_handle(found.st) ? nullptr : find_by_ino(found.st, before);
   if (known) {
@@ -174,10 +174,10 @@ Result<Lookup::Reply> Posix::lookup_named(Call&, Lookup& op) {
     found.mdata = known->times.value();
     found.is_mdata_known = known->times.is_known();
   }
-  const std::uint32_t writes_before = known ? known->counted_writes.load() : 0;
+  const std::uint32_t writes_before = known ? known->versioned_writes.load() : 0;
   const bool is_complete =
       !found.gfid.is_null() && (found.is_mdata_known || !settings_->options.ctime);
-  if (!is_complete || has_questions(op.xdata)) {
+  if (!is_complete || has_request_keys(op.xdata)) {
     auto ask = [&] { return identify(lookup, parent.fd(), found); };
     Result<Void> identified = offload_brief(ask);
     if (identified && known && find_by_ino(found.st, before) != known) {
@@ -188,7 +188,7 @@ Result<Lookup::Reply> Posix::lookup_named(Call&, Lookup& op) {
     if (identified && !found.gfid.is_null() && lacks_handle(found.st)) {
       // An unlink or a rename removes the handle before the name.
       const InodePtr inode = inodes().find(found.gfid);
-      if (!inode || !object_of(*inode).is_going)
+      if (!inode || !object_of(*inode).is_dying)
         identified = offload_brief([&] { return heal_file_handle(lookup, parent.fd(), found); });
       if (lacks_handle(found.st)) ++found.st.st_nlink;
     }
@@ -202,7 +202,7 @@ Result<Lookup::Reply> Posix::lookup_named(Call&, Lookup& op) {
   } else if (op.xdata.contains(keys::mdata) && found.mdata) {
     found.xattrs.set_bytes(keys::mdata, found.mdata->encode());
   }
-  reply.stat = note_found(found);
+  reply.stat = cache_found(found);
   reply.xdata = std::move(found.xattrs);
   drop_torn_content(found.gfid, writes_before, reply.xdata);
   if (InodePtr inode = found.gfid.is_null() ? InodePtr{} : inodes().find(found.gfid))
@@ -214,7 +214,7 @@ Result<Lookup::Reply> Posix::lookup_nameless(Call&, Lookup& op) {
   if (!op.loc.inode) return raise(Errno::inval, "the request names no object");
   Target target(*this, op.loc.inode);
   const bool is_unknown = target.object().backend_ino == 0;
-  const std::uint32_t writes_before = target.object().counted_writes;
+  const std::uint32_t writes_before = target.object().versioned_writes;
   const Settings& settings = *settings_;
   Lookup::Reply reply;
   auto look = [&]() -> Result<Void> {
@@ -234,17 +234,19 @@ Result<Lookup::Reply> Posix::lookup_nameless(Call&, Lookup& op) {
   };
   auto look_among_unlinked = [&]() -> Result<Void> {
     struct stat st;
-    Node grave = brick_->unlinked(target.gfid());
-    if (const Errno outcome = grave.stat(st); outcome != Errno::ok) return fail(outcome, name());
+    Node unlinked_file = brick_->unlinked(target.gfid());
+    if (const Errno outcome = unlinked_file.stat(st); outcome != Errno::ok)
+      return fail(outcome, name());
     reply.stat = attributes_of(st, target.gfid());
     reply.stat.nlink = 0;
     if (settings.options.ctime) {
       MdataCache& times = target.object().times;
-      if (const Errno loaded = times.load(grave); loaded != Errno::ok) return fail(loaded, name());
-      times.show_in(grave, reply.stat);
+      if (const Errno loaded = times.load(unlinked_file); loaded != Errno::ok)
+        return fail(loaded, name());
+      times.show_in(unlinked_file, reply.stat);
     }
     // The xattrs show which replicas are stale, and the file may still be read.
-    TRY(reply.xdata, answer({*brick_, settings, op.xdata}, grave, st, target.gfid(),
+    TRY(reply.xdata, answer({*brick_, settings, op.xdata}, unlinked_file, st, target.gfid(),
                             target.object().times.value()));
     return Void{};
   };
@@ -280,7 +282,7 @@ void Posix::drop_torn_content(const Gfid& gfid, std::uint32_t writes_before, Dic
   if (!xattrs.contains(keys::content)) return;
   const InodePtr inode = inodes().find(gfid);
   const Object* object = inode ? inode->slots().get<Object>(index()) : nullptr;
-  const std::uint32_t writes = object ? object->counted_writes.load() : 0;
+  const std::uint32_t writes = object ? object->versioned_writes.load() : 0;
   if (writes != writes_before || writes % 2 != 0) xattrs.erase(keys::content);
 }
 

@@ -126,7 +126,7 @@ Result<Void> examine(const XattrRequest& request, int dirfd, const DirEntry& ent
   found.mdata = known.mdata;
   found.is_mdata_known = known.is_mdata_known;
   const bool reads_mdata = request.settings.options.ctime && !found.is_mdata_known;
-  const bool needs_more = found.gfid.is_null() || reads_mdata || has_questions(request.keys);
+  const bool needs_more = found.gfid.is_null() || reads_mdata || has_request_keys(request.keys);
   const bool can_open = entry.d_type == DT_REG || entry.d_type == DT_DIR;
   Errno outcome = needs_more && can_open ? node.open_for_xattrs() : Errno::ok;
   if (outcome == Errno::ok) outcome = node.stat(found.st);
@@ -203,7 +203,7 @@ Result<Readdirp::Reply> Posix::serve(Call& call, Readdirp& op) {
   TRY(Readdirp::Reply reply, serve(call, plain));
   const Settings& settings = *settings_;
   const int dirfd = op.fd->slots().get<OpenFile>(index())->fd();
-  const std::uint64_t before = notes_;
+  const std::uint64_t before = ino_generation_;
   std::vector<Known> known(reply.entries.size());
   for (std::size_t i = 0; i < known.size(); ++i) {
     auto object = by_ino_.find(reply.entries[i].d_ino);
@@ -259,7 +259,7 @@ Result<Readdirp::Reply> Posix::serve(Call& call, Readdirp& op) {
     if (!is_there[i]) continue;
     if (found[i].may_lack_handle && call.pid == pids::self_heal && entry.name != ".")
       repair_handle(call, Loc::of(op.fd->inode(), entry.name));
-    entry.stat = note_found(found[i]);
+    entry.stat = cache_found(found[i]);
     entry.d_ino = entry.stat.ino;
     entry.d_type = IFTODT(entry.stat.mode);
     entry.dict = std::move(found[i].xattrs);
@@ -290,8 +290,8 @@ Result<Readdirp::Reply> Posix::list_ancestry(Call& call, Readdirp& op) {
     return Void{};
   };
   auto add_directories = [&](const Gfid& gfid) -> Result<Void> {
-    TRY(const std::vector<Ancestor> way, ancestors_of_directory(*brick_, gfid));
-    for (const Ancestor& step : way) {
+    TRY(const std::vector<Ancestor> chain, ancestors_of_directory(*brick_, gfid));
+    for (const Ancestor& step : chain) {
       TRY(const SharedFd directory, brick_->open_directory(step.gfid));
       TRY_VOID(add(step.gfid, step.name, Node::of_fd(directory->get())));
     }
@@ -300,8 +300,8 @@ Result<Readdirp::Reply> Posix::list_ancestry(Call& call, Readdirp& op) {
   auto work = [&]() -> Result<Void> {
     TRY_VOID(target.resolve());
     if (target.is_dir()) return add_directories(target.gfid());
-    TRY(const std::vector<DirectoryPlace> places,
-        places_by_pgfid(*brick_, target.node(), target.before()));
+    TRY(const std::vector<EntryLocation> places,
+        locations_by_pgfid(*brick_, target.node(), target.before()));
     for (std::size_t i = 0; i < places.size(); ++i) {
       if (i == 0 || places[i].parent != places[i - 1].parent)
         TRY_VOID(add_directories(places[i].parent));

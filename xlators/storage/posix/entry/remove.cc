@@ -44,8 +44,8 @@ Errno check_unlink_conditions(const Dict& xdata, const Node& node, const Victim&
 }
 
 /// Removes the back references to one of several names. cost  1 syscall, 3 with pgfid
-void forget_link(const Settings& settings, const Node& node, Object& object, const Gfid& parent,
-                 std::string_view name) {
+void remove_back_refs(const Settings& settings, const Node& node, Object& object,
+                      const Gfid& parent, std::string_view name) {
   // Both may be missing, on files older than the feature.
   if (settings.options.update_link_count_parent) {
     std::lock_guard lock(object.update);
@@ -76,7 +76,7 @@ Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
   };
   TRY_VOID(offload_brief(look));
   // The parent's names are locked, so the object keeps this name and its inode number.
-  const Object* known = find_by_ino(victim.st, notes_);
+  const Object* known = find_by_ino(victim.st, ino_generation_);
   if (known) {
     victim.gfid = known->gfid();
   } else {
@@ -100,7 +100,7 @@ Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
   const bool wants_iatt =
       op.xdata.contains(keys::iatt_in_xattr) || settings.options.background_unlink;
   const bool is_last = victim.object && !victim.is_linked_elsewhere();
-  Going going(*this, is_last ? victim.object : nullptr);
+  LastNameRemoval removal(*this, is_last ? victim.object : nullptr);
   victim.is_open = victim.inode && victim.inode->open_fds() > 0;
   auto act = [&]() -> Result<Void> {
     Node node = Node::of_name(parent.fd(), op.loc.name);
@@ -114,7 +114,7 @@ Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
     if (victim.object && settings.options.ctime) victim.object->times.show_in(node, before);
     const bool has_handle = victim.object && !S_ISDIR(victim.st.st_mode);
     if (has_handle && victim.is_linked_elsewhere())
-      forget_link(settings, node, *victim.object, parent.gfid(), op.loc.name);
+      remove_back_refs(settings, node, *victim.object, parent.gfid(), op.loc.name);
     if (has_handle && !victim.is_linked_elsewhere()) {
       const Errno taken = brick_->retire_handle(victim.gfid, victim.is_open);
       if (taken != Errno::ok) return fail(taken, name(), "cannot remove the gfid handle");
@@ -122,15 +122,15 @@ Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
     if (::unlinkat(parent.fd(), op.loc.name.c_str(), 0) != 0) {
       const Errno code = last_errno();
       if (!has_handle || victim.is_linked_elsewhere()) return fail(code, name());
-      if (auto undone = brick_->give_handle_back(victim.gfid, victim.is_open, parent.fd(),
-                                                 op.loc.name, victim.st);
+      if (auto undone = brick_->restore_handle(victim.gfid, victim.is_open, parent.fd(),
+                                               op.loc.name, victim.st);
           !undone)
         log_.error(
             "cannot undo the unlink of {}: {}; the next lookup by name makes its handle anew",
             op.loc.name, describe(undone.error()));
       return fail(code, name());
     }
-    if (!victim.is_linked_elsewhere()) going.gone();
+    if (!victim.is_linked_elsewhere()) removal.confirm();
     Iatt after = before;
     if (after.nlink > 0) --after.nlink;
     if (victim.is_linked_elsewhere() && victim.object) {
@@ -157,7 +157,7 @@ Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
   };
   TRY_VOID(offload_brief(act));
   if (is_last && !victim.is_linked_elsewhere()) {
-    if (victim.is_open) note_unlinked(*victim.inode, *victim.object);
+    if (victim.is_open) track_unlinked(*victim.inode, *victim.object);
   } else if (victim.object) {
     queue_if_dirty(*victim.inode, *victim.object);
   }
@@ -182,7 +182,7 @@ Result<Rmdir::Reply> Posix::serve(Call& call, Rmdir& op) {
     return Void{};
   };
   TRY_VOID(offload_brief(look));
-  if (const Object* known = find_by_ino(st, notes_)) {
+  if (const Object* known = find_by_ino(st, ino_generation_)) {
     gfid = known->gfid();
   } else {
     Result<Gfid> found =
@@ -195,16 +195,16 @@ Result<Rmdir::Reply> Posix::serve(Call& call, Rmdir& op) {
     return raise(Errno::stale, "the name leads to another directory than the request says");
   const bool is_recursive = op.xflags != 0;
   const InodePtr inode = gfid.is_null() ? InodePtr{} : inodes().intern(gfid, st.st_mode);
-  Going going(*this, inode ? &object_of(*inode) : nullptr);
+  LastNameRemoval removal(*this, inode ? &object_of(*inode) : nullptr);
   auto act = [&]() -> Result<Void> {
     // The landfill may still hold an earlier directory with this gfid.
-    const std::string grave =
+    const std::string landfill_name =
         gfid.text() + (is_recursive ? "-" + std::to_string(st.st_ino) : std::string());
     const int outcome = is_recursive ? ::renameat(parent.fd(), op.loc.name.c_str(),
-                                                  brick_->landfill(), grave.c_str())
+                                                  brick_->landfill(), landfill_name.c_str())
                                      : ::unlinkat(parent.fd(), op.loc.name.c_str(), AT_REMOVEDIR);
     if (outcome != 0) return fail(errno == EEXIST ? Errno::notempty : last_errno(), name());
-    going.gone();
+    removal.confirm();
     if (!gfid.is_null()) {
       const Errno removed = brick_->remove_directory_handle(gfid, parent.gfid(), op.loc.name);
       if (removed != Errno::ok)

@@ -10,7 +10,7 @@ namespace ashlar::posix {
 namespace {
 
 /// An object that a rename moves or replaces.
-struct Party {
+struct Operand {
   bool exists = false;
   struct stat st{};
   Gfid gfid;             ///< Null when it has none.
@@ -21,32 +21,32 @@ struct Party {
   }
 };
 
-Result<Void> look_for(Party& party, int dirfd, const std::string& name) {
-  const Errno found = Node::of_name(dirfd, name).stat(party.st);
+Result<Void> look_for(Operand& operand, int dirfd, const std::string& name) {
+  const Errno found = Node::of_name(dirfd, name).stat(operand.st);
   if (found != Errno::ok && found != Errno::noent) return fail(found);
-  party.exists = found == Errno::ok;
+  operand.exists = found == Errno::ok;
   return Void{};
 }
 
-Result<Void> find_gfid(Party& party, int dirfd, const std::string& name) {
-  if (!party.exists || !party.gfid.is_null()) return Void{};
-  Result<Gfid> gfid = gfid_of_name(dirfd, name, party.st, nullptr);
+Result<Void> find_gfid(Operand& operand, int dirfd, const std::string& name) {
+  if (!operand.exists || !operand.gfid.is_null()) return Void{};
+  Result<Gfid> gfid = gfid_of_name(dirfd, name, operand.st, nullptr);
   if (gfid)
-    party.gfid = *gfid;
+    operand.gfid = *gfid;
   else if (gfid.error().code != Errno::nodata)
     return std::unexpected(gfid.error());
   return Void{};
 }
 
 /// One rename whose source and victim have been identified.
-struct Move {
+struct RenamePlan {
   const Brick& brick;
   const Settings& settings;
   const Log& log;
   const Rename& op;
   int from_dir, to_dir;
   Gfid from_parent, to_parent;
-  Party source, victim;
+  Operand source, victim;
   Object* object;  ///< The source's; null when it has no gfid.
 
   bool moves_directory() const { return source.is_dir() && !source.gfid.is_null(); }
@@ -59,110 +59,110 @@ struct Move {
 /// Adds the back reference to the new name before that name exists. A crash in between then leaves
 /// a surplus reference, which gfid_to_path detects, and never a file without one.
 /// cost  1 syscall
-void note_new_name(const Move& move) {
-  if (!move.object || move.source.is_dir() || !move.settings.options.gfid2path) return;
-  const Errno noted = add_gfid2path(move.brick, move.brick.handle(move.source.gfid), move.to_parent,
-                                    move.op.to.name);
-  if (noted != Errno::ok && noted != Errno::nospc)
-    move.log.warning("cannot note the new name of {} in gfid2path: {}", move.source.gfid.text(),
-                     describe(noted));
+void add_new_back_ref(const RenamePlan& plan) {
+  if (!plan.object || plan.source.is_dir() || !plan.settings.options.gfid2path) return;
+  const Errno recorded = add_gfid2path(plan.brick, plan.brick.handle(plan.source.gfid),
+                                       plan.to_parent, plan.op.to.name);
+  if (recorded != Errno::ok && recorded != Errno::nospc)
+    plan.log.warning("cannot note the new name of {} in gfid2path: {}", plan.source.gfid.text(),
+                     describe(recorded));
 }
 
 /// Removes the back reference to a name that the file does not have.
-void forget_name(const Move& move, const Gfid& parent, const std::string& name) {
-  if (!move.object || move.source.is_dir() || !move.settings.options.gfid2path) return;
+void remove_back_ref(const RenamePlan& plan, const Gfid& parent, const std::string& name) {
+  if (!plan.object || plan.source.is_dir() || !plan.settings.options.gfid2path) return;
   // May be missing on files older than the feature.
-  move.brick.handle(move.source.gfid).remove_xattr(gfid2path(parent, name).key.c_str());
+  plan.brick.handle(plan.source.gfid).remove_xattr(gfid2path(parent, name).key.c_str());
 }
 
-void count_in_new_parent(const Move& move) {
-  if (!move.object || move.source.is_dir() || !move.settings.options.update_link_count_parent)
+void count_in_new_parent(const RenamePlan& plan) {
+  if (!plan.object || plan.source.is_dir() || !plan.settings.options.update_link_count_parent)
     return;
-  std::lock_guard lock(move.object->update);
-  add_to_pgfid(move.brick.handle(move.source.gfid), move.to_parent, 1);  // lookup repairs it
+  std::lock_guard lock(plan.object->update);
+  add_to_pgfid(plan.brick.handle(plan.source.gfid), plan.to_parent, 1);  // lookup repairs it
 }
 
 /// Removes the handle of a replaced directory, or the back reference of a replaced hard link.
 /// cost  1 syscall
-void forget_victim(const Move& move) {
-  if (!move.replaces() || move.ends_a_file()) return;
-  const Gfid& gfid = move.victim.gfid;
-  if (!move.victim.is_dir()) {
-    if (move.settings.options.gfid2path)
-      move.brick.handle(gfid).remove_xattr(gfid2path(move.to_parent, move.op.to.name).key.c_str());
+void forget_victim(const RenamePlan& plan) {
+  if (!plan.replaces() || plan.ends_a_file()) return;
+  const Gfid& gfid = plan.victim.gfid;
+  if (!plan.victim.is_dir()) {
+    if (plan.settings.options.gfid2path)
+      plan.brick.handle(gfid).remove_xattr(gfid2path(plan.to_parent, plan.op.to.name).key.c_str());
     return;
   }
-  if (const Errno removed = move.brick.remove_handle(gfid); removed != Errno::ok)
-    move.log.warning("cannot remove the handle of {}, which {} replaced: {}; the next lookup does",
-                     gfid.text(), describe(move.op.from), describe(removed));
+  if (const Errno removed = plan.brick.remove_handle(gfid); removed != Errno::ok)
+    plan.log.warning("cannot remove the handle of {}, which {} replaced: {}; the next lookup does",
+                     gfid.text(), describe(plan.op.from), describe(removed));
 }
 
 /// Removes a file's handle before its last name. A crash in between then leaves a name without a
 /// handle, which a lookup repairs, and never a handle without a name, whose space would leak.
-Errno replace_on_backend(const Move& move) {
-  const Party& victim = move.victim;
-  if (move.ends_a_file())
-    if (const Errno retired = move.brick.retire_handle(victim.gfid, victim.is_open);
+Errno replace_on_backend(const RenamePlan& plan) {
+  const Operand& victim = plan.victim;
+  if (plan.ends_a_file())
+    if (const Errno retired = plan.brick.retire_handle(victim.gfid, victim.is_open);
         retired != Errno::ok)
       return retired;
-  if (::renameat(move.from_dir, move.op.from.name.c_str(), move.to_dir, move.op.to.name.c_str()) ==
+  if (::renameat(plan.from_dir, plan.op.from.name.c_str(), plan.to_dir, plan.op.to.name.c_str()) ==
       0)
     return Errno::ok;
   const Errno code = last_errno();
-  if (!move.ends_a_file()) return code;
-  const Result<Void> undone = move.brick.give_handle_back(victim.gfid, victim.is_open, move.to_dir,
-                                                          move.op.to.name, victim.st);
+  if (!plan.ends_a_file()) return code;
+  const Result<Void> undone = plan.brick.restore_handle(victim.gfid, victim.is_open, plan.to_dir,
+                                                        plan.op.to.name, victim.st);
   if (!undone)
-    move.log.error("cannot restore the handle of {}: {}; the next lookup by name does",
-                   describe(move.op.to), describe(undone.error()));
+    plan.log.error("cannot restore the handle of {}: {}; the next lookup by name does",
+                   describe(plan.op.to), describe(undone.error()));
   return code;
 }
 
-Errno rename_on_backend(const Move& move) {
+Errno rename_on_backend(const RenamePlan& plan) {
   // A crash must not leave a handle that leads to a name which may become another directory.
-  if (move.moves_directory())
-    if (const Errno removed = move.brick.remove_handle(move.source.gfid); removed != Errno::ok)
+  if (plan.moves_directory())
+    if (const Errno removed = plan.brick.remove_handle(plan.source.gfid); removed != Errno::ok)
       return removed;
   const bool counts =
-      move.settings.options.update_link_count_parent && move.object && !move.source.is_dir();
+      plan.settings.options.update_link_count_parent && plan.object && !plan.source.is_dir();
   auto count = [&](int difference) {
-    std::lock_guard lock(move.object->update);
-    return add_to_pgfid(move.brick.handle(move.source.gfid), move.from_parent, difference);
+    std::lock_guard lock(plan.object->update);
+    return add_to_pgfid(plan.brick.handle(plan.source.gfid), plan.from_parent, difference);
   };
   const bool is_counted = counts && count(-1) == Errno::ok;
-  note_new_name(move);
-  const Errno code = replace_on_backend(move);
+  add_new_back_ref(plan);
+  const Errno code = replace_on_backend(plan);
   if (code == Errno::ok) return code;
   if (is_counted) count(1);  // if this fails too, lookup repairs the count
-  forget_name(move, move.to_parent, move.op.to.name);
-  if (move.moves_directory()) {
+  remove_back_ref(plan, plan.to_parent, plan.op.to.name);
+  if (plan.moves_directory()) {
     Result<Void> restored =
-        move.brick.link_directory_handle(move.source.gfid, move.from_parent, move.op.from.name);
+        plan.brick.link_directory_handle(plan.source.gfid, plan.from_parent, plan.op.from.name);
     if (!restored)
-      move.log.error("cannot restore the handle of {}: {}; the next lookup by name does",
-                     describe(move.op.from), describe(restored.error()));
+      plan.log.error("cannot restore the handle of {}: {}; the next lookup by name does",
+                     describe(plan.op.from), describe(restored.error()));
   }
   return code;
 }
 
 /// cost  a file onto a new name: 4 syscalls (rename, 2 xattrs, stat)
-Result<struct stat> carry_out(const Move& move, std::string_view origin) {
-  const bool is_same_file = move.victim.exists && move.victim.st.st_ino == move.source.st.st_ino &&
-                            move.victim.st.st_dev == move.source.st.st_dev;
-  if (is_same_file) return move.source.st;  // rename(2) leaves both names
-  if (const Errno moved = rename_on_backend(move); moved != Errno::ok) return fail(moved, origin);
-  count_in_new_parent(move);
-  forget_name(move, move.from_parent, move.op.from.name);
-  forget_victim(move);
-  if (move.moves_directory()) {
+Result<struct stat> execute_rename(const RenamePlan& plan, std::string_view origin) {
+  const bool is_same_file = plan.victim.exists && plan.victim.st.st_ino == plan.source.st.st_ino &&
+                            plan.victim.st.st_dev == plan.source.st.st_dev;
+  if (is_same_file) return plan.source.st;  // rename(2) leaves both names
+  if (const Errno moved = rename_on_backend(plan); moved != Errno::ok) return fail(moved, origin);
+  count_in_new_parent(plan);
+  remove_back_ref(plan, plan.from_parent, plan.op.from.name);
+  forget_victim(plan);
+  if (plan.moves_directory()) {
     Result<Void> linked =
-        move.brick.link_directory_handle(move.source.gfid, move.to_parent, move.op.to.name);
+        plan.brick.link_directory_handle(plan.source.gfid, plan.to_parent, plan.op.to.name);
     if (!linked)
-      move.log.error("cannot make the handle of {}: {}; the next lookup by name does",
-                     describe(move.op.to), describe(linked.error()));
+      plan.log.error("cannot make the handle of {}: {}; the next lookup by name does",
+                     describe(plan.op.to), describe(linked.error()));
   }
   struct stat st;
-  const Errno found = Node::of_name(move.to_dir, move.op.to.name).stat(st);
+  const Errno found = Node::of_name(plan.to_dir, plan.op.to.name).stat(st);
   if (found != Errno::ok) return fail(found, origin);
   return st;
 }
@@ -185,7 +185,7 @@ Result<Rename::Reply> Posix::serve(Call& call, Rename& op) {
   Target from(*this, op.from.parent);
   Target to(*this, op.to.parent);
   const Settings& settings = *settings_;
-  Party source, victim;
+  Operand source, victim;
   Rename::Reply reply;
   auto look = [&]() -> Result<Void> {
     TRY_VOID(from.resolve_parent());
@@ -204,8 +204,8 @@ Result<Rename::Reply> Posix::serve(Call& call, Rename& op) {
   const int from_dir = from.fd();
   const int to_dir = is_one_parent ? from.fd() : to.fd();
   // The parents' names are locked, so both objects keep their names and inode numbers.
-  if (const Object* known = find_by_ino(source.st, notes_)) source.gfid = known->gfid();
-  if (const Object* known = victim.exists ? find_by_ino(victim.st, notes_) : nullptr)
+  if (const Object* known = find_by_ino(source.st, ino_generation_)) source.gfid = known->gfid();
+  if (const Object* known = victim.exists ? find_by_ino(victim.st, ino_generation_) : nullptr)
     victim.gfid = known->gfid();
   auto identify = [&]() -> Result<Void> {
     TRY_VOID(find_gfid(source, from_dir, op.from.name));
@@ -233,17 +233,17 @@ Result<Rename::Reply> Posix::serve(Call& call, Rename& op) {
       (victim.is_dir() || victim.user_links() <= 1))
     replaced = inodes().intern(victim.gfid, victim.st.st_mode);
   victim.is_open = replaced && !victim.is_dir() && replaced->open_fds() > 0;
-  Move move{*brick_,     settings,  log_,   op,     from_dir, to_dir,
-            from.gfid(), to.gfid(), source, victim, object};
-  Going going(*this, replaced ? &object_of(*replaced) : nullptr);
+  RenamePlan plan{*brick_,     settings,  log_,   op,     from_dir, to_dir,
+                  from.gfid(), to.gfid(), source, victim, object};
+  LastNameRemoval removal(*this, replaced ? &object_of(*replaced) : nullptr);
   struct stat st{};
   auto act = [&]() -> Result<Void> {
     // A link may have been made since.
     if (struct stat now;
-        move.ends_a_file() && Node::of_name(to_dir, op.to.name).stat(now) == Errno::ok)
-      move.victim.st.st_nlink = now.st_nlink;
-    TRY(st, carry_out(move, name()));
-    if (victim.is_dir() || move.ends_a_file()) going.gone();
+        plan.ends_a_file() && Node::of_name(to_dir, op.to.name).stat(now) == Errno::ok)
+      plan.victim.st.st_nlink = now.st_nlink;
+    TRY(st, execute_rename(plan, name()));
+    if (victim.is_dir() || plan.ends_a_file()) removal.confirm();
     reply.stat = attributes_of(st, source.gfid);
     if (object && settings.options.ctime) {
       const Node node = Node::of_name(to_dir, op.to.name);
@@ -265,9 +265,9 @@ Result<Rename::Reply> Posix::serve(Call& call, Rename& op) {
     return Void{};
   };
   TRY_VOID(offload_brief(act));
-  if (victim.is_open && move.ends_a_file()) note_unlinked(*replaced, object_of(*replaced));
+  if (victim.is_open && plan.ends_a_file()) track_unlinked(*replaced, object_of(*replaced));
   if (object) {
-    note_ino(*object, st);
+    cache_ino(*object, st);
     queue_if_dirty(*inode, *object);
   }
   return reply;

@@ -16,10 +16,10 @@ namespace ashlar::posix {
 namespace {
 
 constexpr const char* directory = "last-changes";
-constexpr const char* places_path = "last-changes/places";
+constexpr const char* slots_path = "last-changes/places";
 /// The file begins with the gfid that owns each slot; the slots follow.
-constexpr std::size_t file_bytes = (1 + ChangeRecords::places_max) * ChangeRecords::place_bytes;
-static_assert(ChangeRecords::places_max * sizeof(Gfid) == ChangeRecords::place_bytes);
+constexpr std::size_t file_bytes = (1 + ChangeRecords::slots_max) * ChangeRecords::slot_bytes;
+static_assert(ChangeRecords::slots_max * sizeof(Gfid) == ChangeRecords::slot_bytes);
 
 std::string path_of(const Gfid& gfid) { return std::string(directory) + "/" + gfid.text(); }
 
@@ -33,7 +33,7 @@ std::uint64_t hash_of(ChangeRecord record, std::span<const std::byte> saved, std
 std::uint64_t seed_of(const Gfid& gfid) { return XXH64(gfid.bytes.data(), gfid.bytes.size(), 0); }
 
 /// Earlier versions wrote their records with the seed 0.
-bool is_whole(const Gfid& gfid, const ChangeRecord& record, std::span<const std::byte> saved) {
+bool is_intact(const Gfid& gfid, const ChangeRecord& record, std::span<const std::byte> saved) {
   return record.magic == ChangeRecord::format &&
          (record.hash == hash_of(record, saved, seed_of(gfid)) ||
           record.hash == hash_of(record, saved, 0));
@@ -42,7 +42,7 @@ bool is_whole(const Gfid& gfid, const ChangeRecord& record, std::span<const std:
 }  // namespace
 
 Errno ChangeRecords::open(int private_dir) {
-  static_assert(sizeof(Place) == place_bytes);
+  static_assert(sizeof(RecordSlot) == slot_bytes);
   private_dir_ = private_dir;
   const int fd = ::openat(private_dir, directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (fd < 0) return errno == ENOENT ? Errno::ok : last_errno();
@@ -54,18 +54,18 @@ Errno ChangeRecords::open(int private_dir) {
   for (errno = 0; const dirent* entry = ::readdir(open_dir.get()); errno = 0)
     if (const auto gfid = Gfid::parse(entry->d_name)) files_.insert(*gfid);
   if (errno != 0) return last_errno();
-  const Errno loaded = load_places(false);
+  const Errno loaded = load_slots(false);
   return loaded == Errno::noent ? Errno::ok : loaded;
 }
 
-Errno ChangeRecords::load_places(bool may_create) {
+Errno ChangeRecords::load_slots(bool may_create) {
   const Result<std::vector<std::byte>> content =
-      places_file_.open(private_dir_, places_path, file_bytes, may_create);
+      slots_file_.open(private_dir_, slots_path, file_bytes, may_create);
   if (!content) return content.error().code;
   std::lock_guard lock(mutex_);
-  places_.resize(places_max);
-  std::memcpy(places_.data(), content->data() + place_bytes, places_max * place_bytes);
-  for (std::uint32_t i = places_max; i > 0; --i) {
+  slots_.resize(slots_max);
+  std::memcpy(slots_.data(), content->data() + slot_bytes, slots_max * slot_bytes);
+  for (std::uint32_t i = slots_max; i > 0; --i) {
     Gfid gfid;
     std::memcpy(gfid.bytes.data(), content->data() + (i - 1) * sizeof(Gfid), sizeof(Gfid));
     if (gfid.is_null())
@@ -76,19 +76,19 @@ Errno ChangeRecords::load_places(bool may_create) {
   return Errno::ok;
 }
 
-Errno ChangeRecords::store_owner(std::uint32_t place, const Gfid& gfid) const {
-  return places_file_.write(place * sizeof(Gfid), std::as_bytes(std::span(gfid.bytes)));
+Errno ChangeRecords::store_owner(std::uint32_t slot, const Gfid& gfid) const {
+  return slots_file_.write(slot * sizeof(Gfid), std::as_bytes(std::span(gfid.bytes)));
 }
 
-Errno ChangeRecords::store_place(std::uint32_t place, std::size_t bytes) const {
-  return places_file_.write((1 + place) * place_bytes,
-                            std::as_bytes(std::span(&places_[place], 1)).first(bytes));
+Errno ChangeRecords::store_slot(std::uint32_t slot, std::size_t bytes) const {
+  return slots_file_.write((1 + slot) * slot_bytes,
+                           std::as_bytes(std::span(&slots_[slot], 1)).first(bytes));
 }
 
 std::vector<Gfid> ChangeRecords::all() const {
   std::lock_guard lock(mutex_);
   std::vector<Gfid> gfids(files_.begin(), files_.end());
-  for (const auto& [gfid, place] : taken_)
+  for (const auto& [gfid, slot] : taken_)
     if (!files_.contains(gfid)) gfids.push_back(gfid);
   return gfids;
 }
@@ -104,41 +104,41 @@ std::optional<std::uint32_t> ChangeRecords::find(const Gfid& gfid) const {
   return taken == taken_.end() ? std::nullopt : std::optional(taken->second);
 }
 
-std::optional<std::uint32_t> ChangeRecords::take(const Gfid& gfid) {
-  std::call_once(places_created_, [this] {
-    if (places_file_.is_open()) return;
+std::optional<std::uint32_t> ChangeRecords::allocate_slot(const Gfid& gfid) {
+  std::call_once(slots_created_, [this] {
+    if (slots_file_.is_open()) return;
     ::mkdirat(private_dir_, directory, 0700);  // it may exist
-    load_places(true);                         // on failure, each record gets its own file
+    load_slots(true);                          // on failure, each record gets its own file
   });
   std::unique_lock lock(mutex_);
   if (free_.empty()) return std::nullopt;
-  const std::uint32_t place = free_.back();
+  const std::uint32_t slot = free_.back();
   free_.pop_back();
   lock.unlock();
-  const bool is_stored = store_owner(place, gfid) == Errno::ok;
+  const bool is_stored = store_owner(slot, gfid) == Errno::ok;
   lock.lock();
   if (!is_stored) {
-    free_.push_back(place);
+    free_.push_back(slot);
     return std::nullopt;
   }
-  taken_.emplace(gfid, place);
-  return place;
+  taken_.emplace(gfid, slot);
+  return slot;
 }
 
-void ChangeRecords::give_back(const Gfid& gfid) {
+void ChangeRecords::release_slot(const Gfid& gfid) {
   std::unique_lock lock(mutex_);
   auto taken = taken_.extract(gfid);
   if (!taken) return;
   lock.unlock();
-  const std::uint32_t place = taken.mapped();
+  const std::uint32_t slot = taken.mapped();
   // Invalidate the record before freeing the slot: the brick may be killed before the next owner
   // has written its own record.
-  places_[place].record.magic = 0;
-  const bool is_free = store_place(place, sizeof(ChangeRecord::magic)) == Errno::ok &&
-                       store_owner(place, Gfid::null()) == Errno::ok;
+  slots_[slot].record.magic = 0;
+  const bool is_free = store_slot(slot, sizeof(ChangeRecord::magic)) == Errno::ok &&
+                       store_owner(slot, Gfid::null()) == Errno::ok;
   lock.lock();
   if (is_free)
-    free_.push_back(place);
+    free_.push_back(slot);
   else
     taken_.insert(std::move(taken));  // the object's next record must overwrite the stale one
 }
@@ -148,20 +148,20 @@ void ChangeRecords::give_back(const Gfid& gfid) {
 Errno ChangeRecords::write(const Gfid& gfid, ChangeRecord& record,
                            std::span<const std::byte> saved) {
   record.hash = hash_of(record, saved, seed_of(gfid));
-  std::optional<std::uint32_t> place;
-  if (saved.size() <= Place::saved_max && !is_in_file(gfid)) {
-    place = find(gfid);
-    if (!place) place = take(gfid);
+  std::optional<std::uint32_t> slot;
+  if (saved.size() <= RecordSlot::saved_max && !is_in_file(gfid)) {
+    slot = find(gfid);
+    if (!slot) slot = allocate_slot(gfid);
   }
-  if (!place) {
+  if (!slot) {
     const Errno written = write_file(gfid, record, saved);
-    if (written == Errno::ok) give_back(gfid);
+    if (written == Errno::ok) release_slot(gfid);
     return written;
   }
-  Place& copy = places_[*place];
+  RecordSlot& copy = slots_[*slot];
   copy.record = record;
   if (!saved.empty()) std::memcpy(copy.saved.data(), saved.data(), saved.size());
-  const Errno stored = store_place(*place, sizeof record + saved.size());
+  const Errno stored = store_slot(*slot, sizeof record + saved.size());
   if (stored != Errno::ok) copy.record.magic = 0;
   return stored;
 }
@@ -172,17 +172,17 @@ Result<std::optional<ChangeRecord>> ChangeRecords::load(const Gfid& gfid,
     TRY(const std::optional<ChangeRecord> record, read_file(gfid, saved));
     if (record) return record;
   }
-  const std::optional<std::uint32_t> place = find(gfid);
-  if (!place) return std::nullopt;
-  const Place& copy = places_[*place];
-  if (copy.record.saved_bytes > Place::saved_max) return std::nullopt;
+  const std::optional<std::uint32_t> slot = find(gfid);
+  if (!slot) return std::nullopt;
+  const RecordSlot& copy = slots_[*slot];
+  if (copy.record.saved_bytes > RecordSlot::saved_max) return std::nullopt;
   saved.assign(copy.saved.data(), copy.saved.data() + copy.record.saved_bytes);
-  if (!is_whole(gfid, copy.record, saved)) return std::nullopt;
+  if (!is_intact(gfid, copy.record, saved)) return std::nullopt;
   return copy.record;
 }
 
 void ChangeRecords::remove(const Gfid& gfid) {
-  give_back(gfid);
+  release_slot(gfid);
   {
     std::lock_guard lock(mutex_);
     if (files_.erase(gfid) == 0) return;
@@ -231,7 +231,7 @@ Result<std::optional<ChangeRecord>> ChangeRecords::read_file(const Gfid& gfid,
   saved.resize(record.saved_bytes);
   const ssize_t got_saved = read_fully(file.get(), saved.data(), saved.size(), sizeof record);
   if (got_saved < 0) return fail(static_cast<Errno>(-got_saved));
-  if (got_saved != static_cast<ssize_t>(saved.size()) || !is_whole(gfid, record, saved))
+  if (got_saved != static_cast<ssize_t>(saved.size()) || !is_intact(gfid, record, saved))
     return std::nullopt;
   return record;
 }

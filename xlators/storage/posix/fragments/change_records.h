@@ -39,7 +39,7 @@ struct ChangeRecord {
 /// Any thread. The callers must serialize the access to the record of one object.
 class ChangeRecords {
  public:
-  static constexpr std::size_t places_max = 256, place_bytes = 4096;
+  static constexpr std::size_t slots_max = 256, slot_bytes = 4096;
 
   ChangeRecords() = default;
   ChangeRecords(const ChangeRecords&) = delete;
@@ -63,28 +63,28 @@ class ChangeRecords {
   void remove(const Gfid& gfid);
 
  private:
-  struct Place {
-    static constexpr std::size_t saved_max = place_bytes - sizeof(ChangeRecord);
+  struct RecordSlot {
+    static constexpr std::size_t saved_max = slot_bytes - sizeof(ChangeRecord);
     ChangeRecord record;
     std::array<std::byte, saved_max> saved;
   };
 
-  Errno load_places(bool may_create);
+  Errno load_slots(bool may_create);
   std::optional<std::uint32_t> find(const Gfid& gfid) const;
-  std::optional<std::uint32_t> take(const Gfid& gfid);
-  Errno store_owner(std::uint32_t place, const Gfid& gfid) const;
-  Errno store_place(std::uint32_t place, std::size_t bytes) const;
+  std::optional<std::uint32_t> allocate_slot(const Gfid& gfid);
+  Errno store_owner(std::uint32_t slot, const Gfid& gfid) const;
+  Errno store_slot(std::uint32_t slot, std::size_t bytes) const;
   bool is_in_file(const Gfid& gfid) const;
-  void give_back(const Gfid& gfid);
+  void release_slot(const Gfid& gfid);
   Errno write_file(const Gfid& gfid, const ChangeRecord& record, std::span<const std::byte> saved);
   Result<std::optional<ChangeRecord>> read_file(const Gfid& gfid,
                                                 std::vector<std::byte>& saved) const;
 
   int private_dir_ = -1;
-  RecordFile places_file_;
-  std::once_flag places_created_;
+  RecordFile slots_file_;
+  std::once_flag slots_created_;
   mutable std::mutex mutex_;  ///< Guards the members below, but not the content of a slot.
-  std::vector<Place> places_;
+  std::vector<RecordSlot> slots_;
   std::vector<std::uint32_t> free_;
   std::unordered_map<Gfid, std::uint32_t, GfidHash> taken_;
   std::unordered_set<Gfid, GfidHash> files_;

@@ -48,7 +48,7 @@ Result<Void> roll_fragment_back(const Brick& brick, const Gfid& gfid, const Node
   mark.synced.reset();
   mark.has_failed = true;
   TRY_VOID(store_mark_durably(file, mark));
-  settle_change(brick, gfid);
+  remove_change_record(brick, gfid);
   if (::ftruncate(file.fd(), static_cast<off_t>(target.length)) != 0) return fail(last_errno());
   TRY_VOID(brick.undo_logs().restore(gfid, file.fd(), target));
   TRY_VOID(set_data_version(file, version, target.size));

@@ -30,7 +30,7 @@ Result<Version> read_version(const Node& node) {
   return version;
 }
 
-Version counted_up(const Version& version, std::string_view step) {
+Version advanced_version(const Version& version, std::string_view step) {
   const std::string result = xattrop_result(XattropFlags::add64, text_of(version), step);
   Version up{};
   std::copy_n(result.begin(), std::min(result.size(), up.size()), up.begin());
@@ -79,7 +79,7 @@ Descriptor open_file(const Brick& brick, const Gfid& gfid) {
 
 }  // namespace
 
-std::optional<CountedWrite> CountedWrite::of(const Dict& xdata) {
+std::optional<VersionedWrite> VersionedWrite::of(const Dict& xdata) {
   if (xdata.empty()) return std::nullopt;
   const auto step = xdata.get_int(disperse_keys::write_step);
   const auto size = xdata.get_int(disperse_keys::write_size);
@@ -89,15 +89,16 @@ std::optional<CountedWrite> CountedWrite::of(const Dict& xdata) {
       .base = SyncPoint::decode(xdata.get_bytes(disperse_keys::write_base)),
       .token = static_cast<std::uint64_t>(xdata.get_int(recovery_keys::token).value_or(0)),
       .now_s = static_cast<std::uint64_t>(Lane::current().wall_time().sec)};
-  return CountedWrite{.step = static_cast<std::uint64_t>(*step),
-                      .size = static_cast<std::uint64_t>(*size),
-                      .targets = static_cast<std::uint64_t>(targets),
-                      .unsynced = unsynced};
+  return VersionedWrite{.step = static_cast<std::uint64_t>(*step),
+                        .size = static_cast<std::uint64_t>(*size),
+                        .targets = static_cast<std::uint64_t>(targets),
+                        .unsynced = unsynced};
 }
 
-Result<Void> write_counted(const Brick& brick, const Gfid& gfid, const Node& file,
-                           const struct stat& st, const CountedWrite& wanted, std::uint64_t offset,
-                           std::uint64_t bytes, const std::function<ssize_t()>& write) {
+Result<Void> write_versioned(const Brick& brick, const Gfid& gfid, const Node& file,
+                             const struct stat& st, const VersionedWrite& wanted,
+                             std::uint64_t offset, std::uint64_t bytes,
+                             const std::function<ssize_t()>& write) {
   const auto length = static_cast<std::uint64_t>(st.st_size);
   TRY(const Version version, read_version(file));
   TRY(const std::uint64_t size, read_size(file));
@@ -109,7 +110,7 @@ Result<Void> write_counted(const Brick& brick, const Gfid& gfid, const Node& fil
                       .length = length,
                       .has_data = 1,
                       .targets = wanted.targets};
-  record.after = counted_up(record.before, big_endian(wanted.step) + std::string(8, '\0'));
+  record.after = advanced_version(record.before, big_endian(wanted.step) + std::string(8, '\0'));
   if (offset < length) record.saved_bytes = std::min(bytes, length - offset);
   std::vector<std::byte> saved(record.saved_bytes);
   if (!saved.empty()) {
@@ -118,8 +119,8 @@ Result<Void> write_counted(const Brick& brick, const Gfid& gfid, const Node& fil
     saved.resize(static_cast<std::size_t>(got));
     record.saved_bytes = saved.size();
   }
-  if (const Errno noted = brick.changes().write(gfid, record, saved); noted != Errno::ok)
-    return brick.fail(noted, "cannot remember what a write replaces");
+  if (const Errno recorded = brick.changes().write(gfid, record, saved); recorded != Errno::ok)
+    return brick.fail(recorded, "cannot remember what a write replaces");
   const ssize_t put = bytes > 0 ? write() : 0;
   Errno outcome = put < 0 ? static_cast<Errno>(-put) : Errno::ok;
   if (put >= 0 && static_cast<std::uint64_t>(put) != bytes) outcome = Errno::nospc;
@@ -143,13 +144,14 @@ Result<Void> set_data_version(const Node& file, std::uint64_t version, std::uint
   return Void{};
 }
 
-void note_count(const Brick& brick, const Gfid& gfid, const Node& node, std::string_view step,
-                std::uint64_t targets) {
+void record_version_change(const Brick& brick, const Gfid& gfid, const Node& node,
+                           std::string_view step, std::uint64_t targets) {
   const Result<Version> version = read_version(node);
   ChangeRecord record{.before = version.value_or(Version{}), .targets = targets};
-  record.after = counted_up(record.before, step);
+  record.after = advanced_version(record.before, step);
   // Without a record the client cannot roll the version back, and relies on heal instead.
-  if (!version || brick.changes().write(gfid, record, {}) != Errno::ok) settle_change(brick, gfid);
+  if (!version || brick.changes().write(gfid, record, {}) != Errno::ok)
+    remove_change_record(brick, gfid);
 }
 
 std::optional<std::uint64_t> last_targets(const Brick& brick, const Gfid& gfid, const Node& node) {
@@ -159,7 +161,8 @@ std::optional<std::uint64_t> last_targets(const Brick& brick, const Gfid& gfid, 
   return record->targets;
 }
 
-Errno take_back(const Brick& brick, const Gfid& gfid, const Node& node, std::string_view version) {
+Errno roll_back_change(const Brick& brick, const Gfid& gfid, const Node& node,
+                       std::string_view version) {
   std::vector<std::byte> saved;
   const Result<std::optional<ChangeRecord>> loaded = brick.changes().load(gfid, saved);
   if (!loaded) return loaded.error().code;
@@ -178,13 +181,13 @@ Errno take_back(const Brick& brick, const Gfid& gfid, const Node& node, std::str
       outcome = node.set_xattr(size_xattr, big_endian(record->size_before), 0);
   }
   if (outcome == Errno::ok) outcome = node.set_xattr(version_xattr, text_of(record->before), 0);
-  if (outcome == Errno::ok) settle_change(brick, gfid);
+  if (outcome == Errno::ok) remove_change_record(brick, gfid);
   return outcome;
 }
 
-void settle_change(const Brick& brick, const Gfid& gfid) { brick.changes().remove(gfid); }
+void remove_change_record(const Brick& brick, const Gfid& gfid) { brick.changes().remove(gfid); }
 
-void mend_changes(const Brick& brick, const Log& log) {
+void recover_changes(const Brick& brick, const Log& log) {
   for (const Gfid& gfid : brick.changes().all()) {
     std::vector<std::byte> saved;
     const Result<std::optional<ChangeRecord>> loaded = brick.changes().load(gfid, saved);
@@ -197,25 +200,25 @@ void mend_changes(const Brick& brick, const Log& log) {
     if (record && record->has_data == 0) continue;
     const Descriptor file = open_file(brick, gfid);
     if (!record || !file) {
-      settle_change(brick, gfid);  // the write had not begun, or the file is gone
+      remove_change_record(brick, gfid);  // the write had not begun, or the file is gone
       continue;
     }
     const Node node = Node::of_fd(file.get());
     const Result<Version> version = read_version(node);
-    Errno mended = Errno::ok;
+    Errno recovered = Errno::ok;
     if (!version) {
-      mended = version.error().code;
+      recovered = version.error().code;
     } else if (version == record->before) {
-      mended = restore_data(file.get(), *record, saved);
-      if (mended == Errno::ok) settle_change(brick, gfid);
+      recovered = restore_data(file.get(), *record, saved);
+      if (recovered == Errno::ok) remove_change_record(brick, gfid);
     } else if (version == record->after) {
-      mended = node.set_xattr(size_xattr, big_endian(record->size_after), 0);
+      recovered = node.set_xattr(size_xattr, big_endian(record->size_after), 0);
     }
-    if (mended != Errno::ok)
+    if (recovered != Errno::ok)
       log.error(
           "{}: the write of <gfid:{}> that was under way when the brick ended cannot be "
           "taken back: {}",
-          brick.path(), gfid.text(), describe(mended));
+          brick.path(), gfid.text(), describe(recovered));
   }
 }
 

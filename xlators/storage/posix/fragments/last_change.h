@@ -14,11 +14,11 @@
 namespace ashlar::posix {
 
 /// The parameters of a write that also advances the version and sets the size.
-struct CountedWrite {
+struct VersionedWrite {
   std::uint64_t step = 0, size = 0, targets = 0;
   UnsyncedWrite unsynced;
   /// Returns nothing for an ordinary write. Call it on a lane only.
-  static std::optional<CountedWrite> of(const Dict& xdata);
+  static std::optional<VersionedWrite> of(const Dict& xdata);
 };
 
 /// Saves the old bytes, calls `write` to write `bytes` at `offset`, advances the version and sets
@@ -27,25 +27,27 @@ struct CountedWrite {
 /// cost  4 syscalls beyond the write (version and size, read and written), 1 more if it replaces
 ///       data, and those of ChangeRecords::write and prepare_unsynced_write
 /// errors  those of the write; nospc after a short write
-Result<Void> write_counted(const Brick& brick, const Gfid& gfid, const Node& file,
-                           const struct stat& st, const CountedWrite& wanted, std::uint64_t offset,
-                           std::uint64_t bytes, const std::function<ssize_t()>& write);
+Result<Void> write_versioned(const Brick& brick, const Gfid& gfid, const Node& file,
+                             const struct stat& st, const VersionedWrite& wanted,
+                             std::uint64_t offset, std::uint64_t bytes,
+                             const std::function<ssize_t()>& write);
 
 /// Sets the file's size and its data version; the version of its attributes stays.
 Result<Void> set_data_version(const Node& file, std::uint64_t version, std::uint64_t size);
 
 /// Records that an xattrop is about to advance the version by `step`.
-void note_count(const Brick& brick, const Gfid& gfid, const Node& node, std::string_view step,
-                std::uint64_t targets);
+void record_version_change(const Brick& brick, const Gfid& gfid, const Node& node,
+                           std::string_view step, std::uint64_t targets);
 /// Returns the bricks that were sent the last change, if that change produced the current version.
 std::optional<std::uint64_t> last_targets(const Brick& brick, const Gfid& gfid, const Node& node);
 /// Rolls back the last change, which must have produced `version`.
 /// errors  nodata: it did not, the object has another version by now, or the write is synced
-Errno take_back(const Brick& brick, const Gfid& gfid, const Node& node, std::string_view version);
+Errno roll_back_change(const Brick& brick, const Gfid& gfid, const Node& node,
+                       std::string_view version);
 /// Removes the record, after which the change cannot be rolled back.
-void settle_change(const Brick& brick, const Gfid& gfid);
+void remove_change_record(const Brick& brick, const Gfid& gfid);
 /// Runs before the brick serves requests. Rolls back each write that a kill interrupted before it
 /// had advanced the version, and sets the size for each one that had.
-void mend_changes(const Brick& brick, const Log& log);
+void recover_changes(const Brick& brick, const Log& log);
 
 }  // namespace ashlar::posix

@@ -146,12 +146,12 @@ Result<std::shared_ptr<UndoLogs::Index>> UndoLogs::find(const Gfid& gfid) {
   }
   if (!index || index->is_loaded) return index;
   Index loaded{.is_loaded = true, .base = {}, .saved = {}};
-  const auto note = [&](const UndoRecord& record, std::span<const std::byte>) -> Result<Void> {
+  const auto collect = [&](const UndoRecord& record, std::span<const std::byte>) -> Result<Void> {
     loaded.base = record.base;
     add_range(loaded.saved, record.offset, record.offset + record.bytes);
     return Void{};
   };
-  TRY(loaded.file_bytes, for_each_record(private_dir_, gfid, note));
+  TRY(loaded.file_bytes, for_each_record(private_dir_, gfid, collect));
   // The last process may have been killed before it synced the last records.
   TRY(const int fd, open_for_writing(gfid, loaded));
   const Descriptor log(fd);

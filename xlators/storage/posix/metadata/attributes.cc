@@ -66,7 +66,7 @@ Result<StatReply> Posix::stat_target(Call&, F& op, Target& target) {
   return offload_brief([&]() -> Result<StatReply> {
     TRY_VOID(target.resolve());
     StatReply reply{.stat = target.iatt()};
-    if (has_questions(op.xdata) || op.xdata.contains(keys::mdata)) {
+    if (has_request_keys(op.xdata) || op.xdata.contains(keys::mdata)) {
       Node node = target.node().borrow();
       TRY(reply.xdata, answer({*brick_, settings, op.xdata}, node, target.before(), target.gfid(),
                               target.object().times.value()));
@@ -110,7 +110,7 @@ Result<PrePostReply> Posix::set_attributes(Call& call, F& op, Target& target) {
       if (timed != Errno::ok) return fail(timed, name());
     }
     TRY(reply.poststat, target.iatt_now());
-    if (has_questions(op.xdata)) {
+    if (has_request_keys(op.xdata)) {
       Node node = target.node().borrow();
       TRY(reply.xdata, answer({*brick_, settings, op.xdata}, node, target.before(), target.gfid(),
                               target.object().times.value()));
@@ -201,10 +201,10 @@ Result<Statfs::Reply> Posix::serve(Call&, Statfs&) {
            .flag = st.f_flag,
            .namemax = st.f_namemax};
     out.bavail = std::min(out.bavail, out.bfree);
-    const std::uint64_t shares = std::max(1u, settings.options.shared_brick_count);
+    const std::uint64_t brick_count = std::max(1u, settings.options.shared_brick_count);
     for (std::uint64_t* count :
          {&out.blocks, &out.bfree, &out.bavail, &out.files, &out.ffree, &out.favail})
-      *count = settings.options.export_statfs_size ? *count / shares : 0;
+      *count = settings.options.export_statfs_size ? *count / brick_count : 0;
     return reply;
   });
 }

@@ -19,7 +19,7 @@ namespace {
 constexpr std::string_view real_filename = "glusterfs.get_real_filename:";
 
 /// The arguments of the offloaded part of one getxattr.
-struct XattrQuestion {
+struct XattrQuery {
   const Brick& brick;
   const Settings& settings;
   const Target& target;
@@ -33,10 +33,10 @@ bool is_pathinfo(std::string_view name) {
 }
 
 /// Returns the first name in the directory that matches, ignoring case.
-Result<std::string> find_real_filename(const XattrQuestion& question) {
-  if (!question.target.is_dir()) return fail(Errno::notdir);
-  const std::string wanted(question.name.substr(real_filename.size()));
-  const int fd = ::openat(question.target.fd(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+Result<std::string> find_real_filename(const XattrQuery& query) {
+  if (!query.target.is_dir()) return fail(Errno::notdir);
+  const std::string wanted(query.name.substr(real_filename.size()));
+  const int fd = ::openat(query.target.fd(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (fd < 0) return fail(last_errno());
   OpenDir dir(::fdopendir(fd));
   if (!dir) {
@@ -49,26 +49,26 @@ Result<std::string> find_real_filename(const XattrQuestion& question) {
 }
 
 /// Returns the object's path on the backend, or the path of its handle if no name is known.
-std::string backend_path(const XattrQuestion& question) {
-  const Target& target = question.target;
+std::string backend_path(const XattrQuery& query) {
+  const Target& target = query.target;
   Result<std::string> path =
-      gfid_to_path(question.brick, target.node(), target.before(), target.gfid(), "\n");
-  if (!path) return question.brick.handle_path(target.gfid());
-  return question.brick.path() + path->substr(0, path->find('\n'));
+      gfid_to_path(query.brick, target.node(), target.before(), target.gfid(), "\n");
+  if (!path) return query.brick.handle_path(target.gfid());
+  return query.brick.path() + path->substr(0, path->find('\n'));
 }
 
-std::string pathinfo(const XattrQuestion& question) {
-  const Options& options = question.settings.options;
+std::string pathinfo(const XattrQuery& query) {
+  const Options& options = query.settings.options;
   const std::string& host = options.node_uuid_pathinfo && !options.glusterd_uuid.empty()
                                 ? options.glusterd_uuid
-                                : question.settings.hostname;
-  return "<POSIX(" + question.brick.path() + "):" + host + ":" + backend_path(question) + ">";
+                                : query.settings.hostname;
+  return "<POSIX(" + query.brick.path() + "):" + host + ":" + backend_path(query) + ">";
 }
 
 /// Returns the value of a virtual xattr, or nothing if the name is that of an ordinary xattr.
-std::optional<Result<DictValue>> ask_virtual(const XattrQuestion& question) {
-  const std::string_view name = question.name;
-  const Target& target = question.target;
+std::optional<Result<DictValue>> read_virtual(const XattrQuery& query) {
+  const std::string_view name = query.name;
+  const Target& target = query.target;
   auto text = [](Result<std::string> value) -> Result<DictValue> {
     if (!value) return std::unexpected(value.error());
     return DictText{*std::move(value)};
@@ -76,22 +76,22 @@ std::optional<Result<DictValue>> ask_virtual(const XattrQuestion& question) {
   if (name.starts_with("glusterfs.posix.default_acl"))
     return text(read_acl_text(target.node(), true));
   if (name.starts_with("glusterfs.posix.acl")) return text(read_acl_text(target.node(), false));
-  if (name.starts_with(real_filename)) return text(find_real_filename(question));
+  if (name.starts_with(real_filename)) return text(find_real_filename(query));
   if (name == keys::open_fd_count.text)
-    return DictValue(std::uint64_t{question.open_fds > 0 ? 1u : 0u});
-  if (name == cache_epoch_keys::epoch.text) return text(question.brick.cache_epoch());
-  if (is_pathinfo(name)) return text(pathinfo(question));
+    return DictValue(std::uint64_t{query.open_fds > 0 ? 1u : 0u});
+  if (name == cache_epoch_keys::epoch.text) return text(query.brick.cache_epoch());
+  if (is_pathinfo(name)) return text(pathinfo(query));
   if (name == "trusted.glusterfs.node-uuid") {
-    if (question.settings.options.glusterd_uuid.empty()) return text(fail(Errno::nodata));
-    return text(question.settings.options.glusterd_uuid);
+    if (query.settings.options.glusterd_uuid.empty()) return text(fail(Errno::nodata));
+    return text(query.settings.options.glusterd_uuid);
   }
   if (name == "glusterfs.gfidtopath" || name == "glusterfs.gfid2path") {
-    if (!question.settings.options.gfid2path && !target.is_dir()) return text(fail(Errno::nodata));
-    return text(gfid_to_path(question.brick, target.node(), target.before(), target.gfid(),
-                             question.settings.options.gfid2path_separator));
+    if (!query.settings.options.gfid2path && !target.is_dir()) return text(fail(Errno::nodata));
+    return text(gfid_to_path(query.brick, target.node(), target.before(), target.gfid(),
+                             query.settings.options.gfid2path_separator));
   }
   if (name == "glusterfs.ancestry.path")
-    return text(ancestry_path(question.brick, target.node(), target.before(), target.gfid()));
+    return text(ancestry_path(query.brick, target.node(), target.before(), target.gfid()));
   return {};
 }
 
@@ -103,31 +103,31 @@ Result<std::string> read_stored(const Target& target, const std::string& name) {
   return target.node().get_xattr(name.c_str());
 }
 
-Result<Dict> read_one(const XattrQuestion& question) {
+Result<Dict> read_one(const XattrQuery& query) {
   Dict dict;
-  const bool is_hidden = (is_georep(question.name) && question.pid != pids::gsyncd) ||
-                         is_gfid2path(question.name) || is_identity(question.name) ||
-                         (question.name == names::mdata && question.pid >= 0);
+  const bool is_hidden = (is_georep(query.name) && query.pid != pids::gsyncd) ||
+                         is_gfid2path(query.name) || is_identity(query.name) ||
+                         (query.name == names::mdata && query.pid >= 0);
   if (is_hidden) return fail(Errno::nodata);
-  if (auto answer = ask_virtual(question)) {
+  if (auto answer = read_virtual(query)) {
     if (!*answer) return std::unexpected(answer->error());
-    dict.set(DictKey(question.name), **std::move(answer));
+    dict.set(DictKey(query.name), **std::move(answer));
     return dict;
   }
-  const std::string name(question.name);
-  Result<std::string> value = read_stored(question.target, name);
+  const std::string name(query.name);
+  Result<std::string> value = read_stored(query.target, name);
   if (!value) return std::unexpected(value.error());
   dict.set_bytes(DictKey(name), *std::move(value));
   return dict;
 }
 
-Result<Dict> read_all(const XattrQuestion& question) {
-  TRY(std::vector<std::string> present, question.target.node().list_xattrs());
-  if (question.target.object().times.is_dirty()) present.emplace_back(names::mdata);
+Result<Dict> read_all(const XattrQuery& query) {
+  TRY(std::vector<std::string> present, query.target.node().list_xattrs());
+  if (query.target.object().times.is_dirty()) present.emplace_back(names::mdata);
   Dict dict;
   for (const std::string& name : present) {
-    if (is_hidden_in_list(name, question.pid)) continue;
-    if (Result<std::string> value = read_stored(question.target, name); value)
+    if (is_hidden_in_list(name, query.pid)) continue;
+    if (Result<std::string> value = read_stored(query.target, name); value)
       dict.set_bytes(DictKey(name), *std::move(value));
     else if (value.error().code != Errno::nodata)
       return std::unexpected(value.error());
@@ -140,14 +140,13 @@ Result<Dict> read_all(const XattrQuestion& question) {
 template <class F>
 Result<DictReply> Posix::get_xattrs(Call& call, F& op, Target& target) {
   const Settings& settings = *settings_;
-  const XattrQuestion question{*brick_,  settings, target,
-                               op.name_, call.pid, target.inode().open_fds()};
+  const XattrQuery query{*brick_, settings, target, op.name_, call.pid, target.inode().open_fds()};
   return offload_brief([&]() -> Result<DictReply> {
     TRY_VOID(target.resolve());
-    Result<Dict> dict = op.name_.empty() ? read_all(question) : read_one(question);
+    Result<Dict> dict = op.name_.empty() ? read_all(query) : read_one(query);
     if (!dict) return fail(dict.error().code, name(), std::move(dict.error().detail));
     DictReply reply{.dict = *std::move(dict)};
-    if (has_questions(op.xdata)) {
+    if (has_request_keys(op.xdata)) {
       Node node = target.node().borrow();
       TRY(reply.xdata, answer({*brick_, settings, op.xdata}, node, target.before(), target.gfid(),
                               target.object().times.value()));
@@ -159,10 +158,10 @@ Result<DictReply> Posix::get_xattrs(Call& call, F& op, Target& target) {
 /// cost  2 syscalls; a listing 2 and 1 for each xattr; get_real_filename reads the directory
 Result<Getxattr::Reply> Posix::serve(Call& call, Getxattr& op) {
   if (call.pid == pids::rebalance && op.name_.starts_with(inventory_keys::prefix)) {
-    Result<std::string> told = offload([&] { return take_census(*brick_, op.name_); });
-    if (!told) return raise(told.error().code);
+    Result<std::string> inventory = offload([&] { return read_inventory(*brick_, op.name_); });
+    if (!inventory) return raise(inventory.error().code);
     Getxattr::Reply reply;
-    reply.dict.set_text(DictKey(op.name_), *std::move(told));
+    reply.dict.set_text(DictKey(op.name_), *std::move(inventory));
     return reply;
   }
   TRY(InodePtr inode, inode_of(call, op.loc));
@@ -171,7 +170,7 @@ Result<Getxattr::Reply> Posix::serve(Call& call, Getxattr& op) {
 }
 
 /// Returns the process and descriptor through which a client on this host can read the open file.
-Result<Fgetxattr::Reply> Posix::tell_near_file(Target& target) {
+Result<Fgetxattr::Reply> Posix::describe_local_file(Target& target) {
   if (!target.file()) return raise(Errno::opnotsupp);
   TRY_VOID(offload_brief([&] { return target.resolve_open(); }));
   if (!S_ISREG(target.before().st_mode)) return raise(Errno::opnotsupp);
@@ -188,7 +187,7 @@ Result<Fgetxattr::Reply> Posix::tell_near_file(Target& target) {
 Result<Fgetxattr::Reply> Posix::serve(Call& call, Fgetxattr& op) {
   if (!op.fd) return raise(Errno::badf);
   Target target(*this, op.fd);
-  if (op.name_ == LocalFile::key.text) return tell_near_file(target);
+  if (op.name_ == LocalFile::key.text) return describe_local_file(target);
   return get_xattrs(call, op, target);
 }
 

@@ -163,14 +163,14 @@ Errno MdataCache::merge(const Node& node, const Mdata& other) {
   return flush(node);
 }
 
-void MdataCache::know(const std::optional<Mdata>& value) {
+void MdataCache::set_cached(const std::optional<Mdata>& value) {
   std::lock_guard lock(mutex_);
   value_ = value;
   known_ = true;
   dirty_ = false;
 }
 
-void MdataCache::know_if_unknown(const std::optional<Mdata>& value) {
+void MdataCache::set_cached_if_unknown(const std::optional<Mdata>& value) {
   std::lock_guard lock(mutex_);
   if (known_) return;
   value_ = value;

@@ -59,10 +59,10 @@ class MdataCache {
   /// Writes the xattr as given. `flags` is as for setxattr(2).
   Errno replace(const Node& node, std::string_view disk, int flags);
   /// Sets the cached value of a new object, which may have no mdata. Writes nothing.
-  void know(const std::optional<Mdata>& value);
+  void set_cached(const std::optional<Mdata>& value);
   /// As set_cached, unless a value is cached already, which may be newer than the one that was
   /// read.
-  void know_if_unknown(const std::optional<Mdata>& value);
+  void set_cached_if_unknown(const std::optional<Mdata>& value);
   /// Invalidates the cache, after the xattr was written or removed by other means.
   void forget();
   /// Writes the times if they are not on disk yet. Returns noent if the object is gone.

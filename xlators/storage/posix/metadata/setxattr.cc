@@ -80,7 +80,8 @@ Errno set_one(const XattrChange& change, std::string_view key, const DictValue& 
   if (key == names::acl_access && is_linkto(change.target.before())) return Errno::ok;
   if (key == disperse_keys::undo_last_write.text) {
     std::lock_guard lock(change.target.object().update);
-    return take_back(change.brick, change.target.gfid(), change.target.node(), on_disk(value));
+    return roll_back_change(change.brick, change.target.gfid(), change.target.node(),
+                            on_disk(value));
   }
   if (key == names::mdata && change.has_ctime) return set_mdata(change, on_disk(value));
   return set_stored(change, std::string(key), on_disk(value), change.flags);
@@ -146,7 +147,7 @@ Result<XdataReply> Posix::set_xattrs(Call& call, F& op, Target& target) {
         outcome = drop_others(change);
       if (outcome != Errno::ok) return fail(outcome, name());
     }
-    target.object().xattr_changes.note_change();
+    target.object().xattr_changes.record_change();
     TRY(const Iatt after, target.iatt_after(call, call.time_flags & time_flags::ctime));
     add_attributes(before, after, reply.xdata);
     return reply;
@@ -201,7 +202,7 @@ Result<XdataReply> Posix::remove_xattrs(Call& call, F& op, Target& target) {
     } else if (const Errno removed = remove_one(target, op.name_); removed != Errno::ok) {
       return fail(removed, name());
     }
-    target.object().xattr_changes.note_change();
+    target.object().xattr_changes.record_change();
     TRY(const Iatt after, target.iatt_after(call));
     add_attributes(before, after, reply.xdata);
     return reply;

@@ -72,11 +72,12 @@ Result<Void> prepare_fragment(const Brick& brick, const Target& target, const Di
                               const Dict& xdata) {
   if (const auto targets = xdata.get_int(disperse_keys::write_targets))
     if (const auto step = counters.get_bytes(disperse_keys::version))
-      note_count(brick, target.gfid(), target.node(), *step, static_cast<std::uint64_t>(*targets));
+      record_version_change(brick, target.gfid(), target.node(), *step,
+                            static_cast<std::uint64_t>(*targets));
   if (xdata.contains(disperse_keys::rebuilt))
     TRY_VOID(forget_sync_mark(brick, target.gfid(), target.node()));
   if (!xdata.contains(disperse_keys::writes_committed)) return Void{};
-  settle_change(brick, target.gfid());
+  remove_change_record(brick, target.gfid());
   return drop_obsolete_undo_log(brick, target.gfid(), target.node());
 }
 
@@ -149,7 +150,7 @@ Result<DictReply> Posix::apply_xattrop(Call& call, F& op, Target& target) {
           return fail(Errno::inval, name(),
                       "xattrop of " + std::string(key.text()) + " with a value that is no bytes");
         Result<Void> applied = apply_one(target.node(), op.flags, key, bytes->bytes, reply.dict);
-        target.object().xattr_changes.note_change();
+        target.object().xattr_changes.record_change();
         if (!applied) return fail(applied.error().code, name(), std::move(applied.error().detail));
       }
     }

@@ -170,7 +170,7 @@ bool is_creation_key(std::string_view name) {
          is_gfid2path(name) || !has_namespace(name);
 }
 
-bool has_questions(const Dict& keys) {
+bool has_request_keys(const Dict& keys) {
   return std::ranges::any_of(keys, [](const Dict::Entry& entry) {
     const std::string_view key = entry.first.text();
     return std::ranges::find(answered_elsewhere, key) == answered_elsewhere.end() &&

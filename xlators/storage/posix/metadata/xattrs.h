@@ -37,6 +37,6 @@ struct XattrRequest {
 Result<Dict> answer(const XattrRequest& request, Node& node, const struct stat& st,
                     const Gfid& gfid, const std::optional<Mdata>& mdata);
 /// False if answer() would have nothing to read.
-bool has_questions(const Dict& keys);
+bool has_request_keys(const Dict& keys);
 
 }  // namespace ashlar::posix

@@ -33,9 +33,9 @@ class WatchRegistryTest : public testing::Test {
 TEST_F(WatchRegistryTest, NamesTheOthersThatLookedSince) {
   WatchRegistry registry = make(10);
   WatchedObject& object = registry.object_of(*inode(20));
-  registry.note(object, a, 1s);
-  registry.note(object, b, 2s);
-  registry.note(object, c, 3s);
+  registry.renew(object, a, 1s);
+  registry.renew(object, b, 2s);
+  registry.renew(object, c, 3s);
   EXPECT_EQ(others(registry, object, nullptr, 0s), "abc");
   EXPECT_EQ(others(registry, object, b.get(), 0s), "ac");
   EXPECT_EQ(others(registry, object, nullptr, 3s), "c");
@@ -45,8 +45,8 @@ TEST_F(WatchRegistryTest, NamesTheOthersThatLookedSince) {
 TEST_F(WatchRegistryTest, RenewsAWatchInsteadOfAddingOne) {
   WatchRegistry registry = make(10);
   WatchedObject& object = registry.object_of(*inode(20));
-  registry.note(object, a, 1s);
-  registry.note(object, a, 9s);
+  registry.renew(object, a, 1s);
+  registry.renew(object, a, 9s);
   EXPECT_EQ(registry.size(), 1u);
   EXPECT_EQ(others(registry, object, nullptr, 9s), "a");
   inodes.drop_slots();
@@ -55,9 +55,9 @@ TEST_F(WatchRegistryTest, RenewsAWatchInsteadOfAddingOne) {
 TEST_F(WatchRegistryTest, ReapsWhatWasNotRenewed) {
   WatchRegistry registry = make(10);
   WatchedObject& object = registry.object_of(*inode(20));
-  registry.note(object, a, 1s);
-  registry.note(object, b, 2s);
-  registry.note(object, a, 3s);
+  registry.renew(object, a, 1s);
+  registry.renew(object, b, 2s);
+  registry.renew(object, a, 3s);
   registry.reap(3s);
   EXPECT_EQ(others(registry, object, nullptr, 0s), "a");
   EXPECT_EQ(registry.size(), 1u);
@@ -67,9 +67,9 @@ TEST_F(WatchRegistryTest, ReapsWhatWasNotRenewed) {
 
 TEST_F(WatchRegistryTest, DropsTheOldestBeyondItsBoundAndSaysSo) {
   WatchRegistry registry = make(2);
-  registry.note(registry.object_of(*inode(20)), a, 1s);
-  registry.note(registry.object_of(*inode(21)), b, 2s);
-  registry.note(registry.object_of(*inode(22)), c, 3s);
+  registry.renew(registry.object_of(*inode(20)), a, 1s);
+  registry.renew(registry.object_of(*inode(21)), b, 2s);
+  registry.renew(registry.object_of(*inode(22)), c, 3s);
   EXPECT_EQ(registry.size(), 2u);
   EXPECT_EQ(lost, std::vector<std::string>{"a"});
   inodes.drop_slots();
@@ -77,8 +77,8 @@ TEST_F(WatchRegistryTest, DropsTheOldestBeyondItsBoundAndSaysSo) {
 
 TEST_F(WatchRegistryTest, SaysWhoWatchedAnInodeThatLeavesTheTable) {
   WatchRegistry registry = make(10);
-  registry.note(registry.object_of(*inode(20)), a, 1s);
-  registry.note(registry.object_of(*inode(20)), b, 1s);
+  registry.renew(registry.object_of(*inode(20)), a, 1s);
+  registry.renew(registry.object_of(*inode(20)), b, 1s);
   inodes.forget(Gfid::reserved(20));
   EXPECT_EQ(registry.size(), 0u);
   EXPECT_EQ(lost, (std::vector<std::string>{"a", "b"}));
@@ -87,8 +87,8 @@ TEST_F(WatchRegistryTest, SaysWhoWatchedAnInodeThatLeavesTheTable) {
 TEST_F(WatchRegistryTest, LetsGoOfAClientAtOnce) {
   WatchRegistry registry = make(100);
   for (std::uint8_t number = 20; number < 30; ++number) {
-    registry.note(registry.object_of(*inode(number)), a, 1s);
-    registry.note(registry.object_of(*inode(number)), b, 1s);
+    registry.renew(registry.object_of(*inode(number)), a, 1s);
+    registry.renew(registry.object_of(*inode(number)), b, 1s);
   }
   registry.drop_client(*a);
   EXPECT_EQ(registry.size(), 10u);
@@ -100,8 +100,8 @@ TEST_F(WatchRegistryTest, LetsGoOfAClientAtOnce) {
 
 TEST_F(WatchRegistryTest, MayHoldTheLastReferenceToAClient) {
   WatchRegistry registry = make(10);
-  registry.note(registry.object_of(*inode(20)), a, 1s);
-  registry.note(registry.object_of(*inode(21)), a, 1s);
+  registry.renew(registry.object_of(*inode(20)), a, 1s);
+  registry.renew(registry.object_of(*inode(21)), a, 1s);
   a = {};
   registry.reap(never);
   EXPECT_EQ(registry.size(), 0u);
@@ -112,15 +112,15 @@ TEST(WatchedObjectTest, KnowsTheLastChangeByAnotherClient) {
   WatchRegistry registry(slot, [](const Watch&) {});
   WatchedObject& object = registry.object_of(*inodes.root());
   const ClientPtr a(new Client("a")), b(new Client("b"));
-  EXPECT_EQ(object.last_change_beside(a.get()), 0u);
-  object.note_change(a.get(), 5);
-  object.note_change(a.get(), 6);
-  EXPECT_EQ(object.last_change_beside(a.get()), 0u);
-  EXPECT_EQ(object.last_change_beside(b.get()), 6u);
-  object.note_change(b.get(), 7);
-  object.note_change(b.get(), 8);
-  EXPECT_EQ(object.last_change_beside(a.get()), 8u);
-  EXPECT_EQ(object.last_change_beside(b.get()), 6u);
+  EXPECT_EQ(object.last_change_by_other(a.get()), 0u);
+  object.record_change(a.get(), 5);
+  object.record_change(a.get(), 6);
+  EXPECT_EQ(object.last_change_by_other(a.get()), 0u);
+  EXPECT_EQ(object.last_change_by_other(b.get()), 6u);
+  object.record_change(b.get(), 7);
+  object.record_change(b.get(), 8);
+  EXPECT_EQ(object.last_change_by_other(a.get()), 8u);
+  EXPECT_EQ(object.last_change_by_other(b.get()), 6u);
 }
 
 }  // namespace
