@@ -74,8 +74,8 @@ class AccessControl final : public Xlator {
  public:
   struct Options {
     std::uint32_t super_uid = 0;
-    static constexpr auto keys =
-        std::tuple{key("super-uid", &Options::super_uid, "Another user who may do everything")};
+    static constexpr auto keys = std::tuple{
+        key("super-uid", &Options::super_uid, "Another user who is exempt from all checks")};
   };
   AccessControl(Setup setup, Options options) : Xlator(std::move(setup)), options_(options) {}
 

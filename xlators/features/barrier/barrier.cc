@@ -34,10 +34,10 @@ class Barrier final : public EveryFopXlator<Barrier> {
   struct Options {
     bool barrier = false;
     Seconds timeout{120};
-    static constexpr auto keys = std::tuple{
-        key("barrier", &Options::barrier, "Hold answers to changes back"),
-        key("barrier-timeout", &Options::timeout, "Let them go by themselves after this time")
-            .range(0, 360)};
+    static constexpr auto keys =
+        std::tuple{key("barrier", &Options::barrier, "Delay the replies to changes"),
+                   key("barrier-timeout", &Options::timeout, "Lift the barrier after this time")
+                       .range(0, 360)};
   };
   Barrier(Setup setup, Options options)
       : EveryFopXlator<Barrier>(std::move(setup)), options_(options) {}
@@ -74,7 +74,8 @@ class Barrier final : public EveryFopXlator<Barrier> {
  private:
   void raise_barrier() {
     until_ = lane().now() + std::chrono::seconds(options_.timeout.count);
-    log_.info("answers to changes wait from now on, for {} s at most", options_.timeout.count);
+    log_.info("the barrier is up: replies to changes are delayed for at most {} s",
+              options_.timeout.count);
   }
   void lift() {
     until_ = Nanos::zero();
@@ -86,7 +87,7 @@ class Barrier final : public EveryFopXlator<Barrier> {
     --held_;
     if (wake == Wake::timed_out && until_ != Nanos::zero()) {
       log_.warning(
-          "barrier-timeout is over: answers go on, though the barrier was not switched off");
+          "barrier-timeout has expired: replies resume although the barrier was not disabled");
       lift();
     }
   }

@@ -80,7 +80,7 @@ Result<Void> Index::link_deferred_entries() {
   const std::string path = options_.base + "/held-marks";
   if (const Result<Void> opened = offload([&] { return deferred_.open(path); }); !opened) {
     // A full brick must still start. No index entry is deferred then.
-    log_.warning("{}: {}; new files cost more until the next start", opened.error().detail,
+    log_.warning("{}: {}; creating files is slower until the brick restarts", opened.error().detail,
                  describe(opened.error().code));
     return Void{};
   }
@@ -113,9 +113,10 @@ Result<Void> Index::make_directories() {
   for (const IndexKind kind : {IndexKind::pending, IndexKind::dirty, IndexKind::entry_changes}) {
     if (kind == IndexKind::dirty && dirty_.empty()) continue;
     if (const Errno made = store_.make(kind); made != Errno::ok)
-      return raise(made, fmt::format("cannot make the index directory {}/{}: {}; make its parent, "
-                                     "or mount the brick's file system",
-                                     store_.base(), directory_of(kind), describe(made)));
+      return raise(made,
+                   fmt::format("cannot create the index directory {}/{}: {}; create its parent, "
+                               "or mount the brick's file system",
+                               store_.base(), directory_of(kind), describe(made)));
   }
   return Void{};
 }
@@ -257,8 +258,8 @@ void Index::apply_results(const Plan& plan, const Gfid& gfid, IndexedInode& stat
   auto log_failure = [&](const Result<Void>& outcome) {
     if (!outcome)
       log_.warning(
-          "index of <gfid:{}>: {}; heal looks at the object in vain, or not before its "
-          "next change",
+          "cannot update the heal index for <gfid:{}>: {}; self-heal may check the "
+          "object needlessly, or miss it until its next change",
           gfid.text(), describe(outcome.error()));
   };
   if (!plan.name_removed.empty()) log_failure(remove_name(gfid, plan.name_removed));
@@ -287,7 +288,8 @@ void Index::apply_results(const Plan& plan, const Gfid& gfid, IndexedInode& stat
 Result<Void> Index::purge(const Gfid& gfid) {
   const Gfid aside = lane().new_gfid();
   const Errno purged = offload_brief([&] { return store_.purge(gfid, aside); });
-  if (purged != Errno::ok) return raise(purged, "cannot drop the names that changed in it");
+  if (purged != Errno::ok)
+    return raise(purged, "cannot remove the directory's list in entry-changes");
   return Void{};
 }
 
@@ -296,7 +298,7 @@ Result<Void> Index::remove_name(const Gfid& gfid, const std::string& entry) {
   const IndexPlace place = IndexPlace::of_change(gfid, entry);
   const Errno removed = offload_brief([&] { return store_.remove(place); });
   if (removed != Errno::ok && removed != Errno::noent)
-    return raise(removed, "cannot drop the changed name " + entry);
+    return raise(removed, "cannot remove " + entry + " from entry-changes");
   return Void{};
 }
 

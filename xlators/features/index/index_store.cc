@@ -84,15 +84,19 @@ Errno IndexStore::make_base(const IndexPlace& place, const Gfid& token) const {
 Result<bool> IndexStore::add(const IndexPlace& place, const Gfid& token) const {
   const std::string from = base_file(place.kind, token), to = path(place);
   // A concurrent listing may remove an unused base file again.
-  for (int tries = 0; tries < 4; ++tries) {
+  constexpr int attempts_max = 4;
+  for (int tries = 0; tries < attempts_max; ++tries) {
     const Errno linked = outcome_of(::link(from.c_str(), to.c_str()));
     if (linked == Errno::ok) return true;
     if (linked == Errno::exist) return false;
-    if (linked != Errno::noent) return fail(linked, {}, "cannot make the index entry " + to);
+    if (linked != Errno::noent) return fail(linked, {}, "cannot create the index entry " + to);
     if (const Errno made = make_base(place, token); made != Errno::ok)
-      return fail(made, {}, "cannot make the index file " + from);
+      return fail(made, {}, "cannot create the index file " + from);
   }
-  return fail(Errno::io, {}, "somebody removes the index file " + from + " all the time");
+  return fail(
+      Errno::io, {},
+      fmt::format("cannot create the index entry {}: its base file {} was missing in {} attempts",
+                  to, from, attempts_max));
 }
 
 Errno IndexStore::remove(const IndexPlace& place) const {

@@ -161,7 +161,8 @@ Result<Void> Recovery::run_command(const Call& call, const Dict& xattrs) {
   record_.is_unverified = false;
   Result<Void> synced = sync();
   store();
-  if (synced) log_.info("the brick is verified: self-heal knows what it may have lost");
+  if (synced)
+    log_.info("the brick is verified: self-heal has identified the changes that it may have lost");
   return synced;
 }
 

@@ -50,7 +50,10 @@ Result<Void> Index::check_name(const std::string& entry) const {
   const bool is_name = !entry.empty() && entry != "." && entry != ".." &&
                        entry.find('/') == std::string::npos &&
                        entry.find('\0') == std::string::npos && entry.size() <= NAME_MAX;
-  if (!is_name) return raise(Errno::inval, "the request's name is none");
+  if (!is_name)
+    return raise(Errno::inval,
+                 "invalid index entry name: it is empty, too long, \".\" or \"..\", or contains "
+                 "\"/\" or NUL");
   return Void{};
 }
 

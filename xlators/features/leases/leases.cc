@@ -26,7 +26,7 @@ class Leases final : public EveryFopXlator<Leases> {
     static constexpr auto keys =
         std::tuple{key("leases", &Options::is_on, "Programs may take leases on files"),
                    key("lease-lock-recall-timeout", &Options::recall_timeout,
-                       "Take a lease away that was not given back for so long")
+                       "Revoke a recalled lease after this time")
                        .range(1, 1 << 30)};
   };
   Leases(Setup setup, Options options)
@@ -43,7 +43,8 @@ class Leases final : public EveryFopXlator<Leases> {
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
     if (!applies_to(call, op.xdata)) return next(call, op);
-    if (asks_for_local_file(op)) return raise(Errno::opnotsupp, "leases bind reads");
+    if (asks_for_local_file(op))
+      return raise(Errno::opnotsupp, "local reads are not possible while features.leases is on");
     const std::optional<Access> access = access_of(op);
     const InodePtr inode(access ? target_inode(op) : nullptr);
     if (!inode) return next(call, op);
@@ -244,7 +245,7 @@ Result<Lease::Reply> Leases::fop(Call& call, Lease& op) {
 
 /// errors  perm: another owner uses the file, or has a lease, which is then recalled
 Result<Void> Leases::take(const Owner& owner, const InodePtr& inode, LeaseType type) {
-  if (inode->is_dir()) return raise(Errno::perm, "leases are for files");
+  if (inode->is_dir()) return raise(Errno::perm, "a directory cannot have a lease");
   FileLeases& leases = of(*inode);
   const Access access = type == LeaseType::read_write ? Access::change : Access::read;
   if (leases.forbids(owner, access)) recall(inode);
@@ -278,8 +279,9 @@ void Leases::await_release(const InodePtr& inode) {
   if (wake == Wake::timed_out) {
     ++revocations_;
     for (const FileLeases::Grant& grant : leases.grants)
-      log_.warning("{}: client {} has not given its lease back for {} s, and loses it",
-                   inode->gfid().text(), grant.owner.client->uid(), options_.recall_timeout.count);
+      log_.warning(
+          "<gfid:{}>: revoking the lease of client {}, which did not release it within {} s",
+          inode->gfid().text(), grant.owner.client->uid(), options_.recall_timeout.count);
   }
   leases.grants.clear();
   leases.is_recalled = false;

@@ -115,7 +115,8 @@ void Locks::flag_abandoned(std::vector<Xattrop> xattrops) {
       const Result<Xattrop::Reply> flagged = top->fop(call, op);
       if (!flagged && flagged.error() != Errno::noent && flagged.error() != Errno::stale)
         log_.warning(
-            "<gfid:{}>: a client went while it changed it, and it cannot be marked for heal: {}",
+            "cannot flag <gfid:{}> for heal after a client disconnected during a change: {}; "
+            "run \"gluster volume heal VOLNAME full\"",
             op.loc.gfid().text(), ashlar::describe(flagged.error()));
     }
   });

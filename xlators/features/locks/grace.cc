@@ -18,8 +18,9 @@ Result<Void> Locks::begin_grace() {
   const Result<Getxattr::Reply> found = next(own, get);
   if (!found && found.error() == Errno::nodata) return Void{};
   if (!found)
-    log_.warning("the mark of POSIX locks cannot be read; strangers wait for {} s: {}",
-                 grace / std::chrono::seconds(1), ashlar::describe(found.error()));
+    log_.warning("cannot read {}; new POSIX locks wait {} s while old ones are reclaimed: {}",
+                 posix_locks_xattr.text, grace / std::chrono::seconds(1),
+                 ashlar::describe(found.error()));
   has_grace_xattr_ = found.has_value();
   grace_ends_ = lane().now() + grace;
   nursery_.spawn([this] { end_grace(); });
@@ -34,8 +35,8 @@ void Locks::end_grace() {
   Call own = own_call();
   Removexattr remove{.loc = Loc::of(inodes().root()), .name_ = std::string(posix_locks_xattr.text)};
   if (auto removed = next(own, remove); !removed)
-    log_.warning("the mark of POSIX locks stays on the brick: {}",
-                 ashlar::describe(removed.error()));
+    log_.warning("cannot remove {}; the next start has a needless grace period: {}",
+                 posix_locks_xattr.text, ashlar::describe(removed.error()));
 }
 
 Errno Locks::wait_for_reclaims(const Lk& op) {
@@ -52,9 +53,9 @@ void Locks::set_grace_xattr() {
   set.dict.set_bytes(posix_locks_xattr, "1");
   if (auto done = next(own, set); !done)
     log_.warning(
-        "the brick cannot be marked: when it is killed, POSIX locks may go to others "
-        "before their holders are back: {}",
-        ashlar::describe(done.error()));
+        "cannot set {}; after a restart of the brick, other clients may get POSIX locks "
+        "before their holders reclaim them: {}",
+        posix_locks_xattr.text, ashlar::describe(done.error()));
 }
 
 }  // namespace ashlar::locks

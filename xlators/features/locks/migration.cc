@@ -47,9 +47,10 @@ Result<Void> Locks::set_lockinfo(const Call& call, Fd& fd, std::string_view lock
   bool ok = false;
   const Dict info = parsed(lockinfo, ok);
   if (!ok)
-    return raise(Errno::inval, fmt::format("the value of {} is no dictionary; give what the "
-                                           "former file descriptor was asked for",
-                                           lockinfo_name.text));
+    return raise(Errno::inval,
+                 fmt::format("the value of {} is not a dictionary; pass the value that "
+                             "was read from the old file descriptor",
+                             lockinfo_name.text));
   TRY(const std::string key, lockinfo_key());
   const auto former = static_cast<std::uint64_t>(info.get_int(key).value_or(0));
   InodeLocks* locks = find_locks(*fd.inode());
@@ -79,9 +80,10 @@ Result<std::string> Locks::pathinfo() {
 
 Result<Setxattr::Reply> Locks::begin_migration(const Call& call, Inode& inode) {
   if (call.pid != pids::rebalance || !call.client)
-    return raise(Errno::inval, "only rebalance moves POSIX locks");
+    return raise(Errno::inval, "only rebalance may migrate POSIX locks");
   InodeLocks& locks = locks_of(inode);
-  if (locks.migrator) return raise(Errno::inval, "the POSIX locks are being moved already");
+  if (locks.migrator)
+    return raise(Errno::inval, "the file's POSIX locks are already being migrated");
   locks.migrator = call.client;
   list(locks);
   return Setxattr::Reply{};
@@ -121,7 +123,7 @@ Result<Setactivelk::Reply> Locks::fop(Call&, Setactivelk& op) {
   for (const ActiveLock& active : op.locks) {
     const Result<ByteRange> range = ByteRange::of_posix(active.flock.start, active.flock.len);
     if (!range || active.flock.type > Flock::write)
-      return raise(Errno::inval, "a lock that came with the file has no valid range or type");
+      return raise(Errno::inval, "a migrated lock has an invalid range or type");
     locks.posix.set({.holder = {.client = ClientPtr(new Client(active.client_uid)),
                                 .owner = active.flock.lk_owner,
                                 .pid = static_cast<std::int32_t>(active.flock.pid)},

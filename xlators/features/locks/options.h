@@ -27,22 +27,23 @@ struct Options {
   }
 
   static constexpr auto keys = std::tuple{
-      key("mandatory-locking", &Options::mandatory, "Which POSIX locks bind reads and writes")
+      key("mandatory-locking", &Options::mandatory, "Which POSIX locks block reads and writes")
           .one_of("off|file|forced|optimal"),
       key("enforce-mandatory-lock", &Options::enforces,
-          "Fail reads and writes without a lock on files that are marked so"),
+          "Require a lock for I/O on files with the enforcement xattr"),
       key("trace", &Options::is_traced, "Log every lock request"),
-      key("notify-contention", &Options::notifies, "Tell holders of locks that others wait"),
+      key("notify-contention", &Options::notifies,
+          "Notify the holder of a lock that others wait for"),
       key("notify-contention-delay", &Options::notice_delay,
           "Seconds between two notices about one lock")
           .range(0, 60),
       key("revocation-secs", &Options::revocation_age,
-          "Take locks away after this time when others wait; 0: never")
+          "Revoke locks of this age when others wait; 0: never")
           .range(0, 2147483647),
       key("revocation-clear-all", &Options::revokes_waiting,
-          "When locks are taken away, send those away too that wait"),
+          "A revocation also fails the waiting requests"),
       key("revocation-max-blocked", &Options::waiting_max,
-          "Take locks away when more than this many wait; 0: any number may")
+          "Revoke locks when this many requests wait; 0: no limit")
           .range(0, 2147483647),
       key("monkey-unlocking", &Options::is_monkey, "Ignore one unlock in a hundred; for tests"),
   };

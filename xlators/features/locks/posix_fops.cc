@@ -35,8 +35,7 @@ Result<Lk::Reply> Locks::fop(Call& call, Lk& op) {
       return set_lock(call, op);
     default:
       return raise(Errno::opnotsupp,
-                   "no client of GlusterFS 10 reserves locks or asks for the "
-                   "locks of an fd; use SETLK and GETLK");
+                   "lock reservation and GETLK_FD are not supported; use SETLK and GETLK");
   }
 }
 

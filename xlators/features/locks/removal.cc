@@ -51,8 +51,8 @@ Errno Locks::wait_for_holders(const Call& call, InodeLocks& locks) {
     if (wake == Wake::canceled) return Errno::intr;
     if (wake == Wake::signaled) continue;
     log_.warning(
-        "<gfid:{}> is removed although clients have held locks on it for {} s since asked "
-        "to let go; they may get stale errors",
+        "removing <gfid:{}> although clients did not release their locks on it within {} s; "
+        "they may get ESTALE",
         locks.inode.gfid().text(),
         std::chrono::duration_cast<std::chrono::seconds>(removal_timeout).count());
     return Errno::ok;

@@ -20,7 +20,7 @@ Result<Fgetxattr::Reply> Locks::fop(Call& call, Fgetxattr& op) {
   if (auto cleared = clear(call, inode_of(op.fd), op.name_)) return *std::move(cleared);
   if (op.name_ == lockinfo_name.text && op.fd) return get_lockinfo(*op.fd);
   if (has_mandatory_locking() && asks_for_local_file(op))
-    return raise(Errno::opnotsupp, "locks bind reads");
+    return raise(Errno::opnotsupp, "local reads are not possible with mandatory locking");
   return every(call, op);
 }
 

@@ -35,7 +35,8 @@ Result<Void> Trash::reconfigure(const OptionMap& map) {
   if (!options_.trash) return Void{};
   nursery_.spawn([this] {
     if (const Result<Void> ready = prepare(); !ready)
-      log_.error("no trash folder, so nothing is kept: {}", describe(ready.error()));
+      log_.error("cannot prepare the trash directory, so deleted files are not kept: {}",
+                 describe(ready.error()));
   });
   return Void{};
 }
@@ -147,7 +148,7 @@ Result<Unlink::Reply> Trash::fop(Call& call, Unlink& op) {
     Result<std::optional<Unlink::Reply>> moved = move_to_trash(call, op.loc);
     if (moved && *moved) return std::move(**moved);
     if (!moved && moved.error() != Errno::noent)
-      log_.warning("\"{}\" is deleted at once, for it cannot be kept: {}", op.loc.name,
+      log_.warning("cannot move \"{}\" to the trash, so it is deleted: {}", op.loc.name,
                    describe(moved.error()));
   }
   return next(call, op);
@@ -199,7 +200,7 @@ Result<Void> Trash::copy_data(Call& own, const InodePtr& from, const FdPtr& to,
 void Trash::before_truncate(const Call& call, const InodePtr& inode, std::uint64_t new_size) {
   if (!concerns(call) || !inode) return;
   if (const Result<Void> kept = keep_copy(call, inode, new_size); !kept)
-    log_.warning("<gfid:{}> is cut short without a copy in the trash: {}", inode->gfid().text(),
+    log_.warning("<gfid:{}> is truncated without a copy in the trash: {}", inode->gfid().text(),
                  describe(kept.error()));
 }
 
@@ -219,11 +220,13 @@ Result<Open::Reply> Trash::fop(Call& call, Open& op) {
 // The trash directory itself
 
 Result<Mkdir::Reply> Trash::fop(Call& call, Mkdir& op) {
-  if (is_trash_folder(call, op.loc)) return raise(Errno::perm, "the name is the trash folder's");
+  if (is_trash_folder(call, op.loc))
+    return raise(Errno::perm, "the name is reserved for the trash directory");
   return next(call, op);
 }
 Result<Rmdir::Reply> Trash::fop(Call& call, Rmdir& op) {
-  if (is_trash_folder(call, op.loc)) return raise(Errno::perm, "switch features.trash off first");
+  if (is_trash_folder(call, op.loc))
+    return raise(Errno::perm, "cannot remove the trash directory; switch features.trash off first");
   return next(call, op);
 }
 Result<Rename::Reply> Trash::fop(Call& call, Rename& op) {

@@ -40,13 +40,14 @@ class Trash final : public Xlator {
     bool internal = false;
     std::string brick;
     static constexpr auto keys = std::tuple{
-        key("trash", &Options::trash, "Keep what is deleted or cut short"),
+        key("trash", &Options::trash, "Keep deleted files and copies of truncated ones"),
         key("trash-dir", &Options::folder, "Name of the folder, in the root of the volume"),
         key("trash-eliminate-path", &Options::eliminated,
             "Folders whose files are deleted at once, separated by commas"),
         key("trash-max-filesize", &Options::max_size, "Larger files are deleted at once")
             .range(0, 1 << 30),
-        key("trash-internal-op", &Options::internal, "Keep what heal and rebalance delete, too"),
+        key("trash-internal-op", &Options::internal,
+            "Also keep files that heal and rebalance delete"),
         key("brick-path", &Options::brick,
             "Accepted; the paths in the trash are those of the volume")};
   };

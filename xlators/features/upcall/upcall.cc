@@ -26,9 +26,9 @@ class Upcall final : public EveryFopXlator<Upcall> {
     bool is_on = false;
     std::int64_t timeout_s = 60;
     static constexpr auto keys = std::tuple{
-        key("cache-invalidation", &Options::is_on, "Tell clients what others have changed"),
+        key("cache-invalidation", &Options::is_on, "Notify clients of changes by other clients"),
         key("cache-invalidation-timeout", &Options::timeout_s,
-            "Seconds for which a client hears of changes after it has seen an object")
+            "Seconds after an access in which a client is notified of changes")
             .range(0, 1 << 30),
     };
   };

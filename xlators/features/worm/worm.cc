@@ -54,7 +54,8 @@ class Worm final : public EveryFopXlator<Worm> {
     static constexpr auto keys = std::tuple{
         key("worm", &Options::worm, "Files are written once, and not removed"),
         key("worm-file-level", &Options::file_level, "Keep single files for a time (not built)"),
-        key("worm-files-deletable", &Options::files_deletable, "Of worm-file-level")};
+        key("worm-files-deletable", &Options::files_deletable,
+            "No effect without worm-file-level")};
   };
   Worm(Setup setup, Options options) : EveryFopXlator<Worm>(std::move(setup)), options_(options) {}
 

@@ -19,7 +19,8 @@ constexpr seconds reserve_interval{5};
 bool is_reserve_reached(int fd, const Settings& settings, const Log& log) {
   struct statvfs st;
   if (::fstatvfs(fd, &st) != 0) {
-    log.warning("cannot tell the free space: {}", describe(last_errno()));
+    log.warning("cannot read the brick's free space, so storage.reserve is not enforced: {}",
+                describe(last_errno()));
     return false;
   }
   if (settings.reserve_bytes > 0) return st.f_bfree * st.f_bsize <= settings.reserve_bytes;
@@ -94,7 +95,8 @@ Result<Void> Posix::reconfigure(const OptionMap& map) {
         Node::of_fd(brick_->root())
             .chown(id(settings_->options.brick_uid), id(settings_->options.brick_gid));
     if (owned != Errno::ok)
-      return raise(owned, "cannot give the brick's root to brick-uid and brick-gid");
+      return raise(owned,
+                   "cannot change the owner of " + brick_->path() + " to brick-uid and brick-gid");
   }
   settings_changed_.notify_all();
   return Void{};

@@ -49,7 +49,7 @@ struct Options {
       key("o-direct", &Options::o_direct, "Open files with O_DIRECT"),
       key("mandate-attribute", &Options::mandate_attribute,
           "Refuse a file system without extended attributes"),
-      key("export-statfs-size", &Options::export_statfs_size, "Tell clients the brick's size"),
+      key("export-statfs-size", &Options::export_statfs_size, "Report the brick's size to clients"),
       key("background-unlink", &Options::background_unlink,
           "Keep big files open while they are unlinked"),
       key("janitor-sleep-duration", &Options::janitor_sleep, "Seconds between landfill cleanings")
@@ -62,7 +62,7 @@ struct Options {
       key("brick-gid", &Options::brick_gid, "Group of the brick's root; -1 leaves it")
           .range(-1, 4294967295.0),
       key("node-uuid-pathinfo", &Options::node_uuid_pathinfo,
-          "pathinfo tells the node's uuid, not its host name"),
+          "pathinfo reports the node's UUID, not its host name"),
       key("health-check-interval", &Options::health_check_interval,
           "Seconds between health checks; 0 for none")
           .range(0, 1e9),
@@ -70,17 +70,18 @@ struct Options {
           "Seconds that a health check may take; 0 for no limit")
           .range(0, 1e9),
       key("reserve", &Options::reserve, "Space kept free: percent below 100, else bytes"),
-      key("batch-fsync-mode", &Options::batch_fsync_mode, "How fsyncs with batch-fsync are joined")
+      key("batch-fsync-mode", &Options::batch_fsync_mode,
+          "No effect: the file system combines concurrent fsyncs")
           .one_of("none|syncfs|syncfs-single-fsync|syncfs-reverse-fsync|reverse-fsync"),
       key("batch-fsync-delay-usec", &Options::batch_fsync_delay_us,
-          "Microseconds to wait for more fsyncs"),
+          "No effect: the file system combines concurrent fsyncs"),
       key("xattr-user-namespace-mode", &Options::xattr_user_namespace_mode,
           "No effect on Linux, which has xattr namespaces"),
       key("update-link-count-parent", &Options::update_link_count_parent,
           "Keep trusted.pgfid.* link counters"),
       key("gfid2path", &Options::gfid2path, "Keep trusted.gfid2path.* back references"),
       key("gfid2path-separator", &Options::gfid2path_separator,
-          "Stands between the paths of glusterfs.gfidtopath"),
+          "Separator of the paths in glusterfs.gfidtopath"),
       key("shared-brick-count", &Options::shared_brick_count,
           "Bricks that share this file system; statfs is divided by it"),
       key("disable-landfill-purge", &Options::disable_landfill_purge, "Never empty the landfill"),

@@ -177,7 +177,9 @@ Result<Void> Posix::check_entry(const Loc& loc) const {
   if (!loc.parent) return raise(Errno::inval, "the request names no parent directory");
   const std::string_view name = loc.name;
   if (name.empty() || name == "." || name == ".." || name.find('\0') != std::string_view::npos)
-    return raise(Errno::inval, "the request's name is none");
+    return raise(Errno::inval, "invalid file name \"" +
+                                   std::string(name.substr(0, name.find('\0'))) +
+                                   "\": it is empty, \".\" or \"..\", or contains NUL");
   if (name.find('/') != std::string_view::npos) return raise(Errno::perm);
   if (name.size() > NAME_MAX) return raise(Errno::nametoolong);
   if (loc.parent->is_root() && name == names::private_dir) return raise(Errno::perm);
@@ -196,7 +198,7 @@ Result<Gfid> Posix::requested_gfid(const Call& call, const Dict& xdata) {
   const auto gfid = xdata.get_gfid(keys::gfid_req);
   if (gfid && !gfid->is_null()) return *gfid;
   if (call.pid == pids::trash) return lane().new_gfid();
-  return raise(Errno::inval, "the request gives no gfid-req for the new object");
+  return raise(Errno::inval, "the request has no gfid-req for the new object");
 }
 
 Iatt Posix::cache_found(const Found& found) {
@@ -226,7 +228,8 @@ void Posix::add_fd_counts(const Dict& request, const Inode* inode, Dict& reply) 
 }
 
 Result<Ipc::Reply> Posix::serve(Call&, Ipc& op) {
-  return raise(Errno::opnotsupp, "no xlator of this brick takes IPC " + std::to_string(op.op));
+  return raise(Errno::opnotsupp,
+               "no translator of this brick handles IPC " + std::to_string(op.op));
 }
 
 // --- NewObject ----------------------------------------------------------------------------------

@@ -36,7 +36,8 @@ void raise_descriptor_limit(const Log& log) {
   const rlimit most{.rlim_cur = limit.rlim_max, .rlim_max = limit.rlim_max};
   if (limit.rlim_cur < limit.rlim_max && ::setrlimit(RLIMIT_NOFILE, &most) == 0)
     limit.rlim_cur = limit.rlim_max;
-  log.info("the limit of open files stays at {}; a busy brick wants 65536", limit.rlim_cur);
+  log.info("the limit of open files stays at {}; a busy brick needs 65536, so raise RLIMIT_NOFILE",
+           limit.rlim_cur);
 }
 
 }  // namespace
@@ -100,7 +101,8 @@ Result<Void> Brick::check_volume_id() {
   if (config_.volume_id.empty()) return Void{};
   const auto wanted = Gfid::parse(config_.volume_id);
   if (!wanted)
-    return fail(Errno::inval, "option volume-id is \"" + config_.volume_id + "\"; a UUID is due");
+    return fail(Errno::inval,
+                "option volume-id is \"" + config_.volume_id + "\"; it must be a UUID");
   Result<std::string> present = Node::of_fd(root()).get_xattr(names::volume_id);
   if (!present) {
     const Errno code = present.error().code;
@@ -144,7 +146,7 @@ Result<Void> Brick::open_private(const Log& log) {
   private_ = open_or_make(root(), names::private_dir, 0700);
   if (!private_) {
     const Errno code = last_errno();
-    return fail(code, "cannot open or make " + path() + "/.glusterfs" + because(code));
+    return fail(code, "cannot open or create " + path() + "/.glusterfs" + because(code));
   }
   const std::string base = path() + "/.glusterfs/";
   char name[3];
@@ -153,7 +155,7 @@ Result<Void> Brick::open_private(const Log& log) {
     first_level_[i] = open_or_make(private_.get(), name, 0700);
     if (!first_level_[i]) {
       const Errno code = last_errno();
-      return fail(code, "cannot open or make " + base + name + because(code));
+      return fail(code, "cannot open or create " + base + name + because(code));
     }
     first_level_path_[i] = base + name + "/";
   }
@@ -181,7 +183,7 @@ Result<Void> Brick::check_root_handle() {
     if (code == Errno::ok && ::symlinkat("../../..", first_level(gfid), handle_name.c_str()) != 0)
       code = last_errno();
     if (code == Errno::ok) return Void{};
-    return fail(code, "cannot make the root handle " + handle_path(gfid) + because(code));
+    return fail(code, "cannot create the root handle " + handle_path(gfid) + because(code));
   }
   if (st.st_dev == root_st.st_dev && st.st_ino == root_st.st_ino) return Void{};
   return fail(Errno::inval, "the root handle " + handle_path(gfid) + " does not lead to " + path() +
@@ -192,7 +194,7 @@ Result<Void> Brick::prepare_landfill(const Log& log) {
   landfill_ = open_or_make(private_.get(), "landfill", 0755);
   if (!landfill_) {
     const Errno code = last_errno();
-    return fail(code, "cannot open or make " + path() + "/.glusterfs/landfill" + because(code));
+    return fail(code, "cannot open or create " + path() + "/.glusterfs/landfill" + because(code));
   }
   // Before GlusterFS 3.3 the landfill was a visible directory. A user's directory of that name has
   // a gfid.
@@ -212,7 +214,7 @@ Result<Void> Brick::prepare_unlink(const Log& log) {
   unlink_ = open_or_make(private_.get(), "unlink", 0600);
   if (!unlink_) {
     const Errno code = last_errno();
-    return fail(code, "cannot open or make " + path() + "/.glusterfs/unlink" + because(code));
+    return fail(code, "cannot open or create " + path() + "/.glusterfs/unlink" + because(code));
   }
   // These files were unlinked while open when the brick went down. No client has them open now.
   const Errno cleaned = remove_tree(unlink_.get(), ".", false, {});
@@ -227,7 +229,8 @@ Result<Void> Brick::own_root() {
   const auto id = [](std::int64_t value) { return value < 0 ? -1u : static_cast<unsigned>(value); };
   if (::fchown(root(), id(config_.uid), id(config_.gid)) == 0) return Void{};
   const Errno code = last_errno();
-  return fail(code, "cannot give " + path() + " to brick-uid and brick-gid" + because(code));
+  return fail(
+      code, "cannot change the owner of " + path() + " to brick-uid and brick-gid" + because(code));
 }
 
 }  // namespace ashlar::posix

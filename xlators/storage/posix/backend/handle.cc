@@ -185,8 +185,8 @@ Result<EntryLocation> Brick::directory_location(const Gfid& gfid) const {
   Result<EntryLocation> place = parse_directory_handle(*text);
   if (!place)
     return fail(Errno::inval, "the handle " + handle_path(gfid) + " holds \"" + *text +
-                                  "\", which is no directory handle; remove it, the next "
-                                  "lookup by name makes it anew");
+                                  "\", which is not a directory handle; remove it, and the next "
+                                  "lookup by name recreates it");
   return place;
 }
 
@@ -204,7 +204,7 @@ Result<SharedFd> Brick::open_directory(const Gfid& gfid) const {
   if (!found) return fail(found.error().code == Errno::nodata ? Errno::stale : found.error().code);
   if (*found != gfid)
     return fail(Errno::stale, "the handle of directory " + gfid.text() + " leads to " +
-                                  found->text() + "; a lookup by name mends it");
+                                  found->text() + "; a lookup by name repairs it");
   return std::make_shared<const Descriptor>(std::move(directory));
 }
 

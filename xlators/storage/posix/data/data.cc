@@ -84,7 +84,7 @@ bool is_within_allocated(const struct stat& st, std::uint64_t offset, std::uint6
 ///       pool unless the disk is quick. The bytes go straight into the reply's buffer.
 Result<Read::Reply> Posix::serve(Call& call, Read& op) {
   if (!op.fd) return raise(Errno::badf);
-  if (op.size == 0) return raise(Errno::inval, "a read asks for no bytes");
+  if (op.size == 0) return raise(Errno::inval, "the size of a read must not be 0");
   const std::size_t size = std::min<std::size_t>(op.size, transfer_bytes_max);
   if (op.offset > static_cast<std::uint64_t>(INT64_MAX) - size) return raise(Errno::inval);
   Target target(*this, op.fd);
@@ -321,7 +321,7 @@ Result<Rchecksum::Reply> Posix::serve(Call& call, Rchecksum& op) {
   if (!op.fd) return raise(Errno::badf);
   const std::size_t size = op.len;
   if (size > transfer_bytes_max || op.offset > static_cast<std::uint64_t>(INT64_MAX) - size)
-    return raise(Errno::inval, "rchecksum of more than 64 MiB at once");
+    return raise(Errno::inval, "rchecksum: the range exceeds 64 MiB or the largest file offset");
   Target target(*this, op.fd);
   const bool is_sha256 = settings_->options.fips_mode_rchecksum;
   IoBuf buffer = IoBuf::allocate(std::max<std::size_t>(size, 1));

@@ -94,8 +94,7 @@ Result<Fallocate::Reply> Posix::serve(Call& call, Fallocate& op) {
   if (!is_range(op.offset, op.size)) return raise(Errno::fbig);
   if ((op.flags & ~std::uint32_t{FALLOC_FL_KEEP_SIZE}) != 0)
     return raise(Errno::opnotsupp,
-                 "of fallocate's modes only KEEP_SIZE exists here; use discard "
-                 "or zerofill");
+                 "fallocate supports only the mode KEEP_SIZE; use discard or zerofill");
   Target target(*this, op.fd);
   const bool lacks_space = !check_space(call, op.xdata);
   return change_allocation(*brick_, call, op, target, [&]() -> Errno {
@@ -142,7 +141,7 @@ Result<Zerofill::Reply> Posix::serve(Call& call, Zerofill& op) {
 Result<Seek::Reply> Posix::serve(Call&, Seek& op) {
   if (!op.fd) return raise(Errno::badf);
   if (op.what != SeekWhat::data && op.what != SeekWhat::hole)
-    return raise(Errno::opnotsupp, "seek looks for data or holes only");
+    return raise(Errno::opnotsupp, "seek supports only SEEK_DATA and SEEK_HOLE");
   if (!is_range(op.offset, 0)) return raise(Errno::nxio);  // as lseek(2) of a negative offset
   Target target(*this, op.fd);
   return offload_brief([&]() -> Result<Seek::Reply> {

@@ -296,11 +296,11 @@ Result<Symlink::Reply> Posix::serve(Call& call, Symlink& op) {
 // --- Fops that no release-10 brick serves either ------------------------------------------------
 
 Result<Icreate::Reply> Posix::serve(Call&, Icreate&) {
-  return raise(Errno::nosys, "no GlusterFS 10 brick makes inodes without a name; use create");
+  return raise(Errno::nosys, "icreate is not supported, as in GlusterFS 10; use create");
 }
 
 Result<Namelink::Reply> Posix::serve(Call&, Namelink&) {
-  return raise(Errno::nosys, "no GlusterFS 10 brick names such inodes; use link");
+  return raise(Errno::nosys, "namelink is not supported, as in GlusterFS 10; use link");
 }
 
 /// Runs create, write and fsetxattr in turn. It is not atomic.

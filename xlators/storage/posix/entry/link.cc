@@ -47,7 +47,7 @@ Result<Mknod::Reply> Posix::serve(Call& call, Mknod& op) {
   const Settings& settings = *settings_;
   const std::uint32_t type = op.mode & S_IFMT ? op.mode & S_IFMT : S_IFREG;
   if (type == S_IFDIR || type == S_IFLNK)
-    return raise(Errno::inval, "mknod makes no directories or links");
+    return raise(Errno::inval, "mknod cannot create a directory or a symbolic link");
   const std::string& name_below = op.loc.name;
   const bool may_exist = op.xdata.contains(keys::internal_fop);
   // Heal relinks a file that was unlinked while open, so that its clients keep using the same file.
@@ -162,7 +162,7 @@ Result<Link::Reply> Posix::serve(Call& call, Link& op) {
     if (settings.options.gfid2path && user_links + 1 <= gfid2path_links_max) {
       const Errno recorded = add_gfid2path(*brick_, file.node(), parent.gfid(), op.to.name);
       if (recorded != Errno::ok && recorded != Errno::nospc)
-        return fail(recorded, name(), "cannot note the link in gfid2path");
+        return fail(recorded, name(), "cannot record the new link in trusted.gfid2path");
     }
     undo.keep();
     TRY(reply.stat, file.iatt_after(call));

@@ -43,7 +43,8 @@ Result<Gfid> heal_gfid(const NamedLookup& lookup, const Node& node, const Found&
   const Errno set = node.set_xattr(names::gfid, bytes, XATTR_CREATE);
   if (set == Errno::exist) return read_gfid(node);
   if (set != Errno::ok) return fail(set);
-  lookup.log.info("gave gfid {} to {}", wanted->text(), describe(lookup.op.loc));
+  lookup.log.info("assigned gfid {} to {}, which had none", wanted->text(),
+                  describe(lookup.op.loc));
   return *wanted;
 }
 

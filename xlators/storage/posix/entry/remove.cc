@@ -125,9 +125,8 @@ Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
       if (auto undone = brick_->restore_handle(victim.gfid, victim.is_open, parent.fd(),
                                                op.loc.name, victim.st);
           !undone)
-        log_.error(
-            "cannot undo the unlink of {}: {}; the next lookup by name makes its handle anew",
-            op.loc.name, describe(undone.error()));
+        log_.error("cannot undo the unlink of {}: {}; the next lookup by name recreates its handle",
+                   op.loc.name, describe(undone.error()));
       return fail(code, name());
     }
     if (!victim.is_linked_elsewhere()) removal.confirm();
@@ -192,7 +191,7 @@ Result<Rmdir::Reply> Posix::serve(Call& call, Rmdir& op) {
     if (found) gfid = *found;
   }
   if (op.loc.inode && op.loc.gfid() != gfid)
-    return raise(Errno::stale, "the name leads to another directory than the request says");
+    return raise(Errno::stale, "the directory of that name does not have the gfid in the request");
   const bool is_recursive = op.xflags != 0;
   const InodePtr inode = gfid.is_null() ? InodePtr{} : inodes().intern(gfid, st.st_mode);
   LastNameRemoval removal(*this, inode ? &object_of(*inode) : nullptr);
@@ -208,8 +207,9 @@ Result<Rmdir::Reply> Posix::serve(Call& call, Rmdir& op) {
     if (!gfid.is_null()) {
       const Errno removed = brick_->remove_directory_handle(gfid, parent.gfid(), op.loc.name);
       if (removed != Errno::ok)
-        log_.warning("cannot remove the handle of {}: {}; the janitor or the next lookup does",
-                     describe(op.loc), describe(removed));
+        log_.warning(
+            "cannot remove the handle of {}: {}; the janitor or the next lookup removes it",
+            describe(op.loc), describe(removed));
     }
     TRY(reply.postparent, parent.parent_after(call));
     return Void{};

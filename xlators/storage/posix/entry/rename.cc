@@ -64,8 +64,8 @@ void add_new_back_ref(const RenamePlan& plan) {
   const Errno recorded = add_gfid2path(plan.brick, plan.brick.handle(plan.source.gfid),
                                        plan.to_parent, plan.op.to.name);
   if (recorded != Errno::ok && recorded != Errno::nospc)
-    plan.log.warning("cannot note the new name of {} in gfid2path: {}", plan.source.gfid.text(),
-                     describe(recorded));
+    plan.log.warning("cannot record the new name of <gfid:{}> in trusted.gfid2path: {}",
+                     plan.source.gfid.text(), describe(recorded));
 }
 
 /// Removes the back reference to a name that the file does not have.
@@ -93,8 +93,9 @@ void forget_victim(const RenamePlan& plan) {
     return;
   }
   if (const Errno removed = plan.brick.remove_handle(gfid); removed != Errno::ok)
-    plan.log.warning("cannot remove the handle of {}, which {} replaced: {}; the next lookup does",
-                     gfid.text(), describe(plan.op.from), describe(removed));
+    plan.log.warning(
+        "cannot remove the handle of {}, which {} replaced: {}; the next lookup removes it",
+        gfid.text(), describe(plan.op.from), describe(removed));
 }
 
 /// Removes a file's handle before its last name. A crash in between then leaves a name without a
@@ -113,7 +114,7 @@ Errno replace_on_backend(const RenamePlan& plan) {
   const Result<Void> undone = plan.brick.restore_handle(victim.gfid, victim.is_open, plan.to_dir,
                                                         plan.op.to.name, victim.st);
   if (!undone)
-    plan.log.error("cannot restore the handle of {}: {}; the next lookup by name does",
+    plan.log.error("cannot restore the handle of {}: {}; the next lookup by name recreates it",
                    describe(plan.op.to), describe(undone.error()));
   return code;
 }
@@ -139,7 +140,7 @@ Errno rename_on_backend(const RenamePlan& plan) {
     Result<Void> restored =
         plan.brick.link_directory_handle(plan.source.gfid, plan.from_parent, plan.op.from.name);
     if (!restored)
-      plan.log.error("cannot restore the handle of {}: {}; the next lookup by name does",
+      plan.log.error("cannot restore the handle of {}: {}; the next lookup by name recreates it",
                      describe(plan.op.from), describe(restored.error()));
   }
   return code;
@@ -158,7 +159,7 @@ Result<struct stat> execute_rename(const RenamePlan& plan, std::string_view orig
     Result<Void> linked =
         plan.brick.link_directory_handle(plan.source.gfid, plan.to_parent, plan.op.to.name);
     if (!linked)
-      plan.log.error("cannot make the handle of {}: {}; the next lookup by name does",
+      plan.log.error("cannot create the handle of {}: {}; the next lookup by name creates it",
                      describe(plan.op.to), describe(linked.error()));
   }
   struct stat st;
@@ -216,7 +217,7 @@ Result<Rename::Reply> Posix::serve(Call& call, Rename& op) {
   // Requests that come over the wire know only the name of the target.
   if (victim.exists && victim.is_dir() && op.to.inode && op.to.inode->gfid() != victim.gfid &&
       source.gfid != victim.gfid)
-    return raise(Errno::exist, "the target is another directory than the request says");
+    return raise(Errno::exist, "the target directory does not have the gfid in the request");
   InodePtr inode;
   if (!source.gfid.is_null()) inode = inodes().intern(source.gfid, source.st.st_mode);
   Object* object = inode ? &object_of(*inode) : nullptr;

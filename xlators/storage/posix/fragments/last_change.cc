@@ -120,7 +120,7 @@ Result<Void> write_versioned(const Brick& brick, const Gfid& gfid, const Node& f
     record.saved_bytes = saved.size();
   }
   if (const Errno recorded = brick.changes().write(gfid, record, saved); recorded != Errno::ok)
-    return brick.fail(recorded, "cannot remember what a write replaces");
+    return brick.fail(recorded, "cannot save the old data of a write in .glusterfs/last-changes");
   const ssize_t put = bytes > 0 ? write() : 0;
   Errno outcome = put < 0 ? static_cast<Errno>(-put) : Errno::ok;
   if (put >= 0 && static_cast<std::uint64_t>(put) != bytes) outcome = Errno::nospc;
@@ -131,7 +131,8 @@ Result<Void> write_versioned(const Brick& brick, const Gfid& gfid, const Node& f
   const Errno restored = restore_data(file.fd(), record, saved);
   const Errno counted = file.set_xattr(version_xattr, text_of(record.before), 0);
   if (restored != Errno::ok || counted != Errno::ok)
-    return brick.fail(Errno::io, "a write failed, and what it replaced cannot be written back");
+    return brick.fail(Errno::io,
+                      "a write failed, and the data that it replaced cannot be restored");
   return brick.fail(outcome);
 }
 
@@ -216,8 +217,8 @@ void recover_changes(const Brick& brick, const Log& log) {
     }
     if (recovered != Errno::ok)
       log.error(
-          "{}: the write of <gfid:{}> that was under way when the brick ended cannot be "
-          "taken back: {}",
+          "{}: cannot roll back the write to <gfid:{}> that was in progress when the brick "
+          "stopped: {}",
           brick.path(), gfid.text(), describe(recovered));
   }
 }

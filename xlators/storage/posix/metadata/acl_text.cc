@@ -39,7 +39,7 @@ std::string entry_text(const Acl::Entry& entry) {
 
 std::unexpected<Error> bad_entry(std::string_view text) {
   return fail(Errno::inval, {},
-              "\"" + std::string(text) + "\" is no ACL entry; write user:1000:r-x, for instance");
+              "invalid ACL entry \"" + std::string(text) + "\"; use a form such as user:1000:r-x");
 }
 
 Result<std::uint16_t> parse_permissions(std::string_view text, std::string_view whole) {

@@ -135,7 +135,8 @@ Result<XdataReply> Posix::set_xattrs(Call& call, F& op, Target& target) {
                              reply.xdata};
     if (const DictValue* given = op.dict.find(keys::set_ctime_mdata)) {
       const auto* mdata = std::get_if<MdataIatt>(given);
-      if (!mdata) return fail(Errno::inval, name(), "set-ctime-mdata holds no times");
+      if (!mdata)
+        return fail(Errno::inval, name(), "the value of set-ctime-mdata is not a set of times");
       if (settings.options.ctime) {
         const Errno merged = target.object().times.merge(
             target.node(), {.ctime = mdata->ctime, .mtime = mdata->mtime, .atime = mdata->atime});

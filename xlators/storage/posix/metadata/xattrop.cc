@@ -100,13 +100,15 @@ Result<std::size_t> xattrop_value_bytes(XattropFlags type, std::string_view oper
   constexpr std::size_t xattr_bytes_max = 65536;
   if (type == XattropFlags::or_ || type == XattropFlags::and_ ||
       type > XattropFlags::add64_with_default)
-    return fail(Errno::inval, {}, "xattrop adds, or gets and sets; other types do not exist");
+    return fail(Errno::inval, {},
+                "unsupported type of xattrop; only add and get-and-set are supported");
   const std::size_t bytes = has_defaults(type) ? operand.size() / 2 : operand.size();
   const bool is_array =
       type == XattropFlags::get_and_set ||
       (bytes % element_bytes(type) == 0 && (!has_defaults(type) || operand.size() % 2 == 0));
   if (operand.empty() || !is_array || bytes > xattr_bytes_max)
-    return fail(Errno::inval, {}, "an xattrop operand is no array of its type's numbers");
+    return fail(Errno::inval, {},
+                "an xattrop operand is empty, too long, or not an array of the type's integers");
   return bytes;
 }
 
@@ -148,7 +150,8 @@ Result<DictReply> Posix::apply_xattrop(Call& call, F& op, Target& target) {
         const auto* bytes = std::get_if<DictBytes>(&value);
         if (!bytes || !has_namespace(key.text()) || is_identity(key.text()))
           return fail(Errno::inval, name(),
-                      "xattrop of " + std::string(key.text()) + " with a value that is no bytes");
+                      "xattrop of " + std::string(key.text()) +
+                          ": the xattr is not allowed, or the value is not binary");
         Result<Void> applied = apply_one(target.node(), op.flags, key, bytes->bytes, reply.dict);
         target.object().xattr_changes.record_change();
         if (!applied) return fail(applied.error().code, name(), std::move(applied.error().detail));
