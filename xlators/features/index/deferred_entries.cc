@@ -1,5 +1,5 @@
 // Reads and writes the file held-marks. See docs/internals/on-disk-format.md.
-#include "held_marks.h"
+#include "xlators/features/index/deferred_entries.h"
 
 #include <fcntl.h>
 

@@ -5,11 +5,11 @@
 #include <optional>
 
 #include "core/xlator.h"
-#include "held_marks.h"
 #include "index_store.h"
 #include "protocol/recovery_keys.h"
 #include "recovery.h"
 #include "watchlist.h"
+#include "xlators/features/index/deferred_entries.h"
 
 namespace ashlar {
 

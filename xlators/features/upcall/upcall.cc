@@ -113,7 +113,7 @@ class Upcall final : public EveryFopXlator<Upcall> {
   void record_change(Change& change, const Cause& cause);
   void notify_lost(const Watch& watch);
   void post(const ClientPtr& client, const Gfid& gfid, std::uint32_t flags);
-  void notify(CacheInvalidation event);
+  void send_invalidation(CacheInvalidation event);
 
   /// A message without attributes.
   struct Notice {
@@ -153,7 +153,7 @@ void Upcall::run() {
         [this] { return !outbox_.empty() || !options_.is_on; }, lane().now() + pause);
     if (wake == Wake::canceled) break;
     for (const Notice& notice : std::exchange(outbox_, {}))
-      notify({.client = notice.client, .gfid = notice.gfid, .flags = notice.flags});
+      send_invalidation({.client = notice.client, .gfid = notice.gfid, .flags = notice.flags});
     watches_.reap(lane().now() - 2 * timeout());
   }
   is_running_ = false;
@@ -187,7 +187,7 @@ void Upcall::record_change(Change& change, const Cause& cause) {
   watches_.for_others(object, cause.client.get(), lane().now() - timeout(),
                       [&](const ClientPtr& client) {
                         change.event.client = client;
-                        notify(change.event);
+                        send_invalidation(change.event);
                       });
 }
 
@@ -201,7 +201,7 @@ void Upcall::post(const ClientPtr& client, const Gfid& gfid, std::uint32_t flags
   outbox_filled_.notify_one();
 }
 
-void Upcall::notify(CacheInvalidation event) {
+void Upcall::send_invalidation(CacheInvalidation event) {
   ++sent_;
   event.expire_time_s = static_cast<std::uint32_t>(options_.timeout_s);
   notify_parents(event);

@@ -1,9 +1,12 @@
 posix_sources = files(
-  'metadata/acl_text.cc', 'metadata/attributes.cc', 'backend/back_refs.cc', 'backend/brick.cc', 'fragments/change_records.cc', 'entry/create.cc', 'data/data.cc', 'metadata/getxattr.cc',
-  'backend/handle.cc', 'init.cc', 'entry/link.cc', 'entry/lookup.cc', 'metadata/mdata.cc', 'backend/node.cc', 'data/open.cc', 'options.cc', 'posix.cc',
-  'entry/readdir.cc', 'entry/remove.cc', 'backend/remove_tree.cc', 'entry/rename.cc', 'metadata/setxattr.cc', 'data/space.cc', 'data/sync.cc',
-  'target.cc', 'metadata/xattrop.cc', 'metadata/xattrs.cc', 'fragments/last_change.cc', 'backend/inventory.cc', 'dispatch.cc',
-  'backend/durability.cc', 'health.cc', 'data/writeback_errors.cc', 'metadata/xattr_room.cc', 'fragments/fragment_sync.cc', 'fragments/undo_logs.cc')
+  'dispatch.cc', 'health.cc', 'init.cc', 'options.cc', 'posix.cc', 'target.cc',
+  'backend/back_refs.cc', 'backend/brick.cc', 'backend/durability.cc', 'backend/handle.cc', 'backend/inventory.cc',
+  'backend/node.cc', 'backend/remove_tree.cc',
+  'data/data.cc', 'data/open.cc', 'data/space.cc', 'data/sync.cc', 'data/writeback_errors.cc',
+  'entry/create.cc', 'entry/link.cc', 'entry/lookup.cc', 'entry/readdir.cc', 'entry/remove.cc', 'entry/rename.cc',
+  'fragments/change_records.cc', 'fragments/fragment_sync.cc', 'fragments/last_change.cc', 'fragments/undo_logs.cc',
+  'metadata/acl_text.cc', 'metadata/attributes.cc', 'metadata/getxattr.cc', 'metadata/mdata.cc', 'metadata/setxattr.cc',
+  'metadata/xattr_room.cc', 'metadata/xattrop.cc', 'metadata/xattrs.cc')
 posix_deps = [core_dep, dependency('libxxhash'), dependency('libcrypto')]
 
 posix_lib = static_library('posix', posix_sources,

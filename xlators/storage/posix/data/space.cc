@@ -18,10 +18,10 @@ bool is_range(std::uint64_t offset, std::uint64_t size) {
 
 /// Writes zeros where the file system has no operation for it.
 Errno write_zeros(int fd, std::uint64_t offset, std::uint64_t size) {
-  constexpr std::size_t piece_bytes = 64 * 1024;
-  static const std::vector<char> zeros(piece_bytes);
+  constexpr std::size_t chunk_bytes = 64 * 1024;
+  static const std::vector<char> zeros(chunk_bytes);
   while (size > 0) {
-    const ssize_t put = ::pwrite(fd, zeros.data(), std::min<std::uint64_t>(size, piece_bytes),
+    const ssize_t put = ::pwrite(fd, zeros.data(), std::min<std::uint64_t>(size, chunk_bytes),
                                  static_cast<off_t>(offset));
     if (put < 0 && errno == EINTR) continue;
     if (put < 0) return last_errno();
