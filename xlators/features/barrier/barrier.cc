@@ -1,10 +1,9 @@
-// features/barrier: holds answers to changes back, so that a snapshot of a brick's disk has nothing that
-// was acknowledged after it.
+// features/barrier: delays the replies to changes, so that a snapshot of a brick's disk contains no
+// such change that was acknowledged after the barrier went up.
 //
 // Place     brick graph, above marker. One child.
-// Promise   while option barrier is on, changes are carried out, but nobody hears that they were; all
-//           answers go when it is switched off, or barrier-timeout after it was switched on.
-//           source `spec/brick.md` §18.7
+// Promise   while option barrier is on, changes are executed but not acknowledged. All replies
+//           are sent when it is switched off, or barrier-timeout after it was switched on.
 #include <fcntl.h>
 
 #include "core/xlator.h"
@@ -18,9 +17,9 @@ template <class F>
 concept AlwaysHeld =
     ChangeOfNames<F> || AnyOf<F, Truncate, Ftruncate, Removexattr, Fremovexattr, Fsync>;
 
-/// Whether a promise goes with the answer that an outage would break.
+/// True if the barrier delays the reply to this fop.
 template <class F>
-bool is_lasting(const F& op) {
+bool is_delayed(const F& op) {
   if constexpr (AnyOf<F, Write>)
     return op.fd &&
            ((op.fd->flags() | static_cast<std::int32_t>(op.flag)) & (O_SYNC | O_DSYNC)) != 0;
@@ -35,10 +34,10 @@ class Barrier final : public EveryFopXlator<Barrier> {
   struct Options {
     bool barrier = false;
     Seconds timeout{120};
-    static constexpr auto keys = std::tuple{
-        key("barrier", &Options::barrier, "Hold answers to changes back"),
-        key("barrier-timeout", &Options::timeout, "Let them go by themselves after this time")
-            .range(0, 360)};
+    static constexpr auto keys =
+        std::tuple{key("barrier", &Options::barrier, "Delay the replies to changes"),
+                   key("barrier-timeout", &Options::timeout, "Lift the barrier after this time")
+                       .range(0, 360)};
   };
   Barrier(Setup setup, Options options)
       : EveryFopXlator<Barrier>(std::move(setup)), options_(options) {}
@@ -52,7 +51,7 @@ class Barrier final : public EveryFopXlator<Barrier> {
   Result<Void> reconfigure(const OptionMap& map) override {
     const bool was_on = options_.barrier;
     TRY(options_, load_options<Options>(map, name()));
-    // One that lifted by itself is not raised by a change of something else.
+    // A barrier that has timed out is not raised again by a change of another option.
     if (options_.barrier && !was_on) raise_barrier();
     if (!options_.barrier) lift();
     return Void{};
@@ -62,7 +61,7 @@ class Barrier final : public EveryFopXlator<Barrier> {
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
     Result<typename F::Reply> reply = next(call, op);
-    if (reply && until_ != Nanos::zero() && is_lasting(op)) await_lift();
+    if (reply && until_ != Nanos::zero() && is_delayed(op)) await_lift();
     return reply;
   }
 
@@ -75,7 +74,8 @@ class Barrier final : public EveryFopXlator<Barrier> {
  private:
   void raise_barrier() {
     until_ = lane().now() + std::chrono::seconds(options_.timeout.count);
-    log_.info("answers to changes wait from now on, for {} s at most", options_.timeout.count);
+    log_.info("the barrier is up: replies to changes are delayed for at most {} s",
+              options_.timeout.count);
   }
   void lift() {
     until_ = Nanos::zero();
@@ -87,7 +87,7 @@ class Barrier final : public EveryFopXlator<Barrier> {
     --held_;
     if (wake == Wake::timed_out && until_ != Nanos::zero()) {
       log_.warning(
-          "barrier-timeout is over: answers go on, though the barrier was not switched off");
+          "barrier-timeout has expired: replies resume although the barrier was not disabled");
       lift();
     }
   }

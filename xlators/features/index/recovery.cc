@@ -1,3 +1,5 @@
+// Takes checkpoints, tracks the unverified state, and serves the self-heal daemon's requests about
+// it.
 #include "recovery.h"
 
 #include "changed_objects.h"
@@ -149,7 +151,7 @@ bool Recovery::is_command(const Dict& xattrs) {
   return xattrs.contains(recovery_keys::checkpoint) || xattrs.contains(recovery_keys::verified);
 }
 
-Result<Void> Recovery::obey(const Call& call, const Dict& xattrs) {
+Result<Void> Recovery::run_command(const Call& call, const Dict& xattrs) {
   TRY_VOID(check_daemon(call));
   if (xattrs.contains(recovery_keys::checkpoint)) return checkpoint();
   std::lock_guard turn(mutex_);
@@ -159,7 +161,8 @@ Result<Void> Recovery::obey(const Call& call, const Dict& xattrs) {
   record_.is_unverified = false;
   Result<Void> synced = sync();
   store();
-  if (synced) log_.info("the brick is verified: self-heal knows what it may have lost");
+  if (synced)
+    log_.info("the brick is verified: self-heal has identified the changes that it may have lost");
   return synced;
 }
 

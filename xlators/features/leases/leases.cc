@@ -1,12 +1,12 @@
-// features/leases: a program keeps a file to itself until somebody else wants it.
+// features/leases: lets a program cache a file until another program wants to use it.
 //
-// Place     brick graph, below upcall, which hands recalls up. One child.
-// Promise   nobody changes a file on which another one has a lease, nor reads or opens it when that
-//           is a read-write lease: who tries makes the brick recall the lease, and waits until it is
-//           given back, or taken away after lease-lock-recall-timeout. Internal callers do not wait.
-//           Leases live in memory, and end with the last open file of their owner, or its client.
-//           Off, no fop is touched.
-// source    `spec/wire.md` §6.8, `spec/brick.md` §18.12
+// Place     brick graph, below upcall, which passes recalls up. One child.
+// Promise   a change of a file waits while another owner has a lease on it; a read or an open
+//           waits for a read-write lease. The brick recalls the lease, and revokes it if it is
+//           not released within lease-lock-recall-timeout. Internal callers do not wait.
+//           Leases live in memory, and end with their owner's last open file or with its client.
+//           With the option off, all fops pass unchanged.
+// source    docs/internals/locks.md
 #include <algorithm>
 #include <cstring>
 
@@ -14,7 +14,7 @@
 #include "core/lease.h"
 #include "core/xlator.h"
 #include "protocol/local_file.h"
-#include "xlators/features/leases/touched.h"
+#include "xlators/features/leases/fop_access.h"
 
 namespace ashlar::leases {
 
@@ -26,7 +26,7 @@ class Leases final : public EveryFopXlator<Leases> {
     static constexpr auto keys =
         std::tuple{key("leases", &Options::is_on, "Programs may take leases on files"),
                    key("lease-lock-recall-timeout", &Options::recall_timeout,
-                       "Take a lease away that was not given back for so long")
+                       "Revoke a recalled lease after this time")
                        .range(1, 1 << 30)};
   };
   Leases(Setup setup, Options options)
@@ -42,18 +42,19 @@ class Leases final : public EveryFopXlator<Leases> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    if (!binds(call, op.xdata)) return next(call, op);
-    if (asks_for_local_file(op)) return raise(Errno::opnotsupp, "leases bind reads");
+    if (!applies_to(call, op.xdata)) return next(call, op);
+    if (asks_for_local_file(op))
+      return raise(Errno::opnotsupp, "local reads are not possible while features.leases is on");
     const std::optional<Access> access = access_of(op);
     const InodePtr inode(access ? target_inode(op) : nullptr);
     if (!inode) return next(call, op);
     const Owner owner = owner_of(call, op.xdata);
     TRY_VOID(admit(owner, inode, *access, may_wait(op)));
     if constexpr (LocksRange<F>) return next(call, op);  // may take long, and changes nothing yet
-    const Passage passage(*this, inode, owner, *access);
+    const FopInProgress in_progress(*this, inode, owner, *access);
     Result<typename F::Reply> reply = next(call, op);
     if constexpr (std::same_as<F, Open>)
-      if (reply) note_open(*reply->fd, owner, *access);
+      if (reply) record_open(*reply->fd, owner, *access);
     return reply;
   }
 
@@ -67,16 +68,16 @@ class Leases final : public EveryFopXlator<Leases> {
   void dump(StateDump& out) const override;
 
  private:
-  /// A fop under way, for those that ask for a lease meanwhile.
-  class Passage {
+  /// Registers a fop in progress, so that a conflicting lease is refused meanwhile.
+  class FopInProgress {
    public:
-    Passage(Leases& leases, InodePtr inode, const Owner& owner, Access access)
+    FopInProgress(Leases& leases, InodePtr inode, const Owner& owner, Access access)
         : leases_(leases),
           inode_(std::move(inode)),
           number_(leases.begin_use(*inode_, owner, access, false)) {}
-    ~Passage() { leases_.end_use(*inode_, number_); }
-    Passage(const Passage&) = delete;
-    Passage& operator=(const Passage&) = delete;
+    ~FopInProgress() { leases_.end_use(*inode_, number_); }
+    FopInProgress(const FopInProgress&) = delete;
+    FopInProgress& operator=(const FopInProgress&) = delete;
 
    private:
     Leases& leases_;
@@ -91,10 +92,10 @@ class Leases final : public EveryFopXlator<Leases> {
     Inode& inode;  ///< Of the fd, which keeps it.
     const std::uint64_t number;
   };
-  /// Kept with clients that have left: what they still ask for waits no more.
-  struct Gone final : Slot {};
+  /// Attached to a client that has disconnected, so that its remaining requests stop waiting.
+  struct Disconnected final : Slot {};
 
-  bool binds(const Call& call, const Dict& xdata) const {
+  bool applies_to(const Call& call, const Dict& xdata) const {
     return options_.is_on && !call.is_internal() && call.client &&
            !xdata.contains(keys::internal_fop);
   }
@@ -108,22 +109,22 @@ class Leases final : public EveryFopXlator<Leases> {
   Result<InodePtr> admit_change_of_name(Call& call, const Owner& owner, const Loc& loc,
                                         bool may_wait = true);
   void recall(const InodePtr& inode);
-  void await_return(const InodePtr& inode);
+  void await_release(const InodePtr& inode);
   Result<Void> take(const Owner& owner, const InodePtr& inode, LeaseType type);
   void drop_all();
-  /// To be called after every change of its grants.
+  /// Call this after every change of the file's grants. Updates leased_ and wakes waiting fops.
   void list(const InodePtr& inode);
 
   std::uint64_t begin_use(Inode& inode, const Owner& owner, Access access, bool is_open_file);
   void end_use(Inode& inode, std::uint64_t number);
-  void note_open(Fd& fd, const Owner& owner, Access access) {
+  void record_open(Fd& fd, const Owner& owner, Access access) {
     const std::uint64_t number = begin_use(*fd.inode(), owner, access, true);
     fd.slots().put(index(), std::make_unique<OpenFile>(*this, *fd.inode(), number));
   }
 
   Options options_;
   std::vector<InodePtr> leased_;  ///< Files that have leases.
-  std::uint64_t uses_ = 0;        ///< Numbers them.
+  std::uint64_t uses_ = 0;        ///< The number of the latest use.
   std::uint64_t recalls_ = 0, revocations_ = 0;
 };
 
@@ -135,10 +136,10 @@ Owner Leases::owner_of(const Call& call, const Dict& xdata) {
   return owner;
 }
 
-// --- Fops that leases of others forbid ----------------------------------------------------------
+// --- Fops that conflict with a lease ------------------------------------------------------------
 
-/// Suspends while somebody else's lease forbids it.
-/// errors  again: it would have to wait · intr · notconn: the client has left meanwhile
+/// Suspends while another owner's lease forbids the access.
+/// errors  again: the fop would have to wait · intr · notconn: the client has disconnected
 Result<Void> Leases::admit(const Owner& owner, const InodePtr& inode, Access access,
                            bool may_wait) {
   const FileLeases* leases = find(*inode);
@@ -146,21 +147,22 @@ Result<Void> Leases::admit(const Owner& owner, const InodePtr& inode, Access acc
   recall(inode);
   if (!may_wait) return raise(Errno::again);
   const auto is_over = [&] {
-    return !leases->forbids(owner, access) || owner.client->slots().get<Gone>(index());
+    return !leases->forbids(owner, access) || owner.client->slots().get<Disconnected>(index());
   };
   if (find(*inode)->changed.wait_until(is_over) != Wake::signaled) return raise(Errno::intr);
   if (leases->forbids(owner, access)) return raise(Errno::notconn);
   return Void{};
 }
 
-/// Also looks up what has the name, when anybody has a lease; null: nothing, or nobody has. Suspends.
+/// As admit, for the object that `loc` names. Returns its inode, or null if the name does not exist
+/// or no file has a lease. Suspends.
 Result<InodePtr> Leases::admit_change_of_name(Call& call, const Owner& owner, const Loc& loc,
                                               bool may_wait) {
   if (leased_.empty()) return InodePtr();
   InodePtr inode = loc.inode;
   if (!inode) {
     Lookup lookup{.loc = loc};
-    // What fails here fails in the fop itself, or has no lease.
+    // If the lookup fails, the fop itself fails too, or there is no lease.
     if (const Result<Lookup::Reply> found = next(call, lookup); found && found->stat.is_valid())
       inode = inodes().intern(found->stat);
   }
@@ -168,10 +170,10 @@ Result<InodePtr> Leases::admit_change_of_name(Call& call, const Owner& owner, co
   return inode;
 }
 
-/// Content that comes with a lookup is a read; who does not get it reads, and waits there.
+/// Content in a lookup's reply counts as a read. Without it, the client sends a read, which waits.
 Result<Lookup::Reply> Leases::fop(Call& call, Lookup& op) {
   Result<Lookup::Reply> reply = next(call, op);
-  if (!reply || leased_.empty() || !binds(call, op.xdata)) return reply;
+  if (!reply || leased_.empty() || !applies_to(call, op.xdata)) return reply;
   if (!reply->xdata.contains(keys::content)) return reply;
   const InodePtr inode = inodes().find(reply->stat.gfid);
   const FileLeases* leases = inode ? find(*inode) : nullptr;
@@ -181,21 +183,22 @@ Result<Lookup::Reply> Leases::fop(Call& call, Lookup& op) {
 }
 
 Result<Create::Reply> Leases::fop(Call& call, Create& op) {
-  if (!binds(call, op.xdata)) return next(call, op);
+  if (!applies_to(call, op.xdata)) return next(call, op);
   const Owner owner = owner_of(call, op.xdata);
   if (!(op.flags & O_EXCL)) TRY_VOID(admit_change_of_name(call, owner, op.loc, may_wait(op)));
   Result<Create::Reply> reply = next(call, op);
-  if (reply) note_open(*reply->fd, owner, access_of_open(op.flags));
+  if (reply) record_open(*reply->fd, owner, access_of_open(op.flags));
   return reply;
 }
 
 Result<Unlink::Reply> Leases::fop(Call& call, Unlink& op) {
-  if (binds(call, op.xdata)) TRY_VOID(admit_change_of_name(call, owner_of(call, op.xdata), op.loc));
+  if (applies_to(call, op.xdata))
+    TRY_VOID(admit_change_of_name(call, owner_of(call, op.xdata), op.loc));
   return next(call, op);
 }
 
 Result<Rename::Reply> Leases::fop(Call& call, Rename& op) {
-  if (binds(call, op.xdata)) {
+  if (applies_to(call, op.xdata)) {
     const Owner owner = owner_of(call, op.xdata);
     TRY_VOID(admit_change_of_name(call, owner, op.from));
     TRY_VOID(admit_change_of_name(call, owner, op.to));
@@ -204,18 +207,18 @@ Result<Rename::Reply> Leases::fop(Call& call, Rename& op) {
 }
 
 Result<CopyFileRange::Reply> Leases::fop(Call& call, CopyFileRange& op) {
-  if (!binds(call, op.xdata) || !op.from || !op.to) return next(call, op);
+  if (!applies_to(call, op.xdata) || !op.from || !op.to) return next(call, op);
   const Owner owner = owner_of(call, op.xdata);
   TRY_VOID(admit(owner, op.from->inode(), Access::read, true));
   TRY_VOID(admit(owner, op.to->inode(), Access::change, true));
-  const Passage passage(*this, op.to->inode(), owner, Access::change);
+  const FopInProgress in_progress(*this, op.to->inode(), owner, Access::change);
   return next(call, op);
 }
 
 // --- Leases -------------------------------------------------------------------------------------
 
 Result<Lease::Reply> Leases::fop(Call& call, Lease& op) {
-  if (!binds(call, op.xdata)) return next(call, op);
+  if (!applies_to(call, op.xdata)) return next(call, op);
   const InodePtr& inode = op.loc.inode;
   if (!inode || op.lease.lease_id == LeaseId{}) return raise(Errno::inval);
   const Owner owner{.client = call.client, .id = op.lease.lease_id};
@@ -234,21 +237,21 @@ Result<Lease::Reply> Leases::fop(Call& call, Lease& op) {
     return reply;
   }
   FileLeases& leases = of(*inode);
-  // Who is late has lost it already.
-  if (!leases.grants.empty() && !leases.give_back(owner, type)) return raise(Errno::inval);
+  // A late release succeeds: the lease has been revoked already.
+  if (!leases.grants.empty() && !leases.release(owner, type)) return raise(Errno::inval);
   list(inode);
   return reply;
 }
 
-/// errors  perm: others use the file, or have a lease, which is recalled
+/// errors  perm: another owner uses the file, or has a lease, which is then recalled
 Result<Void> Leases::take(const Owner& owner, const InodePtr& inode, LeaseType type) {
-  if (inode->is_dir()) return raise(Errno::perm, "leases are for files");
+  if (inode->is_dir()) return raise(Errno::perm, "a directory cannot have a lease");
   FileLeases& leases = of(*inode);
   const Access access = type == LeaseType::read_write ? Access::change : Access::read;
   if (leases.forbids(owner, access)) recall(inode);
-  // Who has opened it before leases were switched on is not known.
+  // Opens from before leases were switched on have no known owner.
   const bool has_unknown_users = inode->open_fds() > leases.open_files();
-  if (leases.is_recalled || has_unknown_users || leases.is_used_beside(owner, type))
+  if (leases.is_recalled || has_unknown_users || leases.is_used_by_other(owner, type))
     return raise(Errno::perm);
   leases.grant(owner, type);
   list(inode);
@@ -263,21 +266,22 @@ void Leases::recall(const InodePtr& inode) {
   for (const FileLeases::Grant& grant : leases.grants)
     if (std::ranges::find(holders, grant.owner.client) == holders.end())
       holders.push_back(grant.owner.client);
-  nursery_.spawn([this, inode] { await_return(inode); });
+  nursery_.spawn([this, inode] { await_release(inode); });
   for (const ClientPtr& holder : holders)
     notify_parents(RecallLease{.client = holder, .gfid = inode->gfid()});
 }
 
-/// Ends a recall: when all leases have been given back, or by taking them away.
-void Leases::await_return(const InodePtr& inode) {
+/// Ends a recall: waits until all leases are released, and revokes them at the timeout.
+void Leases::await_release(const InodePtr& inode) {
   FileLeases& leases = *find(*inode);
   const Nanos deadline = lane().now() + std::chrono::seconds(options_.recall_timeout.count);
   const Wake wake = leases.changed.wait_until([&] { return leases.grants.empty(); }, deadline);
   if (wake == Wake::timed_out) {
     ++revocations_;
     for (const FileLeases::Grant& grant : leases.grants)
-      log_.warning("{}: client {} has not given its lease back for {} s, and loses it",
-                   inode->gfid().text(), grant.owner.client->uid(), options_.recall_timeout.count);
+      log_.warning(
+          "<gfid:{}>: revoking the lease of client {}, which did not release it within {} s",
+          inode->gfid().text(), grant.owner.client->uid(), options_.recall_timeout.count);
   }
   leases.grants.clear();
   leases.is_recalled = false;
@@ -299,7 +303,7 @@ void Leases::drop_all() {
 }
 
 void Leases::client_gone(Client& client) {
-  client.slots().get_or_make<Gone>(index());
+  client.slots().get_or_make<Disconnected>(index());
   for (const InodePtr& inode : std::vector(leased_)) {
     std::erase_if(find(*inode)->grants, [&](const FileLeases::Grant& grant) {
       return grant.owner.client.get() == &client;
@@ -308,7 +312,7 @@ void Leases::client_gone(Client& client) {
   }
 }
 
-// --- Who uses a file ----------------------------------------------------------------------------
+// --- Uses of a file -----------------------------------------------------------------------------
 
 std::uint64_t Leases::begin_use(Inode& inode, const Owner& owner, Access access,
                                 bool is_open_file) {
@@ -317,7 +321,7 @@ std::uint64_t Leases::begin_use(Inode& inode, const Owner& owner, Access access,
   return uses_;
 }
 
-/// An owner that closes its last file has no more use for its leases.
+/// An owner that closes its last open file loses its leases.
 void Leases::end_use(Inode& inode, std::uint64_t number) {
   FileLeases* leases = find(inode);
   if (!leases) return;

@@ -1,4 +1,4 @@
-// features/locks: locks that are taken away by hand.
+// features/locks: clears locks for `gluster volume clear-locks`, and interrupts waiting requests.
 #include <array>
 #include <charconv>
 #include <utility>
@@ -14,7 +14,7 @@ constexpr std::string_view interrupt_prefix = "glusterfs.intrlk";
 constexpr std::array kind_names = {std::string_view("inode"), std::string_view("entry"),
                                    std::string_view("posix")};
 
-/// Takes `text` off the front; false when it is not there.
+/// Removes the prefix `text` from `from`. Returns false if it is not there.
 bool take(std::string_view& from, std::string_view text) {
   if (!from.starts_with(text)) return false;
   from.remove_prefix(text.size());
@@ -69,7 +69,7 @@ bool take_object(std::string_view& rest, ClearCommand& command) {
 
 }  // namespace
 
-bool ClearCommand::is_one(std::string_view name) {
+bool ClearCommand::is_command(std::string_view name) {
   return name.starts_with(clear_prefix) || name.starts_with(interrupt_prefix);
 }
 
@@ -92,7 +92,7 @@ std::string_view ClearCommand::kind_name() const {
 
 std::optional<Result<DictReply>> Locks::clear(const Call& call, Inode* inode,
                                               const std::string& name) {
-  if (!inode || !ClearCommand::is_one(name)) return {};
+  if (!inode || !ClearCommand::is_command(name)) return {};
   Result<ClearCommand> command = ClearCommand::parse(name);
   if (!command) return raise(command.error().code, command.error().detail);
   // An interrupt cancels only requests of the caller's own client.
@@ -114,7 +114,7 @@ std::optional<Result<DictReply>> Locks::clear(const Call& call, Inode* inode,
 /// The line that `volume clear-locks` prints. Suspends.
 std::string Locks::describe(const ClearCommand& command) {
   if (command.granted + command.waiting == 0) return "No locks cleared.";
-  // <POSIX(BASE):HOST:PATH>: base and path may have colons, but no host.
+  // The format is <POSIX(BASE):HOST:PATH>. BASE and PATH may contain colons; HOST may not.
   const std::string place = pathinfo().value_or("");
   const std::size_t begin = place.find("):"), end = place.rfind('>');
   const bool is_known = begin != std::string::npos && end != std::string::npos && begin + 2 < end;
@@ -125,36 +125,36 @@ std::string Locks::describe(const ClearCommand& command) {
 
 template <class Extent>
 void Locks::clear_in_domains(InodeLocks& locks, ClearCommand& command) {
-  const auto is_meant = [&](const LockIn<Extent>& lock) {
+  const auto matches = [&](const LockIn<Extent>& lock) {
     if constexpr (std::same_as<Extent, RangeExtent>)
-      return command.is_meant(lock.extent.range);
+      return command.matches(lock.extent.range);
     else
-      return command.is_meant(lock.extent.name);
+      return command.matches(lock.extent.name);
   };
   for (auto& domain : locks.domains<Extent>()) {
-    if (command.takes_waiting) command.waiting += domain.drop_waiting(Errno::again, is_meant);
-    if (command.takes_granted) command.granted += domain.drop_granted(is_meant);
+    if (command.takes_waiting) command.waiting += domain.drop_waiting(Errno::again, matches);
+    if (command.takes_granted) command.granted += domain.drop_granted(matches);
   }
   serve_waiting<Extent>(locks);
 }
 
 void Locks::clear_posix(const Call& call, InodeLocks& locks, ClearCommand& command) {
-  // Of two that wait for the same, an interrupt means the caller's own, if that can be told.
+  // If several requests wait for the range, an interrupt prefers those with the caller's lk-owner.
   const bool has_own = std::ranges::any_of(locks.posix.waiting(), [&](const auto& request) {
-    return command.is_meant(request.lock.range) &&
+    return command.matches(request.lock.range) &&
            is_same_holder(request.lock.holder, Holder::of(call));
   });
-  const auto is_meant = [&](const PosixLocks::Request& request) {
-    if (request.is_io || !command.is_meant(request.lock.range)) return false;
+  const auto matches = [&](const PosixLocks::Request& request) {
+    if (request.is_io || !command.matches(request.lock.range)) return false;
     if (!command.is_interrupt) return true;
     const Holder& holder = request.lock.holder;
     return is_same_client(holder.client, call.client) &&
            (!has_own || holder.owner == call.lk_owner);
   };
-  if (command.takes_waiting) command.waiting = locks.posix.drop_waiting(Errno::intr, is_meant);
+  if (command.takes_waiting) command.waiting = locks.posix.drop_waiting(Errno::intr, matches);
   if (command.takes_granted)
     command.granted = locks.posix.drop_granted(
-        [&](const PosixLock& lock) { return command.is_meant(lock.range); });
+        [&](const PosixLock& lock) { return command.matches(lock.range); });
   serve_waiting_posix(locks);
 }
 

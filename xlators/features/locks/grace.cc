@@ -1,10 +1,10 @@
-// features/locks: the time after a brick's start in which POSIX locks go to those only who had
-// them.
+// features/locks: the grace period after a brick's start, in which only former holders get POSIX
+// locks.
 //
-// A brick that ends takes its clients' locks with it, and the clients take them again when they are
-// back. Until then nobody else may have them, or two programs would hold the same lock. So a brick
-// that grants POSIX locks marks its root, and the next process on a marked root lets strangers wait
-// for `grace`. Clients of GlusterFS do not take locks again; they lose them, as they always did.
+// Locks are lost when a brick process ends, and clients reclaim them when they reconnect. Until
+// then no other client may get them, or two programs would hold the same lock. So a brick that
+// grants POSIX locks sets an xattr on its root, and a process that starts with that xattr delays
+// new lock requests for `grace`. GlusterFS's clients do not reclaim locks; they lose them.
 #include "protocol/inode_keys.h"
 #include "xlators/features/locks/locks.h"
 
@@ -18,9 +18,10 @@ Result<Void> Locks::begin_grace() {
   const Result<Getxattr::Reply> found = next(own, get);
   if (!found && found.error() == Errno::nodata) return Void{};
   if (!found)
-    log_.warning("the mark of POSIX locks cannot be read; strangers wait for {} s: {}",
-                 grace / std::chrono::seconds(1), ashlar::describe(found.error()));
-  is_marked_ = found.has_value();
+    log_.warning("cannot read {}; new POSIX locks wait {} s while old ones are reclaimed: {}",
+                 posix_locks_xattr.text, grace / std::chrono::seconds(1),
+                 ashlar::describe(found.error()));
+  has_grace_xattr_ = found.has_value();
   grace_ends_ = lane().now() + grace;
   nursery_.spawn([this] { end_grace(); });
   return Void{};
@@ -28,14 +29,14 @@ Result<Void> Locks::begin_grace() {
 
 void Locks::end_grace() {
   if (this_fiber::sleep_until(grace_ends_) == Wake::canceled) return;
-  if (has_granted_posix_ || !is_marked_) return;
-  // Nobody came back. A lock that is granted from here on sets the mark again.
-  is_marked_ = false;
+  if (has_granted_posix_ || !has_grace_xattr_) return;
+  // No client has reclaimed a lock. The next lock that is granted sets the xattr again.
+  has_grace_xattr_ = false;
   Call own = own_call();
   Removexattr remove{.loc = Loc::of(inodes().root()), .name_ = std::string(posix_locks_xattr.text)};
   if (auto removed = next(own, remove); !removed)
-    log_.warning("the mark of POSIX locks stays on the brick: {}",
-                 ashlar::describe(removed.error()));
+    log_.warning("cannot remove {}; the next start has a needless grace period: {}",
+                 posix_locks_xattr.text, ashlar::describe(removed.error()));
 }
 
 Errno Locks::wait_for_reclaims(const Lk& op) {
@@ -43,18 +44,18 @@ Errno Locks::wait_for_reclaims(const Lk& op) {
   return this_fiber::sleep_until(grace_ends_) == Wake::canceled ? Errno::intr : Errno::ok;
 }
 
-/// cost  nothing but for the first lock in the life of the process
-void Locks::mark_locked() {
+/// cost  1 setxattr for the first lock in the life of the process, then none
+void Locks::set_grace_xattr() {
   has_granted_posix_ = true;
-  if (std::exchange(is_marked_, true)) return;
+  if (std::exchange(has_grace_xattr_, true)) return;
   Call own = own_call();
   Setxattr set{.loc = Loc::of(inodes().root())};
   set.dict.set_bytes(posix_locks_xattr, "1");
   if (auto done = next(own, set); !done)
     log_.warning(
-        "the brick cannot be marked: when it is killed, POSIX locks may go to others "
-        "before their holders are back: {}",
-        ashlar::describe(done.error()));
+        "cannot set {}; after a restart of the brick, other clients may get POSIX locks "
+        "before their holders reclaim them: {}",
+        posix_locks_xattr.text, ashlar::describe(done.error()));
 }
 
 }  // namespace ashlar::locks

@@ -1,10 +1,11 @@
+// Lock domains: the granted and waiting inode locks or entry locks of one inode under one name.
 #pragma once
 
 #include <list>
 #include <string>
 
 #include "xlators/features/locks/byte_range.h"
-#include "xlators/features/locks/census.h"
+#include "xlators/features/locks/client_lock_counts.h"
 #include "xlators/features/locks/ticket.h"
 
 namespace ashlar::locks {
@@ -29,10 +30,10 @@ struct NameExtent {
   friend bool operator==(const NameExtent&, const NameExtent&) = default;
 };
 
-/// The locks of one name space of an inode: those granted, and those that wait, in order of
-/// arrival. A lock is granted when no granted one conflicts, and no one before it waits that
-/// conflicts – unless its holder has or awaits a lock here already: a nested lock must not wait for
-/// itself. source  `spec/brick.md` §18.14
+/// The locks of one domain of an inode: those granted, and those waiting, in order of arrival. A
+/// request is granted if no granted lock and no earlier waiting request conflicts with it. Waiting
+/// requests are ignored if its holder already has or awaits a lock here, because a nested lock must
+/// not wait for itself. See docs/internals/locks.md.
 template <class Extent>
 class LockDomain {
  public:
@@ -40,19 +41,21 @@ class LockDomain {
     Holder holder;
     Extent extent;
     Nanos asked_at{0}, granted_at{0};  ///< Lane time.
-    /// When its holder was last told that somebody waits.
+    /// When its holder last got a contention notice.
     std::optional<Nanos> noticed_at = {};
-    Ticket* ticket = nullptr;  ///< Of one that waits.
-    /// It came while its inode was being removed: it waits for that, and nobody waits for it.
-    bool is_held_back = false;
+    Ticket* ticket = nullptr;  ///< Set while the request waits.
+    /// It arrived during a removal of its inode. It waits for the removal and blocks no other
+    /// request.
+    bool is_deferred = false;
   };
   using List = std::list<Lock>;
 
-  /// `census` learns of each lock granted and given back; null: nobody does.
-  LockDomain(std::string_view name_, Census* census) : name(name_), census_(census) {}
+  /// `lock_counts`, unless null, is updated for each lock that is granted or released.
+  LockDomain(std::string_view name_, ClientLockCounts* lock_counts)
+      : name(name_), lock_counts_(lock_counts) {}
 
   const std::string name;
-  /// To be read; to take out of `granted` there are release and drop_granted.
+  /// Remove from `granted` only through release and drop_granted, which update the counts.
   List granted, waiting;
 
   bool empty() const { return granted.empty() && waiting.empty(); }
@@ -61,67 +64,67 @@ class LockDomain {
   /// True when `wanted` would be granted if it stood before `place` in the queue.
   bool may_grant(const Lock& wanted, typename List::iterator place) const {
     for (const Lock& held : granted)
-      if (is_rival(held, wanted)) return false;
+      if (are_in_conflict(held, wanted)) return false;
     for (auto other = waiting.begin(); other != place; ++other) {
-      if (other->is_held_back || !is_rival(*other, wanted)) continue;
+      if (other->is_deferred || !are_in_conflict(*other, wanted)) continue;
       return has_lock(wanted.holder, place);
     }
     return true;
   }
-  static bool is_rival(const Lock& a, const Lock& b) {
+  static bool are_in_conflict(const Lock& a, const Lock& b) {
     return a.extent.conflicts_with(b.extent) && !is_same_holder(a.holder, b.holder);
   }
 
   void grant(Lock lock) {
-    if (census_) census_->add(lock.holder);
+    if (lock_counts_) lock_counts_->add(lock.holder);
     granted.push_back(std::move(lock));
   }
-  /// Grants what can be granted; `opens`: also of those held back until now. The tickets are
-  /// settled.
+  /// Grants every waiting request that can be granted, and completes its ticket. With `opens`,
+  /// deferred requests take part again.
   void grant_waiting(Nanos now, bool opens) {
     for (auto place = waiting.begin(); place != waiting.end();) {
       auto lock = place++;
-      lock->is_held_back = lock->is_held_back && !opens;
-      if (lock->is_held_back || !may_grant(*lock, lock)) continue;
+      lock->is_deferred = lock->is_deferred && !opens;
+      if (lock->is_deferred || !may_grant(*lock, lock)) continue;
       lock->granted_at = now;
-      if (census_) census_->add(lock->holder);
+      if (lock_counts_) lock_counts_->add(lock->holder);
       granted.splice(granted.end(), waiting, lock);
-      std::exchange(lock->ticket, nullptr)->settle(Errno::ok);
+      std::exchange(lock->ticket, nullptr)->complete(Errno::ok);
     }
   }
 
-  /// Takes one of the holder's locks of exactly this extent away. False when there is none.
+  /// Releases one of the holder's locks with exactly this extent. Returns false if there is none.
   bool release(const Holder& holder, const Extent& extent) {
     for (auto lock = granted.begin(); lock != granted.end(); ++lock) {
       if (lock->extent != extent || !is_same_holder(lock->holder, holder)) continue;
-      if (census_) census_->remove(lock->holder);
+      if (lock_counts_) lock_counts_->remove(lock->holder);
       granted.erase(lock);
       return true;
     }
     return false;
   }
 
-  /// Takes granted locks away for which `is_meant(lock)` holds; gives their number.
-  template <class IsMeant>
-  std::size_t drop_granted(IsMeant is_meant) {
+  /// Removes the granted locks for which `matches(lock)` holds, and returns their number.
+  template <class Predicate>
+  std::size_t drop_granted(Predicate matches) {
     return granted.remove_if([&](const Lock& lock) {
-      if (!is_meant(lock)) return false;
-      if (census_) census_->remove(lock.holder);
+      if (!matches(lock)) return false;
+      if (lock_counts_) lock_counts_->remove(lock.holder);
       return true;
     });
   }
-  /// Sends those away that wait and are meant; gives their number.
-  template <class IsMeant>
-  std::size_t drop_waiting(Errno outcome, IsMeant is_meant) {
+  /// Completes the matching waiting requests with `outcome`, and returns their number.
+  template <class Predicate>
+  std::size_t drop_waiting(Errno outcome, Predicate matches) {
     return waiting.remove_if([&](Lock& lock) {
-      if (!is_meant(lock)) return false;
-      lock.ticket->settle(outcome);
+      if (!matches(lock)) return false;
+      lock.ticket->complete(outcome);
       return true;
     });
   }
 
  private:
-  Census* const census_;
+  ClientLockCounts* const lock_counts_;
 
   bool has_lock(const Holder& holder, typename List::iterator place) const {
     for (const Lock& lock : granted)

@@ -1,15 +1,15 @@
-// features/locks: POSIX locks that move: to another fd, when a client changes its graph; to another
-// brick, when rebalance moves a file.
+// features/locks: transfers POSIX locks to another fd when a client changes its graph, and to
+// another brick when rebalance migrates a file.
 #include "rpc/codec/xdr.h"
 #include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {
 namespace {
 
-/// How GlusterFS tells mandatory locks in GETACTIVELK.
+/// GlusterFS's flag for a mandatory lock in GETACTIVELK.
 constexpr std::uint32_t mandatory_flag = 1;
 
-/// The classic serialized dictionary, bare (`spec/wire.md` §3.4).
+/// Serializes a dictionary in GlusterFS's classic format, without the XDR length.
 std::string serialized(const Dict& dict) {
   XdrWriter out;
   xdr::write_dict_blob(out, dict);
@@ -41,20 +41,21 @@ Result<DictReply> Locks::get_lockinfo(Fd& fd) {
   return reply;
 }
 
-/// The locks that the recorded fd has become the locks of this one. What other bricks recorded, and
-/// what an earlier life of this one did, finds nothing here.
+/// Transfers the locks of the fd that `lockinfo` names to `fd`. Entries from other bricks, or from
+/// an earlier process of this brick, match no lock.
 Result<Void> Locks::set_lockinfo(const Call& call, Fd& fd, std::string_view lockinfo) {
   bool ok = false;
   const Dict info = parsed(lockinfo, ok);
   if (!ok)
-    return raise(Errno::inval, fmt::format("the value of {} is no dictionary; give what the "
-                                           "former file descriptor was asked for",
-                                           lockinfo_name.text));
+    return raise(Errno::inval,
+                 fmt::format("the value of {} is not a dictionary; pass the value that "
+                             "was read from the old file descriptor",
+                             lockinfo_name.text));
   TRY(const std::string key, lockinfo_key());
   const auto former = static_cast<std::uint64_t>(info.get_int(key).value_or(0));
   InodeLocks* locks = find_locks(*fd.inode());
   if (former == 0 || !locks) return Void{};
-  const std::uint64_t number = note_fd(fd);
+  const std::uint64_t number = assign_fd_number(fd);
   locks->posix.for_each_granted([&](PosixLock& lock) {
     if (lock.fd_number != former) return;
     lock.fd_number = number;
@@ -63,7 +64,7 @@ Result<Void> Locks::set_lockinfo(const Call& call, Fd& fd, std::string_view lock
   return Void{};
 }
 
-/// Bricks of one volume differ in it.
+/// Returns a key that differs between the bricks of a volume.
 Result<std::string> Locks::lockinfo_key() {
   TRY(const std::string place, pathinfo());
   return place.substr(0, place.rfind(':'));
@@ -79,9 +80,10 @@ Result<std::string> Locks::pathinfo() {
 
 Result<Setxattr::Reply> Locks::begin_migration(const Call& call, Inode& inode) {
   if (call.pid != pids::rebalance || !call.client)
-    return raise(Errno::inval, "only rebalance moves POSIX locks");
+    return raise(Errno::inval, "only rebalance may migrate POSIX locks");
   InodeLocks& locks = locks_of(inode);
-  if (locks.migrator) return raise(Errno::inval, "the POSIX locks are being moved already");
+  if (locks.migrator)
+    return raise(Errno::inval, "the file's POSIX locks are already being migrated");
   locks.migrator = call.client;
   list(locks);
   return Setxattr::Reply{};
@@ -121,7 +123,7 @@ Result<Setactivelk::Reply> Locks::fop(Call&, Setactivelk& op) {
   for (const ActiveLock& active : op.locks) {
     const Result<ByteRange> range = ByteRange::of_posix(active.flock.start, active.flock.len);
     if (!range || active.flock.type > Flock::write)
-      return raise(Errno::inval, "a lock that came with the file has no valid range or type");
+      return raise(Errno::inval, "a migrated lock has an invalid range or type");
     locks.posix.set({.holder = {.client = ClientPtr(new Client(active.client_uid)),
                                 .owner = active.flock.lk_owner,
                                 .pid = static_cast<std::int32_t>(active.flock.pid)},

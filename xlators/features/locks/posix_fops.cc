@@ -1,13 +1,13 @@
-// features/locks: lk and flush, and the end of POSIX locks with their file descriptor.
+// features/locks: lk and flush, and the release of POSIX locks when their fd closes.
 #include "xlators/features/locks/fd_locks.h"
 #include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {
 
-std::uint64_t Locks::note_fd(Fd& fd) {
+std::uint64_t Locks::assign_fd_number(Fd& fd) {
   if (fd.is_anonymous()) return 0;
   if (!fd.slots().get<FdLocks>(index()))
-    // Drawn at random: a number from before a restart must not mean an fd of today.
+    // The number is random, so that one from before a restart cannot match a current fd.
     fd.slots().put(index(),
                    std::make_unique<FdLocks>(*this, *fd.inode(), lane().random() >> 1 | 1));
   return fd_number(fd);
@@ -35,8 +35,7 @@ Result<Lk::Reply> Locks::fop(Call& call, Lk& op) {
       return set_lock(call, op);
     default:
       return raise(Errno::opnotsupp,
-                   "no client of GlusterFS 10 reserves locks or asks for the "
-                   "locks of an fd; use SETLK and GETLK");
+                   "lock reservation and GETLK_FD are not supported; use SETLK and GETLK");
   }
 }
 
@@ -44,13 +43,13 @@ Result<Lk::Reply> Locks::get_lock(const Call& call, const Lk& op) {
   const Result<ByteRange> range = ByteRange::of_posix(op.flock.start, op.flock.len);
   if (!range) return raise(range.error().code);
   InodeLocks* locks = find_locks(*op.fd->inode());
-  const PosixLock* rival = nullptr;
+  const PosixLock* conflicting = nullptr;
   if (locks)
-    rival = locks->posix.conflict(
+    conflicting = locks->posix.conflict(
         {.holder = Holder::of(call), .range = *range, .is_write = op.flock.type == Flock::write});
   Lk::Reply reply{.flock = op.flock};
-  if (rival)
-    reply.flock = rival->flock();
+  if (conflicting)
+    reply.flock = conflicting->flock();
   else
     reply.flock.type = Flock::unlock;
   return reply;
@@ -66,13 +65,13 @@ Result<Lk::Reply> Locks::set_lock(const Call& call, const Lk& op) {
   if (const Errno outcome = wait_for_migration(locks); outcome != Errno::ok) return raise(outcome);
   if (op.flock.type == Flock::unlock) return unlock(call, op, *range);
   if (const Errno outcome = wait_for_reclaims(op); outcome != Errno::ok) return raise(outcome);
-  mark_locked();
+  set_grace_xattr();
   const Nanos now = lane().now();
   const PosixLock wanted{.holder = Holder::of(call),
                          .range = *range,
                          .is_write = op.flock.type == Flock::write,
                          .is_mandatory = is_mandatory(op),
-                         .fd_number = note_fd(*op.fd),
+                         .fd_number = assign_fd_number(*op.fd),
                          .asked_at = now,
                          .granted_at = now};
   if (is_fencing) preempt(locks, wanted);
@@ -98,12 +97,12 @@ bool Locks::is_mandatory(const Lk& op) const {
 Errno Locks::try_acquire(InodeLocks& locks, const PosixLock& wanted) {
   if (locks.posix.conflict(wanted)) return Errno::again;
   locks.posix.set(wanted);
-  serve_waiting_posix(locks);  // a weaker lock in place of a stronger one may be what others need
+  serve_waiting_posix(locks);  // a downgraded lock may unblock other requests
   return Errno::ok;
 }
 
-/// The holder gives up what it has there already: two that hold a read lock and both want to write
-/// would wait for each other for ever. Suspends.
+/// The holder first loses its own locks on the range. Otherwise two holders of a read lock that
+/// both upgrade would deadlock. Suspends.
 Errno Locks::wait(InodeLocks& locks, const PosixLock& wanted) {
   locks.posix.clear(wanted.holder, wanted.range);
   locks.posix.grant_waiting(lane().now());
@@ -140,7 +139,7 @@ Result<Flush::Reply> Locks::fop(Call& call, Flush& op) {
                               [&](const auto& request) { return is_of_fd(request.lock); });
     locks->posix.drop_granted(is_of_fd);
   } else {
-    // What another thread of the process waits for is not the closed file's.
+    // Requests of the process's other threads keep waiting: they do not belong to the closed file.
     const Holder holder = Holder::of(call);
     locks->posix.drop_granted(
         [&](const PosixLock& lock) { return is_same_holder(lock.holder, holder); });

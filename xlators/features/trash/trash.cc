@@ -1,3 +1,4 @@
+// features/trash: moves deleted files into the trash, and copies files there before a truncation.
 #include "trash.h"
 
 #include <fcntl.h>
@@ -11,7 +12,7 @@ constexpr std::string_view path_key = "glusterfs.ancestry.path";
 constexpr std::uint64_t copy_step = 1u << 20;
 constexpr unsigned attempts_max = 20;
 
-/// The brick's own call at the user's time, so that all copies of a replicated file get the same name.
+/// Returns the brick's own identity with the user's time, so that all replicas get the same name.
 Call own_call(const Call& call) {
   Call own = call;
   own.uid = own.gid = 0;
@@ -34,7 +35,8 @@ Result<Void> Trash::reconfigure(const OptionMap& map) {
   if (!options_.trash) return Void{};
   nursery_.spawn([this] {
     if (const Result<Void> ready = prepare(); !ready)
-      log_.error("no trash folder, so nothing is kept: {}", describe(ready.error()));
+      log_.error("cannot prepare the trash directory, so deleted files are not kept: {}",
+                 describe(ready.error()));
   });
   return Void{};
 }
@@ -66,12 +68,11 @@ bool Trash::is_trash_folder(const Call& call, const Loc& loc) const {
 
 bool Trash::is_worth_keeping(const Iatt& stat) const {
   // Distribute's linkto files are empty and have no right but the sticky bit.
-  const bool is_pointer = stat.size == 0 && (stat.mode & 07777) == S_ISVTX;
-  return stat.is_regular() && stat.nlink == 1 && stat.size <= options_.max_size.bytes &&
-         !is_pointer;
+  const bool is_linkto = stat.size == 0 && (stat.mode & 07777) == S_ISVTX;
+  return stat.is_regular() && stat.nlink == 1 && stat.size <= options_.max_size.bytes && !is_linkto;
 }
 
-// Where things go
+// Locations in the trash
 
 Result<std::string> Trash::path_of(Call& own, const InodePtr& inode) {
   Getxattr ask{.loc = Loc::of(inode), .name_ = std::string(path_key)};
@@ -82,7 +83,7 @@ Result<std::string> Trash::path_of(Call& own, const InodePtr& inode) {
   return std::string(*path);
 }
 
-Result<InodePtr> Trash::place_for(Call& own, std::string_view path) {
+Result<InodePtr> Trash::trash_directory_for(Call& own, std::string_view path) {
   if (trash::is_within(path, options_.folder.text) ||
       trash::is_within_any(path, options_.eliminated))
     return InodePtr{};
@@ -108,7 +109,7 @@ Result<InodePtr> Trash::enter(Call& own, const InodePtr& parent, std::string_vie
   Mkdir make{.loc = Loc::of(parent, name), .mode = original.mode & 07777};
   make.xdata.set_gfid(keys::gfid_req, trash::gfid_of(path));
   if (const auto made = next(maker, make)) return inodes().intern(made->stat);
-  TRY(const Lookup::Reply found, next(own, look));  // somebody else was quicker
+  TRY(const Lookup::Reply found, next(own, look));  // a concurrent request may have created it
   return inodes().intern(found.stat);
 }
 
@@ -127,13 +128,13 @@ Result<Loc> Trash::free_name(Call& own, const InodePtr& place, std::string_view 
 
 // Deleting
 
-Result<std::optional<Unlink::Reply>> Trash::move_away(const Call& call, const Loc& loc) {
+Result<std::optional<Unlink::Reply>> Trash::move_to_trash(const Call& call, const Loc& loc) {
   Call own = own_call(call);
   Lookup look{.loc = Loc::of(loc.parent, loc.name)};
   TRY(const Lookup::Reply file, next(own, look));
   if (!is_worth_keeping(file.stat)) return std::nullopt;
   TRY(const std::string path, path_of(own, loc.parent));
-  TRY(const InodePtr place, place_for(own, path));
+  TRY(const InodePtr place, trash_directory_for(own, path));
   if (!place) return std::nullopt;
   TRY(Loc target, free_name(own, place, loc.name, call.time));
   Rename move{.from = Loc::of(loc.parent, loc.name, inodes().intern(file.stat)),
@@ -144,16 +145,16 @@ Result<std::optional<Unlink::Reply>> Trash::move_away(const Call& call, const Lo
 
 Result<Unlink::Reply> Trash::fop(Call& call, Unlink& op) {
   if (concerns(call) && op.loc.parent && op.loc.is_named()) {
-    Result<std::optional<Unlink::Reply>> moved = move_away(call, op.loc);
+    Result<std::optional<Unlink::Reply>> moved = move_to_trash(call, op.loc);
     if (moved && *moved) return std::move(**moved);
     if (!moved && moved.error() != Errno::noent)
-      log_.warning("\"{}\" is deleted at once, for it cannot be kept: {}", op.loc.name,
+      log_.warning("cannot move \"{}\" to the trash, so it is deleted: {}", op.loc.name,
                    describe(moved.error()));
   }
   return next(call, op);
 }
 
-// Cutting short
+// Truncating
 
 Result<Void> Trash::keep_copy(const Call& call, const InodePtr& inode, std::uint64_t new_size) {
   Call own = own_call(call);
@@ -165,7 +166,7 @@ Result<Void> Trash::keep_copy(const Call& call, const InodePtr& inode, std::uint
   if (next(own, fragment)) return Void{};
   TRY(const std::string path, path_of(own, inode));
   const std::size_t slash = path.rfind('/');
-  TRY(const InodePtr place, place_for(own, std::string_view(path).substr(0, slash)));
+  TRY(const InodePtr place, trash_directory_for(own, std::string_view(path).substr(0, slash)));
   if (!place) return Void{};
   TRY(const Loc target, free_name(own, place, std::string_view(path).substr(slash + 1), call.time));
 
@@ -178,7 +179,7 @@ Result<Void> Trash::keep_copy(const Call& call, const InodePtr& inode, std::uint
   Result<Void> copied = copy_data(own, inode, made.fd, file.stat.size);
   if (!copied) {
     Unlink half{.loc = target};
-    static_cast<void>(next(own, half));  // the failure that counts is the copy's
+    static_cast<void>(next(own, half));  // the error of the copy is reported
   }
   return copied;
 }
@@ -196,34 +197,36 @@ Result<Void> Trash::copy_data(Call& own, const InodePtr& from, const FdPtr& to,
   return Void{};
 }
 
-void Trash::before_cut(const Call& call, const InodePtr& inode, std::uint64_t new_size) {
+void Trash::before_truncate(const Call& call, const InodePtr& inode, std::uint64_t new_size) {
   if (!concerns(call) || !inode) return;
   if (const Result<Void> kept = keep_copy(call, inode, new_size); !kept)
-    log_.warning("<gfid:{}> is cut short without a copy in the trash: {}", inode->gfid().text(),
+    log_.warning("<gfid:{}> is truncated without a copy in the trash: {}", inode->gfid().text(),
                  describe(kept.error()));
 }
 
 Result<Truncate::Reply> Trash::fop(Call& call, Truncate& op) {
-  before_cut(call, op.loc.inode, op.offset);
+  before_truncate(call, op.loc.inode, op.offset);
   return next(call, op);
 }
 Result<Ftruncate::Reply> Trash::fop(Call& call, Ftruncate& op) {
-  if (op.fd) before_cut(call, op.fd->inode(), op.offset);
+  if (op.fd) before_truncate(call, op.fd->inode(), op.offset);
   return next(call, op);
 }
 Result<Open::Reply> Trash::fop(Call& call, Open& op) {
-  if (op.flags & O_TRUNC) before_cut(call, op.loc.inode, 0);
+  if (op.flags & O_TRUNC) before_truncate(call, op.loc.inode, 0);
   return next(call, op);
 }
 
-// The folder itself
+// The trash directory itself
 
 Result<Mkdir::Reply> Trash::fop(Call& call, Mkdir& op) {
-  if (is_trash_folder(call, op.loc)) return raise(Errno::perm, "the name is the trash folder's");
+  if (is_trash_folder(call, op.loc))
+    return raise(Errno::perm, "the name is reserved for the trash directory");
   return next(call, op);
 }
 Result<Rmdir::Reply> Trash::fop(Call& call, Rmdir& op) {
-  if (is_trash_folder(call, op.loc)) return raise(Errno::perm, "switch features.trash off first");
+  if (is_trash_folder(call, op.loc))
+    return raise(Errno::perm, "cannot remove the trash directory; switch features.trash off first");
   return next(call, op);
 }
 Result<Rename::Reply> Trash::fop(Call& call, Rename& op) {

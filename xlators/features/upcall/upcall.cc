@@ -1,14 +1,13 @@
-// features/upcall: bricks tell clients that what they have seen has changed.
+// features/upcall: notifies clients when an object that they may have cached changes.
 //
 // Place     brick graph, one child.
-// Promise   with cache-invalidation on, whoever has seen an object within the last
-//           cache-invalidation-timeout hears of every change that another one makes to it, and of
-//           the brick forgetting the object. The causing client hears nothing of its own changes;
-//           but who gets an answer that may be older than another's change hears of that after it.
-//           Off, no fop is touched.
+// Promise   with cache-invalidation on, a client that has accessed an object within the last
+//           cache-invalidation-timeout is notified when another client changes the object, and
+//           when the brick forgets it. A client is not notified of its own changes. If a reply
+//           may predate another client's change, a notification follows that reply.
+//           With the option off, all fops pass unchanged.
 // Memory    a watch for each client and object seen within twice the timeout, and no more than
 //           WatchRegistry's bound.
-// source    `spec/brick.md` §18.11, `spec/wire.md` §7.2
 #include "changes.h"
 #include "core/xlator.h"
 #include "watch_registry.h"
@@ -17,7 +16,7 @@
 namespace ashlar {
 namespace {
 
-constexpr std::uint32_t ipc_target_upcall = 2;  ///< `spec/wire.md` §6.10
+constexpr std::uint32_t ipc_target_upcall = 2;  ///< GlusterFS's IPC number for this translator.
 
 }  // namespace
 
@@ -27,9 +26,9 @@ class Upcall final : public EveryFopXlator<Upcall> {
     bool is_on = false;
     std::int64_t timeout_s = 60;
     static constexpr auto keys = std::tuple{
-        key("cache-invalidation", &Options::is_on, "Tell clients what others have changed"),
+        key("cache-invalidation", &Options::is_on, "Notify clients of changes by other clients"),
         key("cache-invalidation-timeout", &Options::timeout_s,
-            "Seconds for which a client hears of changes after it has seen an object")
+            "Seconds after an access in which a client is notified of changes")
             .range(0, 1 << 30),
     };
   };
@@ -37,7 +36,7 @@ class Upcall final : public EveryFopXlator<Upcall> {
   Upcall(Setup setup, Options options)
       : EveryFopXlator<Upcall>(std::move(setup)),
         options_(options),
-        watches_(index(), [this](const Watch& watch) { note_lost(watch); }) {}
+        watches_(index(), [this](const Watch& watch) { notify_lost(watch); }) {}
 
   using EveryFopXlator<Upcall>::fop;
   Result<Ipc::Reply> fop(Call& call, Ipc& op) override {
@@ -54,9 +53,9 @@ class Upcall final : public EveryFopXlator<Upcall> {
                         .victim = victim_of(call, op)};
     Result<typename F::Reply> reply = next(call, op);
     if (!options_.is_on) return reply;  // switched off meanwhile
-    note_seen(op, reply, cause);
+    record_access(op, reply, cause);
     if (reply)
-      for (Change& change : changes_of(inodes(), op, *reply, before)) note_change(change, cause);
+      for (Change& change : changes_of(inodes(), op, *reply, before)) record_change(change, cause);
     return reply;
   }
 
@@ -74,7 +73,7 @@ class Upcall final : public EveryFopXlator<Upcall> {
   void dump(StateDump& out) const override;
 
  private:
-  /// Whose fop it is, and how many changes there were when it began.
+  /// The client of a fop, and the value of changes_ when the fop began.
   struct Cause {
     ClientPtr client;
     std::uint64_t began = 0;
@@ -95,25 +94,26 @@ class Upcall final : public EveryFopXlator<Upcall> {
   }
   InodePtr find(Call& call, const Loc& loc);
 
-  /// Notes what the caller gets to see.
+  /// Registers a watch on each object that the reply shows to the caller.
   template <class F>
-  void note_seen(const F& op, const Result<typename F::Reply>& reply, const Cause& cause) {
+  void record_access(const F& op, const Result<typename F::Reply>& reply, const Cause& cause) {
     if constexpr (std::same_as<F, Lookup>)
-      note_seen(op.loc.parent.get(), cause);  // also that the name is absent
+      record_access(op.loc.parent.get(),
+                    cause);  // the client may also cache that the name is absent
     if (!reply) return;
-    if constexpr (Looks<F> || InodeWrite<F>) note_seen(target_inode(op), cause);
+    if constexpr (Looks<F> || InodeWrite<F>) record_access(target_inode(op), cause);
     if constexpr (AnyOf<F, Lookup, Link, Rename> || AddsName<F>)
       if constexpr (requires { reply->stat; })
-        if (reply->stat.is_valid()) note_seen(inodes().intern(reply->stat).get(), cause);
+        if (reply->stat.is_valid()) record_access(inodes().intern(reply->stat).get(), cause);
     if constexpr (std::same_as<F, Readdirp>)
       for (const DirEntry& entry : reply->entries)
-        if (entry.stat.is_valid()) note_seen(inodes().intern(entry.stat).get(), cause);
+        if (entry.stat.is_valid()) record_access(inodes().intern(entry.stat).get(), cause);
   }
-  void note_seen(Inode* inode, const Cause& cause);
-  void note_change(Change& change, const Cause& cause);
-  void note_lost(const Watch& watch);
+  void record_access(Inode* inode, const Cause& cause);
+  void record_change(Change& change, const Cause& cause);
+  void notify_lost(const Watch& watch);
   void post(const ClientPtr& client, const Gfid& gfid, std::uint32_t flags);
-  void tell(CacheInvalidation event);
+  void send_invalidation(CacheInvalidation event);
 
   /// A message without attributes.
   struct Notice {
@@ -125,7 +125,7 @@ class Upcall final : public EveryFopXlator<Upcall> {
   Options options_;
   WatchRegistry watches_;
   XattrInterest interest_;
-  /// To be sent when the running fiber has gone on: it may be about to answer, or inside an inode.
+  /// Sent after the running fiber yields: it may be about to reply, or be destroying an inode.
   std::vector<Notice> outbox_;
   Condition outbox_filled_;
   std::uint64_t changes_ = 0;  ///< Counts changes of any object.
@@ -145,7 +145,7 @@ void Upcall::apply(const Options& fresh) {
   nursery_.spawn([this] { run(); });
 }
 
-/// Sends what waits, and drops what nobody has looked at for long.
+/// Sends the queued notices, and drops expired watches.
 void Upcall::run() {
   while (options_.is_on) {
     const Nanos pause = std::max<Nanos>(timeout(), std::chrono::seconds(1));
@@ -153,44 +153,45 @@ void Upcall::run() {
         [this] { return !outbox_.empty() || !options_.is_on; }, lane().now() + pause);
     if (wake == Wake::canceled) break;
     for (const Notice& notice : std::exchange(outbox_, {}))
-      tell({.client = notice.client, .gfid = notice.gfid, .flags = notice.flags});
+      send_invalidation({.client = notice.client, .gfid = notice.gfid, .flags = notice.flags});
     watches_.reap(lane().now() - 2 * timeout());
   }
   is_running_ = false;
 }
 
 /// The object with that name; null when there is none. Suspends.
-/// order  when the name changes hands between this and the fop, only the parent's change is told
+/// order  if another object takes the name before the fop runs, only the parent's change is
+///        reported
 InodePtr Upcall::find(Call& call, const Loc& loc) {
   if (loc.inode) return loc.inode;
   Lookup lookup{.loc = loc};
   Result<Lookup::Reply> found = next(call, lookup);
-  // What fails here fails in the fop itself too, or has no name to lose.
+  // If the lookup fails, the fop itself fails too, or no object loses a name.
   return found && found->stat.is_valid() ? inodes().intern(found->stat) : InodePtr();
 }
 
-void Upcall::note_seen(Inode* inode, const Cause& cause) {
+void Upcall::record_access(Inode* inode, const Cause& cause) {
   if (!inode || !cause.client) return;
   WatchedObject& object = watches_.object_of(*inode);
-  watches_.note(object, cause.client, lane().now());
-  if (object.last_change_beside(cause.client.get()) > cause.began)
+  watches_.renew(object, cause.client, lane().now());
+  if (object.last_change_by_other(cause.client.get()) > cause.began)
     post(cause.client, object.gfid(), changed::inval_attr | changed::data);
 }
 
-void Upcall::note_change(Change& change, const Cause& cause) {
+void Upcall::record_change(Change& change, const Cause& cause) {
   if (!change.inode) return;
-  note_seen(change.inode.get(), cause);
+  record_access(change.inode.get(), cause);
   WatchedObject& object = watches_.object_of(*change.inode);
-  object.note_change(cause.client.get(), ++changes_);
+  object.record_change(cause.client.get(), ++changes_);
   change.event.gfid = object.gfid();
   watches_.for_others(object, cause.client.get(), lane().now() - timeout(),
                       [&](const ClientPtr& client) {
                         change.event.client = client;
-                        tell(change.event);
+                        send_invalidation(change.event);
                       });
 }
 
-void Upcall::note_lost(const Watch& watch) {
+void Upcall::notify_lost(const Watch& watch) {
   if (is_stopping_ || watch.last_access < lane().now() - timeout()) return;
   post(watch.client, watch.object.gfid(), changed::forget);
 }
@@ -200,7 +201,7 @@ void Upcall::post(const ClientPtr& client, const Gfid& gfid, std::uint32_t flags
   outbox_filled_.notify_one();
 }
 
-void Upcall::tell(CacheInvalidation event) {
+void Upcall::send_invalidation(CacheInvalidation event) {
   ++sent_;
   event.expire_time_s = static_cast<std::uint32_t>(options_.timeout_s);
   notify_parents(event);

@@ -1,9 +1,9 @@
 // features/worm: write once, read many.
 //
 // Place     brick graph, in the place of read-only. One child.
-// Promise   with option worm on, users write files only through the descriptor that made them, and
-//           neither remove nor rename them nor give them further names (rofs). Internal callers (heal,
-//           rebalance) may. Retention of single files is not built. source `spec/brick.md` §18.13
+// Promise   with option worm on, a user can write a file only through the descriptor that created
+//           it. Removing, renaming and linking files fail with rofs. Internal callers (heal,
+//           rebalance) pass. Retention of single files is not built.
 #include <fcntl.h>
 
 #include "core/xlator.h"
@@ -28,7 +28,7 @@ bool is_refused(const F& op) {
 
 }  // namespace
 
-/// A switch that can only be off. Refused as it is read, so that `volume set` refuses it too.
+/// A switch that can only be off. The parser refuses "on", so that `volume set` refuses it too.
 struct Unbuilt {};
 
 template <>
@@ -54,7 +54,8 @@ class Worm final : public EveryFopXlator<Worm> {
     static constexpr auto keys = std::tuple{
         key("worm", &Options::worm, "Files are written once, and not removed"),
         key("worm-file-level", &Options::file_level, "Keep single files for a time (not built)"),
-        key("worm-files-deletable", &Options::files_deletable, "Of worm-file-level")};
+        key("worm-files-deletable", &Options::files_deletable,
+            "No effect without worm-file-level")};
   };
   Worm(Setup setup, Options options) : EveryFopXlator<Worm>(std::move(setup)), options_(options) {}
 

@@ -1,10 +1,11 @@
-// Life of the brick: start, options, and what runs beside the fops (spec/brick.md §7, §15).
+// Start, stop and reconfiguration of the brick, and its background tasks: writing times, checking
+// the reserve, and emptying the landfill.
 #include <fcntl.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "core/process.h"
-#include "xlators/storage/posix/back_refs.h"
+#include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {
@@ -14,11 +15,12 @@ using std::chrono::seconds;
 
 constexpr seconds reserve_interval{5};
 
-/// Whether only the reserve is left (`spec/brick.md` §15).
+/// True if the free space has shrunk to storage.reserve.
 bool is_reserve_reached(int fd, const Settings& settings, const Log& log) {
   struct statvfs st;
   if (::fstatvfs(fd, &st) != 0) {
-    log.warning("cannot tell the free space: {}", describe(last_errno()));
+    log.warning("cannot read the brick's free space, so storage.reserve is not enforced: {}",
+                describe(last_errno()));
     return false;
   }
   if (settings.reserve_bytes > 0) return st.f_bfree * st.f_bsize <= settings.reserve_bytes;
@@ -36,7 +38,7 @@ Result<Void> Posix::apply(Options options) {
   return Void{};
 }
 
-/// In the pool: the checks read and write the disk.
+/// Opens the brick in the thread pool, because the checks read and write the disk.
 Result<Void> Posix::init() {
   if (!children().empty())
     return raise(Errno::inval, "storage/posix is the bottom of a brick: it has no subvolumes");
@@ -93,7 +95,8 @@ Result<Void> Posix::reconfigure(const OptionMap& map) {
         Node::of_fd(brick_->root())
             .chown(id(settings_->options.brick_uid), id(settings_->options.brick_gid));
     if (owned != Errno::ok)
-      return raise(owned, "cannot give the brick's root to brick-uid and brick-gid");
+      return raise(owned,
+                   "cannot change the owner of " + brick_->path() + " to brick-uid and brick-gid");
   }
   settings_changed_.notify_all();
   return Void{};
@@ -184,8 +187,8 @@ void Posix::reserve_loop() {
 }
 
 void Posix::janitor_loop() {
-  // An object that lies in the landfill alone takes its handle along; another one forgets this
-  // name.
+  // An object whose only name is in the landfill loses its handle too. A file with other names
+  // loses only its back reference to this one.
   auto forget = [this](int dirfd, const char* entry, const struct stat& st) {
     Result<Gfid> gfid = read_gfid(Node::of_name(dirfd, entry));
     if (!gfid) return;
@@ -195,8 +198,8 @@ void Posix::janitor_loop() {
       const Result<SharedFd> opened = brick_->open_directory(*gfid);
       is_dangling = !opened && !is_storage_error(opened.error().code);
     }
-    if (is_last_link || is_dangling) brick_->remove_handle(*gfid);  // a stale handle harms nobody
-    if (!is_last_link && !S_ISDIR(st.st_mode)) forget_name_below(*brick_, dirfd, entry, st);
+    if (is_last_link || is_dangling) brick_->remove_handle(*gfid);  // a stale handle is harmless
+    if (!is_last_link && !S_ISDIR(st.st_mode)) remove_back_ref_below(*brick_, dirfd, entry, st);
   };
   while (!this_fiber::stopping()) {
     if (!settings_->options.disable_landfill_purge) {

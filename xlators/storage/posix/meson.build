@@ -1,9 +1,12 @@
 posix_sources = files(
-  'acl_text.cc', 'attributes.cc', 'back_refs.cc', 'brick.cc', 'change_records.cc', 'create.cc', 'data.cc', 'getxattr.cc',
-  'handle.cc', 'init.cc', 'link.cc', 'lookup.cc', 'mdata.cc', 'node.cc', 'open.cc', 'options.cc', 'posix.cc',
-  'readdir.cc', 'remove.cc', 'remove_tree.cc', 'rename.cc', 'setxattr.cc', 'space.cc', 'sync.cc',
-  'target.cc', 'xattrop.cc', 'xattrs.cc', 'last_change.cc', 'census.cc', 'dispatch.cc',
-  'durability.cc', 'health.cc', 'writeback_errors.cc', 'xattr_room.cc', 'fragment_sync.cc', 'undo_logs.cc')
+  'dispatch.cc', 'health.cc', 'init.cc', 'options.cc', 'posix.cc', 'target.cc',
+  'backend/back_refs.cc', 'backend/brick.cc', 'backend/durability.cc', 'backend/handle.cc', 'backend/inventory.cc',
+  'backend/node.cc', 'backend/remove_tree.cc',
+  'data/data.cc', 'data/open.cc', 'data/space.cc', 'data/sync.cc', 'data/writeback_errors.cc',
+  'entry/create.cc', 'entry/link.cc', 'entry/lookup.cc', 'entry/readdir.cc', 'entry/remove.cc', 'entry/rename.cc',
+  'fragments/change_records.cc', 'fragments/fragment_sync.cc', 'fragments/last_change.cc', 'fragments/undo_logs.cc',
+  'metadata/acl_text.cc', 'metadata/attributes.cc', 'metadata/getxattr.cc', 'metadata/mdata.cc', 'metadata/setxattr.cc',
+  'metadata/xattr_room.cc', 'metadata/xattrop.cc', 'metadata/xattrs.cc')
 posix_deps = [core_dep, dependency('libxxhash'), dependency('libcrypto')]
 
 posix_lib = static_library('posix', posix_sources,

@@ -1,0 +1,53 @@
+// The brick's part in making a change of cluster/disperse atomic: it takes effect on enough bricks
+// or on none. Each brick keeps a record of an object's last change (see ChangeRecords) until the
+// client commits it. protocol/disperse_keys.h has the requests.
+#pragma once
+
+#include <functional>
+#include <optional>
+
+#include "core/dict.h"
+#include "core/log.h"
+#include "xlators/storage/posix/fragments/fragment_sync.h"
+
+/// Any thread; the caller holds the object's update lock.
+namespace ashlar::posix {
+
+/// The parameters of a write that also advances the version and sets the size.
+struct VersionedWrite {
+  std::uint64_t step = 0, size = 0, targets = 0;
+  UnsyncedWrite unsynced;
+  /// Returns nothing for an ordinary write. Call it on a lane only.
+  static std::optional<VersionedWrite> of(const Dict& xdata);
+};
+
+/// Saves the old bytes, calls `write` to write `bytes` at `offset`, advances the version and sets
+/// the size. On failure it changes nothing. `file` is open for reading and writing, and `st` has
+/// its attributes before the write.
+/// cost  4 syscalls beyond the write (version and size, read and written), 1 more if it replaces
+///       data, and those of ChangeRecords::write and prepare_unsynced_write
+/// errors  those of the write; nospc after a short write
+Result<Void> write_versioned(const Brick& brick, const Gfid& gfid, const Node& file,
+                             const struct stat& st, const VersionedWrite& wanted,
+                             std::uint64_t offset, std::uint64_t bytes,
+                             const std::function<ssize_t()>& write);
+
+/// Sets the file's size and its data version; the version of its attributes stays.
+Result<Void> set_data_version(const Node& file, std::uint64_t version, std::uint64_t size);
+
+/// Records that an xattrop is about to advance the version by `step`.
+void record_version_change(const Brick& brick, const Gfid& gfid, const Node& node,
+                           std::string_view step, std::uint64_t targets);
+/// Returns the bricks that were sent the last change, if that change produced the current version.
+std::optional<std::uint64_t> last_targets(const Brick& brick, const Gfid& gfid, const Node& node);
+/// Rolls back the last change, which must have produced `version`.
+/// errors  nodata: it did not, the object has another version by now, or the write is synced
+Errno roll_back_change(const Brick& brick, const Gfid& gfid, const Node& node,
+                       std::string_view version);
+/// Removes the record, after which the change cannot be rolled back.
+void remove_change_record(const Brick& brick, const Gfid& gfid);
+/// Runs before the brick serves requests. Rolls back each write that a kill interrupted before it
+/// had advanced the version, and sets the size for each one that had.
+void recover_changes(const Brick& brick, const Log& log);
+
+}  // namespace ashlar::posix

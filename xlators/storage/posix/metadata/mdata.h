@@ -1,0 +1,93 @@
+// The times that clients assign to an object, and their cache on the brick.
+#pragma once
+
+#include <mutex>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "core/iatt.h"
+#include "xlators/storage/posix/backend/backend.h"
+
+namespace ashlar::posix {
+
+/// The value of the xattr trusted.glusterfs.mdata.
+struct Mdata {
+  FileTime ctime, mtime, atime;
+
+  static constexpr std::size_t disk_bytes = 57;
+  /// Returns the on-disk form; see docs/internals/brick-xattrs.md.
+  std::string encode() const;
+  /// Returns nothing unless `disk` is an mdata of version 1.
+  static std::optional<Mdata> decode(std::string_view disk);
+  static Mdata all(const FileTime& time) { return {time, time, time}; }
+
+  /// Moves the flagged fields (time_flags ctime, mtime, atime) forward to `time`. An mtime that was
+  /// set explicitly to a future date moves back.
+  void advance(std::uint32_t flags, const FileTime& time);
+  /// Keeps the later value of each field.
+  void merge(const Mdata& other);
+  void show_in(Iatt& iatt) const;
+  friend bool operator==(const Mdata&, const Mdata&) = default;
+};
+
+/// Caches one object's mdata. Any thread may use it. The methods without a Node never wait for the
+/// disk, so the lane may call them.
+///
+/// Most changes write the xattr at once. The times of reads and writes follow at the object's next
+/// fsync or xattrop, or within flush_interval_s, because writing them with each write(2) would cost
+/// as much as the write does. A killed brick can lose those, but on a redundant volume the file is
+/// then still marked dirty.
+class MdataCache {
+ public:
+  static constexpr int flush_interval_s = 1;
+
+  /// Reads the xattr unless it is known. After an error it stays unknown. cost  1 syscall, or none
+  Errno load(const Node& node);
+  /// Overwrites the times in `iatt` with the cached ones. Call load() first to detect a read error.
+  void show_in(const Node& node, Iatt& iatt);
+  /// The flagged fields move forward; an object without mdata gets one. flush() writes the xattr.
+  /// cost  as load(); 1 syscall more for an object without mdata
+  Errno advance(const Node& node, std::uint32_t flags, const FileTime& time);
+  /// As advance(), and writes the xattr at once. If that fails, the times stay due to be written.
+  Errno advance_and_flush(const Node& node, std::uint32_t flags, const FileTime& time);
+  /// For utimes: sets the given times exactly and advances ctime. Skips an object without mdata.
+  Errno set_exactly(const Node& node, const std::optional<FileTime>& atime,
+                    const std::optional<FileTime>& mtime, const FileTime& now);
+  /// Keeps the later value of each field, and creates the xattr if there is none.
+  Errno merge(const Node& node, const Mdata& other);
+  /// Writes the xattr as given. `flags` is as for setxattr(2).
+  Errno replace(const Node& node, std::string_view disk, int flags);
+  /// Sets the cached value of a new object, which may have no mdata. Writes nothing.
+  void set_cached(const std::optional<Mdata>& value);
+  /// As set_cached, unless a value is cached already, which may be newer than the one that was
+  /// read.
+  void set_cached_if_unknown(const std::optional<Mdata>& value);
+  /// Invalidates the cache, after the xattr was written or removed by other means.
+  void forget();
+  /// Writes the times if they are not on disk yet. Returns noent if the object is gone.
+  Errno flush(const Node& node);
+
+  bool is_dirty();
+  bool is_known();
+  /// Empty when absent or unknown.
+  std::optional<Mdata> value();
+  /// The value if the xattr does not have it yet.
+  std::optional<Mdata> unwritten();
+
+ private:
+  /// Releases the lock while it reads.
+  Errno load_locked(const Node& node, std::unique_lock<std::mutex>& lock);
+
+  std::mutex writing_;           ///< Orders writes of the xattr. Taken before mutex_.
+  std::mutex mutex_;             ///< Guards the members below. Never held during a system call.
+  std::uint32_t forgotten_ = 0;  ///< Counts forget(), which invalidates a read in progress.
+  bool known_ = false;
+  bool dirty_ = false;
+  std::optional<Mdata> value_;
+};
+
+/// Reads the object's mdata xattr. Returns nothing if the xattr is absent or malformed.
+Result<std::optional<Mdata>> read_mdata(const Node& node);
+
+}  // namespace ashlar::posix
