@@ -9,7 +9,7 @@ from lib.shell import CommandFailed, run
 from lib.volume import Volume
 
 _CAPABILITY = bytes.fromhex("0100000200040000" + "00" * 12)  # cap_net_bind_service
-_PAGE = Path(__file__).resolve().parents[2] / "docs" / "mounting.md"
+_PAGE = Path(__file__).resolve().parents[2] / "docs" / "guide" / "mounting.md"
 
 
 def _flags(mount):
