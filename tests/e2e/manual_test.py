@@ -1,0 +1,113 @@
+"""The procedures of the README and the guide work as printed, and print what the pages show."""
+
+import os
+import signal
+
+from lib.case import timeout
+from lib.manual import Site, steps
+from lib.pool import kill_host
+from lib.shell import is_alive, wait_for
+
+QUICK_START = "docs/guide/quick-start.md"
+DISK = "docs/guide/replacing-a-disk.md"
+HOST = "docs/guide/replacing-a-host.md"
+HEAL = "docs/guide/heal-and-split-brain.md"
+
+
+def do(site, host, command):
+    status, output = site.shell(host, command)
+    assert status == 0, f"{host}# {command}\n{output}"
+    return output
+
+
+def quick_start(box):
+    site = Site(box)
+    site.follow(QUICK_START)
+    return site
+
+
+def kill_brick(site, host, volume):
+    pid = int(do(site, host, f"cat /run/gluster/vols/{volume}/*.pid"))
+    os.kill(pid, signal.SIGKILL)
+    wait_for("the brick's end", lambda: not is_alive(pid))
+
+
+def restart_bricks(site, volume, count):
+    """Starts the bricks that are down, and waits until the client's mount reaches all of them."""
+    do(site, "server1", f"gluster volume start {volume} force")
+    query = f"getfattr -n trusted.glusterfs.pathinfo /mnt/{volume}"
+    wait_for("the mount", lambda: site.shell("client1", query)[1].count("<POSIX") == count)
+
+
+def wait_for_file(site, host, path, text):
+    wait_for(f"{path} on {host}", lambda: site.shell(host, f"cat {path}") == (0, text))
+
+
+def split_pair(site, on_server1, on_server2):
+    """Runs each command on the mount of `pair` while only that server's brick is up."""
+    do(site, "server1", "gluster volume set pair cluster.self-heal-daemon off")
+    for down, command in (("server2", on_server1), ("server1", on_server2)):
+        kill_brick(site, down, "pair")
+        do(site, "client1", f"cd /mnt/pair && {command}")
+        restart_bricks(site, "pair", 2)
+    do(site, "server1", "gluster volume set pair cluster.self-heal-daemon on")
+
+
+def test_the_readme_example(box):
+    Site(box).follow("README.md")
+
+
+@timeout(240)
+def test_quick_start_and_replacing_a_failed_disk(box):
+    site = quick_start(box)
+    kill_brick(site, "server2", "data")
+    do(site, "client1", "echo changed > /mnt/data/hello.txt")
+    site.insert_disk("server2")
+    site.follow(DISK, "Replace a disk and keep the brick's path")
+    assert do(site, "server2", "cat /srv/disk1/data/hello.txt") == "changed\n"
+
+    do(site, "server2", "mkdir /srv/disk2")
+    site.follow(DISK, "Move a brick to another path")
+    wait_for_file(site, "server2", "/srv/disk2/data/hello.txt", "changed\n")
+
+
+@timeout(240)
+def test_replacing_a_host(box):
+    site = quick_start(box)
+    kill_host(site.nodes["server3"])
+    site.add_host("server4")
+    for step in steps(QUICK_START, "2. Prepare a disk on each server"):
+        do(site, "server4", step.command)
+    site.follow(HOST, "Replace a host with a new one")
+    assert do(site, "server4", "cat /srv/disk1/data/hello.txt") == "hello\n"
+
+    reinstalled = site.nodes["server2"]
+    kill_host(reinstalled)
+    wait_for("the end of glusterd", lambda: not reinstalled.pids("glusterd"))
+    do(site, "server2", "rm -r /var/lib/glusterd/* /run/gluster/* /srv/disk1/data")
+    reinstalled.start_glusterd()
+    site.follow(HOST, "Keep the host name")
+    wait_for_file(site, "server2", "/srv/disk1/data/hello.txt", "hello\n")
+
+
+@timeout(300)
+def test_heal_and_split_brain(box):
+    site = quick_start(box)
+    kill_brick(site, "server2", "data")
+    do(site, "client1", "echo more > /mnt/data/more.txt")
+    site.follow(HEAL, "See what needs heal")
+    site.follow(HEAL, "Start a heal")
+    wait_for_file(site, "server2", "/srv/disk1/data/more.txt", "more\n")
+
+    do(site, "server1", "gluster volume create pair replica 2 server{1,2}:/srv/disk1/pair")
+    do(site, "server1", "gluster volume start pair")
+    do(site, "client1", "mkdir /mnt/pair && mount -t glusterfs server1:/pair /mnt/pair")
+    do(site, "client1", "echo outline > /mnt/pair/report.txt")
+    split_pair(site, "echo first draft > report.txt", "echo final text > report.txt")
+    assert "Input/output error" in site.shell("client1", "cat /mnt/pair/report.txt")[1]
+    site.follow(HEAL, "Resolve a split brain")
+    assert do(site, "server1", "cat /srv/disk1/pair/report.txt") == "final text\n"
+
+    split_pair(site, "echo text > notes", "mkdir notes")
+    site.follow(HEAL, "A file on one brick and a directory on the other")
+    do(site, "server1", "test -d /srv/disk1/pair/notes")
