@@ -3,8 +3,8 @@ cli11_dep = dependency('CLI11')
 # The configuration: no process, no connection.
 glusterd_sources = files(
   'state/apply_bricks.cc', 'state/apply_checks.cc', 'state/apply_options.cc', 'state/apply_volume.cc', 'store/checksum.cc',
-  'store/file_ops.cc', 'store/key_values.cc', 'state/state.cc', 'store/store.cc', 'store/store_load.cc', 'store/volfile_set.cc', 'store/volume_text.cc',
-  'state/state_text.cc', 'pool/contact.cc', 'pool/machine.cc',
+  'store/file_ops.cc', 'state/key_values.cc', 'state/state.cc', 'store/store.cc', 'store/store_load.cc', 'store/volfile_set.cc', 'store/volume_text.cc',
+  'state/state_text.cc', 'pool/contact.cc', 'pool/state_machine.cc',
   'raft/codec.cc', 'raft/journal.cc', 'raft/raft.cc', 'raft/raft_leader.cc',
   'store/store_export.cc',
 )
@@ -18,16 +18,16 @@ glusterd_dep = declare_dependency(link_with: glusterd_lib, include_directories: 
 
 # The daemon without main(), for the tests.
 glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
-  'services/brick_directory.cc', 'services/brick_process.cc', 'services/bricks.cc', 'server/cli_server.cc', 'cluster.cc',
-  'store/creation_journal.cc', 'commands/fields.cc', 'commands/get_state.cc',
-  'glusterd.cc', 'commands/graph_check.cc', 'server/handshake_program.cc', 'store/history.cc', 'commands/hooks.cc',
-  'server/listener.cc', 'commands/new_bricks.cc', 'commands/new_replicas.cc', 'commands/operation_table.cc', 'commands/peer.cc', 'services/portmap.cc', 'server/portmap_program.cc',
-  'services/bricks_pool.cc', 'server/client_kinds.cc', 'commands/remote_brick_ops.cc', 'server/frames.cc', 'commands/orphan_rollback.cc', 'commands/forwarding.cc',
-  'pool/consent.cc', 'pool/links.cc', 'pool/pool.cc', 'pool/pool_joining.cc', 'pool/pool_server.cc',
-  'pool/replication.cc', 'services/process.cc', 'store/node_state.cc', 'rebalance/rebalance.cc', 'commands/volume_rebalance.cc',
+  'services/brick_directory.cc', 'services/brick_process.cc', 'services/bricks.cc', 'server/cli_server.cc', 'store/cluster.cc',
+  'services/creation_journal.cc', 'commands/fields.cc', 'commands/get_state.cc',
+  'glusterd.cc', 'commands/graph_check.cc', 'services/handshake_program.cc', 'store/history.cc', 'services/hooks.cc',
+  'server/listener.cc', 'commands/new_bricks.cc', 'commands/new_replicas.cc', 'commands/operation_table.cc', 'commands/peer.cc', 'services/portmap.cc', 'services/portmap_program.cc',
+  'services/bricks_pool.cc', 'commands/client_kinds.cc', 'commands/remote_brick_ops.cc', 'pool/frames.cc', 'commands/orphan_rollback.cc', 'commands/forwarding.cc',
+  'pool/join_token.cc', 'pool/links.cc', 'pool/pool.cc', 'pool/pool_joining.cc', 'pool/pool_server.cc',
+  'pool/consensus.cc', 'services/process.cc', 'rebalance/node_state.cc', 'rebalance/rebalance.cc', 'commands/volume_rebalance.cc',
   'services/self_heal.cc', 'services/service_process.cc', 'settings.cc', 'commands/system.cc', 'this_node.cc', 'commands/volume_bricks.cc', 'commands/volume_create.cc', 'commands/volume_get.cc', 'commands/volume_heal.cc',
-  'commands/volume_life.cc', 'commands/volume_option.cc', 'commands/volume_profile.cc', 'commands/volume_status.cc',
-  'commands/volume_upkeep.cc', 'commands/volume_view.cc',
+  'commands/volume_lifecycle.cc', 'commands/volume_option.cc', 'commands/volume_profile.cc', 'commands/volume_status.cc',
+  'commands/volume_maintenance.cc', 'commands/volume_info.cc',
   'commands/export.cc', 'services/server_quorum.cc',
   'monitor/disk_watch.cc', 'monitor/http_server.cc', 'monitor/metrics_text.cc', 'monitor/monitor.cc',
   'monitor/node_facts.cc',

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "glusterd/state/refusal.h"
+#include "glusterd/state/command_error.h"
 
 namespace ashlar::glusterd {
 

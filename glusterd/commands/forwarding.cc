@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "glusterd/pool/visitor.h"
-#include "glusterd/server/client_kinds.h"
+#include "glusterd/pool/inbound_connection.h"
+#include "glusterd/commands/client_kinds.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {

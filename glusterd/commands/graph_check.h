@@ -3,7 +3,7 @@
 
 #include "core/loader.h"
 #include "glusterd/settings.h"
-#include "glusterd/state/refusal.h"
+#include "glusterd/state/command_error.h"
 #include "volfiles/volfile.h"
 #include "volfiles/volume.h"
 

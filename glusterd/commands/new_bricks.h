@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "glusterd/commands/operation.h"
-#include "glusterd/pool/machine.h"
+#include "glusterd/pool/state_machine.h"
 
 namespace ashlar::glusterd {
 

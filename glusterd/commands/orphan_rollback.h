@@ -8,7 +8,7 @@
 #include "core/sync.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/services/bricks.h"
-#include "glusterd/store/creation_journal.h"
+#include "glusterd/services/creation_journal.h"
 
 namespace ashlar::glusterd {
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "glusterd/commands/operation.h"
-#include "glusterd/server/client_kinds.h"
+#include "glusterd/commands/client_kinds.h"
 #include "glusterd/services/brick_directory.h"
 #include "volfiles/volume_options.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "glusterd/doctor/checks.h"
-#include "glusterd/pool/visitor.h"
+#include "glusterd/pool/inbound_connection.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {

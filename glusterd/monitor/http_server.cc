@@ -4,7 +4,7 @@
 
 #include <array>
 
-#include "glusterd/server/frames.h"
+#include "glusterd/pool/frames.h"
 
 namespace ashlar::glusterd {
 namespace {

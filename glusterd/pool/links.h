@@ -11,7 +11,7 @@
 #include "core/log.h"
 #include "core/sync.h"
 #include "glusterd/pool/contact.h"
-#include "glusterd/server/frames.h"
+#include "glusterd/pool/frames.h"
 #include "protocol/cli_protocol.h"
 #include "rpc/tls/tls.h"
 

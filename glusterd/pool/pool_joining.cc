@@ -13,7 +13,7 @@
 #include <mutex>
 
 #include "glusterd/pool/pool.h"
-#include "glusterd/pool/visitor.h"
+#include "glusterd/pool/inbound_connection.h"
 #include "glusterd/raft/codec.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/store/checksum.h"

@@ -5,7 +5,7 @@
 #include <mutex>
 
 #include "glusterd/pool/pool.h"
-#include "glusterd/pool/visitor.h"
+#include "glusterd/pool/inbound_connection.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {

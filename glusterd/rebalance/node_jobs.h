@@ -4,7 +4,7 @@
 #include <map>
 #include <optional>
 
-#include "glusterd/cluster.h"
+#include "glusterd/store/cluster.h"
 #include "glusterd/rebalance/process.h"
 #include "protocol/cli_protocol.h"
 

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "glusterd/cluster.h"
+#include "glusterd/store/cluster.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/rebalance/node_jobs.h"
 #include "glusterd/store/file_ops.h"

@@ -8,7 +8,7 @@
 #include "glusterd/commands/forwarding.h"
 #include "glusterd/commands/remote_brick_ops.h"
 #include "glusterd/doctor/checks.h"
-#include "glusterd/server/frames.h"
+#include "glusterd/pool/frames.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "core/gfid.h"
-#include "glusterd/state/refusal.h"
+#include "glusterd/state/command_error.h"
 #include "volfiles/volume.h"
 
 namespace ashlar::glusterd {

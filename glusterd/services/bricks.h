@@ -9,7 +9,7 @@
 #include <set>
 #include <string>
 
-#include "glusterd/cluster.h"
+#include "glusterd/store/cluster.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/services/brick_process.h"
 #include "glusterd/services/portmap.h"

@@ -10,7 +10,7 @@
 #include <memory>
 #include <string>
 
-#include "glusterd/cluster.h"
+#include "glusterd/store/cluster.h"
 #include "glusterd/services/service_process.h"
 #include "glusterd/settings.h"
 #include "protocol/heal.h"

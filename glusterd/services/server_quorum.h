@@ -6,7 +6,7 @@
 #include <set>
 #include <string>
 
-#include "glusterd/cluster.h"
+#include "glusterd/store/cluster.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/services/bricks.h"
 

@@ -9,8 +9,8 @@
 
 #include "core/gfid.h"
 #include "glusterd/state/commands.h"
-#include "glusterd/state/refusal.h"
-#include "glusterd/store/key_values.h"
+#include "glusterd/state/command_error.h"
+#include "glusterd/state/key_values.h"
 #include "volfiles/volume.h"
 
 namespace ashlar::glusterd {

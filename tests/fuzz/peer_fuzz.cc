@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "core/log.h"
-#include "glusterd/pool/machine.h"
+#include "glusterd/pool/state_machine.h"
 #include "glusterd/raft/codec.h"
 #include "glusterd/raft/raft.h"
 #include "glusterd/state/state_text.h"

@@ -9,7 +9,7 @@
 
 #include "core/sim_lane.h"
 #include "core/sync.h"
-#include "glusterd/pool/replication.h"
+#include "glusterd/pool/consensus.h"
 #include "glusterd/store/store.h"
 #include "tests/sim/pool/disk.h"
 

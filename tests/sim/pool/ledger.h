@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "glusterd/cluster.h"
+#include "glusterd/store/cluster.h"
 
 namespace ashlar::pool_sim {
 

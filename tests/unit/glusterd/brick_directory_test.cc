@@ -3,7 +3,7 @@
 #include <sys/xattr.h>
 
 #include "fixtures.h"
-#include "glusterd/store/creation_journal.h"
+#include "glusterd/services/creation_journal.h"
 
 namespace ashlar::glusterd {
 namespace {

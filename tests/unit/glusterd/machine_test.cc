@@ -1,5 +1,5 @@
 // What nodes of a pool have in common: commands in one order, carried out once, and its text.
-#include "glusterd/pool/machine.h"
+#include "glusterd/pool/state_machine.h"
 
 #include "fixtures.h"
 #include "glusterd/pool/contact.h"

@@ -5,7 +5,7 @@
 
 #include "fixtures.h"
 #include "glusterd/commands/fields.h"
-#include "glusterd/commands/hooks.h"
+#include "glusterd/services/hooks.h"
 #include "glusterd/services/portmap.h"
 #include "glusterd/services/process.h"
 #include "glusterd/services/server_quorum.h"

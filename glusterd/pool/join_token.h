@@ -8,7 +8,7 @@
 #include <string>
 
 #include "core/lane.h"
-#include "glusterd/state/refusal.h"
+#include "glusterd/state/command_error.h"
 #include "rpc/tls/tls.h"
 
 namespace ashlar::glusterd {

@@ -2,7 +2,7 @@
 #include <fmt/format.h>
 
 #include "glusterd/rebalance/task.h"
-#include "glusterd/store/key_values.h"
+#include "glusterd/state/key_values.h"
 
 namespace ashlar::glusterd {
 namespace {

@@ -1,4 +1,4 @@
-#include "glusterd/server/frames.h"
+#include "glusterd/pool/frames.h"
 
 #include <array>
 #include <mutex>

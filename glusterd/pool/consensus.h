@@ -15,8 +15,8 @@
 
 #include "core/log.h"
 #include "core/sync.h"
-#include "glusterd/cluster.h"
-#include "glusterd/pool/machine.h"
+#include "glusterd/store/cluster.h"
+#include "glusterd/pool/state_machine.h"
 #include "glusterd/raft/journal.h"
 #include "glusterd/raft/raft.h"
 

@@ -1,4 +1,4 @@
-#include "glusterd/commands/hooks.h"
+#include "glusterd/services/hooks.h"
 
 #include <sys/stat.h>
 #include <unistd.h>

@@ -1,4 +1,4 @@
-#include "glusterd/store/key_values.h"
+#include "glusterd/state/key_values.h"
 
 #include <fmt/format.h>
 

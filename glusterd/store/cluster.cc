@@ -1,4 +1,4 @@
-#include "glusterd/cluster.h"
+#include "glusterd/store/cluster.h"
 
 #include <mutex>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "glusterd/server/handshake_program.h"
+#include "glusterd/services/handshake_program.h"
 
 #include <fmt/format.h>
 

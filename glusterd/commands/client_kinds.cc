@@ -1,4 +1,4 @@
-#include "glusterd/server/client_kinds.h"
+#include "glusterd/commands/client_kinds.h"
 
 #include <set>
 #include <string>

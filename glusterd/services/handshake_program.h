@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "glusterd/cluster.h"
+#include "glusterd/store/cluster.h"
 #include "glusterd/settings.h"
 #include "rpc/connection.h"
 

@@ -1,4 +1,4 @@
-#include "glusterd/pool/replication.h"
+#include "glusterd/pool/consensus.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "glusterd/server/portmap_program.h"
+#include "glusterd/services/portmap_program.h"
 
 #include <cerrno>
 

@@ -1,4 +1,4 @@
-#include "glusterd/pool/machine.h"
+#include "glusterd/pool/state_machine.h"
 
 #include <algorithm>
 #include <cerrno>

@@ -1,4 +1,4 @@
-#include "glusterd/store/creation_journal.h"
+#include "glusterd/services/creation_journal.h"
 
 #include <fmt/format.h>
 #include <sys/stat.h>
@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "glusterd/services/brick_directory.h"
-#include "glusterd/store/key_values.h"
+#include "glusterd/state/key_values.h"
 
 namespace ashlar::glusterd {
 namespace {

@@ -1,4 +1,4 @@
-#include "glusterd/pool/consent.h"
+#include "glusterd/pool/join_token.h"
 
 #include <fmt/format.h>
 #include <sys/stat.h>
