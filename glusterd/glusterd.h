@@ -2,17 +2,17 @@
 #pragma once
 
 #include "core/real_lane.h"
-#include "glusterd/store/cluster.h"
-#include "glusterd/services/hooks.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/server/cli_server.h"
-#include "glusterd/services/handshake_program.h"
 #include "glusterd/server/listener.h"
-#include "glusterd/services/portmap_program.h"
 #include "glusterd/services/bricks.h"
-#include "glusterd/services/server_quorum.h"
 #include "glusterd/services/creation_journal.h"
+#include "glusterd/services/handshake_program.h"
+#include "glusterd/services/hooks.h"
+#include "glusterd/services/portmap_program.h"
+#include "glusterd/services/server_quorum.h"
+#include "glusterd/store/cluster.h"
 #include "glusterd/store/file_ops.h"
 
 namespace ashlar::glusterd {

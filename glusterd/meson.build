@@ -1,12 +1,13 @@
 cli11_dep = dependency('CLI11')
 
-# The configuration: no process, no connection.
+# The configuration, its files and the Raft core. This library starts no process and opens no connection.
 glusterd_sources = files(
-  'state/apply_bricks.cc', 'state/apply_checks.cc', 'state/apply_options.cc', 'state/apply_volume.cc', 'store/checksum.cc',
-  'store/file_ops.cc', 'state/key_values.cc', 'state/state.cc', 'store/store.cc', 'store/store_load.cc', 'store/volfile_set.cc', 'store/volume_text.cc',
-  'state/state_text.cc', 'pool/contact.cc', 'pool/state_machine.cc',
+  'state/apply_bricks.cc', 'state/apply_checks.cc', 'state/apply_options.cc', 'state/apply_volume.cc',
+  'state/key_values.cc', 'state/state.cc', 'state/state_text.cc',
+  'store/checksum.cc', 'store/file_ops.cc', 'store/store.cc', 'store/store_export.cc', 'store/store_load.cc',
+  'store/volfile_set.cc', 'store/volume_text.cc',
   'raft/codec.cc', 'raft/journal.cc', 'raft/raft.cc', 'raft/raft_leader.cc',
-  'store/store_export.cc',
+  'pool/contact.cc', 'pool/state_machine.cc',
 )
 glusterd_deps = [cli_protocol_dep, core_dep, volfiles_dep, fmt_dep, nlohmann_json_dep]
 glusterd_lib = static_library('ashlar-glusterd', glusterd_sources,
@@ -18,21 +19,27 @@ glusterd_dep = declare_dependency(link_with: glusterd_lib, include_directories: 
 
 # The daemon without main(), for the tests.
 glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
-  'services/brick_directory.cc', 'services/brick_process.cc', 'services/bricks.cc', 'server/cli_server.cc', 'store/cluster.cc',
-  'services/creation_journal.cc', 'commands/fields.cc', 'commands/get_state.cc',
-  'glusterd.cc', 'commands/graph_check.cc', 'services/handshake_program.cc', 'store/history.cc', 'services/hooks.cc',
-  'server/listener.cc', 'commands/new_bricks.cc', 'commands/new_replicas.cc', 'commands/operation_table.cc', 'commands/peer.cc', 'services/portmap.cc', 'services/portmap_program.cc',
-  'services/bricks_pool.cc', 'commands/client_kinds.cc', 'commands/remote_brick_ops.cc', 'pool/frames.cc', 'commands/orphan_rollback.cc', 'commands/forwarding.cc',
-  'pool/join_token.cc', 'pool/links.cc', 'pool/pool.cc', 'pool/pool_joining.cc', 'pool/pool_server.cc',
-  'pool/consensus.cc', 'services/process.cc', 'rebalance/node_state.cc', 'rebalance/rebalance.cc', 'commands/volume_rebalance.cc',
-  'services/self_heal.cc', 'services/service_process.cc', 'settings.cc', 'commands/system.cc', 'this_node.cc', 'commands/volume_bricks.cc', 'commands/volume_create.cc', 'commands/volume_get.cc', 'commands/volume_heal.cc',
-  'commands/volume_lifecycle.cc', 'commands/volume_option.cc', 'commands/volume_profile.cc', 'commands/volume_status.cc',
-  'commands/volume_maintenance.cc', 'commands/volume_info.cc',
-  'commands/export.cc', 'services/server_quorum.cc',
+  'glusterd.cc', 'settings.cc', 'this_node.cc',
+  'store/cluster.cc', 'store/history.cc',
+  'pool/consensus.cc', 'pool/frames.cc', 'pool/join_token.cc', 'pool/links.cc', 'pool/pool.cc', 'pool/pool_joining.cc',
+  'pool/pool_server.cc',
+  'services/brick_directory.cc', 'services/brick_process.cc', 'services/bricks.cc', 'services/bricks_pool.cc',
+  'services/creation_journal.cc', 'services/handshake_program.cc', 'services/hooks.cc', 'services/portmap.cc',
+  'services/portmap_program.cc', 'services/process.cc', 'services/self_heal.cc', 'services/server_quorum.cc',
+  'services/service_process.cc',
+  'commands/client_kinds.cc', 'commands/export.cc', 'commands/fields.cc', 'commands/forwarding.cc',
+  'commands/get_state.cc', 'commands/graph_check.cc', 'commands/new_bricks.cc', 'commands/new_replicas.cc',
+  'commands/operation_table.cc', 'commands/orphan_rollback.cc', 'commands/peer.cc', 'commands/remote_brick_ops.cc',
+  'commands/system.cc', 'commands/volume_bricks.cc', 'commands/volume_create.cc', 'commands/volume_get.cc',
+  'commands/volume_heal.cc', 'commands/volume_info.cc', 'commands/volume_lifecycle.cc',
+  'commands/volume_maintenance.cc', 'commands/volume_option.cc', 'commands/volume_profile.cc',
+  'commands/volume_rebalance.cc', 'commands/volume_status.cc',
+  'server/cli_server.cc', 'server/listener.cc',
   'monitor/disk_watch.cc', 'monitor/http_server.cc', 'monitor/metrics_text.cc', 'monitor/monitor.cc',
   'monitor/node_facts.cc',
   'doctor/check_bricks.cc', 'doctor/check_certificates.cc', 'doctor/check_names.cc', 'doctor/check_peers.cc',
   'doctor/check_ports.cc', 'doctor/check_space.cc', 'doctor/doctor.cc',
+  'rebalance/node_state.cc', 'rebalance/rebalance.cc',
   'rebalance/process.cc', 'rebalance/node_jobs.cc', 'rebalance/task.cc',
   override_options: unhurried,
   cpp_args: [

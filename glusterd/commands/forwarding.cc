@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "glusterd/pool/inbound_connection.h"
 #include "glusterd/commands/client_kinds.h"
 #include "glusterd/state/json_text.h"
 

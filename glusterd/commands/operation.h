@@ -6,20 +6,20 @@
 #include <string>
 #include <string_view>
 
-#include "glusterd/store/cluster.h"
 #include "glusterd/commands/fields.h"
 #include "glusterd/commands/graph_check.h"
-#include "glusterd/services/hooks.h"
 #include "glusterd/commands/orphan_rollback.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/rebalance/rebalance.h"
-#include "glusterd/services/handshake_program.h"
 #include "glusterd/services/bricks.h"
+#include "glusterd/services/creation_journal.h"
+#include "glusterd/services/handshake_program.h"
+#include "glusterd/services/hooks.h"
 #include "glusterd/services/self_heal.h"
 #include "glusterd/services/server_quorum.h"
 #include "glusterd/settings.h"
-#include "glusterd/services/creation_journal.h"
+#include "glusterd/store/cluster.h"
 #include "glusterd/this_node.h"
 #include "protocol/cli_protocol.h"
 

@@ -4,7 +4,6 @@
 
 #include "glusterd/commands/new_bricks.h"
 #include "glusterd/commands/new_replicas.h"
-#include "glusterd/pool/inbound_connection.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/state_text.h"

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "glusterd/commands/operation.h"
 #include "glusterd/commands/client_kinds.h"
+#include "glusterd/commands/operation.h"
 #include "glusterd/services/brick_directory.h"
 #include "volfiles/volume_options.h"
 

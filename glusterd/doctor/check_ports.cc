@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "glusterd/doctor/checks.h"
-#include "glusterd/pool/inbound_connection.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {

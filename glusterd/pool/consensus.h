@@ -15,10 +15,10 @@
 
 #include "core/log.h"
 #include "core/sync.h"
-#include "glusterd/store/cluster.h"
 #include "glusterd/pool/state_machine.h"
 #include "glusterd/raft/journal.h"
 #include "glusterd/raft/raft.h"
+#include "glusterd/store/cluster.h"
 
 namespace ashlar::glusterd {
 

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "glusterd/pool/consensus.h"
 #include "glusterd/pool/join_token.h"
 #include "glusterd/pool/links.h"
-#include "glusterd/pool/consensus.h"
 #include "glusterd/settings.h"
 #include "glusterd/this_node.h"
 #include "rpc/transport/pending_connections.h"

@@ -12,8 +12,8 @@
 #include <algorithm>
 #include <mutex>
 
-#include "glusterd/pool/pool.h"
 #include "glusterd/pool/inbound_connection.h"
+#include "glusterd/pool/pool.h"
 #include "glusterd/raft/codec.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/store/checksum.h"

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <mutex>
 
-#include "glusterd/pool/pool.h"
 #include "glusterd/pool/inbound_connection.h"
+#include "glusterd/pool/pool.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {

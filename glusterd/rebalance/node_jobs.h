@@ -4,8 +4,8 @@
 #include <map>
 #include <optional>
 
-#include "glusterd/store/cluster.h"
 #include "glusterd/rebalance/process.h"
+#include "glusterd/store/cluster.h"
 #include "protocol/cli_protocol.h"
 
 namespace ashlar::glusterd {

@@ -12,9 +12,9 @@
 #include <string>
 #include <vector>
 
-#include "glusterd/store/cluster.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/rebalance/node_jobs.h"
+#include "glusterd/store/cluster.h"
 #include "glusterd/store/file_ops.h"
 
 namespace ashlar::glusterd {

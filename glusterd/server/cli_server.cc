@@ -22,12 +22,6 @@ constexpr std::size_t remote_bytes_max = 64 << 10;
 // For its answer; one that is not read would be kept for ever.
 constexpr Nanos remote_patience = std::chrono::minutes(2);
 
-Reply refusal(Refusal refused) {
-  return Reply{.op_ret = refused.op_ret < 0 ? refused.op_ret : -1,
-               .op_errno = refused.op_errno,
-               .op_errstr = std::move(refused.text)};
-}
-
 Reply success(nlohmann::json data) {
   Reply reply;
   if (const auto number = data.find("op_errno"); number != data.end()) {
@@ -68,10 +62,10 @@ void CliServer::serve(Transport& transport, Newcomers::StayPtr stay) {
     if (is_remote) deadline.emplace(transport, remote_patience);
     const Result<Request> request = cli_protocol::decode_request(*message);
     const Reply reply =
-        request ? answer(*request, is_remote) : refusal({.text = request.error().detail});
+        request ? answer(*request, is_remote) : refusal_reply({.text = request.error().detail});
     Result<Void> sent = frames.send(cli_protocol::encode(reply));
     if (!sent && sent.error() == Errno::fbig)
-      sent = frames.send(cli_protocol::encode(refusal({.text = sent.error().detail})));
+      sent = frames.send(cli_protocol::encode(refusal_reply({.text = sent.error().detail})));
     if (!sent) return;
   }
 }
@@ -79,7 +73,7 @@ void CliServer::serve(Transport& transport, Newcomers::StayPtr stay) {
 Reply CliServer::answer(const Request& request, bool is_remote) {
   const Operation* operation = find_operation(request.op);
   if (operation == nullptr) {
-    const Reply reply = refusal(
+    const Reply reply = refusal_reply(
         {.text = fmt::format("{} is not supported by this version of glusterd yet", request.op),
          .op_errno = cli_protocol::op_errno::not_supported});
     if (!is_remote) history_.record(request.command, reply);
@@ -117,14 +111,14 @@ Outcome<Void> CliServer::check_quorum(const Request& request) const {
 
 Reply CliServer::carry_out(const Operation& operation, const Request& request) {
   if (only_reads(operation, request)) return run(operation, request);
-  if (Outcome<Void> fits = check_quorum(request); !fits) return refusal(std::move(fits).error());
+  if (Outcome<Void> fits = check_quorum(request); !fits) return refusal_reply(fits.error());
   const std::lock_guard lock(changing_);
   return run(operation, request);
 }
 
 Reply CliServer::run(const Operation& operation, const Request& request, bool is_remote) {
   Outcome<nlohmann::json> data = operation.handler(services_, Fields(request.args, is_remote));
-  Reply reply = data ? success(*std::move(data)) : refusal(std::move(data).error());
+  Reply reply = data ? success(*std::move(data)) : refusal_reply(data.error());
   if (reply.op_ret == 0) add_others(services_, request, reply);
   return reply;
 }
@@ -135,7 +129,7 @@ Reply CliServer::answer_node(const Request& request) {
   if (request.op == pool_op::reach) return answer_reach(services_, request);
   if (request.op == pool_op::share) {
     Outcome<RebalanceProgress> progress = services_.rebalances.attend_share(request.args);
-    return progress ? success(progress_json(*progress)) : refusal(std::move(progress).error());
+    return progress ? success(progress_json(*progress)) : refusal_reply(progress.error());
   }
   if (request.op == pool_op::hooks) {
     const Fields fields(request.args);
@@ -150,11 +144,11 @@ Reply CliServer::answer_node(const Request& request) {
                       .command = text_in(request.args, "command")};
   const Operation* operation = find_operation(inner.op);
   if (operation == nullptr)
-    return refusal({.text = fmt::format("{} is not supported yet by this release", inner.op),
-                    .op_errno = cli_protocol::op_errno::not_supported});
+    return refusal_reply({.text = fmt::format("{} is not supported yet by this release", inner.op),
+                          .op_errno = cli_protocol::op_errno::not_supported});
   if (request.op == pool_op::run) return carry_out(*operation, inner);
   Outcome<nlohmann::json> data = operation->handler(services_, Fields(inner.args));
-  return data ? success(*std::move(data)) : refusal(std::move(data).error());
+  return data ? success(*std::move(data)) : refusal_reply(data.error());
 }
 
 }  // namespace ashlar::glusterd

@@ -9,10 +9,10 @@
 #include <set>
 #include <string>
 
-#include "glusterd/store/cluster.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/services/brick_process.h"
 #include "glusterd/services/portmap.h"
+#include "glusterd/store/cluster.h"
 
 namespace ashlar::glusterd {
 

@@ -3,8 +3,8 @@
 
 #include <set>
 
-#include "glusterd/store/cluster.h"
 #include "glusterd/settings.h"
+#include "glusterd/store/cluster.h"
 #include "rpc/connection.h"
 
 namespace ashlar::glusterd {

@@ -10,9 +10,9 @@
 #include <memory>
 #include <string>
 
-#include "glusterd/store/cluster.h"
 #include "glusterd/services/service_process.h"
 #include "glusterd/settings.h"
+#include "glusterd/store/cluster.h"
 #include "protocol/heal.h"
 
 namespace ashlar::glusterd {

@@ -6,9 +6,9 @@
 #include <set>
 #include <string>
 
-#include "glusterd/store/cluster.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/services/bricks.h"
+#include "glusterd/store/cluster.h"
 
 namespace ashlar::glusterd {
 

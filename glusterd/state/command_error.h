@@ -37,4 +37,11 @@ Outcome<T> or_refuse(Result<T> result) {
   return *std::move(result);
 }
 
+/// The reply that reports the error. Its `op_ret` is always negative.
+inline cli_protocol::Reply refusal_reply(const Refusal& refusal) {
+  return {.op_ret = refusal.op_ret < 0 ? refusal.op_ret : -1,
+          .op_errno = refusal.op_errno,
+          .op_errstr = refusal.text};
+}
+
 }  // namespace ashlar::glusterd

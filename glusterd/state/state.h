@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "core/gfid.h"
-#include "glusterd/state/commands.h"
 #include "glusterd/state/command_error.h"
+#include "glusterd/state/commands.h"
 #include "glusterd/state/key_values.h"
 #include "volfiles/volume.h"
 

@@ -1,8 +1,7 @@
 // What nodes of a pool have in common: commands in one order, carried out once, and its text.
-#include "glusterd/pool/state_machine.h"
-
 #include "fixtures.h"
 #include "glusterd/pool/contact.h"
+#include "glusterd/pool/state_machine.h"
 #include "glusterd/raft/codec.h"
 #include "glusterd/state/state_text.h"
 
