@@ -34,15 +34,15 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
       node_(settings.bind_address),
       pool_(lane, settings, cluster_, disk_, node_),
       bricks_(lane, settings, cluster_, portmap_, pool_),
-      second_look_(cluster_, pool_, bricks_, journal_),
+      orphan_rollback_(cluster_, pool_, bricks_, journal_),
       quorum_(lane, cluster_, pool_, bricks_),
       self_heal_(lane, settings, cluster_),
       rebalances_(lane, settings, cluster_, pool_, disk_),
       monitor_(lane, settings, cluster_, pool_, bricks_, self_heal_, rebalances_, quorum_),
       hooks_(settings.working_directory + "/hooks/1"),
       graph_check_(lane, settings),
-      portmap_program_(
-          portmap_, [this](const std::string& path, std::uint16_t port) { note_port(path, port); }),
+      portmap_program_(portmap_, [this](const std::string& path,
+                                        std::uint16_t port) { record_port(path, port); }),
       handshake_(settings, cluster_),
       history_(settings.log_directory + "/cmd_history.log"),
       services_{.lane = lane,
@@ -50,7 +50,7 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
                 .cluster = cluster_,
                 .pool = pool_,
                 .journal = journal_,
-                .second_look = second_look_,
+                .orphan_rollback = orphan_rollback_,
                 .bricks = bricks_,
                 .quorum = quorum_,
                 .self_heal = self_heal_,
@@ -64,11 +64,11 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
       cli_(services_, history_),
       listener_(
           lane, transport_options(settings), settings.working_directory, remote_connections_max(),
-          [this](Transport& transport, Newcomers::StayPtr stay) {
-            cli_.serve(transport, std::move(stay));
+          [this](Transport& transport, Newcomers::StayPtr pending) {
+            cli_.serve(transport, std::move(pending));
           },
-          [this](std::unique_ptr<Transport> transport, Newcomers::StayPtr stay) {
-            pool_.serve(std::move(transport), std::move(stay));
+          [this](std::unique_ptr<Transport> transport, Newcomers::StayPtr pending) {
+            pool_.serve(std::move(transport), std::move(pending));
           }) {}
 
 Result<Void> Glusterd::run(const std::function<void()>& ready) {
@@ -94,7 +94,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
   pool_.close();
   listener_.stop();
   monitor_.close();
-  second_look_.close();
+  orphan_rollback_.close();
   bricks_.close();
   quorum_.close();
   self_heal_.close();
@@ -108,7 +108,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
 Result<Void> Glusterd::bring_up() {
   TRY_VOID(cluster_.load());
   TRY_VOID(pool_.load());
-  second_look_.recover();
+  orphan_rollback_.recover();
   if (settings_.upgrades_only) return cluster_.rewrite_volfiles();
   rebalances_.load();
   cluster_.on_change([this](const Change& change) {
@@ -116,12 +116,12 @@ Result<Void> Glusterd::bring_up() {
     handshake_.announce_change();
     self_heal_.wake();
     quorum_.wake();
-    if (change.is_of_pool && !is_ending_)
+    if (change.is_from_pool && !is_ending_)
       nursery_.spawn([this, volumes = change.volumes] { bricks_.follow(volumes); });
   });
-  pool_.on_move([this] { quorum_.wake(); });
+  pool_.on_peer_change([this] { quorum_.wake(); });
   bricks_.set_gate([this](const Volume& volume) { return quorum_.may_start(volume); });
-  spread_hooks();
+  forward_hooks();
   listen_to_signals();
   return listen();
 }
@@ -137,7 +137,7 @@ Result<Void> Glusterd::listen() {
 }
 
 // Scripts belong to machines: each has its own around every operation.
-void Glusterd::spread_hooks() {
+void Glusterd::forward_hooks() {
   hooks_.set_others([this](const std::string& phase, const std::string& event,
                            const std::vector<std::string>& arguments) {
     const cli_protocol::Request request{
@@ -171,17 +171,17 @@ void Glusterd::end(const char* why) {
 }
 
 // Bricks sign in with their path alone; of this node's bricks it names one.
-void Glusterd::note_port(const std::string& path, std::uint16_t port) {
+void Glusterd::record_port(const std::string& path, std::uint16_t port) {
   std::vector<std::pair<std::string, Brick>> named;
   for (const auto& [name, record] : cluster_.state().volumes)
     for (const Brick& brick : record.volume.bricks)
-      if ((brick.path == path || rdma_name(brick.path) == path) && bricks_.is_here(brick))
+      if ((brick.path == path || rdma_name(brick.path) == path) && bricks_.is_local(brick))
         named.emplace_back(name, brick);
   for (const auto& [name, brick] : named)
     if (brick.path == path) cluster_.save_port(name, brick, port);
   if (is_ending_) return;
   for (const auto& [name, brick] : named)
-    nursery_.spawn([this, name, brick] { bricks_.noticed(name, brick); });
+    nursery_.spawn([this, name, brick] { bricks_.on_sign_in(name, brick); });
 }
 
 }  // namespace ashlar::glusterd

@@ -30,9 +30,9 @@ class Glusterd {
  private:
   Result<Void> bring_up();
   Result<Void> listen();
-  void spread_hooks();
+  void forward_hooks();
   void listen_to_signals();
-  void note_port(const std::string& path, std::uint16_t port);
+  void record_port(const std::string& path, std::uint16_t port);
   void end(const char* why);
 
   RealLane& lane_;
@@ -46,7 +46,7 @@ class Glusterd {
   Pool pool_;
   Portmap portmap_;
   Bricks bricks_;
-  SecondLook second_look_;
+  OrphanRollback orphan_rollback_;
   ServerQuorum quorum_;
   SelfHeal self_heal_;
   Rebalances rebalances_;

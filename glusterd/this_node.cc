@@ -50,7 +50,7 @@ std::vector<std::string> addresses_of(const std::string& host) {
   return addresses;
 }
 
-bool ThisNode::is_here(const std::string& host) const {
+bool ThisNode::is_local(const std::string& host) const {
   if (!bind_address_.empty() && host == bind_address_) return true;
   const std::vector<std::string> addresses = addresses_of(host);
   const std::vector<std::string> mine =
@@ -70,7 +70,7 @@ std::vector<std::string> ThisNode::own_among(const std::vector<std::string>& hos
   std::vector<std::string> own;
   for (const std::string& host : hosts) {
     const bool is_known = std::ranges::find(own, host) != own.end();
-    if (!is_known && is_here(host)) own.push_back(host);
+    if (!is_known && is_local(host)) own.push_back(host);
   }
   return own;
 }

@@ -15,7 +15,7 @@ class ThisNode {
   explicit ThisNode(std::string bind_address) : bind_address_(std::move(bind_address)) {}
 
   /// Whether the name resolves to an address of this node. Blocks (name service): offload.
-  bool is_here(const std::string& host) const;
+  bool is_local(const std::string& host) const;
   /// Whether the numeric address is one of this node's. Blocks, briefly.
   bool is_own_address(const std::string& address) const;
   /// Those of `hosts` that are this node. Blocks.

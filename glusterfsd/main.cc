@@ -51,7 +51,7 @@ bool has_address(const std::string& host, int family) {
 
 /// A brick listens for IPv4, as volumes say unless told otherwise. Where the host's name has only IPv6 addresses,
 /// no client would find it there: it listens for both. What the command line says of it comes later, and wins.
-void listen_where_the_name_leads(Arguments& arguments) {
+void choose_address_family(Arguments& arguments) {
   if (!arguments.is_brick() || arguments.volfile_servers.empty()) return;
   const std::string& host = arguments.volfile_servers.front();
   if (has_address(host, AF_INET) || !has_address(host, AF_INET6)) return;
@@ -81,7 +81,7 @@ int run(int argc, char** argv) {
     return 0;
   }
   ::signal(SIGUSR2, SIG_IGN);  // monitoring scripts for GlusterFS send it to ask for metrics
-  listen_where_the_name_leads(*arguments);
+  choose_address_family(*arguments);
   Daemon daemon;
   Result<Void> ready = prepare(*arguments);
   if (ready) ready = daemon.start(arguments->foreground);

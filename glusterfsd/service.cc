@@ -38,7 +38,7 @@ std::string statedump_prefix(const Arguments& arguments) {
   return prefix;
 }
 
-bool has_bricks_elsewhere(const Graph& graph) {
+bool has_remote_bricks(const Graph& graph) {
   return std::ranges::any_of(graph.xlators(),
                              [](const auto& one) { return one->type() == "protocol/client"; });
 }
@@ -54,16 +54,16 @@ bool has_brick(const GraphSpec& spec, const XlatorSpec& wanted) {
 }
 
 /// Bricks that the volume has just got may still be starting: nobody should meet them before they answer. One that
-/// does not within `patience` is treated as any that is away. Suspends.
+/// does not within `wait_max` is treated as any that is away. Suspends.
 void await_new_bricks(const GraphSpec& before, Graph& next) {
-  constexpr Nanos patience = std::chrono::seconds(10), pause = std::chrono::milliseconds(50);
-  const Nanos end = next.lane().now() + patience;
+  constexpr Nanos wait_max = std::chrono::seconds(10), pause = std::chrono::milliseconds(50);
+  const Nanos end = next.lane().now() + wait_max;
   for (const XlatorSpec& one : next.spec()) {
     if (one.type != "protocol/client" || has_brick(before, one)) continue;
     while (next.lane().now() < end) {
       Call call{.deadline = end};
-      Lookup look{.loc = Loc::of(next.inodes().root())};
-      const auto found = next.find(one.name)->fop(call, look);
+      Lookup lookup{.loc = Loc::of(next.inodes().root())};
+      const auto found = next.find(one.name)->fop(call, lookup);
       if (found || found.error() != Errno::notconn) break;
       if (this_fiber::sleep_for(pause) == Wake::canceled) return;
     }
@@ -105,7 +105,7 @@ int Service::run() {
     log_.error("cannot start: {}", describe(up.error()));
     daemon_.failed(describe(up.error()));
   }
-  take_down();
+  shut_down();
   log_.info("ended");
   return up ? 0 : 1;
 }
@@ -125,7 +125,7 @@ Result<Void> Service::bring_up() {
   }
   if (!arguments_.mount_point.empty()) TRY_VOID(mount());
   if (arguments_.is_brick()) sign_in(spec);
-  source_.watch([this](const std::string& changed) { take_volfile(changed); });
+  source_.watch([this](const std::string& changed) { on_new_volfile(changed); });
   source_.on_statedump([this] { dump(); });
   return Void{};
 }
@@ -162,7 +162,7 @@ void Service::listen_to_events(Graph& graph) {
 }
 
 Result<Void> Service::wait_for_bricks(Graph& graph) {
-  if (!has_bricks_elsewhere(graph)) return Void{};
+  if (!has_remote_bricks(graph)) return Void{};
   bricks_changed_.wait_until([this] { return bricks_ != Bricks::unknown; },
                              lane_.now() + bricks_wait);
   if (bricks_ != Bricks::refused) return Void{};
@@ -174,7 +174,7 @@ Result<Void> Service::mount() {
   MountOptions options = arguments_.mount;
   if (options.source == MountOptions{}.source && !arguments_.volfile_servers.empty())
     options.source = arguments_.volfile_servers.front() + ":" + arguments_.volfile_id;
-  if (has_bricks_elsewhere(*graph_)) options.subdir.clear();  // bricks show it as the root
+  if (has_remote_bricks(*graph_)) options.subdir.clear();  // bricks show it as the root
   if (arguments_.no_root_squash && !options.client_pid) options.client_pid = pids::no_root_squash;
   bridge_ = std::make_unique<FuseBridge>(lane_, options);
   TRY_VOID(bridge_->use(*graph_));
@@ -191,7 +191,7 @@ Result<Void> Service::mount() {
 
 /// Bricks may be out of reach just now, as when glusterd was started again and does not know their ports yet: then
 /// the graph stays as it was until they are there, or glusterd has another text.
-void Service::take_volfile(const std::string& text) {
+void Service::on_new_volfile(const std::string& text) {
   constexpr Nanos pause_first = std::chrono::milliseconds(100),
                   pause_max = std::chrono::seconds(10);
   newest_volfile_ = text;
@@ -274,7 +274,7 @@ void Service::end(const char* why) {
   ended_.notify_all();
 }
 
-void Service::take_down() {
+void Service::shut_down() {
   Shield shield;
   if (arguments_.is_brick()) source_.sign_out();
   source_.stop();

@@ -32,12 +32,12 @@ class Service {
   void sign_in(const GraphSpec& spec);
   void listen_to_events(Graph& graph);
   void listen_to_signals();
-  void take_volfile(const std::string& text);
+  void on_new_volfile(const std::string& text);
   Result<Void> use_volfile(const std::string& text);
   void dump();
   Result<Void> switch_graph(const GraphSpec& spec);
   Result<Void> replace_graph(const GraphSpec& spec);
-  void take_down();
+  void shut_down();
   void end(const char* why);
 
   RealLane& lane_;

@@ -61,7 +61,7 @@ Outcome<std::string> check_target(std::string given, const std::string& working_
 Outcome<Void> check_no_rebalance(Services& services, const ClusterState& state) {
   for (const auto& [name, record] : state.volumes) {
     services.rebalances.refresh(name);
-    if (!services.rebalances.is_running(name) && !services.rebalances.find_share(name)) continue;
+    if (!services.rebalances.is_running(name) && !services.rebalances.find_job(name)) continue;
     return refuse(fmt::format("volume {0} is being rebalanced, which GlusterFS cannot go on with; "
                               "wait for its end, or run 'gluster volume rebalance {0} stop'",
                               name),
@@ -75,7 +75,7 @@ Outcome<Json> export_classic(Services& services, const Fields& fields) {
   ClusterState state = services.cluster.state();
   std::vector<Brick> bricks;
   for (const auto& [name, record] : state.volumes)
-    for (const Brick& brick : services.bricks.here(record.volume)) bricks.push_back(brick);
+    for (const Brick& brick : services.bricks.local_bricks(record.volume)) bricks.push_back(brick);
   TRY(const std::string target,
       offload([&] { return check_target(given, services.settings.working_directory, bricks); }));
   TRY_VOID(check_no_rebalance(services, state));

@@ -5,7 +5,7 @@
 namespace ashlar::glusterd {
 namespace {
 
-std::unexpected<Refusal> wrong_field(const char* name, const char* type) {
+std::unexpected<CommandError> wrong_field(const char* name, const char* type) {
   return refuse(fmt::format("the request's field \"{}\" is missing or no {}", name, type));
 }
 

@@ -37,11 +37,11 @@ bool asks_for_crawls(const Request& request) {
 }
 
 // Those that end a rebalance, or must not come while one runs, ask the node that knows of it.
-bool is_for_rebalancer(const Request& request) {
+bool needs_rebalance_coordinator(const Request& request) {
   return request.op == op::volume_rebalance || request.op == op::volume_remove_brick;
 }
 
-bool wants_rebalancer(const Request& request) {
+bool prefers_rebalance_coordinator(const Request& request) {
   return request.op == op::volume_stop || request.op == op::volume_delete ||
          request.op == op::volume_add_brick;
 }
@@ -53,7 +53,7 @@ Reply run_on(Services& services, const Pool::Node& node, const Request& request)
       .command = ""};
   const Result<Reply> reply = services.pool.ask(node, wrapped, long_wait);
   if (reply) return *reply;
-  return refusal_reply(
+  return error_reply(
       {.text = fmt::format("Host {} not connected ({})", node.name(), describe(reply.error())),
        .op_errno = cli_protocol::op_errno::node_down});
 }
@@ -132,15 +132,16 @@ std::optional<Reply> forward(Services& services, const Request& request) {
   const Volume* volume = others.empty() ? nullptr : volume_of(services, request);
   if (volume == nullptr || volume->bricks.empty()) return std::nullopt;
   const bool is_heal = request.op == op::volume_heal || request.op == op::volume_heal_info;
-  if (!is_heal && !is_for_rebalancer(request) && !wants_rebalancer(request)) return std::nullopt;
-  if (is_heal && !services.bricks.here(*volume).empty()) return std::nullopt;
+  if (!is_heal && !needs_rebalance_coordinator(request) && !prefers_rebalance_coordinator(request))
+    return std::nullopt;
+  if (is_heal && !services.bricks.local_bricks(*volume).empty()) return std::nullopt;
   for (const Brick& brick : volume->bricks) {
-    if (services.bricks.is_here(brick)) return std::nullopt;
+    if (services.bricks.is_local(brick)) return std::nullopt;
     const std::optional<Pool::Node> node = services.pool.find(brick.node);
     if (node && node->is_connected) return run_on(services, *node, request);
-    if (is_for_rebalancer(request)) {
-      return refusal_reply({.text = fmt::format("Host {} not connected", brick.host),
-                            .op_errno = cli_protocol::op_errno::node_down});
+    if (needs_rebalance_coordinator(request)) {
+      return error_reply({.text = fmt::format("Host {} not connected", brick.host),
+                          .op_errno = cli_protocol::op_errno::node_down});
     }
     if (!is_heal) return std::nullopt;
   }
@@ -148,7 +149,7 @@ std::optional<Reply> forward(Services& services, const Request& request) {
 }
 
 void name_rebalancing_nodes(const Services& services, const Request& request, Reply& reply) {
-  if (!is_for_rebalancer(request) || !reply.data.contains("nodes")) return;
+  if (!needs_rebalance_coordinator(request) || !reply.data.contains("nodes")) return;
   const std::string self = services.cluster.state().node.text();
   std::vector<Json> nodes = list_in(reply.data, "nodes");
   std::erase_if(nodes, [](const Json& node) { return !node.is_object(); });
@@ -162,7 +163,7 @@ void name_rebalancing_nodes(const Services& services, const Request& request, Re
   reply.data["nodes"] = std::move(nodes);
 }
 
-void add_others(Services& services, const Request& request, Reply& reply) {
+void aggregate_peer_replies(Services& services, const Request& request, Reply& reply) {
   const bool is_status = request.op == op::volume_status;
   const bool is_about_crawls = asks_for_crawls(request);
   const bool is_for_healers = is_about_crawls || is_heal_launch(request);
@@ -177,7 +178,7 @@ void add_others(Services& services, const Request& request, Reply& reply) {
   std::vector<Pool::Node> nodes;
   for (const Pool::Node& node : services.pool.others())
     if (node.is_connected && has_part(node)) nodes.push_back(node);
-  const Request wrapped{.op = std::string(pool_op::here),
+  const Request wrapped{.op = std::string(pool_op::run_local),
                         .args = {{"op", request.op}, {"args", request.args}},
                         .command = ""};
   const auto answers =
@@ -188,7 +189,7 @@ void add_others(Services& services, const Request& request, Reply& reply) {
       add_status(services, nodes[i], answers[i]->data, reply.data);
     if (is_about_crawls && answers[i]->op_ret == 0) add_crawls(answers[i]->data, reply.data);
     if (is_status || answers[i]->op_ret == 0) continue;
-    reply = refusal_reply(
+    reply = error_reply(
         {.text = fmt::format("Commit failed on {}. {}", nodes[i].name(), answers[i]->op_errstr)});
   }
   if (is_status && !services.pool.others().empty()) add_absent(services, request, reply.data);

@@ -18,7 +18,7 @@ void name_rebalancing_nodes(const Services& services, const cli_protocol::Reques
                             cli_protocol::Reply& reply);
 
 /// Adds what the other nodes that can be reached say to the same request. Suspends.
-void add_others(Services& services, const cli_protocol::Request& request,
-                cli_protocol::Reply& reply);
+void aggregate_peer_replies(Services& services, const cli_protocol::Request& request,
+                            cli_protocol::Reply& reply);
 
 }  // namespace ashlar::glusterd

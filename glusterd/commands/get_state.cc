@@ -113,7 +113,8 @@ void add_bricks(StateText& out, Services& services, const Volume& volume, const 
     out.value("path", brick_name(brick));
     out.value("hostname", brick.host);
     if (is_arbiter(volume, brick)) out.value("is_arbiter", 1);
-    if (services.bricks.is_here(brick)) add_local_brick(out, services, volume, brick, with_clients);
+    if (services.bricks.is_local(brick))
+      add_local_brick(out, services, volume, brick, with_clients);
   }
   out.set_prefix(prefix);
 }
@@ -140,7 +141,7 @@ void add_counts(StateText& out, const Services& services, const ClusterState& st
 void add_rebalance(StateText& out, const Services& services, const Volume& volume) {
   constexpr const char* words[] = {"not_started", "started", "stopped", "completed", "failed"};
   const RebalanceTask task =
-      services.rebalances.find_share(volume.name)
+      services.rebalances.find_job(volume.name)
           .value_or(services.rebalances.find(volume.name).value_or(RebalanceTask{}));
   const RebalanceCounts counts = task.by_node(services.cluster.state().node).back().progress.counts;
   out.value("rebalance.id", task.id.text());

@@ -53,11 +53,11 @@ std::vector<std::string> locate_bricks(Services& services, std::vector<Brick>& b
 namespace {
 
 /// The nodes that have them prepare and mark the directories, and tell what they know of them.
-Outcome<Void> take_elsewhere(Services& services, const Gfid& volume_id, std::vector<Brick>& bricks,
-                             bool force) {
+Outcome<Void> claim_remote_directories(Services& services, const Gfid& volume_id,
+                                       std::vector<Brick>& bricks, bool force) {
   TRY(const std::vector<nlohmann::json> answers,
-      services.bricks.elsewhere("take", Volume{.name = "", .id = volume_id}, bricks,
-                                {{"force", force}}));
+      services.bricks.run_on_peers("take", Volume{.name = "", .id = volume_id}, bricks,
+                                   {{"force", force}}));
   std::size_t taken = 0;
   for (const nlohmann::json& answer : answers) {
     for (const nlohmann::json& text : list_in(answer, "bricks")) {
@@ -70,23 +70,23 @@ Outcome<Void> take_elsewhere(Services& services, const Gfid& volume_id, std::vec
       }
     }
   }
-  const auto is_elsewhere = [&](const Brick& brick) { return !services.bricks.is_here(brick); };
-  if (taken >= static_cast<std::size_t>(std::ranges::count_if(bricks, is_elsewhere))) return Void{};
+  const auto is_remote = [&](const Brick& brick) { return !services.bricks.is_local(brick); };
+  if (taken >= static_cast<std::size_t>(std::ranges::count_if(bricks, is_remote))) return Void{};
   return refuse("a node with new bricks was lost meanwhile; see 'gluster peer status'",
                 cli_protocol::op_errno::node_down);
 }
 
 }  // namespace
 
-Outcome<Void> take_directories(Services& services, const Gfid& volume_id,
-                               std::vector<Brick>& bricks, bool force) {
+Outcome<Void> claim_directories(Services& services, const Gfid& volume_id,
+                                std::vector<Brick>& bricks, bool force) {
   const std::string& directory = services.settings.working_directory;
-  const auto is_here = [&](const Brick& brick) { return services.bricks.is_here(brick); };
-  for (Brick& brick : bricks | std::views::filter(is_here))
+  const auto is_local = [&](const Brick& brick) { return services.bricks.is_local(brick); };
+  for (Brick& brick : bricks | std::views::filter(is_local))
     TRY_VOID(offload([&] { return prepare_brick(brick, directory, force); }));
-  for (const Brick& brick : bricks | std::views::filter(is_here))
-    TRY_VOID(offload([&] { return mark_brick(brick, volume_id, force); }));
-  return take_elsewhere(services, volume_id, bricks, force);
+  for (const Brick& brick : bricks | std::views::filter(is_local))
+    TRY_VOID(offload([&] { return claim_brick_directory(brick, volume_id, force); }));
+  return claim_remote_directories(services, volume_id, bricks, force);
 }
 
 }  // namespace ashlar::glusterd

@@ -22,8 +22,8 @@ std::vector<std::string> locate_bricks(Services& services, std::vector<Brick>& b
 /// Checks the directories, makes those that are missing, fills in what is known of them, and marks
 /// them as the volume's. Suspends.
 /// force  use also what has been another volume's, and unsuitable places
-Outcome<Void> take_directories(Services& services, const Gfid& volume_id,
-                               std::vector<Brick>& bricks, bool force);
+Outcome<Void> claim_directories(Services& services, const Gfid& volume_id,
+                                std::vector<Brick>& bricks, bool force);
 
 /// Runs `change`, which takes directories for new bricks of the volume and changes the
 /// configuration. When it fails, directories are given back, on all nodes. Suspends.
@@ -33,22 +33,24 @@ Outcome<Void> journaled(Services& services, const Volume& volume, const std::vec
                         Change change) {
   std::vector<Brick> here;
   for (const Brick& brick : bricks)
-    if (services.bricks.is_here(brick)) here.push_back(brick);
+    if (services.bricks.is_local(brick)) here.push_back(brick);
   TRY_VOID(or_refuse(offload([&] { return services.journal.begin(volume.id, here); })));
   Outcome<Void> done = change();
   if (!done && is_uncertain(done.error())) {
-    services.second_look.at_directories(volume.id);  // as the other nodes do by themselves
+    services.orphan_rollback.schedule_directory_check(
+        volume.id);  // as the other nodes do by themselves
     return done;
   }
-  const std::vector<Brick> own = services.bricks.here(volume);
+  const std::vector<Brick> own = services.bricks.local_bricks(volume);
   offload([&] {
     if (done)
       services.journal.keep(volume.id);
     else
       services.journal.undo(volume.id, own);
   });
-  if (const auto told = services.bricks.elsewhere(done ? "keep" : "undo", volume, bricks); !told)
-    Log("management").warning("new bricks of {}: {}", volume.name, told.error().text);
+  if (const auto finished = services.bricks.run_on_peers(done ? "keep" : "undo", volume, bricks);
+      !finished)
+    Log("management").warning("new bricks of {}: {}", volume.name, finished.error().text);
   return done;
 }
 

@@ -19,27 +19,28 @@ bool is_among(const std::vector<Brick>& bricks, const Brick& brick) {
 
 }  // namespace
 
-Outcome<Void> blame_here(Services& services, const Volume& volume, const std::vector<Brick>& bricks,
-                         const Blame& blame) {
+Outcome<Void> blame_local(Services& services, const Volume& volume,
+                          const std::vector<Brick>& bricks, const Blame& blame) {
   const Json question = {
       {"action", "blame"}, {"counters", blame.counters}, {"is_granular", blame.is_granular}};
   for (const Brick& brick : bricks) {
-    bool has_noted = false;
+    bool has_recorded = false;
     if (services.bricks.is_online(volume.name, brick)) {
       // Its process counts, too, and keeps the index.
       const auto answers = services.bricks.ask(volume, {brick}, msg::brick_operation, question);
       if (!answers.front()) return refuse(answers.front().error());
-      has_noted = flag_in(*answers.front(), "has_noted");
+      has_recorded = flag_in(*answers.front(), "has_noted");
     }
     // One that runs since before an upgrade takes the question for another one.
-    if (!has_noted)
-      TRY_VOID(offload([&] { return mark_pending(brick, blame.counters, blame.is_granular); }));
+    if (!has_recorded)
+      TRY_VOID(
+          offload([&] { return add_pending_xattrs(brick, blame.counters, blame.is_granular); }));
   }
   return Void{};
 }
 
-Outcome<Void> blame_new_copies(Services& services, const Volume& volume,
-                               const std::vector<Brick>& fresh) {
+Outcome<Void> blame_new_replicas(Services& services, const Volume& volume,
+                                 const std::vector<Brick>& fresh) {
   Blame blame{.is_granular = is_enabled(volume, "cluster.granular-entry-heal")};
   for (const std::span<const Brick> group : brick_groups(volume)) {
     blame.counters.clear();
@@ -47,17 +48,17 @@ Outcome<Void> blame_new_copies(Services& services, const Volume& volume,
     for (const Brick& brick : group) {
       if (is_among(fresh, brick))
         blame.counters.push_back("trusted.afr." + leaf_name(volume, brick));
-      if (services.bricks.is_here(brick)) here.push_back(brick);
+      if (services.bricks.is_local(brick)) here.push_back(brick);
     }
     if (blame.counters.empty()) continue;
-    TRY_VOID(blame_here(services, volume, here, blame));
-    TRY_VOID(services.bricks.elsewhere(
+    TRY_VOID(blame_local(services, volume, here, blame));
+    TRY_VOID(services.bricks.run_on_peers(
         "blame", volume, all, {{"counters", blame.counters}, {"is_granular", blame.is_granular}}));
   }
   return Void{};
 }
 
-void hurry_heal(Services& services, const std::string& volume) {
+void trigger_heal(Services& services, const std::string& volume) {
   const auto asked = services.self_heal.ask(
       volume, msg::xlator_op, {{"action", "heal"}, {"op", static_cast<int>(HealOp::index)}});
   if (!asked)

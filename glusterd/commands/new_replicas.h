@@ -13,8 +13,8 @@ namespace ashlar::glusterd {
 /// volume  as it will be
 /// errors  the first brick that could not note it
 /// source  `spec/cluster.md` §3.14
-Outcome<Void> blame_new_copies(Services& services, const Volume& volume,
-                               const std::vector<Brick>& fresh);
+Outcome<Void> blame_new_replicas(Services& services, const Volume& volume,
+                                 const std::vector<Brick>& fresh);
 
 /// Whom bricks are to blame.
 struct Blame {
@@ -22,10 +22,10 @@ struct Blame {
   bool is_granular = false;  ///< Heal looks at noted names only, unless it is told to look at all.
 };
 /// The part of this node: `bricks` are its own. Suspends.
-Outcome<Void> blame_here(Services& services, const Volume& volume, const std::vector<Brick>& bricks,
-                         const Blame& blame);
+Outcome<Void> blame_local(Services& services, const Volume& volume,
+                          const std::vector<Brick>& bricks, const Blame& blame);
 
 /// Has the heal daemons begin at once. One that does not hear it begins with its next round. Suspends.
-void hurry_heal(Services& services, const std::string& volume);
+void trigger_heal(Services& services, const std::string& volume);
 
 }  // namespace ashlar::glusterd

@@ -10,7 +10,7 @@ constexpr Nanos directories_wait = std::chrono::minutes(4);
 
 }  // namespace
 
-void SecondLook::at_bricks(const Volume& volume, const std::vector<Brick>& bricks) {
+void OrphanRollback::schedule_brick_check(const Volume& volume, const std::vector<Brick>& bricks) {
   nursery_.spawn([this, volume, bricks] {
     if (this_fiber::sleep_for(bricks_wait) == Wake::canceled) return;
     const VolumeRecord* record = cluster_.state().find(volume.name);
@@ -22,25 +22,25 @@ void SecondLook::at_bricks(const Volume& volume, const std::vector<Brick>& brick
   });
 }
 
-void SecondLook::at_directories(const Gfid& volume_id) {
+void OrphanRollback::schedule_directory_check(const Gfid& volume_id) {
   nursery_.spawn([this, volume_id] {
     do {
       if (this_fiber::sleep_for(directories_wait) == Wake::canceled) return;
     } while (!pool_.has_majority());  // until then this node may lack the latest changes
     const ClusterState state = cluster_.state();
-    offload([&] { journal_.settle(volume_id, state); });
+    offload([&] { journal_.resolve(volume_id, state); });
   });
 }
 
-void SecondLook::recover() {
+void OrphanRollback::recover() {
   const ClusterState state = cluster_.state();
   const bool is_alone = pool_.reachable().empty();
-  const std::vector<Gfid> unsettled = offload([&] { return journal_.unsettled(); });
-  for (const Gfid& id : unsettled) {
+  const std::vector<Gfid> unresolved = offload([&] { return journal_.unresolved(); });
+  for (const Gfid& id : unresolved) {
     if (is_alone) {
-      offload([&] { journal_.settle(id, state); });
+      offload([&] { journal_.resolve(id, state); });
     } else {
-      at_directories(id);
+      schedule_directory_check(id);
     }
   }
 }

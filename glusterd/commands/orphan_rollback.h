@@ -12,16 +12,16 @@
 
 namespace ashlar::glusterd {
 
-class SecondLook {
+class OrphanRollback {
  public:
   /// All of them outlive it.
-  SecondLook(Cluster& cluster, Pool& pool, Bricks& bricks, CreationJournal& journal)
+  OrphanRollback(Cluster& cluster, Pool& pool, Bricks& bricks, CreationJournal& journal)
       : cluster_(cluster), pool_(pool), bricks_(bricks), journal_(journal) {}
 
   /// At bricks that were started for a volume which is to count as started in a moment. Does not suspend.
-  void at_bricks(const Volume& volume, const std::vector<Brick>& bricks);
+  void schedule_brick_check(const Volume& volume, const std::vector<Brick>& bricks);
   /// At directories that CreationJournal has noted for the volume. Does not suspend.
-  void at_directories(const Gfid& volume_id);
+  void schedule_directory_check(const Gfid& volume_id);
   /// After a start: at all that was cut off; at once when this node is alone. Suspends.
   void recover();
   /// Suspends.

@@ -41,7 +41,7 @@ Outcome<Json> pool(Services& services, const Fields&) {
 Outcome<Json> probe(Services& services, const Fields& fields) {
   TRY(const std::string host, fields.text("hostname"));
   const std::string token = fields.text("token").value_or("");
-  if (offload([&] { return services.node.is_here(host); }))
+  if (offload([&] { return services.node.is_local(host); }))
     return Json{{"message", "Probe on localhost not needed"}, {"op_errno", 1}};
   for (const Pool::Node& node : services.pool.others()) {
     const auto& names = node.contact.hostnames;
@@ -55,14 +55,14 @@ Outcome<Json> probe(Services& services, const Fields& fields) {
 }
 
 Outcome<Json> accept(Services& services, const Fields&) {
-  TRY(std::string token, services.pool.consent());
+  TRY(std::string token, services.pool.issue_join_token());
   return Json{{"token", std::move(token)}};
 }
 
 Outcome<Json> detach(Services& services, const Fields& fields) {
   TRY(const std::string host, fields.text("hostname"));
   const bool force = fields.boolean("force").value_or(false);
-  if (offload([&] { return services.node.is_here(host); }))
+  if (offload([&] { return services.node.is_local(host); }))
     return refuse(fmt::format("{} is localhost", host), 1);
   const std::optional<Pool::Node> node = services.pool.find_host(host);
   if (!node) return refuse(fmt::format("{} is not part of cluster", host), 2);

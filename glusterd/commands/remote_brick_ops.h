@@ -5,7 +5,7 @@
 
 namespace ashlar::glusterd {
 
-/// Carries out what Bricks::elsewhere() sends. `action` in the arguments:
+/// Carries out what Bricks::run_on_peers() sends. `action` in the arguments:
 ///   check, start, stop, online, ask   as the functions of Bricks
 ///   take    prepares and marks directories for new bricks, and gives the bricks with their facts
 ///   dirty   marks them as copies to be filled
@@ -14,6 +14,6 @@ namespace ashlar::glusterd {
 ///   sharded whether any of them has pieces of sharded files
 ///   keep, undo  ends what take has begun
 /// Suspends.
-cli_protocol::Reply do_errand(Services& services, const cli_protocol::Request& request);
+cli_protocol::Reply serve_remote_brick_op(Services& services, const cli_protocol::Request& request);
 
 }  // namespace ashlar::glusterd

@@ -8,7 +8,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-std::unexpected<Refusal> unknown() { return refuse(""); }
+std::unexpected<CommandError> unknown() { return refuse(""); }
 
 Outcome<Json> getspec(Services& services, const Fields& fields) {
   TRY(const std::string key, fields.text("key"));

@@ -37,11 +37,11 @@ Outcome<Void> start_new_bricks(Services& services, const Volume& volume,
       volume.name, started.error().text));
 }
 
-Outcome<Void> mark_dirty(Services& services, const Volume& volume,
-                         const std::vector<Brick>& bricks) {
+Outcome<Void> set_dirty(Services& services, const Volume& volume,
+                        const std::vector<Brick>& bricks) {
   for (const Brick& brick : bricks)
-    if (services.bricks.is_here(brick)) TRY_VOID(offload([&] { return mark_copy_dirty(brick); }));
-  TRY_VOID(services.bricks.elsewhere("dirty", volume, bricks));
+    if (services.bricks.is_local(brick)) TRY_VOID(offload([&] { return set_dirty_xattr(brick); }));
+  TRY_VOID(services.bricks.run_on_peers("dirty", volume, bricks));
   return Void{};
 }
 
@@ -89,10 +89,10 @@ Outcome<Json> add(Services& services, const Fields& fields) {
   const std::vector<std::string> arguments = grow_arguments(services, command.volume);
   services.hooks.before("add-brick", arguments);
   const auto grow = [&]() -> Outcome<Void> {
-    TRY_VOID(take_directories(services, before.id, command.bricks, command.force));
+    TRY_VOID(claim_directories(services, before.id, command.bricks, command.force));
     if (is_raise) {
-      TRY_VOID(mark_dirty(services, before, command.bricks));
-      TRY_VOID(blame_new_copies(services, next.find(command.volume)->volume, command.bricks));
+      TRY_VOID(set_dirty(services, before, command.bricks));
+      TRY_VOID(blame_new_replicas(services, next.find(command.volume)->volume, command.bricks));
     }
     TRY_VOID(services.cluster.commit(command));
     return Void{};
@@ -103,7 +103,7 @@ Outcome<Json> add(Services& services, const Fields& fields) {
   for (const Brick& brick : after.bricks)
     if (find_brick(before, brick_name(brick)) == nullptr) fresh.push_back(brick);
   TRY_VOID(start_new_bricks(services, after, fresh));
-  if (is_raise && after.status == VolumeStatus::started) hurry_heal(services, after.name);
+  if (is_raise && after.status == VolumeStatus::started) trigger_heal(services, after.name);
   services.hooks.after("add-brick", arguments);
   return Json::object();
 }
@@ -138,18 +138,18 @@ Outcome<Void> check_has_source(Services& services, const Volume& volume, const s
 Outcome<Void> put_in_place(Services& services, ReplaceBrick& command, bool force) {
   const Volume before = services.cluster.state().find(command.volume)->volume;
   const Brick source = *find_brick(before, command.source);
-  const bool is_copy = before.type == VolumeType::replicate;
+  const bool is_replicated = before.type == VolumeType::replicate;
   const bool was_online = services.bricks.is_online(before.name, source);
   std::vector<Brick> target = {command.target};
   const auto exchange = [&]() -> Outcome<Void> {
-    TRY_VOID(take_directories(services, before.id, target, force));
+    TRY_VOID(claim_directories(services, before.id, target, force));
     command.target = target.front();
     // Heal would take the blame back while it finds the old brick, which goes by the same name.
     services.bricks.stop(before, {source});
-    if (is_copy) {
-      TRY_VOID(mark_dirty(services, before, target));
+    if (is_replicated) {
+      TRY_VOID(set_dirty(services, before, target));
       TRY(const ClusterState next, services.cluster.preview(command));
-      TRY_VOID(blame_new_copies(services, next.find(command.volume)->volume, target));
+      TRY_VOID(blame_new_replicas(services, next.find(command.volume)->volume, target));
     }
     TRY_VOID(services.cluster.commit(command));
     return Void{};
@@ -167,7 +167,7 @@ Outcome<Void> put_in_place(Services& services, ReplaceBrick& command, bool force
   const Volume after = services.cluster.state().find(command.volume)->volume;
   const Brick fresh = *find_brick(after, brick_name(command.target));
   TRY_VOID(start_new_bricks(services, after, {fresh}));
-  if (is_copy) hurry_heal(services, after.name);
+  if (is_replicated) trigger_heal(services, after.name);
   return Void{};
 }
 
@@ -192,9 +192,9 @@ Outcome<Json> replace(Services& services, const Fields& fields) {
   return done_with("replace-brick commit force");
 }
 
-bool is_marked(Services& services, const Brick& brick) {
-  if (services.bricks.is_here(brick)) return offload([&] { return is_marked_brick(brick.path); });
-  const auto answers = services.bricks.elsewhere("marked", Volume{}, {brick});
+bool is_claimed(Services& services, const Brick& brick) {
+  if (services.bricks.is_local(brick)) return offload([&] { return has_volume_id(brick.path); });
+  const auto answers = services.bricks.run_on_peers("marked", Volume{}, {brick});
   return answers && !answers->empty() && flag_in(answers->front(), "is_marked");
 }
 
@@ -205,7 +205,7 @@ Outcome<Json> reset_commit(Services& services, ReplaceBrick& command, const Bric
         "Source brick must be stopped. Please use gluster volume reset-brick <volname> "
         "<dst-brick> start.");
   }
-  if (!force && is_marked(services, brick)) {
+  if (!force && is_claimed(services, brick)) {
     return refuse(
         "Brick not available.It may be containing or be contained by an existing "
         "brick.Use 'force' option to override this.");

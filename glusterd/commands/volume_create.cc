@@ -53,7 +53,7 @@ Outcome<CreateVolume> read_request(Services& services, const Fields& fields) {
 
 Outcome<Void> make_volume(Services& services, CreateVolume& command) {
   services.hooks.before("create", {"--volname=" + command.volume.name});
-  TRY_VOID(take_directories(services, command.volume.id, command.volume.bricks, command.force));
+  TRY_VOID(claim_directories(services, command.volume.id, command.volume.bricks, command.force));
   TRY_VOID(services.cluster.commit(command));
   return Void{};
 }

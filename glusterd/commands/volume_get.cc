@@ -12,8 +12,8 @@ namespace {
 
 using Json = nlohmann::json;
 
-std::unexpected<Refusal> no_such_option(std::string text, int op_ret = -1) {
-  return std::unexpected(Refusal{.text = std::move(text), .op_errno = 0, .op_ret = op_ret});
+std::unexpected<CommandError> no_such_option(std::string text, int op_ret = -1) {
+  return std::unexpected(CommandError{.text = std::move(text), .op_errno = 0, .op_ret = op_ret});
 }
 
 Json shown(std::string_view key, const std::optional<std::string>& value, bool is_default) {

@@ -43,19 +43,20 @@ Outcome<Json> switch_daemon(Services& services, const HealQuery& query) {
 }
 
 // What the heal tool of GlusterFS says, with its exit codes.
-std::unexpected<Refusal> tool_refusal(std::string text, int code, int exit_code) {
-  return std::unexpected(Refusal{.text = std::move(text), .op_errno = code, .op_ret = -exit_code});
+std::unexpected<CommandError> tool_error(std::string text, int code, int exit_code) {
+  return std::unexpected(
+      CommandError{.text = std::move(text), .op_errno = code, .op_ret = -exit_code});
 }
 
 Outcome<Void> check_for_tool(const HealQuery& query, bool is_for_disperse) {
   const Volume& volume = query.volume;
   if (volume.status != VolumeStatus::started)
-    return tool_refusal(fmt::format("{}: Not able to fetch volfile from glusterd", volume.name),
-                        EIO, 251);
+    return tool_error(fmt::format("{}: Not able to fetch volfile from glusterd", volume.name), EIO,
+                      251);
   if (volume.type == VolumeType::replicate) return Void{};
   if (volume.type == VolumeType::disperse && is_for_disperse) return Void{};
   const std::string_view kinds = is_for_disperse ? "replicate/disperse" : "replicate";
-  return tool_refusal(
+  return tool_error(
       fmt::format(
           "This command is supported for only volumes of {0} type. Volume {1} is not of type "
           "{0}",
@@ -179,13 +180,13 @@ Outcome<Void> check_nothing_waits(Services& services, const HealQuery& query) {
   TRY(const std::vector<Json> facts, per_brick(services, query, HealOp::info));
   for (const Json& brick : facts)
     if (!brick.is_object() || brick.contains("status"))
-      return tool_refusal(
+      return tool_error(
           "One or more bricks could be down. Please execute the command again after bringing all "
           "bricks online and finishing any pending heals",
           ENOTCONN, ENOTCONN);
   for (const Json& brick : facts)
     if (!brick.value("entries", Json::array()).empty())
-      return tool_refusal(
+      return tool_error(
           "One or more entries need heal. Please execute the command again after there are no "
           "entries to be healed",
           EINVAL, EINVAL);
@@ -222,10 +223,10 @@ Outcome<Void> check_file(const std::string& file) {
   constexpr std::string_view gfid = "gfid:";
   if (file.starts_with('/')) return Void{};
   if (!file.starts_with(gfid))
-    return tool_refusal("<FILE> must be absolute path w.r.t. the volume, starting with '/'", EINVAL,
-                        1);
+    return tool_error("<FILE> must be absolute path w.r.t. the volume, starting with '/'", EINVAL,
+                      1);
   if (!Gfid::parse(file.substr(gfid.size())))
-    return tool_refusal(fmt::format("Lookup failed on {}:Invalid argument.", file), EINVAL, EINVAL);
+    return tool_error(fmt::format("Lookup failed on {}:Invalid argument.", file), EINVAL, EINVAL);
   return Void{};
 }
 
@@ -238,7 +239,7 @@ Outcome<Json> split_brain(Services& services, const HealQuery& query) {
   if (names_brick) {
     const auto place = place_of(query.volume, query.word(2));
     if (!place)
-      return tool_refusal(
+      return tool_error(
           fmt::format("\"{}\"- No such brick available in the volume.", query.word(2)), EINVAL, 1);
     more.update({{"group", place->group}, {"child", place->child}});
   }
@@ -249,11 +250,11 @@ Outcome<Json> split_brain(Services& services, const HealQuery& query) {
   Result<Json> answer = ask(services, query, operation, more);
   if (answer) return *std::move(answer);
   const bool is_nowhere = answer.error() == Errno::noent;
-  return tool_refusal(is_nowhere ? answer.error().detail : describe(answer.error()),
-                      is_nowhere ? ENOENT : EIO,
-                      !is_nowhere             ? 1
-                      : file.starts_with('/') ? 22
-                                              : 2);
+  return tool_error(is_nowhere ? answer.error().detail : describe(answer.error()),
+                    is_nowhere ? ENOENT : EIO,
+                    !is_nowhere             ? 1
+                    : file.starts_with('/') ? 22
+                                            : 2);
 }
 
 // --- The commands -------------------------------------------------------------------------------
@@ -267,7 +268,7 @@ Outcome<HealQuery> read_query(Services& services, const Fields& fields) {
   if (record == nullptr) {
     std::string text = fmt::format("Volume {} does not exist", name);
     if (verb == "info" || verb == "split-brain" || verb == "granular-entry-heal")
-      return tool_refusal(std::move(text), ENOENT, 254);
+      return tool_error(std::move(text), ENOENT, 254);
     return refuse(std::move(text));
   }
   query.volume = record->volume;

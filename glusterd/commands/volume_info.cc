@@ -85,7 +85,7 @@ Outcome<nlohmann::json> volume_info(Services& services, const Fields& fields) {
 
 }  // namespace
 
-std::span<const Operation> volume_view_operations() {
+std::span<const Operation> volume_info_operations() {
   static constexpr Operation operations[] = {
       {cli_protocol::op::volume_list, list, Access::read, false},
       {cli_protocol::op::volume_info, volume_info, Access::read, false},

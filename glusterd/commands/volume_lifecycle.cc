@@ -48,7 +48,7 @@ Outcome<nlohmann::json> start(Services& services, const Fields& fields) {
   const std::vector<std::string> arguments = start_arguments(services, volume.name);
   services.hooks.before("start", arguments);
   TRY_VOID(bring_up(services, volume, command));
-  services.self_heal.hurry(volume.name);
+  services.self_heal.start_now(volume.name);
   services.hooks.after("start", arguments);
   return name_and_id(volume);
 }
@@ -92,7 +92,7 @@ Outcome<nlohmann::json> delete_volume(Services& services, const Fields& fields) 
 
 }  // namespace
 
-std::span<const Operation> volume_life_operations() {
+std::span<const Operation> volume_lifecycle_operations() {
   static constexpr Operation operations[] = {
       {cli_protocol::op::volume_start, start, Access::change, true},
       {cli_protocol::op::volume_stop, stop, Access::change, true},

@@ -51,7 +51,7 @@ Outcome<Json> statedump(Services& services, const Fields& fields) {
   } else if (target == "quotad" && !is_enabled(volume, "features.quota")) {
     return refuse(fmt::format("Quota is not enabled on volume {}", volume.name));
   } else if (target.empty()) {
-    TRY_VOID(check_all(services.bricks.ask(volume, services.bricks.in_reach(volume),
+    TRY_VOID(check_all(services.bricks.ask(volume, services.bricks.reachable_bricks(volume),
                                            msg::brick_operation, {{"action", "statedump"}})));
   }
   return Json::object();
@@ -65,7 +65,7 @@ Outcome<Json> clear_locks(Services& services, const Fields& fields) {
   for (const char* text : {"path", "kind", "type", "opts"}) {
     TRY(question[text], fields.text(text));
   }
-  const std::vector<Brick> bricks = services.bricks.in_reach(volume);
+  const std::vector<Brick> bricks = services.bricks.reachable_bricks(volume);
   const std::vector<Result<Json>> answers =
       services.bricks.ask(volume, bricks, msg::brick_operation, question);
   Json lines = Json::array();
@@ -100,14 +100,14 @@ Outcome<Json> log_rotate(Services& services, const Fields& fields) {
     return refuse(fmt::format("Volume {} needs to be started before log rotate.", volume.name));
   if (!name.empty() && find_brick(volume, name) == nullptr)
     return refuse(fmt::format("Incorrect brick {} for volume {}", name, volume.name));
-  for (const Brick& brick : services.bricks.here(volume, name))
+  for (const Brick& brick : services.bricks.local_bricks(volume, name))
     TRY_VOID(rotate_log(services, volume, brick));
   return Json::object();
 }
 
 /// Whoever raised the barrier takes a snapshot next: no brick in reach may answer still. Suspends.
 Outcome<Void> await_barrier(Services& services, const Volume& volume) {
-  std::vector<Brick> bricks = services.bricks.in_reach(volume);
+  std::vector<Brick> bricks = services.bricks.reachable_bricks(volume);
   std::erase_if(bricks,
                 [&](const Brick& brick) { return !services.bricks.is_online(volume.name, brick); });
   const auto answers = services.bricks.ask(volume, bricks, msg::brick_operation,
@@ -141,7 +141,7 @@ Outcome<Json> barrier(Services& services, const Fields& fields) {
 
 Outcome<Json> sync(Services& services, const Fields& fields) {
   TRY(const std::string host, fields.text("hostname"));
-  if (offload([&] { return services.node.is_here(host); }))
+  if (offload([&] { return services.node.is_local(host); }))
     return refuse("sync from localhost not allowed");
   // Nodes of a pool have the same volumes at any time.
   if (services.pool.find_host(host)) return Json::object();
@@ -150,7 +150,7 @@ Outcome<Json> sync(Services& services, const Fields& fields) {
 
 }  // namespace
 
-std::span<const Operation> volume_upkeep_operations() {
+std::span<const Operation> volume_maintenance_operations() {
   static constexpr Operation operations[] = {
       {cli_protocol::op::volume_statedump, statedump, Access::change, true},
       {cli_protocol::op::volume_clear_locks, clear_locks, Access::change, true},

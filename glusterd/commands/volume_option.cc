@@ -25,9 +25,10 @@ bool is_forced(const ResetOptions& command) { return command.force; }
 Outcome<Void> check_shards(Services& services, const Volume& before, const Volume& after) {
   constexpr const char* key = "features.shard";
   if (!is_enabled(before, key) || is_enabled(after, key)) return Void{};
-  TRY(const std::vector<Json> others, services.bricks.elsewhere("sharded", before, before.bricks));
+  TRY(const std::vector<Json> others,
+      services.bricks.run_on_peers("sharded", before, before.bricks));
   const bool is_used =
-      offload([&] { return has_shards(services.bricks.here(before)); }) ||
+      offload([&] { return has_shards(services.bricks.local_bricks(before)); }) ||
       std::ranges::any_of(others, [](const Json& node) { return flag_in(node, "has_shards"); });
   if (!is_used) return Void{};
   return refuse(fmt::format(
@@ -93,7 +94,7 @@ Outcome<Json> set_help(Services&, const Fields&) {
 
 // --- Groups -------------------------------------------------------------------------------------
 
-std::unexpected<Refusal> bad_group(const std::string& path) {
+std::unexpected<CommandError> bad_group(const std::string& path) {
   return refuse(fmt::format("'{}' file format not valid.", path));
 }
 

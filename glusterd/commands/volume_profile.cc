@@ -41,7 +41,7 @@ Outcome<Json> profile_info(Services& services, const Volume& volume, const Field
   TRY_VOID(check_nfs(fields));
   TRY(const std::string info, fields.text("info"));
   TRY(const bool peek, fields.boolean("peek"));
-  return gather(services, volume, services.bricks.in_reach(volume),
+  return gather(services, volume, services.bricks.reachable_bricks(volume),
                 {{"action", "profile"}, {"info", info}, {"peek", peek}});
 }
 
@@ -69,7 +69,7 @@ Outcome<Json> top(Services& services, const Fields& fields) {
     TRY(question[number], fields.number(number));
   }
   TRY(const std::string brick, fields.text("brick"));
-  const std::vector<Brick> bricks = services.bricks.in_reach(volume, brick);
+  const std::vector<Brick> bricks = services.bricks.reachable_bricks(volume, brick);
   if (bricks.empty())
     return refuse(fmt::format("Brick {} is not on this node in volume {}", brick, name));
   return gather(services, volume, bricks, question);

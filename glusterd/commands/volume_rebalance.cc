@@ -14,10 +14,10 @@ using Json = nlohmann::json;
 /// The node that the operator has asked gives the nodes their names.
 Json report(const Services& services, const RebalanceTask& task) {
   Json nodes = Json::array();
-  for (const RebalanceShare& share : task.by_node(services.cluster.state().node)) {
-    Json node = progress_json(share.progress);
-    node.update({{"name", share.node.text()},
-                 {"id", share.node.text()},
+  for (const NodeJob& job : task.by_node(services.cluster.state().node)) {
+    Json node = progress_json(job.progress);
+    node.update({{"name", job.node.text()},
+                 {"id", job.node.text()},
                  {"status", task.shown_status()},
                  {"status_str", task.shown_text()}});
     nodes.push_back(std::move(node));

@@ -119,7 +119,7 @@ Outcome<Json> nodes_of(Services& services, const Volume& volume, const Query& qu
   }
   if (!query.process.empty() && find_brick(volume, query.process) == nullptr)
     return refuse(fmt::format("No brick {} in volume {}", query.process, volume.name));
-  const std::vector<Brick> bricks = services.bricks.here(volume, query.process);
+  const std::vector<Brick> bricks = services.bricks.local_bricks(volume, query.process);
   std::vector<Result<Json>> answers;
   if (is_asked_of_bricks(query.what))
     answers = services.bricks.ask(volume, bricks, msg::brick_status, {{"what", query.what}});
@@ -129,7 +129,7 @@ Outcome<Json> nodes_of(Services& services, const Volume& volume, const Query& qu
     if (!answers.empty()) add_answer(node, answers[i]);
     nodes.push_back(std::move(node));
   }
-  const bool heals = is_self_heal_enabled(volume) && !services.bricks.here(volume).empty();
+  const bool heals = is_self_heal_enabled(volume) && !services.bricks.local_bricks(volume).empty();
   if (query.what.empty() && query.process.empty() && heals)
     nodes.push_back(self_heal_node(services, volume));
   return nodes;

@@ -29,8 +29,8 @@ std::string last_error_in(const std::string& log) {
   return "";
 }
 
-void tell_down(Services& services, const Volume& volume, const Brick& brick, bool is_held,
-               Findings& findings) {
+void report_down(Services& services, const Volume& volume, const Brick& brick, bool is_held,
+                 Findings& findings) {
   const std::string name = brick_name(brick);
   if (is_held) {
     return findings.problem(
@@ -50,10 +50,10 @@ void tell_down(Services& services, const Volume& volume, const Brick& brick, boo
 }
 
 void check_disk(const Volume& volume, const Brick& brick, Findings& findings) {
-  const Outcome<bool> mark = offload([&] { return check_brick_start(volume, brick, false); });
-  if (!mark) {
+  const Outcome<bool> startable = offload([&] { return check_brick_start(volume, brick, false); });
+  if (!startable) {
     return findings.problem(
-        "bricks", mark.error().text,
+        "bricks", startable.error().text,
         fmt::format(
             "Mount the brick's disk. If it is a new one, see 'gluster volume reset-brick'"));
   }
@@ -90,7 +90,7 @@ void check_bricks(Services& services, const NodeFacts& facts, Findings& findings
       continue;
     }
     check_disk(*volume, *brick, findings);
-    if (!one.is_up) tell_down(services, *volume, *brick, one.is_held, findings);
+    if (!one.is_up) report_down(services, *volume, *brick, one.is_held, findings);
     if (one.disk->heals_pending > 0)
       findings.warning(
           "heals",

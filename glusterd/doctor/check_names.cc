@@ -54,19 +54,19 @@ void check_way_back(const std::string& host, const std::string& address, Finding
 }
 
 /// Blocks.
-void check_host(const ThisNode& node, const std::string& host, bool should_be_here,
+void check_host(const ThisNode& node, const std::string& host, bool should_be_local,
                 Findings& findings) {
   const std::vector<std::string> addresses = addresses_of(host);
   if (addresses.empty())
     return findings.problem(names_topic, fmt::format("{} has no address on this node", host),
                             names_remedy);
-  const bool is_here = node.is_here(host);
-  if (is_here && !should_be_here)
+  const bool is_local = node.is_local(host);
+  if (is_local && !should_be_local)
     return findings.problem(
         names_topic,
         fmt::format("{} is another node, but leads to this one ({})", host, addresses.front()),
         names_remedy);
-  if (!is_here && should_be_here)
+  if (!is_local && should_be_local)
     return findings.problem(
         names_topic,
         fmt::format("{} stands for this node, but leads elsewhere ({})", host, addresses.front()),
@@ -84,8 +84,8 @@ void check_names(Services& services, Findings& findings) {
   for (const Peer& peer : state.peers)
     for (const std::string& host : peer.hostnames) hosts[host] = false;
   offload([&] {
-    for (const auto& [host, should_be_here] : hosts)
-      check_host(services.node, host, should_be_here, findings);
+    for (const auto& [host, should_be_local] : hosts)
+      check_host(services.node, host, should_be_local, findings);
   });
   if (hosts.empty()) return;
   findings.otherwise_good(

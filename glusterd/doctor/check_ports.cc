@@ -25,7 +25,7 @@ struct Target {
 std::vector<Target> own_bricks(Services& services) {
   std::vector<Target> targets;
   for (const auto& [name, record] : services.cluster.state().volumes) {
-    for (const Brick& brick : services.bricks.here(record.volume)) {
+    for (const Brick& brick : services.bricks.local_bricks(record.volume)) {
       const auto port = services.portmap.port_of(brick.path);
       if (port && targets.size() < targets_max) targets.push_back({brick.host, *port});
     }

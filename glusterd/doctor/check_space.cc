@@ -9,8 +9,8 @@ namespace {
 constexpr double low_percent = 10, lowest_percent = 2;
 constexpr std::uint64_t daemon_bytes_min = std::uint64_t{100} << 20;
 
-void check_share(const std::string& what, std::uint64_t free, std::uint64_t total,
-                 const std::string& remedy, Findings& findings) {
+void check_free_percent(const std::string& what, std::uint64_t free, std::uint64_t total,
+                        const std::string& remedy, Findings& findings) {
   if (total == 0) return;  // file systems without a fixed number of inodes
   const double percent = 100 * static_cast<double>(free) / static_cast<double>(total);
   const std::string text = fmt::format("{} has {:.1f}% left", what, percent);
@@ -30,10 +30,10 @@ void check_space(Services& services, const NodeFacts& facts, Findings& findings)
         "Delete files of volume {0}, or give it more room: 'gluster volume add-brick {0} …', then "
         "'gluster volume rebalance {0} start'",
         brick.volume);
-    check_share(fmt::format("the file system of brick {}", brick.name), space.bytes_free,
-                space.bytes_total, remedy, findings);
-    check_share(fmt::format("the inode table of brick {}", brick.name), space.inodes_free,
-                space.inodes_total, remedy, findings);
+    check_free_percent(fmt::format("the file system of brick {}", brick.name), space.bytes_free,
+                       space.bytes_total, remedy, findings);
+    check_free_percent(fmt::format("the inode table of brick {}", brick.name), space.inodes_free,
+                       space.inodes_total, remedy, findings);
   }
   const Settings& settings = services.settings;
   for (const std::string* directory : {&settings.working_directory, &settings.log_directory}) {

@@ -20,7 +20,7 @@ const char* word_of(Finding::State state) {
 
 Outcome<Json> doctor(Services& services, const Fields&) {
   Findings findings;
-  const NodeFacts facts = services.monitor.look();
+  const NodeFacts facts = services.monitor.collect();
   check_bricks(services, facts, findings);
   check_space(services, facts, findings);
   check_peers(services, findings);

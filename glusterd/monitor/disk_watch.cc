@@ -21,8 +21,8 @@ std::uint64_t count_pending_heals(const std::string& brick_path) {
   return count;
 }
 
-std::vector<std::optional<DiskFacts>> DiskWatch::look(const std::vector<std::string>& paths,
-                                                      Nanos patience) {
+std::vector<std::optional<DiskFacts>> DiskWatch::collect(const std::vector<std::string>& paths,
+                                                         Nanos timeout) {
   std::erase_if(disks_, [&](const auto& entry) {
     return !entry.second->is_asked && std::ranges::find(paths, entry.first) == paths.end();
   });
@@ -44,7 +44,7 @@ std::vector<std::optional<DiskFacts>> DiskWatch::look(const std::vector<std::str
   }
   const auto is_answered = [](const auto& disk) { return !disk->is_asked; };
   answered_.wait_until([&] { return std::ranges::all_of(asked, is_answered); },
-                       lane_.now() + patience);
+                       lane_.now() + timeout);
   std::vector<std::optional<DiskFacts>> facts;
   for (const auto& disk : asked) facts.push_back(disk->facts);
   return facts;

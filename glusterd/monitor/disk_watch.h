@@ -28,9 +28,10 @@ class DiskWatch {
  public:
   explicit DiskWatch(Lane& lane) : lane_(lane) {}
 
-  /// What is known of each path within `patience`; nothing of a disk that does not answer. While it
+  /// What is known of each path within `timeout`; nothing of a disk that does not answer. While it
   /// does not, it is asked no further question. Suspends.
-  std::vector<std::optional<DiskFacts>> look(const std::vector<std::string>& paths, Nanos patience);
+  std::vector<std::optional<DiskFacts>> collect(const std::vector<std::string>& paths,
+                                                Nanos timeout);
   /// Waits for the disks that were asked. Suspends.
   void close() { nursery_.close(); }
 

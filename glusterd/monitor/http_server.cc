@@ -74,7 +74,8 @@ void send_all(Transport& transport, std::string_view text) {
 HttpServer::HttpServer(Lane& lane, Answer answer)
     : lane_(lane),
       answer_(std::move(answer)),
-      newcomers_(lane, "management", {.count_max = requests_max, .patience = request_time}) {}
+      pending_connections_(lane, "management",
+                           {.count_max = requests_max, .patience = request_time}) {}
 
 std::string HttpServer::reply_to(std::string_view request) const {
   if (request.size() > request_bytes_max) return print_error(431, "the request is too long");
@@ -92,7 +93,7 @@ std::string HttpServer::reply_to(std::string_view request) const {
 
 Result<Void> HttpServer::listen(const Endpoint& endpoint) {
   TRY(std::unique_ptr<Listener> listener, listen_transport(lane_, endpoint, {}));
-  if (nursery_.size() == 0) nursery_.spawn([this] { newcomers_.watch(); });
+  if (nursery_.size() == 0) nursery_.spawn([this] { pending_connections_.watch(); });
   nursery_.spawn([this, listener = std::move(listener)]() mutable { accept_all(*listener); });
   return Void{};
 }
@@ -112,10 +113,10 @@ void HttpServer::accept_all(Listener& listener) {
 
 // Slow requests wait among themselves; only whole ones are counted against the answers.
 void HttpServer::serve(Transport& transport) {
-  Newcomers::StayPtr stay = newcomers_.admit(transport);
+  Newcomers::StayPtr pending = pending_connections_.admit(transport);
   const Result<std::string> request = receive_request(transport);
   if (!request || request->empty()) return;
-  stay.reset();
+  pending.reset();
   const bool is_crowded = answering_ >= answers_max;
   const Deadline deadline(transport, is_crowded ? refusal_time : answer_time);
   ++answering_;

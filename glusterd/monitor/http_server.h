@@ -41,7 +41,7 @@ class HttpServer {
   Lane& lane_;
   const Answer answer_;
   const Log log_{"management"};
-  Newcomers newcomers_;
+  Newcomers pending_connections_;
   std::size_t answering_ = 0;
   Nursery nursery_;
 };

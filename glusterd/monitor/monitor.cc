@@ -19,8 +19,8 @@ using std::chrono::seconds;
 
 // A crowd of monitoring systems costs as much as one.
 constexpr Nanos fresh_time = seconds(1);
-constexpr Nanos disk_patience = seconds(2);
-constexpr Nanos brick_patience = seconds(1);
+constexpr Nanos disk_timeout = seconds(2);
+constexpr Nanos brick_timeout = seconds(1);
 
 ProfileFacts profile_of(const Json& answer) {
   const Json stats = object_in(answer, "cumulative");
@@ -77,34 +77,34 @@ void Monitor::close() {
 
 HttpReply Monitor::answer(std::string_view path) {
   if (path == "/metrics")
-    return {.type = "text/plain; version=0.0.4; charset=utf-8", .body = metrics_of(look())};
+    return {.type = "text/plain; version=0.0.4; charset=utf-8", .body = metrics_of(collect())};
   if (path != "/healthz") return {.status = 404, .body = "there are /metrics and /healthz\n"};
-  const std::vector<std::string> troubles = troubles_of(look());
-  if (troubles.empty()) return {.body = "ok\n"};
+  const std::vector<std::string> problems = problems_of(collect());
+  if (problems.empty()) return {.body = "ok\n"};
   HttpReply reply{.status = 503, .body = ""};
-  for (const std::string& trouble : troubles) reply.body += trouble + "\n";
+  for (const std::string& problem : problems) reply.body += problem + "\n";
   return reply;
 }
 
-NodeFacts Monitor::look() {
-  const std::lock_guard lock(looking_);
-  if (looked_ != never && lane_.now() < looked_ + fresh_time) return latest_;
+NodeFacts Monitor::collect() {
+  const std::lock_guard lock(collecting_);
+  if (collected_at_ != never && lane_.now() < collected_at_ + fresh_time) return latest_;
   NodeFacts facts{.uuid = cluster_.state().node.text(), .has_majority = pool_.has_majority()};
   for (const Pool::Node& node : pool_.others())
     facts.peers.push_back({.name = node.name(), .is_connected = node.is_connected});
-  look_at_volumes(facts);
-  look_at_disks(facts);
+  collect_volumes(facts);
+  collect_disks(facts);
   ask_for_profiles(facts);
   latest_ = std::move(facts);
-  looked_ = lane_.now();
+  collected_at_ = lane_.now();
   return latest_;
 }
 
-void Monitor::look_at_volumes(NodeFacts& facts) {
+void Monitor::collect_volumes(NodeFacts& facts) {
   std::vector<Volume> volumes;
   for (const auto& [name, record] : cluster_.state().volumes) volumes.push_back(record.volume);
   for (const Volume& volume : volumes) {
-    const std::vector<Brick> here = bricks_.here(volume);
+    const std::vector<Brick> here = bricks_.local_bricks(volume);
     const bool is_started = volume.status == VolumeStatus::started;
     VolumeFacts& one = facts.volumes.emplace_back(VolumeFacts{.name = volume.name,
                                                               .type = type_text(volume),
@@ -129,11 +129,11 @@ void Monitor::look_at_volumes(NodeFacts& facts) {
   }
 }
 
-void Monitor::look_at_disks(NodeFacts& facts) {
+void Monitor::collect_disks(NodeFacts& facts) {
   std::vector<std::string> paths;
   paths.reserve(facts.bricks.size());
   for (const BrickFacts& brick : facts.bricks) paths.push_back(brick.path);
-  const std::vector<std::optional<DiskFacts>> disks = disks_.look(paths, disk_patience);
+  const std::vector<std::optional<DiskFacts>> disks = disks_.collect(paths, disk_timeout);
   for (std::size_t i = 0; i < disks.size(); ++i) facts.bricks[i].disk = disks[i];
 }
 
@@ -148,7 +148,7 @@ void Monitor::ask_for_profiles(NodeFacts& facts) {
     BrickProcess* process = found == nullptr ? nullptr : bricks_.find(brick.volume, *found);
     if (process == nullptr) return Void{};
     const Result<Json> answer = process->ask(
-        msg::xlator_info, {{"action", "profile"}, {"info", "cumulative"}}, brick_patience);
+        msg::xlator_info, {{"action", "profile"}, {"info", "cumulative"}}, brick_timeout);
     if (answer) brick.profile = profile_of(*answer);
     return Void{};
   };

@@ -28,12 +28,12 @@ class Monitor {
   void close();
 
   /// What there is to tell, at most a second old; takes three seconds at most. Suspends.
-  NodeFacts look();
+  NodeFacts collect();
 
  private:
   HttpReply answer(std::string_view path);
-  void look_at_volumes(NodeFacts& facts);
-  void look_at_disks(NodeFacts& facts);
+  void collect_volumes(NodeFacts& facts);
+  void collect_disks(NodeFacts& facts);
   void ask_for_profiles(NodeFacts& facts);
 
   Lane& lane_;
@@ -46,9 +46,9 @@ class Monitor {
   ServerQuorum& quorum_;
   DiskWatch disks_;
   HttpServer server_;
-  Mutex looking_;
+  Mutex collecting_;
   NodeFacts latest_;
-  Nanos looked_ = never;  // when; never: not yet
+  Nanos collected_at_ = never;  // when; never: not yet
 };
 
 }  // namespace ashlar::glusterd

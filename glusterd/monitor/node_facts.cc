@@ -134,26 +134,26 @@ std::string metrics_of(const NodeFacts& facts, std::size_t bytes_max) {
              is_complete);
 }
 
-std::vector<std::string> troubles_of(const NodeFacts& facts) {
-  std::vector<std::string> troubles;
+std::vector<std::string> problems_of(const NodeFacts& facts) {
+  std::vector<std::string> problems;
   if (!facts.has_majority)
-    troubles.emplace_back("no majority of the pool can be reached: nothing can be changed");
+    problems.emplace_back("no majority of the pool can be reached: nothing can be changed");
   for (const BrickFacts& brick : facts.bricks) {
     if (brick.is_held)
-      troubles.push_back(
+      problems.push_back(
           fmt::format("brick {} of volume {} waits until more of the pool can be reached",
                       brick.name, brick.volume));
     else if (!brick.is_up)
-      troubles.push_back(
+      problems.push_back(
           fmt::format("brick {} of volume {} does not run", brick.name, brick.volume));
     if (!brick.disk)
-      troubles.push_back(fmt::format("the disk of brick {} does not answer", brick.name));
+      problems.push_back(fmt::format("the disk of brick {} does not answer", brick.name));
   }
   for (const VolumeFacts& volume : facts.volumes)
     if (volume.is_self_heal_up && !*volume.is_self_heal_up)
-      troubles.push_back(
+      problems.push_back(
           fmt::format("the self-heal daemon of volume {} does not run", volume.name));
-  return troubles;
+  return problems;
 }
 
 }  // namespace ashlar::glusterd

@@ -64,6 +64,6 @@ struct NodeFacts {
 std::string metrics_of(const NodeFacts& facts, std::size_t bytes_max = std::size_t{8} << 20);
 
 /// One sentence for each thing that is wrong; none: all is well.
-std::vector<std::string> troubles_of(const NodeFacts& facts);
+std::vector<std::string> problems_of(const NodeFacts& facts);
 
 }  // namespace ashlar::glusterd

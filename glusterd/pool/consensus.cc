@@ -25,7 +25,7 @@ constexpr std::size_t entries_max = 500;
 // What cannot be worked off is sent again.
 constexpr std::size_t inbox_max = 1000;
 
-std::unexpected<Refusal> no_majority(const raft::Members& members) {
+std::unexpected<CommandError> no_majority(const raft::Members& members) {
   return refuse(fmt::format(
       "Cluster quorum is not met. This node does not reach a majority of the {} nodes that decide, "
       "so nothing can be changed; volumes go on serving. See 'gluster peer status'. If nodes are "
@@ -37,35 +37,38 @@ std::unexpected<Refusal> no_majority(const raft::Members& members) {
 
 // --- The core's world -----------------------------------------------------------------------------
 
-Result<raft::Saved> Replication::World::load() {
+Result<raft::PersistentState> Consensus::Environment::load() {
   return offload([this] { return journal.load(); });
 }
 
-Result<Void> Replication::World::append(const raft::Record& record) {
+Result<Void> Consensus::Environment::append(const raft::Record& record) {
   journal.append(record);
   return Void{};
 }
 
-Result<Void> Replication::World::write() {
+Result<Void> Consensus::Environment::write() {
   return offload_brief([this] { return journal.write(); });
 }
 
-Result<Void> Replication::World::sync() {
+Result<Void> Consensus::Environment::sync() {
   return offload([this] { return journal.sync(); });
 }
 
-Result<Void> Replication::World::replace(const raft::Saved& saved) {
+Result<Void> Consensus::Environment::replace(const raft::PersistentState& saved) {
   return offload([&] { return journal.replace(saved); });
 }
 
 // --- In and out of a pool -------------------------------------------------------------------------
 
-Replication::Replication(Lane& lane, Cluster& cluster, FileOps& ops, const std::string& path,
-                         Hooks hooks)
-    : lane_(lane), cluster_(cluster), hooks_(std::move(hooks)), world_(lane, ops, path, hooks_) {}
+Consensus::Consensus(Lane& lane, Cluster& cluster, FileOps& ops, const std::string& path,
+                     Hooks hooks)
+    : lane_(lane),
+      cluster_(cluster),
+      hooks_(std::move(hooks)),
+      environment_(lane, ops, path, hooks_) {}
 
-Result<Void> Replication::open() {
-  auto raft = std::make_unique<raft::Raft>(world_, raft::Timing{});
+Result<Void> Consensus::open() {
+  auto raft = std::make_unique<raft::Raft>(environment_, raft::Timing{});
   TRY_VOID(raft->start());
   raft_ = std::move(raft);
   self_ = raft_->self();
@@ -73,113 +76,113 @@ Result<Void> Replication::open() {
   leader_seen_ = lane_.now();
   reopen_at_ = never;
   is_stuck_ = false;
-  cluster_.set_order([this](const Command& command) { return commit(command); });
+  cluster_.set_committer([this](const Command& command) { return commit(command); });
   woken_.notify_all();
   return Void{};
 }
 
-Result<Void> Replication::load() {
+Result<Void> Consensus::load() {
   Result<Void> opened = open();
   if (!opened && opened.error() == Errno::noent) return Void{};
   if (!opened) return opened;
-  carry_out();
+  apply_committed();
   hooks_.changed();
   return Void{};
 }
 
-Result<Void> Replication::begin(const raft::Saved& saved) {
+Result<Void> Consensus::begin(const raft::PersistentState& saved) {
   {
-    const std::lock_guard carrying_out(carrying_out_);
+    const std::lock_guard applying(applying_);
     const std::lock_guard lock(busy_);
-    TRY_VOID(world_.replace(saved));
+    TRY_VOID(environment_.replace(saved));
     TRY_VOID(open());
   }
   hooks_.changed();
   return Void{};
 }
 
-Result<Void> Replication::found(const std::string& about) {
-  raft::Saved saved{.self = lane_.new_gfid(), .ballot = {.term = 1}, .committed = 1};
-  saved.snapshot = {.index = 1, .term = 1, .state = Machine{.state = cluster_.state()}.snapshot()};
+Result<Void> Consensus::bootstrap(const std::string& about) {
+  raft::PersistentState saved{.self = lane_.new_gfid(), .ballot = {.term = 1}, .committed = 1};
+  saved.snapshot = {
+      .index = 1, .term = 1, .state = StateMachine{.state = cluster_.state()}.snapshot()};
   saved.snapshot.members.list = {{.id = saved.self, .role = raft::Role::voter, .about = about}};
   return begin(saved);
 }
 
-Result<Void> Replication::join(const Gfid& self, raft::Members members) {
+Result<Void> Consensus::join(const Gfid& self, raft::Members members) {
   has_configuration_ = false;
-  raft::Saved saved{.self = self};
+  raft::PersistentState saved{.self = self};
   saved.snapshot.members = std::move(members);
   return begin(saved);
 }
 
-Result<Void> Replication::leave(ClusterState rest) {
-  const std::lock_guard carrying_out(carrying_out_);
+Result<Void> Consensus::leave(ClusterState rest) {
+  const std::lock_guard applying(applying_);
   {
     const std::lock_guard lock(busy_);
     TRY_VOID(cluster_.sync_files());
-    TRY_VOID(offload([this] { return world_.journal.remove(); }));
+    TRY_VOID(offload([this] { return environment_.journal.remove(); }));
     raft_.reset();
     inbox_.clear();
     members_ = {};
     self_ = leader_ = Gfid::null();
     done_.clear();
-    forgotten_ = carried_out_ = 0;
+    forgotten_ = last_applied_ = 0;
     has_configuration_ = false;
     reopen_at_ = never;
-    cluster_.set_order({});
+    cluster_.set_committer({});
   }
   cluster_.adopt(std::move(rest));
-  news_.notify_all();
+  progressed_.notify_all();
   hooks_.changed();
   return Void{};
 }
 
-Gfid Replication::leader() const {
+Gfid Consensus::leader() const {
   return raft_ == nullptr || raft_->failure() ? Gfid::null() : raft_->leader();
 }
 
-std::pair<std::uint64_t, std::uint64_t> Replication::last_entry() const {
+std::pair<std::uint64_t, std::uint64_t> Consensus::last_entry() const {
   if (raft_ == nullptr) return {0, 0};
   return {raft_->last_term(), raft_->last_index()};
 }
 
 // --- Proposing ------------------------------------------------------------------------------------
 
-Outcome<Change> Replication::commit(const Command& command) {
+Outcome<Change> Consensus::commit(const Command& command) {
   const Gfid id = lane_.new_gfid();
   std::optional<Outcome<Change>>& outcome = awaited_[id];
   const Outcome<Void> done =
-      submit(proposal_of(id, command, carried_out_), [&] { return outcome.has_value(); });
+      submit(proposal_of(id, command, last_applied_), [&] { return outcome.has_value(); });
   const auto answer = awaited_.extract(id);
   TRY_VOID(done);
   return *std::move(answer.mapped());
 }
 
-Outcome<Void> Replication::change(const raft::Member& member) {
+Outcome<Void> Consensus::change(const raft::Member& member) {
   const std::string proposal = cli_protocol::to_text({{"member", raft::encode(member)}});
   return submit(proposal, [&] {
     const raft::Member* now = members_.find(member.id);
-    if (now == nullptr || now->about != member.about || !are_members_final()) return false;
+    if (now == nullptr || now->about != member.about || !are_members_committed()) return false;
     // Who learns may have become a voter already.
-    return (now->role == raft::Role::gone) == (member.role == raft::Role::gone);
+    return (now->role == raft::Role::removed) == (member.role == raft::Role::removed);
   });
 }
 
 // Proposals are repeated until they are seen done here: entries are told apart by their ids.
-Outcome<Void> Replication::submit(const std::string& proposal,
-                                  const std::function<bool()>& is_done) {
+Outcome<Void> Consensus::submit(const std::string& proposal, const std::function<bool()>& is_done) {
   const Nanos deadline = lane_.now() + commit_wait;
   Nanos next_try{};
-  bool may_have_come = false;
+  bool may_be_accepted = false;
   while (!is_done()) {
     const Nanos now = lane_.now();
     const Gfid leader = this->leader();
     const bool is_lost = leader.is_null() && now > leader_seen_ + leader_wait;
     if (is_lost || now > deadline || is_closing_ || !is_member())
-      return may_have_come ? uncertain() : no_majority(members_);
+      return may_be_accepted ? uncertain() : no_majority(members_);
     if (!leader.is_null() && now >= next_try) {
       const Result<Void> taken =
-          leader == self_ ? take(proposal) : hooks_.forward(leader, proposal);
+          leader == self_ ? accept_proposal(proposal) : hooks_.forward(leader, proposal);
       if (!taken && taken.error() == Errno::busy) {
         return refuse(
             "Cluster quorum is not met. Changing peers is not allowed in this state: without that "
@@ -187,16 +190,16 @@ Outcome<Void> Replication::submit(const std::string& proposal,
       }
       const bool was_refused =
           !taken && (taken.error() == Errno::again || taken.error() == Errno::notconn);
-      may_have_come = may_have_come || !was_refused;
+      may_be_accepted = may_be_accepted || !was_refused;
       next_try = lane_.now() + (taken ? proposal_repeat : proposal_retry);
       continue;
     }
-    news_.wait(std::min(now + proposal_retry, deadline));
+    progressed_.wait(std::min(now + proposal_retry, deadline));
   }
   return Void{};
 }
 
-Result<Void> Replication::take(const std::string& proposal) {
+Result<Void> Consensus::accept_proposal(const std::string& proposal) {
   const std::lock_guard lock(busy_);
   if (raft_ == nullptr) return fail(Errno::notconn, "pool");
   const auto json = cli_protocol::parse_json(proposal);
@@ -208,27 +211,27 @@ Result<Void> Replication::take(const std::string& proposal) {
   } else {
     taken = raft_->propose(proposal);
   }
-  look_around();
+  refresh_from_core();
   return taken;
 }
 
-Result<Void> Replication::go_on_without(const std::set<Gfid>& lost) {
+Result<Void> Consensus::force_reconfigure(const std::set<Gfid>& lost) {
   const std::lock_guard lock(busy_);
   if (raft_ == nullptr) return fail(Errno::notconn, "pool");
-  const Result<Void> done = raft_->go_on_without(lost);
-  look_around();
+  const Result<Void> done = raft_->force_reconfigure(lost);
+  refresh_from_core();
   return done;
 }
 
 // --- Working --------------------------------------------------------------------------------------
 
-void Replication::receive(raft::Message message) {
+void Consensus::receive(raft::Message message) {
   if (inbox_.size() < inbox_max) inbox_.push_back(std::move(message));
   woken_.notify_all();
 }
 
-void Replication::run() {
-  nursery_.spawn([this] { carry_out_all(); });
+void Consensus::run() {
+  nursery_.spawn([this] { apply_loop(); });
   while (!is_closing_) {
     const Nanos due = raft_ == nullptr ? never : std::min(raft_->due(), reopen_at_);
     if (inbox_.empty()) woken_.wait(due);  // a wake may also mean that another time is due
@@ -241,7 +244,7 @@ void Replication::run() {
   }
 }
 
-void Replication::step() {
+void Consensus::step() {
   const std::lock_guard lock(busy_);
   if (raft_ == nullptr) return inbox_.clear();
   while (!inbox_.empty()) {
@@ -250,11 +253,11 @@ void Replication::step() {
     raft_->receive(message);
   }
   raft_->tick();
-  look_around();
+  refresh_from_core();
 }
 
 // After each use of the core, which calls nobody.
-void Replication::look_around() {
+void Consensus::refresh_from_core() {
   if (raft_->failure() && reopen_at_ == never) {
     log_.error("this node takes no part in the pool's decisions: {}; trying again",
                describe(*raft_->failure()));
@@ -265,12 +268,12 @@ void Replication::look_around() {
   leader_ = leader();
   members_ = raft_->members();
   if (is_changed) hooks_.changed();
-  news_.notify_all();
+  progressed_.notify_all();
   woken_.notify_all();  // run() may have to wake earlier
 }
 
-void Replication::reopen() {
-  const std::lock_guard carrying_out(carrying_out_);
+void Consensus::reopen() {
+  const std::lock_guard applying(applying_);
   const std::lock_guard lock(busy_);
   if (raft_ == nullptr) return;
   if (const Result<Void> opened = open(); !opened) {
@@ -279,16 +282,16 @@ void Replication::reopen() {
   }
 }
 
-void Replication::carry_out_all() {
+void Consensus::apply_loop() {
   while (!is_closing_) {
     const auto has_work = [this] { return raft_ != nullptr && raft_->has_next() && !is_stuck_; };
-    news_.wait_until([&] { return is_closing_ || has_work(); });
-    if (!is_closing_) carry_out();
+    progressed_.wait_until([&] { return is_closing_ || has_work(); });
+    if (!is_closing_) apply_committed();
   }
 }
 
-void Replication::carry_out() {
-  const std::lock_guard carrying_out(carrying_out_);
+void Consensus::apply_committed() {
+  const std::lock_guard applying(applying_);
   std::vector<raft::Raft::Step> steps;
   {
     const std::lock_guard lock(busy_);
@@ -296,13 +299,14 @@ void Replication::carry_out() {
     while (auto next = raft_->next_committed()) steps.push_back(*std::move(next));
   }
   if (steps.empty()) return;
-  Machine machine{.state = cluster_.state(), .done = std::move(done_), .forgotten = forgotten_};
+  StateMachine machine{
+      .state = cluster_.state(), .done = std::move(done_), .forgotten = forgotten_};
   std::map<Gfid, Outcome<Change>> answers;
   for (const auto& one : steps) {
     const Result<Void> taken =
-        std::visit([&](const auto& what) { return machine.take(what, self_); }, one);
+        std::visit([&](const auto& what) { return machine.apply(what, self_); }, one);
     if (taken) {
-      carried_out_ = std::visit([](const auto& what) { return what.index; }, one);
+      last_applied_ = std::visit([](const auto& what) { return what.index; }, one);
       collect_answers(machine, std::holds_alternative<raft::Snapshot>(one), answers);
       continue;
     }
@@ -315,17 +319,17 @@ void Replication::carry_out() {
     if (const auto waiting = awaited_.find(id); waiting != awaited_.end())
       waiting->second = std::move(outcome);
   has_configuration_ = true;
-  news_.notify_all();
-  if (!is_stuck_) shorten(machine);
+  progressed_.notify_all();
+  if (!is_stuck_) compact_if_long(machine);
   done_ = std::move(machine.done);
   forgotten_ = machine.forgotten;
 }
 
 // Now, as the machine forgets them. They count when the state is in force.
-void Replication::collect_answers(const Machine& machine, bool is_snapshot,
-                                  std::map<Gfid, Outcome<Change>>& answers) const {
+void Consensus::collect_answers(const StateMachine& machine, bool is_snapshot,
+                                std::map<Gfid, Outcome<Change>>& answers) const {
   if (machine.done.empty()) return;
-  const auto collect = [&](const Machine::Done& done) {
+  const auto collect = [&](const StateMachine::Done& done) {
     if (awaited_.contains(done.id)) answers.insert_or_assign(done.id, done.outcome);
   };
   if (is_snapshot) {
@@ -335,15 +339,15 @@ void Replication::collect_answers(const Machine& machine, bool is_snapshot,
   }
 }
 
-void Replication::shorten(const Machine& machine) {
+void Consensus::compact_if_long(const StateMachine& machine) {
   const std::lock_guard lock(busy_);
   if (raft_ != nullptr && raft_->length() > entries_max) raft_->compact(machine.snapshot());
 }
 
-void Replication::close() {
+void Consensus::close() {
   is_closing_ = true;
   woken_.notify_all();
-  news_.notify_all();
+  progressed_.notify_all();
   nursery_.close();
 }
 

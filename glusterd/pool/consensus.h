@@ -22,25 +22,25 @@
 
 namespace ashlar::glusterd {
 
-class Replication {
+class Consensus {
  public:
   struct Hooks {
     /// Hands a message on; it may be lost. Does not suspend.
     std::function<void(raft::Message)> send;
-    /// Has that member take a proposal, see take(). Suspends.
+    /// Has that member take a proposal, see accept_proposal(). Suspends.
     /// errors  notconn, again, busy: it was not taken · others: it may have been
     std::function<Result<Void>(const Gfid& leader, const std::string& proposal)> forward;
     /// Members, or who leads, may have changed. Does not suspend.
     std::function<void()> changed;
   };
   /// All of them outlive it. `path`: of the journal.
-  Replication(Lane& lane, Cluster& cluster, FileOps& ops, const std::string& path, Hooks hooks);
+  Consensus(Lane& lane, Cluster& cluster, FileOps& ops, const std::string& path, Hooks hooks);
 
   /// Takes up the journal, if there is one, and the configuration as this node knew it last.
   /// Suspends. errors  as Journal::load
   Result<Void> load();
   /// Makes a pool of this node alone, with the present configuration. Suspends.
-  Result<Void> found(const std::string& about);
+  Result<Void> bootstrap(const std::string& about);
   /// Becomes the member `self`, which the others are about to take in. Suspends.
   Result<Void> join(const Gfid& self, raft::Members members);
   /// Is alone again, with the configuration `rest`. Suspends.
@@ -51,7 +51,7 @@ class Replication {
   bool has_configuration() const { return has_configuration_; }
   /// By what this node heard last.
   const raft::Members& members() const { return members_; }
-  bool are_members_final() const { return raft_ != nullptr && raft_->are_members_final(); }
+  bool are_members_committed() const { return raft_ != nullptr && raft_->are_members_committed(); }
   /// This node as a member.
   const Gfid& self() const { return self_; }
   /// Null when no majority is in reach.
@@ -64,12 +64,12 @@ class Replication {
   Outcome<Change> commit(const Command& command);
   /// Sets a member's role and contact. Suspends. errors  as commit
   Outcome<Void> change(const raft::Member& member);
-  /// As Raft::go_on_without. Suspends.
-  Result<Void> go_on_without(const std::set<Gfid>& lost);
+  /// As Raft::force_reconfigure. Suspends.
+  Result<Void> force_reconfigure(const std::set<Gfid>& lost);
 
   void receive(raft::Message message);
   /// A proposal that another node has forwarded. Suspends. errors  as Raft::propose, Raft::change
-  Result<Void> take(const std::string& proposal);
+  Result<Void> accept_proposal(const std::string& proposal);
 
   /// Works until close(). Suspends.
   void run();
@@ -78,18 +78,18 @@ class Replication {
 
  private:
   /// What the core sees of the machine.
-  class World final : public raft::World {
+  class Environment final : public raft::Environment {
    public:
-    World(Lane& lane, FileOps& ops, const std::string& path, const Hooks& hooks)
+    Environment(Lane& lane, FileOps& ops, const std::string& path, const Hooks& hooks)
         : journal(ops, path), lane_(lane), hooks_(hooks) {}
     Nanos now() override { return lane_.now(); }
     std::uint64_t random() override { return lane_.random(); }
     void send(raft::Message message) override { hooks_.send(std::move(message)); }
-    Result<raft::Saved> load() override;
+    Result<raft::PersistentState> load() override;
     Result<Void> append(const raft::Record& record) override;
     Result<Void> write() override;
     Result<Void> sync() override;
-    Result<Void> replace(const raft::Saved& saved) override;
+    Result<Void> replace(const raft::PersistentState& saved) override;
     raft::Journal journal;
 
    private:
@@ -98,42 +98,42 @@ class Replication {
   };
 
   Result<Void> open();
-  Result<Void> begin(const raft::Saved& saved);
+  Result<Void> begin(const raft::PersistentState& saved);
   Outcome<Void> submit(const std::string& proposal, const std::function<bool()>& is_done);
   void step();
-  void look_around();
+  void refresh_from_core();
   void reopen();
-  void carry_out_all();
-  void carry_out();
-  void collect_answers(const Machine& machine, bool is_snapshot,
+  void apply_loop();
+  void apply_committed();
+  void collect_answers(const StateMachine& machine, bool is_snapshot,
                        std::map<Gfid, Outcome<Change>>& answers) const;
-  void shorten(const Machine& machine);
+  void compact_if_long(const StateMachine& machine);
 
   Lane& lane_;
   Cluster& cluster_;
   const Hooks hooks_;
   const Log log_{"management"};
-  World world_;
+  Environment environment_;
 
-  Mutex carrying_out_;  // taken before busy_
-  Mutex busy_;          // the core, which suspends while it writes
+  Mutex applying_;  // taken before busy_
+  Mutex busy_;      // the core, which suspends while it writes
   std::unique_ptr<raft::Raft> raft_;
   Gfid self_;
   raft::Members members_;
   Gfid leader_;
   Nanos leader_seen_{};
   bool has_configuration_ = false;
-  bool is_stuck_ = false;           // an entry is of a newer release
-  std::deque<Machine::Done> done_;  // the machine's between its steps, and so is forgotten_
+  bool is_stuck_ = false;                // an entry is of a newer release
+  std::deque<StateMachine::Done> done_;  // the machine's between its steps, and so is forgotten_
   std::uint64_t forgotten_ = 0;
-  std::uint64_t carried_out_ = 0;  // the last entry
+  std::uint64_t last_applied_ = 0;  // the last entry
   /// Outcomes of the commands that commit() waits for.
   std::map<Gfid, std::optional<Outcome<Change>>> awaited_;
   std::deque<raft::Message> inbox_;
   Nanos reopen_at_ = never;
   bool is_closing_ = false;
-  Condition woken_;  // there is work for run()
-  Condition news_;   // something was carried out, or the core has moved
+  Condition woken_;       // there is work for run()
+  Condition progressed_;  // something was carried out, or the core has moved
   Nursery nursery_;
 };
 

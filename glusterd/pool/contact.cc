@@ -16,7 +16,7 @@ std::vector<Peer> peers_of(const raft::Members& members, const Gfid& self) {
   constexpr std::uint32_t in_cluster = 3;
   std::vector<Peer> peers;
   for (const raft::Member& member : members.list) {
-    if (member.role == raft::Role::gone || member.id == self) continue;
+    if (member.role == raft::Role::removed || member.id == self) continue;
     Contact contact = contact_of(member);
     peers.push_back(
         {.uuid = contact.uuid, .state = in_cluster, .hostnames = std::move(contact.hostnames)});

@@ -4,10 +4,10 @@
 
 namespace ashlar::glusterd {
 
-struct Pool::Visitor {
+struct Pool::InboundConnection {
   TlsTransport& transport;
   Frames& frames;
-  bool was_accepted = false;  // by invited(): it may go on to join
+  bool was_accepted = false;  // by on_invite(): it may go on to join
   Gfid id = {};               // that was agreed on
 
   const std::string& name() const { return transport.peer().text; }

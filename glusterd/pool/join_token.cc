@@ -31,7 +31,7 @@ std::string plain(const std::string& token) {
 
 }  // namespace
 
-std::string Consent::make_token() {
+std::string JoinToken::make_token() {
   // Without letters and digits that look alike.
   constexpr std::string_view letters = "23456789abcdefghjkmnpqrstuvwxyz";
   const std::string secret = make_secret();
@@ -45,7 +45,7 @@ std::string Consent::make_token() {
   return token;
 }
 
-Outcome<std::string> Consent::token_of_file() const {
+Outcome<std::string> JoinToken::token_of_file() const {
   const std::string path = directory_ + "/token";
   struct stat status{};
   if (::stat(path.c_str(), &status) != 0) return std::string();
@@ -60,8 +60,8 @@ Outcome<std::string> Consent::token_of_file() const {
   return token;
 }
 
-Outcome<std::string> Consent::prove(const std::string& typed, const TlsTransport& transport,
-                                    std::string_view role) const {
+Outcome<std::string> JoinToken::prove(const std::string& typed, const TlsTransport& transport,
+                                      std::string_view role) const {
   std::string token = plain(typed);
   if (token.empty()) {
     TRY(token, offload([this] { return token_of_file(); }));
@@ -70,8 +70,8 @@ Outcome<std::string> Consent::prove(const std::string& typed, const TlsTransport
   return proof_of(token, transport, role);
 }
 
-std::string Consent::token_behind(const std::string& proof, const TlsTransport& transport,
-                                  std::string_view role) const {
+std::string JoinToken::token_behind(const std::string& proof, const TlsTransport& transport,
+                                    std::string_view role) const {
   if (proof.empty()) return "";
   const bool is_fresh = !token_.empty() && lane_.now() < token_until_;
   if (is_fresh && is_same_secret(proof, proof_of(token_, transport, role))) return token_;
@@ -81,7 +81,7 @@ std::string Consent::token_behind(const std::string& proof, const TlsTransport& 
   return is_same_secret(proof, proof_of(*token, transport, role)) ? *token : "";
 }
 
-std::string Consent::answer(const std::string& proof, const TlsTransport& transport) const {
+std::string JoinToken::answer(const std::string& proof, const TlsTransport& transport) const {
   const std::string token = token_behind(proof, transport, "probe");
   return token.empty() ? "" : proof_of(token, transport, "accept");
 }

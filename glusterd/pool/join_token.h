@@ -13,10 +13,10 @@
 
 namespace ashlar::glusterd {
 
-class Consent {
+class JoinToken {
  public:
   /// `directory`: pool/ of the working directory.
-  Consent(Lane& lane, std::string directory) : lane_(lane), directory_(std::move(directory)) {}
+  JoinToken(Lane& lane, std::string directory) : lane_(lane), directory_(std::move(directory)) {}
 
   /// A new token, in the place of an earlier one.
   std::string make_token();

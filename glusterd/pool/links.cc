@@ -51,7 +51,7 @@ void Links::follow(const raft::Members& members, const Gfid& self) {
   self_ = self;
   std::erase_if(links_, [&](const auto& entry) {
     const raft::Member* member = members.find(entry.first);
-    const bool is_over = self.is_null() || member == nullptr || member->role == raft::Role::gone;
+    const bool is_over = self.is_null() || member == nullptr || member->role == raft::Role::removed;
     if (is_over) {
       entry.second->is_over = true;
       entry.second->mailbox.close();
@@ -60,12 +60,12 @@ void Links::follow(const raft::Members& members, const Gfid& self) {
   });
   if (self.is_null()) return;
   for (const raft::Member& member : members.list) {
-    if (member.role == raft::Role::gone || member.id == self) continue;
+    if (member.role == raft::Role::removed || member.id == self) continue;
     std::shared_ptr<Link>& link = links_[member.id];
     const bool is_new = link == nullptr;
     if (is_new) link = std::make_shared<Link>();
     link->member = member;
-    if (is_new) nursery_.spawn([this, link] { keep(*link); });
+    if (is_new) nursery_.spawn([this, link] { maintain(*link); });
   }
 }
 
@@ -82,26 +82,26 @@ void Links::send(const raft::Message& message) {
     found->second->put(raft::encode(message));
 }
 
-void Links::keep(Link& link) {
+void Links::maintain(Link& link) {
   Nanos retry = first_retry;
   while (!link.is_over && !nursery_.is_closing()) {
-    const Result<Void> held = hold(link);
+    const Result<Void> served = connect_and_serve(link);
     const bool was_connected = std::exchange(link.is_connected, false);
     if (link.is_over || nursery_.is_closing()) return;
-    if (was_connected) hooks_.moved();
+    if (was_connected) hooks_.connection_changed();
     const std::string name = name_of(contact_of(link.member));
     if (was_connected) {
       log_.warning("lost the connection to {}", name);
       retry = first_retry;
-    } else if (!held) {
-      log_.debug("no connection to {}: {}", name, describe(held.error()));
+    } else if (!served) {
+      log_.debug("no connection to {}: {}", name, describe(served.error()));
     }
     link.mailbox.changed.wait_until([&] { return link.is_over; }, lane_.now() + retry);
     retry = std::min(2 * retry, longest_retry);
   }
 }
 
-Result<Void> Links::hold(Link& link) {
+Result<Void> Links::connect_and_serve(Link& link) {
   const raft::Member member = link.member;
   const Contact contact = contact_of(member);
   TRY(const std::unique_ptr<TlsTransport> transport, dial(contact));
@@ -126,8 +126,8 @@ Result<Void> Links::hold(Link& link) {
   log_.info("connected to {}", name_of(contact));
   link.mailbox.messages.clear();
   link.is_connected = true;
-  hooks_.moved();
-  talk(*transport, frames, link.mailbox);
+  hooks_.connection_changed();
+  exchange_messages(*transport, frames, link.mailbox);
   link.mailbox.is_closed = false;
   return Void{};
 }
@@ -135,11 +135,11 @@ Result<Void> Links::hold(Link& link) {
 void Links::serve(const Gfid& member, Transport& transport, Frames& frames) {
   Mailbox mailbox;
   incoming_[member] = &mailbox;
-  talk(transport, frames, mailbox);
+  exchange_messages(transport, frames, mailbox);
   if (const auto found = incoming_.find(member); found->second == &mailbox) incoming_.erase(found);
 }
 
-void Links::talk(Transport& transport, Frames& frames, Mailbox& mailbox) {
+void Links::exchange_messages(Transport& transport, Frames& frames, Mailbox& mailbox) {
   Nursery listening;
   listening.spawn([&] {
     for (;;) {

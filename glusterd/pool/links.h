@@ -26,11 +26,11 @@ inline constexpr std::string_view join = "pool-join";
 inline constexpr std::string_view leave = "pool-leave";
 inline constexpr std::string_view state = "pool-state";
 inline constexpr std::string_view run = "pool-run";
-inline constexpr std::string_view here = "pool-here";
+inline constexpr std::string_view run_local = "pool-here";
 inline constexpr std::string_view bricks = "pool-bricks";
 inline constexpr std::string_view hooks = "pool-hooks";
 inline constexpr std::string_view reach = "pool-reach";
-inline constexpr std::string_view share = "pool-share";
+inline constexpr std::string_view rebalance_job = "pool-share";
 }  // namespace pool_op
 
 /// What nodes name in their first message of TLS, so that a listener knows them from clients.
@@ -43,7 +43,7 @@ class Links {
     /// The member does not take this node for one. Does not suspend.
     std::function<void(const raft::Member&, const cli_protocol::Reply&)> refused;
     /// A member was reached, or is lost. Does not suspend.
-    std::function<void()> moved;
+    std::function<void()> connection_changed;
   };
   /// `lane` outlives it.
   Links(Lane& lane, Hooks hooks) : lane_(lane), hooks_(std::move(hooks)) {}
@@ -88,9 +88,9 @@ class Links {
     bool is_over = false;
   };
 
-  void keep(Link& link);
-  Result<Void> hold(Link& link);
-  void talk(Transport& transport, Frames& frames, Mailbox& mailbox);
+  void maintain(Link& link);
+  Result<Void> connect_and_serve(Link& link);
+  void exchange_messages(Transport& transport, Frames& frames, Mailbox& mailbox);
 
   Lane& lane_;
   const Hooks hooks_;

@@ -45,17 +45,17 @@ Pool::Pool(Lane& lane, const Settings& settings, Cluster& cluster, FileOps& ops,
       ops_(ops),
       node_(node),
       directory_(settings.working_directory + "/pool"),
-      consent_(lane, directory_),
-      links_(lane, {.receive =
-                        [this](raft::Message message) { replication_.receive(std::move(message)); },
-                    .refused = [this](const raft::Member& by,
-                                      const cli_protocol::Reply& reply) { refused(by, reply); },
-                    .moved = [this] { tell_move(); }}),
-      replication_(
+      join_token_(lane, directory_),
+      links_(lane,
+             {.receive = [this](raft::Message message) { consensus_.receive(std::move(message)); },
+              .refused = [this](const raft::Member& by,
+                                const cli_protocol::Reply& reply) { refused(by, reply); },
+              .connection_changed = [this] { notify_peer_change(); }}),
+      consensus_(
           lane, cluster, ops, directory_ + "/journal",
           {.send = [this](raft::Message message) { links_.send(message); },
            .forward = [this](const Gfid& leader, const std::string& proposal) -> Result<Void> {
-             const raft::Member* member = replication_.members().find(leader);
+             const raft::Member* member = consensus_.members().find(leader);
              if (member == nullptr) return fail(Errno::notconn, "pool");
              TRY(const cli_protocol::Reply reply, links_.ask(contact_of(*member),
                                                              {.op = std::string(pool_op::propose),
@@ -67,31 +67,31 @@ Pool::Pool(Lane& lane, const Settings& settings, Cluster& cluster, FileOps& ops,
            },
            .changed =
                [this] {
-                 links_.follow(replication_.members(), replication_.self());
-                 tell_move();
+                 links_.follow(consensus_.members(), consensus_.self());
+                 notify_peer_change();
                }}) {}
 
-void Pool::tell_move() const {
-  if (moved_) moved_();
+void Pool::notify_peer_change() const {
+  if (peer_changed_) peer_changed_();
 }
 
 Result<Void> Pool::load() {
   const Gfid node = cluster_.state().node;
   TRY(auto tls, offload([&] { return load_identity(ops_, directory_, node); }));
   links_.set_identity(std::move(tls));
-  return replication_.load();
+  return consensus_.load();
 }
 
 void Pool::run(Answer answer) {
   answer_ = std::move(answer);
   // The pool never came back to this node after it had agreed to join.
-  if (replication_.is_member() && !replication_.has_configuration()) dissolve();
-  replication_.run();
+  if (consensus_.is_member() && !consensus_.has_configuration()) dissolve();
+  consensus_.run();
 }
 
 void Pool::close() {
   is_closing_ = true;
-  replication_.close();
+  consensus_.close();
   links_.close();
   nursery_.close();
 }
@@ -104,8 +104,8 @@ std::string Pool::Node::name() const {
 
 std::vector<Pool::Node> Pool::others() const {
   std::vector<Node> nodes;
-  for (const raft::Member& member : replication_.members().list) {
-    if (member.role == Role::gone || member.id == replication_.self()) continue;
+  for (const raft::Member& member : consensus_.members().list) {
+    if (member.role == Role::removed || member.id == consensus_.self()) continue;
     nodes.push_back(
         {.contact = contact_of(member), .is_connected = links_.is_connected(member.id)});
   }
@@ -135,7 +135,7 @@ std::optional<Pool::Node> Pool::find_host(const std::string& host) const {
 }
 
 std::vector<Gfid> Pool::reachable() const {
-  if (!replication_.is_member()) return {};
+  if (!consensus_.is_member()) return {};
   std::vector<Gfid> nodes = {cluster_.state().node};
   for (const Node& node : others())
     if (node.is_connected) nodes.push_back(node.contact.uuid);
@@ -144,7 +144,7 @@ std::vector<Gfid> Pool::reachable() const {
 
 const raft::Member* Pool::member_of(const std::string& key) const {
   // A node that was taken out and came back is there twice.
-  for (const raft::Member& member : std::views::reverse(replication_.members().list))
+  for (const raft::Member& member : std::views::reverse(consensus_.members().list))
     if (contact_of(member).key == key) return &member;
   return nullptr;
 }
@@ -164,8 +164,8 @@ ClusterState Pool::state_alone(bool keeps_volumes) const {
 }
 
 void Pool::dissolve() {
-  const bool is_last = replication_.has_configuration();
-  if (const Result<Void> left = replication_.leave(state_alone(is_last)); !left)
+  const bool is_last = consensus_.has_configuration();
+  if (const Result<Void> left = consensus_.leave(state_alone(is_last)); !left)
     log_.error("{}", describe(left.error()));
 }
 
@@ -175,7 +175,7 @@ void Pool::refused(const raft::Member& by, const cli_protocol::Reply& reply) {
   const std::string name = Node{.contact = contact_of(by)}.name();
   const std::uint64_t generation = number_in(reply.data, "generation");
   if (reply.op_errno != static_cast<int>(Errno::stale) ||
-      generation != replication_.members().generation) {
+      generation != consensus_.members().generation) {
     return log_.error(
         "{} does not take this node for a member: {}. 'gluster peer recover forget' makes this "
         "node "
@@ -185,17 +185,17 @@ void Pool::refused(const raft::Member& by, const cli_protocol::Reply& reply) {
   if (is_closing_) return;
   nursery_.spawn([this, name] {
     const std::lock_guard lock(changing_);
-    if (!replication_.is_member()) return;
+    if (!consensus_.is_member()) return;
     log_.warning("{} says that this node was detached: it forgets the pool and its volumes", name);
-    if (const Result<Void> left = replication_.leave(state_alone(false)); !left)
+    if (const Result<Void> left = consensus_.leave(state_alone(false)); !left)
       log_.error("{}", describe(left.error()));
   });
 }
 
 Outcome<Void> Pool::forget() {
   const std::lock_guard lock(changing_);
-  if (!replication_.is_member()) return refuse("this node is in no pool");
-  return or_refuse(replication_.leave(state_alone(false)));
+  if (!consensus_.is_member()) return refuse("this node is in no pool");
+  return or_refuse(consensus_.leave(state_alone(false)));
 }
 
 }  // namespace ashlar::glusterd

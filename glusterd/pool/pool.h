@@ -26,7 +26,7 @@ class Pool {
   Pool(Lane& lane, const Settings& settings, Cluster& cluster, FileOps& ops, const ThisNode& node);
 
   /// Takes up membership, and the configuration as this node knew it last. Suspends.
-  /// errors  as Replication::load, TlsContext::load
+  /// errors  as Consensus::load, TlsContext::load
   Result<Void> load();
   /// Works until close(). Suspends.
   void run(Answer answer);
@@ -45,14 +45,12 @@ class Pool {
   /// The member that the name or address means. Suspends.
   std::optional<Node> find_host(const std::string& host) const;
   /// Whether the configuration can be changed: enough members that decide can be reached.
-  bool has_majority() const {
-    return !replication_.is_member() || !replication_.leader().is_null();
-  }
+  bool has_majority() const { return !consensus_.is_member() || !consensus_.leader().is_null(); }
   /// Members that can be reached, this one included; empty when it is alone.
   std::vector<Gfid> reachable() const;
 
   /// Calls `listener` when a member was reached, is lost, comes or goes. It does not suspend.
-  void on_move(std::function<void()> listener) { moved_ = std::move(listener); }
+  void on_peer_change(std::function<void()> listener) { peer_changed_ = std::move(listener); }
 
   /// Takes the host into the pool; `token`: its consent, see Consent. Suspends.
   /// errors  in GlusterFS's words, and what to do
@@ -60,7 +58,7 @@ class Pool {
   /// Suspends. errors  as probe
   Outcome<Void> detach(const Node& node, bool is_forced);
   /// Lets this node be probed for a while; gives what the prober needs.
-  Outcome<std::string> consent();
+  Outcome<std::string> issue_join_token();
 
   /// Goes on without the members named, when a majority is gone for good. Suspends.
   Outcome<Void> recover(const std::vector<std::string>& lost);
@@ -72,20 +70,21 @@ class Pool {
   /// Suspends. errors  as Links::ask
   Result<cli_protocol::Reply> ask(const Node& node, const cli_protocol::Request& request,
                                   Nanos wait = std::chrono::seconds(60)) const;
-  /// Serves a connection that begins with TLS. `stay` is given up when the peer is a member. Suspends.
-  void serve(std::unique_ptr<Transport> transport, Newcomers::StayPtr stay);
+  /// Serves a connection that begins with TLS. `pending` is given up when the peer is a member. Suspends.
+  void serve(std::unique_ptr<Transport> transport, Newcomers::StayPtr pending);
 
  private:
-  struct Visitor;  // one that has connected
-  cli_protocol::Reply answer(const cli_protocol::Request& request, Visitor& visitor);
+  struct InboundConnection;  // one that has connected
+  cli_protocol::Reply answer(const cli_protocol::Request& request, InboundConnection& inbound);
   cli_protocol::Reply answer_member(const cli_protocol::Request& request);
-  cli_protocol::Reply invited(const cli_protocol::Request& request, Visitor& visitor);
-  cli_protocol::Reply joined(const cli_protocol::Request& request, Visitor& visitor);
-  void greet(const cli_protocol::Request& request, Visitor& visitor, Newcomers::StayPtr stay);
+  cli_protocol::Reply on_invite(const cli_protocol::Request& request, InboundConnection& inbound);
+  cli_protocol::Reply on_join(const cli_protocol::Request& request, InboundConnection& inbound);
+  void accept_link(const cli_protocol::Request& request, InboundConnection& inbound,
+                   Newcomers::StayPtr pending);
   const raft::Member* member_of(const std::string& key) const;
 
-  void tell_move() const;
-  Outcome<Void> take_in(const std::string& host, const std::string& token);
+  void notify_peer_change() const;
+  Outcome<Void> add_member(const std::string& host, const std::string& token);
   Outcome<Void> wait_for(const Contact& contact, const Gfid& id);
   Outcome<Void> check_joinable(const nlohmann::json& args) const;
   void refused(const raft::Member& by, const cli_protocol::Reply& reply);
@@ -100,10 +99,10 @@ class Pool {
   const ThisNode& node_;
   const std::string directory_;
   const Log log_{"management"};
-  std::function<void()> moved_;
-  Consent consent_;
+  std::function<void()> peer_changed_;
+  JoinToken join_token_;
   Links links_;
-  Replication replication_;
+  Consensus consensus_;
   Answer answer_;
   Mutex changing_;  // membership of this node
   bool is_closing_ = false;

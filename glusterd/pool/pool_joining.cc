@@ -93,7 +93,7 @@ Result<Reply> exchange(Frames& frames, std::string_view op, Json args) {
   return cli_protocol::decode_reply(text);
 }
 
-std::unexpected<Refusal> unreachable(const Error& error) {
+std::unexpected<CommandError> unreachable(const Error& error) {
   Log("management").error("probe: {}", describe(error));
   return refuse("Probe returned with Transport endpoint is not connected", ENOTCONN);
 }
@@ -101,7 +101,7 @@ std::unexpected<Refusal> unreachable(const Error& error) {
 }  // namespace
 
 Contact Pool::own_contact() const {
-  const raft::Member* me = replication_.members().find(replication_.self());
+  const raft::Member* me = consensus_.members().find(consensus_.self());
   if (me != nullptr) return contact_of(*me);
   return {.uuid = cluster_.state().node,
           .hostnames = {},
@@ -110,25 +110,25 @@ Contact Pool::own_contact() const {
           .pool = make_secret()};
 }
 
-Outcome<std::string> Pool::consent() {
-  if (replication_.is_member())
+Outcome<std::string> Pool::issue_join_token() {
+  if (consensus_.is_member())
     return refuse(
         "this node is in a pool already; run 'gluster peer accept' on the one to be added");
-  return consent_.make_token();
+  return join_token_.make_token();
 }
 
 // --- The prober -----------------------------------------------------------------------------------
 
 Outcome<std::string> Pool::probe(const std::string& host, const std::string& token) {
   const std::lock_guard lock(changing_);
-  const bool was_alone = !replication_.is_member();
-  Outcome<Void> taken = take_in(host, token);
-  if (!taken && was_alone && replication_.is_member() && others().empty()) dissolve();
+  const bool was_alone = !consensus_.is_member();
+  Outcome<Void> taken = add_member(host, token);
+  if (!taken && was_alone && consensus_.is_member() && others().empty()) dissolve();
   if (!taken) return std::unexpected(std::move(taken).error());
   return std::string("success");
 }
 
-Outcome<Void> Pool::take_in(const std::string& host, const std::string& token) {
+Outcome<Void> Pool::add_member(const std::string& host, const std::string& token) {
   Contact contact{.hostnames = {host}, .port = settings_.listen_port};
   auto dialed = links_.dial(contact);
   if (!dialed) return unreachable(dialed.error());
@@ -137,49 +137,49 @@ Outcome<Void> Pool::take_in(const std::string& host, const std::string& token) {
   Frames frames(transport);
   contact.key = transport.peer_key();
   if (const raft::Member* known = member_of(contact.key);
-      known != nullptr && known->role != Role::gone) {
+      known != nullptr && known->role != Role::removed) {
     raft::Member renamed = *known;  // probed again by another of its names
     Contact same = contact_of(renamed);
     same.hostnames.push_back(host);
     renamed.about = encode(same);
-    return replication_.change(renamed);
+    return consensus_.change(renamed);
   }
   Contact me = own_contact();
-  TRY(const std::string proof, consent_.prove(token, transport, "probe"));
-  const Result<Reply> invited = exchange(frames, pool_op::invite,
-                                         {{"proof", proof},
-                                          {"host", host},
-                                          {"uuid", me.uuid.text()},
-                                          {"volumes", ids_of_volumes(cluster_.state())},
-                                          {"versions", versions_of(cluster_.state())}});
-  if (!invited) return unreachable(invited.error());
-  if (invited->op_ret != 0) return refuse(invited->op_errstr, invited->op_errno);
-  const std::string answer = text_in(invited->data, "proof");
-  TRY(const std::string expected, consent_.prove(token, transport, "accept"));
+  TRY(const std::string proof, join_token_.prove(token, transport, "probe"));
+  const Result<Reply> invite_reply = exchange(frames, pool_op::invite,
+                                              {{"proof", proof},
+                                               {"host", host},
+                                               {"uuid", me.uuid.text()},
+                                               {"volumes", ids_of_volumes(cluster_.state())},
+                                               {"versions", versions_of(cluster_.state())}});
+  if (!invite_reply) return unreachable(invite_reply.error());
+  if (invite_reply->op_ret != 0) return refuse(invite_reply->op_errstr, invite_reply->op_errno);
+  const std::string answer = text_in(invite_reply->data, "proof");
+  TRY(const std::string expected, join_token_.prove(token, transport, "accept"));
   const bool is_proved = !expected.empty() && is_same_secret(answer, expected);
   if (!is_proved && !transport.is_certified())
     return refuse(fmt::format("{} has not shown that it knows the token", host), EACCES);
-  const auto uuid = Gfid::parse(text_in(invited->data, "uuid"));
+  const auto uuid = Gfid::parse(text_in(invite_reply->data, "uuid"));
   if (!uuid || *uuid == me.uuid)
     return refuse(
         fmt::format("{} has the same uuid as this node; 'gluster system:: uuid reset' "
                     "there gives it another",
                     host));
   contact.uuid = *uuid;
-  if (!replication_.is_member()) {
-    me.hostnames = {text_in(invited->data, "caller")};
-    TRY_VOID(or_refuse(replication_.found(encode(me))));
+  if (!consensus_.is_member()) {
+    me.hostnames = {text_in(invite_reply->data, "caller")};
+    TRY_VOID(or_refuse(consensus_.bootstrap(encode(me))));
   }
   contact.pool = me.pool;
   const raft::Member member{
       .id = lane_.new_gfid(), .role = Role::learner, .about = encode(contact)};
-  raft::Members members = replication_.members();
+  raft::Members members = consensus_.members();
   members.list.push_back(member);
-  const Result<Reply> joined =
+  const Result<Reply> join_reply =
       exchange(frames, pool_op::join, {{"id", member.id.text()}, {"members", as_json(members)}});
-  if (!joined) return unreachable(joined.error());
-  if (joined->op_ret != 0) return refuse(joined->op_errstr, joined->op_errno);
-  if (Outcome<Void> changed = replication_.change(member); !changed) {
+  if (!join_reply) return unreachable(join_reply.error());
+  if (join_reply->op_ret != 0) return refuse(join_reply->op_errstr, join_reply->op_errno);
+  if (Outcome<Void> changed = consensus_.change(member); !changed) {
     // It would notice by itself, a minute later.
     (void)exchange(frames, pool_op::leave, Json::object());
     return changed;
@@ -214,59 +214,59 @@ Outcome<Void> Pool::check_joinable(const Json& args) const {
                               text_in(args, "host")),
                   in_another_pool);
   };
-  if (replication_.is_member()) return refuse_it();
+  if (consensus_.is_member()) return refuse_it();
   const Json theirs = object_in(args, "volumes");
-  const bool is_old_friend = std::ranges::any_of(
+  const bool was_peer = std::ranges::any_of(
       state.peers, [&](const Peer& peer) { return peer.uuid.text() == text_in(args, "uuid"); });
   for (const auto& [name, record] : state.volumes)
-    if (!is_old_friend || text_in(theirs, name) != record.volume.id.text()) return refuse_it();
+    if (!was_peer || text_in(theirs, name) != record.volume.id.text()) return refuse_it();
   return check_not_newer(state, object_in(args, "versions"), text_in(args, "host"));
 }
 
-Reply Pool::invited(const Request& request, Visitor& visitor) {
+Reply Pool::on_invite(const Request& request, InboundConnection& inbound) {
   const Outcome<Void> joinable = check_joinable(request.args);
-  if (!joinable) return refusal_reply(joinable.error());
-  TlsTransport& transport = visitor.transport;
+  if (!joinable) return error_reply(joinable.error());
+  TlsTransport& transport = inbound.transport;
   const std::string proof = text_in(request.args, "proof");
-  if (!transport.is_certified() && !consent_.is_proved(proof, transport, "probe")) {
+  if (!transport.is_certified() && !join_token_.is_proved(proof, transport, "probe")) {
     const std::string host = text_in(request.args, "host");
-    log_.warning("{} wants to take this node into its pool, without consent", visitor.name());
-    return refusal_reply(
+    log_.warning("{} wants to take this node into its pool, without consent", inbound.name());
+    return error_reply(
         {.text = fmt::format("{0} has not agreed. Run 'gluster peer accept' on {0}, then 'gluster "
                              "peer probe {0} token TOKEN' here, with the token that it shows",
                              host),
          .op_errno = EACCES});
   }
-  visitor.was_accepted = true;
+  inbound.was_accepted = true;
   const std::string caller = offload([&] { return name_of_address(transport.peer().host); });
   return {.data = {{"uuid", cluster_.state().node.text()},
                    {"caller", caller},
-                   {"proof", consent_.answer(proof, transport)}}};
+                   {"proof", join_token_.answer(proof, transport)}}};
 }
 
-Reply Pool::joined(const Request& request, Visitor& visitor) {
-  if (!visitor.was_accepted)
-    return refusal_reply({.text = "ask to be invited first", .op_errno = EACCES});
+Reply Pool::on_join(const Request& request, InboundConnection& inbound) {
+  if (!inbound.was_accepted)
+    return error_reply({.text = "ask to be invited first", .op_errno = EACCES});
   const std::lock_guard lock(changing_);
-  if (replication_.is_member())
-    return refusal_reply({.text = "another node was quicker", .op_errno = in_another_pool});
+  if (consensus_.is_member())
+    return error_reply({.text = "another node was quicker", .op_errno = in_another_pool});
   raft::Members members;
   const auto id = Gfid::parse(text_in(request.args, "id"));
   for (const Json& text : list_in(request.args, "members")) {
     const auto member = raft::decode_member(text.is_string() ? text.get<std::string>() : "");
-    if (!member) return refusal_reply({.text = member.error().detail, .op_errno = EINVAL});
+    if (!member) return error_reply({.text = member.error().detail, .op_errno = EINVAL});
     members.list.push_back(*member);
   }
   if (!id || members.find(*id) == nullptr)
-    return refusal_reply({.text = "the list of members lacks the new one", .op_errno = EINVAL});
-  const Result<Void> begun = replication_.join(*id, std::move(members));
-  if (!begun) return refusal_reply({.text = describe(begun.error())});
-  consent_.drop_token();
-  log_.info("this node was taken into the pool of {}", visitor.name());
+    return error_reply({.text = "the list of members lacks the new one", .op_errno = EINVAL});
+  const Result<Void> begun = consensus_.join(*id, std::move(members));
+  if (!begun) return error_reply({.text = describe(begun.error())});
+  join_token_.drop_token();
+  log_.info("this node was taken into the pool of {}", inbound.name());
   nursery_.spawn([this, id = *id] {
     if (this_fiber::sleep_for(join_wait) == Wake::canceled) return;
     const std::lock_guard again(changing_);
-    if (replication_.self() != id || replication_.has_configuration()) return;
+    if (consensus_.self() != id || consensus_.has_configuration()) return;
     log_.error("the pool that has taken this node in does not answer: it is alone again");
     dissolve();
   });
@@ -280,7 +280,7 @@ Outcome<Void> Pool::detach(const Node& node, bool is_forced) {
   for (const auto& [name, record] : cluster_.state().volumes) {
     const auto is_there = [&](const Brick& brick) { return brick.node == node.contact.uuid; };
     if (std::ranges::none_of(record.volume.bricks, is_there)) continue;
-    return std::unexpected(Refusal{
+    return std::unexpected(CommandError{
         .text = fmt::format(
             "Peer {} hosts one or more bricks. If the peer is in not recoverable state then use "
             "either replace-brick or remove-brick command with force to remove all bricks from the "
@@ -294,21 +294,21 @@ Outcome<Void> Pool::detach(const Node& node, bool is_forced) {
   const raft::Member* found = member_of(node.contact.key);
   if (found == nullptr) return refuse(fmt::format("{} is not part of cluster", node.name()), 2);
   raft::Member member = *found;
-  member.role = Role::gone;
-  TRY_VOID(replication_.change(member));
+  member.role = Role::removed;
+  TRY_VOID(consensus_.change(member));
   // It hears of it also when it comes back or next connects: see refused().
-  const Result<Reply> told =
+  const Result<Reply> notified =
       links_.ask(node.contact, {.op = std::string(pool_op::leave)}, answer_wait);
-  if (!told) log_.warning("{} does not know yet that it was detached", node.name());
+  if (!notified) log_.warning("{} does not know yet that it was detached", node.name());
   if (others().empty()) dissolve();
   return Void{};
 }
 
 Outcome<Void> Pool::recover(const std::vector<std::string>& lost) {
   const std::lock_guard lock(changing_);
-  if (!replication_.is_member())
+  if (!consensus_.is_member())
     return refuse("this node is in no pool; there is nothing to recover");
-  if (!replication_.leader().is_null())
+  if (!consensus_.leader().is_null())
     return refuse("the pool has a majority and works; use 'gluster peer detach' to take nodes out");
   std::set<Gfid> ids;
   for (const std::string& host : lost) {
@@ -326,11 +326,11 @@ Outcome<Void> Pool::recover(const std::vector<std::string>& lost) {
           fmt::format("{} does not answer: bring it up, or name it as lost, too", node.name()));
     }
     const std::pair theirs{number_in(reply->data, "term"), number_in(reply->data, "index")};
-    if (theirs > replication_.last_entry())
+    if (theirs > consensus_.last_entry())
       return refuse(
           fmt::format("{0} knows later changes than this node: recover on {0}", node.name()));
   }
-  const Result<Void> done = replication_.go_on_without(ids);
+  const Result<Void> done = consensus_.force_reconfigure(ids);
   if (done) return Void{};
   if (done.error() == Errno::nodata)
     return refuse("this node never had the pool's configuration; recover on one that had it");

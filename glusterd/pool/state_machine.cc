@@ -12,27 +12,28 @@ namespace {
 
 using Json = nlohmann::json;
 
-constexpr std::size_t done_max = 1000;
+constexpr std::size_t outcomes_max = 1000;
 
-Json json_of(const Machine::Done& done) {
+Json json_of(const StateMachine::Done& done) {
   const Outcome<Change>& outcome = done.outcome;
   if (outcome) return {{"id", done.id}, {"entry", done.entry}, {"message", outcome->message}};
-  const Refusal& refusal = outcome.error();
+  const CommandError& error = outcome.error();
   return {{"id", done.id},
           {"entry", done.entry},
-          {"refusal", refusal.text},
-          {"errno", refusal.op_errno},
-          {"ret", -refusal.op_ret}};
+          {"refusal", error.text},
+          {"errno", error.op_errno},
+          {"ret", -error.op_ret}};
 }
 
-Machine::Done done_of(const Json& json) {
-  Machine::Done done{.id = Gfid::parse(text_in(json, "id")).value_or(Gfid()),
-                     .outcome = Change{},
-                     .entry = number_in(json, "entry")};
+StateMachine::Done done_of(const Json& json) {
+  StateMachine::Done done{.id = Gfid::parse(text_in(json, "id")).value_or(Gfid()),
+                          .outcome = Change{},
+                          .entry = number_in(json, "entry")};
   if (json.contains("refusal")) {
-    done.outcome = std::unexpected(Refusal{.text = text_in(json, "refusal"),
-                                           .op_errno = static_cast<int>(number_in(json, "errno")),
-                                           .op_ret = -static_cast<int>(number_in(json, "ret"))});
+    done.outcome =
+        std::unexpected(CommandError{.text = text_in(json, "refusal"),
+                                     .op_errno = static_cast<int>(number_in(json, "errno")),
+                                     .op_ret = -static_cast<int>(number_in(json, "ret"))});
   } else {
     done.outcome->message = text_in(json, "message");
   }
@@ -46,34 +47,34 @@ struct Proposal {
 };
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Proposal, id, command, since)
 
-struct SavedMachine {
+struct SavedStateMachine {
   std::string cluster;
   std::vector<Json> done;
   std::uint64_t forgotten = 0;
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SavedMachine, cluster, done, forgotten)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SavedStateMachine, cluster, done, forgotten)
 
 }  // namespace
 
-std::unexpected<Refusal> uncertain() {
+std::unexpected<CommandError> uncertain() {
   return refuse(
       "the majority of the pool was lost while this was done: it may have happened, or may yet. "
       "Look when 'gluster peer status' shows the nodes connected, and repeat it if need be",
       ETIMEDOUT);
 }
 
-bool is_uncertain(const Refusal& refusal) { return refusal.op_errno == ETIMEDOUT; }
+bool is_uncertain(const CommandError& error) { return error.op_errno == ETIMEDOUT; }
 
 std::string proposal_of(const Gfid& id, const Command& command, std::uint64_t since) {
   return text_of_value(Proposal{.id = id, .command = encode(command), .since = since});
 }
 
-const Machine::Done* Machine::find(const Gfid& id) const {
+const StateMachine::Done* StateMachine::find(const Gfid& id) const {
   const auto found = std::ranges::find(done, id, &Done::id);
   return found == done.end() ? nullptr : &*found;
 }
 
-Result<Void> Machine::take(const raft::Entry& entry, const Gfid& self) {
+Result<Void> StateMachine::apply(const raft::Entry& entry, const Gfid& self) {
   if (entry.kind == raft::Entry::Kind::members) state.peers = peers_of(entry.members, self);
   if (entry.kind != raft::Entry::Kind::command) return Void{};
   TRY(const Proposal proposal, value_of_text<Proposal>(entry.command, "entry"));
@@ -83,15 +84,15 @@ Result<Void> Machine::take(const raft::Entry& entry, const Gfid& self) {
   done.push_back({.id = proposal.id,
                   .outcome = is_new ? state.apply(command) : uncertain(),
                   .entry = entry.index});
-  if (done.size() > done_max) {
+  if (done.size() > outcomes_max) {
     forgotten = done.front().entry;
     done.pop_front();
   }
   return Void{};
 }
 
-Result<Void> Machine::take(const raft::Snapshot& snapshot, const Gfid& self) {
-  TRY(const SavedMachine saved, value_of_text<SavedMachine>(snapshot.state, "snapshot"));
+Result<Void> StateMachine::apply(const raft::Snapshot& snapshot, const Gfid& self) {
+  TRY(const SavedStateMachine saved, value_of_text<SavedStateMachine>(snapshot.state, "snapshot"));
   TRY_VOID(decode(saved.cluster, state));
   state.peers = peers_of(snapshot.members, self);
   done.clear();
@@ -101,8 +102,8 @@ Result<Void> Machine::take(const raft::Snapshot& snapshot, const Gfid& self) {
   return Void{};
 }
 
-std::string Machine::snapshot() const {
-  SavedMachine saved{.cluster = encode(state), .done = {}, .forgotten = forgotten};
+std::string StateMachine::snapshot() const {
+  SavedStateMachine saved{.cluster = encode(state), .done = {}, .forgotten = forgotten};
   for (const Done& one : done) saved.done.push_back(json_of(one));
   return text_of_value(saved);
 }

@@ -9,7 +9,7 @@
 
 namespace ashlar::glusterd {
 
-struct Machine {
+struct StateMachine {
   /// A command that was carried out, and how it went.
   /// entry  its place in the order
   struct Done {
@@ -26,16 +26,16 @@ struct Machine {
 
   /// `self`: this node as a member.
   /// errors  opnotsupp, inval: the entry is of another release; nothing was changed
-  Result<Void> take(const raft::Entry& entry, const Gfid& self);
-  Result<Void> take(const raft::Snapshot& snapshot, const Gfid& self);
+  Result<Void> apply(const raft::Entry& entry, const Gfid& self);
+  Result<Void> apply(const raft::Snapshot& snapshot, const Gfid& self);
   std::string snapshot() const;
 
   const Done* find(const Gfid& id) const;
 };
 
 /// What the outcome says when a command may have been carried out or not.
-std::unexpected<Refusal> uncertain();
-bool is_uncertain(const Refusal& refusal);
+std::unexpected<CommandError> uncertain();
+bool is_uncertain(const CommandError& error);
 
 /// A command as it stands in an entry. `id`: two with the same one are one. `since`: the last entry that the proposer
 /// knew before it first asked; when outcomes after that were forgotten, nobody can tell any more whether the command is

@@ -14,12 +14,12 @@ using glusterd::value_of_text;
 // An unknown word reads as the first one, which does no harm.
 NLOHMANN_JSON_SERIALIZE_ENUM(Role, {{Role::learner, "learner"},
                                     {Role::voter, "voter"},
-                                    {Role::gone, "gone"}})
-NLOHMANN_JSON_SERIALIZE_ENUM(Entry::Kind, {{Entry::Kind::nothing, "nothing"},
+                                    {Role::removed, "gone"}})
+NLOHMANN_JSON_SERIALIZE_ENUM(Entry::Kind, {{Entry::Kind::no_op, "nothing"},
                                            {Entry::Kind::command, "command"},
                                            {Entry::Kind::members, "members"}})
-NLOHMANN_JSON_SERIALIZE_ENUM(Message::Kind, {{Message::Kind::trial_request, "trial-request"},
-                                             {Message::Kind::trial_reply, "trial-reply"},
+NLOHMANN_JSON_SERIALIZE_ENUM(Message::Kind, {{Message::Kind::pre_vote_request, "trial-request"},
+                                             {Message::Kind::pre_vote_reply, "trial-reply"},
                                              {Message::Kind::vote_request, "vote-request"},
                                              {Message::Kind::vote_reply, "vote-reply"},
                                              {Message::Kind::append, "append"},
@@ -61,7 +61,7 @@ Result<Json> parse_line(std::string_view line) {
   return fail(Errno::badmsg, "pool");
 }
 
-Result<Void> take_entry(Saved& saved, const Json& json) {
+Result<Void> take_entry(PersistentState& saved, const Json& json) {
   TRY(Entry entry, value_of_json<Entry>(json, "entry"));
   const std::uint64_t first = saved.snapshot.index + 1;
   if (entry.index < first || entry.index > first + saved.entries.size())
@@ -71,7 +71,7 @@ Result<Void> take_entry(Saved& saved, const Json& json) {
   return Void{};
 }
 
-Result<Void> take_record(Saved& saved, const Json& json) {
+Result<Void> take_record(PersistentState& saved, const Json& json) {
   if (json.contains("snapshot")) {
     TRY(saved.self, value_of_json<Gfid>(json.value("self", Json()), "self"));
     TRY(saved.snapshot, value_of_json<Snapshot>(json["snapshot"], "snapshot"));
@@ -100,7 +100,7 @@ Result<Member> decode_member(std::string_view text) {
   return value_of_text<Member>(text, "member");
 }
 
-std::string encode_head(const Saved& saved) {
+std::string encode_head(const PersistentState& saved) {
   return line_of({{"self", saved.self},
                   {"ballot", saved.ballot},
                   {"snapshot", saved.snapshot},
@@ -113,14 +113,14 @@ std::string encode(const Record& record) {
   return line_of({{"committed", std::get<Committed>(record).index}});
 }
 
-Result<Saved> decode_journal(std::string_view text, std::size_t& whole_bytes) {
-  Saved saved;
-  whole_bytes = 0;
-  for (std::size_t number = 1; whole_bytes < text.size(); ++number) {
-    const std::size_t end = text.find('\n', whole_bytes);
+Result<PersistentState> decode_journal(std::string_view text, std::size_t& intact_bytes) {
+  PersistentState saved;
+  intact_bytes = 0;
+  for (std::size_t number = 1; intact_bytes < text.size(); ++number) {
+    const std::size_t end = text.find('\n', intact_bytes);
     Result<Json> json = fail(Errno::badmsg, "pool");
     if (end != std::string_view::npos)
-      json = parse_line(text.substr(whole_bytes, end - whole_bytes));
+      json = parse_line(text.substr(intact_bytes, end - intact_bytes));
     if (!json) {
       const bool is_last = end == std::string_view::npos || end + 1 == text.size();
       if (is_last && number > 1) break;
@@ -129,7 +129,7 @@ Result<Saved> decode_journal(std::string_view text, std::size_t& whole_bytes) {
     if (Result<Void> taken = take_record(saved, *json); !taken) {
       return fail(Errno::inval, "pool", fmt::format("line {}: {}", number, taken.error().detail));
     }
-    whole_bytes = end + 1;
+    intact_bytes = end + 1;
   }
   if (saved.self.is_null()) return fail(Errno::inval, "pool", "it has no first line");
   const std::uint64_t last = saved.snapshot.index + saved.entries.size();

@@ -8,17 +8,17 @@
 
 namespace ashlar::raft {
 
-Result<Saved> Journal::load() {
+Result<PersistentState> Journal::load() {
   TRY(const std::string text, glusterd::read_file(path_));
-  std::size_t whole_bytes = 0;
-  Result<Saved> saved = decode_journal(text, whole_bytes);
+  std::size_t intact_bytes = 0;
+  Result<PersistentState> saved = decode_journal(text, intact_bytes);
   if (!saved) {
     return fail(Errno::inval, "pool",
                 fmt::format("{}: {}; move it away and take this node out of the pool and in again",
                             path_, saved.error().detail));
   }
   // Nothing may be written behind half a line.
-  if (whole_bytes < text.size()) TRY_VOID(replace(*saved));
+  if (intact_bytes < text.size()) TRY_VOID(replace(*saved));
   return saved;
 }
 
@@ -31,10 +31,10 @@ Result<Void> Journal::sync() {
 
 Result<Void> Journal::write() {
   if (pending_.empty()) return Void{};
-  return ops_.append_loosely(path_, std::exchange(pending_, {}));
+  return ops_.append_unsynced(path_, std::exchange(pending_, {}));
 }
 
-Result<Void> Journal::replace(const Saved& saved) {
+Result<Void> Journal::replace(const PersistentState& saved) {
   std::string text = encode_head(saved);
   for (const Entry& entry : saved.entries) text += encode(Record(entry));
   text += encode(Record(Committed{saved.committed}));

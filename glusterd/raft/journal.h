@@ -15,14 +15,14 @@ class Journal {
   Journal(glusterd::FileOps& ops, std::string path) : ops_(ops), path_(std::move(path)) {}
 
   /// errors  noent: there is none · inval: it is damaged, and where · errno of the file system
-  Result<Saved> load();
+  Result<PersistentState> load();
   /// Keeps the record for the next sync().
   void append(const Record& record);
   /// errors  errno of the file system: what of it is on the disk is unknown
   Result<Void> sync();
   /// As sync(), but a power loss may take it back.
   Result<Void> write();
-  Result<Void> replace(const Saved& saved);
+  Result<Void> replace(const PersistentState& saved);
   /// For good: this node is a member no more.
   Result<Void> remove();
 

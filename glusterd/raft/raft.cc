@@ -17,15 +17,15 @@ std::size_t Members::count(Role role) const {
 // --- The journal as it is in memory ---------------------------------------------------------------
 
 Result<Void> Raft::start() {
-  TRY(saved_, world_.load());
+  TRY(saved_, environment_.load());
   refresh_members();
-  final_ = saved_.committed;
-  leader_heard_ = world_.now();
+  applicable_ = saved_.committed;
+  leader_heard_ = environment_.now();
   set_election_timer();
   // Nobody else can lead.
   const Member* me = members_.find(self());
   if (me != nullptr && me->role == Role::voter && members_.count(Role::voter) == 1)
-    due_ = world_.now();
+    due_ = environment_.now();
   return Void{};
 }
 
@@ -61,7 +61,7 @@ void Raft::write(const Result<Void>& written) {
 
 void Raft::add(Entry entry) {
   entry.index = last_index() + 1;
-  write(world_.append(entry));
+  write(environment_.append(entry));
   is_dirty_ = true;
   if (entry.kind == Entry::Kind::members) {
     members_ = entry.members;
@@ -78,42 +78,42 @@ void Raft::truncate(std::uint64_t index) {
 
 void Raft::vote(std::uint64_t term, const Gfid& node) {
   saved_.ballot = {.term = term, .vote = node};
-  write(world_.append(saved_.ballot));
+  write(environment_.append(saved_.ballot));
   is_dirty_ = true;
 }
 
 void Raft::commit(std::uint64_t index) {
   if (index <= saved_.committed) return;
   saved_.committed = index;
-  write(world_.append(Committed{index}));
-  has_notes_ = true;
+  write(environment_.append(Committed{index}));
+  has_unwritten_ = true;
 }
 
 std::optional<Raft::Step> Raft::next_committed() {
   const Snapshot& snapshot = saved_.snapshot;
-  if (given_ < snapshot.index) {
-    given_ = snapshot.index;
+  if (delivered_ < snapshot.index) {
+    delivered_ = snapshot.index;
     return snapshot;
   }
-  if (given_ >= final_) return std::nullopt;
-  ++given_;
-  return saved_.entries[given_ - snapshot.index - 1];
+  if (delivered_ >= applicable_) return std::nullopt;
+  ++delivered_;
+  return saved_.entries[delivered_ - snapshot.index - 1];
 }
 
 void Raft::compact(std::string state) {
-  if (failure_ || given_ <= saved_.snapshot.index) return;
-  Saved next = saved_;
-  next.snapshot = {.index = given_,
-                   .term = term_at(given_),
-                   .members = members_at(given_),
+  if (failure_ || delivered_ <= saved_.snapshot.index) return;
+  PersistentState next = saved_;
+  next.snapshot = {.index = delivered_,
+                   .term = term_at(delivered_),
+                   .members = members_at(delivered_),
                    .state = std::move(state)};
-  std::erase_if(next.entries, [&](const Entry& entry) { return entry.index <= given_; });
+  std::erase_if(next.entries, [&](const Entry& entry) { return entry.index <= delivered_; });
   // What cannot be shortened can still be used: the old journal is there.
-  if (world_.replace(next)) saved_ = std::move(next);
+  if (environment_.replace(next)) saved_ = std::move(next);
 }
 
 // Also who is to go: until that is final, it may be the only one that knows of it.
-bool Raft::may_stand() const {
+bool Raft::may_campaign() const {
   const auto is_voter = [this](const Members& members) {
     const Member* me = members.find(self());
     return me != nullptr && me->role == Role::voter;
@@ -124,32 +124,32 @@ bool Raft::may_stand() const {
 // --- Time and messages ----------------------------------------------------------------------------
 
 void Raft::tick() {
-  if (failure_ || world_.now() < due_) return;
-  if (place_ == Place::leader) {
-    lead_on();
-  } else if (may_stand()) {
+  if (failure_ || environment_.now() < due_) return;
+  if (state_ == State::leader) {
+    leader_tick();
+  } else if (may_campaign()) {
     campaign(true);
   } else {
     set_election_timer();
   }
-  finish();
+  flush();
 }
 
 void Raft::receive(const Message& message) {
   if (failure_ || message.to != self()) return;
   const Member* sender = members_.find(message.from);
-  const bool is_gone = sender != nullptr && sender->role == Role::gone;
-  if (is_gone && members_index_ <= saved_.committed) return;
+  const bool is_removed = sender != nullptr && sender->role == Role::removed;
+  if (is_removed && members_index_ <= saved_.committed) return;
   using Kind = Message::Kind;
-  const bool is_trial =
-      message.kind == Kind::trial_request || (message.kind == Kind::trial_reply && message.is_ok);
-  if (message.term > term() && !is_trial) follow(message.term, Gfid::null());
+  const bool is_pre_vote = message.kind == Kind::pre_vote_request ||
+                           (message.kind == Kind::pre_vote_reply && message.is_ok);
+  if (message.term > term() && !is_pre_vote) become_follower(message.term, Gfid::null());
   switch (message.kind) {
-    case Kind::trial_request:
+    case Kind::pre_vote_request:
     case Kind::vote_request:
       on_vote_request(message);
       break;
-    case Kind::trial_reply:
+    case Kind::pre_vote_reply:
     case Kind::vote_reply:
       on_vote_reply(message);
       break;
@@ -163,7 +163,7 @@ void Raft::receive(const Message& message) {
       on_snapshot(message);
       break;
   }
-  finish();
+  flush();
 }
 
 void Raft::queue(Message message, const Gfid& to) {
@@ -172,45 +172,45 @@ void Raft::queue(Message message, const Gfid& to) {
   outbox_.push_back(std::move(message));
 }
 
-void Raft::finish() {
+void Raft::flush() {
   do {
-    if (is_dirty_ && !failure_) write(world_.sync());
+    if (is_dirty_ && !failure_) write(environment_.sync());
     is_dirty_ = false;
     if (failure_) return outbox_.clear();
-  } while (commit_what_most_have());
-  if (std::exchange(has_notes_, false)) write(world_.write());
+  } while (advance_commit_index());
+  if (std::exchange(has_unwritten_, false)) write(environment_.write());
   if (failure_) return outbox_.clear();
-  final_ = saved_.committed;
-  for (Message& message : std::exchange(outbox_, {})) world_.send(std::move(message));
+  applicable_ = saved_.committed;
+  for (Message& message : std::exchange(outbox_, {})) environment_.send(std::move(message));
 }
 
 // --- Following ------------------------------------------------------------------------------------
 
 void Raft::set_election_timer() {
-  const auto spread = static_cast<std::uint64_t>(timing_.patience.count());
-  due_ = world_.now() + timing_.patience + Nanos(world_.random() % spread);
+  const auto jitter = static_cast<std::uint64_t>(timing_.election_timeout.count());
+  due_ = environment_.now() + timing_.election_timeout + Nanos(environment_.random() % jitter);
 }
 
-void Raft::follow(std::uint64_t term, const Gfid& leader) {
+void Raft::become_follower(std::uint64_t term, const Gfid& leader) {
   if (term > this->term()) vote(term, Gfid::null());
-  if (place_ == Place::leader) set_election_timer();
-  place_ = Place::follower;
+  if (state_ == State::leader) set_election_timer();
+  state_ = State::follower;
   leader_ = leader;
 }
 
 void Raft::on_append(const Message& message) {
   Message reply{.kind = Message::Kind::appended, .term = term()};
   if (message.term < term()) return queue(std::move(reply), message.from);
-  if (place_ == Place::leader) return;  // nobody else leads in this term
-  follow(message.term, message.from);
-  leader_heard_ = world_.now();
+  if (state_ == State::leader) return;  // nobody else leads in this term
+  become_follower(message.term, message.from);
+  leader_heard_ = environment_.now();
   set_election_timer();
   const std::uint64_t before = message.index;
   for (std::size_t i = 0; i < message.entries.size(); ++i)
     if (message.entries[i].index != before + 1 + i) return;  // no leader sends that
-  const bool is_joint = before <= saved_.snapshot.index ||
-                        (before <= last_index() && term_at(before) == message.index_term);
-  if (!is_joint) {
+  const bool is_matching = before <= saved_.snapshot.index ||
+                           (before <= last_index() && term_at(before) == message.index_term);
+  if (!is_matching) {
     reply.index = std::min(last_index(), before - 1);
     return queue(std::move(reply), message.from);
   }
@@ -231,20 +231,21 @@ void Raft::on_append(const Message& message) {
 void Raft::on_snapshot(const Message& message) {
   Message reply{.kind = Message::Kind::appended, .term = term()};
   if (message.term < term()) return queue(std::move(reply), message.from);
-  if (place_ == Place::leader) return;
-  follow(message.term, message.from);
-  leader_heard_ = world_.now();
+  if (state_ == State::leader) return;
+  become_follower(message.term, message.from);
+  leader_heard_ = environment_.now();
   set_election_timer();
   const Snapshot& snapshot = message.snapshot;
   if (snapshot.index > saved_.committed) {
-    Saved next = saved_;
+    PersistentState next = saved_;
     // What follows an equal entry may have been acknowledged already.
-    const bool goes_on = term_at(snapshot.index) == snapshot.term;
-    std::erase_if(next.entries,
-                  [&](const Entry& entry) { return !goes_on || entry.index <= snapshot.index; });
+    const bool keeps_suffix = term_at(snapshot.index) == snapshot.term;
+    std::erase_if(next.entries, [&](const Entry& entry) {
+      return !keeps_suffix || entry.index <= snapshot.index;
+    });
     next.snapshot = snapshot;
     next.committed = snapshot.index;
-    write(world_.replace(next));
+    write(environment_.replace(next));
     if (failure_) return;
     saved_ = std::move(next);
     refresh_members();

@@ -12,7 +12,7 @@ constexpr std::size_t batch_entries_max = 64;
 constexpr std::size_t batch_bytes_max = std::size_t{1} << 20;
 
 // Those that were removed long ago are forgotten.
-constexpr std::size_t gone_max = 64;
+constexpr std::size_t removed_max = 64;
 
 }  // namespace
 
@@ -25,21 +25,21 @@ bool Raft::is_majority(const std::set<Gfid>& nodes) const {
   return 2 * count > members_.count(Role::voter);
 }
 
-bool Raft::hears_leader() {
-  if (place_ == Place::leader) return true;
-  return !leader_.is_null() && world_.now() < leader_heard_ + timing_.patience;
+bool Raft::has_live_leader() {
+  if (state_ == State::leader) return true;
+  return !leader_.is_null() && environment_.now() < leader_heard_ + timing_.election_timeout;
 }
 
-void Raft::campaign(bool is_trial) {
-  place_ = is_trial ? Place::trial : Place::candidate;
+void Raft::campaign(bool is_pre_vote) {
+  state_ = is_pre_vote ? State::pre_vote : State::candidate;
   leader_ = Gfid::null();
-  if (!is_trial) vote(term() + 1, self());
+  if (!is_pre_vote) vote(term() + 1, self());
   votes_ = {self()};
   set_election_timer();
   for (const Member& member : members_.list) {
     if (member.role != Role::voter || member.id == self()) continue;
-    queue({.kind = is_trial ? Message::Kind::trial_request : Message::Kind::vote_request,
-           .term = term() + (is_trial ? 1 : 0),
+    queue({.kind = is_pre_vote ? Message::Kind::pre_vote_request : Message::Kind::vote_request,
+           .term = term() + (is_pre_vote ? 1 : 0),
            .index = last_index(),
            .index_term = last_term()},
           member.id);
@@ -49,84 +49,85 @@ void Raft::campaign(bool is_trial) {
 
 void Raft::count_votes() {
   if (!is_majority(votes_)) return;
-  if (place_ == Place::trial) {
+  if (state_ == State::pre_vote) {
     campaign(false);
   } else {
-    lead();
+    become_leader();
   }
 }
 
 // Who may vote is the candidate's to know: this node's own list may be old.
 void Raft::on_vote_request(const Message& message) {
-  const bool is_trial = message.kind == Message::Kind::trial_request;
-  bool is_given =
+  const bool is_pre_vote = message.kind == Message::Kind::pre_vote_request;
+  bool is_granted =
       std::pair(message.index_term, message.index) >= std::pair(last_term(), last_index());
-  if (is_trial) {
-    is_given = is_given && message.term > term() && !hears_leader();
+  if (is_pre_vote) {
+    is_granted = is_granted && message.term > term() && !has_live_leader();
   } else {
     const Gfid& voted = saved_.ballot.vote;
-    is_given = is_given && message.term == term() && (voted.is_null() || voted == message.from);
-    if (is_given) {
+    is_granted = is_granted && message.term == term() && (voted.is_null() || voted == message.from);
+    if (is_granted) {
       if (voted.is_null()) vote(term(), message.from);
       set_election_timer();
     }
   }
-  queue({.kind = is_trial ? Message::Kind::trial_reply : Message::Kind::vote_reply,
-         .term = is_trial && is_given ? message.term : term(),
-         .is_ok = is_given},
+  queue({.kind = is_pre_vote ? Message::Kind::pre_vote_reply : Message::Kind::vote_reply,
+         .term = is_pre_vote && is_granted ? message.term : term(),
+         .is_ok = is_granted},
         message.from);
 }
 
 void Raft::on_vote_reply(const Message& message) {
   if (!message.is_ok) return;
-  const bool is_trial = message.kind == Message::Kind::trial_reply;
-  if (place_ != (is_trial ? Place::trial : Place::candidate)) return;
-  if (message.term != term() + (is_trial ? 1 : 0)) return;
+  const bool is_pre_vote = message.kind == Message::Kind::pre_vote_reply;
+  if (state_ != (is_pre_vote ? State::pre_vote : State::candidate)) return;
+  if (message.term != term() + (is_pre_vote ? 1 : 0)) return;
   votes_.insert(message.from);
   count_votes();
 }
 
 // --- Leading --------------------------------------------------------------------------------------
 
-void Raft::lead() {
-  place_ = Place::leader;
+void Raft::become_leader() {
+  state_ = State::leader;
   leader_ = self();
   progress_.clear();
-  const Progress fresh{.next = last_index() + 1, .heard = world_.now()};
+  const Progress fresh{.next = last_index() + 1, .heard = environment_.now()};
   for (const Member& member : members_.list) progress_[member.id] = fresh;
   add({.term = term()});
   broadcast();
-  due_ = world_.now() + timing_.heartbeat;
+  due_ = environment_.now() + timing_.heartbeat;
 }
 
 bool Raft::is_alive(const Gfid& node) const {
   if (node == self()) return true;
   const auto found = progress_.find(node);
-  return found != progress_.end() && world_.now() < found->second.heard + 2 * timing_.patience;
+  return found != progress_.end() &&
+         environment_.now() < found->second.heard + 2 * timing_.election_timeout;
 }
 
 // A leader that reaches no majority says so, instead of taking commands that come to nothing.
-void Raft::lead_on() {
+void Raft::leader_tick() {
   std::set<Gfid> alive;
   for (const Member& member : members_.list)
     if (is_alive(member.id)) alive.insert(member.id);
-  if (!is_majority(alive)) return follow(term(), Gfid::null());
+  if (!is_majority(alive)) return become_follower(term(), Gfid::null());
   promote();
   broadcast();
-  due_ = world_.now() + timing_.heartbeat;
+  due_ = environment_.now() + timing_.heartbeat;
 }
 
 void Raft::broadcast() {
   for (const Member& member : members_.list)
-    if (member.role != Role::gone && member.id != self()) bring_up_to_date(member.id);
+    if (member.role != Role::removed && member.id != self()) replicate_to(member.id);
 }
 
-void Raft::bring_up_to_date(const Gfid& node) {
+void Raft::replicate_to(const Gfid& node) {
   Progress& progress = progress_[node];
   const Snapshot& snapshot = saved_.snapshot;
   Message message{.term = term(), .committed = saved_.committed};
   if (progress.next <= snapshot.index) {
-    const Nanos now = world_.now();
+    const Nanos now = environment_.now();
     if (progress.snapshot_sent == Nanos{} ||
         now >= progress.snapshot_sent + timing_.snapshot_retry) {
       progress.snapshot_sent = now;
@@ -152,25 +153,25 @@ void Raft::bring_up_to_date(const Gfid& node) {
 }
 
 void Raft::on_appended(const Message& message) {
-  if (place_ != Place::leader || message.term != term()) return;
+  if (state_ != State::leader || message.term != term()) return;
   Progress& progress = progress_[message.from];
-  progress.heard = world_.now();
+  progress.heard = environment_.now();
   if (message.index > last_index()) return;  // no follower of this leader says that
   if (message.is_ok) {
     progress.matched = std::max(progress.matched, message.index);
     progress.next = std::max(progress.next, progress.matched + 1);
     if (progress.matched >= saved_.snapshot.index) progress.snapshot_sent = Nanos{};
-    if (message.index > 0 && progress.next <= last_index()) bring_up_to_date(message.from);
+    if (message.index > 0 && progress.next <= last_index()) replicate_to(message.from);
     return;
   }
   const std::uint64_t next = std::max(message.index, progress.matched) + 1;
   if (next >= progress.next) return;  // an old refusal
   progress.next = next;
-  bring_up_to_date(message.from);
+  replicate_to(message.from);
 }
 
-bool Raft::commit_what_most_have() {
-  if (place_ != Place::leader) return false;
+bool Raft::advance_commit_index() {
+  if (state_ != State::leader) return false;
   std::vector<std::uint64_t> matched;
   for (const Member& member : members_.list)
     if (member.role == Role::voter)
@@ -183,7 +184,7 @@ bool Raft::commit_what_most_have() {
   broadcast();
   const Member* me = members_.find(self());
   const bool is_voter = me != nullptr && me->role == Role::voter;
-  if (!is_voter && members_index_ <= index) follow(term(), Gfid::null());
+  if (!is_voter && members_index_ <= index) become_follower(term(), Gfid::null());
   return true;
 }
 
@@ -191,10 +192,10 @@ bool Raft::commit_what_most_have() {
 
 Result<Void> Raft::propose(std::string command) {
   if (failure_) return std::unexpected(*failure_);
-  if (place_ != Place::leader) return fail(Errno::notconn, "pool");
+  if (state_ != State::leader) return fail(Errno::notconn, "pool");
   add({.term = term(), .kind = Entry::Kind::command, .command = std::move(command)});
   broadcast();
-  finish();
+  flush();
   return Void{};
 }
 
@@ -206,13 +207,13 @@ bool Raft::may_change() const {
 
 Result<Void> Raft::change(const Member& member) {
   if (failure_) return std::unexpected(*failure_);
-  if (place_ != Place::leader) return fail(Errno::notconn, "pool");
+  if (state_ != State::leader) return fail(Errno::notconn, "pool");
   if (!may_change()) return fail(Errno::again, "pool");
   Members next = members_;
   const auto place = std::ranges::find(next.list, member.id, &Member::id);
   if (place == next.list.end()) {
     next.list.push_back(member);
-    progress_[member.id] = {.next = last_index() + 1, .heard = world_.now()};
+    progress_[member.id] = {.next = last_index() + 1, .heard = environment_.now()};
   } else {
     *place = member;
   }
@@ -221,11 +222,11 @@ Result<Void> Raft::change(const Member& member) {
       next.list, [&](const Member& one) { return is_voter(one) && is_alive(one.id); });
   // The change, and all after it, would wait for those who are away.
   if (2 * alive <= std::ranges::count_if(next.list, is_voter)) return fail(Errno::busy, "pool");
-  if (next.count(Role::gone) > gone_max)
-    next.list.erase(std::ranges::find(next.list, Role::gone, &Member::role));
+  if (next.count(Role::removed) > removed_max)
+    next.list.erase(std::ranges::find(next.list, Role::removed, &Member::role));
   add({.term = term(), .kind = Entry::Kind::members, .members = std::move(next)});
   broadcast();
-  finish();
+  flush();
   return Void{};
 }
 
@@ -240,7 +241,7 @@ void Raft::promote() {
   }
 }
 
-Result<Void> Raft::go_on_without(const std::set<Gfid>& lost) {
+Result<Void> Raft::force_reconfigure(const std::set<Gfid>& lost) {
   if (failure_) return std::unexpected(*failure_);
   if (saved_.snapshot.index == 0 || lost.contains(self())) return fail(Errno::nodata, "pool");
   Members next = members_;
@@ -248,14 +249,14 @@ Result<Void> Raft::go_on_without(const std::set<Gfid>& lost) {
   for (Member& member : next.list) {
     if (member.id == self()) {
       member.role = Role::voter;
-    } else if (member.role != Role::gone) {
-      member.role = lost.contains(member.id) ? Role::gone : Role::learner;
+    } else if (member.role != Role::removed) {
+      member.role = lost.contains(member.id) ? Role::removed : Role::learner;
     }
   }
   vote(term() + 1, self());
   add({.term = term(), .kind = Entry::Kind::members, .members = std::move(next)});
-  lead();
-  finish();
+  become_leader();
+  flush();
   if (failure_) return std::unexpected(*failure_);
   return Void{};
 }

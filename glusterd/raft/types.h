@@ -11,7 +11,7 @@
 namespace ashlar::raft {
 
 /// gone  was a member; nobody listens to it any more
-enum class Role : std::uint8_t { learner, voter, gone };
+enum class Role : std::uint8_t { learner, voter, removed };
 
 /// One node. `id` is that of its journal: a node whose disk was wiped is another member.
 struct Member {
@@ -33,10 +33,10 @@ struct Members {
 
 /// nothing  of a new leader: what older terms left counts through it
 struct Entry {
-  enum class Kind : std::uint8_t { nothing, command, members };
+  enum class Kind : std::uint8_t { no_op, command, members };
   std::uint64_t index = 0;
   std::uint64_t term = 0;
-  Kind kind = Kind::nothing;
+  Kind kind = Kind::no_op;
   std::string command;
   Members members;
 };
@@ -62,7 +62,7 @@ struct Committed {
 using Record = std::variant<Ballot, Entry, Committed>;
 
 /// A journal's content.
-struct Saved {
+struct PersistentState {
   Gfid self;
   Ballot ballot;
   Snapshot snapshot;
@@ -79,8 +79,8 @@ struct Saved {
 /// snapshot    in the place of entries that the sender has no more
 struct Message {
   enum class Kind : std::uint8_t {
-    trial_request,
-    trial_reply,
+    pre_vote_request,
+    pre_vote_reply,
     vote_request,
     vote_reply,
     append,

@@ -9,44 +9,44 @@
 
 namespace ashlar::glusterd {
 
-cli_protocol::Request share_request(const Volume& volume, const RebalanceTask& task,
-                                    const Gfid& lead, ShareAction action) {
-  return {.op = std::string(pool_op::share),
+cli_protocol::Request job_request(const Volume& volume, const RebalanceTask& task,
+                                  const Gfid& coordinator, JobAction action) {
+  return {.op = std::string(pool_op::rebalance_job),
           .args = {{"volname", volume.name},
                    {"version", volume.version},
                    {"task_id", task.id.text()},
-                   {"lead", lead.text()},
+                   {"lead", coordinator.text()},
                    {"force", task.command == RebalanceCommand::start_force},
-                   {"stops", action != ShareAction::work},
-                   {"at_once", action == ShareAction::end}},
+                   {"stops", action != JobAction::work},
+                   {"at_once", action == JobAction::end}},
           .command = ""};
 }
 
-Outcome<RebalanceProgress> RebalanceShares::attend(const nlohmann::json& args) {
-  using Part = RebalanceOrder::Part;
+Outcome<RebalanceProgress> NodeJobs::serve_request(const nlohmann::json& args) {
+  using Part = RebalanceSpec::Part;
   const Gfid node = cluster_.state().node;
-  const RebalanceOrder order{
+  const RebalanceSpec spec{
       .volume = text_in(args, "volname"),
       .node = node,
       .task = Gfid::parse(text_in(args, "task_id")).value_or(Gfid::null()),
       .command = flag_in(args, "force") ? RebalanceCommand::start_force : RebalanceCommand::start,
-      .part = text_in(args, "lead") == node.text() ? Part::first_share : Part::other_share};
+      .part = text_in(args, "lead") == node.text() ? Part::coordinator_job : Part::peer_job};
   const bool stops = flag_in(args, "stops");
   const std::lock_guard lock(changing_);
-  if (const auto found = shares_.find(order.volume);
-      found == shares_.end() || found->second.process->order().task != order.task) {
+  if (const auto found = jobs_.find(spec.volume);
+      found == jobs_.end() || found->second.process->spec().task != spec.task) {
     if (stops) return refuse("this node has no share of that rebalance");
-    TRY_VOID(begin(order, number_in(args, "version")));
+    TRY_VOID(begin(spec, number_in(args, "version")));
   }
-  Share& share = shares_.at(order.volume);
-  share.asked_at = lane_.now();
-  RebalanceProcess& process = *share.process;
+  Job& job = jobs_.at(spec.volume);
+  job.asked_at = lane_.now();
+  RebalanceProcess& process = *job.process;
   if (!process.progress().is_running()) return process.progress();
-  if (!stops) process.revive();
+  if (!stops) process.ensure_running();
   const bool has_answered = process.ask(stops);
   RebalanceProgress progress = process.progress();
   if (stops && (!has_answered || flag_in(args, "at_once"))) {
-    drop(order.volume);
+    drop(spec.volume);
     progress.status = RebalanceStatus::stopped;
     return progress;
   }
@@ -57,56 +57,55 @@ Outcome<RebalanceProgress> RebalanceShares::attend(const nlohmann::json& args) {
 }
 
 /// With an older configuration the process would give names to bricks that are to leave.
-Outcome<Void> RebalanceShares::begin(const RebalanceOrder& order, std::uint64_t version) {
+Outcome<Void> NodeJobs::begin(const RebalanceSpec& spec, std::uint64_t version) {
   if (is_closed_) return refuse("glusterd is ending");
-  TRY(const VolumeRecord* record, cluster_.state().get(order.volume));
+  TRY(const VolumeRecord* record, cluster_.state().get(spec.volume));
   if (record->volume.version < version)
-    return refuse(fmt::format("the last change of volume {} has not come here yet", order.volume));
-  drop(order.volume);
-  Share& share = shares_[order.volume];
-  share = {std::make_unique<RebalanceProcess>(lane_, settings_, order), lane_.now()};
-  return or_refuse(share.process->start());
+    return refuse(fmt::format("the last change of volume {} has not come here yet", spec.volume));
+  drop(spec.volume);
+  Job& job = jobs_[spec.volume];
+  job = {std::make_unique<RebalanceProcess>(lane_, settings_, spec), lane_.now()};
+  return or_refuse(job.process->start());
 }
 
-std::optional<RebalanceTask> RebalanceShares::find(const std::string& volume) const {
-  const auto found = shares_.find(volume);
-  if (found == shares_.end() || !found->second.process->progress().is_running())
-    return std::nullopt;
+std::optional<RebalanceTask> NodeJobs::find(const std::string& volume) const {
+  const auto found = jobs_.find(volume);
+  if (found == jobs_.end() || !found->second.process->progress().is_running()) return std::nullopt;
   const RebalanceProcess& process = *found->second.process;
   return RebalanceTask{.status = RebalanceStatus::in_progress,
-                       .id = process.order().task,
+                       .id = process.spec().task,
                        .counts = process.progress().counts};
 }
 
-void RebalanceShares::drop(const std::string& volume) {
-  if (const auto share = shares_.extract(volume))
-    share.mapped().process->end();
+void NodeJobs::drop(const std::string& volume) {
+  if (const auto job = jobs_.extract(volume))
+    job.mapped().process->end();
   else
     RebalanceProcess(lane_, settings_, {.volume = volume, .node = cluster_.state().node}).end();
 }
 
-void RebalanceShares::end(const std::string& volume) {
+void NodeJobs::end(const std::string& volume) {
   const std::lock_guard lock(changing_);
   drop(volume);
 }
 
-void RebalanceShares::end_unknown(const std::string& volume) {
+void NodeJobs::end_unknown(const std::string& volume) {
   const std::lock_guard lock(changing_);
-  if (!shares_.contains(volume)) drop(volume);
+  if (!jobs_.contains(volume)) drop(volume);
 }
 
-void RebalanceShares::end_forsaken() {
+void NodeJobs::end_abandoned() {
   const std::lock_guard lock(changing_);
   std::vector<std::string> volumes;
-  for (const auto& [volume, share] : shares_)
-    if (is_closed_ || lane_.now() - share.asked_at > std::chrono::seconds(30))
+  for (const auto& [volume, job] : jobs_)
+    if (is_closed_ || lane_.now() - job.asked_at > std::chrono::seconds(30))
       volumes.push_back(volume);
   for (const std::string& volume : volumes) drop(volume);
 }
 
-void RebalanceShares::close() {
+void NodeJobs::close() {
   is_closed_ = true;
-  end_forsaken();
+  end_abandoned();
 }
 
 }  // namespace ashlar::glusterd

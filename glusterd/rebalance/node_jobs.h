@@ -11,21 +11,21 @@
 namespace ashlar::glusterd {
 
 /// stop  after the files that move now      end  at once
-enum class ShareAction { work, stop, end };
+enum class JobAction { work, stop, end };
 
-/// What `lead`, which has the task, sends. The data of the reply is progress_json().
-cli_protocol::Request share_request(const Volume& volume, const RebalanceTask& task,
-                                    const Gfid& lead, ShareAction action);
+/// What `coordinator`, which has the task, sends. The data of the reply is progress_json().
+cli_protocol::Request job_request(const Volume& volume, const RebalanceTask& task,
+                                  const Gfid& coordinator, JobAction action);
 
-class RebalanceShares {
+class NodeJobs {
  public:
   /// All of them outlive it.
-  RebalanceShares(Lane& lane, const Settings& settings, const Cluster& cluster)
+  NodeJobs(Lane& lane, const Settings& settings, const Cluster& cluster)
       : lane_(lane), settings_(settings), cluster_(cluster) {}
 
-  /// Carries out the arguments of a share_request. Suspends.
+  /// Carries out the arguments of a job_request. Suspends.
   /// errors  this node lacks the volume's last change · the process does not come up, or does not answer
-  Outcome<RebalanceProgress> attend(const nlohmann::json& args);
+  Outcome<RebalanceProgress> serve_request(const nlohmann::json& args);
   /// The share that is at work here, as if it were a task.
   std::optional<RebalanceTask> find(const std::string& volume) const;
   /// Ends the volume's process, also one that an earlier glusterd has left. Suspends.
@@ -33,24 +33,24 @@ class RebalanceShares {
   /// Ends the process that an earlier glusterd may have left, unless it was asked for since. Suspends.
   void end_unknown(const std::string& volume);
   /// Ends those that nobody has asked for in half a minute. Suspends.
-  void end_forsaken();
+  void end_abandoned();
   /// Ends all. Suspends.
   void close();
 
  private:
-  struct Share {
+  struct Job {
     std::unique_ptr<RebalanceProcess> process;
     Nanos asked_at{};
   };
 
-  Outcome<Void> begin(const RebalanceOrder& order, std::uint64_t version);
+  Outcome<Void> begin(const RebalanceSpec& spec, std::uint64_t version);
   void drop(const std::string& volume);
 
   Lane& lane_;
   const Settings& settings_;
   const Cluster& cluster_;
   Mutex changing_;
-  std::map<std::string, Share> shares_;
+  std::map<std::string, Job> jobs_;
   bool is_closed_ = false;
 };
 

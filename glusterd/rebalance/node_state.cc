@@ -34,20 +34,20 @@ Result<RebalanceCounts> read_counts(const KeyValues& pairs, const std::string& p
 }
 
 /// Of the keys that GlusterFS does not have.
-std::string share_prefix(std::size_t index) { return fmt::format("share{}.", index + 1); }
+std::string job_prefix(std::size_t index) { return fmt::format("share{}.", index + 1); }
 
-Result<std::vector<RebalanceShare>> read_shares(const KeyValues& pairs, const std::string& file) {
-  std::vector<RebalanceShare> shares;
+Result<std::vector<NodeJob>> read_jobs(const KeyValues& pairs, const std::string& file) {
+  std::vector<NodeJob> jobs;
   for (;;) {
-    const std::string prefix = share_prefix(shares.size());
+    const std::string prefix = job_prefix(jobs.size());
     const std::string* node = find_value(pairs, prefix + "node");
-    if (node == nullptr) return shares;
+    if (node == nullptr) return jobs;
     const auto uuid = Gfid::parse(*node);
     if (!uuid)
       return fail(Errno::inval, "glusterd", fmt::format("{}: {}node is no UUID", file, prefix));
     TRY(const std::uint64_t status, number_value(pairs, prefix + "status", file, 4));
     TRY(const RebalanceCounts counts, read_counts(pairs, prefix, file));
-    shares.push_back({*uuid, {static_cast<RebalanceStatus>(status), counts}});
+    jobs.push_back({*uuid, {static_cast<RebalanceStatus>(status), counts}});
   }
 }
 
@@ -66,11 +66,11 @@ std::string print_node_state(const RebalanceTask& task) {
     pairs.emplace_back(fmt::format("brick{}", i + 1), task.bricks[i]);
   if (!task.bricks.empty()) add("count", task.bricks.size());
   add_counts(pairs, "", task.counts);
-  for (std::size_t i = 0; i < task.shares.size(); ++i) {
-    const RebalanceShare& share = task.shares[i];
-    pairs.emplace_back(share_prefix(i) + "node", share.node.text());
-    add(share_prefix(i) + "status", static_cast<std::uint64_t>(share.progress.status));
-    add_counts(pairs, share_prefix(i), share.progress.counts);
+  for (std::size_t i = 0; i < task.jobs.size(); ++i) {
+    const NodeJob& job = task.jobs[i];
+    pairs.emplace_back(job_prefix(i) + "node", job.node.text());
+    add(job_prefix(i) + "status", static_cast<std::uint64_t>(job.progress.status));
+    add_counts(pairs, job_prefix(i), job.progress.counts);
   }
   return print_key_values(pairs);
 }
@@ -97,7 +97,7 @@ Result<RebalanceTask> parse_node_state(const std::string& text, const std::strin
     if (const std::string* brick = find_value(pairs, fmt::format("brick{}", i)))
       task.bricks.push_back(*brick);
   TRY(task.counts, read_counts(pairs, "", file));
-  TRY(task.shares, read_shares(pairs, file));
+  TRY(task.jobs, read_jobs(pairs, file));
   return task;
 }
 

@@ -8,7 +8,7 @@ namespace ashlar::glusterd {
 namespace {
 
 // Between two starts of a process that dies.
-constexpr Nanos revival_interval = std::chrono::seconds(3);
+constexpr Nanos restart_interval = std::chrono::seconds(3);
 
 ServiceNames names_of_rebalance(const Settings& settings, const std::string& volume,
                                 const Gfid& node) {
@@ -29,7 +29,7 @@ std::uint32_t commit_hash_at(FileTime now) {
 }
 
 /// The same on all nodes, and by its last bits none that a time gives.
-std::uint32_t commit_hash_of_shares(const Gfid& task) {
+std::uint32_t commit_hash_of_jobs(const Gfid& task) {
   std::uint32_t hash = 0;
   for (std::size_t i = 0; i < sizeof hash; ++i) hash = hash << 8 | task.bytes[i];
   return hash | 7;
@@ -39,12 +39,12 @@ std::uint32_t commit_hash_of_shares(const Gfid& task) {
 
 std::vector<std::string> rebalance_command_line(const Settings& settings,
                                                 const ServiceNames& service,
-                                                const RebalanceOrder& order,
+                                                const RebalanceSpec& spec,
                                                 std::uint32_t commit_hash) {
   std::vector<std::string> words = {
       settings.client_program, "-s",
       settings.bind_address.empty() ? "localhost" : settings.bind_address, "--volfile-id",
-      "rebalance/" + order.volume};
+      "rebalance/" + spec.volume};
   const auto option = [&](std::string text) {
     words.push_back("--xlator-option");
     words.push_back("*dht." + std::move(text));
@@ -53,11 +53,11 @@ std::vector<std::string> rebalance_command_line(const Settings& settings,
                            "readdir-optimize=on"})
     option(text);
   words.insert(words.end(), {"--process-name", "rebalance"});
-  option(fmt::format("rebalance-cmd={}", static_cast<int>(order.command)));
-  if (order.part != RebalanceOrder::Part::whole) {
-    option("node-uuid=" + order.node.text());
-    option(order.part == RebalanceOrder::Part::first_share ? "rebalance-share=first"
-                                                           : "rebalance-share=other");
+  option(fmt::format("rebalance-cmd={}", static_cast<int>(spec.command)));
+  if (spec.part != RebalanceSpec::Part::whole) {
+    option("node-uuid=" + spec.node.text());
+    option(spec.part == RebalanceSpec::Part::coordinator_job ? "rebalance-share=first"
+                                                             : "rebalance-share=other");
   }
   option(fmt::format("commit-hash={}", commit_hash));
   words.insert(words.end(), {"--socket-file", service.socket, "--pid-file", service.pid_file, "-l",
@@ -67,19 +67,19 @@ std::vector<std::string> rebalance_command_line(const Settings& settings,
   return words;
 }
 
-RebalanceProcess::RebalanceProcess(Lane& lane, const Settings& settings, RebalanceOrder order)
+RebalanceProcess::RebalanceProcess(Lane& lane, const Settings& settings, RebalanceSpec spec)
     : lane_(lane),
       settings_(settings),
-      order_(std::move(order)),
-      process_(lane, names_of_rebalance(settings, order_.volume, order_.node)) {}
+      spec_(std::move(spec)),
+      process_(lane, names_of_rebalance(settings, spec_.volume, spec_.node)) {}
 
 Result<Void> RebalanceProcess::run() {
   started_at_ = lane_.now();
-  of_the_dead_ = progress_.counts;
-  const std::uint32_t hash = order_.part == RebalanceOrder::Part::whole
+  earlier_counts_ = progress_.counts;
+  const std::uint32_t hash = spec_.part == RebalanceSpec::Part::whole
                                  ? commit_hash_at(lane_.wall_time())
-                                 : commit_hash_of_shares(order_.task);
-  return process_.run(rebalance_command_line(settings_, process_.service(), order_, hash));
+                                 : commit_hash_of_jobs(spec_.task);
+  return process_.run(rebalance_command_line(settings_, process_.service(), spec_, hash));
 }
 
 Result<Void> RebalanceProcess::start() {
@@ -87,8 +87,8 @@ Result<Void> RebalanceProcess::start() {
   return run();
 }
 
-void RebalanceProcess::revive() {
-  if (process_.is_online() || process_.adopt() || lane_.now() - started_at_ <= revival_interval)
+void RebalanceProcess::ensure_running() {
+  if (process_.is_online() || process_.adopt() || lane_.now() - started_at_ <= restart_interval)
     return;
   log_.info("{} is in progress, but has no process; starting one", process_.service().label);
   if (const Result<Void> started = run(); !started)
@@ -99,13 +99,13 @@ bool RebalanceProcess::ask(bool stops) {
   const auto answer =
       process_.ask(msg::xlator_op, {{"action", "rebalance"}, {"op", stops ? "stop" : "status"}});
   if (!answer) return false;
-  const Result<RebalanceProgress> told = read_progress(*answer);
-  if (!told) {
-    log_.error("{} answers wrongly: {}", process_.service().label, told.error().detail);
+  const Result<RebalanceProgress> reported = read_progress(*answer);
+  if (!reported) {
+    log_.error("{} answers wrongly: {}", process_.service().label, reported.error().detail);
     return false;
   }
-  progress_ = *told;
-  progress_.counts.follow(of_the_dead_);
+  progress_ = *reported;
+  progress_.counts.add_earlier(earlier_counts_);
   return true;
 }
 

@@ -14,9 +14,9 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr Nanos poll_interval = seconds(1);
-constexpr Nanos share_answer_wait = seconds(5);
+constexpr Nanos job_reply_timeout = seconds(5);
 // For a node that says nothing of its share, when all others are done.
-constexpr Nanos share_patience = seconds(10);
+constexpr Nanos silent_node_timeout = seconds(10);
 constexpr Nanos stop_wait = seconds(60);
 
 }  // namespace
@@ -60,66 +60,67 @@ void Rebalances::save(const std::string& volume, const RebalanceTask& task) {
 // --- Shares -------------------------------------------------------------------------------------
 
 /// None where this node is the only one in reach that has bricks.
-std::vector<RebalanceShare> Rebalances::share_out(const std::string& volume) const {
+std::vector<NodeJob> Rebalances::assign_jobs(const std::string& volume) const {
   const VolumeRecord* record = cluster_.state().find(volume);
   if (record == nullptr) return {};
-  std::vector<RebalanceShare> shares;
+  std::vector<NodeJob> jobs;
   for (const Pool::Node& node : pool_.others())
     if (node.is_connected &&
         std::ranges::count(record->volume.bricks, node.contact.uuid, &Brick::node) > 0)
-      shares.push_back({.node = node.contact.uuid});
-  if (!shares.empty()) shares.push_back({.node = cluster_.state().node});
-  return shares;
+      jobs.push_back({.node = node.contact.uuid});
+  if (!jobs.empty()) jobs.push_back({.node = cluster_.state().node});
+  return jobs;
 }
 
-Outcome<RebalanceProgress> Rebalances::attend_share(const nlohmann::json& args) {
+Outcome<RebalanceProgress> Rebalances::serve_job(const nlohmann::json& args) {
   if (is_running(text_in(args, "volname")))
     return refuse("this node has a rebalance of its own for the volume");
-  return shares_.attend(args);
+  return jobs_.serve_request(args);
 }
 
 Outcome<RebalanceProgress> Rebalances::ask_node(const Gfid& node,
                                                 const cli_protocol::Request& request) {
-  if (node == cluster_.state().node) return shares_.attend(request.args);
+  if (node == cluster_.state().node) return jobs_.serve_request(request.args);
   const std::optional<Pool::Node> other = pool_.find(node);
   if (!other || !other->is_connected) return refuse("it is not connected");
-  TRY(const cli_protocol::Reply reply, or_refuse(pool_.ask(*other, request, share_answer_wait)));
+  TRY(const cli_protocol::Reply reply, or_refuse(pool_.ask(*other, request, job_reply_timeout)));
   if (reply.op_ret != 0) return refuse(reply.op_errstr);
   return or_refuse(read_progress(reply.data));
 }
 
 /// A node that is silent can come back to its share for as long as others work on theirs.
-void Rebalances::ask_shares(const std::string& volume, ShareAction action) {
+void Rebalances::poll_jobs(const std::string& volume, JobAction action) {
   Entry& entry = entries_.at(volume);
   const VolumeRecord* record = cluster_.state().find(volume);
   const cli_protocol::Request request =
-      share_request(record == nullptr ? Volume{.name = volume} : record->volume, entry.task,
-                    cluster_.state().node, action);
-  std::vector<RebalanceShare*> asked;
-  for (RebalanceShare& share : entry.task.shares)
-    if (share.progress.is_running()) asked.push_back(&share);
+      job_request(record == nullptr ? Volume{.name = volume} : record->volume, entry.task,
+                  cluster_.state().node, action);
+  std::vector<NodeJob*> asked;
+  for (NodeJob& job : entry.task.jobs)
+    if (job.progress.is_running()) asked.push_back(&job);
   const auto answers =
-      parallel(asked, [&](const RebalanceShare* share) { return ask_node(share->node, request); });
+      parallel(asked, [&](const NodeJob* job) { return ask_node(job->node, request); });
   bool is_any_awaited = false, has_any_ended = false;
   for (std::size_t i = 0; i < asked.size(); ++i) {
-    RebalanceShare& share = *asked[i];
+    NodeJob& job = *asked[i];
     if (answers[i]) {
-      entry.silent_since.erase(share.node);
-      share.progress = *answers[i];
-      (share.progress.is_running() ? is_any_awaited : has_any_ended) = true;
+      entry.silent_since.erase(job.node);
+      job.progress = *answers[i];
+      (job.progress.is_running() ? is_any_awaited : has_any_ended) = true;
       continue;
     }
-    const auto [since, is_new] = entry.silent_since.emplace(share.node, lane_.now());
+    const auto [since, is_new] = entry.silent_since.emplace(job.node, lane_.now());
     if (is_new)
-      log_.warning("the rebalance of {} on node {}: {}", volume, share.node.text(),
+      log_.warning("the rebalance of {} on node {}: {}", volume, job.node.text(),
                    answers[i].error().text);
-    is_any_awaited |= action == ShareAction::work && lane_.now() - since->second < share_patience;
+    is_any_awaited |=
+        action == JobAction::work && lane_.now() - since->second < silent_node_timeout;
   }
   if (!is_any_awaited) {
     // Before that is on disk, lest the next glusterd takes the process for that of the whole volume.
-    shares_.end(volume);
-    for (RebalanceShare* share : asked)
-      if (share->progress.is_running()) share->progress.status = RebalanceStatus::stopped;
+    jobs_.end(volume);
+    for (NodeJob* job : asked)
+      if (job->progress.is_running()) job->progress.status = RebalanceStatus::stopped;
   }
   if (has_any_ended || !is_any_awaited) save(volume, entry.task);
 }
@@ -131,10 +132,10 @@ RebalanceProcess& Rebalances::process_of(const std::string& volume) {
   if (!entry.process)
     entry.process =
         std::make_unique<RebalanceProcess>(lane_, settings_,
-                                           RebalanceOrder{.volume = volume,
-                                                          .node = cluster_.state().node,
-                                                          .task = entry.task.id,
-                                                          .command = entry.task.command});
+                                           RebalanceSpec{.volume = volume,
+                                                         .node = cluster_.state().node,
+                                                         .task = entry.task.id,
+                                                         .command = entry.task.command});
   return *entry.process;
 }
 
@@ -142,11 +143,11 @@ Outcome<Void> Rebalances::start(const std::string& volume, RebalanceTask task) {
   const std::lock_guard lock(changing_);
   end_processes(volume);
   task.status = RebalanceStatus::in_progress;
-  if (task.command != RebalanceCommand::fix_layout) task.shares = share_out(volume);
+  if (task.command != RebalanceCommand::fix_layout) task.jobs = assign_jobs(volume);
   Entry& entry = entries_[volume] = {.task = std::move(task)};
   save(volume, entry.task);
-  if (entry.task.has_shares_at_work()) {
-    ask_shares(volume, ShareAction::work);
+  if (entry.task.has_running_jobs()) {
+    poll_jobs(volume, JobAction::work);
   } else if (Result<Void> started = process_of(volume).start(); !started) {
     entry.task.status = RebalanceStatus::failed;
     save(volume, entry.task);
@@ -158,9 +159,9 @@ Outcome<Void> Rebalances::start(const std::string& volume, RebalanceTask task) {
 /// False: no process is there to answer.
 bool Rebalances::ask(const std::string& volume, bool stops) {
   RebalanceTask& task = entries_.at(volume).task;
-  if (task.has_shares_at_work()) {
-    ask_shares(volume, stops ? ShareAction::stop : ShareAction::work);
-    return task.has_shares_at_work();
+  if (task.has_running_jobs()) {
+    poll_jobs(volume, stops ? JobAction::stop : JobAction::work);
+    return task.has_running_jobs();
   }
   RebalanceProcess& process = process_of(volume);
   if (!process.ask(stops)) return false;
@@ -175,10 +176,10 @@ bool Rebalances::ask(const std::string& volume, bool stops) {
 
 void Rebalances::end_processes(const std::string& volume) {
   if (const auto found = entries_.find(volume); found != entries_.end()) {
-    if (found->second.task.has_shares_at_work()) ask_shares(volume, ShareAction::end);
+    if (found->second.task.has_running_jobs()) poll_jobs(volume, JobAction::end);
     if (found->second.process) found->second.process->end();
   }
-  shares_.end(volume);
+  jobs_.end(volume);
 }
 
 void Rebalances::refresh(const std::string& volume) {
@@ -207,16 +208,16 @@ void Rebalances::forget(const std::string& volume) {
 }
 
 /// Shares that a glusterd left that was killed.
-void Rebalances::end_strays() {
+void Rebalances::end_orphaned_jobs() {
   const std::lock_guard lock(changing_);
   std::vector<std::string> volumes;
   for (const auto& [volume, record] : cluster_.state().volumes)
     if (!is_running(volume)) volumes.push_back(volume);
-  for (const std::string& volume : volumes) shares_.end_unknown(volume);
+  for (const std::string& volume : volumes) jobs_.end_unknown(volume);
 }
 
 void Rebalances::supervise() {
-  end_strays();
+  end_orphaned_jobs();
   while (!is_closing_) {
     std::vector<std::string> volumes;
     for (const auto& [volume, entry] : entries_)
@@ -224,10 +225,10 @@ void Rebalances::supervise() {
     for (const std::string& volume : volumes) {
       const std::lock_guard lock(changing_);
       if (is_closing_ || !is_running(volume) || ask(volume, false)) continue;
-      process_of(volume).revive();
+      process_of(volume).ensure_running();
       ask(volume, false);
     }
-    shares_.end_forsaken();
+    jobs_.end_abandoned();
     woken_.wait_until([this] { return is_closing_; }, lane_.now() + poll_interval);
   }
 }
@@ -236,7 +237,7 @@ void Rebalances::close() {
   is_closing_ = true;
   woken_.notify_all();
   const std::lock_guard lock(changing_);
-  shares_.close();
+  jobs_.close();
   for (auto& [volume, entry] : entries_)
     if (entry.process) entry.process->disconnect();
 }

@@ -28,7 +28,7 @@ class Rebalances {
         cluster_(cluster),
         pool_(pool),
         ops_(ops),
-        shares_(lane, settings, cluster) {}
+        jobs_(lane, settings, cluster) {}
 
   /// The volume's task; nothing when it never had one, or the last one was taken back.
   std::optional<RebalanceTask> find(const std::string& volume) const;
@@ -46,10 +46,10 @@ class Rebalances {
   /// The task is over and done with, or its volume is gone. Suspends.
   void forget(const std::string& volume);
 
-  /// Of another node's task: answers a share_request. Suspends. errors  as RebalanceShares::attend
-  Outcome<RebalanceProgress> attend_share(const nlohmann::json& args);
-  std::optional<RebalanceTask> find_share(const std::string& volume) const {
-    return shares_.find(volume);
+  /// Of another node's task: answers a job_request. Suspends. errors  as NodeJobs::attend
+  Outcome<RebalanceProgress> serve_job(const nlohmann::json& args);
+  std::optional<RebalanceTask> find_job(const std::string& volume) const {
+    return jobs_.find(volume);
   }
 
   /// Keeps processes of tasks running, and tasks up to date, until close(). Suspends.
@@ -68,18 +68,18 @@ class Rebalances {
   void save(const std::string& volume, const RebalanceTask& task);
   RebalanceProcess& process_of(const std::string& volume);
   void end_processes(const std::string& volume);
-  void end_strays();
+  void end_orphaned_jobs();
   bool ask(const std::string& volume, bool stops);
-  std::vector<RebalanceShare> share_out(const std::string& volume) const;
+  std::vector<NodeJob> assign_jobs(const std::string& volume) const;
   Outcome<RebalanceProgress> ask_node(const Gfid& node, const cli_protocol::Request& request);
-  void ask_shares(const std::string& volume, ShareAction action);
+  void poll_jobs(const std::string& volume, JobAction action);
 
   Lane& lane_;
   const Settings& settings_;
   Cluster& cluster_;
   const Pool& pool_;
   FileOps& ops_;
-  RebalanceShares shares_;
+  NodeJobs jobs_;
   const Log log_{"management"};
   Mutex changing_;
   std::map<std::string, Entry> entries_;

@@ -4,7 +4,7 @@
 
 namespace ashlar::glusterd {
 
-void RebalanceCounts::follow(const RebalanceCounts& earlier) {
+void RebalanceCounts::add_earlier(const RebalanceCounts& earlier) {
   files += earlier.files;
   bytes += earlier.bytes;
   scanned = std::max(scanned, earlier.scanned);
@@ -55,45 +55,45 @@ std::string RebalanceTask::shown_text() const {
   return std::string(is_layout ? "fix-layout " : "") + words[static_cast<int>(status)];
 }
 
-bool RebalanceTask::has_shares_at_work() const {
+bool RebalanceTask::has_running_jobs() const {
   return is_running() &&
-         std::ranges::any_of(shares, &RebalanceProgress::is_running, &RebalanceShare::progress);
+         std::ranges::any_of(jobs, &RebalanceProgress::is_running, &NodeJob::progress);
 }
 
 RebalanceCounts RebalanceTask::total() const {
-  RebalanceCounts shared;
-  for (const RebalanceShare& share : shares) {
-    const RebalanceCounts& one = share.progress.counts;
-    shared.files += one.files;
-    shared.bytes += one.bytes;
-    shared.scanned += one.scanned;
-    shared.run_time_s = std::max(shared.run_time_s, one.run_time_s);
-    if (share.progress.is_running())
-      shared.time_left_s = std::max(shared.time_left_s, one.time_left_s);
+  RebalanceCounts of_jobs;
+  for (const NodeJob& job : jobs) {
+    const RebalanceCounts& one = job.progress.counts;
+    of_jobs.files += one.files;
+    of_jobs.bytes += one.bytes;
+    of_jobs.scanned += one.scanned;
+    of_jobs.run_time_s = std::max(of_jobs.run_time_s, one.run_time_s);
+    if (job.progress.is_running())
+      of_jobs.time_left_s = std::max(of_jobs.time_left_s, one.time_left_s);
   }
-  if (has_shares_at_work()) return shared;
+  if (has_running_jobs()) return of_jobs;
   RebalanceCounts all = counts;
-  all.follow(shared);
+  all.add_earlier(of_jobs);
   return all;
 }
 
 /// Files that a share leaves are tried again, and count as failed or skipped only then. A node is not done before the task is.
-std::vector<RebalanceShare> RebalanceTask::by_node(const Gfid& lead) const {
-  std::vector<RebalanceShare> nodes;
+std::vector<NodeJob> RebalanceTask::by_node(const Gfid& coordinator) const {
+  std::vector<NodeJob> nodes;
   RebalanceCounts rest = total();
-  for (const RebalanceShare& share : shares) {
-    if (share.node == lead) continue;
-    const RebalanceCounts& one = share.progress.counts;
+  for (const NodeJob& job : jobs) {
+    if (job.node == coordinator) continue;
+    const RebalanceCounts& one = job.progress.counts;
     const RebalanceCounts shown{.files = one.files,
                                 .bytes = one.bytes,
                                 .scanned = one.scanned,
                                 .run_time_s = one.run_time_s};
-    nodes.push_back({share.node, {status, shown}});
+    nodes.push_back({job.node, {status, shown}});
     rest.files -= one.files;
     rest.bytes -= one.bytes;
     rest.scanned -= one.scanned;
   }
-  nodes.push_back({lead, {status, rest}});
+  nodes.push_back({coordinator, {status, rest}});
   return nodes;
 }
 

@@ -23,7 +23,7 @@ struct RebalanceCounts {
   std::uint64_t time_left_s = 0;  // 0: unknown
 
   /// Adds the work of a process that ran before. What that one looked at and left, this one meets again.
-  void follow(const RebalanceCounts& earlier);
+  void add_earlier(const RebalanceCounts& earlier);
 };
 
 /// What the process of a node says of itself.
@@ -39,7 +39,7 @@ nlohmann::json progress_json(const RebalanceProgress& progress);
 Result<RebalanceProgress> read_progress(const nlohmann::json& json);
 
 /// The files that lie on one node.
-struct RebalanceShare {
+struct NodeJob {
   Gfid node;
   RebalanceProgress progress;
 };
@@ -53,16 +53,16 @@ struct RebalanceTask {
   Gfid id;
   std::vector<std::string> bricks;  // that are to go, "HOST:/path"
   RebalanceCounts counts;           // of the crawl of the whole volume
-  std::vector<RebalanceShare> shares;
+  std::vector<NodeJob> jobs;
 
   /// As operators see it: number and words; those of fix-layout are its own.
   /// source  `spec/cli.md` §27
   int shown_status() const;
   std::string shown_text() const;
   bool is_running() const { return status == RebalanceStatus::in_progress; }
-  bool has_shares_at_work() const;
-  /// What each node has done; `lead`, which has the task, comes last.
-  std::vector<RebalanceShare> by_node(const Gfid& lead) const;
+  bool has_running_jobs() const;
+  /// What each node has done; `coordinator`, which has the task, comes last.
+  std::vector<NodeJob> by_node(const Gfid& coordinator) const;
   RebalanceCounts total() const;
 };
 

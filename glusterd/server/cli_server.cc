@@ -20,7 +20,7 @@ using cli_protocol::Request;
 // Whoever reaches the port may make us keep this much; requests that only read are short.
 constexpr std::size_t remote_bytes_max = 64 << 10;
 // For its answer; one that is not read would be kept for ever.
-constexpr Nanos remote_patience = std::chrono::minutes(2);
+constexpr Nanos remote_timeout = std::chrono::minutes(2);
 
 Reply success(nlohmann::json data) {
   Reply reply;
@@ -49,7 +49,7 @@ bool only_reads(const Operation& operation, const Request& request) {
 
 }  // namespace
 
-void CliServer::serve(Transport& transport, Newcomers::StayPtr stay) {
+void CliServer::serve(Transport& transport, Newcomers::StayPtr pending) {
   const bool is_remote = transport.peer().port != 0 || !transport.peer().is_privileged;
   Frames frames(transport);
   for (;;) {
@@ -57,15 +57,15 @@ void CliServer::serve(Transport& transport, Newcomers::StayPtr stay) {
     if (!message && message.error() == Errno::fbig)
       log_.warning("command line {}: {}", transport.peer().text, message.error().detail);
     if (!message) return;
-    stay.reset();
+    pending.reset();
     std::optional<Deadline> deadline;
-    if (is_remote) deadline.emplace(transport, remote_patience);
+    if (is_remote) deadline.emplace(transport, remote_timeout);
     const Result<Request> request = cli_protocol::decode_request(*message);
     const Reply reply =
-        request ? answer(*request, is_remote) : refusal_reply({.text = request.error().detail});
+        request ? answer(*request, is_remote) : error_reply({.text = request.error().detail});
     Result<Void> sent = frames.send(cli_protocol::encode(reply));
     if (!sent && sent.error() == Errno::fbig)
-      sent = frames.send(cli_protocol::encode(refusal_reply({.text = sent.error().detail})));
+      sent = frames.send(cli_protocol::encode(error_reply({.text = sent.error().detail})));
     if (!sent) return;
   }
 }
@@ -73,7 +73,7 @@ void CliServer::serve(Transport& transport, Newcomers::StayPtr stay) {
 Reply CliServer::answer(const Request& request, bool is_remote) {
   const Operation* operation = find_operation(request.op);
   if (operation == nullptr) {
-    const Reply reply = refusal_reply(
+    const Reply reply = error_reply(
         {.text = fmt::format("{} is not supported by this version of glusterd yet", request.op),
          .op_errno = cli_protocol::op_errno::not_supported});
     if (!is_remote) history_.record(request.command, reply);
@@ -87,7 +87,7 @@ Reply CliServer::answer(const Request& request, bool is_remote) {
   if (std::optional<Reply> answered = forward(services_, request)) {
     reply = *std::move(answered);
   } else {
-    reply = is_read ? run(*operation, request, is_remote) : carry_out(*operation, request);
+    reply = is_read ? run(*operation, request, is_remote) : execute(*operation, request);
   }
   name_rebalancing_nodes(services_, request, reply);
   if (operation->is_recorded) history_.record(recorded_words(request), reply);
@@ -109,34 +109,34 @@ Outcome<Void> CliServer::check_quorum(const Request& request) const {
   return refuse("Cluster quorum is not met. Changing peers is not allowed in this state");
 }
 
-Reply CliServer::carry_out(const Operation& operation, const Request& request) {
+Reply CliServer::execute(const Operation& operation, const Request& request) {
   if (only_reads(operation, request)) return run(operation, request);
-  if (Outcome<Void> fits = check_quorum(request); !fits) return refusal_reply(fits.error());
+  if (Outcome<Void> fits = check_quorum(request); !fits) return error_reply(fits.error());
   const std::lock_guard lock(changing_);
   return run(operation, request);
 }
 
 Reply CliServer::run(const Operation& operation, const Request& request, bool is_remote) {
   Outcome<nlohmann::json> data = operation.handler(services_, Fields(request.args, is_remote));
-  Reply reply = data ? success(*std::move(data)) : refusal_reply(data.error());
-  if (reply.op_ret == 0) add_others(services_, request, reply);
+  Reply reply = data ? success(*std::move(data)) : error_reply(data.error());
+  if (reply.op_ret == 0) aggregate_peer_replies(services_, request, reply);
   return reply;
 }
 
 Reply CliServer::answer_node(const Request& request) {
   const Shield shield;
-  if (request.op == pool_op::bricks) return do_errand(services_, request);
+  if (request.op == pool_op::bricks) return serve_remote_brick_op(services_, request);
   if (request.op == pool_op::reach) return answer_reach(services_, request);
-  if (request.op == pool_op::share) {
-    Outcome<RebalanceProgress> progress = services_.rebalances.attend_share(request.args);
-    return progress ? success(progress_json(*progress)) : refusal_reply(progress.error());
+  if (request.op == pool_op::rebalance_job) {
+    Outcome<RebalanceProgress> progress = services_.rebalances.serve_job(request.args);
+    return progress ? success(progress_json(*progress)) : error_reply(progress.error());
   }
   if (request.op == pool_op::hooks) {
     const Fields fields(request.args);
     const std::string phase = text_in(request.args, "phase"),
                       event = text_in(request.args, "event");
-    services_.hooks.run_here(phase, event,
-                             fields.texts("arguments").value_or(std::vector<std::string>{}));
+    services_.hooks.run_local(phase, event,
+                              fields.texts("arguments").value_or(std::vector<std::string>{}));
     return {};
   }
   const Request inner{.op = text_in(request.args, "op"),
@@ -144,11 +144,11 @@ Reply CliServer::answer_node(const Request& request) {
                       .command = text_in(request.args, "command")};
   const Operation* operation = find_operation(inner.op);
   if (operation == nullptr)
-    return refusal_reply({.text = fmt::format("{} is not supported yet by this release", inner.op),
-                          .op_errno = cli_protocol::op_errno::not_supported});
-  if (request.op == pool_op::run) return carry_out(*operation, inner);
+    return error_reply({.text = fmt::format("{} is not supported yet by this release", inner.op),
+                        .op_errno = cli_protocol::op_errno::not_supported});
+  if (request.op == pool_op::run) return execute(*operation, inner);
   Outcome<nlohmann::json> data = operation->handler(services_, Fields(inner.args));
-  return data ? success(*std::move(data)) : refusal_reply(data.error());
+  return data ? success(*std::move(data)) : error_reply(data.error());
 }
 
 }  // namespace ashlar::glusterd

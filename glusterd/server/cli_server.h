@@ -13,8 +13,8 @@ class CliServer {
   /// Both outlive it.
   CliServer(Services& services, History& history) : services_(services), history_(history) {}
 
-  /// Serves requests one after another until the connection ends. `stay` is given up after the first. Suspends.
-  void serve(Transport& transport, Newcomers::StayPtr stay);
+  /// Serves requests one after another until the connection ends. `pending` is given up after the first. Suspends.
+  void serve(Transport& transport, Newcomers::StayPtr pending);
   /// Carries one request out. `is_remote`: it came over TCP or from a user other than root, so
   /// operations that change something are refused. Suspends.
   cli_protocol::Reply answer(const cli_protocol::Request& request, bool is_remote);
@@ -24,7 +24,7 @@ class CliServer {
 
  private:
   Outcome<Void> check_quorum(const cli_protocol::Request& request) const;
-  cli_protocol::Reply carry_out(const Operation& operation, const cli_protocol::Request& request);
+  cli_protocol::Reply execute(const Operation& operation, const cli_protocol::Request& request);
   cli_protocol::Reply run(const Operation& operation, const cli_protocol::Request& request,
                           bool is_remote = false);
 

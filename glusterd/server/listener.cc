@@ -15,9 +15,9 @@ constexpr unsigned char rpc_record_bit = 0x80;
 constexpr unsigned char tls_handshake = 0x16;
 
 /// A transport whose first bytes were read already.
-class Replayed final : public Transport {
+class PrefixedTransport final : public Transport {
  public:
-  Replayed(std::unique_ptr<Transport> below, std::span<const std::byte> first)
+  PrefixedTransport(std::unique_ptr<Transport> below, std::span<const std::byte> first)
       : below_(std::move(below)), first_(first.begin(), first.end()) {
     peer_ = below_->peer();
   }
@@ -47,7 +47,7 @@ class Replayed final : public Transport {
 }  // namespace
 
 Result<Void> ManagementListener::listen(const Endpoint& endpoint) {
-  if (nursery_.size() == 0) nursery_.spawn([this] { newcomers_.watch(); });
+  if (nursery_.size() == 0) nursery_.spawn([this] { pending_connections_.watch(); });
   TRY(std::unique_ptr<Listener> listener, listen_transport(lane_, endpoint, options_));
   nursery_.spawn([this, listener = std::move(listener)]() mutable { accept_all(*listener); });
   return Void{};
@@ -57,10 +57,10 @@ void ManagementListener::accept_all(Listener& listener) {
   for (;;) {
     Result<std::unique_ptr<Transport>> accepted = listener.accept();
     if (accepted) {
-      const bool is_near =
+      const bool is_unix_socket =
           (*accepted)->peer().host.empty();  // over the unix socket, which is root's
-      nursery_.spawn([this, is_near, transport = std::move(*accepted)]() mutable {
-        is_near ? serve(std::move(transport), nullptr) : serve_remote(std::move(transport));
+      nursery_.spawn([this, is_unix_socket, transport = std::move(*accepted)]() mutable {
+        is_unix_socket ? serve(std::move(transport), nullptr) : serve_remote(std::move(transport));
       });
       continue;
     }
@@ -78,12 +78,12 @@ void ManagementListener::serve_remote(std::unique_ptr<Transport> transport) {
                         remote_count_);
   }
   ++remote_count_;
-  Newcomers::StayPtr stay = newcomers_.admit(*transport);
-  serve(std::move(transport), std::move(stay));
+  Newcomers::StayPtr pending = pending_connections_.admit(*transport);
+  serve(std::move(transport), std::move(pending));
   --remote_count_;
 }
 
-void ManagementListener::serve(std::unique_ptr<Transport> transport, Newcomers::StayPtr stay) {
+void ManagementListener::serve(std::unique_ptr<Transport> transport, Newcomers::StayPtr pending) {
   std::array<std::byte, 4096> first;
   const iovec piece{.iov_base = first.data(), .iov_len = first.size()};
   const Result<std::size_t> count = transport->receive({&piece, 1});
@@ -91,39 +91,42 @@ void ManagementListener::serve(std::unique_ptr<Transport> transport, Newcomers::
   const std::string_view head(reinterpret_cast<const char*>(first.data()), *count);
   const bool is_tls = static_cast<unsigned char>(head[0]) == tls_handshake;
   const bool is_rpc = (static_cast<unsigned char>(head[0]) & rpc_record_bit) != 0;
-  auto replayed = std::make_unique<Replayed>(std::move(transport), std::span(first).first(*count));
+  auto prefixed =
+      std::make_unique<PrefixedTransport>(std::move(transport), std::span(first).first(*count));
   if (is_tls && head.contains(pool_protocol))
-    return serve_node_(std::move(replayed), std::move(stay));
-  const bool is_near = replayed->peer().host.empty();
+    return serve_node_(std::move(prefixed), std::move(pending));
+  const bool is_unix_socket = prefixed->peer().host.empty();
   const std::shared_ptr<TlsCredentials> credentials =
-      is_near ? nullptr : management_credentials(working_directory_);
+      is_unix_socket ? nullptr : management_credentials(working_directory_);
   if (credentials) {
-    if (is_tls) return serve_secure(std::move(replayed), std::move(stay), credentials);
+    if (is_tls) return serve_secure(std::move(prefixed), std::move(pending), credentials);
     return log_.warning(
         "{} speaks no TLS, which {}/secure-access demands: make that file there, too",
-        replayed->peer().text, working_directory_);
+        prefixed->peer().text, working_directory_);
   }
   if (is_tls)
     return log_.warning("{} speaks TLS, and this node does not: make {}/secure-access here, too",
-                        replayed->peer().text, working_directory_);
-  if (!is_rpc) return serve_cli_(*replayed, std::move(stay));
-  serve_rpc(std::move(replayed), std::move(stay));
+                        prefixed->peer().text, working_directory_);
+  if (!is_rpc) return serve_cli_(*prefixed, std::move(pending));
+  serve_rpc(std::move(prefixed), std::move(pending));
 }
 
-void ManagementListener::serve_secure(std::unique_ptr<Transport> transport, Newcomers::StayPtr stay,
+void ManagementListener::serve_secure(std::unique_ptr<Transport> transport,
+                                      Newcomers::StayPtr pending,
                                       std::shared_ptr<TlsCredentials> credentials) {
   TransportOptions options = options_;
   options.tls = std::move(credentials);
   Result<std::unique_ptr<Transport>> greeted = greet_accepted(std::move(transport), options);
-  if (greeted) return serve_rpc(*std::move(greeted), std::move(stay));
+  if (greeted) return serve_rpc(*std::move(greeted), std::move(pending));
   if (greeted.error() != Errno::canceled) log_.warning("{}", describe(greeted.error()));
 }
 
-void ManagementListener::serve_rpc(std::unique_ptr<Transport> transport, Newcomers::StayPtr stay) {
+void ManagementListener::serve_rpc(std::unique_ptr<Transport> transport,
+                                   Newcomers::StayPtr pending) {
   const std::string name = "management:" + transport->peer().text;
   const ConnectionPtr connection(
       new Connection(lane_, std::move(transport), programs_, ConnectionOptions{}, name));
-  connection->set_newcomer(std::move(stay), Connection::KnownBy::message);
+  connection->set_newcomer(std::move(pending), Connection::KnownBy::message);
   const Error reason = connection->run();
   log_.debug("connection of {} ended: {}", connection->peer().text, describe(reason));
 }

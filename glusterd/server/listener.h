@@ -17,11 +17,11 @@ namespace ashlar::glusterd {
 /// in its first message. Where the file secure-access is, all others that come over the network must speak it, too.
 class ManagementListener {
  public:
-  /// Serves one connection of the command line until it ends. `stay` is given up when the peer has said what it
+  /// Serves one connection of the command line until it ends. `pending` is given up when the peer has said what it
   /// wants; null: it came over the unix socket. Suspends.
-  using ServeCli = std::function<void(Transport&, Newcomers::StayPtr stay)>;
+  using ServeCli = std::function<void(Transport&, Newcomers::StayPtr pending)>;
   /// The same for another node.
-  using ServeNode = std::function<void(std::unique_ptr<Transport>, Newcomers::StayPtr stay)>;
+  using ServeNode = std::function<void(std::unique_ptr<Transport>, Newcomers::StayPtr pending)>;
 
   /// `working_directory`: of glusterd, where secure-access may be.
   /// `remote_max`: connections over the network at a time.
@@ -44,9 +44,9 @@ class ManagementListener {
  private:
   void accept_all(Listener& listener);
   void serve_remote(std::unique_ptr<Transport> transport);
-  void serve(std::unique_ptr<Transport> transport, Newcomers::StayPtr stay);
-  void serve_rpc(std::unique_ptr<Transport> transport, Newcomers::StayPtr stay);
-  void serve_secure(std::unique_ptr<Transport> transport, Newcomers::StayPtr stay,
+  void serve(std::unique_ptr<Transport> transport, Newcomers::StayPtr pending);
+  void serve_rpc(std::unique_ptr<Transport> transport, Newcomers::StayPtr pending);
+  void serve_secure(std::unique_ptr<Transport> transport, Newcomers::StayPtr pending,
                     std::shared_ptr<TlsCredentials> credentials);
 
   Lane& lane_;
@@ -58,7 +58,7 @@ class ManagementListener {
   const Log log_{"management"};
   std::vector<Program*> programs_;
   // All clients of a large pool may come at once.
-  Newcomers newcomers_{lane_, "management", {.count_max = 2048}};
+  Newcomers pending_connections_{lane_, "management", {.count_max = 2048}};
   std::size_t remote_count_ = 0;
   Nursery nursery_;
 };

@@ -27,7 +27,7 @@ namespace {
 constexpr const char* volume_id_xattr = "trusted.glusterfs.volume-id";
 constexpr const char* gfid_xattr = "trusted.gfid";
 constexpr const char* dirty_xattr = "trusted.afr.dirty";
-constexpr std::string_view copy_prefix = "trusted.afr.";
+constexpr std::string_view afr_prefix = "trusted.afr.";
 constexpr const char* test_xattr = "trusted.glusterfs.test";
 
 std::string parent_of(const std::string& path) {
@@ -173,7 +173,7 @@ Outcome<Void> prepare_brick(Brick& brick, const std::string& working_directory, 
   return Void{};
 }
 
-Outcome<Void> mark_brick(const Brick& brick, const Gfid& volume_id, bool force) {
+Outcome<Void> claim_brick_directory(const Brick& brick, const Gfid& volume_id, bool force) {
   const int flags = force ? 0 : XATTR_CREATE;
   if (::lsetxattr(brick.path.c_str(), volume_id_xattr, volume_id.bytes.data(),
                   volume_id.bytes.size(), flags) != 0) {
@@ -203,12 +203,12 @@ Outcome<Void> set_counters(const Brick& brick, const char* name, const Counters&
 
 }  // namespace
 
-Outcome<Void> mark_copy_dirty(const Brick& brick) {
+Outcome<Void> set_dirty_xattr(const Brick& brick) {
   return set_counters(brick, dirty_xattr, {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1});
 }
 
-Outcome<Void> mark_pending(const Brick& brick, const std::vector<std::string>& counters,
-                           bool is_granular) {
+Outcome<Void> add_pending_xattrs(const Brick& brick, const std::vector<std::string>& counters,
+                                 bool is_granular) {
   const std::array<std::uint32_t, 3> raised = all_changes(is_granular);
   for (const std::string& name : counters) {
     std::array<std::uint32_t, 3> words{};
@@ -228,29 +228,29 @@ Outcome<Void> mark_pending(const Brick& brick, const std::vector<std::string>& c
 namespace {
 
 /// The directory's xattrs that tell which copies lack something.
-std::vector<std::string> copy_xattrs(const std::string& path) {
+std::vector<std::string> afr_xattrs(const std::string& path) {
   std::string names(XATTR_LIST_MAX, '\0');
   const ssize_t size = ::llistxattr(path.c_str(), names.data(), names.size());
   names.resize(static_cast<std::size_t>(std::max<ssize_t>(size, 0)));
   std::vector<std::string> found;
   for (std::size_t at = 0; at < names.size(); at = names.find('\0', at) + 1)
-    if (names.compare(at, copy_prefix.size(), copy_prefix) == 0)
+    if (names.compare(at, afr_prefix.size(), afr_prefix) == 0)
       found.emplace_back(names.c_str() + at);
   return found;
 }
 
 }  // namespace
 
-void unmark_brick(const std::string& path, const Gfid& volume_id, bool was_missing) {
+void release_brick_directory(const std::string& path, const Gfid& volume_id, bool was_missing) {
   if (read_volume_id(path) == volume_id) {
     ::rmdir((path + "/.glusterfs").c_str());
-    for (const std::string& name : copy_xattrs(path)) ::lremovexattr(path.c_str(), name.c_str());
+    for (const std::string& name : afr_xattrs(path)) ::lremovexattr(path.c_str(), name.c_str());
     ::lremovexattr(path.c_str(), volume_id_xattr);
   }
   if (was_missing) ::rmdir(path.c_str());
 }
 
-bool is_marked_brick(const std::string& path) { return has_xattr(path, volume_id_xattr); }
+bool has_volume_id(const std::string& path) { return has_xattr(path, volume_id_xattr); }
 
 bool has_shards(const std::vector<Brick>& bricks) {
   for (const Brick& brick : bricks) {
@@ -282,7 +282,7 @@ Outcome<bool> check_brick_start(const Volume& volume, const Brick& brick, bool f
       return refuse(fmt::format("Failed to get extended attribute {} for brick dir {}. Reason : {}",
                                 volume_id_xattr, brick.path, reason(code)));
     }
-    TRY_VOID(mark_brick(brick, volume.id, true));
+    TRY_VOID(claim_brick_directory(brick, volume.id, true));
     return true;
   }
   if (found != volume.id) {

@@ -25,26 +25,26 @@ Outcome<Void> prepare_brick(Brick& brick, const std::string& working_directory, 
 Outcome<Void> check_xattrs(const Brick& brick);
 
 /// Writes the volume's id on the directory and makes `.glusterfs` in it.
-Outcome<Void> mark_brick(const Brick& brick, const Gfid& volume_id, bool force);
+Outcome<Void> claim_brick_directory(const Brick& brick, const Gfid& volume_id, bool force);
 
 /// Marks the root of an empty copy, so that no client takes it for the truth before it is filled.
 /// source  `spec/cluster.md` §3.14
-Outcome<Void> mark_copy_dirty(const Brick& brick);
+Outcome<Void> set_dirty_xattr(const Brick& brick);
 
 /// The brick, whose process does not note it, blames copies of its group that are empty. `counters` are their xattrs, of which one change
 /// of everything is added; the heal daemon's index gets the root.
-Outcome<Void> mark_pending(const Brick& brick, const std::vector<std::string>& counters,
-                           bool is_granular);
+Outcome<Void> add_pending_xattrs(const Brick& brick, const std::vector<std::string>& counters,
+                                 bool is_granular);
 
 /// Whether the directory has the id of some volume.
-bool is_marked_brick(const std::string& path);
+bool has_volume_id(const std::string& path);
 
 /// Whether any of them has pieces of sharded files.   source  `spec/cluster.md` §5.1
 bool has_shards(const std::vector<Brick>& bricks);
 
-/// Takes back what prepare_brick and mark_brick did to the directory for that volume. What somebody
+/// Takes back what prepare_brick and claim_brick_directory did to the directory for that volume. What somebody
 /// else put there stays. `was_missing`: the directory itself goes, too.
-void unmark_brick(const std::string& path, const Gfid& volume_id, bool was_missing);
+void release_brick_directory(const std::string& path, const Gfid& volume_id, bool was_missing);
 
 /// Whether a volume may start on this directory. `force` gives it the id that it lacks, and lets
 /// one that is missing pass: false then, the brick cannot be started.

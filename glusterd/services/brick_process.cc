@@ -67,8 +67,8 @@ std::vector<std::string> BrickProcess::command_line(const Gfid& node, ListenPort
   };
   if (ports.tcp != 0) listen("listen-port", ports.tcp);
   if (ports.rdma != 0) {
-    const auto told = std::ranges::find(words, "--brick-port") + 1;
-    *told += fmt::format(",{}", ports.rdma);
+    const auto port_argument = std::ranges::find(words, "--brick-port") + 1;
+    *port_argument += fmt::format(",{}", ports.rdma);
     listen("transport.rdma.listen-port", ports.rdma);
   }
   if (settings_.listen_port != cli_protocol::management_port) {

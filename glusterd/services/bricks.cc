@@ -17,8 +17,8 @@ BrickProcess* Bricks::find(const std::string& volume, const Brick& brick) {
 }
 
 bool Bricks::is_online(const std::string& volume, const Brick& brick) {
-  if (!is_here(brick)) {
-    const auto answers = elsewhere("online", Volume{.name = volume}, {brick});
+  if (!is_local(brick)) {
+    const auto answers = run_on_peers("online", Volume{.name = volume}, {brick});
     return answers && !answers->empty() && flag_in(answers->front(), "is_online");
   }
   const BrickProcess* process = find(volume, brick);
@@ -32,37 +32,37 @@ BrickProcess& Bricks::process_of(const Volume& volume, const Brick& brick) {
 }
 
 Outcome<Void> Bricks::check_start(const Volume& volume, bool force) {
-  TRY_VOID(check_start_here(volume, force));
-  TRY_VOID(elsewhere("check", volume, volume.bricks, {{"force", force}}));
+  TRY_VOID(check_start_local(volume, force));
+  TRY_VOID(run_on_peers("check", volume, volume.bricks, {{"force", force}}));
   return Void{};
 }
 
-Outcome<Void> Bricks::check_start_here(const Volume& volume, bool force) {
+Outcome<Void> Bricks::check_start_local(const Volume& volume, bool force) {
   for (const Brick& brick : volume.bricks) {
-    if (!is_here(brick)) continue;
+    if (!is_local(brick)) continue;
     TRY_VOID(offload([&] { return check_brick_start(volume, brick, force); }));
   }
   return Void{};
 }
 
 Outcome<Void> Bricks::start(const Volume& volume, const std::vector<Brick>& bricks, bool force) {
-  enum class Where : std::uint8_t { here, elsewhere };
+  enum class Where : std::uint8_t { local, remote };
   const std::vector<Outcome<Void>> outcomes =
-      parallel(std::array{Where::here, Where::elsewhere}, [&](Where where) -> Outcome<Void> {
-        if (where == Where::here) return start_here(volume, bricks, force);
-        TRY_VOID(elsewhere("start", volume, bricks, {{"force", force}}));
+      parallel(std::array{Where::local, Where::remote}, [&](Where where) -> Outcome<Void> {
+        if (where == Where::local) return start_local(volume, bricks, force);
+        TRY_VOID(run_on_peers("start", volume, bricks, {{"force", force}}));
         return Void{};
       });
   for (const Outcome<Void>& outcome : outcomes) TRY_VOID(outcome);
   return Void{};
 }
 
-Outcome<Void> Bricks::start_here(const Volume& volume, const std::vector<Brick>& bricks,
-                                 bool force) {
+Outcome<Void> Bricks::start_local(const Volume& volume, const std::vector<Brick>& bricks,
+                                  bool force) {
   const std::lock_guard lock(changing_);
   const std::vector<Outcome<Void>> outcomes =
       parallel(bricks, [&](const Brick& brick) -> Outcome<Void> {
-        if (!is_here(brick)) return Void{};
+        if (!is_local(brick)) return Void{};
         return start_one(volume, brick, force);
       });
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
@@ -120,12 +120,12 @@ Result<ListenPorts> Bricks::choose_ports(VolumeTransport transport) {
 }
 
 void Bricks::stop(const Volume& volume, const std::vector<Brick>& bricks) {
-  stop_here(volume, bricks);
-  if (const auto stopped = elsewhere("stop", volume, bricks); !stopped)
+  stop_local(volume, bricks);
+  if (const auto stopped = run_on_peers("stop", volume, bricks); !stopped)
     log_.error("volume {}: {}", volume.name, stopped.error().text);
 }
 
-void Bricks::stop_here(const Volume& volume, const std::vector<Brick>& bricks) {
+void Bricks::stop_local(const Volume& volume, const std::vector<Brick>& bricks) {
   const std::lock_guard lock(changing_);
   const VolumeRecord* record = cluster_.state().find(volume.name);
   const bool goes_on = record != nullptr && record->volume.status == VolumeStatus::started;
@@ -150,7 +150,7 @@ void Bricks::stop_unwanted(const Volume& volume, std::vector<Brick> bricks) {
 
 void Bricks::end(const Volume& volume, const std::vector<Brick>& bricks) {
   parallel(bricks, [&](const Brick& brick) {
-    if (is_here(brick)) process_of(volume, brick).stop();
+    if (is_local(brick)) process_of(volume, brick).stop();
     return Void{};
   });
   for (const Brick& brick : bricks) {
@@ -169,7 +169,7 @@ void Bricks::reconcile() {
     const Volume volume = record->volume;
     if (volume.status != VolumeStatus::started) {
       stop_unwanted(volume, volume.bricks);  // what a crash in the middle of a stop left running
-    } else if (const auto started = start_here(volume, volume.bricks, true); !started) {
+    } else if (const auto started = start_local(volume, volume.bricks, true); !started) {
       log_.error("volume {}: {}", volume.name, started.error().text);
     }
   }
@@ -177,7 +177,7 @@ void Bricks::reconcile() {
   for (const std::string& name : names) follow_one(name);
 }
 
-void Bricks::noticed(const std::string& name, const Brick& brick) {
+void Bricks::on_sign_in(const std::string& name, const Brick& brick) {
   const std::lock_guard lock(changing_);
   const VolumeRecord* record = cluster_.state().find(name);
   if (record == nullptr || find_brick(record->volume, brick_name(brick)) == nullptr) return;
@@ -196,10 +196,10 @@ void Bricks::disconnect() {
   for (auto& [name, process] : processes_) process->disconnect();
 }
 
-std::vector<Brick> Bricks::here(const Volume& volume, std::string_view name) const {
+std::vector<Brick> Bricks::local_bricks(const Volume& volume, std::string_view name) const {
   std::vector<Brick> bricks;
   for (const Brick& brick : volume.bricks)
-    if (is_here(brick) && (name.empty() || brick_name(brick) == name)) bricks.push_back(brick);
+    if (is_local(brick) && (name.empty() || brick_name(brick) == name)) bricks.push_back(brick);
   return bricks;
 }
 
@@ -213,10 +213,10 @@ std::vector<Result<nlohmann::json>> Bricks::ask(const Volume& volume,
 
 Result<nlohmann::json> Bricks::ask_one(const Volume& volume, const Brick& brick,
                                        msg::BrickOpProc procedure, const nlohmann::json& question) {
-  if (!is_here(brick)) {
+  if (!is_local(brick)) {
     const auto answers =
-        elsewhere("ask", volume, {brick},
-                  {{"procedure", static_cast<int>(procedure)}, {"question", question}});
+        run_on_peers("ask", volume, {brick},
+                     {{"procedure", static_cast<int>(procedure)}, {"question", question}});
     if (!answers) return fail(Errno::notconn, "glusterd", answers.error().text);
     if (!answers->empty()) return answers->front();
     return fail(Errno::notconn, "glusterd", fmt::format("{} is not connected", brick.host));

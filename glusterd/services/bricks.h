@@ -35,15 +35,15 @@ class Bricks {
   Outcome<Void> start(const Volume& volume, const std::vector<Brick>& bricks, bool force);
   /// The checks of start() alone.
   Outcome<Void> check_start(const Volume& volume, bool force);
-  Outcome<Void> check_start_here(const Volume& volume, bool force);
+  Outcome<Void> check_start_local(const Volume& volume, bool force);
   /// Ends the volume's bricks. Suspends.
   void stop(const Volume& volume) { stop(volume, volume.bricks); }
   /// Ends those of `bricks`, which are or were the volume's. Suspends.
   void stop(const Volume& volume, const std::vector<Brick>& bricks);
   /// start() and stop() for those of `bricks` that are on this node.
-  Outcome<Void> start_here(const Volume& volume, const std::vector<Brick>& bricks, bool force);
-  void stop_here(const Volume& volume, const std::vector<Brick>& bricks);
-  /// stop_here() for those that the configuration does not want to run, once it is their turn. Suspends.
+  Outcome<Void> start_local(const Volume& volume, const std::vector<Brick>& bricks, bool force);
+  void stop_local(const Volume& volume, const std::vector<Brick>& bricks);
+  /// stop_local() for those that the configuration does not want to run, once it is their turn. Suspends.
   void stop_unwanted(const Volume& volume, std::vector<Brick> bricks);
   /// The pool has changed these volumes: starts their bricks of this node that are new, ends those
   /// that are not wanted any more. What fails to start is tried again by supervise(). Suspends.
@@ -56,7 +56,7 @@ class Bricks {
   void reconcile();
   /// A brick of this node has signed in: takes it up, or ends it when its volume is stopped. One
   /// that a killed glusterd has started comes up without anybody waiting for it. Suspends.
-  void noticed(const std::string& volume, const Brick& brick);
+  void on_sign_in(const std::string& volume, const Brick& brick);
   /// Lets go of all bricks; they run on. Suspends.
   void disconnect();
 
@@ -64,20 +64,20 @@ class Bricks {
   bool is_online(const std::string& volume, const Brick& brick);
   /// The brick's process, or nullptr when it was never started here.
   BrickProcess* find(const std::string& volume, const Brick& brick);
-  bool is_here(const Brick& brick) const { return brick.node == cluster_.state().node; }
+  bool is_local(const Brick& brick) const { return brick.node == cluster_.state().node; }
 
   /// Has every other node that can be reached do something to those of `bricks` that are on it: see
-  /// do_errand(). Gives their answers. Suspends.
+  /// serve_remote_brick_op(). Gives their answers. Suspends.
   /// errors  the first refusal, with the node's name
-  Outcome<std::vector<nlohmann::json>> elsewhere(const char* action, const Volume& volume,
-                                                 const std::vector<Brick>& bricks,
-                                                 const nlohmann::json& more = {});
+  Outcome<std::vector<nlohmann::json>> run_on_peers(const char* action, const Volume& volume,
+                                                    const std::vector<Brick>& bricks,
+                                                    const nlohmann::json& more = {});
 
   /// The bricks of the volume on nodes that can be reached; that called `name` alone, unless it is
   /// empty.
-  std::vector<Brick> in_reach(const Volume& volume, std::string_view name = {}) const;
+  std::vector<Brick> reachable_bricks(const Volume& volume, std::string_view name = {}) const;
   /// The bricks of the volume on this node; that called `name` alone, unless it is empty.
-  std::vector<Brick> here(const Volume& volume, std::string_view name = {}) const;
+  std::vector<Brick> local_bricks(const Volume& volume, std::string_view name = {}) const;
   /// Asks every one of `bricks` at the same time; see BrickProcess::ask. Suspends.
   std::vector<Result<nlohmann::json>> ask(const Volume& volume, const std::vector<Brick>& bricks,
                                           msg::BrickOpProc procedure,

@@ -13,24 +13,26 @@ namespace {
 using Json = nlohmann::json;
 using std::chrono::seconds;
 
-constexpr Nanos first_retry = seconds(2);
-constexpr Nanos longest_retry = seconds(60);
+constexpr Nanos first_start_retry = seconds(2);
+constexpr Nanos longest_start_retry = seconds(60);
 
 }  // namespace
 
-std::vector<Brick> Bricks::in_reach(const Volume& volume, std::string_view name) const {
+std::vector<Brick> Bricks::reachable_bricks(const Volume& volume, std::string_view name) const {
   const std::vector<Gfid> nodes = pool_.reachable();
   std::vector<Brick> bricks;
   for (const Brick& brick : volume.bricks) {
-    const bool is_near = is_here(brick) || std::ranges::find(nodes, brick.node) != nodes.end();
-    if (is_near && (name.empty() || brick_name(brick) == name)) bricks.push_back(brick);
+    const bool is_reachable =
+        is_local(brick) || std::ranges::find(nodes, brick.node) != nodes.end();
+    if (is_reachable && (name.empty() || brick_name(brick) == name)) bricks.push_back(brick);
   }
   return bricks;
 }
 
-Outcome<std::vector<Json>> Bricks::elsewhere(const char* action, const Volume& volume,
-                                             const std::vector<Brick>& bricks, const Json& more) {
-  std::vector<std::pair<Pool::Node, Json>> errands;
+Outcome<std::vector<Json>> Bricks::run_on_peers(const char* action, const Volume& volume,
+                                                const std::vector<Brick>& bricks,
+                                                const Json& more) {
+  std::vector<std::pair<Pool::Node, Json>> remote_ops;
   for (const Pool::Node& node : pool_.others()) {
     Json texts = Json::array();
     for (const Brick& brick : bricks)
@@ -38,15 +40,15 @@ Outcome<std::vector<Json>> Bricks::elsewhere(const char* action, const Volume& v
     if (texts.empty() || !node.is_connected) continue;
     Json args = {{"action", action}, {"volume", encode(volume)}, {"bricks", std::move(texts)}};
     if (more.is_object()) args.update(more);
-    errands.emplace_back(node, std::move(args));
+    remote_ops.emplace_back(node, std::move(args));
   }
-  const auto answers = parallel(errands, [&](const auto& errand) {
-    return pool_.ask(errand.first,
-                     {.op = std::string(pool_op::bricks), .args = errand.second, .command = ""});
+  const auto answers = parallel(remote_ops, [&](const auto& remote_op) {
+    return pool_.ask(remote_op.first,
+                     {.op = std::string(pool_op::bricks), .args = remote_op.second, .command = ""});
   });
   std::vector<Json> data;
   for (std::size_t i = 0; i < answers.size(); ++i) {
-    const std::string name = errands[i].first.name();
+    const std::string name = remote_ops[i].first.name();
     if (!answers[i]) {
       return refuse(fmt::format("Commit failed on {}. {}", name, answers[i].error().detail),
                     cli_protocol::op_errno::node_down);
@@ -87,17 +89,18 @@ void Bricks::follow_one(const std::string& name) {
     std::erase_if(held_, [&](const Key& key) { return key.first == name; });
     return;
   }
-  for (const Brick& brick : here(volume)) {
+  for (const Brick& brick : local_bricks(volume)) {
     const Key key{name, brick_name(brick)};
     if (!processes_.contains(key) && !held_.contains(key)) missing.push_back(brick);
   }
   bool has_started_some = false;
   for (const Brick& brick : missing) {
-    if (start_here(volume, {brick}, false)) {
+    if (start_local(volume, {brick}, false)) {
       has_started_some = true;
       continue;
     }
-    failed_[{name, brick_name(brick)}] = {.at = lane_.now() + first_retry, .interval = first_retry};
+    failed_[{name, brick_name(brick)}] = {.at = lane_.now() + first_start_retry,
+                                          .interval = first_start_retry};
     woken_.notify_all();
   }
   if (has_started_some) follow_one(name);  // it may be stopped by now
@@ -118,11 +121,11 @@ void Bricks::supervise() {
       if (found == nullptr || record->volume.status != VolumeStatus::started) continue;
       const Volume volume = record->volume;
       const Brick brick = *found;
-      if (start_here(volume, {brick}, false)) {
+      if (start_local(volume, {brick}, false)) {
         follow_one(key.first);
         continue;
       }
-      const Nanos interval = std::min(2 * retry.interval, longest_retry);
+      const Nanos interval = std::min(2 * retry.interval, longest_start_retry);
       failed_[key] = {.at = lane_.now() + interval, .interval = interval};
     }
   }

@@ -28,10 +28,10 @@ std::string CreationJournal::file_of(const Gfid& volume_id) const {
 }
 
 Result<Void> CreationJournal::begin(const Gfid& volume_id, const std::vector<Brick>& bricks) {
-  KeyValues note;
+  KeyValues intent;
   for (const Brick& brick : bricks)
-    note.emplace_back(exists(brick.path) ? was_there : was_missing, brick.path);
-  return replace_file(ops_, file_of(volume_id), print_key_values(note));
+    intent.emplace_back(exists(brick.path) ? was_there : was_missing, brick.path);
+  return replace_file(ops_, file_of(volume_id), print_key_values(intent));
 }
 
 void CreationJournal::keep(const Gfid& volume_id) {
@@ -44,16 +44,16 @@ void CreationJournal::undo(const Gfid& volume_id, const std::vector<Brick>& bric
   const Result<std::string> text = read_file(file);
   if (!text && text.error() == Errno::noent) return;  // nothing was begun, or it is undone
   if (!text) return log_.error("cannot undo a creation: {}", describe(text.error()));
-  const Result<KeyValues> note = parse_key_values(*text, file);
-  if (!note) return log_.error("cannot undo a creation: {}", describe(note.error()));
-  for (const auto& [before, path] : *note) {
+  const Result<KeyValues> intent = parse_key_values(*text, file);
+  if (!intent) return log_.error("cannot undo a creation: {}", describe(intent.error()));
+  for (const auto& [before, path] : *intent) {
     if (std::ranges::find(bricks, path, &Brick::path) == bricks.end())
-      unmark_brick(path, volume_id, before == was_missing);
+      release_brick_directory(path, volume_id, before == was_missing);
   }
   keep(volume_id);
 }
 
-void CreationJournal::settle(const Gfid& volume_id, const ClusterState& state) {
+void CreationJournal::resolve(const Gfid& volume_id, const ClusterState& state) {
   std::vector<Brick> bricks;  // other nodes may have some with the same path
   for (const auto& [volume, record] : state.volumes)
     for (const Brick& brick : record.volume.bricks)
@@ -61,7 +61,7 @@ void CreationJournal::settle(const Gfid& volume_id, const ClusterState& state) {
   undo(volume_id, bricks);
 }
 
-std::vector<Gfid> CreationJournal::unsettled() const {
+std::vector<Gfid> CreationJournal::unresolved() const {
   std::vector<Gfid> ids;
   const Result<std::vector<std::string>> names = list_directory(directory_);
   if (!names) log_.error("{}", describe(names.error()));

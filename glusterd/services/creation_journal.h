@@ -27,9 +27,9 @@ class CreationJournal {
   /// are not in `bricks`, the bricks that the volume has on this node.
   void undo(const Gfid& volume_id, const std::vector<Brick>& bricks = {});
   /// Keeps or undoes what was cut off, by what the configuration says now.
-  void settle(const Gfid& volume_id, const ClusterState& state);
+  void resolve(const Gfid& volume_id, const ClusterState& state);
   /// The volumes that have notes.
-  std::vector<Gfid> unsettled() const;
+  std::vector<Gfid> unresolved() const;
 
  private:
   std::string file_of(const Gfid& volume_id) const;

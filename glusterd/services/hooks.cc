@@ -34,12 +34,12 @@ std::vector<std::string> hook_scripts(const std::string& directory) {
 
 void Hooks::run_everywhere(const std::string& phase, const std::string& event,
                            const std::vector<std::string>& arguments) {
-  run_here(phase, event, arguments);
+  run_local(phase, event, arguments);
   if (others_) others_(phase, event, arguments);
 }
 
-void Hooks::run_here(const std::string& phase, const std::string& event,
-                     const std::vector<std::string>& arguments) {
+void Hooks::run_local(const std::string& phase, const std::string& event,
+                      const std::vector<std::string>& arguments) {
   const std::string directory = directory_ + "/" + event + "/" + phase;
   if (phase == "pre") return run({directory, arguments});
   queued_.push_back({directory, arguments});

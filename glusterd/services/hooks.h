@@ -15,7 +15,7 @@ class Hooks {
  public:
   explicit Hooks(std::string directory) : directory_(std::move(directory)) {}
 
-  /// Has the other nodes of a pool run theirs. `phase`: "pre" or "post", see run_here(). May suspend.
+  /// Has the other nodes of a pool run theirs. `phase`: "pre" or "post", see run_local(). May suspend.
   using Others = std::function<void(const std::string& phase, const std::string& event,
                                     const std::vector<std::string>& arguments)>;
   void set_others(Others others) { others_ = std::move(others); }
@@ -29,8 +29,8 @@ class Hooks {
   void after(const std::string& event, const std::vector<std::string>& arguments) {
     run_everywhere("post", event, arguments);
   }
-  void run_here(const std::string& phase, const std::string& event,
-                const std::vector<std::string>& arguments);
+  void run_local(const std::string& phase, const std::string& event,
+                 const std::vector<std::string>& arguments);
   /// Ends the background work; the script that runs ends first. Suspends.
   void stop() { nursery_.close(); }
 

@@ -43,7 +43,7 @@ void PortmapProgram::expect_new_bricks() {
 void PortmapProgram::port_by_brick(IncomingCall& call) {
   const auto request = arguments_of<msg::PortByBrickRequest>(call);
   if (!request) return call.refuse(onc::AcceptStatus::garbage_arguments);
-  arrived_.wait_until([&] { return ever_here_.contains(request->brick); }, expects_until_);
+  arrived_.wait_until([&] { return ever_signed_in_.contains(request->brick); }, expects_until_);
   msg::PortByBrickReply reply;
   if (const auto port = portmap_.port_of(request->brick)) {
     constexpr std::int32_t brick_server = 4;
@@ -62,7 +62,7 @@ void PortmapProgram::sign_in(IncomingCall& call) {
     return call.reply_message(msg::SignReply{.op_ret = -1, .op_errno = EINVAL});
   const auto port = static_cast<std::uint16_t>(request->port);
   portmap_.sign_in(&call.connection(), request->brick, port, request->pid);
-  ever_here_.insert(request->brick);
+  ever_signed_in_.insert(request->brick);
   arrived_.notify_all();
   call.reply_message(msg::SignReply{});
   signed_in_(request->brick, port);

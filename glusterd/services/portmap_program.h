@@ -36,7 +36,7 @@ class PortmapProgram final : public Program {
 
   Portmap& portmap_;
   const SignedIn signed_in_;
-  std::set<std::string> ever_here_;
+  std::set<std::string> ever_signed_in_;
   Nanos expects_until_{0};
   Condition arrived_;
 };

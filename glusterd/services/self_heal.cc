@@ -87,10 +87,10 @@ void SelfHeal::reconcile() {
   for (const auto& [name, record] : cluster_.state().volumes) {
     if (is_wanted(record.volume))
       wanted.push_back(name);
-    else if (is_first_look_ && is_self_heal_compatible(record.volume))
+    else if (is_first_pass_ && is_self_heal_compatible(record.volume))
       daemon_of(name);  // what a crash in the middle of a stop left running ends, too
   }
-  is_first_look_ = false;
+  is_first_pass_ = false;
   for (const auto& [name, daemon] : daemons_)
     if (std::ranges::find(wanted, name) == wanted.end()) others.push_back(name);
   parallel(others, [this](const std::string& name) {
@@ -140,7 +140,7 @@ void SelfHeal::wake() {
   woken_.notify_all();
 }
 
-void SelfHeal::hurry(const std::string& volume) {
+void SelfHeal::start_now(const std::string& volume) {
   if (const auto found = daemons_.find(volume); found != daemons_.end())
     found->second.interval = Nanos{};
   wake();

@@ -37,7 +37,7 @@ class SelfHeal {
   /// tried again by supervise(). Suspends.
   void reconcile();
   /// Has supervise() start the volume's daemon now, even if it failed a moment ago. Does not suspend.
-  void hurry(const std::string& volume);
+  void start_now(const std::string& volume);
   /// reconcile() whenever the configuration changes or a daemon ends, until close(). One that ends
   /// again and again is started at growing intervals. Suspends.
   void supervise();
@@ -74,7 +74,7 @@ class SelfHeal {
   const Log log_{"management"};
   Mutex changing_;
   std::map<std::string, Daemon> daemons_;
-  bool is_first_look_ = true;
+  bool is_first_pass_ = true;
   bool is_woken_ = false;
   bool is_closing_ = false;
   Condition woken_;

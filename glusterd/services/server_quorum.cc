@@ -11,7 +11,7 @@ namespace {
 
 // Nodes find each other within this time after glusterd's start. Bricks that run are left alone so
 // long: they need not end because the daemon was restarted.
-constexpr Nanos start_patience = std::chrono::seconds(10);
+constexpr Nanos startup_grace = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -43,7 +43,7 @@ bool ServerQuorum::may_start(const Volume& volume) {
 }
 
 void ServerQuorum::supervise() {
-  woken_.wait_until([this] { return is_closing_ || is_met(); }, lane_.now() + start_patience);
+  woken_.wait_until([this] { return is_closing_ || is_met(); }, lane_.now() + startup_grace);
   while (!is_closing_) {
     is_woken_ = false;
     std::vector<Volume> volumes;
@@ -55,7 +55,7 @@ void ServerQuorum::supervise() {
 }
 
 void ServerQuorum::apply(const Volume& volume) {
-  const std::vector<Brick> here = bricks_.here(volume);
+  const std::vector<Brick> here = bricks_.local_bricks(volume);
   if (here.empty()) return;
   if (!allows(volume)) {
     const bool is_running = std::ranges::any_of(
@@ -63,11 +63,11 @@ void ServerQuorum::apply(const Volume& volume) {
     held_.insert(volume.name);
     if (!is_running) return;
     log_.error("quorum is lost: ending this node's bricks of volume {}", volume.name);
-    bricks_.stop_here(volume, here);
+    bricks_.stop_local(volume, here);
   } else if (held_.erase(volume.name) > 0) {
     log_.info("quorum is back: starting this node's bricks of volume {}", volume.name);
     // What does not start is logged with its reason.
-    (void)bricks_.start_here(volume, here, true);
+    (void)bricks_.start_local(volume, here, true);
   }
 }
 

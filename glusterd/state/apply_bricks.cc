@@ -11,14 +11,14 @@ namespace {
 // --- add-brick ----------------------------------------------------------------------------------
 
 /// The shape a volume is to have.
-struct Copies {
+struct ReplicaCounts {
   std::uint32_t replica = 1;
   std::uint32_t arbiter = 0;
 };
 
-Outcome<Copies> wanted_copies(const Volume& volume, const AddBricks& command) {
-  const Copies now{.replica = volume.type == VolumeType::replicate ? volume.replica : 1,
-                   .arbiter = volume.arbiter};
+Outcome<ReplicaCounts> wanted_counts(const Volume& volume, const AddBricks& command) {
+  const ReplicaCounts now{.replica = volume.type == VolumeType::replicate ? volume.replica : 1,
+                          .arbiter = volume.arbiter};
   if (command.replica == 0) return now;
   if (volume.stripe > 1 && command.replica != now.replica) {
     return refuse(
@@ -47,10 +47,11 @@ Outcome<Copies> wanted_copies(const Volume& volume, const AddBricks& command) {
     return refuse(
         " Volume must not be in stopped state when replica-count needs to  be increased.");
   }
-  return Copies{.replica = command.replica, .arbiter = adds_arbiter ? 1u : 0u};
+  return ReplicaCounts{.replica = command.replica, .arbiter = adds_arbiter ? 1u : 0u};
 }
 
-Outcome<Void> check_number(const Volume& volume, const AddBricks& command, const Copies& wanted) {
+Outcome<Void> check_number(const Volume& volume, const AddBricks& command,
+                           const ReplicaCounts& wanted) {
   const std::size_t given = command.bricks.size();
   const bool is_raise = wanted.replica > std::max(volume.replica, 1u);
   const std::size_t groups = volume.bricks.size() / group_size(volume);
@@ -70,13 +71,13 @@ Outcome<Void> check_number(const Volume& volume, const AddBricks& command, const
 }
 
 // New copies go to the end of their groups, new groups to the end of the volume.
-void insert_bricks(Volume& volume, const std::vector<Brick>& bricks, std::size_t copies_each) {
+void insert_bricks(Volume& volume, const std::vector<Brick>& bricks, std::size_t added_per_set) {
   const std::size_t size = group_size(volume);
-  const std::size_t groups = copies_each == 0 ? 0 : volume.bricks.size() / size;
+  const std::size_t groups = added_per_set == 0 ? 0 : volume.bricks.size() / size;
   for (std::size_t i = groups; i-- > 0;) {
-    const auto first = bricks.begin() + static_cast<std::ptrdiff_t>(i * copies_each);
+    const auto first = bricks.begin() + static_cast<std::ptrdiff_t>(i * added_per_set);
     volume.bricks.insert(volume.bricks.begin() + static_cast<std::ptrdiff_t>((i + 1) * size), first,
-                         first + static_cast<std::ptrdiff_t>(copies_each));
+                         first + static_cast<std::ptrdiff_t>(added_per_set));
   }
   if (groups == 0) volume.bricks.insert(volume.bricks.end(), bricks.begin(), bricks.end());
 }
@@ -89,12 +90,12 @@ std::vector<Brick> with_new_ids(const Volume& volume, std::vector<Brick> bricks)
 }
 
 // Copies want the client's threads for themselves: what GlusterFS sets at creation, too.
-void set_replica(VolumeRecord& record, const Copies& copies) {
+void set_replica(VolumeRecord& record, const ReplicaCounts& counts) {
   Volume& volume = record.volume;
   const bool was_replicated = volume.type == VolumeType::replicate;
-  volume.type = copies.replica > 1 ? VolumeType::replicate : VolumeType::distribute;
-  volume.replica = copies.replica;
-  volume.arbiter = copies.arbiter;
+  volume.type = counts.replica > 1 ? VolumeType::replicate : VolumeType::distribute;
+  volume.replica = counts.replica;
+  volume.arbiter = counts.arbiter;
   const bool is_replicated = volume.type == VolumeType::replicate;
   if (is_replicated != was_replicated)
     set_option(record, "performance.client-io-threads", is_replicated ? "off" : "on");
@@ -190,14 +191,14 @@ Outcome<Change> apply_command(ClusterState& state, const AddBricks& command) {
     return refuse(fmt::format("Unable to get volinfo for volume name {}", command.volume));
   VolumeRecord& record = found->second;
   Volume& volume = record.volume;
-  TRY(const Copies wanted, wanted_copies(volume, command));
+  TRY(const ReplicaCounts wanted, wanted_counts(volume, command));
   TRY_VOID(check_number(volume, command, wanted));
   TRY_VOID(check_spelling(command.bricks));
   TRY_VOID(check_lengths(volume, command.bricks));
   const bool is_raise = wanted.replica > volume.replica;
-  const std::size_t copies_each = is_raise ? wanted.replica - volume.replica : 0;
+  const std::size_t added_per_set = is_raise ? wanted.replica - volume.replica : 0;
   Volume grown = volume;
-  insert_bricks(grown, with_new_ids(volume, command.bricks), copies_each);
+  insert_bricks(grown, with_new_ids(volume, command.bricks), added_per_set);
   const std::size_t group = is_raise ? wanted.replica : group_size(volume);
   if (!command.force) {
     // What there is already was accepted once.

@@ -143,7 +143,7 @@ Outcome<Void> check_may_reset(const VolumeOption& option, bool is_set, bool forc
   return Void{};
 }
 
-std::unexpected<Refusal> unknown_key(std::string_view key) {
+std::unexpected<CommandError> unknown_key(std::string_view key) {
   return refuse(fmt::format("Option {} does not exist\n{}", key, suggest_option(key)));
 }
 

@@ -44,8 +44,8 @@ struct Change {
   bool cluster_options = false;
   bool identity = false;  // uuid or op-version
   bool peers = false;
-  bool is_of_pool = false;  // agreed on by all nodes: this one has to follow
-  std::string message;      // a sentence for the operator besides "success"
+  bool is_from_pool = false;  // agreed on by all nodes: this one has to follow
+  std::string message;        // a sentence for the operator besides "success"
 
   bool is_empty() const { return volumes.empty() && !cluster_options && !identity && !peers; }
   /// Has this one name what `other` names, too.

@@ -9,7 +9,7 @@
 namespace ashlar::glusterd {
 namespace {
 
-constexpr std::size_t piece_bytes = 1024;
+constexpr std::size_t block_bytes = 1024;
 
 // The checksum is over sorted lines, so that the order of options does not matter.
 std::string sorted_lines(std::string_view text) {
@@ -27,11 +27,11 @@ std::string sorted_lines(std::string_view text) {
 
 using State = std::array<std::uint8_t, 4>;
 
-void add_piece(State& state, std::string_view piece) {
+void add_block(State& state, std::string_view block) {
   if (state == State{}) state = {0xba, 0xbe, 0xb0, 0x0b};
-  const std::size_t size = piece.size();
+  const std::size_t size = block.size();
   const auto mixed = [&](std::size_t at, std::size_t shift) {
-    const auto byte = static_cast<std::uint8_t>(piece[at]);
+    const auto byte = static_cast<std::uint8_t>(block[at]);
     return static_cast<std::uint8_t>(static_cast<unsigned>(byte) << shift);
   };
   std::size_t i = 0;
@@ -47,8 +47,8 @@ std::uint32_t info_checksum(std::string_view text) {
   const std::string sorted = sorted_lines(text);
   State state{};
   for (std::string_view rest = sorted; !rest.empty();) {
-    add_piece(state, rest.substr(0, piece_bytes));
-    rest.remove_prefix(std::min(piece_bytes, rest.size()));
+    add_block(state, rest.substr(0, block_bytes));
+    rest.remove_prefix(std::min(block_bytes, rest.size()));
   }
   std::uint32_t sum = 0;
   for (std::size_t k = 4; k-- > 0;) sum = sum << 8 | state[k];

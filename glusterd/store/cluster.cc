@@ -15,9 +15,9 @@ Result<Void> Cluster::load() {
   return Void{};
 }
 
-void Cluster::set_order(Order order) {
-  order_ = std::move(order);
-  store_.set_is_copy(static_cast<bool>(order_));
+void Cluster::set_committer(Committer committer) {
+  committer_ = std::move(committer);
+  store_.set_is_journaled(static_cast<bool>(committer_));
 }
 
 Result<Void> Cluster::sync_files() {
@@ -26,7 +26,7 @@ Result<Void> Cluster::sync_files() {
 }
 
 Outcome<Change> Cluster::commit(const Command& command) {
-  if (order_) return order_(command);
+  if (committer_) return committer_(command);
   const std::lock_guard lock(changing_);
   ClusterState next = state_;
   TRY(Change change, next.apply(command));
@@ -44,7 +44,7 @@ Change Cluster::difference_to(const ClusterState& next) const {
               state_.options != next.options || state_.options_version != next.options_version,
           .identity = state_.op_version != next.op_version || state_.node != next.node,
           .peers = state_.peers != next.peers,
-          .is_of_pool = true};
+          .is_from_pool = true};
 }
 
 void Cluster::adopt(ClusterState next) {

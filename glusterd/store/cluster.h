@@ -15,7 +15,7 @@ class Cluster {
  public:
   using Listener = std::function<void(const Change&)>;
   /// Carries a command out on all nodes of a pool, as commit() does on one.
-  using Order = std::function<Outcome<Change>(const Command&)>;
+  using Committer = std::function<Outcome<Change>(const Command&)>;
 
   explicit Cluster(Store& store) : store_(store) {}
 
@@ -32,7 +32,7 @@ class Cluster {
   /// errors  the command's refusal
   Outcome<ClusterState> preview(const Command& command) const;
   /// In a pool, commit() is left to it; an empty one: this node is alone.
-  void set_order(Order order);
+  void set_committer(Committer committer);
   /// Before a pool's journal goes: from then on the files are all there is. Suspends.
   Result<Void> sync_files();
   /// What the pool has agreed on. It is in force when this returns; what the disk does not take is
@@ -57,7 +57,7 @@ class Cluster {
 
   Store& store_;
   const Log log_{"management"};
-  Order order_;
+  Committer committer_;
   Change unsaved_;
   ClusterState state_;
   BrickPorts ports_;

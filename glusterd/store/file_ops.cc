@@ -64,7 +64,7 @@ Result<Void> DiskOps::write_file(const std::string& path, std::string_view bytes
   return write_and_sync(file, path, bytes);
 }
 
-Result<Void> DiskOps::write_loosely(const std::string& path, std::string_view bytes, mode_t mode) {
+Result<Void> DiskOps::write_unsynced(const std::string& path, std::string_view bytes, mode_t mode) {
   const File file(::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode));
   return write_all(file, path, bytes);
 }
@@ -74,7 +74,7 @@ Result<Void> DiskOps::append_file(const std::string& path, std::string_view byte
   return write_and_sync(file, path, bytes);
 }
 
-Result<Void> DiskOps::append_loosely(const std::string& path, std::string_view bytes) {
+Result<Void> DiskOps::append_unsynced(const std::string& path, std::string_view bytes) {
   const File file(::open(path.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC));
   return write_all(file, path, bytes);
 }

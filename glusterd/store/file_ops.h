@@ -19,12 +19,12 @@ class FileOps {
   /// Makes or truncates the file, writes all bytes and syncs them to the disk.
   virtual Result<Void> write_file(const std::string& path, std::string_view bytes, mode_t mode) = 0;
   /// The same without the wait for the disk: a power loss may leave a part of the file, or none.
-  virtual Result<Void> write_loosely(const std::string& path, std::string_view bytes,
-                                     mode_t mode) = 0;
+  virtual Result<Void> write_unsynced(const std::string& path, std::string_view bytes,
+                                      mode_t mode) = 0;
   /// Adds the bytes to the end of the file, which is there, and syncs them to the disk.
   virtual Result<Void> append_file(const std::string& path, std::string_view bytes) = 0;
   /// The same without the wait for the disk: a power loss may take a part of the bytes away, or all.
-  virtual Result<Void> append_loosely(const std::string& path, std::string_view bytes) = 0;
+  virtual Result<Void> append_unsynced(const std::string& path, std::string_view bytes) = 0;
   virtual Result<Void> rename(const std::string& from, const std::string& to) = 0;
   /// Makes renames and new names in the directory survive a power loss.
   virtual Result<Void> sync_directory(const std::string& path) = 0;
@@ -41,9 +41,10 @@ class DiskOps final : public FileOps {
  public:
   Result<Void> make_directory(const std::string& path, mode_t mode) override;
   Result<Void> write_file(const std::string& path, std::string_view bytes, mode_t mode) override;
-  Result<Void> write_loosely(const std::string& path, std::string_view bytes, mode_t mode) override;
+  Result<Void> write_unsynced(const std::string& path, std::string_view bytes,
+                              mode_t mode) override;
   Result<Void> append_file(const std::string& path, std::string_view bytes) override;
-  Result<Void> append_loosely(const std::string& path, std::string_view bytes) override;
+  Result<Void> append_unsynced(const std::string& path, std::string_view bytes) override;
   Result<Void> rename(const std::string& from, const std::string& to) override;
   Result<Void> sync_directory(const std::string& path) override;
   Result<Void> remove_file(const std::string& path) override;
@@ -53,34 +54,35 @@ class DiskOps final : public FileOps {
 
 /// Changes files that may be a copy of what the disk has elsewhere: then without a wait for the disk, as they can be
 /// made anew after a power loss.
-class CopyOps final : public FileOps {
+class RelaxedSyncOps final : public FileOps {
  public:
   /// `ops` outlives it.
-  explicit CopyOps(FileOps& ops) : ops_(ops) {}
-  void set_is_copy(bool is_copy) { is_copy_ = is_copy; }
-  bool is_copy() const { return is_copy_; }
+  explicit RelaxedSyncOps(FileOps& ops) : ops_(ops) {}
+  void set_is_journaled(bool is_journaled) { is_journaled_ = is_journaled; }
+  bool is_journaled() const { return is_journaled_; }
 
   Result<Void> make_directory(const std::string& path, mode_t mode) override {
     return ops_.make_directory(path, mode);
   }
   Result<Void> write_file(const std::string& path, std::string_view bytes, mode_t mode) override {
-    return is_copy_ ? ops_.write_loosely(path, bytes, mode) : ops_.write_file(path, bytes, mode);
+    return is_journaled_ ? ops_.write_unsynced(path, bytes, mode)
+                         : ops_.write_file(path, bytes, mode);
   }
-  Result<Void> write_loosely(const std::string& path, std::string_view bytes,
-                             mode_t mode) override {
-    return ops_.write_loosely(path, bytes, mode);
+  Result<Void> write_unsynced(const std::string& path, std::string_view bytes,
+                              mode_t mode) override {
+    return ops_.write_unsynced(path, bytes, mode);
   }
   Result<Void> append_file(const std::string& path, std::string_view bytes) override {
     return ops_.append_file(path, bytes);
   }
-  Result<Void> append_loosely(const std::string& path, std::string_view bytes) override {
-    return ops_.append_loosely(path, bytes);
+  Result<Void> append_unsynced(const std::string& path, std::string_view bytes) override {
+    return ops_.append_unsynced(path, bytes);
   }
   Result<Void> rename(const std::string& from, const std::string& to) override {
     return ops_.rename(from, to);
   }
   Result<Void> sync_directory(const std::string& path) override {
-    return is_copy_ ? Result<Void>() : ops_.sync_directory(path);
+    return is_journaled_ ? Result<Void>() : ops_.sync_directory(path);
   }
   Result<Void> remove_file(const std::string& path) override { return ops_.remove_file(path); }
   Result<Void> remove_directory(const std::string& path) override {
@@ -90,7 +92,7 @@ class CopyOps final : public FileOps {
 
  private:
   FileOps& ops_;
-  bool is_copy_ = false;
+  bool is_journaled_ = false;
 };
 
 /// Writes `path`.tmp, renames it over `path` and syncs the directory: readers and crashes see the

@@ -184,14 +184,14 @@ Result<Void> Store::write_bricks(const VolumeRecord& record, const std::string& 
 }
 
 Result<Void> Store::delete_volume(const std::string& name) {
-  const std::string grave = path("trash/" + name + std::string(deleted_suffix));
-  TRY_VOID(remove_tree(ops_, grave));
-  TRY_VOID(ops_.rename(volume_path(name), grave));
+  const std::string trash_path = path("trash/" + name + std::string(deleted_suffix));
+  TRY_VOID(remove_tree(ops_, trash_path));
+  TRY_VOID(ops_.rename(volume_path(name), trash_path));
   std::erase_if(ports_, [&](const auto& port) { return port.first.first == name; });
   const auto finish = [&]() -> Result<Void> {
     TRY_VOID(ops_.sync_directory(path("vols")));
     TRY_VOID(ops_.sync_directory(path("trash")));
-    return remove_tree(ops_, grave);
+    return remove_tree(ops_, trash_path);
   };
   if (const Result<Void> finished = finish(); !finished)
     log_.warning("volume {} is deleted, its files go at the next start: {}", name,

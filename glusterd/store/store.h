@@ -38,7 +38,7 @@ class Store {
   Result<ClusterState> load(const Gfid& fresh_node);
 
   /// Whether the pool's journal has all volumes, too. load() sees for itself.
-  void set_is_copy(bool is_copy) { ops_.set_is_copy(is_copy); }
+  void set_is_journaled(bool is_journaled) { ops_.set_is_journaled(is_journaled); }
   /// Makes a copy as good as the journal. Blocks.
   Result<Void> sync() { return disk_.sync_all(directory_); }
 
@@ -90,7 +90,7 @@ class Store {
   std::uint16_t port_of(const std::string& volume, const Brick& brick) const;
 
   FileOps& disk_;
-  CopyOps ops_{disk_};  // for all that belongs to volumes
+  RelaxedSyncOps ops_{disk_};  // for all that belongs to volumes
   const std::string directory_;
   const std::string home_;
   BrickPorts ports_;

@@ -28,7 +28,7 @@ bool exists(const std::string& path) {
 
 Result<ClusterState> Store::load(const Gfid& fresh_node) {
   TRY_VOID(make_layout());
-  ops_.set_is_copy(exists(path("pool/journal")));
+  ops_.set_is_journaled(exists(path("pool/journal")));
   TRY_VOID(empty_trash());
   ClusterState state;
   TRY_VOID(load_identity(state, fresh_node));
@@ -40,7 +40,7 @@ Result<ClusterState> Store::load(const Gfid& fresh_node) {
     if (!is_directory(volume_path(name))) continue;
     const Result<Void> loaded = load_volume(state, name);
     if (loaded) continue;
-    if (!ops_.is_copy()) return std::unexpected(loaded.error());
+    if (!ops_.is_journaled()) return std::unexpected(loaded.error());
     log_.warning("{}; volume {} is written anew from the pool's journal", describe(loaded.error()),
                  name);
   }
@@ -91,8 +91,8 @@ Result<Void> Store::load_identity(ClusterState& state, const Gfid& fresh_node) {
   }
   const std::string upgrade = path("glusterd.upgrade");
   const std::string maximum = fmt::format("maximum-operating-version={}\n", op_version_max);
-  TRY(const std::string noted, read_if_there(upgrade));
-  if (noted != maximum) TRY_VOID(replace_file(ops_, upgrade, maximum));
+  TRY(const std::string stored, read_if_there(upgrade));
+  if (stored != maximum) TRY_VOID(replace_file(ops_, upgrade, maximum));
   return Void{};
 }
 
@@ -192,11 +192,11 @@ Result<Void> Store::load_volume(ClusterState& state, const std::string& name) {
 Result<Void> Store::repair_volume(const ClusterState& state, const VolumeRecord& record) {
   const std::string directory = volume_path(record.volume.name);
   TRY(const std::string info, read_file(directory + "/info"));
-  TRY(const std::string noted, read_if_there(directory + "/cksum"));
-  bool is_whole = noted == fmt::format("info={}\n", info_checksum(info));
+  TRY(const std::string stored, read_if_there(directory + "/cksum"));
+  bool is_whole = stored == fmt::format("info={}\n", info_checksum(info));
   for (const auto& [file, text] : make_volfiles(record.volume, state.node, home_)) {
     const Result<std::string> there = read_file(fmt::format("{}/{}", directory, file));
-    if (ops_.is_copy() && there) {
+    if (ops_.is_journaled() && there) {
       is_whole = is_whole && *there == text;
     } else {
       is_whole = is_whole && (there || there.error() != Errno::noent ||

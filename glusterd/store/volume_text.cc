@@ -77,13 +77,14 @@ class Reader {
   std::uint64_t wide(std::string_view key, std::uint64_t maximum, const std::uint64_t* fallback) {
     Result<std::uint64_t> value = number_value(pairs_, key, file_, maximum, fallback);
     if (value) return *value;
-    note(value.error());
+    record_error(value.error());
     return 0;
   }
   std::string text(std::string_view key) {
     const std::string* value = find_value(pairs_, key);
     if (value != nullptr) return *value;
-    note(Error(Errno::inval, "glusterd", fmt::format("{}: the line {}=… is missing", file_, key)));
+    record_error(
+        Error(Errno::inval, "glusterd", fmt::format("{}: the line {}=… is missing", file_, key)));
     return "";
   }
   std::string text_or(std::string_view key, std::string_view fallback) const {
@@ -94,11 +95,13 @@ class Reader {
     const std::string value = text(key);
     const auto uuid = Gfid::parse(value);
     if (uuid) return *uuid;
-    note(Error(Errno::inval, "glusterd", fmt::format("{}: {}={} is no UUID", file_, key, value)));
+    record_error(
+        Error(Errno::inval, "glusterd", fmt::format("{}: {}={} is no UUID", file_, key, value)));
     return {};
   }
   void wrong(std::string_view key, std::string_view why) {
-    note(Error(Errno::inval, "glusterd", fmt::format("{}: {}={} {}", file_, key, text(key), why)));
+    record_error(
+        Error(Errno::inval, "glusterd", fmt::format("{}: {}={} {}", file_, key, text(key), why)));
   }
   Result<Void> outcome() const {
     if (is_good_) return Void{};
@@ -106,7 +109,7 @@ class Reader {
   }
 
  private:
-  void note(const Error& error) {
+  void record_error(const Error& error) {
     if (is_good_) error_ = error;
     is_good_ = false;
   }

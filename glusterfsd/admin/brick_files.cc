@@ -54,8 +54,8 @@ Result<std::string> clear_locks(Graph& graph, const LocksToClear& what) {
   return get_text(graph, std::move(inode), name);
 }
 
-Result<Void> blame_copies(Graph& graph, const std::vector<std::string>& counters,
-                          bool is_granular) {
+Result<Void> blame_replicas(Graph& graph, const std::vector<std::string>& counters,
+                            bool is_granular) {
   std::string everything;  // 32 bits each, in network order
   for (const std::uint32_t changes : all_changes(is_granular))
     everything.append(3, '\0').push_back(static_cast<char>(changes));

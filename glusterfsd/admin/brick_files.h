@@ -29,6 +29,7 @@ Result<std::string> clear_locks(Graph& graph, const LocksToClear& what);
 
 /// The brick notes that copies of its group are empty: one change of everything on each of their `counters`. Suspends.
 /// errors  those of xattrop
-Result<Void> blame_copies(Graph& graph, const std::vector<std::string>& counters, bool is_granular);
+Result<Void> blame_replicas(Graph& graph, const std::vector<std::string>& counters,
+                            bool is_granular);
 
 }  // namespace ashlar

@@ -27,13 +27,13 @@ Result<Json> question_of(const msg::BrickOpRequest& request) {
 /// Waits until the new option, which comes with the volfile, is in force. Suspends.
 /// errors  timedout: it did not come
 Result<Void> await_barrier(const Graph& graph, bool is_up) {
-  constexpr Nanos patience = std::chrono::seconds(10), pause = std::chrono::milliseconds(5);
+  constexpr Nanos wait_max = std::chrono::seconds(10), pause = std::chrono::milliseconds(5);
   const auto holds = [&](const XlatorSpec& one) {
     const auto option = one.options.find("barrier");
     return one.type == "features/barrier" && option != one.options.end() &&
            option_text::parse_bool(option->second) == is_up;
   };
-  const Nanos end = graph.lane().now() + patience;
+  const Nanos end = graph.lane().now() + wait_max;
   while (std::ranges::none_of(graph.spec(), holds)) {
     if (graph.lane().now() >= end)
       return fail(Errno::timedout, "brick", "it did not hear of the barrier");
@@ -117,7 +117,7 @@ Result<Json> BrickOps::operate(Graph& graph, const Json& question) {
     return Json{{"cleared", std::move(cleared)}};
   }
   if (question.at("action") == "blame") {
-    TRY_VOID(blame_copies(graph, question.at("counters"), question.at("is_granular")));
+    TRY_VOID(blame_replicas(graph, question.at("counters"), question.at("is_granular")));
     return Json{{"has_noted", true}};
   }
   if (question.at("action") == "barrier") {

@@ -69,7 +69,7 @@ Result<Dict> get_xattr(Xlator& xlator, const InodePtr& inode, std::string_view n
   return std::move(reply.dict);
 }
 
-Result<std::vector<Xlator*>> replica_groups(Graph& graph) {
+Result<std::vector<Xlator*>> replica_sets(Graph& graph) {
   std::vector<Xlator*> groups = graph.top().children();
   for (const Xlator* group : groups) {
     if (group->type() == "cluster/replicate" || group->type() == "cluster/disperse") continue;

@@ -16,7 +16,7 @@ Result<Dict> get_xattr(Xlator& xlator, const InodePtr& inode, std::string_view n
 
 /// The replica groups of a heal daemon's graph.
 /// errors  opnotsupp: a group of another kind
-Result<std::vector<Xlator*>> replica_groups(Graph& graph);
+Result<std::vector<Xlator*>> replica_sets(Graph& graph);
 
 /// The objects that the index of the brick behind `leaf` names in any of its three directories,
 /// each once; the first 50,000 of each. cost  3 round trips for each directory. Suspends.

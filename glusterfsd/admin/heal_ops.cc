@@ -86,7 +86,7 @@ Result<Json> brick_count(Graph& graph, Xlator&, Xlator& leaf) {
 
 /// Asks for the size of the index. A brick that was started just now is not connected yet: waits
 /// for it until then (lane time). Suspends
-Result<Dict> ask_when_there(Graph& graph, Xlator& leaf, Nanos until) {
+Result<Dict> await_index_count(Graph& graph, Xlator& leaf, Nanos until) {
   for (;;) {
     Result<Dict> answer = get_xattr(leaf, graph.inodes().root(), index_count);
     const bool may_come = !answer && answer.error() == Errno::notconn && graph.lane().now() < until;
@@ -98,13 +98,13 @@ Result<Dict> ask_when_there(Graph& graph, Xlator& leaf, Nanos until) {
 /// Tells each group to heal what its bricks' indices name, or everything; it does so by and by.
 /// errors  notconn: a brick is down; what can be healed without it is healed
 Result<Json> launch_heal(Graph& graph, std::string_view what) {
-  TRY(const std::vector<Xlator*> groups, replica_groups(graph));
+  TRY(const std::vector<Xlator*> groups, replica_sets(graph));
   const Nanos until = graph.lane().now() + std::chrono::seconds(5);
   Result<Json> outcome = Json::object();
   for (Xlator* group : groups) {
     TRY_VOID(get_xattr(*group, graph.inodes().root(), what));
     for (Xlator* leaf : group->children()) {
-      const Result<Dict> answer = ask_when_there(graph, *leaf, until);
+      const Result<Dict> answer = await_index_count(graph, *leaf, until);
       if (!answer) outcome = std::unexpected(answer.error());
     }
   }
@@ -137,7 +137,7 @@ Result<Json> brick_crawls(Graph& graph, Xlator& group, Xlator& leaf) {
 
 template <class Ask>
 Result<Json> for_each_brick(Graph& graph, Ask ask) {
-  TRY(const std::vector<Xlator*> groups, replica_groups(graph));
+  TRY(const std::vector<Xlator*> groups, replica_sets(graph));
   Json all = Json::array();
   for (Xlator* group : groups) {
     Json bricks = Json::array();

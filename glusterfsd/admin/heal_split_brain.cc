@@ -28,7 +28,7 @@ class Resolver {
     if (path.starts_with(gfid_prefix)) {
       const auto gfid = Gfid::parse(std::string(path.substr(gfid_prefix.size())));
       if (!gfid) return fail(Errno::inval, {}, "it is no gfid");
-      return look(group, Loc::of(graph_.inodes().intern(*gfid)), was_healed);
+      return look_up(group, Loc::of(graph_.inodes().intern(*gfid)), was_healed);
     }
     InodePtr inode = graph_.inodes().root();
     while (inode && !path.empty()) {
@@ -36,20 +36,20 @@ class Resolver {
       const std::string name(path.substr(0, path.find('/')));
       if (name.empty()) break;
       path.remove_prefix(name.size());
-      TRY(inode, look(group, Loc::of(inode, name), was_healed));
+      TRY(inode, look_up(group, Loc::of(inode, name), was_healed));
     }
     return inode;
   }
 
   /// Empty when it is healed.
-  std::string settle(Xlator& group, const InodePtr& inode) const {
+  std::string heal(Xlator& group, const InodePtr& inode) const {
     const Result<Dict> answer = get_xattr(group, inode, heal_names::split_brain, xdata_);
     if (!answer) return describe(answer.error());
     return std::string(answer->get_text(heal_names::failure).value_or(""));
   }
 
  private:
-  Result<InodePtr> look(Xlator& group, const Loc& loc, bool& was_healed) const {
+  Result<InodePtr> look_up(Xlator& group, const Loc& loc, bool& was_healed) const {
     Call call = heal_tool_call();
     Lookup op{.loc = loc, .xdata = xdata_};
     const Result<Lookup::Reply> found = group.fop(call, op);
@@ -67,7 +67,7 @@ class Resolver {
   Dict xdata_;
 };
 
-Json told(std::string name, const std::string& failure) {
+Json file_result(std::string name, const std::string& failure) {
   Json file = {{"name", std::move(name)}};
   if (!failure.empty()) file["failure"] = failure;
   return file;
@@ -82,22 +82,22 @@ Result<Json> resolve_file(const Resolver& resolver, const std::vector<Xlator*>& 
     TRY(const InodePtr inode, resolver.find(*group, file, was_healed));
     if (!inode) continue;
     is_known = true;
-    const std::string said = resolver.settle(*group, inode);
+    const std::string said = resolver.heal(*group, inode);
     was_healed = was_healed || said.empty();
     if (!said.empty()) failure = said;
   }
   if (!is_known)
     return fail(Errno::noent, {},
                 fmt::format("Lookup failed on {}:No such file or directory.", file));
-  return Json{{"files", Json::array({told(file, was_healed ? std::string() : failure)})}};
+  return Json{{"files", Json::array({file_result(file, was_healed ? std::string() : failure)})}};
 }
 
 Result<Json> resolve_all(Graph& graph, const Resolver& resolver, Xlator& group, Xlator& leaf) {
   TRY(const std::vector<Gfid> gfids, indexed_objects(graph, leaf));
   Json files = Json::array();
   for (const Gfid& gfid : gfids) {
-    const std::string failure = resolver.settle(group, graph.inodes().intern(gfid));
-    files.push_back(told(fmt::format("gfid:{}", gfid.text()), failure));
+    const std::string failure = resolver.heal(group, graph.inodes().intern(gfid));
+    files.push_back(file_result(fmt::format("gfid:{}", gfid.text()), failure));
   }
   return Json{{"files", std::move(files)}};
 }
@@ -105,7 +105,7 @@ Result<Json> resolve_all(Graph& graph, const Resolver& resolver, Xlator& group, 
 }  // namespace
 
 Result<Json> resolve_split_brain(Graph& graph, HealOp op, const Json& question) {
-  TRY(std::vector<Xlator*> groups, replica_groups(graph));
+  TRY(std::vector<Xlator*> groups, replica_sets(graph));
   const std::string file = question.value("file", "");
   if (op != HealOp::source_brick) return resolve_file(Resolver(graph, op, {}), groups, file);
   const auto number = question.at("group").get<std::size_t>();

@@ -17,16 +17,16 @@ namespace {
 const Gfid self = Gfid::reserved(1), other = Gfid::reserved(2);
 
 /// A disk that keeps nothing, and nobody to talk to.
-class Nowhere final : public raft::World {
+class Nowhere final : public raft::Environment {
  public:
   Nanos now() override { return now_ += std::chrono::milliseconds(700); }
   std::uint64_t random() override { return 7; }
   void send(raft::Message message) override {
     if (!raft::decode_message(raft::encode(message))) std::abort();
   }
-  Result<raft::Saved> load() override {
-    raft::Saved saved{.self = self, .ballot = {.term = 1}, .committed = 1};
-    saved.snapshot = {.index = 1, .term = 1, .state = glusterd::Machine{}.snapshot()};
+  Result<raft::PersistentState> load() override {
+    raft::PersistentState saved{.self = self, .ballot = {.term = 1}, .committed = 1};
+    saved.snapshot = {.index = 1, .term = 1, .state = glusterd::StateMachine{}.snapshot()};
     saved.snapshot.members.list = {{.id = self, .role = raft::Role::voter},
                                    {.id = other, .role = raft::Role::voter}};
     return saved;
@@ -34,7 +34,7 @@ class Nowhere final : public raft::World {
   Result<Void> append(const raft::Record&) override { return Void{}; }
   Result<Void> write() override { return Void{}; }
   Result<Void> sync() override { return Void{}; }
-  Result<Void> replace(const raft::Saved&) override { return Void{}; }
+  Result<Void> replace(const raft::PersistentState&) override { return Void{}; }
 
  private:
   Nanos now_{};
@@ -45,7 +45,7 @@ void converse(std::string_view lines) {
   Nowhere world;
   raft::Raft node(world, {});
   if (!node.start()) std::abort();
-  glusterd::Machine machine;
+  glusterd::StateMachine machine;
   while (!lines.empty()) {
     const std::size_t end = std::min(lines.find('\n'), lines.size());
     Result<raft::Message> message = raft::decode_message(lines.substr(0, end));
@@ -56,7 +56,7 @@ void converse(std::string_view lines) {
     node.receive(*message);
     node.tick();
     while (const auto step = node.next_committed())
-      if (!std::visit([&](const auto& one) { return machine.take(one, self); }, *step)) return;
+      if (!std::visit([&](const auto& one) { return machine.apply(one, self); }, *step)) return;
   }
 }
 

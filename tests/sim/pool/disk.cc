@@ -29,7 +29,7 @@ void Disk::spoil(const std::string& path, std::size_t certain_bytes) {
   check(text.has_value(), "a file that was written is there");
   certain_bytes = std::min(certain_bytes, text->size());
   const std::size_t left_bytes = certain_bytes + draw(text->size() - certain_bytes + 1);
-  must(files_.write_loosely(path, text->substr(0, left_bytes), 0600));
+  must(files_.write_unsynced(path, text->substr(0, left_bytes), 0600));
 }
 
 // Of a file, or of a directory with all that is in it.
@@ -70,11 +70,11 @@ Result<Void> Disk::write_file(const std::string& path, std::string_view bytes, m
   return files_.write_file(path, bytes, mode);
 }
 
-Result<Void> Disk::write_loosely(const std::string& path, std::string_view bytes, mode_t mode) {
+Result<Void> Disk::write_unsynced(const std::string& path, std::string_view bytes, mode_t mode) {
   TRY_VOID(step(
-      [&] { must(files_.write_loosely(path, bytes.substr(0, draw(bytes.size() + 1)), mode)); }));
+      [&] { must(files_.write_unsynced(path, bytes.substr(0, draw(bytes.size() + 1)), mode)); }));
   loose_[path] = 0;
-  return files_.write_loosely(path, bytes, mode);
+  return files_.write_unsynced(path, bytes, mode);
 }
 
 Result<Void> Disk::append_file(const std::string& path, std::string_view bytes) {
@@ -83,11 +83,11 @@ Result<Void> Disk::append_file(const std::string& path, std::string_view bytes) 
   return files_.append_file(path, bytes);
 }
 
-Result<Void> Disk::append_loosely(const std::string& path, std::string_view bytes) {
+Result<Void> Disk::append_unsynced(const std::string& path, std::string_view bytes) {
   TRY_VOID(
-      step([&] { must(files_.append_loosely(path, bytes.substr(0, draw(bytes.size() + 1)))); }));
+      step([&] { must(files_.append_unsynced(path, bytes.substr(0, draw(bytes.size() + 1)))); }));
   loose_.emplace(path, std::filesystem::file_size(path));
-  return files_.append_loosely(path, bytes);
+  return files_.append_unsynced(path, bytes);
 }
 
 Result<Void> Disk::rename(const std::string& from, const std::string& to) {

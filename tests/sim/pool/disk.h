@@ -27,9 +27,10 @@ class Disk final : public glusterd::FileOps {
 
   Result<Void> make_directory(const std::string& path, mode_t mode) override;
   Result<Void> write_file(const std::string& path, std::string_view bytes, mode_t mode) override;
-  Result<Void> write_loosely(const std::string& path, std::string_view bytes, mode_t mode) override;
+  Result<Void> write_unsynced(const std::string& path, std::string_view bytes,
+                              mode_t mode) override;
   Result<Void> append_file(const std::string& path, std::string_view bytes) override;
-  Result<Void> append_loosely(const std::string& path, std::string_view bytes) override;
+  Result<Void> append_unsynced(const std::string& path, std::string_view bytes) override;
   Result<Void> rename(const std::string& from, const std::string& to) override;
   Result<Void> sync_directory(const std::string& path) override;
   Result<Void> remove_file(const std::string& path) override;

@@ -96,15 +96,15 @@ Result<Void> Hosts::found() {
   const auto about = [](std::size_t host) {
     return encode(Contact{.uuid = host_uuid(host), .hostnames = {host_name(host)}});
   };
-  glusterd::Replication& first = hosts_[0].process->replication;
-  TRY_VOID(first.found(about(0)));
+  glusterd::Consensus& first = hosts_[0].process->replication;
+  TRY_VOID(first.bootstrap(about(0)));
   hosts_[0].member = first.self();
   for (std::size_t host = 1; host < hosts_.size(); ++host) {
     const raft::Member member{.id = lane_.new_gfid(), .about = about(host)};
     hosts_[host].member = member.id;
     raft::Members members = first.members();
     members.list.push_back(member);
-    glusterd::Replication& other = hosts_[host].process->replication;
+    glusterd::Consensus& other = hosts_[host].process->replication;
     TRY_VOID(other.join(member.id, members));
     if (const auto taken = first.change(member); !taken)
       return fail(Errno::inval, "pool-sim", taken.error().text);
@@ -148,7 +148,7 @@ Result<Void> Hosts::forward(std::size_t from, const Gfid& leader, const std::str
   travel();
   const ProcessPtr target = reach(from, to);
   if (target == nullptr) return fail(Errno::notconn, "pool-sim", "no connection");
-  const Result<Void> taken = target->replication.take(proposal);
+  const Result<Void> taken = target->replication.accept_proposal(proposal);
   travel();
   if (reach(from, to) != target || chance(faults.loss))
     return fail(Errno::timedout, "pool-sim", "no answer");

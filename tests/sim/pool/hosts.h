@@ -26,7 +26,7 @@ struct Process {
   Disk disk;
   glusterd::Store store;
   glusterd::Cluster cluster;
-  glusterd::Replication replication;
+  glusterd::Consensus replication;
   bool takes_commands = false;
   Nursery nursery;
 };
@@ -45,7 +45,7 @@ class Hosts {
 
   /// Makes one pool of all. Suspends. errors  what hindered it
   Result<Void> found();
-  /// Suspends. errors  as Store::load, Replication::load; the host stays down
+  /// Suspends. errors  as Store::load, Consensus::load; the host stays down
   Result<Void> start(std::size_t host);
   void kill(std::size_t host);
   /// It dies at a step of its disk soon.

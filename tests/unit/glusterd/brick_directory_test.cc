@@ -40,7 +40,7 @@ TEST_F(BrickDirectory, IsMadeAndMarkedAndStarts) {
   EXPECT_TRUE(fs::is_directory(path("b")));
   EXPECT_EQ(one.real_path, real_path_of(path("b")));
   EXPECT_NE(one.fsid, 0u);
-  ASSERT_TRUE(mark_brick(one, volume_id, false));
+  ASSERT_TRUE(claim_brick_directory(one, volume_id, false));
   EXPECT_TRUE(fs::is_directory(path("b/.glusterfs")));
   const Volume volume{.name = "v", .id = volume_id};
   EXPECT_TRUE(check_brick_start(volume, one, false).value());
@@ -48,12 +48,12 @@ TEST_F(BrickDirectory, IsMadeAndMarkedAndStarts) {
 
 TEST_F(BrickDirectory, OfAnotherUseIsRefused) {
   fs::create_directories(path("used/below"));
-  ASSERT_TRUE(mark_brick(at("used"), other_id, false));
+  ASSERT_TRUE(claim_brick_directory(at("used"), other_id, false));
   std::ofstream(path("file")) << "x";
   const std::string used = path("used");
   // /tmp may be the root file system or not: the checks of places are `force`d away, the rest tried
   // by what they do.
-  EXPECT_EQ(mark_brick(at("used"), volume_id, false).error().text,
+  EXPECT_EQ(claim_brick_directory(at("used"), volume_id, false).error().text,
             used + " is already part of a volume");
   EXPECT_EQ(prepare_error(at("file"), true),
             "The provided path " + path("file") + " which is already present, is not a directory");
@@ -63,7 +63,7 @@ TEST_F(BrickDirectory, OfAnotherUseIsRefused) {
   fs::create_directory(path("workdir"));
   EXPECT_EQ(prepare_error(at("workdir/b"), true),
             "Brick isn't allowed to be created inside glusterd's working directory.");
-  EXPECT_TRUE(mark_brick(at("used"), volume_id, true)) << "force takes it over";
+  EXPECT_TRUE(claim_brick_directory(at("used"), volume_id, true)) << "force takes it over";
 }
 
 TEST_F(BrickDirectory, ThatDoesNotFitItsVolumeDoesNotStart) {
@@ -78,7 +78,7 @@ TEST_F(BrickDirectory, ThatDoesNotFitItsVolumeDoesNotStart) {
   EXPECT_FALSE(check_brick_start(volume, at("gone"), true).value());
   EXPECT_TRUE(check_brick_start(volume, at("b"), true).value());
   EXPECT_TRUE(has_id(path("b"))) << "force writes the id";
-  ASSERT_TRUE(mark_brick(at("b"), other_id, true));
+  ASSERT_TRUE(claim_brick_directory(at("b"), other_id, true));
   EXPECT_EQ(check_brick_start(volume, at("b"), true).error().text,
             "Volume id mismatch for brick solo:" + path("b") + ". Expected volume id " +
                 volume_id.text() + ", volume id " + other_id.text() + " found");
@@ -93,11 +93,11 @@ TEST_F(BrickDirectory, IsLeftAsItWasWhenTheCreationIsUndone) {
   ASSERT_TRUE(journal.begin(volume_id, {at("new"), at("old")}));
   for (Brick one : {at("new"), at("old")}) {
     ASSERT_TRUE(prepare_brick(one, path("workdir"), true));
-    ASSERT_TRUE(mark_brick(one, volume_id, true));
+    ASSERT_TRUE(claim_brick_directory(one, volume_id, true));
   }
   CreationJournal later(disk, directory_.path());
-  EXPECT_EQ(later.unsettled(), std::vector{volume_id});
-  later.settle(volume_id, empty_state());
+  EXPECT_EQ(later.unresolved(), std::vector{volume_id});
+  later.resolve(volume_id, empty_state());
   EXPECT_FALSE(fs::exists(path("new")));
   EXPECT_FALSE(has_id(path("old")));
   EXPECT_FALSE(fs::exists(path("old/.glusterfs")));
@@ -112,13 +112,13 @@ TEST_F(BrickDirectory, KeepsItsMarkWhenTheVolumeExistsOrTheDirectoryIsAnothers) 
   ASSERT_TRUE(journal.begin(volume_id, {at("b")}));
   Brick one = at("b");
   ASSERT_TRUE(prepare_brick(one, path("workdir"), true));
-  ASSERT_TRUE(mark_brick(one, volume_id, true));
+  ASSERT_TRUE(claim_brick_directory(one, volume_id, true));
   ClusterState state = empty_state();
   CreateVolume command = create("v", {one});
   command.volume.id = volume_id;
   command.force = true;
   ASSERT_TRUE(state.apply(command));
-  journal.settle(volume_id, state);
+  journal.resolve(volume_id, state);
   EXPECT_TRUE(has_id(path("b")));
   EXPECT_TRUE(fs::is_empty(path("trash")));
 

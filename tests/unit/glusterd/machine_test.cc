@@ -18,63 +18,63 @@ raft::Entry entry_of(const Gfid& id, const Command& command, std::uint64_t index
           .command = proposal_of(id, command, since)};
 }
 
-TEST(Machine, CarriesARepeatedCommandOutOnce) {
-  Machine machine{.state = two_volumes()};
+TEST(StateMachine, CarriesARepeatedCommandOutOnce) {
+  StateMachine machine{.state = two_volumes()};
   const SetOptions set{.volume = "dist", .options = {{"user.note", "x"}}};
-  ASSERT_TRUE(machine.take(entry_of(me, set), me));
+  ASSERT_TRUE(machine.apply(entry_of(me, set), me));
   const std::uint64_t version = machine.state.find("dist")->volume.version;
-  ASSERT_TRUE(machine.take(entry_of(me, set), me));
+  ASSERT_TRUE(machine.apply(entry_of(me, set), me));
   EXPECT_EQ(machine.state.find("dist")->volume.version, version);
-  ASSERT_TRUE(machine.take(entry_of(other, set), me));
+  ASSERT_TRUE(machine.apply(entry_of(other, set), me));
   EXPECT_GT(machine.state.find("dist")->volume.version, version);
 }
 
 // Who was away while more commands were carried out than are remembered repeats what it had asked.
-TEST(Machine, DoesNotCarryOutWhatItMayHaveForgotten) {
-  Machine machine{.state = two_volumes()};
+TEST(StateMachine, DoesNotCarryOutWhatItMayHaveForgotten) {
+  StateMachine machine{.state = two_volumes()};
   const auto set = [](std::uint64_t number) {
     return SetOptions{.volume = "dist", .options = {{"user.note", std::to_string(number)}}};
   };
-  ASSERT_TRUE(machine.take(entry_of(me, set(0), 10, 9), me));
+  ASSERT_TRUE(machine.apply(entry_of(me, set(0), 10, 9), me));
   std::uint64_t index = 10;
   while (machine.find(me) != nullptr) {
     ++index;
     ASSERT_TRUE(
-        machine.take(entry_of(Gfid::from_random(7, index), set(index), index, index - 1), me));
+        machine.apply(entry_of(Gfid::from_random(7, index), set(index), index, index - 1), me));
   }
-  Machine copy{.state = empty_state()};
-  ASSERT_TRUE(copy.take(
+  StateMachine copy{.state = empty_state()};
+  ASSERT_TRUE(copy.apply(
       raft::Snapshot{.index = index, .term = 1, .members = {}, .state = machine.snapshot()}, me));
-  for (Machine* one : {&machine, &copy}) {
+  for (StateMachine* one : {&machine, &copy}) {
     const std::string before = encode(one->state);
-    ASSERT_TRUE(one->take(entry_of(me, set(0), index + 1, 9), me));
+    ASSERT_TRUE(one->apply(entry_of(me, set(0), index + 1, 9), me));
     EXPECT_EQ(encode(one->state), before);
     ASSERT_TRUE(one->find(me) != nullptr && !one->find(me)->outcome);
     EXPECT_TRUE(one->find(me)->outcome.error().text.contains("may have happened"));
     // What was first asked later cannot have been forgotten.
-    ASSERT_TRUE(one->take(entry_of(other, set(1), index + 2, index), me));
+    ASSERT_TRUE(one->apply(entry_of(other, set(1), index + 2, index), me));
     EXPECT_TRUE(one->find(other)->outcome);
   }
 }
 
-TEST(Machine, RemembersRefusalsAsTheyWere) {
-  Machine machine{.state = two_volumes()};
-  ASSERT_TRUE(machine.take(entry_of(me, StartVolume{.volume = "none"}), me));
-  const Machine::Done* done = machine.find(me);
+TEST(StateMachine, RemembersRefusalsAsTheyWere) {
+  StateMachine machine{.state = two_volumes()};
+  ASSERT_TRUE(machine.apply(entry_of(me, StartVolume{.volume = "none"}), me));
+  const StateMachine::Done* done = machine.find(me);
   ASSERT_TRUE(done != nullptr && !done->outcome);
   EXPECT_EQ(done->outcome.error().text, "Volume none does not exist");
 }
 
-TEST(Machine, ASnapshotIsAsGoodAsTheCommands) {
-  Machine machine{.state = two_volumes()};
-  ASSERT_TRUE(machine.take(entry_of(me, StartVolume{.volume = "dist"}), me));
-  ASSERT_TRUE(machine.take(entry_of(other, StartVolume{.volume = "none"}), me));
+TEST(StateMachine, ASnapshotIsAsGoodAsTheCommands) {
+  StateMachine machine{.state = two_volumes()};
+  ASSERT_TRUE(machine.apply(entry_of(me, StartVolume{.volume = "dist"}), me));
+  ASSERT_TRUE(machine.apply(entry_of(other, StartVolume{.volume = "none"}), me));
   raft::Snapshot snapshot{.index = 5, .term = 1, .members = {}, .state = machine.snapshot()};
   snapshot.members.list = {
       {.id = me, .about = encode(Contact{.uuid = this_node})},
       {.id = other, .about = encode(Contact{.uuid = Gfid::reserved(7), .hostnames = {"node2"}})}};
-  Machine copy{.state = empty_state()};
-  ASSERT_TRUE(copy.take(snapshot, me));
+  StateMachine copy{.state = empty_state()};
+  ASSERT_TRUE(copy.apply(snapshot, me));
   EXPECT_TRUE(differing_volumes(machine.state, copy.state).empty());
   EXPECT_EQ(encode(machine.state), encode(copy.state));
   EXPECT_EQ(copy.find(other)->outcome.error().text, "Volume none does not exist");
@@ -82,7 +82,7 @@ TEST(Machine, ASnapshotIsAsGoodAsTheCommands) {
   EXPECT_EQ(copy.state.peers[0].hostnames, std::vector<std::string>{"node2"});
 }
 
-TEST(Machine, SaysWhichCommandANewerReleaseHas) {
+TEST(StateMachine, SaysWhichCommandANewerReleaseHas) {
   const Result<Command> read = decode_command(R"({"command":"warp","fields":{}})");
   ASSERT_FALSE(read);
   EXPECT_TRUE(read.error().detail.contains("\"warp\"")) << read.error().detail;

@@ -52,14 +52,14 @@ TEST(Metrics, EscapeNames) {
 
 TEST(Health, NamesWhatIsWrong) {
   NodeFacts facts = two_bricks();
-  EXPECT_EQ(troubles_of(facts),
+  EXPECT_EQ(problems_of(facts),
             (std::vector<std::string>{"brick h:/b of volume v does not run",
                                       "the disk of brick h:/b does not answer"}));
   facts.bricks.pop_back();
-  EXPECT_TRUE(troubles_of(facts).empty());
+  EXPECT_TRUE(problems_of(facts).empty());
   facts.volumes[0].is_self_heal_up = false;
   facts.has_majority = false;
-  EXPECT_EQ(troubles_of(facts).size(), 2u);
+  EXPECT_EQ(problems_of(facts).size(), 2u);
 }
 
 TEST(Health, CountsTheFilesThatWaitForHealing) {

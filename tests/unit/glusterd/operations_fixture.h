@@ -36,7 +36,7 @@ struct Parts {
         node(""),
         pool(lane, settings, cluster, disk, node),
         bricks(lane, settings, cluster, portmap, pool),
-        second_look(cluster, pool, bricks, journal),
+        orphan_rollback(cluster, pool, bricks, journal),
         quorum(lane, cluster, pool, bricks),
         self_heal(lane, settings, cluster),
         rebalances(lane, settings, cluster, pool, disk),
@@ -50,7 +50,7 @@ struct Parts {
                  .cluster = cluster,
                  .pool = pool,
                  .journal = journal,
-                 .second_look = second_look,
+                 .orphan_rollback = orphan_rollback,
                  .bricks = bricks,
                  .quorum = quorum,
                  .self_heal = self_heal,
@@ -65,7 +65,7 @@ struct Parts {
   ~Parts() {
     monitor.close();
     pool.close();
-    second_look.close();
+    orphan_rollback.close();
     hooks.stop();
     self_heal.close();
     rebalances.close();
@@ -80,7 +80,7 @@ struct Parts {
   Pool pool;
   Portmap portmap;
   Bricks bricks;
-  SecondLook second_look;
+  OrphanRollback orphan_rollback;
   ServerQuorum quorum;
   SelfHeal self_heal;
   Rebalances rebalances;

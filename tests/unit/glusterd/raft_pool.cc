@@ -50,9 +50,9 @@ void SimNode::send(Message message) {
     pool_.mail_.emplace(pool_.now_ + Nanos(1000 + pool_.draw(spread)), message);
 }
 
-Result<Saved> SimNode::load() {
+Result<PersistentState> SimNode::load() {
   std::size_t whole_bytes = 0;
-  Result<Saved> saved = decode_journal(disk, whole_bytes);
+  Result<PersistentState> saved = decode_journal(disk, whole_bytes);
   disk.resize(whole_bytes);
   return saved;
 }
@@ -75,7 +75,7 @@ Result<Void> SimNode::sync() {
   return Void{};
 }
 
-Result<Void> SimNode::replace(const Saved& saved) {
+Result<Void> SimNode::replace(const PersistentState& saved) {
   if (!step()) return fail(Errno::io);
   pending_.clear();
   disk = encode_head(saved);
@@ -125,9 +125,9 @@ void SimNode::settle() {
 // --- The pool -------------------------------------------------------------------------------------
 
 SimPool::SimPool(std::uint64_t seed, std::size_t count) : random_(seed) {
-  Saved saved{.ballot = {.term = 1},
-              .snapshot = {.index = 1, .term = 1, .members = {}, .state = "1 0"},
-              .committed = 1};
+  PersistentState saved{.ballot = {.term = 1},
+                        .snapshot = {.index = 1, .term = 1, .members = {}, .state = "1 0"},
+                        .committed = 1};
   for (std::size_t i = 0; i < count; ++i)
     saved.snapshot.members.list.push_back({.id = new_id(), .role = Role::voter});
   for (const Member& member : saved.snapshot.members.list) {
@@ -232,7 +232,7 @@ SimNode* SimPool::join() {
   SimNode* const node = leader();
   if (node == nullptr) return nullptr;
   const Member member{.id = new_id()};
-  Saved saved{.self = member.id};
+  PersistentState saved{.self = member.id};
   saved.snapshot.members = node->raft().members();
   saved.snapshot.members.list.push_back(member);
   const bool is_taken = node->raft().change(member).has_value();

@@ -19,7 +19,7 @@ namespace ashlar::raft {
 class SimPool;
 
 /// One machine. What is checked: every node carries out the same steps in the same order.
-class SimNode final : public World {
+class SimNode final : public Environment {
  public:
   SimNode(SimPool& pool, Gfid id) : pool_(pool), id_(id) {}
 
@@ -39,11 +39,11 @@ class SimNode final : public World {
   Nanos now() override;
   std::uint64_t random() override;
   void send(Message message) override;
-  Result<Saved> load() override;
+  Result<PersistentState> load() override;
   Result<Void> append(const Record& record) override;
   Result<Void> write() override;
   Result<Void> sync() override;
-  Result<Void> replace(const Saved& saved) override;
+  Result<Void> replace(const PersistentState& saved) override;
 
   std::string disk;
 

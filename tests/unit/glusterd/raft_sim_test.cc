@@ -78,7 +78,7 @@ class History {
     const Member* member = leader->raft().members().find(any().id());
     if (member == nullptr || leader->raft().members().count(Role::voter) < 2) return;
     Member gone = *member;
-    gone.role = Role::gone;
+    gone.role = Role::removed;
     (void)leader->raft().change(gone);  // refused when it is not the time for it
     leader->settle();
   }
@@ -109,7 +109,7 @@ class History {
     const Members members = pool_.leader()->raft().members();
     return std::ranges::all_of(pool_.nodes, [&](const auto& node) {
       const Member* member = members.find(node->id());
-      return member == nullptr || member->role == Role::gone || node->has_applied(command);
+      return member == nullptr || member->role == Role::removed || node->has_applied(command);
     });
   }
 

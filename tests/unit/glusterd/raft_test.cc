@@ -16,20 +16,20 @@ using std::chrono::seconds;
 const Gfid a = Gfid::reserved(1), b = Gfid::reserved(2), c = Gfid::reserved(3);
 
 /// Notes what the core does to it, in order.
-class Notes final : public World {
+class Notes final : public Environment {
  public:
-  explicit Notes(Saved saved) : saved_(std::move(saved)) {}
+  explicit Notes(PersistentState saved) : saved_(std::move(saved)) {}
   Nanos now() override { return time; }
   std::uint64_t random() override { return 0; }
   void send(Message message) override {
     order += 's';
     sent.push_back(std::move(message));
   }
-  Result<Saved> load() override { return saved_; }
+  Result<PersistentState> load() override { return saved_; }
   Result<Void> append(const Record&) override { return note('a'); }
   Result<Void> write() override { return note('w'); }
   Result<Void> sync() override { return note('f'); }
-  Result<Void> replace(const Saved&) override { return note('r'); }
+  Result<Void> replace(const PersistentState&) override { return note('r'); }
 
   std::vector<Message> take_sent() { return std::exchange(sent, {}); }
 
@@ -44,7 +44,7 @@ class Notes final : public World {
     if (what == broken) return fail(Errno::nospc);
     return Void{};
   }
-  const Saved saved_;
+  const PersistentState saved_;
 };
 
 Members voters(std::vector<Gfid> ids) {
@@ -54,11 +54,11 @@ Members voters(std::vector<Gfid> ids) {
 }
 
 /// Node a of three, whose journal has entries of the given terms after its first index.
-Saved journal_of(std::vector<std::uint64_t> terms, std::uint64_t term) {
-  Saved saved{.self = a,
-              .ballot = {.term = term},
-              .snapshot = {.index = 1, .term = 1, .members = voters({a, b, c})},
-              .committed = 1};
+PersistentState journal_of(std::vector<std::uint64_t> terms, std::uint64_t term) {
+  PersistentState saved{.self = a,
+                        .ballot = {.term = term},
+                        .snapshot = {.index = 1, .term = 1, .members = voters({a, b, c})},
+                        .committed = 1};
   for (const std::uint64_t one : terms) {
     saved.entries.push_back({.index = 2 + saved.entries.size(),
                              .term = one,
@@ -70,7 +70,7 @@ Saved journal_of(std::vector<std::uint64_t> terms, std::uint64_t term) {
 
 class RaftRules : public testing::Test {
  protected:
-  void begin(Saved saved) {
+  void begin(PersistentState saved) {
     notes_ = std::make_unique<Notes>(std::move(saved));
     raft_ = std::make_unique<Raft>(*notes_, Timing{});
     ASSERT_TRUE(raft_->start());
@@ -88,7 +88,7 @@ class RaftRules : public testing::Test {
   void become_leader() {
     pass(seconds(10));
     const std::uint64_t next = raft_->term() + 1;
-    hear({.kind = Kind::trial_reply, .from = b, .term = next, .is_ok = true});
+    hear({.kind = Kind::pre_vote_reply, .from = b, .term = next, .is_ok = true});
     hear({.kind = Kind::vote_reply, .from = b, .term = next, .is_ok = true});
     ASSERT_TRUE(raft_->is_leader());
   }
@@ -175,15 +175,15 @@ TEST_F(RaftRules, AChangeThatWouldWaitForAbsentNodesIsRefused) {
   acknowledge(b, 2);
   notes_->time += seconds(10);  // c is silent
   acknowledge(b, 2);
-  EXPECT_EQ(raft_->change({.id = b, .role = Role::gone, .about = {}}).error().code, Errno::busy);
-  EXPECT_TRUE(raft_->change({.id = c, .role = Role::gone, .about = {}}));
+  EXPECT_EQ(raft_->change({.id = b, .role = Role::removed, .about = {}}).error().code, Errno::busy);
+  EXPECT_TRUE(raft_->change({.id = c, .role = Role::removed, .about = {}}));
 }
 
 TEST_F(RaftRules, RefusalsCarryTheRealTerm) {
   begin(journal_of({}, 7));
   EXPECT_EQ(hear({.kind = Kind::append, .from = b, .term = 3}).term, 7u);
   EXPECT_EQ(hear({.kind = Kind::vote_request, .from = b, .term = 3}).term, 7u);
-  EXPECT_EQ(hear({.kind = Kind::trial_request, .from = b, .term = 3}).term, 7u);
+  EXPECT_EQ(hear({.kind = Kind::pre_vote_request, .from = b, .term = 3}).term, 7u);
 }
 
 TEST_F(RaftRules, MessagesToAnIdentityThatIsGoneAreNotAnswered) {
@@ -209,7 +209,7 @@ TEST_F(RaftRules, NothingIsDoneAfterAFailedWrite) {
 }
 
 TEST_F(RaftRules, WhoLearnsVotesForOthers) {
-  Saved saved = journal_of({}, 1);
+  PersistentState saved = journal_of({}, 1);
   saved.snapshot.members = voters({b, c});
   saved.snapshot.members.list.push_back({.id = a});
   begin(saved);
@@ -220,7 +220,7 @@ TEST_F(RaftRules, WhoLearnsVotesForOthers) {
 }
 
 TEST_F(RaftRules, WhoIsToGoStandsForElectionUntilThatIsFinal) {
-  Saved saved = journal_of({1}, 1);
+  PersistentState saved = journal_of({1}, 1);
   saved.entries[0].kind = Entry::Kind::members;
   saved.entries[0].members = voters({b, c});
   begin(saved);
@@ -232,13 +232,13 @@ TEST_F(RaftRules, ANodeThatWasAwayDisturbsNobody) {
   begin(journal_of({}, 1));
   hear({.kind = Kind::append, .from = b, .term = 2, .index = 1, .index_term = 1});
   const Message reply =
-      hear({.kind = Kind::trial_request, .from = c, .term = 50, .index = 1, .index_term = 1});
+      hear({.kind = Kind::pre_vote_request, .from = c, .term = 50, .index = 1, .index_term = 1});
   EXPECT_FALSE(reply.is_ok) << "there is a leader";
   EXPECT_EQ(raft_->term(), 2u);
 }
 
 TEST_F(RaftRules, ASoleVoterLeadsAtOnceAndInANewTerm) {
-  Saved saved = journal_of({1}, 1);
+  PersistentState saved = journal_of({1}, 1);
   saved.snapshot.members = voters({a});
   begin(saved);
   raft_->tick();
@@ -257,7 +257,7 @@ TEST_F(RaftRules, ALeaderWithoutMajorityStepsDown) {
 
 TEST_F(RaftRules, AnOperatorCanGoOnWithoutTheOthers) {
   begin(journal_of({1}, 1));
-  ASSERT_TRUE(raft_->go_on_without({b, c}));
+  ASSERT_TRUE(raft_->force_reconfigure({b, c}));
   EXPECT_TRUE(raft_->is_leader());
   EXPECT_EQ(raft_->committed(), raft_->last_index());
   EXPECT_EQ(raft_->members().generation, 1u);
@@ -267,10 +267,10 @@ TEST_F(RaftRules, AnOperatorCanGoOnWithoutTheOthers) {
 }
 
 TEST_F(RaftRules, ANodeThatNeverHadTheConfigurationCannotGoOnAlone) {
-  Saved saved = journal_of({}, 0);
+  PersistentState saved = journal_of({}, 0);
   saved.snapshot.index = saved.snapshot.term = saved.committed = 0;
   begin(saved);
-  EXPECT_EQ(raft_->go_on_without({b, c}).error().code, Errno::nodata);
+  EXPECT_EQ(raft_->force_reconfigure({b, c}).error().code, Errno::nodata);
 }
 
 TEST(RaftPool, ANewLeaderTakesOverWithinSeconds) {
@@ -313,7 +313,7 @@ TEST(RaftJournal, KeepsWhatWasSyncedAndDropsHalfALine) {
   ASSERT_TRUE(journal.sync());
   const std::string whole = glusterd::text_of(path);
   std::ofstream(path, std::ios::app) << "0123456789abcdef {\"entr";
-  const Result<Saved> saved = journal.load();
+  const Result<PersistentState> saved = journal.load();
   ASSERT_TRUE(saved) << saved.error().detail;
   EXPECT_EQ(saved->ballot.term, 3u);
   EXPECT_EQ(saved->committed, 2u);

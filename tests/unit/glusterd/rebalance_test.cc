@@ -61,7 +61,7 @@ const Gfid second_node = *Gfid::parse("cedf4d33-c9b6-4efa-adf4-2f99300ed4cd");
 
 RebalanceTask removal_in_shares(RebalanceStatus of_second) {
   RebalanceTask task = removal();
-  task.shares = {
+  task.jobs = {
       {second_node, {of_second, {.files = 10, .scanned = 30, .failures = 2, .run_time_s = 4}}},
       {lead_node, {RebalanceStatus::completed, {.files = 20, .scanned = 50, .run_time_s = 3}}}};
   return task;
@@ -72,14 +72,14 @@ TEST(NodeState, KeepsTheShares) {
   const auto task = parse_node_state(text, "f");
   ASSERT_TRUE(task);
   EXPECT_EQ(print_node_state(*task), text);
-  EXPECT_TRUE(task->has_shares_at_work());
+  EXPECT_TRUE(task->has_running_jobs());
   EXPECT_FALSE(parse_node_state("rebalance_op=9\nshare1.node=somewhere\n", "f"));
 }
 
 TEST(RebalanceReport, CountsEachFileOnceAndNoNodeIsDoneBeforeTheTask) {
   RebalanceTask task = removal_in_shares(RebalanceStatus::completed);
   task.counts = {.files = 1, .scanned = 85, .failures = 1, .run_time_s = 2};
-  const std::vector<RebalanceShare> nodes = task.by_node(lead_node);
+  const std::vector<NodeJob> nodes = task.by_node(lead_node);
   ASSERT_EQ(nodes.size(), 2u);
   EXPECT_TRUE(nodes[0].progress.is_running());
   const RebalanceCounts &second = nodes[0].progress.counts, &lead = nodes[1].progress.counts;
@@ -121,8 +121,8 @@ TEST_F(RebalanceTasks, NoShareBeginsWithAnOldConfiguration) {
     data(op::volume_create, create_args("v", {brick("b1"), brick("b2")}));
     Volume later = parts_->cluster.state().find("v")->volume;
     ++later.version;
-    const auto request = share_request(later, removal(), lead_node, ShareAction::work);
-    const auto told = parts_->rebalances.attend_share(request.args);
+    const auto request = job_request(later, removal(), lead_node, JobAction::work);
+    const auto told = parts_->rebalances.serve_job(request.args);
     ASSERT_FALSE(told);
     EXPECT_EQ(told.error().text, "the last change of volume v has not come here yet");
   });

@@ -164,7 +164,7 @@ TEST_F(SelfHealTest, TriesAtGrowingIntervalsWhenItDoesNotComeUp) {
     this_fiber::sleep_for(milliseconds(1000));
     EXPECT_LE(starts(), 3u) << "after a second, then after two";
     fs::remove(directory_.path() + "/fails");
-    self_heal_->hurry("rep");  // as volume start force does
+    self_heal_->start_now("rep");  // as volume start force does
     EXPECT_TRUE(soon([&] { return is_up("rep"); }));
     must(StopVolume{.volume = "rep"});
     EXPECT_TRUE(soon([&] { return !is_up("rep"); }));

@@ -25,14 +25,14 @@ class CrashingOps final : public FileOps {
     if (budget_ == -1) (void)disk_.write_file(path, bytes.substr(0, bytes.size() / 2), mode);
     return dead();
   }
-  Result<Void> write_loosely(const std::string& path, std::string_view bytes,
-                             mode_t mode) override {
+  Result<Void> write_unsynced(const std::string& path, std::string_view bytes,
+                              mode_t mode) override {
     return write_file(path, bytes, mode);
   }
   Result<Void> append_file(const std::string& path, std::string_view bytes) override {
     return step() ? disk_.append_file(path, bytes) : dead();
   }
-  Result<Void> append_loosely(const std::string& path, std::string_view bytes) override {
+  Result<Void> append_unsynced(const std::string& path, std::string_view bytes) override {
     return append_file(path, bytes);
   }
   Result<Void> rename(const std::string& from, const std::string& to) override {
