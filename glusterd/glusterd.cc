@@ -1,3 +1,4 @@
+// Constructs and connects glusterd's components, and orders their startup and shutdown.
 #include "glusterd/glusterd.h"
 
 #include <signal.h>
@@ -18,7 +19,8 @@ TransportOptions transport_options(const Settings& settings) {
   return options;
 }
 
-// A client costs about 50 KiB. A quarter of the descriptors is for bricks, peers and the command line.
+// A client connection costs about 50 KiB. A quarter of the file descriptors is reserved for bricks,
+// peers and the CLI.
 std::size_t remote_connections_max() {
   return std::min<std::size_t>(raise_descriptor_limit() / 4 * 3, 20'000);
 }
@@ -130,13 +132,13 @@ Result<Void> Glusterd::listen() {
   listener_.add(portmap_program_);
   listener_.add(handshake_);
   TRY_VOID(listener_.listen(Endpoint::tcp(settings_.bind_address, settings_.listen_port)));
-  // One that a killed glusterd left behind; the port above says that none is running.
+  // Remove the socket of a killed glusterd. Binding the TCP port above proved that none is running.
   offload_brief([&] { ::unlink(settings_.socket_path.c_str()); });
   TRY_VOID(listener_.listen(Endpoint::unix_socket(settings_.socket_path)));
   return monitor_.listen();
 }
 
-// Scripts belong to machines: each has its own around every operation.
+// Hook scripts are local to a host, so every connected node runs its own around each operation.
 void Glusterd::forward_hooks() {
   hooks_.set_others([this](const std::string& phase, const std::string& event,
                            const std::vector<std::string>& arguments) {
@@ -147,7 +149,8 @@ void Glusterd::forward_hooks() {
     parallel(pool_.others(), [&](const Pool::Node& node) {
       if (!node.is_connected) return Void{};
       if (const auto ran = pool_.ask(node, request); !ran)
-        log_.warning("hooks of {} on {}: {}", event, node.name(), describe(ran.error()));
+        log_.warning("cannot run the {} hooks on {}: {}", event, node.name(),
+                     describe(ran.error()));
       return Void{};
     });
   });
@@ -170,7 +173,7 @@ void Glusterd::end(const char* why) {
   ended_.notify_all();
 }
 
-// Bricks sign in with their path alone; of this node's bricks it names one.
+// A brick signs in with its path only, which is unique among this node's bricks.
 void Glusterd::record_port(const std::string& path, std::uint16_t port) {
   std::vector<std::pair<std::string, Brick>> named;
   for (const auto& [name, record] : cluster_.state().volumes)

@@ -1,4 +1,4 @@
-// The daemon: all its parts, from start to end.
+// Glusterd: owns all components of the management daemon and runs them from startup to shutdown.
 #pragma once
 
 #include "core/real_lane.h"
@@ -19,12 +19,12 @@ namespace ashlar::glusterd {
 
 class Glusterd {
  public:
-  /// `settings` outlive it.
+  /// `settings` must outlive this object.
   Glusterd(RealLane& lane, const Settings& settings);
 
-  /// Brings everything up, calls `ready`, and serves until a signal says to end; bricks run on.
-  /// Suspends.
-  /// errors  a file of the working directory is damaged, an address is in use
+  /// Starts all components, calls `ready`, and serves until SIGTERM or SIGINT. Bricks keep running
+  /// afterwards. Suspends.
+  /// errors  a file in the working directory is damaged · an address is in use
   Result<Void> run(const std::function<void()>& ready);
 
  private:

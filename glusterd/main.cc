@@ -57,7 +57,8 @@ int run(const std::vector<std::string>& arguments) {
   }
   const Settings& settings = parsed->settings;
   ::umask(022);
-  // Scripts for GlusterFS send these to all of its processes, to ask for statedumps and metrics.
+  // Scripts written for GlusterFS send these signals to all of its processes to request statedumps
+  // and metrics.
   ::signal(SIGUSR1, SIG_IGN);
   ::signal(SIGUSR2, SIG_IGN);
   Daemon daemon;

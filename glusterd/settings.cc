@@ -1,3 +1,4 @@
+// Parses glusterd's command line and its volfile.
 #include "glusterd/settings.h"
 
 #include <fmt/format.h>
@@ -62,7 +63,7 @@ Result<bool> set_port(Settings& settings, const std::string& key, const std::str
   return true;
 }
 
-/// NAME.KEY=VALUE, as glusterd keeps it: NAME may be a pattern.
+/// The KEY and VALUE of `--xlator-option NAME.KEY=VALUE`. NAME may be a pattern.
 struct Override {
   std::string key;
   std::string value;
@@ -127,7 +128,7 @@ void declare(CLI::App& app, Flags& flags, Settings& settings) {
   app.add_flag("--print-logdir", flags.logdir, "Print the log directory");
   app.add_flag("--print-statedumpdir", flags.statedumpdir, "Print the state dump directory");
   app.add_flag("--print-xlatordir", flags.xlatordir, "Print the translator directory");
-  // GlusterFS's, without a meaning here: its log lines have one form, and go to one file.
+  // Accepted for compatibility and ignored: the log has one format and goes to one file.
   for (const char* name : {"--logger", "--log-format", "--log-buf-size", "--log-flush-timeout"})
     app.add_option(name, flags.ignored_value)->group("");
   app.add_flag("--localtime-logging", flags.ignored_flag)->group("");

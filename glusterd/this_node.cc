@@ -1,3 +1,4 @@
+// Compares resolved host names with the addresses of this host's interfaces.
 #include "glusterd/this_node.h"
 
 #include <arpa/inet.h>
@@ -18,7 +19,7 @@ std::string numeric(const sockaddr* address) {
   const socklen_t size = address->sa_family == AF_INET ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
   char text[NI_MAXHOST];
   if (::getnameinfo(address, size, text, sizeof text, nullptr, 0, NI_NUMERICHOST) != 0) return "";
-  // Link-local addresses carry the interface.
+  // Strip the "%interface" suffix of a link-local address.
   const std::string found = text;
   return found.substr(0, found.find('%'));
 }

@@ -1,4 +1,4 @@
-// Which host names and addresses mean this node.
+// Determines whether a host name or an address refers to this node.
 #pragma once
 
 #include <string>
@@ -6,19 +6,20 @@
 
 namespace ashlar::glusterd {
 
-/// The numeric addresses that the name resolves to. Blocks (name service): offload.
+/// Resolves the name to numeric addresses. Blocks on the name service, so offload it.
 std::vector<std::string> addresses_of(const std::string& host);
 
-/// With an address to bind to, this node is that address alone: several nodes may share a machine.
+/// If glusterd binds to one address, only that address is local, so several nodes can run on one
+/// host.
 class ThisNode {
  public:
   explicit ThisNode(std::string bind_address) : bind_address_(std::move(bind_address)) {}
 
-  /// Whether the name resolves to an address of this node. Blocks (name service): offload.
+  /// Whether the name resolves to an address of this node. Blocks on the name service.
   bool is_local(const std::string& host) const;
-  /// Whether the numeric address is one of this node's. Blocks, briefly.
+  /// Whether the numeric address is one of this node's. Blocks briefly.
   bool is_own_address(const std::string& address) const;
-  /// Those of `hosts` that are this node. Blocks.
+  /// Returns the names in `hosts` that refer to this node. Blocks.
   std::vector<std::string> own_among(const std::vector<std::string>& hosts) const;
 
  private:

@@ -1,5 +1,5 @@
-// The command line is GlusterFS's, with GNU's optional "--flag[=VALUE]" arguments; getopt_long(3)
-// is what understands those.
+// The option table of glusterfs and glusterfsd. The options are GlusterFS's, which include
+// GNU-style optional values ("--flag[=VALUE]"), so the parser is getopt_long(3).
 #include "glusterfsd/command_line.h"
 
 #include <fmt/format.h>
@@ -165,7 +165,8 @@ Result<Void> set_client_pid(Arguments& a, const std::string& value) {
   return Void{};
 }
 
-// One file rules all connections of a host to glusterd, also those that look for bricks.
+// The file secure-access governs all of a host's connections to glusterd, including portmap
+// queries, so this option can only confirm it.
 Result<Void> check_secure_management(Arguments&, const std::string& value) {
   TRY(const bool is_wanted, value.empty() ? Result<bool>(true) : option_text::parse_bool(value));
   if (is_wanted == has_secure_access()) return Void{};
@@ -355,9 +356,9 @@ Result<Arguments> parse_arguments(int argc, char** argv) {
   longs.push_back({});
 
   Arguments arguments;
-  optind = 0;  // glibc forgets what it knew of another command line
+  optind = 0;  // makes glibc reset its parser state
   for (int got; (got = getopt_long(argc, argv, shorts.c_str(), longs.data(), nullptr)) != -1;) {
-    // '?' is also what getopt_long answers to what it does not know.
+    // getopt_long also returns '?' for an unknown option.
     if (got == 'h' || (got == '?' && std::string_view(argv[optind - 1]) == "-?")) {
       arguments.answer = help_text(argv[0]);
       return arguments;

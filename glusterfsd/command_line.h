@@ -5,7 +5,7 @@
 
 namespace ashlar {
 
-/// errors  inval, with the culprit and the remedy; the text is for standard error
+/// errors  inval, opnotsupp: the text names the option and the remedy, for standard error
 Result<Arguments> parse_arguments(int argc, char** argv);
 
 }  // namespace ashlar

@@ -1,3 +1,4 @@
+// Reads heap statistics from mimalloc, or from the C library in sanitizer builds.
 #include "glusterfsd/heap_use.h"
 
 #include <algorithm>
@@ -11,7 +12,8 @@
 namespace ashlar {
 
 #ifdef ASHLAR_MIMALLOC
-// Each thread has a heap. This is that of the thread that has the lane; what others still hold, which had it before, is left out.
+// mimalloc has one heap per thread. This reports the heap of the thread that currently runs the
+// lane, and omits memory held by threads that ran it earlier.
 HeapUse heap_use() {
   HeapUse use;
   const auto add = [](const mi_heap_t*, const mi_heap_area_t* area, void*, std::size_t block,

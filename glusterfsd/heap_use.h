@@ -1,3 +1,4 @@
+// Heap statistics for `volume status VOLUME mem`.
 #pragma once
 
 #include <cstddef>
@@ -6,9 +7,9 @@ namespace ashlar {
 
 /// What the allocator holds for the lane's thread, in bytes.
 struct HeapUse {
-  std::size_t held = 0;   ///< Got from the system and not given back.
-  std::size_t used = 0;   ///< Of that, handed out to the program.
-  std::size_t areas = 0;  ///< Pieces that `held` is made of.
+  std::size_t held = 0;   ///< Obtained from the system and not yet returned.
+  std::size_t used = 0;   ///< The part of `held` that is allocated.
+  std::size_t areas = 0;  ///< The number of memory areas in `held`.
 };
 HeapUse heap_use();
 

@@ -1,4 +1,5 @@
-// glusterfs and glusterfsd: one program that runs a graph, as a mount or as a brick.
+// glusterfs and glusterfsd: one program that runs a translator graph as a mount, a brick, a
+// self-heal daemon or a rebalance process.
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <netdb.h>
@@ -49,8 +50,9 @@ bool has_address(const std::string& host, int family) {
   return true;
 }
 
-/// A brick listens for IPv4, as volumes say unless told otherwise. Where the host's name has only IPv6 addresses,
-/// no client would find it there: it listens for both. What the command line says of it comes later, and wins.
+/// Volfiles make bricks listen on IPv4 by default. If the host's name has only IPv6 addresses, no
+/// client could connect, so the brick listens on both families. An explicit --xlator-option comes
+/// later in the list and takes precedence.
 void choose_address_family(Arguments& arguments) {
   if (!arguments.is_brick() || arguments.volfile_servers.empty()) return;
   const std::string& host = arguments.volfile_servers.front();
@@ -80,7 +82,7 @@ int run(int argc, char** argv) {
     std::fputs(arguments->answer.c_str(), stdout);
     return 0;
   }
-  ::signal(SIGUSR2, SIG_IGN);  // monitoring scripts for GlusterFS send it to ask for metrics
+  ::signal(SIGUSR2, SIG_IGN);  // GlusterFS monitoring scripts send it to request metrics
   choose_address_family(*arguments);
   Daemon daemon;
   Result<Void> ready = prepare(*arguments);
@@ -97,7 +99,7 @@ int run(int argc, char** argv) {
     daemon.failed(describe(ready.error()));
     return 1;
   }
-  // It forks no more.
+  // The process does not fork after this point.
   if (!arguments->is_brick()) io_slabs::share();
   if (arguments->is_brick()) log_writer::start();
   // Permissions come with each request, and the bricks apply the umask.

@@ -1,3 +1,4 @@
+// Startup, graph switches, statedumps and shutdown of a glusterfs process.
 #include "glusterfsd/service.h"
 
 #include <fmt/format.h>
@@ -14,10 +15,11 @@
 namespace ashlar {
 namespace {
 
-/// A mount waits so long for its bricks before it goes on without them, as GlusterFS does.
+/// A mount waits this long for its bricks and then continues without them, as GlusterFS does.
 constexpr Nanos bricks_wait = std::chrono::seconds(20);
 constexpr Nanos unmount_grace = std::chrono::seconds(5);
-/// Inodes that no request refers to and that stay known. A mount's are the kernel's to keep.
+/// How many unreferenced inodes stay cached. A mount needs few, because the kernel holds its
+/// inodes.
 constexpr std::size_t brick_lru_max = 16384, client_lru_max = 1024;
 
 std::uint16_t listen_port_of(const GraphSpec& spec) {
@@ -53,8 +55,8 @@ bool has_brick(const GraphSpec& spec, const XlatorSpec& wanted) {
   });
 }
 
-/// Bricks that the volume has just got may still be starting: nobody should meet them before they answer. One that
-/// does not within `wait_max` is treated as any that is away. Suspends.
+/// Waits for newly added bricks, which may still be starting, so that applications do not see them
+/// as down. A brick that is not up within `wait_max` is treated like any offline brick. Suspends.
 void await_new_bricks(const GraphSpec& before, Graph& next) {
   constexpr Nanos wait_max = std::chrono::seconds(10), pause = std::chrono::milliseconds(50);
   const Nanos end = next.lane().now() + wait_max;
@@ -70,7 +72,7 @@ void await_new_bricks(const GraphSpec& before, Graph& next) {
   }
 }
 
-/// Both have the same xlators.
+/// Logs the changed options. Both graphs have the same translators.
 void log_changes(const Log& log, const GraphSpec& before, const GraphSpec& after) {
   for (std::size_t i = 0; i < after.size(); ++i) {
     for (const auto& [key, value] : after[i].options) {
@@ -118,7 +120,7 @@ Result<Void> Service::bring_up() {
   TRY(graph_, make_graph(spec));
   if (!arguments_.socket_file.empty()) {
     BrickOps::Process process{.graph = [this] { return graph_.get(); },
-                              .terminate = [this] { end("told to by glusterd"); },
+                              .terminate = [this] { end("requested by glusterd"); },
                               .dump = [this] { dump(); }};
     brick_ops_ = std::make_unique<BrickOps>(lane_, std::move(process));
     TRY_VOID(brick_ops_->listen(arguments_.socket_file));
@@ -130,7 +132,8 @@ Result<Void> Service::bring_up() {
   return Void{};
 }
 
-/// Tells glusterd where clients find this brick. Beside tcp, RDMA may turn out to be missing on this machine.
+/// Registers this brick's ports with glusterd. The RDMA port is omitted if RDMA is unusable on this
+/// host.
 void Service::sign_in(const GraphSpec& spec) {
   std::uint16_t port = arguments_.brick_port, rdma_port = arguments_.brick_rdma_port;
   if (port == 0 && rdma_port == 0) port = listen_port_of(spec);
@@ -174,7 +177,7 @@ Result<Void> Service::mount() {
   MountOptions options = arguments_.mount;
   if (options.source == MountOptions{}.source && !arguments_.volfile_servers.empty())
     options.source = arguments_.volfile_servers.front() + ":" + arguments_.volfile_id;
-  if (has_remote_bricks(*graph_)) options.subdir.clear();  // bricks show it as the root
+  if (has_remote_bricks(*graph_)) options.subdir.clear();  // the bricks export it as the root
   if (arguments_.no_root_squash && !options.client_pid) options.client_pid = pids::no_root_squash;
   bridge_ = std::make_unique<FuseBridge>(lane_, options);
   TRY_VOID(bridge_->use(*graph_));
@@ -189,8 +192,9 @@ Result<Void> Service::mount() {
 
 // --- Changes ------------------------------------------------------------------------------------
 
-/// Bricks may be out of reach just now, as when glusterd was started again and does not know their ports yet: then
-/// the graph stays as it was until they are there, or glusterd has another text.
+/// Applies a new volfile. Bricks may be unreachable at this moment, for example while a restarted
+/// glusterd does not know their ports yet. The old graph then stays in use, and the switch is
+/// retried until it succeeds or a newer volfile arrives.
 void Service::on_new_volfile(const std::string& text) {
   constexpr Nanos pause_first = std::chrono::milliseconds(100),
                   pause_max = std::chrono::seconds(10);
@@ -234,7 +238,7 @@ Result<Void> Service::switch_graph(const GraphSpec& spec) {
   return switched;
 }
 
-// A daemon's graph has no users above it.
+// A daemon's graph has no open files above it, so it can simply be replaced.
 Result<Void> Service::replace_graph(const GraphSpec& spec) {
   TRY(std::unique_ptr<Graph> next, make_graph(spec));
   std::swap(graph_, next);
@@ -244,7 +248,7 @@ Result<Void> Service::replace_graph(const GraphSpec& spec) {
   return Void{};
 }
 
-// --- Ends ---------------------------------------------------------------------------------------
+// --- Signals and shutdown ------------------------------------------------------------------------
 
 void Service::listen_to_signals() {
   ::signal(SIGPIPE, SIG_IGN);

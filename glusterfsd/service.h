@@ -1,3 +1,4 @@
+// Service: runs one translator graph from startup to shutdown, and applies volfile changes.
 #pragma once
 
 #include <memory>
@@ -14,14 +15,15 @@
 
 namespace ashlar {
 
-/// The process: a graph, and above it a mount, or a brick's protocol/server within it.
+/// Owns the graph and, in a mount, the FUSE bridge above it. In a brick, protocol/server is the top
+/// of the graph.
 class Service {
  public:
   Service(RealLane& lane, const Arguments& arguments, Daemon& daemon);
   ~Service();
 
-  /// Brings everything up, tells the daemon's parent, serves until told to end, and takes
-  /// everything down. Suspends. The exit status.
+  /// Starts the graph, reports readiness to the parent process, serves until asked to exit, and
+  /// shuts down. Returns the exit status. Suspends.
   int run();
 
  private:
@@ -47,7 +49,7 @@ class Service {
   XlatorLoader loader_;
   VolfileSource source_;
   std::unique_ptr<Graph> graph_;
-  /// Stopped ones; answers to glusterd may still look at them.
+  /// Replaced graphs. They are stopped, but a request from glusterd may still refer to them.
   std::vector<std::unique_ptr<Graph>> retired_;
   std::unique_ptr<FuseBridge> bridge_;
   std::unique_ptr<BrickOps> brick_ops_;

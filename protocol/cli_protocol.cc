@@ -1,5 +1,5 @@
-// Frames and envelopes. Apart from the header: every source that compiles a JSON parser takes
-// seconds longer.
+// Encodes and decodes frames and envelopes. They are not inline in the header, because each source
+// file that instantiates the JSON parser takes seconds longer to compile.
 #include "protocol/cli_protocol.h"
 
 namespace ashlar::cli_protocol {
@@ -32,7 +32,7 @@ Result<std::optional<std::string>> take_frame(std::string& received) {
 }
 
 nlohmann::json parse_json(std::string_view text) {
-  constexpr int depth_max = 64;  // what this project writes needs less than ten
+  constexpr int depth_max = 64;  // valid messages need fewer than ten levels
   int depth = 0;
   bool is_quoted = false;
   for (std::size_t i = 0; i < text.size(); ++i) {

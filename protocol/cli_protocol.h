@@ -1,6 +1,6 @@
-// What the gluster command and glusterd say to each other: frames, envelope, operation names.
+// The protocol between the gluster command and glusterd: frames, envelopes and operation names.
 //
-// Both sides are linked with it; `docs/internals/cli-protocol.md` lists every operation with its fields.
+// Both programs link it. docs/internals/cli-protocol.md lists every operation with its fields.
 #pragma once
 
 #include <cstddef>
@@ -18,12 +18,12 @@ inline constexpr int version = 1;
 inline constexpr std::string_view default_socket = "/var/run/glusterd.socket";
 inline constexpr std::uint16_t management_port = 24007;
 inline constexpr std::size_t frame_header_bytes = 4;
-/// The longest message either side accepts, without its header. bytes
+/// The longest message that either side accepts, in bytes, without its header.
 inline constexpr std::size_t message_bytes_max = std::size_t{16} << 20;
 
-/// Values of `op_errno` above the system's range (`spec/cli.md` §6).
+/// GlusterFS's values of `op_errno`, above the range of errno. XML output shows them as opErrno.
 namespace op_errno {
-inline constexpr int internal = 30800;       ///< any refusal without a number of its own
+inline constexpr int internal = 30800;       ///< any error without a code of its own
 inline constexpr int not_supported = 30801;  ///< known command that this glusterd cannot do
 inline constexpr int another_transaction = 30802;
 inline constexpr int brick_down = 30803;
@@ -35,7 +35,7 @@ inline constexpr int volume_not_running = 30810;
 inline constexpr int volume_exists = 30811;
 }  // namespace op_errno
 
-/// Operation names, as they stand in a request's "op".
+/// The values of a request's "op".
 namespace op {
 inline constexpr std::string_view volume_create = "volume-create";
 inline constexpr std::string_view volume_start = "volume-start";
@@ -93,25 +93,27 @@ inline constexpr std::string_view system_export_classic = "system-export-classic
 struct Request {
   std::string op;                                  ///< one of `op`
   nlohmann::json args = nlohmann::json::object();  ///< fields by operation
-  std::string command;  ///< the words the operator gave, for cmd_history.log
+  std::string command;                             ///< the command as typed, for cmd_history.log
 };
 
 struct Reply {
   int op_ret = 0;         ///< 0, or negative: the command exits with its absolute value
   int op_errno = 0;       ///< errno or one of `op_errno`
-  std::string op_errstr;  ///< one sentence for the operator; empty when op_ret is 0
+  std::string op_errstr;  ///< the reason for a failure; empty when op_ret is 0
   nlohmann::json data = nlohmann::json::object();
 };
 
-/// The message with its length in front, ready for the socket.
+/// Returns the message with its length prefix.
 /// errors  fbig: the message is longer than message_bytes_max
 Result<std::string> encode_frame(std::string_view message);
-/// Takes the first whole message off the front of `received`; nothing when more bytes are needed.
+/// Removes the first complete message from `received`. Returns nothing if more bytes are needed.
 /// errors  fbig: the peer announces more than message_bytes_max; drop the connection
 Result<std::optional<std::string>> take_frame(std::string& received);
-/// The document; a discarded one when the text is not JSON, or so deeply nested that its copies would use up the stack.
+/// Parses JSON. Returns a discarded value if the text is invalid, or nested so deeply that copying
+/// it would overflow the stack.
 nlohmann::json parse_json(std::string_view text);
-/// Names of files may be any bytes: those that are not UTF-8 become U+FFFD, not an exception.
+/// Serializes JSON. File names may contain any bytes, so invalid UTF-8 becomes U+FFFD instead of
+/// causing an exception.
 std::string to_text(const nlohmann::json& document);
 std::string encode(const Request& request);
 std::string encode(const Reply& reply);

@@ -1,3 +1,4 @@
+// Deduplicates the clients that the bricks of a volume report.
 #include "glusterd/commands/client_kinds.h"
 
 #include <set>
@@ -7,7 +8,8 @@ namespace ashlar::glusterd {
 
 namespace {
 
-/// Of CTX_ID:…-GRAPH_ID:…-PID:…-HOST:…-PC_NAME:…, process and host: a process has several graphs and connections.
+/// Extracts the pid and host from a client id of the form
+/// CTX_ID:…-GRAPH_ID:…-PID:…-HOST:…-PC_NAME:…. One process can have several graphs and connections.
 std::string process_of(const std::string& uid) {
   const std::size_t begin = uid.find("-PID:"), end = uid.find("-PC_NAME:");
   return begin < end ? uid.substr(begin, end - begin) : uid;

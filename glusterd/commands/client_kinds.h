@@ -1,12 +1,13 @@
+// Counts a volume's clients by kind, for `volume status VOLUME client-list`.
 #pragma once
 
 #include <nlohmann/json.hpp>
 
 namespace ashlar::glusterd {
 
-/// Gives each of `nodes`, the processes of one volume with "processes" for their clients, the "client_kinds" that are
-/// to be shown with it: how many clients of each kind, in order of first appearance. A client counts once, however
-/// many bricks it uses, on whichever hosts.
+/// Adds the field "client_kinds" to each of `nodes`, the processes of one volume, from the client
+/// list in its field "processes". Each client is counted once, at its first appearance, however
+/// many bricks it is connected to.
 void count_clients(nlohmann::json& nodes);
 
 }  // namespace ashlar::glusterd

@@ -1,4 +1,4 @@
-// system:: export-classic: the way back to GlusterFS.
+// system:: export-classic: writes a working directory with which GlusterFS can take over again.
 #include <fmt/format.h>
 
 #include "glusterd/commands/operation.h"
@@ -16,13 +16,13 @@ bool lies_in(const std::string& path, const std::string& directory) {
          (path.size() == directory.size() || path[directory.size()] == '/');
 }
 
-/// GlusterFS refuses a volume's bricks for an option that it does not know.
+/// GlusterFS refuses to start the bricks of a volume that has an option unknown to it.
 bool is_own_option(const std::string& key) {
   const VolumeOption* option = is_user_key(key) ? nullptr : find_option(key);
   return option != nullptr && option->xlator_option.starts_with("ashlar.");
 }
 
-/// Takes what GlusterFS does not know out of `state`, and names it.
+/// Removes the options that only Ashlar knows from `state`, and returns a list of them.
 Json drop_own_options(ClusterState& state) {
   Json dropped = Json::array();
   for (auto& [name, record] : state.volumes) {
@@ -38,7 +38,7 @@ Json drop_own_options(ClusterState& state) {
   return dropped;
 }
 
-/// The directory as it is without symbolic links. Blocks.
+/// Validates the target directory and returns its path with symbolic links resolved. Blocks.
 Outcome<std::string> check_target(std::string given, const std::string& working_directory,
                                   const std::vector<Brick>& bricks) {
   while (given.size() > 1 && given.ends_with('/')) given.pop_back();
@@ -62,8 +62,8 @@ Outcome<Void> check_no_rebalance(Services& services, const ClusterState& state) 
   for (const auto& [name, record] : state.volumes) {
     services.rebalances.refresh(name);
     if (!services.rebalances.is_running(name) && !services.rebalances.find_job(name)) continue;
-    return refuse(fmt::format("volume {0} is being rebalanced, which GlusterFS cannot go on with; "
-                              "wait for its end, or run 'gluster volume rebalance {0} stop'",
+    return refuse(fmt::format("volume {0} is being rebalanced, which GlusterFS cannot resume; wait "
+                              "until it completes, or run 'gluster volume rebalance {0} stop'",
                               name),
                   cli_protocol::op_errno::rebalance_running);
   }

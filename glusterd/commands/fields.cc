@@ -1,3 +1,4 @@
+// Reads and type-checks the arguments of a request.
 #include "glusterd/commands/fields.h"
 
 #include <fmt/format.h>
@@ -6,7 +7,7 @@ namespace ashlar::glusterd {
 namespace {
 
 std::unexpected<CommandError> wrong_field(const char* name, const char* type) {
-  return refuse(fmt::format("the request's field \"{}\" is missing or no {}", name, type));
+  return refuse(fmt::format("the request's field \"{}\" is missing or not a {}", name, type));
 }
 
 }  // namespace

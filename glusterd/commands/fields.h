@@ -1,4 +1,4 @@
-// The fields of a request, checked at each look.
+// Fields: type-checked access to the arguments of a request.
 #pragma once
 
 #include <nlohmann/json.hpp>
@@ -12,14 +12,14 @@ namespace ashlar::glusterd {
 
 class Fields {
  public:
-  /// `object` outlives it.
+  /// `object` must outlive this object.
   explicit Fields(const nlohmann::json& object, bool is_remote = false)
       : object_(object), is_remote_(is_remote) {}
 
   /// The request does not come from root on a node, so the answer must contain no secret.
   bool is_remote() const { return is_remote_; }
 
-  /// errors  of all: the field is missing or of another type, by name
+  /// errors  for each accessor: the field is missing or has another type; the message names it
   Outcome<std::string> text(const char* name) const;
   Outcome<std::int64_t> number(const char* name) const;
   Outcome<bool> boolean(const char* name) const;

@@ -1,3 +1,4 @@
+// Forwards CLI operations to other nodes and merges per-node replies.
 #include "glusterd/commands/forwarding.h"
 
 #include <fmt/format.h>
@@ -15,7 +16,7 @@ using cli_protocol::Reply;
 using cli_protocol::Request;
 using Json = nlohmann::json;
 
-// The command line waits longest for heals.
+// Just below the CLI's longest timeout, which is that of heal commands.
 constexpr Nanos long_wait = std::chrono::seconds(595);
 
 const Volume* volume_of(const Services& services, const Request& request) {
@@ -36,7 +37,8 @@ bool asks_for_crawls(const Request& request) {
   return request.op == op::volume_heal && words.size() == 1 && words.front() == "statistics";
 }
 
-// Those that end a rebalance, or must not come while one runs, ask the node that knows of it.
+// Rebalance and remove-brick must run on the rebalance coordinator. Operations that end a rebalance
+// or conflict with one prefer the coordinator, but run locally if it is down.
 bool needs_rebalance_coordinator(const Request& request) {
   return request.op == op::volume_rebalance || request.op == op::volume_remove_brick;
 }
@@ -58,9 +60,9 @@ Reply run_on(Services& services, const Pool::Node& node, const Request& request)
        .op_errno = cli_protocol::op_errno::node_down});
 }
 
-// --- What volume status shows ---------------------------------------------------------------------
+// --- What volume status shows --------------------------------------------------------------------
 
-/// Bricks in the volume's order, then daemons, those of this node first.
+/// Sorts the rows: bricks in volume order, then daemons, with this node's daemons first.
 void sort_nodes(const Volume& volume, Json& nodes) {
   const auto place = [&](const Json& node) {
     if (text_in(node, "kind") != "brick") return volume.bricks.size();
@@ -89,7 +91,7 @@ void add_status(const Services& services, const Pool::Node& from, const Json& th
   }
 }
 
-/// Each self-heal daemon tells of the bricks on its own node.
+/// Each self-heal daemon reports only the crawls of the bricks on its own node.
 void add_crawls(const Json& theirs, Json& ours) {
   const std::vector<Json> bricks = list_in(theirs, "bricks");
   for (std::size_t i = 0; i < std::min(bricks.size(), ours["bricks"].size()); ++i)
@@ -97,7 +99,7 @@ void add_crawls(const Json& theirs, Json& ours) {
       ours["bricks"][i]["crawls"].push_back(crawl);
 }
 
-/// Bricks of nodes that did not answer: nobody knows more of them than that.
+/// Adds an "offline" row for each brick whose node did not reply.
 void add_absent(const Services& services, const Request& request, Json& ours) {
   const std::string what = text_in(request.args, "what"),
                     process = text_in(request.args, "process");
@@ -184,7 +186,7 @@ void aggregate_peer_replies(Services& services, const Request& request, Reply& r
   const auto answers =
       parallel(nodes, [&](const Pool::Node& node) { return services.pool.ask(node, wrapped); });
   for (std::size_t i = 0; i < nodes.size(); ++i) {
-    if (!answers[i]) continue;  // it was lost meanwhile
+    if (!answers[i]) continue;  // the peer disconnected meanwhile
     if (is_status && answers[i]->op_ret == 0)
       add_status(services, nodes[i], answers[i]->data, reply.data);
     if (is_about_crawls && answers[i]->op_ret == 0) add_crawls(answers[i]->data, reply.data);

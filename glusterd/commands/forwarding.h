@@ -1,4 +1,5 @@
-// Operations of the command line in a pool: which node carries them out, and what others add.
+// Routes CLI operations in a pool: forwards an operation to the node that must execute it, and
+// aggregates the replies of peers. See docs/internals/consensus.md.
 #pragma once
 
 #include <optional>
@@ -7,17 +8,18 @@
 
 namespace ashlar::glusterd {
 
-/// Has another node carry the operation out when it is that node's: rebalancing belongs to the node
-/// of the volume's first brick, healing to one that has bricks of the volume. Nothing: it is for
-/// this node. Suspends.
+/// Forwards the operation if another node must execute it. The node of a volume's first brick
+/// coordinates its rebalance, and heal commands need a node with bricks of the volume. Returns
+/// nothing if this node should execute the operation. Suspends.
 std::optional<cli_protocol::Reply> forward(Services& services,
                                            const cli_protocol::Request& request);
 
-/// Gives the nodes in a report of a rebalance the names that they have here: "localhost" comes last.
+/// Replaces the UUIDs in a rebalance report by this node's names for them. "localhost" comes last.
 void name_rebalancing_nodes(const Services& services, const cli_protocol::Request& request,
                             cli_protocol::Reply& reply);
 
-/// Adds what the other nodes that can be reached say to the same request. Suspends.
+/// For status, heal and log rotate, sends the request to the connected peers and merges their
+/// replies into `reply`. Suspends.
 void aggregate_peer_replies(Services& services, const cli_protocol::Request& request,
                             cli_protocol::Reply& reply);
 

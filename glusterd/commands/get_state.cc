@@ -1,4 +1,4 @@
-// get-state: the daemon's state as a text file.   source  `spec/cli.md` §22
+// get-state: writes the daemon's state to a text file in GlusterFS's format.
 #include <fmt/format.h>
 #include <time.h>
 
@@ -15,7 +15,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-/// Grows `key: value` lines; keys get the prefix of the object they tell of.
+/// Builds `key: value` lines. Each key gets the prefix of the object that it describes.
 class StateText {
  public:
   void section(std::string_view name) { text_ += fmt::format("[{}]\n", name); }
@@ -137,7 +137,7 @@ void add_counts(StateText& out, const Services& services, const ClusterState& st
   out.value("quorum_status", quorum_text(services, volume));
 }
 
-/// What this node has done of it.
+/// Adds this node's part of the rebalance.
 void add_rebalance(StateText& out, const Services& services, const Volume& volume) {
   constexpr const char* words[] = {"not_started", "started", "stopped", "completed", "failed"};
   const RebalanceTask task =
@@ -154,7 +154,7 @@ void add_rebalance(StateText& out, const Services& services, const Volume& volum
   out.value("time_left", counts.time_left_s);
 }
 
-// Snapshots and geo-replication have daemons that this release does not run.
+// This release runs no snapshot or geo-replication daemons, so their lines are constant.
 void add_daemons(StateText& out, const Services& services, const Volume& volume) {
   out.value("snapd_svc.online_status", "Offline");
   out.value("snapd_svc.inited", "False");

@@ -1,3 +1,4 @@
+// Builds a volume's brick, self-heal and client graphs as a dry run.
 #include "glusterd/commands/graph_check.h"
 
 #include "core/graph.h"
@@ -29,8 +30,8 @@ Outcome<Void> GraphCheck::check(const Volume& volume) {
   const VolumeTransport transport =
       volume.transport == VolumeTransport::rdma ? VolumeTransport::rdma : VolumeTransport::tcp;
   const auto build_both = [&]() -> Result<Void> {
-    // Bricks of a volume have graphs of one shape, but for arbiters, which come last in their
-    // group.
+    // All bricks of a volume have the same graph, except arbiters, which come last in their replica
+    // set.
     TRY_VOID(build(brick_volfile(volume, volume.bricks.front(), 1, "/")));
     if (volume.arbiter > 0) TRY_VOID(build(brick_volfile(volume, volume.bricks.back(), 1, "/")));
     if (volume.type != VolumeType::distribute) TRY_VOID(build(self_heal_volfile(volume)));

@@ -1,4 +1,4 @@
-// Whether the xlators of this machine can serve a volume.
+// GraphCheck: checks that the translators installed on this host can serve a volume.
 #pragma once
 
 #include "core/loader.h"
@@ -9,18 +9,18 @@
 
 namespace ashlar::glusterd {
 
-/// Makes a volume's graphs without running them: xlators that are missing, and options that one of
-/// them refuses, come out here instead of in a brick that does not start.
+/// Builds a volume's graphs without starting them. A missing translator or a rejected option then
+/// fails the command, instead of a later brick start.
 class GraphCheck {
  public:
-  /// Both outlive it.
+  /// The arguments must outlive this object.
   GraphCheck(Lane& lane, const Settings& settings)
       : lane_(lane), settings_(settings), loader_(settings.xlator_path) {}
 
-  /// cost    a graph for each kind of process of the volume; loads their modules once
-  /// errors  not_supported, in the words of the xlator
+  /// cost    builds a graph for each kind of process of the volume; loads each module once
+  /// errors  not_supported, with the translator's message
   Outcome<Void> check(const Volume& volume);
-  /// As check(after), but lets a volume pass that was beyond us already.
+  /// Like check(after), but accepts a volume that already failed the check before the change.
   Outcome<Void> check_change(const Volume& before, const Volume& after);
 
  private:

@@ -1,3 +1,4 @@
+// Locates new bricks and claims their directories, locally and on peers.
 #include "glusterd/commands/new_bricks.h"
 
 #include <fmt/format.h>
@@ -52,7 +53,7 @@ std::vector<std::string> locate_bricks(Services& services, std::vector<Brick>& b
 
 namespace {
 
-/// The nodes that have them prepare and mark the directories, and tell what they know of them.
+/// Makes the peers prepare and claim their directories, and copies the properties that they report.
 Outcome<Void> claim_remote_directories(Services& services, const Gfid& volume_id,
                                        std::vector<Brick>& bricks, bool force) {
   TRY(const std::vector<nlohmann::json> answers,
@@ -72,8 +73,9 @@ Outcome<Void> claim_remote_directories(Services& services, const Gfid& volume_id
   }
   const auto is_remote = [&](const Brick& brick) { return !services.bricks.is_local(brick); };
   if (taken >= static_cast<std::size_t>(std::ranges::count_if(bricks, is_remote))) return Void{};
-  return refuse("a node with new bricks was lost meanwhile; see 'gluster peer status'",
-                cli_protocol::op_errno::node_down);
+  return refuse(
+      "a node that hosts new bricks disconnected during the command; see 'gluster peer status'",
+      cli_protocol::op_errno::node_down);
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Bricks to be: what commands that make volumes or let them grow share.
+// Preparation of new bricks, shared by volume create, add-brick, replace-brick and reset-brick.
 #pragma once
 
 #include <string>
@@ -9,25 +9,26 @@
 
 namespace ashlar::glusterd {
 
-/// A number of copies in a request, 0 where none was given.
+/// Reads a count such as replica_count from a request, and checks its range.
 Outcome<std::uint32_t> count_of(const Fields& fields, const char* name);
 
-/// Takes "HOST:/path" apart.
+/// Parses "HOST:/path".
 Outcome<Brick> parse_brick(const std::string& text);
 
-/// Fills in on which node bricks are; gives the names in `bricks` that mean this node, or another
-/// of the pool that can be reached. Suspends.
+/// Sets the node of each brick. Returns the host names in `bricks` that belong to this node or to a
+/// connected peer. Suspends.
 std::vector<std::string> locate_bricks(Services& services, std::vector<Brick>& bricks);
 
-/// Checks the directories, makes those that are missing, fills in what is known of them, and marks
-/// them as the volume's. Suspends.
-/// force  use also what has been another volume's, and unsuitable places
+/// Validates the directories on their nodes, creates missing ones, fills in their properties, and
+/// sets the volume's id on them. Suspends.
+/// force  also accept directories of another volume, mount points and the root file system
 Outcome<Void> claim_directories(Services& services, const Gfid& volume_id,
                                 std::vector<Brick>& bricks, bool force);
 
-/// Runs `change`, which takes directories for new bricks of the volume and changes the
-/// configuration. When it fails, directories are given back, on all nodes. Suspends.
-/// volume  as it is before, without bricks when it is to be made
+/// Runs `change`, which claims directories for new bricks and commits a command, under the
+/// CreationJournal. If it fails, the directories are released on all nodes. If its outcome is
+/// unknown, OrphanRollback decides later. Suspends.
+/// volume  the volume before the change; it has no bricks if it is being created
 template <class Change>
 Outcome<Void> journaled(Services& services, const Volume& volume, const std::vector<Brick>& bricks,
                         Change change) {
@@ -38,7 +39,7 @@ Outcome<Void> journaled(Services& services, const Volume& volume, const std::vec
   Outcome<Void> done = change();
   if (!done && is_uncertain(done.error())) {
     services.orphan_rollback.schedule_directory_check(
-        volume.id);  // as the other nodes do by themselves
+        volume.id);  // the peers do the same by themselves
     return done;
   }
   const std::vector<Brick> own = services.bricks.local_bricks(volume);
@@ -50,7 +51,11 @@ Outcome<Void> journaled(Services& services, const Volume& volume, const std::vec
   });
   if (const auto finished = services.bricks.run_on_peers(done ? "keep" : "undo", volume, bricks);
       !finished)
-    Log("management").warning("new bricks of {}: {}", volume.name, finished.error().text);
+    Log("management")
+        .warning(
+            "cannot confirm or roll back the new bricks of volume {} on a peer: {}; the peer does "
+            "so by itself later",
+            volume.name, finished.error().text);
   return done;
 }
 

@@ -1,3 +1,4 @@
+// Records pending heals for new replicas and triggers the first heal.
 #include "glusterd/commands/new_replicas.h"
 
 #include <algorithm>
@@ -26,12 +27,14 @@ Outcome<Void> blame_local(Services& services, const Volume& volume,
   for (const Brick& brick : bricks) {
     bool has_recorded = false;
     if (services.bricks.is_online(volume.name, brick)) {
-      // Its process counts, too, and keeps the index.
+      // A running brick updates these counters and the index itself, so the change must go through
+      // it.
       const auto answers = services.bricks.ask(volume, {brick}, msg::brick_operation, question);
       if (!answers.front()) return refuse(answers.front().error());
       has_recorded = flag_in(*answers.front(), "has_noted");
     }
-    // One that runs since before an upgrade takes the question for another one.
+    // The brick is offline, or it runs an earlier release that mistakes the request for another
+    // one.
     if (!has_recorded)
       TRY_VOID(
           offload([&] { return add_pending_xattrs(brick, blame.counters, blame.is_granular); }));
@@ -63,7 +66,10 @@ void trigger_heal(Services& services, const std::string& volume) {
       volume, msg::xlator_op, {{"action", "heal"}, {"op", static_cast<int>(HealOp::index)}});
   if (!asked)
     Log("management")
-        .warning("the new bricks of {} fill up later: {}", volume, describe(asked.error()));
+        .warning(
+            "cannot start healing the new bricks of volume {} now: {}; the next periodic heal "
+            "fills them",
+            volume, describe(asked.error()));
 }
 
 }  // namespace ashlar::glusterd

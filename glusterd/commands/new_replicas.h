@@ -1,4 +1,4 @@
-// Bricks that are new in a group of copies, and empty.
+// Prepares self-heal for new, empty bricks in an existing replica set.
 #pragma once
 
 #include <string>
@@ -8,24 +8,25 @@
 
 namespace ashlar::glusterd {
 
-/// Has the copies of each group blame those of it that are `fresh`, on disk and in the heal daemon's index: before clients
-/// hear of them, or they would see that bricks lack the volume's files. Suspends.
-/// volume  as it will be
-/// errors  the first brick that could not note it
-/// source  `spec/cluster.md` §3.14
+/// Makes the replicas in each replica set blame its `fresh` bricks, in the pending xattrs and the
+/// heal index. This must happen before clients learn of the new bricks, or clients would see bricks
+/// that lack the volume's files. Suspends.
+/// volume  the volume after the change
+/// errors  the first brick that could not record the blame
 Outcome<Void> blame_new_replicas(Services& services, const Volume& volume,
                                  const std::vector<Brick>& fresh);
 
-/// Whom bricks are to blame.
+/// Which replicas to blame.
 struct Blame {
-  std::vector<std::string> counters;  ///< The xattrs that count against them.
-  bool is_granular = false;  ///< Heal looks at noted names only, unless it is told to look at all.
+  std::vector<std::string> counters;  ///< The names of their pending xattrs.
+  bool is_granular = false;  ///< Granular entry heal is on, so a full heal must be requested.
 };
-/// The part of this node: `bricks` are its own. Suspends.
+/// Records the blame on `bricks`, which are on this node. Suspends.
 Outcome<Void> blame_local(Services& services, const Volume& volume,
                           const std::vector<Brick>& bricks, const Blame& blame);
 
-/// Has the heal daemons begin at once. One that does not hear it begins with its next round. Suspends.
+/// Starts an index heal on this node's self-heal daemon. If that fails, the next periodic crawl
+/// heals the bricks. Suspends.
 void trigger_heal(Services& services, const std::string& volume);
 
 }  // namespace ashlar::glusterd

@@ -1,4 +1,5 @@
-// Operations of the command line: what each one needs, and the table of them.
+// The interface of CLI operation handlers, and the table of operations. See
+// docs/internals/cli-protocol.md.
 #pragma once
 
 #include <nlohmann/json.hpp>
@@ -25,7 +26,7 @@
 
 namespace ashlar::glusterd {
 
-/// What operations work with.
+/// The components of the daemon that handlers use.
 struct Services {
   Lane& lane;
   const Settings& settings;
@@ -45,10 +46,12 @@ struct Services {
   const ThisNode& node;
 };
 
-/// The "data" of the reply, or why not; "op_errno" in it goes to the envelope. May suspend.
+/// Returns the "data" of the reply. An "op_errno" field in it moves to the envelope. May suspend.
 using Handler = Outcome<nlohmann::json> (*)(Services& services, const Fields& fields);
 
-/// inspect  changes nothing, but is for the operator of this node alone
+/// read     changes nothing, and is open to remote callers
+/// inspect  changes nothing, but only root on this node may run it
+/// change   only root on this node may run it, one such operation at a time
 enum class Access { read, inspect, change };
 
 struct Operation {
@@ -58,7 +61,7 @@ struct Operation {
   bool is_recorded;  // in cmd_history.log
 };
 
-/// The operations of one file each; operation_table.cc gathers them.
+/// Each returns the operations of one source file. operation_table.cc searches them all.
 std::span<const Operation> volume_create_operations();
 std::span<const Operation> volume_brick_operations();
 std::span<const Operation> volume_heal_operations();

@@ -1,3 +1,4 @@
+// Finds the handler of a CLI operation by name.
 #include "glusterd/commands/operation.h"
 
 namespace ashlar::glusterd {

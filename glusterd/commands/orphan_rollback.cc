@@ -1,11 +1,13 @@
+// The delayed checks that stop orphaned bricks and release orphaned brick directories.
 #include "glusterd/commands/orphan_rollback.h"
 
 namespace ashlar::glusterd {
 namespace {
 
-// A start that takes longer loses bricks that were quick, and gets them again when the volume counts as started.
+// If `volume start` takes longer, bricks that started early are stopped, and start again when the
+// command commits.
 constexpr Nanos bricks_wait = std::chrono::seconds(30);
-// Longer than any command from the first directory to its place in the configuration.
+// Longer than any command takes from claiming its first directory to its commit.
 constexpr Nanos directories_wait = std::chrono::minutes(4);
 
 }  // namespace
@@ -15,10 +17,12 @@ void OrphanRollback::schedule_brick_check(const Volume& volume, const std::vecto
     if (this_fiber::sleep_for(bricks_wait) == Wake::canceled) return;
     const VolumeRecord* record = cluster_.state().find(volume.name);
     if (record != nullptr && record->volume.status == VolumeStatus::started) return;
-    log_.warning("volume {} was never started, though its bricks were; ending them", volume.name);
+    log_.warning(
+        "the start of volume {} was not committed within 30 s; stopping its bricks on this node",
+        volume.name);
     const Shield shield;
     bricks_.stop_unwanted(volume, bricks);
-    bricks_.follow({volume.name});  // it may be started by now
+    bricks_.follow({volume.name});  // the volume may have been started meanwhile
   });
 }
 
@@ -26,7 +30,7 @@ void OrphanRollback::schedule_directory_check(const Gfid& volume_id) {
   nursery_.spawn([this, volume_id] {
     do {
       if (this_fiber::sleep_for(directories_wait) == Wake::canceled) return;
-    } while (!pool_.has_majority());  // until then this node may lack the latest changes
+    } while (!pool_.has_majority());  // without a majority, this node may lack the latest changes
     const ClusterState state = cluster_.state();
     offload([&] { journal_.resolve(volume_id, state); });
   });

@@ -1,5 +1,6 @@
-// What was begun on this node for a command that may have died with the node that gave it. It is looked at again
-// after a time, and undone when the configuration has nothing of it.
+// OrphanRollback: rolls back local work for a command whose coordinator may have failed before the
+// commit. After a delay it compares the work with the configuration, and undoes what was never
+// committed. See docs/internals/consensus.md.
 #pragma once
 
 #include <vector>
@@ -14,15 +15,17 @@ namespace ashlar::glusterd {
 
 class OrphanRollback {
  public:
-  /// All of them outlive it.
+  /// The arguments must outlive this object.
   OrphanRollback(Cluster& cluster, Pool& pool, Bricks& bricks, CreationJournal& journal)
       : cluster_(cluster), pool_(pool), bricks_(bricks), journal_(journal) {}
 
-  /// At bricks that were started for a volume which is to count as started in a moment. Does not suspend.
+  /// Stops `bricks` later unless their volume has reached the started state. Does not suspend.
   void schedule_brick_check(const Volume& volume, const std::vector<Brick>& bricks);
-  /// At directories that CreationJournal has noted for the volume. Does not suspend.
+  /// Later releases the directories in the volume's CreationJournal record that have not become
+  /// bricks. Does not suspend.
   void schedule_directory_check(const Gfid& volume_id);
-  /// After a start: at all that was cut off; at once when this node is alone. Suspends.
+  /// At startup, resolves all remaining CreationJournal records: at once on a standalone node, and
+  /// after the usual delay in a pool. Suspends.
   void recover();
   /// Suspends.
   void close() { nursery_.close(); }

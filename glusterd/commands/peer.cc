@@ -1,4 +1,4 @@
-// peer probe, accept, detach, recover, status; pool list.   source  `spec/cli.md` §9
+// Handlers of peer probe, accept, detach, recover and status, and of pool list.
 #include "glusterd/commands/peer.h"
 
 #include <fmt/format.h>
@@ -13,8 +13,8 @@ namespace {
 
 using Json = nlohmann::json;
 
-// Those of a GlusterFS node's directory are peers, too, although this node is alone until it has
-// probed them.
+// Peers from an adopted GlusterFS working directory are listed too, although this node is
+// standalone until it has probed them.
 Json peers_json(const Services& services) {
   Json peers = Json::array();
   for (const Peer& peer : services.cluster.state().peers) {

@@ -1,3 +1,4 @@
+// GlusterFS's names for peer states.
 #pragma once
 
 #include <cstdint>
@@ -5,7 +6,7 @@
 
 namespace ashlar::glusterd {
 
-/// "Peer in Cluster" for 3, …   source  `spec/cli.md` §9
+/// Returns the name of a peer state, such as "Peer in Cluster" for 3.
 std::string peer_state_text(std::uint32_t state);
 
 }  // namespace ashlar::glusterd

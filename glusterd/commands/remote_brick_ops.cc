@@ -1,3 +1,4 @@
+// Executes remote brick operations on the node that hosts the bricks.
 #include "glusterd/commands/remote_brick_ops.h"
 
 #include <fmt/format.h>
@@ -31,7 +32,7 @@ Outcome<RemoteBrickOp> parse_remote_brick_op(const Json& args) {
     TRY(Brick brick, or_refuse(decode_brick(text)));
     remote_op.bricks.push_back(std::move(brick));
   }
-  if (remote_op.bricks.empty()) return refuse("an errand without bricks");
+  if (remote_op.bricks.empty()) return refuse("the remote brick operation names no brick");
   return remote_op;
 }
 

@@ -1,19 +1,12 @@
-// What one node of the pool does to its bricks because a command on another node needs it.
+// Remote brick operations: work that a node does on its own bricks for a command that another node
+// coordinates. See docs/internals/consensus.md.
 #pragma once
 
 #include "glusterd/commands/operation.h"
 
 namespace ashlar::glusterd {
 
-/// Carries out what Bricks::run_on_peers() sends. `action` in the arguments:
-///   check, start, stop, online, ask   as the functions of Bricks
-///   take    prepares and marks directories for new bricks, and gives the bricks with their facts
-///   dirty   marks them as copies to be filled
-///   blame   has them blame copies that are new; `counters`, `is_granular`
-///   marked  whether the first one belongs to a volume
-///   sharded whether any of them has pieces of sharded files
-///   keep, undo  ends what take has begun
-/// Suspends.
+/// Executes a request from Bricks::run_on_peers(). brick_action lists the actions. Suspends.
 cli_protocol::Reply serve_remote_brick_op(Services& services, const cli_protocol::Request& request);
 
 }  // namespace ashlar::glusterd

@@ -1,4 +1,4 @@
-// system::, for tools and helpers.   source  `spec/cli.md` §23
+// Handlers of the `system::` commands, which scripts and tools use.
 #include <fmt/format.h>
 
 #include "glusterd/commands/operation.h"
@@ -42,7 +42,7 @@ Outcome<Json> uuid_reset(Services& services, const Fields&) {
   return Json::object();
 }
 
-// Without peers there are no transitions.
+// This glusterd has no peer state machine, so there are no transitions to show.
 Outcome<Json> fsm_log(Services&, const Fields& fields) {
   TRY(const std::string peer, fields.text("peer"));
   if (!peer.empty()) return refuse(peer + " is not part of cluster");

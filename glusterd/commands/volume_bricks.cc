@@ -1,4 +1,4 @@
-// volume add-brick, replace-brick, reset-brick.   source  `spec/cli.md` §13
+// Handlers of volume add-brick, replace-brick and reset-brick.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -13,7 +13,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-// Refusals of these commands have no number of their own in XML.
+// In GlusterFS's XML output, errors of these commands have opErrno 0.
 Outcome<Json> without_number(Outcome<Json> outcome) {
   if (!outcome && outcome.error().op_errno == cli_protocol::op_errno::internal)
     outcome.error().op_errno = 0;
@@ -25,16 +25,16 @@ std::vector<std::string> grow_arguments(const Services& services, const std::str
           "--gd-workdir=" + services.settings.working_directory};
 }
 
-// The configuration is changed: from here on the operator has to hear what is left to do.
+// The change is already committed, so an error must say what remains to be done.
 Outcome<Void> start_new_bricks(Services& services, const Volume& volume,
                                const std::vector<Brick>& bricks) {
   if (volume.status != VolumeStatus::started) return Void{};
   Outcome<Void> started = services.bricks.start(volume, bricks, false);
   if (started) return started;
-  return refuse(fmt::format(
-      "the bricks are part of volume {0} now, but do not all run: {1}. When that is mended, "
-      "'gluster volume start {0} force' starts them",
-      volume.name, started.error().text));
+  return refuse(
+      fmt::format("the bricks are part of volume {0} now, but do not all run: {1}. After you have "
+                  "fixed the cause, 'gluster volume start {0} force' starts them",
+                  volume.name, started.error().text));
 }
 
 Outcome<Void> set_dirty(Services& services, const Volume& volume,
@@ -62,7 +62,7 @@ Outcome<AddBricks> read_add(Services& services, const Fields& fields) {
   return command;
 }
 
-// A copy made while another is away would miss what only that one has.
+// A replica that is added while another is down would miss the data that only that one has.
 Outcome<Void> check_all_online(Services& services, const Volume& volume) {
   for (const Brick& brick : volume.bricks) {
     if (services.bricks.is_online(volume.name, brick)) continue;
@@ -114,7 +114,7 @@ Json done_with(std::string_view operation) {
   return {{"message", fmt::format("{} operation successful", operation)}};
 }
 
-// Files of a brick that goes while no other of its group has them would be gone, too.
+// Replacing a brick loses its files unless another brick of its subvolume is online to heal from.
 Outcome<Void> check_has_source(Services& services, const Volume& volume, const std::string& brick) {
   if (volume.type == VolumeType::distribute) return Void{};
   for (const std::span<const Brick> group : brick_groups(volume)) {
@@ -129,12 +129,12 @@ Outcome<Void> check_has_source(Services& services, const Volume& volume, const s
     if (has_source) return Void{};
   }
   return refuse(
-      fmt::format("no other brick of the group of {} is online, so that a new one could "
-                  "not be filled; bring one up first (volume start {} force)",
+      fmt::format("no other brick of the group of {} is online, so a new brick could not be "
+                  "healed; bring one up first (volume start {} force)",
                   brick, volume.name));
 }
 
-/// Puts `command.target`, an empty directory, into the volume and has it filled.
+/// Replaces the source brick by the empty directory `command.target` and starts healing it.
 Outcome<Void> put_in_place(Services& services, ReplaceBrick& command, bool force) {
   const Volume before = services.cluster.state().find(command.volume)->volume;
   const Brick source = *find_brick(before, command.source);
@@ -144,7 +144,8 @@ Outcome<Void> put_in_place(Services& services, ReplaceBrick& command, bool force
   const auto exchange = [&]() -> Outcome<Void> {
     TRY_VOID(claim_directories(services, before.id, target, force));
     command.target = target.front();
-    // Heal would take the blame back while it finds the old brick, which goes by the same name.
+    // Stop the old brick first. It has the same client name as the new one, so self-heal would
+    // clear the blame as long as it can reach the old brick.
     services.bricks.stop(before, {source});
     if (is_replicated) {
       TRY_VOID(set_dirty(services, before, target));
@@ -155,12 +156,14 @@ Outcome<Void> put_in_place(Services& services, ReplaceBrick& command, bool force
     return Void{};
   };
   if (const auto exchanged = journaled(services, before, target, exchange); !exchanged) {
-    // Another node may have had the change carried out nevertheless.
+    // The command may have been committed despite the error.
     const VolumeRecord* now = services.cluster.state().find(before.name);
     const bool stays = now != nullptr && find_brick(now->volume, command.source) != nullptr;
     if (was_online && stays) {
       if (const auto back = services.bricks.start(before, {source}, true); !back)
-        Log("management").error("{} does not run again: {}", command.source, back.error().text);
+        Log("management")
+            .error("cannot restart brick {} after its replacement failed: {}", command.source,
+                   back.error().text);
     }
     return exchanged;
   }

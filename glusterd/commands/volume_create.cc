@@ -1,5 +1,4 @@
-// volume create: the directories of its bricks, then the configuration.   source  `spec/cli.md` §7,
-// §10
+// Handler of volume create. It claims the brick directories, then commits the new volume.
 #include <fmt/format.h>
 
 #include "glusterd/commands/new_bricks.h"

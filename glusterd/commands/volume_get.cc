@@ -1,3 +1,4 @@
+// Handler of volume get.
 #include "glusterd/commands/volume_get.h"
 
 #include <fmt/format.h>
@@ -28,7 +29,7 @@ std::optional<std::string> default_of(const Volume& volume, const VolumeOption& 
   return value;
 }
 
-// What the operator set, for the volume or for the whole cluster.
+// The value that the administrator set, for the volume or for the whole cluster.
 std::optional<std::string> set_value(const ClusterState& state, const Volume& volume,
                                      const VolumeOption& option) {
   if (option.scope == OptionScope::cluster) {
@@ -39,7 +40,7 @@ std::optional<std::string> set_value(const ClusterState& state, const Volume& vo
   return found == volume.options.end() ? std::nullopt : std::optional(found->second);
 }
 
-// What volfiles always say does not count as a default, as in GlusterFS.
+// As in GlusterFS, an option that volfiles always contain is not shown as a default.
 Json volume_option(const ClusterState& state, const Volume& volume, const VolumeOption& option) {
   if (const std::optional<std::string> value = set_value(state, volume, option))
     return shown(option.key, value, false);

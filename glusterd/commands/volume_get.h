@@ -1,4 +1,4 @@
-// volume get: options as they are in force.   source  `spec/cli.md` §12
+// The effective values of options, as volume get and get-state show them.
 #pragma once
 
 #include <nlohmann/json.hpp>

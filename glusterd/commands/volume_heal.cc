@@ -1,5 +1,4 @@
-// volume heal: switches, and what the self-heal daemon is asked.   source  `spec/cli.md` §15,
-// `spec/cluster.md` §3.13
+// Handlers of volume heal. They change heal options or pass the request to the self-heal daemon.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -11,7 +10,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-// Numbers that all parts of self-heal know them by. source `spec/cluster.md` §3.13
+// A heal command: the volume, and the words after its name.
 struct HealQuery {
   Volume volume;
   std::vector<std::string> words;
@@ -42,7 +41,7 @@ Outcome<Json> switch_daemon(Services& services, const HealQuery& query) {
       query.word(0));
 }
 
-// What the heal tool of GlusterFS says, with its exit codes.
+// An error with the text and exit code of GlusterFS's heal tool, glfsheal.
 std::unexpected<CommandError> tool_error(std::string text, int code, int exit_code) {
   return std::unexpected(
       CommandError{.text = std::move(text), .op_errno = code, .op_ret = -exit_code});
@@ -64,7 +63,7 @@ Outcome<Void> check_for_tool(const HealQuery& query, bool is_for_disperse) {
       EINVAL, 234);
 }
 
-// --- Questions to the daemon --------------------------------------------------------------------
+// --- Requests to the self-heal daemon ------------------------------------------------------------
 
 Outcome<Void> check_for_daemon(const HealQuery& query) {
   const Volume& volume = query.volume;
@@ -79,7 +78,7 @@ Outcome<Void> check_for_daemon(const HealQuery& query) {
 
 Result<Json> ask(Services& services, const HealQuery& query, HealOp operation,
                  const Json& more = {}) {
-  // The command line gives up a little later.
+  // Slightly shorter than the CLI's timeout.
   constexpr Nanos wait = std::chrono::seconds(590);
   Json question = {{"action", "heal"}, {"op", static_cast<int>(operation)}};
   if (more.is_object()) question.update(more);
@@ -105,8 +104,7 @@ Outcome<Void> check_replicate(const HealQuery& query) {
                   query.volume.name));
 }
 
-/// What the daemon says of each brick, by its place in the volume; bricks it says nothing of are
-/// null.
+/// Returns the daemon's report for each brick in volume order, with null for a brick without one.
 Outcome<std::vector<Json>> per_brick(Services& services, const HealQuery& query, HealOp operation) {
   TRY(Json answer, or_refuse(ask(services, query, operation)));
   const std::size_t size = copies_size(query.volume);
@@ -120,7 +118,7 @@ Outcome<std::vector<Json>> per_brick(Services& services, const HealQuery& query,
   return facts;
 }
 
-// Which bricks' counts the operator wants: all, or those of one brick's group.
+// Selects the bricks to count: all, or those in the replica set of the named brick.
 std::vector<bool> counted_bricks(const HealQuery& query) {
   const std::string brick = query.word(3);
   std::vector<bool> counted;
@@ -159,7 +157,7 @@ Outcome<Json> statistics(Services& services, const HealQuery& query) {
   return Json{{"bricks", std::move(bricks)}};
 }
 
-// GlusterFS has a tool of its own for this; here the daemon, which has the graph, is asked.
+// GlusterFS runs a separate tool for this. Here the self-heal daemon answers, as it has the graph.
 Outcome<Json> heal_info(Services& services, const HealQuery& query) {
   TRY_VOID(check_for_tool(query, query.word(1) != "split-brain"));
   TRY(const std::vector<Json> facts, per_brick(services, query, HealOp::info));
@@ -175,7 +173,8 @@ Outcome<Json> heal_info(Services& services, const HealQuery& query) {
 
 // --- Granular entry heal ------------------------------------------------------------------------
 
-// What clients note of changed names may change only while nothing waits to be healed on any brick.
+// Granular entry heal may be enabled only while no brick has pending heals, because earlier changes
+// have no per-name records.
 Outcome<Void> check_nothing_waits(Services& services, const HealQuery& query) {
   TRY(const std::vector<Json> facts, per_brick(services, query, HealOp::info));
   for (const Json& brick : facts)
@@ -283,7 +282,8 @@ Outcome<Json> heal(Services& services, const Fields& fields) {
   if (verb == "statistics") return statistics(services, query);
   if (verb.empty() || verb == "full") return launch(services, query);
   if (verb == "split-brain") return split_brain(services, query);
-  return refuse(fmt::format("heal {}: there is no such form", fmt::join(query.words, " ")));
+  return refuse(
+      fmt::format("heal {}: unknown form of the heal command", fmt::join(query.words, " ")));
 }
 
 Outcome<Json> heal_info(Services& services, const Fields& fields) {

@@ -1,4 +1,4 @@
-// volume list, info.   source  `spec/cli.md` §11, §27
+// Handlers of volume list and volume info.
 #include "glusterd/commands/operation.h"
 #include "volfiles/volume_options.h"
 

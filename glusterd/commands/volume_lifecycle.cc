@@ -1,4 +1,4 @@
-// volume start, stop, delete.   source  `spec/cli.md` §10
+// Handlers of volume start, stop and delete.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -24,8 +24,8 @@ std::vector<std::string> start_arguments(const Services& services, const std::st
           "--volume-op=start", "--gd-workdir=" + services.settings.working_directory};
 }
 
-// The bricks come first: a volume counts as started when it serves. What a crash leaves running in
-// between, the next start of glusterd ends.
+// The bricks start before the commit, so a volume counts as started only when it is serving. If
+// glusterd crashes in between, it stops those bricks at its next startup.
 Outcome<Void> bring_up(Services& services, const Volume& volume, const StartVolume& command) {
   const bool is_running = volume.status == VolumeStatus::started;
   Outcome<Void> started = services.bricks.start(volume, command.force);

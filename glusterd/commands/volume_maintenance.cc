@@ -1,4 +1,4 @@
-// volume statedump, clear-locks, log rotate, barrier, sync.   source  `spec/cli.md` §19
+// Handlers of volume statedump, clear-locks, log rotate, barrier and sync.
 #include <fmt/format.h>
 #include <signal.h>
 
@@ -15,7 +15,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-/// A copy: the operation suspends, and the state may change meanwhile.
+/// Returns a copy, because the state may change while the operation suspends.
 Outcome<Volume> volume_of(const Services& services, const Fields& fields) {
   TRY(const std::string name, fields.text("volname"));
   TRY(const VolumeRecord* record, services.cluster.state().get(name));
@@ -79,10 +79,10 @@ Outcome<Json> clear_locks(Services& services, const Fields& fields) {
   return Json{{"lines", std::move(lines)}};
 }
 
-// The brick goes on writing to the old file until it hears of the new one.
+// The brick keeps writing to the renamed file until SIGHUP makes it reopen its log.
 Outcome<Void> rotate_log(Services& services, const Volume& volume, const Brick& brick) {
   BrickProcess* process = services.bricks.find(volume.name, brick);
-  if (process == nullptr) return Void{};  // never started: nothing is logged
+  if (process == nullptr) return Void{};  // never started, so it has no log
   const std::string log = process->names().log_file;
   const std::string rotated = fmt::format("{}.{}", log, services.lane.wall_time().sec);
   const Errno error = offload(
@@ -105,7 +105,8 @@ Outcome<Json> log_rotate(Services& services, const Fields& fields) {
   return Json::object();
 }
 
-/// Whoever raised the barrier takes a snapshot next: no brick in reach may answer still. Suspends.
+/// Waits until every reachable online brick holds back its replies, because the caller takes a
+/// snapshot next. Suspends.
 Outcome<Void> await_barrier(Services& services, const Volume& volume) {
   std::vector<Brick> bricks = services.bricks.reachable_bricks(volume);
   std::erase_if(bricks,
@@ -143,7 +144,7 @@ Outcome<Json> sync(Services& services, const Fields& fields) {
   TRY(const std::string host, fields.text("hostname"));
   if (offload([&] { return services.node.is_local(host); }))
     return refuse("sync from localhost not allowed");
-  // Nodes of a pool have the same volumes at any time.
+  // Nothing to do: consensus keeps the volumes of a pool in sync.
   if (services.pool.find_host(host)) return Json::object();
   return refuse(fmt::format("{}, is not a friend", host));
 }

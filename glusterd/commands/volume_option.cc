@@ -1,5 +1,4 @@
-// volume set, get, reset, and the option groups.   source  `spec/cli.md` §12, `spec/glusterd.md`
-// §7, §8
+// Handlers of volume set, volume reset and volume set help, and of option groups.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -21,7 +20,7 @@ using Json = nlohmann::json;
 bool is_forced(const SetOptions&) { return false; }
 bool is_forced(const ResetOptions& command) { return command.force; }
 
-/// Without features/shard clients take the first piece of a file for all of it.
+/// Refuses to disable sharding while shards exist: clients would see only a file's first shard.
 Outcome<Void> check_shards(Services& services, const Volume& before, const Volume& after) {
   constexpr const char* key = "features.shard";
   if (!is_enabled(before, key) || is_enabled(after, key)) return Void{};
@@ -31,14 +30,15 @@ Outcome<Void> check_shards(Services& services, const Volume& before, const Volum
       offload([&] { return has_shards(services.bricks.local_bricks(before)); }) ||
       std::ranges::any_of(others, [](const Json& node) { return flag_in(node, "has_shards"); });
   if (!is_used) return Void{};
-  return refuse(fmt::format(
-      "Volume {0} has files in shards: without {1} they would look cut off after the first piece. "
-      "Copy them to another volume, or remove them, first. 'gluster volume reset {0} {1} force' "
-      "switches it off all the same.",
-      before.name, key));
+  return refuse(
+      fmt::format("Volume {0} has files in shards: without {1} they would look cut off after the "
+                  "first shard. Copy them to another volume, or remove them, first. 'gluster "
+                  "volume reset {0} {1} force' switches it off all the same.",
+                  before.name, key));
 }
 
-/// Carries out a change of options, of one volume or of "all", with the hooks of `event` around it.
+/// Commits a change of options, for one volume or for "all", and runs the hooks of `event` around
+/// it.
 template <class Command>
 Outcome<Change> change_options(Services& services, const Command& command, const char* event,
                                const std::vector<std::string>& hook_arguments) {

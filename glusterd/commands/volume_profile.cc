@@ -1,4 +1,4 @@
-// volume profile, top.   source  `spec/cli.md` §16
+// Handlers of volume profile and volume top.
 #include <fmt/format.h>
 
 #include "glusterd/commands/operation.h"

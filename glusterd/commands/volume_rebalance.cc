@@ -1,4 +1,4 @@
-// volume rebalance, remove-brick: tasks that move data.   source  `spec/cli.md` §13, §14
+// Handlers of volume rebalance and remove-brick, the commands that migrate data.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -11,7 +11,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-/// The node that the operator has asked gives the nodes their names.
+/// Reports nodes by UUID. The node that received the command replaces these with host names.
 Json report(const Services& services, const RebalanceTask& task) {
   Json nodes = Json::array();
   for (const NodeJob& job : task.by_node(services.cluster.state().node)) {
@@ -32,7 +32,7 @@ Json report(const Services& services, const RebalanceTask& task) {
   return all;
 }
 
-/// The task as it stands now, if it is of that kind. Suspends.
+/// Returns the volume's task with fresh progress, if it is of the kind `op`. Suspends.
 std::optional<RebalanceTask> current(Services& services, const std::string& volume,
                                      RebalanceOp op) {
   services.rebalances.refresh(volume);
@@ -95,7 +95,7 @@ Outcome<Json> rebalance(Services& services, const Fields& fields) {
 
 // --- remove-brick -------------------------------------------------------------------------------
 
-/// A change that the configuration would take, and that a graph can be made of.
+/// Checks that the removal is valid and that the resulting graphs can be built.
 Outcome<Void> check_removal(Services& services, const RemoveBricks& command) {
   TRY(const ClusterState next, services.cluster.preview(command));
   const Volume before = services.cluster.state().find(command.volume)->volume;
@@ -165,7 +165,8 @@ Outcome<Json> watch_removal(Services& services, const Volume& volume, const Remo
   if (!stops) return report(services, *task);
   services.rebalances.stop(name);
   task = services.rebalances.find(name).value_or(*task);
-  // Names come to the bricks again at once; what was moved away stays where it is.
+  // The bricks receive new files again at once. Files that were already migrated stay where they
+  // are.
   TRY_VOID(services.cluster.commit(Decommission{.volume = name, .bricks = task->bricks}));
   services.rebalances.forget(name);
   return report(services, *task);
@@ -196,7 +197,8 @@ Outcome<Json> force_removal(Services& services, const RemoveBricks& command) {
   services.rebalances.stop(command.volume);
   TRY_VOID(take_out(services, command));
   services.rebalances.forget(command.volume);
-  // Those of an earlier task that are not named stay in the volume.
+  // Bricks that an earlier task decommissioned, and that this command does not name, return to
+  // service.
   const Volume after = services.cluster.state().find(command.volume)->volume;
   Decommission staying{.volume = command.volume};
   for (const Brick& brick : after.bricks)

@@ -1,4 +1,5 @@
-// volume status: what runs.   source  `spec/cli.md` §11.3
+// Handler of volume status. It reports this node's processes; forwarding.cc adds those of the
+// peers.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -50,7 +51,7 @@ Json brick_node(Services& services, const Volume& volume, const Brick& brick) {
           {"pid", facts.pid}};
 }
 
-// Of the daemons only that for self-heal is part of this release; others show no row.
+// This release has only the self-heal daemon. The other daemons produce no row.
 Outcome<Void> check_daemon(const Volume& volume, const std::string& process) {
   if (process == "nfs" && is_enabled(volume, "nfs.disable"))
     return refuse(fmt::format("NFS server is disabled for volume {}", volume.name));
@@ -90,7 +91,7 @@ bool is_daemon(const std::string& process) {
   return std::ranges::find(daemons, process) != std::end(daemons);
 }
 
-// A brick that does not answer shows as one that is offline.
+// A brick that does not reply is shown as offline.
 void add_answer(Json& node, const Result<Json>& answer) {
   if (!answer) {
     node["online"] = false;

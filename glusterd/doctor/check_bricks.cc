@@ -1,3 +1,4 @@
+// Doctor checks of local bricks: processes, directories, xattr support and pending heals.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -10,7 +11,7 @@
 namespace ashlar::glusterd {
 namespace {
 
-/// The last line of an error in a log, or nothing. Blocks.
+/// Returns the last error line of a log, or an empty string. Blocks.
 std::string last_error_in(const std::string& log) {
   const Result<std::string> text = read_file(log);
   if (!text) return "";
@@ -83,7 +84,7 @@ void check_bricks(Services& services, const NodeFacts& facts, Findings& findings
   for (const BrickFacts& one : facts.bricks) {
     const auto volume = std::ranges::find(volumes, one.volume, &Volume::name);
     const Brick* brick = volume == volumes.end() ? nullptr : find_brick(*volume, one.name);
-    if (brick == nullptr) continue;  // it went meanwhile
+    if (brick == nullptr) continue;  // removed meanwhile
     if (!one.disk) {
       findings.problem("bricks", fmt::format("the disk of brick {} does not answer", one.name),
                        "See the kernel's log (dmesg) for errors of that disk");
@@ -94,9 +95,9 @@ void check_bricks(Services& services, const NodeFacts& facts, Findings& findings
     if (one.disk->heals_pending > 0)
       findings.warning(
           "heals",
-          fmt::format("brick {} knows of {} files whose other copies are behind, or "
-                      "that are being changed",
-                      one.name, one.disk->heals_pending),
+          fmt::format(
+              "brick {} lists {} files that need heal on other bricks or are being modified",
+              one.name, one.disk->heals_pending),
           fmt::format("They heal by themselves when all bricks are up; 'gluster volume "
                       "heal {} info' names them",
                       one.volume));
@@ -109,8 +110,8 @@ void check_bricks(Services& services, const NodeFacts& facts, Findings& findings
                                    services.settings.log_directory));
   if (facts.bricks.empty())
     return findings.otherwise_good("bricks", "this node has no bricks of volumes that are started");
-  findings.otherwise_good("bricks", fmt::format("bricks on this node that run, as all should: {}",
-                                                facts.bricks.size()));
+  findings.otherwise_good(
+      "bricks", fmt::format("all bricks on this node are running: {}", facts.bricks.size()));
   findings.otherwise_good("attributes", "the bricks' file systems keep extended attributes");
   findings.otherwise_good("heals", "nothing waits to be healed");
 }

@@ -1,3 +1,4 @@
+// Doctor checks of TLS certificates and keys: expiry and file permissions.
 #include <fmt/format.h>
 #include <openssl/pem.h>
 #include <openssl/x509.h>
@@ -17,8 +18,8 @@ constexpr int soon_days = 30;
 
 using Certificate = std::unique_ptr<X509, void (*)(X509*)>;
 
-/// Days until the first certificate of the file ends, negative when one has ended; nothing when
-/// there is none in it. Blocks.
+/// Returns the days until the earliest expiry of a certificate in the file, negative if one has
+/// expired. Returns nothing if the file has no certificate. Blocks.
 std::optional<int> days_left(const std::string& path) {
   const std::unique_ptr<FILE, int (*)(FILE*)> file(std::fopen(path.c_str(), "re"), std::fclose);
   std::optional<int> least;
@@ -43,11 +44,11 @@ void check_file(const std::string& path, const std::string& remedy, Findings& fi
     findings.problem(certificates_topic,
                      fmt::format("{} has no certificate in it that can be read", path), remedy);
   else if (*days < 0)
-    findings.problem(certificates_topic, fmt::format("a certificate in {} has ended", path),
+    findings.problem(certificates_topic, fmt::format("a certificate in {} has expired", path),
                      remedy);
   else if (*days < soon_days)
     findings.warning(certificates_topic,
-                     fmt::format("a certificate in {} ends in {} days", path, *days), remedy);
+                     fmt::format("a certificate in {} expires in {} days", path, *days), remedy);
 }
 
 /// Blocks.
@@ -71,8 +72,9 @@ void check_certificates(Services& services, Findings& findings) {
     for (const std::string& key : {pool + "/node.key", std::string("/etc/ssl/glusterfs.key")})
       check_key(key, findings);
   });
-  findings.otherwise_good(certificates_topic,
-                          "certificates are good for a month or more, keys are root's alone");
+  findings.otherwise_good(
+      certificates_topic,
+      "certificates are valid for a month or more, and only root can read the keys");
 }
 
 }  // namespace ashlar::glusterd

@@ -1,3 +1,4 @@
+// Doctor checks of name resolution: forward and reverse lookups of every node's host name.
 #include <fmt/format.h>
 #include <netdb.h>
 #include <sys/socket.h>
@@ -23,7 +24,7 @@ bool is_numeric(const std::string& host) {
   return true;
 }
 
-/// The name that an address leads back to, or nothing. Blocks.
+/// Returns the result of a reverse lookup, or an empty string. Blocks.
 std::string name_behind(const std::string& address) {
   addrinfo hints{};
   hints.ai_flags = AI_NUMERICHOST;
@@ -42,15 +43,15 @@ void check_way_back(const std::string& host, const std::string& address, Finding
   if (name.empty())
     return findings.warning(
         names_topic,
-        fmt::format("{} has the address {}, which leads back to no name", host, address),
+        fmt::format("{} has the address {}, which has no reverse DNS entry", host, address),
         names_remedy);
   const std::vector<std::string> again = addresses_of(name);
   if (std::ranges::find(again, address) != again.end()) return;
-  findings.warning(names_topic,
-                   fmt::format("{} has the address {}, which leads back to {}, which has another "
-                               "address",
-                               host, address, name),
-                   names_remedy);
+  findings.warning(
+      names_topic,
+      fmt::format("{} has the address {}, whose reverse lookup gives {}, which has another address",
+                  host, address, name),
+      names_remedy);
 }
 
 /// Blocks.
@@ -67,10 +68,10 @@ void check_host(const ThisNode& node, const std::string& host, bool should_be_lo
         fmt::format("{} is another node, but leads to this one ({})", host, addresses.front()),
         names_remedy);
   if (!is_local && should_be_local)
-    return findings.problem(
-        names_topic,
-        fmt::format("{} stands for this node, but leads elsewhere ({})", host, addresses.front()),
-        names_remedy);
+    return findings.problem(names_topic,
+                            fmt::format("{} stands for this node, but leads to another host ({})",
+                                        host, addresses.front()),
+                            names_remedy);
   if (!is_numeric(host)) check_way_back(host, addresses.front(), findings);
 }
 
@@ -90,7 +91,7 @@ void check_names(Services& services, Findings& findings) {
   if (hosts.empty()) return;
   findings.otherwise_good(
       names_topic,
-      fmt::format("{} names of nodes lead to the right machines, and back", hosts.size()));
+      fmt::format("{} node names resolve correctly, forward and in reverse", hosts.size()));
 }
 
 }  // namespace ashlar::glusterd

@@ -1,3 +1,4 @@
+// Doctor checks of peers: connections, the pool's majority and clock skew.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -12,7 +13,7 @@ namespace {
 using std::chrono::seconds;
 
 constexpr Nanos clock_wait = seconds(5);
-// Files get their times from clients and bricks: what is newer must look newer.
+// Clients and bricks both set file times, so skew can make a newer file look older.
 constexpr double tolerable_s = 1, intolerable_s = 60;
 
 double as_seconds(FileTime time) { return static_cast<double>(time.sec) + time.nsec / 1e9; }
@@ -23,7 +24,7 @@ std::optional<double> clock_ahead_s(Services& services, const Pool::Node& node) 
   const auto reply = services.pool.ask(node, {.op = std::string(pool_op::state)}, clock_wait);
   const double after = as_seconds(services.lane.wall_time());
   const std::uint64_t theirs_us = reply ? number_in(reply->data, "time_us") : 0;
-  if (theirs_us == 0) return std::nullopt;  // lost meanwhile, or an earlier release
+  if (theirs_us == 0) return std::nullopt;  // disconnected, or an earlier release
   const double theirs = static_cast<double>(theirs_us) / 1e6;
   if (theirs < before) return theirs - before;
   return std::max(theirs - after, 0.0);
@@ -49,13 +50,14 @@ void check_peers(Services& services, Findings& findings) {
   if (others.empty() && !services.cluster.state().peers.empty()) {
     findings.problem("peers",
                      "this node knows peers of a GlusterFS pool, but is in no pool of its own yet",
-                     "See 'Moving from GlusterFS' in docs/guide/pools.md");
+                     "See docs/guide/moving-from-glusterfs.md");
     return;
   }
   if (!services.pool.has_majority())
-    findings.problem("peers",
-                     "most of the nodes that decide cannot be reached: nothing can be changed",
-                     "Bring them up; if they are gone for good, see 'gluster peer recover'");
+    findings.problem(
+        "peers",
+        "no majority of the voting nodes is reachable, so the configuration cannot be changed",
+        "Bring them up; if they are gone for good, see 'gluster peer recover'");
   for (const Pool::Node& node : others) {
     if (node.is_connected) continue;
     findings.problem("peers", fmt::format("{} is not connected", node.name()),

@@ -1,3 +1,4 @@
+// Doctor checks of brick ports: whether this node and its peers can connect to each other's bricks.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -21,7 +22,7 @@ struct Target {
   std::uint16_t port = 0;
 };
 
-/// Where this node's bricks listen, at most targets_max of them.
+/// The addresses of this node's bricks, at most targets_max of them.
 std::vector<Target> own_bricks(Services& services) {
   std::vector<Target> targets;
   for (const auto& [name, record] : services.cluster.state().volumes) {
@@ -49,7 +50,7 @@ std::vector<Target> targets_in(const Json& object, const std::string& key) {
   return targets;
 }
 
-/// "HOST:PORT: reason" for each that cannot be connected to. Suspends.
+/// Returns "HOST:PORT: reason" for each target that cannot be connected to. Suspends.
 std::vector<std::string> unreachable(Lane& lane, const std::vector<Target>& targets) {
   TransportOptions options;
   options.connect_timeout = reach_wait;
@@ -101,7 +102,7 @@ void check_ports(Services& services, Findings& findings) {
   for (const std::string& reason : unreachable(services.lane, own_bricks(services)))
     findings.problem(ports_topic,
                      fmt::format("a brick of this node does not answer here: {}", reason),
-                     "See whether its host name leads to an address of this node");
+                     "Check that its host name resolves to an address of this node");
   std::vector<Pool::Node> nodes;
   for (const Pool::Node& node : services.pool.others())
     if (node.is_connected) nodes.push_back(node);

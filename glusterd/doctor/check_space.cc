@@ -1,3 +1,4 @@
+// Doctor checks of free space and inodes for bricks, the working directory and the logs.
 #include <fmt/format.h>
 
 #include "glusterd/doctor/checks.h"
@@ -5,7 +6,7 @@
 namespace ashlar::glusterd {
 namespace {
 
-// Below the first the operator should think of it, below the second writes begin to fail.
+// Free space below the first limit is a warning. Below the second, writes begin to fail.
 constexpr double low_percent = 10, lowest_percent = 2;
 constexpr std::uint64_t daemon_bytes_min = std::uint64_t{100} << 20;
 

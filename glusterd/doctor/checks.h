@@ -1,4 +1,4 @@
-// The checks of `gluster doctor`. Each suspends, takes some seconds at most, and changes nothing.
+// The checks of `gluster doctor`. Each suspends, takes a few seconds at most, and changes nothing.
 #pragma once
 
 #include "glusterd/commands/operation.h"
@@ -6,21 +6,22 @@
 
 namespace ashlar::glusterd {
 
-/// Bricks and self-heal daemons of this node run, on the right disks; what waits to be healed.
+/// Checks that local bricks and self-heal daemons run on the right disks, and reports pending
+/// heals.
 void check_bricks(Services& services, const NodeFacts& facts, Findings& findings);
-/// File systems below bricks, configuration and logs have room.
+/// Checks the free space for bricks, the configuration and logs.
 void check_space(Services& services, const NodeFacts& facts, Findings& findings);
-/// Peers are connected and their clocks agree.
+/// Checks that peers are connected and that their clocks agree.
 void check_peers(Services& services, Findings& findings);
-/// Names of nodes lead to the right machines, and back.
+/// Checks that node names resolve to the right hosts, forward and in reverse.
 void check_names(Services& services, Findings& findings);
-/// Bricks can be reached from here, and those of this node from the others.
+/// Checks that this node can connect to all bricks, and that peers can connect to this node's.
 void check_ports(Services& services, Findings& findings);
-/// Certificates and keys are good for some time.
+/// Checks that certificates do not expire soon and that keys are private.
 void check_certificates(Services& services, Findings& findings);
 
-/// What check_ports asks another node: which of `targets` it cannot connect to, and where its own
-/// bricks listen. Suspends.
+/// Serves a peer's check_ports(): returns the `targets` that this node cannot connect to, and the
+/// addresses of its own bricks. Suspends.
 cli_protocol::Reply answer_reach(Services& services, const cli_protocol::Request& request);
 
 }  // namespace ashlar::glusterd

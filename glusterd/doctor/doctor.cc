@@ -1,4 +1,4 @@
-// gluster doctor: looks at this node, and says in plain words what is wrong and what to do.
+// Handler of `gluster doctor`, which checks this node and reports each problem with a remedy.
 #include "glusterd/doctor/checks.h"
 
 namespace ashlar::glusterd {

@@ -1,4 +1,4 @@
-// What `gluster doctor` has to say.
+// The results of `gluster doctor`.
 #pragma once
 
 #include <string>
@@ -23,7 +23,7 @@ class Findings {
   void warning(std::string topic, std::string text, std::string remedy) {
     add({std::move(topic), Finding::State::warning, std::move(text), std::move(remedy)});
   }
-  /// Said only when there was nothing to complain about on that topic.
+  /// Adds a "good" finding, unless the topic already has a finding.
   void otherwise_good(std::string topic, std::string text) {
     for (const Finding& one : list_)
       if (one.topic == topic) return;

@@ -1,3 +1,4 @@
+// Queries brick disks in the background, with at most one request per disk.
 #include "glusterd/monitor/disk_watch.h"
 
 #include <dirent.h>
@@ -9,7 +10,7 @@
 namespace ashlar::glusterd {
 
 std::uint64_t count_pending_heals(const std::string& brick_path) {
-  // Links named by gfid, beside a base file (`spec/brick.md`, features/index).
+  // The index contains links named by gfid and a base file (docs/internals/on-disk-format.md).
   const std::string index = brick_path + "/.glusterfs/indices/xattrop";
   const std::unique_ptr<DIR, int (*)(DIR*)> directory(::opendir(index.c_str()), ::closedir);
   std::uint64_t count = 0;

@@ -1,4 +1,4 @@
-// Looks at the disks below bricks without waiting for one that hangs.
+// DiskWatch: reads the free space and the heal backlog of bricks without waiting for a hung disk.
 #pragma once
 
 #include <map>
@@ -14,11 +14,11 @@ namespace ashlar::glusterd {
 
 struct DiskFacts {
   FileSystemFacts space;
-  /// Files that the brick knows other copies of to be behind, or that are changing now.
+  /// Entries in the brick's heal index: files that need heal or are being modified.
   std::uint64_t heals_pending = 0;
 };
 
-/// At most so many are counted: a directory of millions takes seconds to read.
+/// The count stops here, because reading millions of entries takes seconds.
 inline constexpr std::uint64_t heals_counted_max = 100'000;
 
 /// Blocks.
@@ -28,11 +28,11 @@ class DiskWatch {
  public:
   explicit DiskWatch(Lane& lane) : lane_(lane) {}
 
-  /// What is known of each path within `timeout`; nothing of a disk that does not answer. While it
-  /// does not, it is asked no further question. Suspends.
+  /// Returns the data of each path, or nothing for a disk that does not respond within `timeout`. A
+  /// hung disk gets no further request until the first one returns. Suspends.
   std::vector<std::optional<DiskFacts>> collect(const std::vector<std::string>& paths,
                                                 Nanos timeout);
-  /// Waits for the disks that were asked. Suspends.
+  /// Waits for outstanding requests. Suspends.
   void close() { nursery_.close(); }
 
  private:

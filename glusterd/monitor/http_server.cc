@@ -1,3 +1,4 @@
+// Parses HTTP requests and limits their size, number and duration.
 #include "glusterd/monitor/http_server.h"
 
 #include <fmt/format.h>
@@ -11,7 +12,7 @@ namespace {
 
 using std::chrono::seconds;
 
-// Whoever reaches the port can make us keep this much, and no more.
+// These limits bound the memory that unauthenticated callers can occupy.
 constexpr std::size_t requests_max = 64, answers_max = 16;
 constexpr std::size_t request_bytes_max = 8 << 10;
 constexpr Nanos request_time = seconds(15), answer_time = seconds(15), refusal_time = seconds(1);
@@ -44,8 +45,8 @@ std::string print_error(int status, std::string text) {
   return print({.status = status, .body = std::move(text) + "\n"});
 }
 
-/// The request up to its empty line; shorter when the peer has ended, longer than allowed at most by
-/// one piece.
+/// Reads up to the empty line that ends the header. The result is shorter if the peer closes the
+/// connection, and exceeds the size limit by at most one read.
 Result<std::string> receive_request(Transport& transport) {
   std::string text;
   while (text.find("\r\n\r\n") == std::string::npos && text.size() <= request_bytes_max) {
@@ -58,7 +59,7 @@ Result<std::string> receive_request(Transport& transport) {
   return text;
 }
 
-// The peer's loss ends it: nobody is left to be told.
+// Errors are dropped, because they mean that the peer is gone.
 void send_all(Transport& transport, std::string_view text) {
   while (!text.empty()) {
     const iovec piece{.iov_base = const_cast<char*>(text.data()), .iov_len = text.size()};
@@ -111,7 +112,7 @@ void HttpServer::accept_all(Listener& listener) {
   }
 }
 
-// Slow requests wait among themselves; only whole ones are counted against the answers.
+// Incomplete requests have a limit of their own. Only complete ones count against answers_max.
 void HttpServer::serve(Transport& transport) {
   Newcomers::StayPtr pending = pending_connections_.admit(transport);
   const Result<std::string> request = receive_request(transport);

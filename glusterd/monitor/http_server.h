@@ -1,4 +1,4 @@
-// As much of HTTP as a monitoring system needs: GET and HEAD, one request a connection.
+// A minimal HTTP server for monitoring systems: GET and HEAD, one request per connection.
 #pragma once
 
 #include <functional>
@@ -20,10 +20,10 @@ struct HttpReply {
 
 class HttpServer {
  public:
-  /// Gives what is at a path, without its query. May suspend.
+  /// Returns the resource at a path, from which the query string is removed. May suspend.
   using Answer = std::function<HttpReply(std::string_view path)>;
 
-  /// `lane` outlives it.
+  /// `lane` must outlive this object.
   HttpServer(Lane& lane, Answer answer);
 
   /// Suspends. errors  as listen_transport
@@ -31,7 +31,7 @@ class HttpServer {
   /// Suspends.
   void stop() { nursery_.close(); }
 
-  /// What is sent for a request, up to its empty line. May suspend.
+  /// Returns the full response to a request header. May suspend.
   std::string reply_to(std::string_view request) const;
 
  private:

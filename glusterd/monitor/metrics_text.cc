@@ -1,3 +1,4 @@
+// Formats and escapes Prometheus samples.
 #include "glusterd/monitor/metrics_text.h"
 
 #include <fmt/format.h>
@@ -9,7 +10,7 @@
 namespace ashlar::glusterd {
 namespace {
 
-// A single wrong byte would have the whole text refused.
+// Replaces invalid UTF-8, because one invalid byte makes Prometheus reject the whole page.
 std::string escaped(const std::string& value) {
   const auto text = nlohmann::json::parse(cli_protocol::to_text(value)).get<std::string>();
   std::string result;

@@ -13,7 +13,7 @@ class MetricsText {
  public:
   using Labels = std::span<const std::pair<std::string_view, std::string>>;
 
-  /// What is added beyond `bytes_max` is left out.
+  /// Lines that would exceed `bytes_max` are dropped.
   explicit MetricsText(std::size_t bytes_max = std::size_t{8} << 20) : bytes_max_(bytes_max) {}
 
   /// Begins a family; its samples follow. `type`: gauge or counter.

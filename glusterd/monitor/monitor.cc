@@ -1,3 +1,4 @@
+// Collects the state of this node's volumes, bricks and peers for the HTTP endpoints.
 #include "glusterd/monitor/monitor.h"
 
 #include <fmt/format.h>
@@ -17,7 +18,7 @@ namespace {
 using Json = nlohmann::json;
 using std::chrono::seconds;
 
-// A crowd of monitoring systems costs as much as one.
+// With this cache, many scrapers cost no more than one.
 constexpr Nanos fresh_time = seconds(1);
 constexpr Nanos disk_timeout = seconds(2);
 constexpr Nanos brick_timeout = seconds(1);
@@ -62,7 +63,7 @@ Result<Void> Monitor::listen() {
     if (error)
       return fail(static_cast<Errno>(error.value()), "glusterd",
                   "cannot make " + settings_.run_directory);
-    ::unlink(path.c_str());  // of a glusterd that was killed
+    ::unlink(path.c_str());  // left by a glusterd that was killed
     return Void{};
   }));
   TRY_VOID(server_.listen(Endpoint::unix_socket(path)));
@@ -137,7 +138,7 @@ void Monitor::collect_disks(NodeFacts& facts) {
   for (std::size_t i = 0; i < disks.size(); ++i) facts.bricks[i].disk = disks[i];
 }
 
-// Bricks count calls only while the operator wants it: it costs them time.
+// Bricks count fops only while profiling is on, because counting costs time.
 void Monitor::ask_for_profiles(NodeFacts& facts) {
   const auto ask = [this](BrickFacts& brick) {
     const VolumeRecord* record = cluster_.state().find(brick.volume);

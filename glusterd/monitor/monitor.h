@@ -1,5 +1,5 @@
-// Answers monitoring systems: /metrics for Prometheus, /healthz for watchdogs. Each node tells of
-// itself.
+// Monitor: serves /metrics for Prometheus and /healthz for health checks. Each glusterd reports on
+// its own node only.
 #pragma once
 
 #include <string>
@@ -17,7 +17,7 @@ namespace ashlar::glusterd {
 
 class Monitor {
  public:
-  /// All of them outlive it.
+  /// The arguments must outlive this object.
   Monitor(Lane& lane, const Settings& settings, Cluster& cluster, Pool& pool, Bricks& bricks,
           SelfHeal& self_heal, Rebalances& rebalances, ServerQuorum& quorum);
 
@@ -27,7 +27,7 @@ class Monitor {
   /// Suspends.
   void close();
 
-  /// What there is to tell, at most a second old; takes three seconds at most. Suspends.
+  /// Returns the node's state, cached for one second. Takes at most three seconds. Suspends.
   NodeFacts collect();
 
  private:
@@ -48,7 +48,7 @@ class Monitor {
   HttpServer server_;
   Mutex collecting_;
   NodeFacts latest_;
-  Nanos collected_at_ = never;  // when; never: not yet
+  Nanos collected_at_ = never;  // `never` before the first collection
 };
 
 }  // namespace ashlar::glusterd

@@ -1,3 +1,4 @@
+// Defines the Prometheus metrics and the conditions that /healthz reports.
 #include "glusterd/monitor/node_facts.h"
 
 #include <fmt/format.h>
@@ -11,7 +12,7 @@
 namespace ashlar::glusterd {
 namespace {
 
-// Samples of one family must stand together, hence one walk through the bricks for each.
+// The samples of a family must be adjacent, so each family iterates over the bricks separately.
 template <class Value>
 void add_bricks(MetricsText& out, const NodeFacts& facts, Value value) {
   for (const BrickFacts& brick : facts.bricks)
@@ -19,7 +20,7 @@ void add_bricks(MetricsText& out, const NodeFacts& facts, Value value) {
       out.sample({{"volume", brick.volume}, {"brick", brick.name}}, *number);
 }
 
-/// A number of the file system below the bricks that answered.
+/// Returns an accessor for one disk value. It yields nothing for a disk that did not respond.
 template <class Number>
 auto of_disk(Number DiskFacts::* number) {
   return [number](const BrickFacts& brick) -> std::optional<double> {

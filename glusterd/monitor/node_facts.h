@@ -1,4 +1,5 @@
-// What a node knows of itself, and the two texts that are made of it. Pure.
+// NodeFacts: a snapshot of this node's state, and pure functions that turn it into metrics and a
+// health report.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +17,7 @@ struct FopFacts {
   double seconds = 0;
 };
 
-/// While `volume profile` runs.
+/// Available only while `volume profile` is started.
 struct ProfileFacts {
   std::uint64_t read_bytes = 0, written_bytes = 0;
   std::vector<FopFacts> fops;
@@ -28,7 +29,7 @@ struct BrickFacts {
   std::string name;  // "HOST:/path"
   std::string path;
   bool is_up = false;
-  bool is_held = false;  // for want of server quorum
+  bool is_held = false;  // stopped because server quorum is not met
   std::optional<DiskFacts> disk;
   std::optional<ProfileFacts> profile;
 };
@@ -38,7 +39,7 @@ struct VolumeFacts {
   std::string type;
   bool is_started = false;
   std::size_t bricks = 0;
-  /// Nothing where this node runs none.
+  /// Empty if this node should run no self-heal daemon for the volume.
   std::optional<bool> is_self_heal_up;
   struct Rebalance {
     bool is_running = false;
@@ -60,10 +61,10 @@ struct NodeFacts {
   std::vector<BrickFacts> bricks;
 };
 
-/// For Prometheus. `bytes_max`: of the text, see MetricsText.
+/// Returns the Prometheus text. `bytes_max` limits its size; see MetricsText.
 std::string metrics_of(const NodeFacts& facts, std::size_t bytes_max = std::size_t{8} << 20);
 
-/// One sentence for each thing that is wrong; none: all is well.
+/// Returns one sentence for each problem. An empty list means that the node is healthy.
 std::vector<std::string> problems_of(const NodeFacts& facts);
 
 }  // namespace ashlar::glusterd

@@ -1,3 +1,4 @@
+// Drives the Raft core: proposes commands with retries, and applies committed entries.
 #include "glusterd/pool/consensus.h"
 
 #include <fmt/format.h>
@@ -15,27 +16,28 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-// An election takes two or three seconds. A longer silence is no election.
+// An election takes two or three seconds. A longer time without a leader means that no majority is
+// reachable.
 constexpr Nanos leader_wait = seconds(6);
 constexpr Nanos commit_wait = seconds(40);
 constexpr Nanos proposal_repeat = seconds(3);
 constexpr Nanos proposal_retry = milliseconds(100);
 constexpr Nanos journal_retry = seconds(5);
 constexpr std::size_t entries_max = 500;
-// What cannot be worked off is sent again.
+// Further messages are dropped; Raft retransmits them.
 constexpr std::size_t inbox_max = 1000;
 
 std::unexpected<CommandError> no_majority(const raft::Members& members) {
   return refuse(fmt::format(
-      "Cluster quorum is not met. This node does not reach a majority of the {} nodes that decide, "
-      "so nothing can be changed; volumes go on serving. See 'gluster peer status'. If nodes are "
-      "gone for good, 'gluster peer recover' goes on without them",
+      "Cluster quorum is not met. This node does not reach a majority of the {} voting nodes, so "
+      "the configuration cannot be changed; volumes remain available. See 'gluster peer status'. "
+      "If nodes are permanently lost, remove them with 'gluster peer recover'",
       members.count(raft::Role::voter)));
 }
 
 }  // namespace
 
-// --- The core's world -----------------------------------------------------------------------------
+// --- The core's environment ----------------------------------------------------------------------
 
 Result<raft::PersistentState> Consensus::Environment::load() {
   return offload([this] { return journal.load(); });
@@ -58,7 +60,7 @@ Result<Void> Consensus::Environment::replace(const raft::PersistentState& saved)
   return offload([&] { return journal.replace(saved); });
 }
 
-// --- In and out of a pool -------------------------------------------------------------------------
+// --- In and out of a pool ------------------------------------------------------------------------
 
 Consensus::Consensus(Lane& lane, Cluster& cluster, FileOps& ops, const std::string& path,
                      Hooks hooks)
@@ -147,7 +149,7 @@ std::pair<std::uint64_t, std::uint64_t> Consensus::last_entry() const {
   return {raft_->last_term(), raft_->last_index()};
 }
 
-// --- Proposing ------------------------------------------------------------------------------------
+// --- Proposing -----------------------------------------------------------------------------------
 
 Outcome<Change> Consensus::commit(const Command& command) {
   const Gfid id = lane_.new_gfid();
@@ -164,12 +166,13 @@ Outcome<Void> Consensus::change(const raft::Member& member) {
   return submit(proposal, [&] {
     const raft::Member* now = members_.find(member.id);
     if (now == nullptr || now->about != member.about || !are_members_committed()) return false;
-    // Who learns may have become a voter already.
+    // A learner may already have been promoted to voter.
     return (now->role == raft::Role::removed) == (member.role == raft::Role::removed);
   });
 }
 
-// Proposals are repeated until they are seen done here: entries are told apart by their ids.
+// Resends the proposal until this node sees it applied. The state machine discards duplicates by
+// id.
 Outcome<Void> Consensus::submit(const std::string& proposal, const std::function<bool()>& is_done) {
   const Nanos deadline = lane_.now() + commit_wait;
   Nanos next_try{};
@@ -186,7 +189,8 @@ Outcome<Void> Consensus::submit(const std::string& proposal, const std::function
       if (!taken && taken.error() == Errno::busy) {
         return refuse(
             "Cluster quorum is not met. Changing peers is not allowed in this state: without that "
-            "node, most of those who decide would be away. Bring them up first, or detach them");
+            "node, no majority of the voting nodes would be online. Start the offline nodes first, "
+            "or detach them");
       }
       const bool was_refused =
           !taken && (taken.error() == Errno::again || taken.error() == Errno::notconn);
@@ -223,7 +227,7 @@ Result<Void> Consensus::force_reconfigure(const std::set<Gfid>& lost) {
   return done;
 }
 
-// --- Working --------------------------------------------------------------------------------------
+// --- Working -------------------------------------------------------------------------------------
 
 void Consensus::receive(raft::Message message) {
   if (inbox_.size() < inbox_max) inbox_.push_back(std::move(message));
@@ -234,7 +238,7 @@ void Consensus::run() {
   nursery_.spawn([this] { apply_loop(); });
   while (!is_closing_) {
     const Nanos due = raft_ == nullptr ? never : std::min(raft_->due(), reopen_at_);
-    if (inbox_.empty()) woken_.wait(due);  // a wake may also mean that another time is due
+    if (inbox_.empty()) woken_.wait(due);  // a wake-up may also mean that the due time has changed
     if (is_closing_) break;
     if (lane_.now() >= reopen_at_) {
       reopen();
@@ -256,11 +260,13 @@ void Consensus::step() {
   refresh_from_core();
 }
 
-// After each use of the core, which calls nobody.
+// Must follow each use of the core, which has no callbacks for its state changes.
 void Consensus::refresh_from_core() {
   if (raft_->failure() && reopen_at_ == never) {
-    log_.error("this node takes no part in the pool's decisions: {}; trying again",
-               describe(*raft_->failure()));
+    log_.error(
+        "cannot write the pool's journal: {}; this node does not vote until the journal is "
+        "reopened, which is tried every 5 s",
+        describe(*raft_->failure()));
     reopen_at_ = lane_.now() + journal_retry;
   }
   if (!leader().is_null()) leader_seen_ = lane_.now();
@@ -310,7 +316,9 @@ void Consensus::apply_committed() {
       collect_answers(machine, std::holds_alternative<raft::Snapshot>(one), answers);
       continue;
     }
-    log_.error("the pool's configuration goes on without this node: {}", describe(taken.error()));
+    log_.error(
+        "cannot apply a committed change of the pool, so this node's configuration is frozen: {}",
+        describe(taken.error()));
     is_stuck_ = true;
     break;
   }
@@ -325,7 +333,8 @@ void Consensus::apply_committed() {
   forgotten_ = machine.forgotten;
 }
 
-// Now, as the machine forgets them. They count when the state is in force.
+// Collects outcomes after each step, before the state machine can evict them. The waiters receive
+// them only after the new state is installed.
 void Consensus::collect_answers(const StateMachine& machine, bool is_snapshot,
                                 std::map<Gfid, Outcome<Change>>& answers) const {
   if (machine.done.empty()) return;

@@ -1,8 +1,8 @@
-// This node's part in the pool's one configuration: takes commands to the order that all nodes
-// agree on, and carries out what comes in that order.
+// Consensus: runs the Raft core on this node. It proposes commands to the pool and applies
+// committed ones to the Cluster. See docs/internals/consensus.md.
 //
-// The journal is the truth: glusterd's other files follow it. A node that is alone has no journal,
-// and its files are the truth.
+// In a pool the journal is authoritative, and glusterd's other files mirror it. A standalone node
+// has no journal; its files are authoritative.
 #pragma once
 
 #include <deque>
@@ -25,42 +25,44 @@ namespace ashlar::glusterd {
 class Consensus {
  public:
   struct Hooks {
-    /// Hands a message on; it may be lost. Does not suspend.
+    /// Sends a message, which may be lost. Must not suspend.
     std::function<void(raft::Message)> send;
-    /// Has that member take a proposal, see accept_proposal(). Suspends.
-    /// errors  notconn, again, busy: it was not taken · others: it may have been
+    /// Forwards a proposal to the leader's accept_proposal(). Suspends.
+    /// errors  notconn, again, busy: it was not accepted · any other: it may have been accepted
     std::function<Result<Void>(const Gfid& leader, const std::string& proposal)> forward;
-    /// Members, or who leads, may have changed. Does not suspend.
+    /// The membership or the leader may have changed. Must not suspend.
     std::function<void()> changed;
   };
-  /// All of them outlive it. `path`: of the journal.
+  /// The referenced objects must outlive it. `path` is the journal's file name.
   Consensus(Lane& lane, Cluster& cluster, FileOps& ops, const std::string& path, Hooks hooks);
 
-  /// Takes up the journal, if there is one, and the configuration as this node knew it last.
-  /// Suspends. errors  as Journal::load
+  /// Loads the journal, if one exists, and applies its committed entries. Suspends.
+  /// errors  as Journal::load
   Result<Void> load();
-  /// Makes a pool of this node alone, with the present configuration. Suspends.
+  /// Creates a pool whose only member is this node, with the current configuration. Suspends.
   Result<Void> bootstrap(const std::string& about);
-  /// Becomes the member `self`, which the others are about to take in. Suspends.
+  /// Creates a journal for the member `self`, which the pool is about to add. Suspends.
   Result<Void> join(const Gfid& self, raft::Members members);
-  /// Is alone again, with the configuration `rest`. Suspends.
+  /// Deletes the journal and continues standalone with the configuration `rest`. Suspends.
   Result<Void> leave(ClusterState rest);
 
   bool is_member() const { return raft_ != nullptr; }
-  /// False from join() on until the pool's configuration is here.
+  /// False after join() until the pool's configuration has arrived.
   bool has_configuration() const { return has_configuration_; }
-  /// By what this node heard last.
+  /// The latest membership that this node knows, which may be uncommitted.
   const raft::Members& members() const { return members_; }
   bool are_members_committed() const { return raft_ != nullptr && raft_->are_members_committed(); }
-  /// This node as a member.
+  /// This node's member id, which differs from its UUID.
   const Gfid& self() const { return self_; }
-  /// Null when no majority is in reach.
+  /// Null if no leader is known, as when no majority is reachable.
   Gfid leader() const;
-  /// Term and index of the last entry: of two nodes, the higher pair knows more.
+  /// The term and index of the last entry. The node with the higher pair has the more recent log.
   std::pair<std::uint64_t, std::uint64_t> last_entry() const;
 
-  /// Carries the command out on all nodes, once, whoever dies meanwhile. Suspends.
-  /// errors  the command's refusal · no majority is in reach, and what that means
+  /// Commits the command and waits until this node has applied it. It is applied at most once,
+  /// whichever nodes fail. Suspends.
+  /// errors  the command was rejected · no majority is reachable · uncertain(): the outcome is
+  ///         unknown
   Outcome<Change> commit(const Command& command);
   /// Sets a member's role and contact. Suspends. errors  as commit
   Outcome<Void> change(const raft::Member& member);
@@ -68,16 +70,17 @@ class Consensus {
   Result<Void> force_reconfigure(const std::set<Gfid>& lost);
 
   void receive(raft::Message message);
-  /// A proposal that another node has forwarded. Suspends. errors  as Raft::propose, Raft::change
+  /// Passes a local or forwarded proposal to the core. Suspends.
+  /// errors  as Raft::propose, Raft::change
   Result<Void> accept_proposal(const std::string& proposal);
 
-  /// Works until close(). Suspends.
+  /// Runs until close(). Suspends.
   void run();
   /// Suspends.
   void close();
 
  private:
-  /// What the core sees of the machine.
+  /// Connects the core to the lane, the journal and the links.
   class Environment final : public raft::Environment {
    public:
     Environment(Lane& lane, FileOps& ops, const std::string& path, const Hooks& hooks)
@@ -116,24 +119,24 @@ class Consensus {
   Environment environment_;
 
   Mutex applying_;  // taken before busy_
-  Mutex busy_;      // the core, which suspends while it writes
+  Mutex busy_;      // guards the core, which suspends while it writes
   std::unique_ptr<raft::Raft> raft_;
   Gfid self_;
   raft::Members members_;
   Gfid leader_;
   Nanos leader_seen_{};
   bool has_configuration_ = false;
-  bool is_stuck_ = false;                // an entry is of a newer release
-  std::deque<StateMachine::Done> done_;  // the machine's between its steps, and so is forgotten_
+  bool is_stuck_ = false;                // an entry cannot be decoded by this release
+  std::deque<StateMachine::Done> done_;  // with forgotten_, the StateMachine's data between batches
   std::uint64_t forgotten_ = 0;
-  std::uint64_t last_applied_ = 0;  // the last entry
+  std::uint64_t last_applied_ = 0;  // a log index
   /// Outcomes of the commands that commit() waits for.
   std::map<Gfid, std::optional<Outcome<Change>>> awaited_;
   std::deque<raft::Message> inbox_;
   Nanos reopen_at_ = never;
   bool is_closing_ = false;
   Condition woken_;       // there is work for run()
-  Condition progressed_;  // something was carried out, or the core has moved
+  Condition progressed_;  // an entry was applied, or the core's state changed
   Nursery nursery_;
 };
 

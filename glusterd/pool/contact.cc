@@ -1,3 +1,4 @@
+// Encodes contacts and derives the peer list from the Raft membership.
 #include "glusterd/pool/contact.h"
 
 #include "glusterd/state/json_text.h"

@@ -1,4 +1,4 @@
-// Who a member of the pool is and how to reach it: what the consensus core keeps with each member.
+// Contact: the identity and addresses of a pool member, stored in raft::Member::about.
 #pragma once
 
 #include <string>
@@ -9,11 +9,12 @@
 
 namespace ashlar::glusterd {
 
-/// uuid       of the node, in glusterd.info
-/// hostnames  names and addresses under which others know it, the one given first in front
-/// key        the public key that it proves to own, as TlsTransport::peer_key
-/// pool       a secret of all members: by it a node that was away for long believes one that came
-///            meanwhile
+/// The member names are JSON field names in journals. Do not rename them.
+/// uuid       the node's UUID from glusterd.info
+/// hostnames  the names and addresses under which peers know the node, oldest first
+/// key        the node's TLS public key, as TlsTransport::peer_key returns it
+/// pool       a secret that all members share. With it, a node that was down can authenticate a
+///            member that joined in the meantime.
 struct Contact {
   Gfid uuid;
   std::vector<std::string> hostnames;
@@ -23,10 +24,10 @@ struct Contact {
 };
 
 std::string encode(const Contact& contact);
-/// Of a member that the core knows; empty fields where `about` is damaged.
+/// Decodes the member's contact. All fields are empty if `about` is damaged.
 Contact contact_of(const raft::Member& member);
 
-/// The members but `self`, as `peer status` and the directory peers/ list them.
+/// Returns the current members except `self`, as `peer status` and the directory peers/ list them.
 std::vector<Peer> peers_of(const raft::Members& members, const Gfid& self);
 
 }  // namespace ashlar::glusterd

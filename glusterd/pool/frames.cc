@@ -1,3 +1,4 @@
+// Frame I/O and connection deadlines.
 #include "glusterd/pool/frames.h"
 
 #include <array>

@@ -1,4 +1,5 @@
-// Frames of docs/internals/cli-protocol.md over a transport.
+// Sends and receives length-prefixed frames (docs/internals/cli-protocol.md) over a transport. The
+// CLI and the nodes of a pool both use them.
 #pragma once
 
 #include <string>
@@ -9,15 +10,15 @@
 
 namespace ashlar::glusterd {
 
-/// One fiber receives, any fibers send.
+/// Only one fiber may receive; any number may send.
 class Frames {
  public:
-  /// `transport` outlives it.
+  /// `transport` must outlive this object.
   explicit Frames(Transport& transport) : transport_(transport) {}
 
-  /// The next message. Suspends.
-  /// errors  notconn: the peer has ended the stream · fbig: longer than allowed, or more than
-  ///         `bytes_max` came without being a whole one · as Transport::receive
+  /// Returns the next message. Suspends.
+  /// errors  notconn: the peer closed the stream · fbig: the frame exceeds the protocol's limit, or
+  ///         is still incomplete after `bytes_max` bytes · as Transport::receive
   Result<std::string> receive(std::size_t bytes_max = SIZE_MAX);
   /// Suspends while the peer does not read. errors  fbig: longer than allowed · as try_send
   Result<Void> send(std::string_view message);
@@ -28,7 +29,7 @@ class Frames {
   Mutex sending_;
 };
 
-/// Ends the transport when the time is up; what waits for it gets an error then.
+/// Shuts the transport down after `duration`, so that operations waiting on it fail.
 class Deadline {
  public:
   Deadline(Transport& transport, Nanos duration);

@@ -1,3 +1,4 @@
+// The state of a connection that another node, member or not, has opened to this one.
 #pragma once
 
 #include "glusterd/pool/pool.h"
@@ -7,8 +8,8 @@ namespace ashlar::glusterd {
 struct Pool::InboundConnection {
   TlsTransport& transport;
   Frames& frames;
-  bool was_accepted = false;  // by on_invite(): it may go on to join
-  Gfid id = {};               // that was agreed on
+  bool was_accepted = false;  // on_invite() accepted the peer, which may now send a join
+  Gfid id = {};
 
   const std::string& name() const { return transport.peer().text; }
 };

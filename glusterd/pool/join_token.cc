@@ -1,3 +1,4 @@
+// Creates join tokens and verifies proofs of them. The token itself is never sent.
 #include "glusterd/pool/join_token.h"
 
 #include <fmt/format.h>
@@ -12,7 +13,7 @@ namespace ashlar::glusterd {
 namespace {
 
 constexpr Nanos token_life = std::chrono::minutes(10);
-// A shorter one could be guessed by who listens in.
+// A shorter token could be guessed from a captured proof.
 constexpr std::size_t token_bytes_min = 16;
 
 std::string proof_of(const std::string& token, const TlsTransport& transport,
@@ -20,7 +21,7 @@ std::string proof_of(const std::string& token, const TlsTransport& transport,
   return keyed_digest(token, std::string(role) + transport.channel_secret());
 }
 
-// As people type it.
+// Normalizes a token: drops separators and converts it to lower case.
 std::string plain(const std::string& token) {
   std::string text;
   for (const char one : token)
@@ -32,7 +33,7 @@ std::string plain(const std::string& token) {
 }  // namespace
 
 std::string JoinToken::make_token() {
-  // Without letters and digits that look alike.
+  // The alphabet omits characters that are easily confused.
   constexpr std::string_view letters = "23456789abcdefghjkmnpqrstuvwxyz";
   const std::string secret = make_secret();
   std::string token;

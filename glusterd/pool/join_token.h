@@ -1,8 +1,10 @@
-// How a node agrees to be taken into a pool: only who knows its token can do it.
+// JoinToken: the secret with which a node authorizes a probe. Only a prober that knows the token
+// can add the node to a pool.
 //
-// A token is made for one probe and is good for ten minutes. For pools that are set up by scripts,
-// the file pool/token of glusterd's directory holds one that stays, the same on all nodes; or
-// pool/authorities.pem names who signs the nodes' certificates, and no token is needed.
+// `gluster peer accept` creates a token that is valid for one probe within ten minutes. For
+// scripted setups, the file pool/token in the working directory holds a permanent token, the same
+// on all nodes. No token is needed if a CA in pool/authorities.pem has signed the nodes'
+// certificates.
 #pragma once
 
 #include <string>
@@ -15,28 +17,30 @@ namespace ashlar::glusterd {
 
 class JoinToken {
  public:
-  /// `directory`: pool/ of the working directory.
+  /// `directory` is pool/ in the working directory.
   JoinToken(Lane& lane, std::string directory) : lane_(lane), directory_(std::move(directory)) {}
 
-  /// A new token, in the place of an earlier one.
+  /// Creates a one-time token, which replaces any earlier one.
   std::string make_token();
-  /// It was used.
+  /// Invalidates the one-time token after its use.
   void drop_token() { token_.clear(); }
 
-  /// What `typed`, or else the file, proves on this connection. `role` keeps one side's proof from
-  /// being the other's. Suspends. errors  the file, which must not be readable by others
+  /// Returns a proof of the token `typed`, or of the token file if `typed` is empty, bound to this
+  /// TLS connection. `role` prevents one side from replaying the other's proof. Suspends.
+  /// errors  the token file is unreadable, too short, or accessible to other users
   Outcome<std::string> prove(const std::string& typed, const TlsTransport& transport,
                              std::string_view role) const;
-  /// Whether the proof shows knowledge of a token that is good here. Suspends.
+  /// Whether the proof was made from a token that is valid on this node. Suspends.
   bool is_proved(const std::string& proof, const TlsTransport& transport,
                  std::string_view role) const {
     return !token_behind(proof, transport, role).empty();
   }
-  /// What shows the prober that this node knows the same token; empty when there is none. Suspends.
+  /// Returns this node's proof of the same token, or an empty string if `proof` is invalid.
+  /// Suspends.
   std::string answer(const std::string& proof, const TlsTransport& transport) const;
 
  private:
-  /// The token that the proof was made of, or nothing.
+  /// Returns the valid token from which the proof was made, or an empty string.
   std::string token_behind(const std::string& proof, const TlsTransport& transport,
                            std::string_view role) const;
   Outcome<std::string> token_of_file() const;

@@ -1,3 +1,4 @@
+// Opens, authenticates and reconnects the links between pool members.
 #include "glusterd/pool/links.h"
 
 #include <fmt/format.h>
@@ -15,10 +16,10 @@ using std::chrono::seconds;
 constexpr Nanos first_retry = milliseconds(200);
 constexpr Nanos longest_retry = seconds(3);
 constexpr Nanos greeting_wait = seconds(5);
-// What is older was said again meanwhile.
+// A full queue is dropped, because Raft has retransmitted its contents by then.
 constexpr std::size_t mailbox_max = 256;
 
-// A host that vanishes is noticed within five seconds.
+// These options detect a dead host within five seconds.
 TransportOptions peer_options() {
   TransportOptions options;
   options.keepalive_idle_s = 2;
@@ -167,7 +168,7 @@ void Links::exchange_messages(Transport& transport, Frames& frames, Mailbox& mai
 }
 
 Result<std::unique_ptr<TlsTransport>> Links::dial(const Contact& contact) const {
-  Error reason(Errno::hostunreach, "pool", "no name is known of " + contact.uuid.text());
+  Error reason(Errno::hostunreach, "pool", "no host name is known for node " + contact.uuid.text());
   for (const std::string& host : contact.hostnames) {
     auto below = connect_transport(lane_, Endpoint::tcp(host, contact.port), peer_options());
     if (!below) {
@@ -180,9 +181,10 @@ Result<std::unique_ptr<TlsTransport>> Links::dial(const Contact& contact) const 
       continue;
     }
     if (contact.key.empty() || (*transport)->peer_key() == contact.key) return transport;
-    reason = Error(
-        Errno::acces, "pool",
-        fmt::format("{} has another key than the node that was probed under that name", host));
+    reason = Error(Errno::acces, "pool",
+                   fmt::format("{} presents another key than the node that was probed under that "
+                               "name; if it was reinstalled, detach it and probe it again",
+                               host));
     log_.error("{}", reason.detail);
   }
   return std::unexpected(std::move(reason));
@@ -198,11 +200,10 @@ Result<cli_protocol::Reply> Links::ask(const Contact& contact, const cli_protoco
   const Result<std::string> text = asked ? frames.receive() : std::unexpected(asked.error());
   if (text) return cli_protocol::decode_reply(*text);
   if (deadline.has_passed()) {
-    return fail(Errno::timedout, "pool",
-                fmt::format("{} has not answered in time", name_of(contact)));
+    return fail(Errno::timedout, "pool", fmt::format("{} did not reply in time", name_of(contact)));
   }
   return fail(Errno::connreset, "pool",
-              fmt::format("{} has not answered: {}", name_of(contact), describe(text.error())));
+              fmt::format("{} did not reply: {}", name_of(contact), describe(text.error())));
 }
 
 void Links::close() {

@@ -1,5 +1,5 @@
-// Connections to the other members of the pool: one that stays, for what the consensus core says,
-// and one for each question. All speak TLS, and each side knows the other's key.
+// Links: connections to the other members of the pool. Each member has one persistent connection
+// for Raft messages, and each request uses a connection of its own. All use TLS with pinned keys.
 #pragma once
 
 #include <deque>
@@ -17,7 +17,8 @@
 
 namespace ashlar::glusterd {
 
-/// Operations between nodes, beside those of the command line.
+/// The operations that nodes send to each other; docs/internals/consensus.md describes them. The
+/// strings are part of the protocol and must not change.
 namespace pool_op {
 inline constexpr std::string_view link = "pool-link";
 inline constexpr std::string_view propose = "pool-propose";
@@ -33,39 +34,42 @@ inline constexpr std::string_view reach = "pool-reach";
 inline constexpr std::string_view rebalance_job = "pool-share";
 }  // namespace pool_op
 
-/// What nodes name in their first message of TLS, so that a listener knows them from clients.
+/// The protocol name in a node's TLS ClientHello, by which the listener distinguishes it from a
+/// client.
 inline constexpr char pool_protocol[] = "ashlar-pool";
 
 class Links {
  public:
   struct Hooks {
     std::function<void(raft::Message)> receive;
-    /// The member does not take this node for one. Does not suspend.
+    /// A member rejected this node's link because it does not consider it a member. Must not
+    /// suspend.
     std::function<void(const raft::Member&, const cli_protocol::Reply&)> refused;
-    /// A member was reached, or is lost. Does not suspend.
+    /// A member connected or disconnected. Must not suspend.
     std::function<void()> connection_changed;
   };
-  /// `lane` outlives it.
+  /// `lane` must outlive this object.
   Links(Lane& lane, Hooks hooks) : lane_(lane), hooks_(std::move(hooks)) {}
 
-  /// This node's certificate; before anything else.
+  /// Sets this node's certificate. Call it before any other function.
   void set_identity(std::shared_ptr<const TlsContext> tls) { tls_ = std::move(tls); }
   const std::shared_ptr<const TlsContext>& identity() const { return tls_; }
 
-  /// Connects to all members but `self`, and to nobody else. Does not suspend.
+  /// Maintains links to all members except `self`, and closes all other links. Does not suspend.
   void follow(const raft::Members& members, const Gfid& self);
   bool is_connected(const Gfid& member) const;
   /// Drops the message when the member is not connected. Does not suspend.
   void send(const raft::Message& message);
-  /// The member has connected to this node. Suspends until it ends.
+  /// Serves a link that the member opened. Suspends until the connection ends.
   void serve(const Gfid& member, Transport& transport, Frames& frames);
 
-  /// A connection to the first of the contact's names that answers. Suspends.
-  /// errors  as connect_transport · acces: it shows another key than the contact's, if that has one
+  /// Connects to the first of the contact's host names that responds. Suspends.
+  /// errors  as connect_transport · acces: the contact has a key, and the host presented another
+  ///         one
   Result<std::unique_ptr<TlsTransport>> dial(const Contact& contact) const;
-  /// One question on a connection of its own. Suspends.
-  /// errors  notconn: no connection, and why; nothing was asked · timedout, connreset: no answer; it may still come to
-  ///         pass
+  /// Sends one request on a new connection and waits for the reply. Suspends.
+  /// errors  notconn: cannot connect, so nothing was sent · timedout, connreset: no reply, but the
+  ///         peer may still execute the request
   Result<cli_protocol::Reply> ask(const Contact& contact, const cli_protocol::Request& request,
                                   Nanos wait) const;
 
@@ -73,7 +77,7 @@ class Links {
   void close();
 
  private:
-  /// Messages on their way to one member.
+  /// The queue of outgoing messages for one member.
   struct Mailbox {
     std::deque<std::string> messages;
     bool is_closed = false;

@@ -1,3 +1,4 @@
+// Sets up the pool's links and consensus, looks up members, and handles leaving the pool.
 #include "glusterd/pool/pool.h"
 
 #include <fmt/format.h>
@@ -15,7 +16,7 @@ namespace {
 
 using raft::Role;
 
-/// The node's certificate, made at its first start. Blocks.
+/// Loads the node's certificate, which is created at the first start. Blocks.
 Result<std::shared_ptr<const TlsContext>> load_identity(FileOps& ops, const std::string& directory,
                                                         const Gfid& node) {
   TlsFiles files{.certificate = directory + "/node.pem",
@@ -84,7 +85,7 @@ Result<Void> Pool::load() {
 
 void Pool::run(Answer answer) {
   answer_ = std::move(answer);
-  // The pool never came back to this node after it had agreed to join.
+  // This node agreed to join a pool, but never received the configuration.
   if (consensus_.is_member() && !consensus_.has_configuration()) dissolve();
   consensus_.run();
 }
@@ -96,7 +97,7 @@ void Pool::close() {
   nursery_.close();
 }
 
-// --- Members --------------------------------------------------------------------------------------
+// --- Members -------------------------------------------------------------------------------------
 
 std::string Pool::Node::name() const {
   return contact.hostnames.empty() ? contact.uuid.text() : contact.hostnames.front();
@@ -154,7 +155,7 @@ Result<cli_protocol::Reply> Pool::ask(const Node& node, const cli_protocol::Requ
   return links_.ask(node.contact, request, wait);
 }
 
-// --- Being alone again ----------------------------------------------------------------------------
+// --- Leaving the pool ----------------------------------------------------------------------------
 
 ClusterState Pool::state_alone(bool keeps_volumes) const {
   if (!keeps_volumes) return ClusterState{.node = cluster_.state().node};
@@ -169,24 +170,27 @@ void Pool::dissolve() {
     log_.error("{}", describe(left.error()));
 }
 
-// Those who were taken out while they were away hear of it when they come back. After a recovery
-// that is the operator's to decide: the node may know more than those who went on without it.
+// A node that was detached while it was down learns of it here and leaves the pool. After a forced
+// recovery the administrator must decide instead, because this node may have changes that the
+// recovered pool lacks.
 void Pool::refused(const raft::Member& by, const cli_protocol::Reply& reply) {
   const std::string name = Node{.contact = contact_of(by)}.name();
   const std::uint64_t generation = number_in(reply.data, "generation");
   if (reply.op_errno != static_cast<int>(Errno::stale) ||
       generation != consensus_.members().generation) {
     return log_.error(
-        "{} does not take this node for a member: {}. 'gluster peer recover forget' makes this "
-        "node "
-        "free to be probed again",
+        "{} does not accept this node as a member: {}. To probe this node again, first run "
+        "'gluster peer recover forget' on it",
         name, reply.op_errstr);
   }
   if (is_closing_) return;
   nursery_.spawn([this, name] {
     const std::lock_guard lock(changing_);
     if (!consensus_.is_member()) return;
-    log_.warning("{} says that this node was detached: it forgets the pool and its volumes", name);
+    log_.warning(
+        "{} reports that this node was detached; leaving the pool and dropping its volume "
+        "definitions",
+        name);
     if (const Result<Void> left = consensus_.leave(state_alone(false)); !left)
       log_.error("{}", describe(left.error()));
   });

@@ -1,5 +1,6 @@
-// The trusted storage pool: which nodes belong together, how a node comes in and goes, and questions
-// from node to node. Alone, a node has none of this.
+// Pool: the trusted storage pool. It manages membership (probe, detach, recover) and requests
+// between nodes. A node that is not in a pool is called standalone. See
+// docs/internals/consensus.md.
 #pragma once
 
 #include <functional>
@@ -19,62 +20,63 @@ namespace ashlar::glusterd {
 
 class Pool {
  public:
-  /// Answers what other members ask, beside the pool's own business. Suspends.
+  /// Handles the requests of other members that the pool does not handle itself. Suspends.
   using Answer = std::function<cli_protocol::Reply(const cli_protocol::Request&)>;
 
-  /// All of them outlive it.
+  /// The arguments must outlive this object.
   Pool(Lane& lane, const Settings& settings, Cluster& cluster, FileOps& ops, const ThisNode& node);
 
-  /// Takes up membership, and the configuration as this node knew it last. Suspends.
+  /// Loads this node's certificate, its membership and its last known configuration. Suspends.
   /// errors  as Consensus::load, TlsContext::load
   Result<Void> load();
-  /// Works until close(). Suspends.
+  /// Runs until close(). Suspends.
   void run(Answer answer);
   void close();
 
-  // --- Who belongs to it
+  // --- Membership --------------------------------------------------------------------------------
 
   struct Node {
     Contact contact;
     bool is_connected = false;
     std::string name() const;
   };
-  /// The other members; none when this node is alone.
+  /// The other members. Empty on a standalone node.
   std::vector<Node> others() const;
   std::optional<Node> find(const Gfid& uuid) const;
-  /// The member that the name or address means. Suspends.
+  /// Finds a member by host name or address. Suspends.
   std::optional<Node> find_host(const std::string& host) const;
-  /// Whether the configuration can be changed: enough members that decide can be reached.
+  /// Whether the configuration can be changed: the node is standalone or knows a leader.
   bool has_majority() const { return !consensus_.is_member() || !consensus_.leader().is_null(); }
-  /// Members that can be reached, this one included; empty when it is alone.
+  /// The UUIDs of the connected members and of this node. Empty on a standalone node.
   std::vector<Gfid> reachable() const;
 
-  /// Calls `listener` when a member was reached, is lost, comes or goes. It does not suspend.
+  /// Calls `listener` when a member connects, disconnects, joins or leaves. It must not suspend.
   void on_peer_change(std::function<void()> listener) { peer_changed_ = std::move(listener); }
 
-  /// Takes the host into the pool; `token`: its consent, see Consent. Suspends.
-  /// errors  in GlusterFS's words, and what to do
+  /// Adds the host to the pool. `token` is the host's join token; see JoinToken. Suspends.
+  /// errors  GlusterFS's texts, or an explanation with a remedy
   Outcome<std::string> probe(const std::string& host, const std::string& token);
   /// Suspends. errors  as probe
   Outcome<Void> detach(const Node& node, bool is_forced);
-  /// Lets this node be probed for a while; gives what the prober needs.
+  /// Creates a token with which this node can be probed for a limited time.
   Outcome<std::string> issue_join_token();
 
-  /// Goes on without the members named, when a majority is gone for good. Suspends.
+  /// Removes the named members by force after the permanent loss of a majority. Suspends.
   Outcome<Void> recover(const std::vector<std::string>& lost);
-  /// Forgets the pool: this node is alone again, without volumes. Suspends.
+  /// Leaves the pool. The node becomes standalone and drops all volume definitions. Suspends.
   Outcome<Void> forget();
 
-  // --- Questions from node to node
+  // --- Requests between nodes --------------------------------------------------------------------
 
   /// Suspends. errors  as Links::ask
   Result<cli_protocol::Reply> ask(const Node& node, const cli_protocol::Request& request,
                                   Nanos wait = std::chrono::seconds(60)) const;
-  /// Serves a connection that begins with TLS. `pending` is given up when the peer is a member. Suspends.
+  /// Serves a TLS connection from another node. `pending` is released once the peer proves to be a
+  /// member. Suspends.
   void serve(std::unique_ptr<Transport> transport, Newcomers::StayPtr pending);
 
  private:
-  struct InboundConnection;  // one that has connected
+  struct InboundConnection;
   cli_protocol::Reply answer(const cli_protocol::Request& request, InboundConnection& inbound);
   cli_protocol::Reply answer_member(const cli_protocol::Request& request);
   cli_protocol::Reply on_invite(const cli_protocol::Request& request, InboundConnection& inbound);
@@ -104,7 +106,7 @@ class Pool {
   Links links_;
   Consensus consensus_;
   Answer answer_;
-  Mutex changing_;  // membership of this node
+  Mutex changing_;  // serializes changes of this node's membership
   bool is_closing_ = false;
   Nursery nursery_;
 };

@@ -1,10 +1,9 @@
-// How nodes come into the pool and leave it.
+// Adds nodes to the pool and removes them: probe, detach and recover.
 //
-// Probe     the prober shows that it has the node's consent (consent.h), and the node that it has
-//           the same token: from then on each knows the other's key.
-// Join      the node begins a journal as a member that learns; then the pool agrees on taking it in,
-//           and its leader sends it the configuration. When anything fails in between, the node
-//           is alone as before.
+// A probe has two steps. In the invite step, both sides prove that they know the join token
+// (join_token.h) and learn each other's key. In the join step, the new node creates a journal as a
+// learner; the pool then commits the membership change, and the leader sends the configuration. If
+// anything fails in between, the new node becomes standalone again.
 #include <fmt/format.h>
 #include <netdb.h>
 #include <sys/socket.h>
@@ -30,7 +29,7 @@ using std::chrono::seconds;
 
 constexpr Nanos answer_wait = seconds(10);
 constexpr Nanos arrival_wait = seconds(30);
-// A node that agreed to join and hears no more of it is alone again after this time.
+// A node that agreed to join becomes standalone again if no configuration arrives in this time.
 constexpr Nanos join_wait = seconds(60);
 constexpr int in_another_pool = 3;
 
@@ -53,7 +52,7 @@ Json ids_of_volumes(const ClusterState& state) {
   return ids;
 }
 
-/// What tells one definition of a volume from another, as between peers of GlusterFS.
+/// The version and checksum of each volume, which GlusterFS peers also use to compare definitions.
 Json versions_of(const ClusterState& state) {
   Json versions = Json::object();
   for (const auto& [name, record] : state.volumes)
@@ -62,8 +61,8 @@ Json versions_of(const ClusterState& state) {
   return versions;
 }
 
-/// The pool's definitions take the place of this node's: they must not be the older ones. `theirs`:
-/// versions_of() the pool, which a prober of an earlier release does not send.
+/// The pool's volume definitions will replace this node's, so they must not be older. `theirs` is
+/// versions_of() the pool; a prober of an earlier release does not send it.
 Outcome<Void> check_not_newer(const ClusterState& state, const Json& theirs,
                               const std::string& host) {
   const Json ours = versions_of(state);
@@ -117,7 +116,7 @@ Outcome<std::string> Pool::issue_join_token() {
   return join_token_.make_token();
 }
 
-// --- The prober -----------------------------------------------------------------------------------
+// --- The prober ----------------------------------------------------------------------------------
 
 Outcome<std::string> Pool::probe(const std::string& host, const std::string& token) {
   const std::lock_guard lock(changing_);
@@ -138,7 +137,7 @@ Outcome<Void> Pool::add_member(const std::string& host, const std::string& token
   contact.key = transport.peer_key();
   if (const raft::Member* known = member_of(contact.key);
       known != nullptr && known->role != Role::removed) {
-    raft::Member renamed = *known;  // probed again by another of its names
+    raft::Member renamed = *known;  // a member is probed under an additional name
     Contact same = contact_of(renamed);
     same.hostnames.push_back(host);
     renamed.about = encode(same);
@@ -180,14 +179,14 @@ Outcome<Void> Pool::add_member(const std::string& host, const std::string& token
   if (!join_reply) return unreachable(join_reply.error());
   if (join_reply->op_ret != 0) return refuse(join_reply->op_errstr, join_reply->op_errno);
   if (Outcome<Void> changed = consensus_.change(member); !changed) {
-    // It would notice by itself, a minute later.
+    // Best effort: the node gives up by itself after join_wait.
     (void)exchange(frames, pool_op::leave, Json::object());
     return changed;
   }
   return wait_for(contact, member.id);
 }
 
-// The operator may want bricks on it at once.
+// Waits until the new member is usable, because the next command may put bricks on it.
 Outcome<Void> Pool::wait_for(const Contact& contact, const Gfid& id) {
   const Nanos deadline = lane_.now() + arrival_wait;
   while (lane_.now() < deadline) {
@@ -197,15 +196,15 @@ Outcome<Void> Pool::wait_for(const Contact& contact, const Gfid& id) {
     if (has_it && links_.is_connected(id)) return Void{};
     if (this_fiber::sleep_for(std::chrono::milliseconds(50)) == Wake::canceled) break;
   }
-  return refuse(
-      fmt::format("{} is a member now, but has not got the configuration yet; see 'gluster "
-                  "peer status'",
-                  contact.hostnames.front()));
+  return refuse(fmt::format(
+      "{} is a member now, but has not received the configuration yet; see 'gluster peer status'",
+      contact.hostnames.front()));
 }
 
-// --- The node that is probed ----------------------------------------------------------------------
+// --- The node that is probed ---------------------------------------------------------------------
 
-// A pool of GlusterFS nodes that were upgraded: each has the same volumes, and knows the others.
+// A node with volumes may join only if it is being upgraded from a GlusterFS pool: it lists the
+// prober as a peer, and the prober has each of its volumes.
 Outcome<Void> Pool::check_joinable(const Json& args) const {
   const ClusterState& state = cluster_.state();
   const auto refuse_it = [&] {
@@ -230,7 +229,9 @@ Reply Pool::on_invite(const Request& request, InboundConnection& inbound) {
   const std::string proof = text_in(request.args, "proof");
   if (!transport.is_certified() && !join_token_.is_proved(proof, transport, "probe")) {
     const std::string host = text_in(request.args, "host");
-    log_.warning("{} wants to take this node into its pool, without consent", inbound.name());
+    log_.warning(
+        "rejected a probe from {} without a valid join token; run 'gluster peer accept' to get one",
+        inbound.name());
     return error_reply(
         {.text = fmt::format("{0} has not agreed. Run 'gluster peer accept' on {0}, then 'gluster "
                              "peer probe {0} token TOKEN' here, with the token that it shows",
@@ -246,10 +247,12 @@ Reply Pool::on_invite(const Request& request, InboundConnection& inbound) {
 
 Reply Pool::on_join(const Request& request, InboundConnection& inbound) {
   if (!inbound.was_accepted)
-    return error_reply({.text = "ask to be invited first", .op_errno = EACCES});
+    return error_reply(
+        {.text = "join request without a preceding accepted invite", .op_errno = EACCES});
   const std::lock_guard lock(changing_);
   if (consensus_.is_member())
-    return error_reply({.text = "another node was quicker", .op_errno = in_another_pool});
+    return error_reply(
+        {.text = "the node has joined another pool in the meantime", .op_errno = in_another_pool});
   raft::Members members;
   const auto id = Gfid::parse(text_in(request.args, "id"));
   for (const Json& text : list_in(request.args, "members")) {
@@ -258,22 +261,25 @@ Reply Pool::on_join(const Request& request, InboundConnection& inbound) {
     members.list.push_back(*member);
   }
   if (!id || members.find(*id) == nullptr)
-    return error_reply({.text = "the list of members lacks the new one", .op_errno = EINVAL});
+    return error_reply(
+        {.text = "the member list in the join request lacks the new member", .op_errno = EINVAL});
   const Result<Void> begun = consensus_.join(*id, std::move(members));
   if (!begun) return error_reply({.text = describe(begun.error())});
   join_token_.drop_token();
-  log_.info("this node was taken into the pool of {}", inbound.name());
+  log_.info("this node joined the pool of {}", inbound.name());
   nursery_.spawn([this, id = *id] {
     if (this_fiber::sleep_for(join_wait) == Wake::canceled) return;
     const std::lock_guard again(changing_);
     if (consensus_.self() != id || consensus_.has_configuration()) return;
-    log_.error("the pool that has taken this node in does not answer: it is alone again");
+    log_.error(
+        "no configuration arrived within 60 s of joining the pool; this node is standalone again "
+        "and must be probed again");
     dissolve();
   });
   return {};
 }
 
-// --- Leaving --------------------------------------------------------------------------------------
+// --- Leaving -------------------------------------------------------------------------------------
 
 Outcome<Void> Pool::detach(const Node& node, bool is_forced) {
   const std::lock_guard lock(changing_);
@@ -296,10 +302,12 @@ Outcome<Void> Pool::detach(const Node& node, bool is_forced) {
   raft::Member member = *found;
   member.role = Role::removed;
   TRY_VOID(consensus_.change(member));
-  // It hears of it also when it comes back or next connects: see refused().
+  // If this request fails, the node learns of the detach when it next connects; see refused().
   const Result<Reply> notified =
       links_.ask(node.contact, {.op = std::string(pool_op::leave)}, answer_wait);
-  if (!notified) log_.warning("{} does not know yet that it was detached", node.name());
+  if (!notified)
+    log_.warning("cannot notify {} that it was detached; it leaves the pool when it next connects",
+                 node.name());
   if (others().empty()) dissolve();
   return Void{};
 }
@@ -314,7 +322,9 @@ Outcome<Void> Pool::recover(const std::vector<std::string>& lost) {
   for (const std::string& host : lost) {
     const std::optional<Node> node = find_host(host);
     if (!node) return refuse(fmt::format("{} is not part of cluster", host), 2);
-    if (node->is_connected) return refuse(fmt::format("{} is connected, hence not lost", host));
+    if (node->is_connected)
+      return refuse(fmt::format(
+          "{} is connected, so it is not lost; name only nodes that are permanently down", host));
     ids.insert(member_of(node->contact.key)->id);
   }
   for (const Node& node : others()) {

@@ -1,4 +1,4 @@
-// What other nodes ask of this one.
+// Authenticates connections from other nodes and serves their requests.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -14,7 +14,7 @@ namespace {
 using cli_protocol::Reply;
 using cli_protocol::Request;
 
-// From who is no member: an invitation is short, a list of members is not long.
+// The request size limit for non-members, which send only an invite or a member list.
 constexpr std::size_t non_member_bytes_max = 1 << 20;
 
 }  // namespace
@@ -38,8 +38,9 @@ void Pool::serve(std::unique_ptr<Transport> below, Newcomers::StayPtr pending) {
   }
 }
 
-// The link of a member, whose messages go both ways from now on. One that this node does not know
-// yet, since it was away, shows that it has the pool's secret.
+// Accepts a member's link, which then carries Raft messages in both directions. A member that
+// joined while this node was down is unknown here, and proves that it has the pool's secret
+// instead.
 void Pool::accept_link(const Request& request, InboundConnection& inbound,
                        Newcomers::StayPtr pending) {
   const auto from = Gfid::parse(text_in(request.args, "from"));
@@ -73,8 +74,10 @@ Reply Pool::answer(const Request& request, InboundConnection& inbound) {
   if (request.op == pool_op::join) return on_join(request, inbound);
   const raft::Member* member = member_of(inbound.transport.peer_key());
   if (member == nullptr || member->role == raft::Role::removed) {
-    log_.warning("{} is no member of the pool, and has asked for {}", inbound.name(), request.op);
-    return error_reply({.text = "this node does not know the one that asks", .op_errno = EACCES});
+    log_.warning("{} is not a member of the pool; rejected its request {}", inbound.name(),
+                 request.op);
+    return error_reply(
+        {.text = "the requesting node is not a member of this node's pool", .op_errno = EACCES});
   }
   return answer_member(request);
 }

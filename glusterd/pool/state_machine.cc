@@ -1,3 +1,5 @@
+// Applies committed entries, detects duplicates, and encodes snapshots. The JSON keys in this file,
+// including the member names in the macros, are stored in journals and must not change.
 #include "glusterd/pool/state_machine.h"
 
 #include <algorithm>
@@ -43,7 +45,7 @@ StateMachine::Done done_of(const Json& json) {
 struct Proposal {
   Gfid id;
   std::string command;
-  std::uint64_t since = UINT64_MAX;  // an earlier release does not tell
+  std::uint64_t since = UINT64_MAX;  // earlier releases do not send it
 };
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Proposal, id, command, since)
 
@@ -58,8 +60,9 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SavedStateMachine, cluster, done
 
 std::unexpected<CommandError> uncertain() {
   return refuse(
-      "the majority of the pool was lost while this was done: it may have happened, or may yet. "
-      "Look when 'gluster peer status' shows the nodes connected, and repeat it if need be",
+      "the pool lost its majority during this command: it may have happened, or may yet. When "
+      "'gluster peer status' shows the nodes connected, check the result and repeat the command if "
+      "necessary",
       ETIMEDOUT);
 }
 

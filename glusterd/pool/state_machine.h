@@ -1,4 +1,5 @@
-// What commands in one order come to: a value that is the same on all nodes of a pool.
+// StateMachine: the replicated state of a pool. It holds the configuration and the outcomes of
+// recent commands, which make retries idempotent. See docs/internals/consensus.md.
 #pragma once
 
 #include <deque>
@@ -10,8 +11,7 @@
 namespace ashlar::glusterd {
 
 struct StateMachine {
-  /// A command that was carried out, and how it went.
-  /// entry  its place in the order
+  /// An applied command and its outcome. `entry` is its index in the log.
   struct Done {
     Gfid id;
     Outcome<Change> outcome;
@@ -19,13 +19,14 @@ struct StateMachine {
   };
 
   ClusterState state;
-  /// The latest ones, oldest first: who has missed the answer sends the command again.
+  /// The most recent commands, oldest first. A proposer that missed the outcome resends its
+  /// command.
   std::deque<Done> done = {};
-  /// The last entry whose outcome is not among them any more.
+  /// The index of the last command that was evicted from `done`.
   std::uint64_t forgotten = 0;
 
-  /// `self`: this node as a member.
-  /// errors  opnotsupp, inval: the entry is of another release; nothing was changed
+  /// Applies a committed entry or a snapshot. `self` is this node's member id.
+  /// errors  opnotsupp, inval: this release cannot decode it; nothing was changed
   Result<Void> apply(const raft::Entry& entry, const Gfid& self);
   Result<Void> apply(const raft::Snapshot& snapshot, const Gfid& self);
   std::string snapshot() const;
@@ -33,13 +34,15 @@ struct StateMachine {
   const Done* find(const Gfid& id) const;
 };
 
-/// What the outcome says when a command may have been carried out or not.
+/// The error for a command that may or may not have been applied.
 std::unexpected<CommandError> uncertain();
 bool is_uncertain(const CommandError& error);
 
-/// A command as it stands in an entry. `id`: two with the same one are one. `since`: the last entry that the proposer
-/// knew before it first asked; when outcomes after that were forgotten, nobody can tell any more whether the command is
-/// new, and it is not carried out.
+/// Encodes a command for the log.
+/// id     identifies the command; a second entry with the same id is ignored
+/// since  the last index that the proposer had applied before its first attempt. If outcomes of
+///        later entries were evicted, a duplicate cannot be detected, so the command is not
+///        applied.
 std::string proposal_of(const Gfid& id, const Command& command, std::uint64_t since);
 
 }  // namespace ashlar::glusterd

@@ -1,3 +1,5 @@
+// Encodes Raft messages and journal lines. The strings and member names in the macros below are
+// stored in journals and sent to peers, so they must not change.
 #include "glusterd/raft/codec.h"
 
 #include <fmt/format.h>
@@ -11,7 +13,7 @@ using glusterd::text_of_value;
 using glusterd::value_of_json;
 using glusterd::value_of_text;
 
-// An unknown word reads as the first one, which does no harm.
+// An unknown string decodes as the first enumerator, which is harmless in each case.
 NLOHMANN_JSON_SERIALIZE_ENUM(Role, {{Role::learner, "learner"},
                                     {Role::voter, "voter"},
                                     {Role::removed, "gone"}})
@@ -35,7 +37,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Message, kind, from, to, term, i
 
 namespace {
 
-// Tells a line that was cut off, or hit by a failing disk. FNV-1a.
+// FNV-1a. Detects a line that was truncated or damaged on disk.
 std::uint64_t checksum(std::string_view text) {
   std::uint64_t sum = 0xcbf29ce484222325ull;
   for (const char one : text) sum = (sum ^ static_cast<unsigned char>(one)) * 0x100000001b3ull;
@@ -131,9 +133,9 @@ Result<PersistentState> decode_journal(std::string_view text, std::size_t& intac
     }
     intact_bytes = end + 1;
   }
-  if (saved.self.is_null()) return fail(Errno::inval, "pool", "it has no first line");
+  if (saved.self.is_null()) return fail(Errno::inval, "pool", "the head line is missing");
   const std::uint64_t last = saved.snapshot.index + saved.entries.size();
-  if (saved.committed > last) return fail(Errno::inval, "pool", "final entries are missing");
+  if (saved.committed > last) return fail(Errno::inval, "pool", "committed entries are missing");
   return saved;
 }
 

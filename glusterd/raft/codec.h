@@ -1,4 +1,4 @@
-// Messages and records as text.
+// JSON encoding of Raft messages and journal records. See docs/internals/consensus.md.
 #pragma once
 
 #include <string>
@@ -10,19 +10,19 @@
 namespace ashlar::raft {
 
 std::string encode(const Message& message);
-/// errors  inval: not a message, and why not
+/// errors  inval: not a valid message
 Result<Message> decode_message(std::string_view text);
 
 std::string encode(const Member& member);
 Result<Member> decode_member(std::string_view text);
 
-/// One line of a journal, with its newline. The first line holds all of `saved` but its entries.
+/// Each returns one journal line with its newline. The head line holds `saved` without its entries.
 std::string encode_head(const PersistentState& saved);
 std::string encode(const Record& record);
 
-/// Reads a journal. `intact_bytes`: up to where it is whole; what a crash cut off in the middle of a
-/// line was never synced.
-/// errors  inval: a line before the last one is damaged; the text has its number
+/// Parses a journal. `intact_bytes` receives the length of the intact prefix. A damaged last line
+/// is dropped, because a line that a crash truncated was never synced.
+/// errors  inval: the first line or a line before the last is damaged; the message has its number
 Result<PersistentState> decode_journal(std::string_view text, std::size_t& intact_bytes);
 
 }  // namespace ashlar::raft

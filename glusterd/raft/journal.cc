@@ -1,3 +1,4 @@
+// Loads, appends to and replaces the journal file.
 #include "glusterd/raft/journal.h"
 
 #include <fmt/format.h>
@@ -13,11 +14,12 @@ Result<PersistentState> Journal::load() {
   std::size_t intact_bytes = 0;
   Result<PersistentState> saved = decode_journal(text, intact_bytes);
   if (!saved) {
-    return fail(Errno::inval, "pool",
-                fmt::format("{}: {}; move it away and take this node out of the pool and in again",
-                            path_, saved.error().detail));
+    return fail(
+        Errno::inval, "pool",
+        fmt::format("{}: {}; move it away, then detach this node from the pool and probe it again",
+                    path_, saved.error().detail));
   }
-  // Nothing may be written behind half a line.
+  // Drop a torn last line now, because later records must not follow it.
   if (intact_bytes < text.size()) TRY_VOID(replace(*saved));
   return saved;
 }

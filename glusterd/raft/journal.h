@@ -1,4 +1,5 @@
-// A node's journal on the disk: one file, written in order; a shorter one takes its place by rename.
+// Journal: a node's persistent Raft state in one append-only file. Compaction replaces the file by
+// rename.
 #pragma once
 
 #include <string>
@@ -8,22 +9,23 @@
 
 namespace ashlar::raft {
 
-/// Everything but append() blocks: offload.
+/// Every function except append() blocks and must be offloaded.
 class Journal {
  public:
-  /// `ops` outlives it.
+  /// `ops` must outlive this object.
   Journal(glusterd::FileOps& ops, std::string path) : ops_(ops), path_(std::move(path)) {}
 
-  /// errors  noent: there is none · inval: it is damaged, and where · errno of the file system
+  /// errors  noent: no journal exists · inval: it is damaged · errno of the file system
   Result<PersistentState> load();
-  /// Keeps the record for the next sync().
+  /// Buffers the record until the next sync() or write().
   void append(const Record& record);
-  /// errors  errno of the file system: what of it is on the disk is unknown
+  /// Appends the buffered records and syncs them.
+  /// errors  errno of the file system: it is unknown how much reached the disk
   Result<Void> sync();
-  /// As sync(), but a power loss may take it back.
+  /// Like sync(), but a power loss may discard the records.
   Result<Void> write();
   Result<Void> replace(const PersistentState& saved);
-  /// For good: this node is a member no more.
+  /// Deletes the journal, which ends this node's membership.
   Result<Void> remove();
 
  private:

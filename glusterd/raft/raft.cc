@@ -1,3 +1,4 @@
+// The Raft log, message dispatch and the follower's side of replication.
 #include "glusterd/raft/raft.h"
 
 #include <algorithm>
@@ -14,7 +15,7 @@ std::size_t Members::count(Role role) const {
   return static_cast<std::size_t>(std::ranges::count(list, role, &Member::role));
 }
 
-// --- The journal as it is in memory ---------------------------------------------------------------
+// --- The journal as it is in memory --------------------------------------------------------------
 
 Result<Void> Raft::start() {
   TRY(saved_, environment_.load());
@@ -22,7 +23,7 @@ Result<Void> Raft::start() {
   applicable_ = saved_.committed;
   leader_heard_ = environment_.now();
   set_election_timer();
-  // Nobody else can lead.
+  // The only voter need not wait for an election timeout.
   const Member* me = members_.find(self());
   if (me != nullptr && me->role == Role::voter && members_.count(Role::voter) == 1)
     due_ = environment_.now();
@@ -70,7 +71,7 @@ void Raft::add(Entry entry) {
   saved_.entries.push_back(std::move(entry));
 }
 
-// The journal drops them when the next entry is appended, which follows at once.
+// Writes no record: the entry that is appended right after it supersedes the dropped ones on disk.
 void Raft::truncate(std::uint64_t index) {
   saved_.entries.resize(index - saved_.snapshot.index - 1);
   if (members_index_ >= index) refresh_members();
@@ -108,11 +109,12 @@ void Raft::compact(std::string state) {
                    .members = members_at(delivered_),
                    .state = std::move(state)};
   std::erase_if(next.entries, [&](const Entry& entry) { return entry.index <= delivered_; });
-  // What cannot be shortened can still be used: the old journal is there.
+  // A failed compaction is harmless, because the old journal remains.
   if (environment_.replace(next)) saved_ = std::move(next);
 }
 
-// Also who is to go: until that is final, it may be the only one that knows of it.
+// A voter whose removal is not yet committed may campaign too: it may be the only node that has
+// that entry.
 bool Raft::may_campaign() const {
   const auto is_voter = [this](const Members& members) {
     const Member* me = members.find(self());
@@ -121,7 +123,7 @@ bool Raft::may_campaign() const {
   return is_voter(members_) || is_voter(members_at(saved_.committed));
 }
 
-// --- Time and messages ----------------------------------------------------------------------------
+// --- Time and messages ---------------------------------------------------------------------------
 
 void Raft::tick() {
   if (failure_ || environment_.now() < due_) return;
@@ -184,7 +186,7 @@ void Raft::flush() {
   for (Message& message : std::exchange(outbox_, {})) environment_.send(std::move(message));
 }
 
-// --- Following ------------------------------------------------------------------------------------
+// --- Following -----------------------------------------------------------------------------------
 
 void Raft::set_election_timer() {
   const auto jitter = static_cast<std::uint64_t>(timing_.election_timeout.count());
@@ -201,13 +203,13 @@ void Raft::become_follower(std::uint64_t term, const Gfid& leader) {
 void Raft::on_append(const Message& message) {
   Message reply{.kind = Message::Kind::appended, .term = term()};
   if (message.term < term()) return queue(std::move(reply), message.from);
-  if (state_ == State::leader) return;  // nobody else leads in this term
+  if (state_ == State::leader) return;  // a term has only one leader
   become_follower(message.term, message.from);
   leader_heard_ = environment_.now();
   set_election_timer();
   const std::uint64_t before = message.index;
   for (std::size_t i = 0; i < message.entries.size(); ++i)
-    if (message.entries[i].index != before + 1 + i) return;  // no leader sends that
+    if (message.entries[i].index != before + 1 + i) return;  // malformed request
   const bool is_matching = before <= saved_.snapshot.index ||
                            (before <= last_index() && term_at(before) == message.index_term);
   if (!is_matching) {
@@ -238,7 +240,7 @@ void Raft::on_snapshot(const Message& message) {
   const Snapshot& snapshot = message.snapshot;
   if (snapshot.index > saved_.committed) {
     PersistentState next = saved_;
-    // What follows an equal entry may have been acknowledged already.
+    // Keep the entries after a matching one, because this node may have acknowledged them.
     const bool keeps_suffix = term_at(snapshot.index) == snapshot.term;
     std::erase_if(next.entries, [&](const Entry& entry) {
       return !keeps_suffix || entry.index <= snapshot.index;

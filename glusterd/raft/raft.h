@@ -1,15 +1,17 @@
-// Nodes that agree on one order of commands, whichever of them fail, as long as a majority of the
-// voters can talk. The core of it: no file, no socket, no clock.
+// The Raft core. It makes the nodes agree on one sequence of commands as long as a majority of the
+// voters can communicate. It uses no file, socket or clock directly. See
+// docs/internals/consensus.md.
 //
-// Rules that must hold, each with a test of its own in tests/unit/glusterd/raft_test.cc:
-//  1. A follower acknowledges what the request has just shown to be equal, never its own last entry.
-//  2. What a message says is on the disk before the message leaves: flush() sends, nothing else. Only how far
-//     the order is final need not be, as others will tell.
-//  3. Entries of older terms are final only through an entry of the leader's own term.
-//  4. One change of members at a time, by one vote at most. A new node learns first.
-//  5. Refusals carry the real term.
-//  6. A node is its journal: messages to an identity that is gone are not answered.
-//  7. After a failed write nothing more is said or done.
+// Invariants, each with a test in tests/unit/glusterd/raft_test.cc:
+//  1. A follower acknowledges only the entries that the request proved to match, never its own
+//     last index.
+//  2. State is on disk before a message that depends on it is sent; only flush() sends. The commit
+//     index is exempt, because a node can learn it again from the others.
+//  3. Entries of older terms are committed only through an entry of the leader's own term.
+//  4. Membership changes one at a time, by at most one vote. A new node starts as a learner.
+//  5. A rejection carries the sender's real term.
+//  6. A node's identity is that of its journal. Messages to an earlier identity get no reply.
+//  7. After a failed write the core sends nothing and changes nothing.
 #pragma once
 
 #include <map>
@@ -22,84 +24,86 @@
 
 namespace ashlar::raft {
 
-/// All that the core asks for. It is called from within the core and must not call back.
+/// The clock, network and storage that the core uses. These functions must not call into the core.
 class Environment {
  public:
   virtual ~Environment() = default;
   virtual Nanos now() = 0;
   virtual std::uint64_t random() = 0;
-  /// The message may be lost, come twice, late, and out of order.
+  /// The message may be lost, duplicated, delayed or reordered.
   virtual void send(Message message) = 0;
   virtual Result<PersistentState> load() = 0;
-  /// Adds to the journal; after write() it outlives this process, after sync() a power loss, too.
+  /// Adds a record to the journal. It survives a process crash after write(), and a power loss
+  /// after sync().
   virtual Result<Void> append(const Record& record) = 0;
   virtual Result<Void> write() = 0;
   virtual Result<Void> sync() = 0;
-  /// Puts another journal in the place of the present one, for good, or leaves that as it is.
+  /// Replaces the journal atomically and durably. On error the old journal remains.
   virtual Result<Void> replace(const PersistentState& saved) = 0;
 };
 
-/// A leader is missed after a time between `election_timeout` and twice that.
+/// A follower starts an election after a random time of one to two times `election_timeout`.
 struct Timing {
   Nanos heartbeat = std::chrono::milliseconds(200);
   Nanos election_timeout = std::chrono::milliseconds(1200);
   Nanos snapshot_retry = std::chrono::seconds(5);
 };
 
-/// More nodes than this would only make every change slower.
+/// Further nodes stay learners: more voters would only make every change slower.
 inline constexpr std::size_t voters_max = 9;
 
-/// Not for use by two fibers at once: World may suspend.
+/// Only one fiber may use it at a time, because the Environment may suspend.
 class Raft {
  public:
   Raft(Environment& environment, Timing timing) : environment_(environment), timing_(timing) {}
 
-  /// Takes up the journal. errors  as Environment::load
+  /// Loads the journal. errors  as Environment::load
   Result<Void> start();
 
-  /// To be called when due(), not much later.
+  /// Handles timeouts. Call it promptly once the time due() is reached.
   void tick();
   Nanos due() const { return due_; }
   void receive(const Message& message);
 
-  /// Adds a command to the order. It is carried out when next_committed() gives it, which need not
-  /// come to pass.
-  /// errors  notconn: another node leads, or none
+  /// Appends a command to the log. It is committed if next_committed() returns it, which may never
+  /// happen.
+  /// errors  notconn: this node is not the leader
   Result<Void> propose(std::string command);
-  /// Sets one member's role and `about`.
-  /// errors  notconn: as propose · again: another change is under way, ask again · busy: most of
-  ///         those who would decide then are away
+  /// Adds a member, or sets its role and `about`.
+  /// errors  notconn: this node is not the leader · again: another change is in progress, retry ·
+  ///         busy: no majority of the resulting voters would be reachable
   Result<Void> change(const Member& member);
-  /// An operator's decision when a majority is gone for good: those of `lost` are members no more,
-  /// this node alone decides, and the others follow it. What only they know is lost.
-  /// errors  nodata: this node never had the configuration · io: the journal
+  /// Recovers from the permanent loss of a majority. Removes the members in `lost`, makes this node
+  /// the only voter and the rest learners. Entries that only the lost members had are lost.
+  /// errors  nodata: this node never had the configuration · errno of the journal
   Result<Void> force_reconfigure(const std::set<Gfid>& lost);
 
-  /// What comes next in the order: at first what a snapshot holds, then entry by entry.
+  /// The next committed item to apply: a snapshot first, then the entries one by one.
   using Step = std::variant<Snapshot, Entry>;
   std::optional<Step> next_committed();
   bool has_next() const { return delivered_ < applicable_; }
-  /// `state` is what all steps given so far came to; the journal is shortened.
+  /// Compacts the journal. `state` is the result of applying every step returned so far.
   void compact(std::string state);
   /// Entries that the journal holds.
   std::size_t length() const { return saved_.entries.size(); }
 
   const Gfid& self() const { return saved_.self; }
-  /// Null when none is known.
+  /// Null if no leader is known.
   const Gfid& leader() const { return leader_; }
   bool is_leader() const { return state_ == State::leader; }
   const Members& members() const { return members_; }
-  /// Nobody can take back any more what members() says.
+  /// Whether the membership that members() returns is committed.
   bool are_members_committed() const { return members_index_ <= applicable_; }
   std::uint64_t term() const { return saved_.ballot.term; }
   std::uint64_t last_index() const;
   std::uint64_t last_term() const { return term_at(last_index()); }
   std::uint64_t committed() const { return saved_.committed; }
-  /// Why nothing goes any more: the disk. The journal on it is as good as before.
+  /// The disk error that stopped the core, if any. The journal on disk is still valid.
   const std::optional<Error>& failure() const { return failure_; }
 
  private:
-  /// trial: asks how an election would end, so that a node that was away disturbs nobody
+  /// pre_vote: tests whether an election would succeed without raising the term, so that a node
+  /// that was partitioned does not depose a working leader
   enum class State : std::uint8_t { follower, pre_vote, candidate, leader };
   struct Progress {
     std::uint64_t next = 1;
@@ -145,8 +149,8 @@ class Raft {
   Environment& environment_;
   const Timing timing_;
   PersistentState saved_;       // as it will be on the disk after the next sync
-  bool is_dirty_ = false;       // there is something to sync
-  bool has_unwritten_ = false;  // there is something to write, at least
+  bool is_dirty_ = false;       // records need a sync
+  bool has_unwritten_ = false;  // records need a write, but no sync
   std::optional<Error> failure_;
   std::vector<Message> outbox_;
 
@@ -156,10 +160,10 @@ class Raft {
   Nanos due_{};
   std::set<Gfid> votes_;
   std::map<Gfid, Progress> progress_;
-  Members members_;                  // by the last entry that tells, final or not
-  std::uint64_t members_index_ = 0;  // of that entry
-  std::uint64_t delivered_ = 0;      // what next_committed() has given
-  std::uint64_t applicable_ = 0;     // committed, and the entry is on the disk
+  Members members_;                  // from the latest membership entry, committed or not
+  std::uint64_t members_index_ = 0;  // the index of that entry
+  std::uint64_t delivered_ = 0;      // the last index that next_committed() returned
+  std::uint64_t applicable_ = 0;     // the last index that is committed and on this node's disk
 };
 
 }  // namespace ashlar::raft

@@ -1,4 +1,4 @@
-// Becoming the leader, and leading.
+// Raft elections, the leader's side of replication, and membership changes.
 #include <algorithm>
 #include <utility>
 
@@ -7,16 +7,16 @@
 namespace ashlar::raft {
 namespace {
 
-// Of one message; the next one leaves when it is answered.
+// Limits of one append message. The reply to it triggers the next one.
 constexpr std::size_t batch_entries_max = 64;
 constexpr std::size_t batch_bytes_max = std::size_t{1} << 20;
 
-// Those that were removed long ago are forgotten.
+// The member list keeps at most this many removed members.
 constexpr std::size_t removed_max = 64;
 
 }  // namespace
 
-// --- Elections ------------------------------------------------------------------------------------
+// --- Elections -----------------------------------------------------------------------------------
 
 bool Raft::is_majority(const std::set<Gfid>& nodes) const {
   std::size_t count = 0;
@@ -56,7 +56,7 @@ void Raft::count_votes() {
   }
 }
 
-// Who may vote is the candidate's to know: this node's own list may be old.
+// The candidate decides whose votes count, because this node's member list may be stale.
 void Raft::on_vote_request(const Message& message) {
   const bool is_pre_vote = message.kind == Message::Kind::pre_vote_request;
   bool is_granted =
@@ -86,7 +86,7 @@ void Raft::on_vote_reply(const Message& message) {
   count_votes();
 }
 
-// --- Leading --------------------------------------------------------------------------------------
+// --- Leading -------------------------------------------------------------------------------------
 
 void Raft::become_leader() {
   state_ = State::leader;
@@ -106,7 +106,8 @@ bool Raft::is_alive(const Gfid& node) const {
          environment_.now() < found->second.heard + 2 * timing_.election_timeout;
 }
 
-// A leader that reaches no majority says so, instead of taking commands that come to nothing.
+// A leader without a reachable majority steps down, instead of accepting commands that it cannot
+// commit.
 void Raft::leader_tick() {
   std::set<Gfid> alive;
   for (const Member& member : members_.list)
@@ -135,7 +136,7 @@ void Raft::replicate_to(const Gfid& node) {
       message.snapshot = snapshot;
       return queue(std::move(message), node);
     }
-    // It is busy with the one it has got; this only says that somebody leads.
+    // The follower is still installing the snapshot, so send only a heartbeat.
     message.index = 0;
     return queue(std::move(message), node);
   }
@@ -156,7 +157,7 @@ void Raft::on_appended(const Message& message) {
   if (state_ != State::leader || message.term != term()) return;
   Progress& progress = progress_[message.from];
   progress.heard = environment_.now();
-  if (message.index > last_index()) return;  // no follower of this leader says that
+  if (message.index > last_index()) return;  // malformed reply
   if (message.is_ok) {
     progress.matched = std::max(progress.matched, message.index);
     progress.next = std::max(progress.next, progress.matched + 1);
@@ -165,7 +166,7 @@ void Raft::on_appended(const Message& message) {
     return;
   }
   const std::uint64_t next = std::max(message.index, progress.matched) + 1;
-  if (next >= progress.next) return;  // an old refusal
+  if (next >= progress.next) return;  // a stale rejection
   progress.next = next;
   replicate_to(message.from);
 }
@@ -188,7 +189,7 @@ bool Raft::advance_commit_index() {
   return true;
 }
 
-// --- Commands and members -------------------------------------------------------------------------
+// --- Commands and members ------------------------------------------------------------------------
 
 Result<Void> Raft::propose(std::string command) {
   if (failure_) return std::unexpected(*failure_);
@@ -199,8 +200,8 @@ Result<Void> Raft::propose(std::string command) {
   return Void{};
 }
 
-// The last change must be final, and so must be an entry of this term: else two leaders could each
-// find a majority for a change of its own.
+// The previous change and an entry of this term must both be committed. Otherwise two leaders could
+// each find a majority for a different change.
 bool Raft::may_change() const {
   return members_index_ <= saved_.committed && term_at(saved_.committed) == term();
 }
@@ -220,7 +221,7 @@ Result<Void> Raft::change(const Member& member) {
   const auto is_voter = [](const Member& one) { return one.role == Role::voter; };
   const auto alive = std::ranges::count_if(
       next.list, [&](const Member& one) { return is_voter(one) && is_alive(one.id); });
-  // The change, and all after it, would wait for those who are away.
+  // Without a live majority of the new voters, this change and all later ones could not commit.
   if (2 * alive <= std::ranges::count_if(next.list, is_voter)) return fail(Errno::busy, "pool");
   if (next.count(Role::removed) > removed_max)
     next.list.erase(std::ranges::find(next.list, Role::removed, &Member::role));

@@ -1,4 +1,5 @@
-// What nodes that agree on one order of commands keep and say to each other.
+// The persistent state and the messages of the Raft core. Member names are JSON field names in
+// journals and peer messages (see codec.cc). Do not rename them.
 #pragma once
 
 #include <cstdint>
@@ -10,20 +11,21 @@
 
 namespace ashlar::raft {
 
-/// gone  was a member; nobody listens to it any more
+/// learner  receives the log but has no vote
+/// removed  a former member, whose messages are ignored
 enum class Role : std::uint8_t { learner, voter, removed };
 
-/// One node. `id` is that of its journal: a node whose disk was wiped is another member.
+/// One node. `id` identifies its journal, so a node whose disk was wiped is a different member.
 struct Member {
   Gfid id;
   Role role = Role::learner;
-  std::string about;  // for those who use the core: names, keys
+  std::string about;  // opaque to the core; the pool stores a Contact in it
 
   friend bool operator==(const Member&, const Member&) = default;
 };
 
 struct Members {
-  std::uint64_t generation = 0;  // how often an operator went on without a majority
+  std::uint64_t generation = 0;  // the number of forced reconfigurations so far
   std::vector<Member> list;
 
   const Member* find(const Gfid& id) const;
@@ -31,7 +33,7 @@ struct Members {
   friend bool operator==(const Members&, const Members&) = default;
 };
 
-/// nothing  of a new leader: what older terms left counts through it
+/// A log entry. A new leader appends a no_op entry; committing it commits those of earlier terms.
 struct Entry {
   enum class Kind : std::uint8_t { no_op, command, members };
   std::uint64_t index = 0;
@@ -41,7 +43,7 @@ struct Entry {
   Members members;
 };
 
-/// All that the entries up to `index` came to.
+/// The result of applying all entries up to `index`.
 struct Snapshot {
   std::uint64_t index = 0;
   std::uint64_t term = 0;
@@ -51,14 +53,15 @@ struct Snapshot {
 
 struct Ballot {
   std::uint64_t term = 0;
-  Gfid vote;  // null: none in this term
+  Gfid vote;  // null if this node has not voted in this term
 };
 
 struct Committed {
   std::uint64_t index = 0;
 };
 
-/// What is appended to a journal. An entry takes the place of all from its index on.
+/// One record of the journal. An entry supersedes all earlier entries with the same or a higher
+/// index.
 using Record = std::variant<Ballot, Entry, Committed>;
 
 /// A journal's content.
@@ -70,13 +73,15 @@ struct PersistentState {
   std::uint64_t committed = 0;
 };
 
-/// kind        what the other fields say
-/// *_request   of a vote: the candidate's last entry is `index`, of `index_term`. A trial asks how a
-///             vote would end, and binds nobody
-/// *_reply     `is_ok`: the vote is given
-/// append      `entries` follow `index`, of `index_term`; those up to `committed` are final
-/// appended    `is_ok`: equal to the leader's up to `index`; else the sender's last entry
-/// snapshot    in the place of entries that the sender has no more
+/// The meaning of the fields depends on `kind`:
+/// *_request  The candidate's last entry has `index` and `index_term`. A pre-vote only asks how the
+///            vote would go, and binds neither side.
+/// *_reply    `is_ok` means that the vote is granted.
+/// append     `entries` follow the entry with `index` and `index_term`. `committed` is the leader's
+///            commit index.
+/// appended   With `is_ok`, the sender's log matches the leader's up to `index`. Otherwise the
+///            leader should retry with the entries after `index`.
+/// snapshot   `snapshot` stands for entries that the leader has compacted.
 struct Message {
   enum class Kind : std::uint8_t {
     pre_vote_request,

@@ -1,3 +1,5 @@
+// Starts, polls and stops this node's rebalance jobs at the coordinator's request. The JSON keys in
+// this file are part of the protocol between nodes and must not change.
 #include "glusterd/rebalance/node_jobs.h"
 
 #include <fmt/format.h>
@@ -35,7 +37,7 @@ Outcome<RebalanceProgress> NodeJobs::serve_request(const nlohmann::json& args) {
   const std::lock_guard lock(changing_);
   if (const auto found = jobs_.find(spec.volume);
       found == jobs_.end() || found->second.process->spec().task != spec.task) {
-    if (stops) return refuse("this node has no share of that rebalance");
+    if (stops) return refuse("this node has no job in that rebalance");
     TRY_VOID(begin(spec, number_in(args, "version")));
   }
   Job& job = jobs_.at(spec.volume);
@@ -50,18 +52,20 @@ Outcome<RebalanceProgress> NodeJobs::serve_request(const nlohmann::json& args) {
     progress.status = RebalanceStatus::stopped;
     return progress;
   }
-  if (!has_answered) return refuse("its process does not answer");
-  // A process that stays would begin anew with the next graph.
+  if (!has_answered) return refuse("the rebalance process does not respond");
+  // A finished process must exit, or it would start over with the next graph change.
   if (!progress.is_running()) process.end();
   return progress;
 }
 
-/// With an older configuration the process would give names to bricks that are to leave.
+/// Requires the coordinator's volume version. With an older one, the process would place files on
+/// bricks that are being removed.
 Outcome<Void> NodeJobs::begin(const RebalanceSpec& spec, std::uint64_t version) {
-  if (is_closed_) return refuse("glusterd is ending");
+  if (is_closed_) return refuse("glusterd is shutting down");
   TRY(const VolumeRecord* record, cluster_.state().get(spec.volume));
   if (record->volume.version < version)
-    return refuse(fmt::format("the last change of volume {} has not come here yet", spec.volume));
+    return refuse(
+        fmt::format("this node has not yet received the latest change of volume {}", spec.volume));
   drop(spec.volume);
   Job& job = jobs_[spec.volume];
   job = {std::make_unique<RebalanceProcess>(lane_, settings_, spec), lane_.now()};

@@ -1,4 +1,6 @@
-// This node's shares of rebalances. The node that has the task asks for each every second; nothing of them is on disk here.
+// NodeJobs: this node's jobs in rebalance tasks. A job migrates the files that are stored on one
+// node. The task's coordinator polls each job every second; the node that runs a job keeps no state
+// of it on disk.
 #pragma once
 
 #include <map>
@@ -10,31 +12,34 @@
 
 namespace ashlar::glusterd {
 
-/// stop  after the files that move now      end  at once
+/// work  start or continue the job
+/// stop  stop after the migrations in progress
+/// end   stop at once
 enum class JobAction { work, stop, end };
 
-/// What `coordinator`, which has the task, sends. The data of the reply is progress_json().
+/// Builds the request that the coordinator sends to each node. The reply's data is progress_json().
 cli_protocol::Request job_request(const Volume& volume, const RebalanceTask& task,
                                   const Gfid& coordinator, JobAction action);
 
 class NodeJobs {
  public:
-  /// All of them outlive it.
+  /// The arguments must outlive this object.
   NodeJobs(Lane& lane, const Settings& settings, const Cluster& cluster)
       : lane_(lane), settings_(settings), cluster_(cluster) {}
 
-  /// Carries out the arguments of a job_request. Suspends.
-  /// errors  this node lacks the volume's last change · the process does not come up, or does not answer
+  /// Executes the arguments of a job_request(). Suspends.
+  /// errors  this node lacks the volume's latest change · the process does not start or respond
   Outcome<RebalanceProgress> serve_request(const nlohmann::json& args);
-  /// The share that is at work here, as if it were a task.
+  /// Returns this node's running job for the volume, in the form of a task.
   std::optional<RebalanceTask> find(const std::string& volume) const;
-  /// Ends the volume's process, also one that an earlier glusterd has left. Suspends.
+  /// Stops the volume's process, even if an earlier glusterd started it. Suspends.
   void end(const std::string& volume);
-  /// Ends the process that an earlier glusterd may have left, unless it was asked for since. Suspends.
+  /// Stops a process that an earlier glusterd left, unless a job has been requested since.
+  /// Suspends.
   void end_unknown(const std::string& volume);
-  /// Ends those that nobody has asked for in half a minute. Suspends.
+  /// Stops the jobs that no coordinator has polled for 30 seconds. Suspends.
   void end_abandoned();
-  /// Ends all. Suspends.
+  /// Stops all jobs. Suspends.
   void close();
 
  private:

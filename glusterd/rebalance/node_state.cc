@@ -1,4 +1,4 @@
-// The file node_state.info.   source  `spec/glusterd.md` §3
+// Prints and parses node_state.info, which stores a volume's rebalance task.
 #include <fmt/format.h>
 
 #include "glusterd/rebalance/task.h"
@@ -33,7 +33,8 @@ Result<RebalanceCounts> read_counts(const KeyValues& pairs, const std::string& p
   return counts;
 }
 
-/// Of the keys that GlusterFS does not have.
+/// The key prefix of a per-node job. It is stored on disk and must not change. GlusterFS has no
+/// such keys.
 std::string job_prefix(std::size_t index) { return fmt::format("share{}.", index + 1); }
 
 Result<std::vector<NodeJob>> read_jobs(const KeyValues& pairs, const std::string& file) {
@@ -44,7 +45,8 @@ Result<std::vector<NodeJob>> read_jobs(const KeyValues& pairs, const std::string
     if (node == nullptr) return jobs;
     const auto uuid = Gfid::parse(*node);
     if (!uuid)
-      return fail(Errno::inval, "glusterd", fmt::format("{}: {}node is no UUID", file, prefix));
+      return fail(Errno::inval, "glusterd",
+                  fmt::format("{}: {}node is not a valid UUID", file, prefix));
     TRY(const std::uint64_t status, number_value(pairs, prefix + "status", file, 4));
     TRY(const RebalanceCounts counts, read_counts(pairs, prefix, file));
     jobs.push_back({*uuid, {static_cast<RebalanceStatus>(status), counts}});

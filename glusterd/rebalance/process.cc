@@ -1,3 +1,4 @@
+// Builds the command line of a rebalance process, starts the process and polls it.
 #include "glusterd/rebalance/process.h"
 
 #include <fmt/format.h>
@@ -7,7 +8,7 @@
 namespace ashlar::glusterd {
 namespace {
 
-// Between two starts of a process that dies.
+// The minimum time between restarts of a process.
 constexpr Nanos restart_interval = std::chrono::seconds(3);
 
 ServiceNames names_of_rebalance(const Settings& settings, const std::string& volume,
@@ -22,13 +23,14 @@ ServiceNames names_of_rebalance(const Settings& settings, const std::string& vol
           .identity = {{"--volfile-id", "rebalance/" + volume}, {"--process-name", "rebalance"}}};
 }
 
-/// source  `spec/cluster.md` §2.6
+/// A new commit hash in GlusterFS's form: the time in seconds, with one of the three low bits set.
 std::uint32_t commit_hash_at(FileTime now) {
   const auto seconds_now = static_cast<std::uint32_t>(now.sec);
   return (seconds_now << 3) | (1u << ((static_cast<std::uint32_t>(now.nsec) / 1000 >> 10) % 3));
 }
 
-/// The same on all nodes, and by its last bits none that a time gives.
+/// The commit hash of a task's jobs, which is the same on all nodes. Its three low bits are all
+/// set, so it never equals a result of commit_hash_at().
 std::uint32_t commit_hash_of_jobs(const Gfid& task) {
   std::uint32_t hash = 0;
   for (std::size_t i = 0; i < sizeof hash; ++i) hash = hash << 8 | task.bytes[i];
@@ -92,7 +94,7 @@ void RebalanceProcess::ensure_running() {
     return;
   log_.info("{} is in progress, but has no process; starting one", process_.service().label);
   if (const Result<Void> started = run(); !started)
-    log_.error("{}; trying again", started.error().detail);
+    log_.error("{}; retrying every 3 s", started.error().detail);
 }
 
 bool RebalanceProcess::ask(bool stops) {
@@ -101,7 +103,7 @@ bool RebalanceProcess::ask(bool stops) {
   if (!answer) return false;
   const Result<RebalanceProgress> reported = read_progress(*answer);
   if (!reported) {
-    log_.error("{} answers wrongly: {}", process_.service().label, reported.error().detail);
+    log_.error("{} sent an invalid status: {}", process_.service().label, reported.error().detail);
     return false;
   }
   progress_ = *reported;

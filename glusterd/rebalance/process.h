@@ -1,4 +1,4 @@
-// The process that moves the files of a volume on this node. There is one at most.
+// RebalanceProcess: the process that migrates a volume's files. A node runs at most one per volume.
 #pragma once
 
 #include "glusterd/rebalance/task.h"
@@ -8,7 +8,8 @@
 namespace ashlar::glusterd {
 
 struct RebalanceSpec {
-  /// The first share is that of the node that has the task.
+  /// `whole` crawls the entire volume. The others are per-node jobs, on the coordinator or on a
+  /// peer.
   enum class Part { whole, coordinator_job, peer_job };
 
   std::string volume;
@@ -18,30 +19,32 @@ struct RebalanceSpec {
   Part part = Part::whole;
 };
 
-/// source  `spec/glusterd.md` §14
+/// The command line of a rebalance process.
 std::vector<std::string> rebalance_command_line(const Settings& settings,
                                                 const ServiceNames& service,
                                                 const RebalanceSpec& spec,
                                                 std::uint32_t commit_hash);
 
-/// All of its functions suspend; one caller at a time.
+/// Its operations suspend. Only one fiber may use it at a time.
 class RebalanceProcess {
  public:
-  /// `lane` and `settings` outlive it.
+  /// `lane` and `settings` must outlive this object.
   RebalanceProcess(Lane& lane, const Settings& settings, RebalanceSpec spec);
 
   const RebalanceSpec& spec() const { return spec_; }
-  /// As it was heard last, with what processes did that died before.
+  /// The last reported progress, including the work of earlier processes that died.
   const RebalanceProgress& progress() const { return progress_; }
 
-  /// Ends the process that the volume may have, and runs this one. errors  it does not come up
+  /// Stops any rebalance process of the volume and starts a new one.
+  /// errors  the process fails to start
   Result<Void> start();
-  /// Takes up a process that runs, or starts one in the place of one that died.
+  /// Adopts a running process, or restarts one that died.
   void ensure_running();
-  /// Asks how it stands; with `stops`, to end after the files that move now. False: no answer.
+  /// Updates progress(). With `stops`, also asks the process to stop after the migrations in
+  /// progress. Returns false if the process does not reply.
   bool ask(bool stops = false);
   void end() { process_.stop(); }
-  /// It runs on.
+  /// Closes the connection and leaves the process running.
   void disconnect() { process_.disconnect(); }
 
  private:

@@ -1,3 +1,4 @@
+// Coordinates rebalance tasks: assigns and polls the per-node jobs, then runs the final crawl.
 #include "glusterd/rebalance/rebalance.h"
 
 #include <fmt/format.h>
@@ -15,13 +16,13 @@ using std::chrono::seconds;
 
 constexpr Nanos poll_interval = seconds(1);
 constexpr Nanos job_reply_timeout = seconds(5);
-// For a node that says nothing of its share, when all others are done.
+// How long an unresponsive node is awaited when no other job is running.
 constexpr Nanos silent_node_timeout = seconds(10);
 constexpr Nanos stop_wait = seconds(60);
 
 }  // namespace
 
-// --- What is known ------------------------------------------------------------------------------
+// --- Stored tasks --------------------------------------------------------------------------------
 
 std::optional<RebalanceTask> Rebalances::find(const std::string& volume) const {
   const auto found = entries_.find(volume);
@@ -45,7 +46,7 @@ void Rebalances::load() {
     if (!text) continue;  // an older glusterd had none
     const Result<RebalanceTask> task = parse_node_state(*text, file);
     if (!task)
-      log_.error("{}; the volume counts as one without a rebalance", describe(task.error()));
+      log_.error("{}; ignoring the volume's stored rebalance task", describe(task.error()));
     else if (task->op != RebalanceOp::none)
       entries_[volume].task = *task;
   }
@@ -54,12 +55,14 @@ void Rebalances::load() {
 void Rebalances::save(const std::string& volume, const RebalanceTask& task) {
   const std::string text = print_node_state(task);
   const Result<Void> saved = offload([&] { return replace_file(ops_, state_file(volume), text); });
-  if (!saved) log_.error("cannot note the rebalance of {}: {}", volume, describe(saved.error()));
+  if (!saved)
+    log_.error("cannot save the rebalance status of volume {}: {}", volume,
+               describe(saved.error()));
 }
 
-// --- Shares -------------------------------------------------------------------------------------
+// --- Per-node jobs -------------------------------------------------------------------------------
 
-/// None where this node is the only one in reach that has bricks.
+/// Returns no jobs if no connected peer has bricks of the volume.
 std::vector<NodeJob> Rebalances::assign_jobs(const std::string& volume) const {
   const VolumeRecord* record = cluster_.state().find(volume);
   if (record == nullptr) return {};
@@ -74,7 +77,7 @@ std::vector<NodeJob> Rebalances::assign_jobs(const std::string& volume) const {
 
 Outcome<RebalanceProgress> Rebalances::serve_job(const nlohmann::json& args) {
   if (is_running(text_in(args, "volname")))
-    return refuse("this node has a rebalance of its own for the volume");
+    return refuse("this node coordinates a rebalance of its own for the volume");
   return jobs_.serve_request(args);
 }
 
@@ -82,13 +85,13 @@ Outcome<RebalanceProgress> Rebalances::ask_node(const Gfid& node,
                                                 const cli_protocol::Request& request) {
   if (node == cluster_.state().node) return jobs_.serve_request(request.args);
   const std::optional<Pool::Node> other = pool_.find(node);
-  if (!other || !other->is_connected) return refuse("it is not connected");
+  if (!other || !other->is_connected) return refuse("the node is not connected");
   TRY(const cli_protocol::Reply reply, or_refuse(pool_.ask(*other, request, job_reply_timeout)));
   if (reply.op_ret != 0) return refuse(reply.op_errstr);
   return or_refuse(read_progress(reply.data));
 }
 
-/// A node that is silent can come back to its share for as long as others work on theirs.
+/// An unresponsive node can resume its job as long as other jobs are still running.
 void Rebalances::poll_jobs(const std::string& volume, JobAction action) {
   Entry& entry = entries_.at(volume);
   const VolumeRecord* record = cluster_.state().find(volume);
@@ -117,7 +120,8 @@ void Rebalances::poll_jobs(const std::string& volume, JobAction action) {
         action == JobAction::work && lane_.now() - since->second < silent_node_timeout;
   }
   if (!is_any_awaited) {
-    // Before that is on disk, lest the next glusterd takes the process for that of the whole volume.
+    // Stop the local job before saving. Otherwise a restarted glusterd could mistake its process
+    // for the crawl of the whole volume.
     jobs_.end(volume);
     for (NodeJob* job : asked)
       if (job->progress.is_running()) job->progress.status = RebalanceStatus::stopped;
@@ -156,7 +160,7 @@ Outcome<Void> Rebalances::start(const std::string& volume, RebalanceTask task) {
   return Void{};
 }
 
-/// False: no process is there to answer.
+/// Polls the jobs or the final crawl. Returns false if no process is there to reply.
 bool Rebalances::ask(const std::string& volume, bool stops) {
   RebalanceTask& task = entries_.at(volume).task;
   if (task.has_running_jobs()) {
@@ -169,7 +173,7 @@ bool Rebalances::ask(const std::string& volume, bool stops) {
   task.counts = process.progress().counts;
   if (task.is_running()) return true;
   save(volume, task);
-  // A process that stays would begin anew with the next graph.
+  // A finished process must exit, or it would start over with the next graph change.
   process.end();
   return true;
 }
@@ -207,7 +211,7 @@ void Rebalances::forget(const std::string& volume) {
   if (cluster_.state().find(volume) != nullptr) save(volume, {});
 }
 
-/// Shares that a glusterd left that was killed.
+/// Stops the job processes that a killed glusterd left running.
 void Rebalances::end_orphaned_jobs() {
   const std::lock_guard lock(changing_);
   std::vector<std::string> volumes;

@@ -1,9 +1,10 @@
-// Rebalance tasks of this node: one for each volume at most. The nodes with bricks move their shares at its request;
-// then a process here goes through the whole volume.
+// Rebalances: the rebalance and remove-brick tasks that this node coordinates, at most one per
+// volume. First each node that has bricks runs a job that migrates its own files. Then one process
+// on this node crawls the whole volume.
 //
-// What a task is, and how far it came, is in the volume's node_state.info, as GlusterFS keeps it. A
-// task that was in progress goes on whatever dies: the process, which is started again and goes by
-// what it finds (docs/internals/migration.md), or glusterd, which takes up the process that runs.
+// The task and its progress are stored in the volume's node_state.info, in GlusterFS's format. A
+// running task survives crashes. A dead process is restarted and continues from the state on the
+// bricks (docs/internals/migration.md), and a restarted glusterd adopts the running process.
 #pragma once
 
 #include <map>
@@ -21,7 +22,7 @@ namespace ashlar::glusterd {
 
 class Rebalances {
  public:
-  /// All of them outlive it.
+  /// The arguments must outlive this object.
   Rebalances(Lane& lane, const Settings& settings, Cluster& cluster, const Pool& pool, FileOps& ops)
       : lane_(lane),
         settings_(settings),
@@ -30,38 +31,40 @@ class Rebalances {
         ops_(ops),
         jobs_(lane, settings, cluster) {}
 
-  /// The volume's task; nothing when it never had one, or the last one was taken back.
+  /// Returns the volume's task, unless it never had one or the last one was forgotten.
   std::optional<RebalanceTask> find(const std::string& volume) const;
   bool is_running(const std::string& volume) const;
 
-  /// Reads what tasks there were, before anything else is asked. Suspends.
+  /// Loads the stored tasks. Call it before any other function. Suspends.
   void load();
-  /// Notes the task and starts its processes. Suspends.
-  /// errors  the file system · the process does not come up: the task counts as failed then
+  /// Stores the task and starts its processes. Suspends.
+  /// errors  the process fails to start; the task then has the status "failed"
   Outcome<Void> start(const std::string& volume, RebalanceTask task);
-  /// Asks the processes how they stand, and notes it. Suspends.
+  /// Polls the task's processes and updates its progress. Suspends.
   void refresh(const std::string& volume);
-  /// Ends the work; the files that move now are finished first. Suspends.
+  /// Stops the task after the migrations in progress. Suspends.
   void stop(const std::string& volume);
-  /// The task is over and done with, or its volume is gone. Suspends.
+  /// Stops and deletes the task, when it is no longer of interest or its volume is deleted.
+  /// Suspends.
   void forget(const std::string& volume);
 
-  /// Of another node's task: answers a job_request. Suspends. errors  as NodeJobs::attend
+  /// Serves a job_request() from another coordinator. Suspends.
+  /// errors  as NodeJobs::serve_request
   Outcome<RebalanceProgress> serve_job(const nlohmann::json& args);
   std::optional<RebalanceTask> find_job(const std::string& volume) const {
     return jobs_.find(volume);
   }
 
-  /// Keeps processes of tasks running, and tasks up to date, until close(). Suspends.
+  /// Polls running tasks and restarts their processes, until close(). Suspends.
   void supervise();
-  /// Ends the shares of this node; other processes run on. Suspends.
+  /// Stops this node's jobs. Processes that crawl a whole volume keep running. Suspends.
   void close();
 
  private:
   struct Entry {
     RebalanceTask task;
-    std::unique_ptr<RebalanceProcess> process;  // for the whole volume
-    std::map<Gfid, Nanos> silent_since;         // of nodes with shares
+    std::unique_ptr<RebalanceProcess> process;  // crawls the whole volume
+    std::map<Gfid, Nanos> silent_since;         // when each node stopped reporting its job
   };
 
   std::string state_file(const std::string& volume) const;

@@ -1,3 +1,4 @@
+// Sums up and converts the progress of rebalance tasks.
 #include "glusterd/rebalance/task.h"
 
 #include <algorithm>
@@ -27,9 +28,8 @@ Result<RebalanceProgress> read_progress(const nlohmann::json& json) {
   try {
     const int status = json.at("status");
     if (status < 0 || status > static_cast<int>(RebalanceStatus::failed))
-      return fail(Errno::inval, "glusterd",
-                  "no rebalance has the status " + std::to_string(status));
-    // One that waits for its bricks is as good as at work.
+      return fail(Errno::inval, "glusterd", "unknown rebalance status " + std::to_string(status));
+    // A process that is still waiting for its bricks counts as in progress.
     return RebalanceProgress{
         .status = std::max(static_cast<RebalanceStatus>(status), RebalanceStatus::in_progress),
         .counts = {.files = json.at("files"),
@@ -77,7 +77,8 @@ RebalanceCounts RebalanceTask::total() const {
   return all;
 }
 
-/// Files that a share leaves are tried again, and count as failed or skipped only then. A node is not done before the task is.
+/// The final crawl retries the files that a job left behind, and only then do they count as failed
+/// or skipped. Every node is shown with the status of the whole task.
 std::vector<NodeJob> RebalanceTask::by_node(const Gfid& coordinator) const {
   std::vector<NodeJob> nodes;
   RebalanceCounts rest = total();

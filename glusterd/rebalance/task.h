@@ -1,4 +1,4 @@
-// A task that moves data, and how far it has come.
+// RebalanceTask: a rebalance or remove-brick task and its progress.
 #pragma once
 
 #include <cstdint>
@@ -12,9 +12,9 @@
 namespace ashlar::glusterd {
 
 enum class RebalanceStatus { not_started, in_progress, stopped, completed, failed };
-/// As in node_state.info and in `info` files.
+/// The values are those of `rebalance_op` in node_state.info.
 enum class RebalanceOp { none = 0, remove_brick = 9, rebalance = 19 };
-/// What the process shall do. source  `spec/glusterd.md` §14
+/// The values are those of distribute's option `rebalance-cmd`.
 enum class RebalanceCommand { none = 0, start = 1, fix_layout = 4, start_force = 5 };
 
 struct RebalanceCounts {
@@ -22,11 +22,12 @@ struct RebalanceCounts {
   double run_time_s = 0;
   std::uint64_t time_left_s = 0;  // 0: unknown
 
-  /// Adds the work of a process that ran before. What that one looked at and left, this one meets again.
+  /// Adds the counts of an earlier process. Files that it scanned, skipped or failed on are not
+  /// added, because this process visits them again.
   void add_earlier(const RebalanceCounts& earlier);
 };
 
-/// What the process of a node says of itself.
+/// The status that a rebalance process reports.
 struct RebalanceProgress {
   RebalanceStatus status = RebalanceStatus::in_progress;
   RebalanceCounts counts;
@@ -34,39 +35,40 @@ struct RebalanceProgress {
   bool is_running() const { return status == RebalanceStatus::in_progress; }
 };
 
-/// In the form of docs/internals/cli-protocol.md, and back. errors  inval: a field is missing or wrong
+/// Convert to and from the JSON form in docs/internals/cli-protocol.md.
+/// errors  inval: a field is missing or invalid
 nlohmann::json progress_json(const RebalanceProgress& progress);
 Result<RebalanceProgress> read_progress(const nlohmann::json& json);
 
-/// The files that lie on one node.
+/// The migration of the files that are stored on one node.
 struct NodeJob {
   Gfid node;
   RebalanceProgress progress;
 };
 
-/// Where a volume is on several nodes each moves its share first. Then one process goes through the whole volume, and its
-/// outcome is the task's (docs/internals/migration.md).
+/// If the volume spans several nodes, each first runs a job. Then one process crawls the whole
+/// volume, and its result is the result of the task (docs/internals/migration.md).
 struct RebalanceTask {
   RebalanceOp op = RebalanceOp::none;
   RebalanceCommand command = RebalanceCommand::none;
   RebalanceStatus status = RebalanceStatus::not_started;
   Gfid id;
-  std::vector<std::string> bricks;  // that are to go, "HOST:/path"
+  std::vector<std::string> bricks;  // being removed, as "HOST:/path"
   RebalanceCounts counts;           // of the crawl of the whole volume
   std::vector<NodeJob> jobs;
 
-  /// As operators see it: number and words; those of fix-layout are its own.
-  /// source  `spec/cli.md` §27
+  /// The status code and text that the CLI shows. fix-layout has its own codes, 5 to 8.
   int shown_status() const;
   std::string shown_text() const;
   bool is_running() const { return status == RebalanceStatus::in_progress; }
   bool has_running_jobs() const;
-  /// What each node has done; `coordinator`, which has the task, comes last.
+  /// The progress of each node. The coordinator comes last.
   std::vector<NodeJob> by_node(const Gfid& coordinator) const;
   RebalanceCounts total() const;
 };
 
-/// The text of node_state.info, and back. errors  inval: a line is damaged, and which
+/// Print and parse node_state.info.
+/// errors  inval: a line is damaged, which the message names
 std::string print_node_state(const RebalanceTask& task);
 Result<RebalanceTask> parse_node_state(const std::string& text, const std::string& file);
 

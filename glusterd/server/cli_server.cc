@@ -1,3 +1,4 @@
+// Authorizes, routes, executes and records CLI requests.
 #include "glusterd/server/cli_server.h"
 
 #include <fmt/format.h>
@@ -17,9 +18,9 @@ namespace {
 using cli_protocol::Reply;
 using cli_protocol::Request;
 
-// Whoever reaches the port may make us keep this much; requests that only read are short.
+// Limits the memory that an unauthenticated caller can occupy. Read-only requests are short.
 constexpr std::size_t remote_bytes_max = 64 << 10;
-// For its answer; one that is not read would be kept for ever.
+// Limits the time for a remote request, because a reply that is never read would be kept forever.
 constexpr Nanos remote_timeout = std::chrono::minutes(2);
 
 Reply success(nlohmann::json data) {
@@ -32,7 +33,7 @@ Reply success(nlohmann::json data) {
   return reply;
 }
 
-// A token is nobody else's business, even when it is used up.
+// Keeps join tokens out of cmd_history.log, even used ones.
 std::string recorded_words(const Request& request) {
   const std::size_t token = request.command.find(" token ");
   if (request.op != cli_protocol::op::peer_probe || token == std::string::npos)
@@ -40,7 +41,7 @@ std::string recorded_words(const Request& request) {
   return request.command.substr(0, token);
 }
 
-// `volume profile` alone has a form of each kind.
+// `volume profile` is the only operation that has both a read-only and a modifying form.
 bool only_reads(const Operation& operation, const Request& request) {
   if (operation.name != cli_protocol::op::volume_profile) return operation.access != Access::change;
   const auto action = request.args.find("action");
@@ -81,7 +82,7 @@ Reply CliServer::answer(const Request& request, bool is_remote) {
   }
   const bool is_read = only_reads(*operation, request);
   if (is_remote && (!is_read || operation->access == Access::inspect)) return Reply{.op_ret = -1};
-  // What was begun is finished, also when glusterd is asked to end meanwhile.
+  // An operation that has begun runs to completion, even if glusterd is asked to exit.
   const Shield shield;
   Reply reply;
   if (std::optional<Reply> answered = forward(services_, request)) {
@@ -94,7 +95,7 @@ Reply CliServer::answer(const Request& request, bool is_remote) {
   return reply;
 }
 
-// In GlusterFS's words.
+// Rejects changes while server quorum is not met, with GlusterFS's texts.
 Outcome<Void> CliServer::check_quorum(const Request& request) const {
   const ClusterState& state = services_.cluster.state();
   if (const VolumeRecord* record = state.find(text_in(request.args, "volname"));

@@ -1,4 +1,4 @@
-// Answers the gluster command.
+// CliServer: executes the requests of the gluster command, and those that other nodes forward.
 #pragma once
 
 #include "glusterd/commands/operation.h"
@@ -10,16 +10,17 @@ namespace ashlar::glusterd {
 
 class CliServer {
  public:
-  /// Both outlive it.
+  /// The arguments must outlive this object.
   CliServer(Services& services, History& history) : services_(services), history_(history) {}
 
-  /// Serves requests one after another until the connection ends. `pending` is given up after the first. Suspends.
+  /// Serves requests in order until the connection closes. `pending` is released after the first
+  /// request. Suspends.
   void serve(Transport& transport, Newcomers::StayPtr pending);
-  /// Carries one request out. `is_remote`: it came over TCP or from a user other than root, so
-  /// operations that change something are refused. Suspends.
+  /// Executes one request. `is_remote` means that it came over TCP or from a user other than root;
+  /// only operations with Access::read are allowed then. Suspends.
   cli_protocol::Reply answer(const cli_protocol::Request& request, bool is_remote);
-  /// Answers another node of the pool: whole operations that are this node's to carry out, this
-  /// node's part of others, and errands. Suspends.
+  /// Executes a request from another node of the pool: a forwarded operation, this node's part of
+  /// an operation, a remote brick operation, hooks or a rebalance job. Suspends.
   cli_protocol::Reply answer_node(const cli_protocol::Request& request);
 
  private:
@@ -31,7 +32,7 @@ class CliServer {
   Services& services_;
   History& history_;
   const Log log_{"management"};
-  Mutex changing_;  // operations that change something come one after another
+  Mutex changing_;  // serializes the operations that make changes
 };
 
 }  // namespace ashlar::glusterd

@@ -1,3 +1,4 @@
+// Accepts management connections, detects their protocol and enforces secure-access.
 #include "glusterd/server/listener.h"
 
 #include <algorithm>
@@ -14,7 +15,7 @@ namespace {
 constexpr unsigned char rpc_record_bit = 0x80;
 constexpr unsigned char tls_handshake = 0x16;
 
-/// A transport whose first bytes were read already.
+/// A transport that first returns the bytes that protocol detection has already read.
 class PrefixedTransport final : public Transport {
  public:
   PrefixedTransport(std::unique_ptr<Transport> below, std::span<const std::byte> first)
@@ -57,25 +58,25 @@ void ManagementListener::accept_all(Listener& listener) {
   for (;;) {
     Result<std::unique_ptr<Transport>> accepted = listener.accept();
     if (accepted) {
-      const bool is_unix_socket =
-          (*accepted)->peer().host.empty();  // over the unix socket, which is root's
+      const bool is_unix_socket = (*accepted)->peer().host.empty();
       nursery_.spawn([this, is_unix_socket, transport = std::move(*accepted)]() mutable {
         is_unix_socket ? serve(std::move(transport), nullptr) : serve_remote(std::move(transport));
       });
       continue;
     }
     if (accepted.error() == Errno::canceled) return;
-    // Out of descriptors, most likely: others will end.
+    // Most likely the process is out of descriptors, which closing connections will free.
     log_.error("{}; trying again in a second", describe(accepted.error()));
     if (this_fiber::sleep_for(std::chrono::seconds(1)) == Wake::canceled) return;
   }
 }
 
-// Whatever comes over the network leaves descriptors and memory for this node's own business.
+// The limit on network connections reserves descriptors and memory for this node's own work.
 void ManagementListener::serve_remote(std::unique_ptr<Transport> transport) {
   if (remote_count_ >= remote_max_) {
-    return log_.warning("{} is sent away: {} connections are open already", transport->peer().text,
-                        remote_count_);
+    return log_.warning(
+        "rejected the connection from {}: the limit of {} network connections is reached",
+        transport->peer().text, remote_count_);
   }
   ++remote_count_;
   Newcomers::StayPtr pending = pending_connections_.admit(*transport);
@@ -101,12 +102,14 @@ void ManagementListener::serve(std::unique_ptr<Transport> transport, Newcomers::
   if (credentials) {
     if (is_tls) return serve_secure(std::move(prefixed), std::move(pending), credentials);
     return log_.warning(
-        "{} speaks no TLS, which {}/secure-access demands: make that file there, too",
+        "{} speaks no TLS, which {}/secure-access requires: create that file on the client's host "
+        "too",
         prefixed->peer().text, working_directory_);
   }
   if (is_tls)
-    return log_.warning("{} speaks TLS, and this node does not: make {}/secure-access here, too",
-                        prefixed->peer().text, working_directory_);
+    return log_.warning(
+        "{} speaks TLS, and this node does not: create {}/secure-access on this node too",
+        prefixed->peer().text, working_directory_);
   if (!is_rpc) return serve_cli_(*prefixed, std::move(pending));
   serve_rpc(std::move(prefixed), std::move(pending));
 }

@@ -1,4 +1,5 @@
-// glusterd's door: one port and one unix socket, for RPC and for the command line alike.
+// ManagementListener: accepts connections on glusterd's TCP port and unix socket, and dispatches
+// each to the RPC programs, the CLI server or the pool.
 #pragma once
 
 #include <functional>
@@ -12,19 +13,20 @@
 
 namespace ashlar::glusterd {
 
-/// Tells by the first byte who it is: a record of ONC RPC begins with 0x80 or more, a frame of the
-/// command line with 0x00 or 0x01 (`docs/internals/cli-protocol.md`), TLS with 0x16. Nodes of a pool always speak TLS, and say so
-/// in its first message. Where the file secure-access is, all others that come over the network must speak it, too.
+/// The first byte identifies the protocol: 0x80 or more for an ONC RPC record, 0x00 or 0x01 for a
+/// CLI frame (docs/internals/cli-protocol.md), 0x16 for TLS. Nodes of a pool always use TLS and
+/// name their protocol in the ClientHello. If the file secure-access exists, all other network
+/// connections must use TLS too.
 class ManagementListener {
  public:
-  /// Serves one connection of the command line until it ends. `pending` is given up when the peer has said what it
-  /// wants; null: it came over the unix socket. Suspends.
+  /// Serves one CLI connection until it closes. `pending` is released after the first request; it
+  /// is null for the unix socket. Suspends.
   using ServeCli = std::function<void(Transport&, Newcomers::StayPtr pending)>;
   /// The same for another node.
   using ServeNode = std::function<void(std::unique_ptr<Transport>, Newcomers::StayPtr pending)>;
 
-  /// `working_directory`: of glusterd, where secure-access may be.
-  /// `remote_max`: connections over the network at a time.
+  /// working_directory  the directory that may contain the file secure-access
+  /// remote_max         the maximum number of concurrent network connections
   ManagementListener(Lane& lane, TransportOptions options, std::string working_directory,
                      std::size_t remote_max, ServeCli serve_cli, ServeNode serve_node)
       : lane_(lane),
@@ -34,7 +36,7 @@ class ManagementListener {
         serve_cli_(std::move(serve_cli)),
         serve_node_(std::move(serve_node)) {}
 
-  /// Serves the program on connections made from now on; it outlives the listener.
+  /// Serves the program on all later connections. The program must outlive the listener.
   void add(Program& program) { programs_.push_back(&program); }
   /// Suspends. errors  as listen_transport
   Result<Void> listen(const Endpoint& endpoint);
@@ -57,7 +59,7 @@ class ManagementListener {
   const ServeNode serve_node_;
   const Log log_{"management"};
   std::vector<Program*> programs_;
-  // All clients of a large pool may come at once.
+  // All clients of a large pool may connect at once.
   Newcomers pending_connections_{lane_, "management", {.count_max = 2048}};
   std::size_t remote_count_ = 0;
   Nursery nursery_;

@@ -1,3 +1,4 @@
+// Validates, claims and releases brick directories.
 #include "glusterd/services/brick_directory.h"
 
 #include <arpa/inet.h>
@@ -41,7 +42,7 @@ bool has_xattr(const std::string& path, const char* name) {
   return ::lgetxattr(path.c_str(), name, nullptr, 0) >= 0;
 }
 
-// Null when there is none that can be read; errno tells why.
+// Returns null, with errno set, if the id cannot be read.
 Gfid read_volume_id(const std::string& path) {
   Gfid id;
   const ssize_t size = ::lgetxattr(path.c_str(), volume_id_xattr, id.bytes.data(), id.bytes.size());
@@ -79,7 +80,8 @@ Outcome<Void> make_or_find(const Brick& brick) {
   return Void{};
 }
 
-// A brick on a mount point or on the root file system fills the wrong one when the mount is absent.
+// Rejects mount points and the root file system. If the disk were not mounted, a brick on a mount
+// point would fill the file system underneath.
 Outcome<Void> check_place(const Brick& brick) {
   constexpr std::string_view or_force =
       "Or use 'force' at the end of the command if you want to override this behavior.";
@@ -191,7 +193,7 @@ Outcome<Void> claim_brick_directory(const Brick& brick, const Gfid& volume_id, b
 
 namespace {
 
-/// Of data, metadata and entries, each 32 bits in network order.
+/// The data, metadata and entry counters, each 32 bits in network byte order.
 using Counters = std::array<char, 12>;
 
 Outcome<Void> set_counters(const Brick& brick, const char* name, const Counters& counters) {
@@ -227,7 +229,7 @@ Outcome<Void> add_pending_xattrs(const Brick& brick, const std::vector<std::stri
 
 namespace {
 
-/// The directory's xattrs that tell which copies lack something.
+/// Lists the directory's trusted.afr.* xattrs.
 std::vector<std::string> afr_xattrs(const std::string& path) {
   std::string names(XATTR_LIST_MAX, '\0');
   const ssize_t size = ::llistxattr(path.c_str(), names.data(), names.size());

@@ -1,4 +1,5 @@
-// A brick's directory on this node: whether it may become one, and marking it as one.
+// Operations on a brick's directory on this node: validate it, claim it for a volume, release it,
+// and set its initial heal xattrs. Every function blocks and must be offloaded.
 #pragma once
 
 #include <string>
@@ -10,48 +11,46 @@
 
 namespace ashlar::glusterd {
 
-/// Everything here blocks: offload.   source  `spec/cli.md` §7, §10
-
-/// The path without trailing and double slashes, its symbolic links resolved as far as it exists.
+/// Returns the path with symbolic links and redundant slashes resolved, as far as it exists.
 std::string real_path_of(const std::string& path);
 
-/// Checks the directory of a brick to be, makes it when only its last part is missing, and fills
-/// in what is known of it (real_path, mount_dir, fsid).
-/// errors  in GlusterFS's words
+/// Validates the directory of a new brick, creates it if only the last component is missing, and
+/// fills in real_path, mount_dir and fsid.
+/// errors  GlusterFS's texts
 Outcome<Void> prepare_brick(Brick& brick, const std::string& working_directory, bool force);
 
-/// Whether the file system keeps the attributes that bricks need.
-/// errors  in GlusterFS's words
+/// Checks that the file system supports the trusted.* xattrs that bricks need.
+/// errors  GlusterFS's texts
 Outcome<Void> check_xattrs(const Brick& brick);
 
-/// Writes the volume's id on the directory and makes `.glusterfs` in it.
+/// Sets the volume-id xattr on the directory and creates `.glusterfs` in it.
 Outcome<Void> claim_brick_directory(const Brick& brick, const Gfid& volume_id, bool force);
 
-/// Marks the root of an empty copy, so that no client takes it for the truth before it is filled.
-/// source  `spec/cluster.md` §3.14
+/// Sets trusted.afr.dirty on the root of an empty replica, so that no client treats the replica as
+/// authoritative before it is healed.
 Outcome<Void> set_dirty_xattr(const Brick& brick);
 
-/// The brick, whose process does not note it, blames copies of its group that are empty. `counters` are their xattrs, of which one change
-/// of everything is added; the heal daemon's index gets the root.
+/// Makes the brick blame the empty replicas of its replica set, for use when the brick process
+/// cannot do so. Adds all_changes() to each pending xattr in `counters`, and adds the root to the
+/// heal index.
 Outcome<Void> add_pending_xattrs(const Brick& brick, const std::vector<std::string>& counters,
                                  bool is_granular);
 
-/// Whether the directory has the id of some volume.
+/// Whether the directory has a volume-id xattr.
 bool has_volume_id(const std::string& path);
 
-/// Whether any of them has pieces of sharded files.   source  `spec/cluster.md` §5.1
+/// Whether any of the bricks has shards in its `.shard` directory.
 bool has_shards(const std::vector<Brick>& bricks);
 
-/// Takes back what prepare_brick and claim_brick_directory did to the directory for that volume. What somebody
-/// else put there stays. `was_missing`: the directory itself goes, too.
+/// Undoes prepare_brick() and claim_brick_directory() for that volume. Any other contents stay.
+/// With `was_missing`, it also removes the directory if that is empty.
 void release_brick_directory(const std::string& path, const Gfid& volume_id, bool was_missing);
 
-/// Whether a volume may start on this directory. `force` gives it the id that it lacks, and lets
-/// one that is missing pass: false then, the brick cannot be started.
+/// Checks that the directory belongs to the volume. With `force`, a missing volume id is set, and a
+/// missing directory returns false (the brick cannot start) instead of an error.
 Outcome<bool> check_brick_start(const Volume& volume, const Brick& brick, bool force);
 
-/// What `volume status detail` shows of the file system below; fields that cannot be found are
-/// empty or 0.
+/// What `volume status detail` shows about a brick's file system. Unknown fields are empty or 0.
 struct FileSystemFacts {
   std::string type, device, mount_options;
   std::uint64_t block_size = 0, bytes_total = 0, bytes_free = 0, inodes_total = 0, inodes_free = 0;

@@ -1,3 +1,4 @@
+// Builds the file names and the command line of a brick process.
 #include "glusterd/services/brick_process.h"
 
 #include <fmt/format.h>
@@ -18,7 +19,7 @@ ServiceNames names_of_brick(const BrickNames& brick) {
           .socket = brick.socket,
           .log_file = brick.log_file,
           .identity = {{"--brick-name", brick.path}, {"--volfile-id", brick.volfile_id}},
-          // It syncs its file system first. The command line waits two minutes for an answer.
+          // A brick syncs its file system before it exits. The CLI waits two minutes for a reply.
           .stop_wait = std::chrono::seconds(90)};
 }
 

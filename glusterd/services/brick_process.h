@@ -1,4 +1,4 @@
-// One brick's process on this node.
+// BrickProcess: the glusterfsd process of one brick on this node.
 #pragma once
 
 #include <string>
@@ -9,8 +9,7 @@
 
 namespace ashlar::glusterd {
 
-/// What names a brick and its files; does not change while the brick exists.
-/// source  `spec/glusterd.md` §9, §10
+/// The names of a brick and its files. They are constant while the brick exists.
 struct BrickNames {
   std::string volume;
   std::string host;
@@ -23,7 +22,7 @@ struct BrickNames {
   BrickNames(const Settings& settings, const Volume& of, const Brick& brick);
 };
 
-/// Where a brick listens; 0: not at all.
+/// A brick's ports. 0 means that the transport is not used.
 struct ListenPorts {
   std::uint16_t tcp = 0;
   std::uint16_t rdma = 0;
@@ -31,11 +30,11 @@ struct ListenPorts {
 
 class BrickProcess : public ServiceProcess {
  public:
-  /// `settings` outlive it.
+  /// `settings` must outlive this object.
   BrickProcess(Lane& lane, const Settings& settings, const Volume& volume, const Brick& brick);
 
   const BrickNames& names() const { return names_; }
-  /// Runs the brick's program and waits until it serves. Suspends.
+  /// Starts the brick process and waits until it responds. Suspends.
   /// errors  as ServiceProcess::run
   Result<Void> start(const Gfid& node, ListenPorts ports);
 

@@ -1,3 +1,4 @@
+// Starts, adopts, stops and queries brick processes, and assigns their ports.
 #include "glusterd/services/bricks.h"
 
 #include <fmt/format.h>
@@ -84,7 +85,9 @@ Outcome<Void> Bricks::start_one(const Volume& volume, const Brick& brick, bool f
     return Void{};
   }
   TRY(const bool may_start, offload([&] { return check_brick_start(volume, brick, force); }));
-  if (!may_start) return refuse(fmt::format("{} is missing", brick.path));
+  if (!may_start)
+    return refuse(
+        fmt::format("brick directory {} is missing; check that its disk is mounted", brick.path));
   TRY(const ListenPorts ports, or_refuse(choose_ports(volume.transport)));
   const Result<Void> started = process.start(cluster_.state().node, ports);
   std::erase(given_ports_, ports.tcp);
@@ -96,7 +99,7 @@ Outcome<Void> Bricks::start_one(const Volume& volume, const Brick& brick, bool f
 Result<std::uint16_t> Bricks::choose_port() {
   std::vector<std::uint16_t> taken = portmap_.ports();
   taken.insert(taken.end(), given_ports_.begin(), given_ports_.end());
-  // A random start: a port that a client still looks for is seldom given to another brick.
+  // Start at a random port, so that a port that clients still try is rarely given to another brick.
   const std::uint64_t start = lane_.random();
   const auto port = free_port(settings_.base_port, settings_.max_port, start, taken);
   if (!port) {
@@ -168,12 +171,13 @@ void Bricks::reconcile() {
     if (record == nullptr) continue;
     const Volume volume = record->volume;
     if (volume.status != VolumeStatus::started) {
-      stop_unwanted(volume, volume.bricks);  // what a crash in the middle of a stop left running
+      // A crash during `volume stop` may have left them running.
+      stop_unwanted(volume, volume.bricks);
     } else if (const auto started = start_local(volume, volume.bricks, true); !started) {
       log_.error("volume {}: {}", volume.name, started.error().text);
     }
   }
-  // The pool may have decided otherwise meanwhile.
+  // The pool may have changed the volumes in the meantime.
   for (const std::string& name : names) follow_one(name);
 }
 
@@ -185,8 +189,8 @@ void Bricks::on_sign_in(const std::string& name, const Brick& brick) {
   if (volume.status == VolumeStatus::started) {
     if (BrickProcess& process = process_of(volume, brick); !process.is_online()) process.adopt();
   } else if (find(name, brick) == nullptr) {
-    log_.warning("brick {} runs although volume {} is not started; ending it", brick_name(brick),
-                 name);
+    log_.warning("brick {} is running although volume {} is not started; stopping it",
+                 brick_name(brick), name);
     BrickProcess(lane_, settings_, volume, brick).stop();
   }
 }
@@ -236,7 +240,7 @@ Bricks::Facts Bricks::facts_of(const std::string& volume, const Brick& brick) {
   facts.is_online = pid.has_value();
   if (!pid) return facts;
   facts.pid = *pid;
-  // Right after glusterd's start the brick has not signed in again yet.
+  // Right after a restart of glusterd the brick has not signed in again, so use its recorded port.
   facts.port = portmap_.port_of(brick.path).value_or(cluster_.port_of(volume, brick));
   facts.rdma_port = portmap_.port_of(rdma_name(brick.path)).value_or(0);
   return facts;

@@ -1,6 +1,6 @@
-// Bricks and their processes: makes what runs on this node fit what the configuration wants, and has
-// other nodes of the pool do what commands ask for. Nodes that cannot be reached do it by themselves
-// when they hear of the change.
+// Bricks: keeps the brick processes of this node in line with the configuration, and sends remote
+// brick operations to other nodes. A node that is unreachable catches up by itself when it receives
+// the new configuration. See docs/internals/glusterd.md.
 #pragma once
 
 #include <functional>
@@ -18,67 +18,70 @@ namespace ashlar::glusterd {
 
 class Bricks {
  public:
-  /// All of them outlive it.
+  /// The arguments must outlive this object.
   Bricks(Lane& lane, const Settings& settings, Cluster& cluster, Portmap& portmap, Pool& pool)
       : lane_(lane), settings_(settings), cluster_(cluster), portmap_(portmap), pool_(pool) {}
 
-  /// Asked before a brick starts; one that may not start is left to who said so. Does not suspend.
+  /// Sets the function that is consulted before a brick starts. If it returns false, its owner is
+  /// responsible for starting the brick later. It must not suspend.
   void set_gate(std::function<bool(const Volume&)> gate) { gate_ = std::move(gate); }
 
-  /// Starts the volume's bricks that do not run. Suspends.
-  /// force   bricks that cannot be started are left out, and logged
-  /// errors  the directory or the process of a brick, which is named
+  /// Starts the volume's bricks that are not running, on all connected nodes. Suspends.
+  /// force   log and skip bricks that cannot be started
+  /// errors  a brick's directory is unusable or its process failed; the message names the brick
   Outcome<Void> start(const Volume& volume, bool force) {
     return start(volume, volume.bricks, force);
   }
-  /// Those of `bricks`, which are the volume's.
+  /// The same for only `bricks`, which belong to the volume.
   Outcome<Void> start(const Volume& volume, const std::vector<Brick>& bricks, bool force);
-  /// The checks of start() alone.
+  /// Runs only the checks of start().
   Outcome<Void> check_start(const Volume& volume, bool force);
   Outcome<Void> check_start_local(const Volume& volume, bool force);
-  /// Ends the volume's bricks. Suspends.
+  /// Stops the volume's bricks on all connected nodes. Suspends.
   void stop(const Volume& volume) { stop(volume, volume.bricks); }
-  /// Ends those of `bricks`, which are or were the volume's. Suspends.
+  /// Stops only `bricks`, which belong or belonged to the volume. Suspends.
   void stop(const Volume& volume, const std::vector<Brick>& bricks);
   /// start() and stop() for those of `bricks` that are on this node.
   Outcome<Void> start_local(const Volume& volume, const std::vector<Brick>& bricks, bool force);
   void stop_local(const Volume& volume, const std::vector<Brick>& bricks);
-  /// stop_local() for those that the configuration does not want to run, once it is their turn. Suspends.
+  /// Stops the local ones of `bricks` that should not run according to the configuration at the
+  /// time when the lock is acquired. Suspends.
   void stop_unwanted(const Volume& volume, std::vector<Brick> bricks);
-  /// The pool has changed these volumes: starts their bricks of this node that are new, ends those
-  /// that are not wanted any more. What fails to start is tried again by supervise(). Suspends.
+  /// Reacts to a change that the pool committed for these volumes: starts new local bricks and
+  /// stops those that should no longer run. supervise() retries failed starts. Suspends.
   void follow(const std::vector<std::string>& volumes);
-  /// Suspends until close().
+  /// Retries failed starts with exponential backoff. Suspends until close().
   void supervise();
   void close();
-  /// After glusterd's start: takes up or starts the bricks of started volumes, and ends those of
-  /// stopped ones. Suspends.
+  /// At glusterd's startup: adopts or starts the bricks of started volumes, and stops those of
+  /// other volumes. Suspends.
   void reconcile();
-  /// A brick of this node has signed in: takes it up, or ends it when its volume is stopped. One
-  /// that a killed glusterd has started comes up without anybody waiting for it. Suspends.
+  /// Handles the portmap sign-in of a local brick: adopts the brick, or stops it if its volume is
+  /// not started. This covers a brick that was still starting when the previous glusterd was
+  /// killed. Suspends.
   void on_sign_in(const std::string& volume, const Brick& brick);
-  /// Lets go of all bricks; they run on. Suspends.
+  /// Disconnects from all bricks, which keep running. Suspends.
   void disconnect();
 
-  /// Suspends when the brick is elsewhere.
+  /// Suspends if the brick is on another node.
   bool is_online(const std::string& volume, const Brick& brick);
   /// The brick's process, or nullptr when it was never started here.
   BrickProcess* find(const std::string& volume, const Brick& brick);
   bool is_local(const Brick& brick) const { return brick.node == cluster_.state().node; }
 
-  /// Has every other node that can be reached do something to those of `bricks` that are on it: see
-  /// serve_remote_brick_op(). Gives their answers. Suspends.
-  /// errors  the first refusal, with the node's name
+  /// Sends the remote brick operation `action` to each connected peer that hosts any of `bricks`,
+  /// and returns the replies. Disconnected peers are skipped. See serve_remote_brick_op().
+  /// Suspends.
+  /// errors  the first failure, with the peer's name
   Outcome<std::vector<nlohmann::json>> run_on_peers(const char* action, const Volume& volume,
                                                     const std::vector<Brick>& bricks,
                                                     const nlohmann::json& more = {});
 
-  /// The bricks of the volume on nodes that can be reached; that called `name` alone, unless it is
-  /// empty.
+  /// The volume's bricks on this node and on connected peers. A non-empty `name` selects one brick.
   std::vector<Brick> reachable_bricks(const Volume& volume, std::string_view name = {}) const;
-  /// The bricks of the volume on this node; that called `name` alone, unless it is empty.
+  /// The volume's bricks on this node. A non-empty `name` selects one brick.
   std::vector<Brick> local_bricks(const Volume& volume, std::string_view name = {}) const;
-  /// Asks every one of `bricks` at the same time; see BrickProcess::ask. Suspends.
+  /// Sends the request to all `bricks` in parallel; see ServiceProcess::ask. Suspends.
   std::vector<Result<nlohmann::json>> ask(const Volume& volume, const std::vector<Brick>& bricks,
                                           msg::BrickOpProc procedure,
                                           const nlohmann::json& question);
@@ -117,11 +120,11 @@ class Bricks {
   std::function<bool(const Volume&)> gate_;
   Mutex changing_;
   std::map<Key, std::unique_ptr<BrickProcess>> processes_;
-  std::map<Key, Retry> failed_;  // to start, when nobody waited for it
-  std::set<Key> held_;           // ended by a command while their volume goes on
+  std::map<Key, Retry> failed_;  // failed background starts
+  std::set<Key> held_;           // deliberately not running although their volume is started
   bool is_closing_ = false;
   Condition woken_;
-  std::vector<std::uint16_t> given_ports_;  // to bricks that have not signed in yet
+  std::vector<std::uint16_t> given_ports_;  // assigned to bricks that have not signed in yet
 };
 
 }  // namespace ashlar::glusterd

@@ -1,4 +1,5 @@
-// Bricks in a pool: following what other nodes have decided, and errands from node to node.
+// The parts of Bricks that only a pool needs: sending remote brick operations, following committed
+// changes, and retrying failed starts.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -83,7 +84,7 @@ void Bricks::follow_one(const std::string& name) {
   }
   if (!unwanted.empty()) {
     stop_unwanted(volume, std::move(unwanted));
-    return follow_one(name);  // it may be started by now
+    return follow_one(name);  // the volume may have been started meanwhile
   }
   if (!is_started) {
     std::erase_if(held_, [&](const Key& key) { return key.first == name; });
@@ -103,7 +104,7 @@ void Bricks::follow_one(const std::string& name) {
                                           .interval = first_start_retry};
     woken_.notify_all();
   }
-  if (has_started_some) follow_one(name);  // it may be stopped by now
+  if (has_started_some) follow_one(name);  // the volume may have been stopped meanwhile
 }
 
 void Bricks::supervise() {

@@ -1,3 +1,4 @@
+// Stores the intent log for new bricks in trash/creating.VOLUME-ID, and rolls it back.
 #include "glusterd/services/creation_journal.h"
 
 #include <fmt/format.h>
@@ -13,7 +14,8 @@ namespace {
 
 constexpr std::string_view journal_prefix = "creating.";
 
-// What a directory was before; the path is the value, for it may hold any character but a newline.
+// The key is the directory's earlier state. The path is the value, because it may contain any
+// character except a newline.
 constexpr std::string_view was_there = "directory", was_missing = "missing";
 
 bool exists(const std::string& path) {
@@ -36,16 +38,23 @@ Result<Void> CreationJournal::begin(const Gfid& volume_id, const std::vector<Bri
 
 void CreationJournal::keep(const Gfid& volume_id) {
   const Result<Void> removed = ops_.remove_file(file_of(volume_id));
-  if (!removed) log_.warning("{}; the next start removes it", describe(removed.error()));
+  if (!removed)
+    log_.warning(
+        "cannot remove the record of new bricks: {}; glusterd removes it at its next start",
+        describe(removed.error()));
 }
 
 void CreationJournal::undo(const Gfid& volume_id, const std::vector<Brick>& bricks) {
   const std::string file = file_of(volume_id);
   const Result<std::string> text = read_file(file);
-  if (!text && text.error() == Errno::noent) return;  // nothing was begun, or it is undone
-  if (!text) return log_.error("cannot undo a creation: {}", describe(text.error()));
+  if (!text && text.error() == Errno::noent) return;  // nothing to roll back
+  if (!text)
+    return log_.error("cannot roll back the preparation of brick directories: {}",
+                      describe(text.error()));
   const Result<KeyValues> intent = parse_key_values(*text, file);
-  if (!intent) return log_.error("cannot undo a creation: {}", describe(intent.error()));
+  if (!intent)
+    return log_.error("cannot roll back the preparation of brick directories: {}",
+                      describe(intent.error()));
   for (const auto& [before, path] : *intent) {
     if (std::ranges::find(bricks, path, &Brick::path) == bricks.end())
       release_brick_directory(path, volume_id, before == was_missing);
@@ -54,7 +63,7 @@ void CreationJournal::undo(const Gfid& volume_id, const std::vector<Brick>& bric
 }
 
 void CreationJournal::resolve(const Gfid& volume_id, const ClusterState& state) {
-  std::vector<Brick> bricks;  // other nodes may have some with the same path
+  std::vector<Brick> bricks;  // only local ones: other nodes may use the same paths
   for (const auto& [volume, record] : state.volumes)
     for (const Brick& brick : record.volume.bricks)
       if (record.volume.id == volume_id && brick.node == state.node) bricks.push_back(brick);

@@ -1,5 +1,5 @@
-// What is about to be done to the directories of bricks to be, on the disk: a stop at any instant
-// leaves no mark of a volume on a directory that is not its brick.
+// CreationJournal: an on-disk intent log for directories that are about to become bricks. With it,
+// a crash never leaves a volume's id on a directory that is not a brick of that volume.
 #pragma once
 
 #include <string>
@@ -11,24 +11,25 @@
 
 namespace ashlar::glusterd {
 
-/// Everything here blocks: offload.
+/// Every function blocks and must be offloaded.
 class CreationJournal {
  public:
-  /// `ops` outlives it.
+  /// `ops` must outlive this object.
   CreationJournal(FileOps& ops, std::string working_directory)
       : ops_(ops), directory_(std::move(working_directory) + "/trash") {}
 
-  /// Notes the directories before any of them is touched.
-  /// errors  errno of the file system: nothing may be touched
+  /// Records the directories. Call it before any of them is modified.
+  /// errors  errno of the file system: the directories must not be modified
   Result<Void> begin(const Gfid& volume_id, const std::vector<Brick>& bricks);
-  /// The volume is part of the configuration: drops the note.
+  /// Drops the record, because the bricks are now in the configuration.
   void keep(const Gfid& volume_id);
-  /// They are not to be bricks: takes the marks and what was made for them off the directories that
-  /// are not in `bricks`, the bricks that the volume has on this node.
+  /// Rolls back: releases each recorded directory that is not in `bricks`, the volume's existing
+  /// bricks on this node, and drops the record.
   void undo(const Gfid& volume_id, const std::vector<Brick>& bricks = {});
-  /// Keeps or undoes what was cut off, by what the configuration says now.
+  /// Finishes an interrupted operation: keeps the directories that `state` lists as bricks, and
+  /// releases the others.
   void resolve(const Gfid& volume_id, const ClusterState& state);
-  /// The volumes that have notes.
+  /// The ids of the volumes that have a record.
   std::vector<Gfid> unresolved() const;
 
  private:

@@ -1,3 +1,4 @@
+// Serves GETSPEC and the volume and snapshot information requests.
 #include "glusterd/services/handshake_program.h"
 
 #include <fmt/format.h>
@@ -11,7 +12,7 @@
 namespace ashlar::glusterd {
 namespace {
 
-// What a client that says nothing of itself understands.
+// The op-version assumed for a client that reports none.
 constexpr std::int64_t oldest_op_version = 1;
 
 Outcome<Void> check_client_version(const ClusterState& state, const std::string& key,
@@ -68,7 +69,7 @@ void HandshakeProgram::getspec(IncomingCall& call) {
                            xdata.get_int("max-op-version").value_or(oldest_op_version)};
   Connection& connection = call.connection();
   const PeerAddress& peer = connection.peer();
-  // From now on: a change between the look and the answer must not be missed.
+  // Subscribe first, so that the client does not miss a change between the read and the reply.
   watching_.insert(&connection);
   Spec spec = find_volfile(cluster_, request->key, peer.is_privileged, versions);
   if (!spec && spec.error() == EACCES) {
@@ -110,7 +111,7 @@ void HandshakeProgram::volume_info(IncomingCall& call) {
   call.reply_message(reply);
 }
 
-// No snapshot is served by this glusterd: the list is empty.
+// Snapshots are not served, so the list is always empty.
 void HandshakeProgram::snapshot_info(IncomingCall& call) {
   msg::GetInfoReply reply;
   reply.dict.dict.set_int(DictKey("snap-count"), 0);

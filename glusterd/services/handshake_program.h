@@ -1,4 +1,5 @@
-// The program "Gluster Handshake" as glusterd serves it: volfiles, and news of their change.
+// The RPC program "Gluster Handshake" as glusterd serves it: GETSPEC, which returns volfiles, and
+// the callbacks that announce volfile changes. See docs/internals/glusterd.md.
 #pragma once
 
 #include <set>
@@ -9,14 +10,14 @@
 
 namespace ashlar::glusterd {
 
-/// A volfile, or the errno that GETSPEC answers.
+/// A volfile, or the errno that GETSPEC returns.
 using Spec = std::expected<std::string, std::int32_t>;
 
-/// The text for a GETSPEC key. Suspends.
-/// is_trusted   the asker is root on this node, and may have the volume's credentials
-/// op_versions  of the asker, lowest and highest
-/// errors       ENOENT · ENOTSUP: the asker is too old · EACCES: the volfile is for trusted askers
-/// source       `spec/wire.md` §4.2
+/// Returns the volfile for a GETSPEC key. Suspends.
+/// is_trusted   the caller is root on this node and may receive the volume's credentials
+/// op_versions  the lowest and highest op-version that the caller supports
+/// errors       ENOENT · ENOTSUP: the caller does not support the volume's client op-version ·
+///              EACCES: the volfile is for trusted callers only
 Spec find_volfile(const Cluster& cluster, const std::string& key, bool is_trusted,
                   std::pair<std::int64_t, std::int64_t> op_versions);
 
@@ -30,9 +31,9 @@ class HandshakeProgram final : public Program {
   void serve(IncomingCall& call) override;
   void connection_ended(Connection& connection) override { watching_.erase(&connection); }
 
-  /// Tells all who fetched a volfile to look again (`spec/wire.md` §4.3). Does not suspend.
+  /// Sends FETCHSPEC to every connection that requested a volfile. Does not suspend.
   void announce_change();
-  /// Asks the clients of the host with that process id to write a statedump. Does not suspend.
+  /// Asks the client with that pid on that host to write a statedump. Does not suspend.
   void ask_for_statedump(const std::string& address, std::uint32_t pid);
 
  private:

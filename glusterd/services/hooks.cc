@@ -1,3 +1,4 @@
+// Finds and runs hook scripts. A failed script is logged and does not fail the operation.
 #include "glusterd/services/hooks.h"
 
 #include <sys/stat.h>
@@ -10,7 +11,7 @@
 namespace ashlar::glusterd {
 namespace {
 
-// A script that hangs must not hold the operator's command for ever.
+// A script that hangs must not block the administrator's command forever.
 constexpr Nanos script_wait = std::chrono::minutes(10);
 
 bool is_executable_file(const std::string& path) {

@@ -1,4 +1,5 @@
-// Scripts that the operator put around operations.   source  `spec/glusterd.md` §7
+// Hooks: runs the administrator's scripts before and after operations. See
+// docs/internals/glusterd.md.
 #pragma once
 
 #include <deque>
@@ -15,23 +16,23 @@ class Hooks {
  public:
   explicit Hooks(std::string directory) : directory_(std::move(directory)) {}
 
-  /// Has the other nodes of a pool run theirs. `phase`: "pre" or "post", see run_local(). May suspend.
+  /// Makes the other nodes of the pool run their scripts. `phase` is "pre" or "post". May suspend.
   using Others = std::function<void(const std::string& phase, const std::string& event,
                                     const std::vector<std::string>& arguments)>;
   void set_others(Others others) { others_ = std::move(others); }
 
-  /// Runs the scripts before the operation, one after another, on all nodes that can be reached.
-  /// Suspends until they are done.
+  /// Runs the "pre" scripts on this node and then on all connected peers. Suspends until they
+  /// finish.
   void before(const std::string& event, const std::vector<std::string>& arguments) {
     run_everywhere("pre", event, arguments);
   }
-  /// Has those after it run in the background, in the order of the operations.
+  /// Queues the "post" scripts, which run in the background in the order of the operations.
   void after(const std::string& event, const std::vector<std::string>& arguments) {
     run_everywhere("post", event, arguments);
   }
   void run_local(const std::string& phase, const std::string& event,
                  const std::vector<std::string>& arguments);
-  /// Ends the background work; the script that runs ends first. Suspends.
+  /// Stops the background work after the script that is running. Suspends.
   void stop() { nursery_.close(); }
 
  private:
@@ -52,7 +53,7 @@ class Hooks {
   Nursery nursery_;
 };
 
-/// The scripts of a directory that are to run, in order: executable files whose name begins with S.
+/// Lists a directory's enabled scripts in order: the executable files whose names begin with S.
 /// Blocks.
 std::vector<std::string> hook_scripts(const std::string& directory);
 

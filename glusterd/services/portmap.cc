@@ -1,3 +1,4 @@
+// The table of brick ports, and the probe for a free port.
 #include "glusterd/services/portmap.h"
 
 #include <netinet/in.h>
@@ -9,7 +10,7 @@
 namespace ashlar::glusterd {
 namespace {
 
-// Bricks listen on every address; one socket that holds the port on any of them is in the way.
+// Bricks listen on all addresses, so the port must be free on all of them.
 bool is_bindable(std::uint16_t port) {
   const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   if (fd < 0) return false;

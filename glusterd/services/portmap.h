@@ -1,4 +1,4 @@
-// Which brick listens where, as the bricks themselves report it.
+// Portmap: the ports that running bricks have registered, and the search for a free port.
 #pragma once
 
 #include <cstdint>
@@ -9,17 +9,17 @@
 
 namespace ashlar::glusterd {
 
-/// The name under which a brick signs in a second time, with its port for RDMA.
+/// The name under which a brick registers its RDMA port, in a second sign-in.
 inline std::string rdma_name(const std::string& brick) { return brick + ".rdma"; }
 
-/// Entries live as long as the connection that signed in.   source  `spec/wire.md` §2.3, §9.2
+/// An entry is removed when the connection that signed in closes.
 class Portmap {
  public:
   /// Identifies a connection; never dereferenced.
   using Owner = const void*;
 
   void sign_in(Owner owner, const std::string& brick, std::uint16_t port, std::int32_t pid);
-  /// False when that brick is not there.
+  /// Returns false if the brick is not registered.
   bool sign_out(const std::string& brick);
   void connection_lost(Owner owner);
 
@@ -35,8 +35,8 @@ class Portmap {
   std::map<std::string, Entry> entries_;
 };
 
-/// A port of the range that no socket uses and that is not among `taken`, or nothing; looks from
-/// the `start`-th on, wrapping around. Blocks, briefly.
+/// Returns a port in the range that is neither bound nor in `taken`. The search begins at offset
+/// `start` and wraps around. Blocks briefly.
 std::optional<std::uint16_t> free_port(std::uint16_t first, std::uint16_t last, std::uint64_t start,
                                        const std::vector<std::uint16_t>& taken);
 

@@ -1,3 +1,4 @@
+// Serves the portmap procedures: sign in, sign out and port by brick.
 #include "glusterd/services/portmap_program.h"
 
 #include <cerrno>

@@ -1,4 +1,4 @@
-// The program "Gluster Portmap": bricks say where they listen, clients ask for it.
+// The RPC program "Gluster Portmap": bricks register their ports, and clients look them up.
 #pragma once
 
 #include <functional>
@@ -9,10 +9,9 @@
 
 namespace ashlar::glusterd {
 
-/// source  `spec/wire.md` §2.3, §4.4, §9.2
 class PortmapProgram final : public Program {
  public:
-  /// A brick of this path listens on that port now. May suspend.
+  /// Called when the brick with this path has registered a port. May suspend.
   using SignedIn = std::function<void(const std::string& brick, std::uint16_t port)>;
 
   PortmapProgram(Portmap& portmap, SignedIn signed_in)
@@ -25,8 +24,9 @@ class PortmapProgram final : public Program {
   bool is_unprivileged(std::uint32_t procedure) const override {
     return procedure == msg::port_by_brick;
   }
-  /// Clients hear of new bricks before these listen, and those of GlusterFS ask again only after three seconds, by which time
-  /// files may have moved there. So for a moment from now on, who asks for a brick that was never here waits for it.
+  /// For the next two seconds, makes a query for a brick that has never signed in wait for that
+  /// brick. Clients learn of new bricks before these listen, and a GlusterFS client retries only
+  /// after three seconds, when files may already have migrated to the new brick.
   void expect_new_bricks();
 
  private:

@@ -1,3 +1,4 @@
+// Spawns child processes and reads process state from /proc.
 #include "glusterd/services/process.h"
 
 #include <fcntl.h>
@@ -52,10 +53,10 @@ class SpawnSetup {
   posix_spawnattr_t attributes_;
 };
 
-// Waits for the end of a child; false when it did not come in time.
+// Waits for a child to exit. Returns false on timeout.
 bool wait_for_end(pid_t pid, Nanos timeout) {
   const int fd = static_cast<int>(::syscall(SYS_pidfd_open, pid, 0));
-  if (fd < 0) return true;  // no pidfd: waitpid alone decides
+  if (fd < 0) return true;  // without a pidfd, waitpid waits with no timeout
   const auto ms = std::chrono::ceil<std::chrono::milliseconds>(timeout).count();
   pollfd wait{.fd = fd, .events = POLLIN, .revents = 0};
   int ready = 0;
@@ -105,7 +106,7 @@ std::optional<pid_t> read_pid_file(const std::string& path) {
 bool is_process_alive(pid_t pid) {
   const Result<std::string> stat = read_file(fmt::format("/proc/{}/stat", pid));
   if (!stat) return false;
-  // The name in parentheses may hold anything; the state follows the last one.
+  // The name in parentheses may contain any character. The state follows the last ')'.
   const std::size_t close = stat->rfind(')');
   const char state =
       close != std::string::npos && close + 2 < stat->size() ? (*stat)[close + 2] : 'Z';

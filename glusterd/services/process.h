@@ -1,4 +1,4 @@
-// Other programs: running them, and finding out about those that run.
+// Helpers that run child processes and inspect running processes.
 #pragma once
 
 #include <sys/types.h>
@@ -12,18 +12,18 @@
 
 namespace ashlar::glusterd {
 
-/// Runs the program and waits for its end; gives its exit status, 128 + N for signal N. It has a
-/// session of its own, /dev/null for input and output, and no descriptor of ours. Blocks: offload.
-/// errors  errno of posix_spawn(3), with the program · timedout: killed after `timeout`
+/// Runs the program and returns its exit status, or 128 + N if signal N killed it. The child gets
+/// its own session and /dev/null as its standard streams, and inherits no descriptor. Blocks.
+/// errors  errno of posix_spawn(3), with the program's name · timedout: killed after `timeout`
 Result<int> run_program(const std::vector<std::string>& arguments, Nanos timeout);
 
 /// The number in a pid file, or nothing. Blocks.
 std::optional<pid_t> read_pid_file(const std::string& path);
 
-/// Whether the process exists and is no zombie. Blocks, briefly.
+/// Whether the process exists and is no zombie. Blocks briefly.
 bool is_process_alive(pid_t pid);
 
-/// The words of its command line; empty when it is gone. Blocks, briefly.
+/// The process's command line; empty if the process is gone. Blocks briefly.
 std::vector<std::string> process_arguments(pid_t pid);
 
 /// The word after `option` in `arguments`, or "".

@@ -1,3 +1,4 @@
+// Starts, restarts and stops the self-heal daemons.
 #include "glusterd/services/self_heal.h"
 
 #include <fmt/format.h>
@@ -14,7 +15,7 @@ namespace {
 
 using std::chrono::seconds;
 
-// A daemon that ran this long has not failed at its start.
+// The backoff is reset for a daemon that ran this long.
 constexpr Nanos steady_time = seconds(60);
 constexpr Nanos first_interval = seconds(1);
 constexpr Nanos longest_interval = seconds(60);
@@ -88,7 +89,7 @@ void SelfHeal::reconcile() {
     if (is_wanted(record.volume))
       wanted.push_back(name);
     else if (is_first_pass_ && is_self_heal_compatible(record.volume))
-      daemon_of(name);  // what a crash in the middle of a stop left running ends, too
+      daemon_of(name);  // stops a daemon that a crash during `volume stop` left running
   }
   is_first_pass_ = false;
   for (const auto& [name, daemon] : daemons_)
@@ -117,7 +118,7 @@ void SelfHeal::start(const std::string& volume, Daemon& daemon) {
   const std::vector<std::string> words =
       self_heal_command_line(settings_, daemon.process->service(), volume, cluster_.state().node);
   if (const Result<Void> started = daemon.process->run(words); !started)
-    log_.error("{}; trying again", started.error().detail);
+    log_.error("{}; retrying with a backoff of up to 60 s", started.error().detail);
 }
 
 Nanos SelfHeal::next_try() const {
@@ -165,7 +166,7 @@ Result<nlohmann::json> SelfHeal::ask(const std::string& volume, msg::BrickOpProc
                                      const nlohmann::json& question, Nanos wait) {
   const VolumeRecord* record = cluster_.state().find(volume);
   const bool is_due = record != nullptr && is_wanted(record->volume);
-  // Nobody waits for it when a volume starts.
+  // `volume start` does not wait for the daemon, so it may not be running yet.
   if (is_due && !facts_of(volume).is_online) reconcile();
   const auto found = daemons_.find(volume);
   if (found != daemons_.end()) {

@@ -1,9 +1,8 @@
-// The self-heal daemons of this node: one process for each started volume with copies, kept
-// running.
+// SelfHeal: supervises this node's self-heal daemons. One runs for each started replicated or
+// dispersed volume that has a brick on this node.
 //
-// GlusterFS serves all volumes of a node from one process; here each has its own, so that a volume
-// in trouble does not stop the healing of others. Files and names are the same (`spec/glusterd.md`
-// §9, §13).
+// GlusterFS serves all volumes of a node from one process. Here each volume has its own, so that a
+// failure in one volume does not stop the healing of others. The file names are GlusterFS's.
 #pragma once
 
 #include <map>
@@ -17,33 +16,33 @@
 
 namespace ashlar::glusterd {
 
-/// Whether the volume's bricks are copies that a daemon can heal from each other.
+/// Whether the volume has redundancy from which a daemon can heal.
 bool is_self_heal_compatible(const Volume& volume);
-/// Whether the operator lets the daemon heal.
+/// Whether the volume's options allow the daemon to heal.
 bool is_self_heal_enabled(const Volume& volume);
 
-/// The command line of the volume's daemon. source  `spec/glusterd.md` §13
+/// The command line of the volume's self-heal daemon.
 std::vector<std::string> self_heal_command_line(const Settings& settings,
                                                 const ServiceNames& service,
                                                 const std::string& volume, const Gfid& node);
 
 class SelfHeal {
  public:
-  /// All of them outlive it.
+  /// The arguments must outlive this object.
   SelfHeal(Lane& lane, const Settings& settings, Cluster& cluster)
       : lane_(lane), settings_(settings), cluster_(cluster) {}
 
-  /// Starts daemons that are wanted, ends others. A daemon that does not come up is logged and
-  /// tried again by supervise(). Suspends.
+  /// Starts the daemons that should run and stops the others. A failed start is logged, and
+  /// supervise() retries it. Suspends.
   void reconcile();
-  /// Has supervise() start the volume's daemon now, even if it failed a moment ago. Does not suspend.
+  /// Resets the backoff, so that supervise() starts the volume's daemon at once. Does not suspend.
   void start_now(const std::string& volume);
-  /// reconcile() whenever the configuration changes or a daemon ends, until close(). One that ends
-  /// again and again is started at growing intervals. Suspends.
+  /// Calls reconcile() whenever the configuration changes or a daemon exits, until close(). A
+  /// daemon that keeps exiting is restarted with exponential backoff. Suspends.
   void supervise();
   /// The configuration may have changed. Does not suspend.
   void wake();
-  /// Ends supervise() and lets go of all daemons; they run on. Suspends.
+  /// Ends supervise() and disconnects from all daemons, which keep running. Suspends.
   void close();
 
   struct Facts {
@@ -51,21 +50,22 @@ class SelfHeal {
     pid_t pid = -1;
   };
   Facts facts_of(const std::string& volume) const;
-  /// Asks the volume's daemon, which may have to be started first; see ServiceProcess::ask. Suspends.
-  /// errors  notconn: there is none, or it does not answer
+  /// Sends a request to the volume's daemon, starting it first if necessary; see
+  /// ServiceProcess::ask. Suspends.
+  /// errors  notconn: the volume has no daemon on this node, or the daemon is offline
   Result<nlohmann::json> ask(const std::string& volume, msg::BrickOpProc procedure,
                              const nlohmann::json& question, Nanos wait = std::chrono::seconds(30));
 
  private:
   struct Daemon {
-    std::shared_ptr<ServiceProcess> process;  // questions outlive a daemon that is let go
-    Nanos started = Nanos{};                  // when it was tried last
-    Nanos interval = Nanos{};                 // to the next try; zero: at once
+    std::shared_ptr<ServiceProcess> process;  // a request may outlive this entry
+    Nanos started = Nanos{};                  // the time of the last start attempt
+    Nanos interval = Nanos{};                 // until the next attempt; zero: at once
   };
   bool is_wanted(const Volume& volume) const;
   Daemon& daemon_of(const std::string& volume);
   void start(const std::string& volume, Daemon& daemon);
-  /// When the next daemon that is down is due.
+  /// The earliest time at which an offline daemon is due for a restart.
   Nanos next_try() const;
 
   Lane& lane_;

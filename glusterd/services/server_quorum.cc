@@ -1,3 +1,4 @@
+// Evaluates server quorum, and stops or starts the local bricks accordingly.
 #include "glusterd/services/server_quorum.h"
 
 #include <algorithm>
@@ -9,8 +10,8 @@
 namespace ashlar::glusterd {
 namespace {
 
-// Nodes find each other within this time after glusterd's start. Bricks that run are left alone so
-// long: they need not end because the daemon was restarted.
+// The time that nodes get to connect after glusterd starts. Running bricks are left alone during
+// it, so that a restart of glusterd does not stop them.
 constexpr Nanos startup_grace = std::chrono::seconds(10);
 
 }  // namespace
@@ -36,8 +37,10 @@ bool ServerQuorum::is_met() const {
 bool ServerQuorum::may_start(const Volume& volume) {
   if (allows(volume)) return true;
   if (held_.insert(volume.name).second)
-    log_.warning("volume {} starts on this node when enough of the pool can be reached",
-                 volume.name);
+    log_.warning(
+        "server quorum is not met: the bricks of volume {} start on this node when enough peers "
+        "are connected",
+        volume.name);
   wake();
   return false;
 }
@@ -62,11 +65,11 @@ void ServerQuorum::apply(const Volume& volume) {
         here, [&](const Brick& brick) { return bricks_.facts_of(volume.name, brick).is_online; });
     held_.insert(volume.name);
     if (!is_running) return;
-    log_.error("quorum is lost: ending this node's bricks of volume {}", volume.name);
+    log_.error("server quorum is lost: stopping this node's bricks of volume {}", volume.name);
     bricks_.stop_local(volume, here);
   } else if (held_.erase(volume.name) > 0) {
-    log_.info("quorum is back: starting this node's bricks of volume {}", volume.name);
-    // What does not start is logged with its reason.
+    log_.info("server quorum is regained: starting this node's bricks of volume {}", volume.name);
+    // start_local() logs each brick that fails to start.
     (void)bricks_.start_local(volume, here, true);
   }
 }

@@ -1,6 +1,5 @@
-// Server quorum: bricks of volumes that ask for it run only while their node reaches enough of the
-// pool, so that a group of nodes that is cut off takes no more writes.
-// source  `spec/glusterd.md` §16
+// Server quorum. The bricks of a volume with cluster.server-quorum-type=server run only while their
+// node reaches enough of the pool, so a partitioned minority accepts no writes.
 #pragma once
 
 #include <set>
@@ -12,26 +11,26 @@
 
 namespace ashlar::glusterd {
 
-/// Whether `reached` of `nodes` are enough, this one counted in both. `ratio`: the option
-/// cluster.server-quorum-ratio; without it more than half are.
+/// Whether `reached` of `nodes` form a quorum; both counts include this node. `ratio` is the option
+/// cluster.server-quorum-ratio. Without it, a quorum is more than half.
 bool is_quorum(std::size_t reached, std::size_t nodes, const std::string* ratio);
 
 class ServerQuorum {
  public:
-  /// All of them outlive it.
+  /// The arguments must outlive this object.
   ServerQuorum(Lane& lane, Cluster& cluster, Pool& pool, Bricks& bricks)
       : lane_(lane), cluster_(cluster), pool_(pool), bricks_(bricks) {}
 
-  /// Whether the operator wants it for the volume.
+  /// Whether server quorum is enabled for the volume.
   static bool is_wanted(const Volume& volume);
-  /// A node that is alone has it.
+  /// A standalone node always has quorum.
   bool is_met() const;
   /// Whether the volume may be changed and its bricks may run.
   bool allows(const Volume& volume) const { return !is_wanted(volume) || is_met(); }
-  /// As allows(), for a brick that is about to start; one that may not starts when quorum is back.
+  /// Like allows(), for a brick that is about to start. A denied brick starts when quorum returns.
   bool may_start(const Volume& volume);
 
-  /// Ends and starts bricks as nodes go and come, until close(). Suspends.
+  /// Stops and starts bricks as quorum is lost and regained, until close(). Suspends.
   void supervise();
   /// Connections or the configuration may have changed. Does not suspend.
   void wake();

@@ -1,3 +1,4 @@
+// Starts, adopts and stops a managed process, and talks to its control socket.
 #include "glusterd/services/service_process.h"
 
 #include <fmt/format.h>
@@ -15,13 +16,13 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr Nanos start_wait = seconds(60);  // a brick that mends its directory takes a while
+constexpr Nanos start_wait = seconds(60);  // a brick may first have to repair its directory
 constexpr Nanos connect_wait = seconds(5);
 constexpr Nanos terminate_wait = seconds(2);
 constexpr Nanos end_wait = seconds(5);
 constexpr Nanos end_poll = milliseconds(10);
 
-// FNV-1a: any name will do that is short, and the same after a restart.
+// FNV-1a. The socket name only has to be short and stable across restarts.
 std::uint64_t hash_of(std::string_view text) {
   std::uint64_t hash = 0xcbf29ce484222325;
   for (const char c : text) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3;
@@ -51,7 +52,7 @@ ServiceProcess::~ServiceProcess() = default;
 std::optional<pid_t> ServiceProcess::find_pid() const {
   const std::optional<pid_t> pid = read_pid_file(service_.pid_file);
   if (!pid || !is_process_alive(*pid)) return std::nullopt;
-  // After a reboot the number may be another program's.
+  // After a reboot, the pid may belong to another program.
   const std::vector<std::string> arguments = process_arguments(*pid);
   const bool is_it = std::ranges::all_of(service_.identity, [&](const auto& option) {
     return argument_after(arguments, option.first) == option.second;
@@ -63,10 +64,10 @@ bool ServiceProcess::adopt() {
   if (!offload([&] { return find_pid(); })) return false;
   if (client_ == nullptr) connect();
   if (wait_online(connect_wait)) {
-    log_.info("{} runs already", service_.label);
+    log_.info("{} is already running", service_.label);
     return true;
   }
-  log_.error("{} does not answer on {}; ending it", service_.label, service_.socket);
+  log_.error("{} does not respond on {}; stopping it", service_.label, service_.socket);
   stop();
   return false;
 }
@@ -135,7 +136,7 @@ void ServiceProcess::stop() {
     ::kill(*pid, SIGTERM);
     ::kill(*pid, SIGCONT);  // a suspended process could not handle it
     if (!wait_gone(*pid, service_.stop_wait)) {
-      log_.error("{} does not end; killing process {}", service_.label, *pid);
+      log_.error("{} did not exit after SIGTERM; killing process {}", service_.label, *pid);
       ::kill(*pid, SIGKILL);
       wait_gone(*pid, end_wait);
     }
@@ -168,10 +169,10 @@ Result<nlohmann::json> ServiceProcess::ask(msg::BrickOpProc procedure,
   const auto text = reply.output.dict.get_text("answer");
   nlohmann::json answer = cli_protocol::parse_json(text.value_or(""));
   if (answer.is_object()) return answer;
-  return fail(Errno::proto, "glusterd",
-              fmt::format("the answer of {} is not understood; restart it with this "
-                          "release (volume start force)",
-                          service_.label));
+  return fail(
+      Errno::proto, "glusterd",
+      fmt::format("cannot parse the reply of {}; restart it with this release (volume start force)",
+                  service_.label));
 }
 
 }  // namespace ashlar::glusterd

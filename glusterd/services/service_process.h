@@ -1,5 +1,5 @@
-// A process of this node that glusterd runs: starting it, finding it again, talking to it, ending
-// it.
+// ServiceProcess: a brick, self-heal or rebalance process that glusterd manages. It starts the
+// process, adopts it after a restart of glusterd, sends it requests and stops it.
 #pragma once
 
 #include <sys/types.h>
@@ -18,9 +18,9 @@
 
 namespace ashlar::glusterd {
 
-/// What names a process and its files; does not change while the process is wanted.
+/// The names of a process and its files. They are constant while the process is wanted.
 struct ServiceNames {
-  std::string label;  // for people: "brick solo:/b", "self-heal daemon of volume v"
+  std::string label;  // for messages: "brick solo:/b", "self-heal daemon of volume v"
   std::string name;   // in requests: the brick's path, or the daemon's name
   std::string pid_file;
   std::string socket;
@@ -31,8 +31,7 @@ struct ServiceNames {
   Nanos stop_wait = std::chrono::seconds(5);
 };
 
-/// The unix socket between glusterd and the process with that pid file.
-/// source  `spec/glusterd.md` §9
+/// The path of the control socket of the process with that pid file.
 std::string service_socket(const std::string& run_directory, std::string_view pid_file);
 
 class ServiceProcess {
@@ -40,27 +39,29 @@ class ServiceProcess {
   ServiceProcess(Lane& lane, ServiceNames names);
   ~ServiceProcess();
 
-  /// glusterd holds a connection to it.
+  /// Whether glusterd is connected to the control socket.
   bool is_online() const { return client_ != nullptr && client_->connection(); }
-  /// Its process, or nothing. Blocks, briefly.
+  /// Returns the pid if the pid file names a live process with the expected arguments. Blocks
+  /// briefly.
   std::optional<pid_t> find_pid() const;
   const ServiceNames& service() const { return service_; }
-  /// Calls `listener` when the connection breaks. It does not suspend.
+  /// Calls `listener` when the connection breaks. The listener must not suspend.
   void on_down(std::function<void()> listener) { down_ = std::move(listener); }
 
-  /// Takes up a process that runs already. False: none does. Suspends.
+  /// Connects to an already running process. Returns false if there is none; one that does not
+  /// respond is stopped first. Suspends.
   bool adopt();
-  /// Runs the program and waits until it serves. Suspends.
-  /// errors  the program could not be run, did not come up (its log says why)
+  /// Starts the process and waits until it responds. Suspends.
+  /// errors  the program cannot be run · it failed during startup; its log has the reason
   Result<Void> run(const std::vector<std::string>& words);
-  /// Ends the process: asks it to, and kills it when it does not. Suspends, for some seconds at
-  /// most.
+  /// Stops the process with a terminate request, then SIGTERM, then SIGKILL after `stop_wait`.
+  /// Suspends.
   void stop();
-  /// Lets go of the process without ending it. Suspends.
+  /// Closes the connection and leaves the process running. Suspends.
   void disconnect();
 
-  /// Asks the process; questions and answers are those of glusterfsd/admin/brick_ops.h. Suspends.
-  /// errors  notconn: it is offline · what it says
+  /// Sends a request as described in glusterfsd/admin/brick_ops.h. Suspends.
+  /// errors  notconn: the process is offline · the error that the process returns
   Result<nlohmann::json> ask(msg::BrickOpProc procedure, const nlohmann::json& question,
                              Nanos wait = std::chrono::seconds(30));
 

@@ -1,4 +1,5 @@
-// One function for each command; see ClusterState::apply.
+// The state transition of each command, and the checks that several commands use.
+// ClusterState::apply dispatches to these functions.
 #pragma once
 
 #include "glusterd/state/commands.h"
@@ -21,21 +22,22 @@ Outcome<Change> apply_command(ClusterState& state, const SwitchGranularHeal& com
 Outcome<Change> apply_command(ClusterState& state, const BarrierVolume& command);
 Outcome<Change> apply_command(ClusterState& state, const ResetUuid& command);
 
-// Checks that creation and growth of volumes share; errors in GlusterFS's words.
+// Checks for both volume creation and expansion. Their errors use GlusterFS's texts.
 
-/// Files are named after volume, host and path.
+/// Checks that the volfile names, which contain volume, host and path, fit into a file name.
 Outcome<Void> check_lengths(const Volume& volume, const std::vector<Brick>& bricks);
-/// Bricks are "HOST:/path".
+/// Checks that each brick has the form "HOST:/path".
 Outcome<Void> check_spelling(const std::vector<Brick>& bricks);
-/// No two of `bricks` that would be in one group of `volume` are on one host.
+/// Checks that no two of `bricks` that would form one subvolume of `group` bricks are on one host.
 Outcome<Void> check_order(const Volume& volume, std::size_t group,
                           const std::vector<Brick>& bricks);
-/// The hosts are nodes that this one can reach, and no brick is in use, by another volume or by
-/// another of `bricks`. `node_names` mean this node.
+/// Checks that each brick's host is in `node_names`, and that no brick overlaps a brick of an
+/// existing volume or another one of `bricks`.
 Outcome<Void> check_places(const ClusterState& state, const std::vector<std::string>& node_names,
                            const std::vector<Brick>& bricks);
 
-/// Volume V, to be changed. errors  "Volume V does not exist"
+/// Returns the volume's record for modification.
+/// errors  "Volume V does not exist"
 Outcome<VolumeRecord*> get_mutable(ClusterState& state, const std::string& name);
 
 }  // namespace ashlar::glusterd

@@ -1,4 +1,4 @@
-// Volumes that grow, shrink, or get another brick.   source  `spec/cli.md` §13
+// State transitions of add-brick, remove-brick and replace-brick.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -10,7 +10,7 @@ namespace {
 
 // --- add-brick ----------------------------------------------------------------------------------
 
-/// The shape a volume is to have.
+/// The replica and arbiter counts of a volume.
 struct ReplicaCounts {
   std::uint32_t replica = 1;
   std::uint32_t arbiter = 0;
@@ -70,7 +70,8 @@ Outcome<Void> check_number(const Volume& volume, const AddBricks& command,
   return Void{};
 }
 
-// New copies go to the end of their groups, new groups to the end of the volume.
+// Appends new replicas to their replica sets, or new subvolumes to the volume if `added_per_set` is
+// 0.
 void insert_bricks(Volume& volume, const std::vector<Brick>& bricks, std::size_t added_per_set) {
   const std::size_t size = group_size(volume);
   const std::size_t groups = added_per_set == 0 ? 0 : volume.bricks.size() / size;
@@ -89,7 +90,7 @@ std::vector<Brick> with_new_ids(const Volume& volume, std::vector<Brick> bricks)
   return bricks;
 }
 
-// Copies want the client's threads for themselves: what GlusterFS sets at creation, too.
+// Replicated volumes run without client-io-threads. GlusterFS sets the same at volume creation.
 void set_replica(VolumeRecord& record, const ReplicaCounts& counts) {
   Volume& volume = record.volume;
   const bool was_replicated = volume.type == VolumeType::replicate;
@@ -108,7 +109,7 @@ std::string kind_text(const Volume& volume) {
   return volume.type == VolumeType::disperse ? "disperse" : "replica";
 }
 
-// How many bricks each group loses; 0: whole groups go.
+// Returns how many bricks each subvolume loses, or 0 if whole subvolumes are removed.
 Outcome<std::size_t> loss_of_each(const Volume& volume, const RemoveBricks& command) {
   const std::size_t size = group_size(volume), given = command.bricks.size();
   if (volume.stripe > 1 && command.replica > 0 && command.replica != volume.replica) {
@@ -176,7 +177,7 @@ void forget_bricks(VolumeRecord& record, const RemoveBricks& command) {
   std::erase_if(record.volume.bricks, [&](const Brick& brick) { return is_named(command, brick); });
 }
 
-// One thin-arbiter serves all groups.
+// One thin-arbiter brick serves all replica sets.
 void fit_thin_arbiters(Volume& volume) {
   if (volume.thin_arbiters.empty()) return;
   const Brick one = volume.thin_arbiters.front();
@@ -201,7 +202,7 @@ Outcome<Change> apply_command(ClusterState& state, const AddBricks& command) {
   insert_bricks(grown, with_new_ids(volume, command.bricks), added_per_set);
   const std::size_t group = is_raise ? wanted.replica : group_size(volume);
   if (!command.force) {
-    // What there is already was accepted once.
+    // The placement of existing subvolumes was accepted earlier and is not checked again.
     TRY_VOID(check_order(volume, group, is_raise ? grown.bricks : command.bricks));
   }
   TRY_VOID(check_places(state, command.node_names, command.bricks));

@@ -1,4 +1,4 @@
-// What holds for the bricks of every volume, new or grown.   source  `spec/cli.md` §7, §8
+// Checks on the bricks of a new or expanded volume: names, placement and overlap.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -8,7 +8,7 @@
 namespace ashlar::glusterd {
 namespace {
 
-// Nodes other than this one are known, but not reachable: this glusterd is alone.
+// `node_names` lists the reachable hosts. Any other host is a disconnected peer or no peer at all.
 Outcome<Void> check_host(const ClusterState& state, const std::vector<std::string>& node_names,
                          const Brick& brick) {
   if (std::ranges::find(node_names, brick.host) != node_names.end()) return Void{};

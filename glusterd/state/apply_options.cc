@@ -1,4 +1,4 @@
-// volume set, reset, profile, barrier.   source  `spec/cli.md` §12, §16, §19
+// State transitions of volume set, reset, profile and barrier, and of granular-entry-heal.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -14,7 +14,7 @@ namespace {
 
 bool is_on(std::string_view value) { return parse_boolean(value).value_or(false); }
 
-// Switches of daemons that this release does not run: taking them would promise what nobody does.
+// Rejects options that enable a feature this release lacks: accepting them would have no effect.
 Outcome<Void> check_is_served(const OptionSetting& setting) {
   static constexpr std::string_view daemons[] = {"features.uss", "config.gfproxyd",
                                                  "cluster.brick-multiplex",
@@ -129,7 +129,7 @@ Outcome<Change> set_cluster_options(ClusterState& state, const SetOptions& comma
   return change;
 }
 
-// Keys that the volume's own commands own, in GlusterFS's words.
+// Rejects, with GlusterFS's texts, the reset of quota options and of protected options.
 Outcome<Void> check_may_reset(const VolumeOption& option, bool is_set, bool force) {
   if (option.key == "features.quota" || option.key == "features.inode-quota") {
     return refuse(fmt::format(
@@ -151,7 +151,7 @@ constexpr std::string_view reset_done = "reset volume successful";
 constexpr std::string_view protected_left =
     "All unprotected fields were reset. To reset the protected fields, use 'force'.";
 
-// What creation sets for good (`spec/cli.md` §12).
+// Options that volume creation sets and that a reset of all options leaves in place.
 bool is_kept(std::string_view key) {
   return key == "storage.fips-mode-rchecksum" || key == "transport.address-family" ||
          key == "nfs.disable";

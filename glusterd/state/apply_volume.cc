@@ -1,4 +1,4 @@
-// Creation and life of volumes.   source  `spec/cli.md` §7, §10
+// State transitions of volume create, start, stop and delete, and of the reset of the node's UUID.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -14,7 +14,7 @@ Outcome<Void> check_name(const std::string& name) {
     return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '-' ||
            c == '_';
   };
-  // The command line has said so in its own words; this guards what else speaks to the socket.
+  // The CLI validates the name too. This check covers other programs that use the socket.
   if (name.empty() || name.front() == '-' || name == "all" ||
       !std::ranges::all_of(name, is_allowed)) {
     return refuse(fmt::format("\"{}\" cannot be the name of a volume.", name));
@@ -22,7 +22,7 @@ Outcome<Void> check_name(const std::string& name) {
   return Void{};
 }
 
-/// errors  in the words of GlusterFS 5, where it has some
+/// errors  the texts of GlusterFS 5, where it has one for the case
 Outcome<Void> check_stripe(const Volume& volume) {
   constexpr std::uint32_t width_max = 31;
   if (volume.stripe > width_max)
@@ -88,7 +88,7 @@ Outcome<Change> apply_command(ClusterState& state, const CreateVolume& command) 
     volume.bricks[i].id = static_cast<std::uint32_t>(i);
   volume.options.clear();
   set_creation_options(volume);
-  // Oldest first, as GlusterFS sets them: new keys come to the front of its list.
+  // The keys are in the order in which GlusterFS sets them. Each goes to the front of the list.
   for (const std::string_view key :
        {"performance.client-io-threads", "nfs.disable", "transport.address-family",
         "storage.fips-mode-rchecksum", "cluster.granular-entry-heal"}) {

@@ -1,4 +1,4 @@
-// Why glusterd refuses a command, in the words that the operator reads.
+// CommandError: why glusterd rejected a command, in the text that the administrator sees.
 #pragma once
 
 #include <expected>
@@ -10,7 +10,7 @@
 
 namespace ashlar::glusterd {
 
-/// The reason alone; the command line puts "volume start: v: failed: " in front.
+/// `text` is the bare reason. The CLI adds a prefix such as "volume start: v: failed: ".
 struct CommandError {
   std::string text;
   int op_errno = cli_protocol::op_errno::internal;
@@ -25,12 +25,13 @@ inline std::unexpected<CommandError> refuse(std::string text,
   return std::unexpected(CommandError{.text = std::move(text), .op_errno = op_errno});
 }
 
-/// An error of the machine (disk full, …) as a refusal; of the option table, its text alone.
+/// Converts a system error, such as a full disk. An error from the option table keeps only its
+/// text.
 inline std::unexpected<CommandError> refuse(const Error& error) {
   return refuse(error.origin == "option" ? error.detail : describe(error));
 }
 
-/// The value, or a refusal with the error's text.
+/// Converts a Result to an Outcome.
 template <class T>
 Outcome<T> or_refuse(Result<T> result) {
   if (!result) return refuse(result.error());
@@ -38,10 +39,10 @@ Outcome<T> or_refuse(Result<T> result) {
 }
 
 /// The reply that reports the error. Its `op_ret` is always negative.
-inline cli_protocol::Reply error_reply(const CommandError& refusal) {
-  return {.op_ret = refusal.op_ret < 0 ? refusal.op_ret : -1,
-          .op_errno = refusal.op_errno,
-          .op_errstr = refusal.text};
+inline cli_protocol::Reply error_reply(const CommandError& error) {
+  return {.op_ret = error.op_ret < 0 ? error.op_ret : -1,
+          .op_errno = error.op_errno,
+          .op_errstr = error.text};
 }
 
 }  // namespace ashlar::glusterd

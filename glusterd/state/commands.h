@@ -1,6 +1,9 @@
-// The commands that change a cluster's configuration. Everything that chance or the machine decides
-// (ids, credentials, facts about directories) is in the command, so that applying it is the same
-// everywhere.
+// The commands that change the cluster's configuration. A command carries every value that is
+// random or specific to a host (ids, credentials, properties of brick directories), so it has the
+// same effect on every node.
+//
+// The member names are JSON field names in journals and peer messages (see state_text.cc). Do not
+// rename them.
 #pragma once
 
 #include <string>
@@ -13,8 +16,9 @@
 
 namespace ashlar::glusterd {
 
-/// volume  name, id, credentials, type, counts, transport and bricks with their facts
-/// node_names  host names and addresses that mean this node
+/// volume      name, id, credentials, type, counts, transport, and the bricks with their node, real
+///             path, mount directory and fsid
+/// node_names  the host names in the command that belong to this node or to a connected peer
 struct CreateVolume {
   Volume volume;
   std::vector<std::string> node_names;
@@ -31,7 +35,7 @@ struct StopVolume {
   bool force = false;
 };
 
-/// nodes  of the pool that can be reached; empty: this one is alone
+/// nodes  the reachable nodes of the pool; empty on a standalone node
 struct DeleteVolume {
   std::string volume;
   std::vector<Gfid> nodes = {};
@@ -50,9 +54,9 @@ struct ResetOptions {
   bool force = false;
 };
 
-/// More bricks: whole groups, or with another replica count more copies for every group.
-/// bricks   with their facts, as in CreateVolume
-/// replica, arbiter  0: not given
+/// Adds whole subvolumes, or, with a higher replica count, adds replicas to every replica set.
+/// bricks   filled in as in CreateVolume
+/// replica  0 if not given; the same holds for `arbiter`
 struct AddBricks {
   std::string volume;
   std::vector<Brick> bricks;
@@ -62,23 +66,25 @@ struct AddBricks {
   bool force = false;
 };
 
-/// Fewer bricks, at once and without moving data: whole groups, or with a lower replica count some
-/// copies of every group.
+/// Removes bricks at once, without migrating data: whole subvolumes, or, with a lower replica
+/// count, replicas from every replica set.
 struct RemoveBricks {
   std::string volume;
   std::vector<std::string> bricks;  // "HOST:/path"
   std::uint32_t replica = 0;        // 0: not given
 };
 
-/// Bricks that get no new names, since their data is moved away; or that get some again.
+/// Sets or clears the decommissioned flag of bricks. A decommissioned brick receives no new files,
+/// because remove-brick is migrating its data to other bricks.
 struct Decommission {
   std::string volume;
   std::vector<std::string> bricks;  // "HOST:/path"
   bool is_on = false;
 };
 
-/// An empty brick in the place of another copy.
-/// source  "HOST:/path"      target  with its facts; the source itself when its directory is new
+/// Replaces a brick with an empty one.
+/// source  "HOST:/path"
+/// target  filled in as in CreateVolume; the same brick as `source` for reset-brick
 struct ReplaceBrick {
   std::string volume;
   std::string source;
@@ -91,7 +97,8 @@ struct ProfileVolume {
   bool start = false;
 };
 
-/// Whether clients note each changed name; its own command, as it must not change while heals wait.
+/// Turns granular entry heal on or off; with it, clients record each changed name. It is a separate
+/// command because it must not be enabled while heals are pending.
 struct SwitchGranularHeal {
   std::string volume;
   bool is_on = false;

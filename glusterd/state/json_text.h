@@ -1,6 +1,6 @@
-// Values as JSON text and back: the form in which nodes keep and exchange the configuration. Fields
-// that a reader does not know are left out, fields that are missing have their defaults, so that
-// nodes of neighbouring releases understand each other.
+// Conversion between values and JSON, the format in which nodes store and exchange the
+// configuration. A reader ignores unknown fields and uses defaults for missing ones, so nodes of
+// adjacent releases can work together.
 #pragma once
 
 #include <fmt/format.h>
@@ -27,7 +27,8 @@ inline void from_json(const nlohmann::json& json, Gfid& gfid) {
 
 namespace glusterd {
 
-/// Fields of what came from elsewhere: one that is missing or of another type reads as nothing.
+/// Accessors for untrusted JSON. A field that is missing or has another type reads as empty or
+/// zero.
 inline std::string text_in(const nlohmann::json& object, const std::string& key) {
   const auto found = object.is_object() ? object.find(key) : object.end();
   return found != object.end() && found->is_string() ? found->get<std::string>() : "";
@@ -40,7 +41,7 @@ inline bool flag_in(const nlohmann::json& object, const std::string& key) {
   const auto found = object.is_object() ? object.find(key) : object.end();
   return found != object.end() && found->is_boolean() && found->get<bool>();
 }
-/// Its elements, or none.
+/// Returns the elements of an array field, or an empty list.
 inline std::vector<nlohmann::json> list_in(const nlohmann::json& object, const std::string& key) {
   const auto found = object.is_object() ? object.find(key) : object.end();
   if (found == object.end() || !found->is_array()) return {};
@@ -51,13 +52,13 @@ inline nlohmann::json object_in(const nlohmann::json& object, const std::string&
   return found != object.end() && found->is_object() ? *found : nlohmann::json::object();
 }
 
-/// errors  inval: a field of another type; `what` is in the text
+/// errors  inval: a field has the wrong type; the message begins with `what`
 template <class T>
 Result<T> value_of_json(const nlohmann::json& json, std::string_view what) {
   std::string reason;
   try {
     return json.get<T>();
-  } catch (const std::exception& error) {  // the library has no other way to say it
+  } catch (const std::exception& error) {  // the library reports errors only by exception
     reason = error.what();
   }
   return fail(Errno::inval, "glusterd", fmt::format("{}: {}", what, reason));

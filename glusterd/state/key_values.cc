@@ -1,3 +1,4 @@
+// Parses and prints `key=value` files.
 #include "glusterd/state/key_values.h"
 
 #include <fmt/format.h>

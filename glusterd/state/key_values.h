@@ -1,4 +1,4 @@
-// Text files of `key=value` lines, which is what everything in glusterd's directory is made of.
+// Parser and printer for `key=value` text files, the format of glusterd's working directory.
 #pragma once
 
 #include <cstdint>
@@ -14,9 +14,8 @@ namespace ashlar::glusterd {
 /// Pairs in file order. Keys may repeat; the first one counts for find_value.
 using KeyValues = std::vector<std::pair<std::string, std::string>>;
 
-/// Reads `key=value` lines; empty lines are skipped, the value is all after the first `=`.
-/// errors  inval: a line without `=` or without a key; names `file` and the line
-/// source  `spec/glusterd.md` §2
+/// Parses `key=value` lines. Empty lines are skipped; the value is everything after the first `=`.
+/// errors  inval: a line has no `=` or no key; the message names `file` and the line
 Result<KeyValues> parse_key_values(std::string_view text, std::string_view file);
 
 std::string print_key_values(const KeyValues& pairs);
@@ -27,8 +26,9 @@ const std::string* find_value(const KeyValues& pairs, std::string_view key);
 /// Sets `key`: an existing pair keeps its place, a new one comes first.
 void set_newest_first(KeyValues& pairs, std::string_view key, std::string_view value);
 
-/// Decimal number of `key`.
-/// errors  inval: absent and no `fallback`, not a number, above `maximum`; names `file`
+/// Returns the value of `key` as a decimal number.
+/// errors  inval: the key is absent and there is no `fallback`, or the value is not a number or
+///         exceeds `maximum`; the message names `file`
 Result<std::uint64_t> number_value(const KeyValues& pairs, std::string_view key,
                                    std::string_view file, std::uint64_t maximum = UINT64_MAX,
                                    const std::uint64_t* fallback = nullptr);

@@ -1,3 +1,4 @@
+// Command dispatch, and helpers for volume records.
 #include "glusterd/state/state.h"
 
 #include <fmt/format.h>
@@ -59,7 +60,7 @@ void update_op_versions(VolumeRecord& record) {
   for (const auto& [key, value] : volume.options) {
     if (is_user_key(key)) continue;
     const VolumeOption* option = find_option(key);
-    if (option == nullptr) continue;  // a GlusterFS release knew it; it asks nothing of us
+    if (option == nullptr) continue;  // an unknown key from a GlusterFS release sets no minimum
     volume.op_version = std::max(volume.op_version, option->op_version);
     if (option->is_for_clients) {
       volume.client_op_version = std::max(volume.client_op_version, option->op_version);

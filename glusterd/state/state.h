@@ -1,4 +1,5 @@
-// What the cluster is to be: a value that commands change, without any I/O.
+// ClusterState: the desired configuration of the cluster, as a value that commands change without
+// any I/O. See docs/internals/glusterd.md.
 #pragma once
 
 #include <cstdint>
@@ -15,21 +16,23 @@
 
 namespace ashlar::glusterd {
 
-/// The highest op-version this release takes part in, and that of a new cluster.
+/// The highest op-version that this release supports. A new cluster starts with it.
 inline constexpr std::uint32_t op_version_max = 100000;
 
-/// A volume and what its files say beyond it.
+/// A volume, with the additional data that its files contain. The member names are JSON field names
+/// in journals. Do not rename them.
 struct VolumeRecord {
   Volume volume;
   /// Keys of volume.options, newest first: the order of `volume info` and of `info`.
   std::vector<std::string> option_order = {};
-  /// Lines of brick files that only snapshots need, kept for the next writer; by brick_name().
+  /// Lines of brick files that only snapshots use, by brick_name(). They are written back
+  /// unchanged.
   std::map<std::string, KeyValues> brick_extras = {};
 
   friend bool operator==(const VolumeRecord&, const VolumeRecord&) = default;
 };
 
-/// Another node of the pool, as a node's directory lists it.
+/// Another node of the pool, as listed in the directory peers/.
 struct Peer {
   Gfid uuid;
   std::uint32_t state = 0;
@@ -38,17 +41,17 @@ struct Peer {
   friend bool operator==(const Peer&, const Peer&) = default;
 };
 
-/// What a command changed, for those who carry it out.
+/// The parts of the configuration that a command changed, for the store and for listeners.
 struct Change {
-  std::vector<std::string> volumes;  // made, changed or deleted
+  std::vector<std::string> volumes;  // created, changed or deleted
   bool cluster_options = false;
   bool identity = false;  // uuid or op-version
   bool peers = false;
-  bool is_from_pool = false;  // agreed on by all nodes: this one has to follow
-  std::string message;        // a sentence for the operator besides "success"
+  bool is_from_pool = false;  // committed by the pool: this node must update its bricks
+  std::string message;        // text to print in addition to "success"
 
   bool is_empty() const { return volumes.empty() && !cluster_options && !identity && !peers; }
-  /// Has this one name what `other` names, too.
+  /// Merges the changed parts of `other` into this change.
   void add(const Change& other);
 };
 
@@ -61,9 +64,9 @@ struct ClusterState {
   KeyValues options;  // of `volume set all`, newest first
   std::uint64_t options_version = 0;
   std::vector<Peer> peers;
-  std::map<std::string, std::uint32_t> snapshots;  // how many, by volume
+  std::map<std::string, std::uint32_t> snapshots;  // number of snapshots, by volume
 
-  /// Carries a command out, or changes nothing and says why in GlusterFS's words.
+  /// Applies the command. On error it changes nothing and returns GlusterFS's text.
   Outcome<Change> apply(const Command& command);
 
   const VolumeRecord* find(std::string_view volume) const;
@@ -71,21 +74,20 @@ struct ClusterState {
   Outcome<const VolumeRecord*> get(std::string_view volume) const;
 };
 
-/// The checks of CreateVolume, for the proposer to make before it touches brick directories.
+/// Runs the checks of CreateVolume without changing the state.
 Outcome<Change> check_create(const ClusterState& state, const CreateVolume& command);
 
 /// "HOST:/path".
 std::string brick_name(const Brick& brick);
 
-/// "solo:/a/b" is "solo:-a-b": the name of its file, and its word in `info`.
-/// source  `spec/glusterd.md` §4
+/// Returns the name of the brick's file, which `info` refers to: "solo:-a-b" for "solo:/a/b".
 std::string brick_file_name(const Brick& brick);
 
-/// Volume set, in the order in which it was given; the order list follows.
+/// Sets or removes a volume option and keeps `option_order` up to date.
 void set_option(VolumeRecord& record, const std::string& key, const std::string& value);
 void drop_option(VolumeRecord& record, const std::string& key);
 
-/// Works out op_version and client_op_version from the options in use.
+/// Computes op_version and client_op_version from the options in use.
 void update_op_versions(VolumeRecord& record);
 
 /// The brick of `volume` with that "HOST:/path", or nullptr.

@@ -1,3 +1,5 @@
+// The JSON form of commands and of the configuration. The macros below turn member names into field
+// names, which journals store and peers exchange: a rename of such a member changes the format.
 #include "glusterd/state/state_text.h"
 
 #include <array>
@@ -48,7 +50,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-// In the order of Command's alternatives. Journals have these names in them.
+// The names under which journals store commands, in the order of Command's alternatives.
 constexpr std::array<std::string_view, std::variant_size_v<Command>> command_names = {
     "create-volume",  "start-volume",         "stop-volume",    "delete-volume", "add-bricks",
     "remove-bricks",  "decommission",         "replace-brick",  "set-options",   "reset-options",
@@ -59,8 +61,8 @@ template <std::size_t index = 0>
 Result<Command> decode_as(std::string_view name, const Json& fields) {
   if constexpr (index == std::variant_size_v<Command>) {
     return fail(Errno::opnotsupp, "glusterd",
-                fmt::format("this release does not know the command \"{}\"; install the one that "
-                            "the other nodes have",
+                fmt::format("this release does not know the command \"{}\"; upgrade this node to "
+                            "the release of the other nodes",
                             name));
   } else {
     if (name != command_names[index]) return decode_as<index + 1>(name, fields);
@@ -69,7 +71,7 @@ Result<Command> decode_as(std::string_view name, const Json& fields) {
   }
 }
 
-/// ClusterState without what is each node's own.
+/// The replicated part of ClusterState.
 struct Common {
   std::uint32_t op_version = op_version_max;
   std::map<std::string, VolumeRecord> volumes;

@@ -1,4 +1,4 @@
-// Commands and configurations as text: what nodes of a pool send each other and keep in journals.
+// JSON encoding of commands and of the configuration, for peer messages and the journal.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@
 namespace ashlar::glusterd {
 
 std::string encode(const Command& command);
-/// errors  inval: not a command, or one of a newer release, which is named
+/// errors  inval: not a command · opnotsupp: a command of a newer release, which the message names
 Result<Command> decode_command(std::string_view text);
 
 std::string encode(const Brick& brick);
@@ -17,13 +17,13 @@ Result<Brick> decode_brick(std::string_view text);
 std::string encode(const Volume& volume);
 Result<Volume> decode_volume(std::string_view text);
 
-/// What all nodes have in common: everything but who this node is and who its peers are.
+/// Encodes the replicated part of the state: everything except this node's UUID and its peer list.
 std::string encode(const ClusterState& state);
-/// Fills in the common part of `state`, or changes nothing.
+/// Replaces the replicated part of `state`. On error it changes nothing.
 /// errors  inval: not a configuration
 Result<Void> decode(std::string_view text, ClusterState& state);
 
-/// Names of the volumes that are not the same in both.
+/// Returns the names of the volumes that differ between the two states or exist in only one.
 std::vector<std::string> differing_volumes(const ClusterState& a, const ClusterState& b);
 
 }  // namespace ashlar::glusterd

@@ -1,3 +1,5 @@
+// Computes the checksum of `info` exactly as GlusterFS does, irregular handling of the last bytes
+// of each block included. docs/internals/glusterd.md gives the algorithm.
 #include "glusterd/store/checksum.h"
 
 #include <algorithm>

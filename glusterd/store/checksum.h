@@ -1,3 +1,4 @@
+// GlusterFS's checksum of a volume's `info` file.
 #pragma once
 
 #include <cstdint>
@@ -5,8 +6,9 @@
 
 namespace ashlar::glusterd {
 
-/// The number that `cksum` holds for the text of an `info` file: peers and restarts compare it.
-/// cost    linear, one copy of the text      source  `spec/glusterd.md` §3
+/// Returns the number stored in `cksum` for the text of an `info` file. glusterd compares it at
+/// startup and when it probes a peer that already has volumes.
+/// cost  sorts the lines; copies the text once
 std::uint32_t info_checksum(std::string_view text);
 
 }  // namespace ashlar::glusterd

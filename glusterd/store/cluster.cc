@@ -1,3 +1,4 @@
+// Commits commands on a standalone node, and installs the states that a pool has committed.
 #include "glusterd/store/cluster.h"
 
 #include <mutex>
@@ -57,13 +58,14 @@ void Cluster::adopt(ClusterState next) {
   for (const Listener& listener : listeners_) listener(change);
 }
 
-// One thing after another: what one volume's files do not take must not keep others back.
+// Saves each part separately, so that a failure in one volume's files does not block the others.
 void Cluster::save(const ClusterState& next, Change change) {
   change.add(std::exchange(unsaved_, {}));
   const auto write = [&](const Change& one) {
     const Result<Void> saved = offload([&] { return store_.save(next, one); });
     if (saved) return;
-    log_.error("the files of the configuration are behind: {}", describe(saved.error()));
+    log_.error("cannot update the configuration files: {}; retrying with the next change",
+               describe(saved.error()));
     unsaved_.add(one);
   };
   if (change.identity) write({.identity = true});

@@ -1,5 +1,5 @@
-// The configuration in force: one value in memory, its files on the disk, and the only way to
-// change both.
+// Cluster: the current configuration in memory, its files on disk, and the only interface that
+// changes them.
 #pragma once
 
 #include <functional>
@@ -10,42 +10,43 @@
 
 namespace ashlar::glusterd {
 
-/// A lane's object.
+/// Must be used from one lane only.
 class Cluster {
  public:
   using Listener = std::function<void(const Change&)>;
-  /// Carries a command out on all nodes of a pool, as commit() does on one.
+  /// Commits a command on all nodes of a pool, as commit() does on a standalone node.
   using Committer = std::function<Outcome<Change>(const Command&)>;
 
   explicit Cluster(Store& store) : store_(store) {}
 
   /// Reads the store. Suspends. errors  as Store::load
   Result<Void> load();
-  /// The state in force. A commit replaces what it refers to: copy what is needed after a
+  /// The current state. A commit replaces its contents, so copy any part that you need after a
   /// suspension.
   const ClusterState& state() const { return state_; }
-  /// Carries the command out: durable when this returns, seen by state() from then on. Commits
-  /// queue. Suspends.
-  /// errors  the command's refusal, or that of the file system; nothing was changed then
+  /// Applies the command. On return it is durable and visible in state(). Commits run one at a
+  /// time. Suspends.
+  /// errors  the command was rejected, or the file system failed; nothing was changed
   Outcome<Change> commit(const Command& command);
-  /// The state as it would be after the command; changes nothing.
-  /// errors  the command's refusal
+  /// Returns the state that the command would produce, and changes nothing.
+  /// errors  the command is rejected
   Outcome<ClusterState> preview(const Command& command) const;
-  /// In a pool, commit() is left to it; an empty one: this node is alone.
+  /// Makes commit() delegate to the pool. An empty function means that this node is standalone.
   void set_committer(Committer committer);
-  /// Before a pool's journal goes: from then on the files are all there is. Suspends.
+  /// Syncs the files. Call it before the pool's journal is removed, when they become the only copy
+  /// of the configuration. Suspends.
   Result<Void> sync_files();
-  /// What the pool has agreed on. It is in force when this returns; what the disk does not take is
-  /// logged and written with the next change. Suspends.
+  /// Installs a state that the pool has committed. It takes effect even if its files cannot be
+  /// written; such a failure is logged and retried with the next change. Suspends.
   void adopt(ClusterState next);
-  /// Calls `listener` after each commit. It does not suspend.
+  /// Calls `listener` after each commit. The listener must not suspend.
   void on_change(Listener listener) { listeners_.push_back(std::move(listener)); }
 
-  /// Where the brick listens or listened last; 0: never.
+  /// The brick's current or last port; 0 if it never ran.
   std::uint16_t port_of(const std::string& volume, const Brick& brick) const;
-  /// Notes where a brick listens. Suspends.
+  /// Records a brick's port. Suspends.
   void save_port(const std::string& volume, const Brick& brick, std::uint16_t port);
-  /// Writes every volfile anew. Suspends.
+  /// Regenerates every volfile. Suspends.
   Result<Void> rewrite_volfiles();
   /// As Store::export_to. Suspends.
   Result<Void> export_to(const ClusterState& state, const std::string& target);
@@ -61,7 +62,7 @@ class Cluster {
   Change unsaved_;
   ClusterState state_;
   BrickPorts ports_;
-  Mutex changing_;  // the store's files, and state_ while the store reads it
+  Mutex changing_;  // guards the store's files, and state_ while the store reads it
   std::vector<Listener> listeners_;
 };
 

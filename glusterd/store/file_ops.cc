@@ -1,3 +1,4 @@
+// FileOps on top of system calls, and helpers that read and replace whole files.
 #include "glusterd/store/file_ops.h"
 
 #include <dirent.h>

@@ -1,4 +1,5 @@
-// The few ways in which glusterd changes files: one step each, so that tests can stop at any.
+// The operations through which glusterd changes files. Each is a single step, so tests can simulate
+// a crash after any of them.
 #pragma once
 
 #include <sys/types.h>
@@ -14,29 +15,30 @@ namespace ashlar::glusterd {
 class FileOps {
  public:
   virtual ~FileOps() = default;
-  /// Makes the directory; one that is there already is fine.
+  /// Creates the directory. An existing directory is not an error.
   virtual Result<Void> make_directory(const std::string& path, mode_t mode) = 0;
-  /// Makes or truncates the file, writes all bytes and syncs them to the disk.
+  /// Creates or truncates the file, writes all bytes and syncs them.
   virtual Result<Void> write_file(const std::string& path, std::string_view bytes, mode_t mode) = 0;
-  /// The same without the wait for the disk: a power loss may leave a part of the file, or none.
+  /// Like write_file(), without the sync. A power loss may leave a partial file or none.
   virtual Result<Void> write_unsynced(const std::string& path, std::string_view bytes,
                                       mode_t mode) = 0;
-  /// Adds the bytes to the end of the file, which is there, and syncs them to the disk.
+  /// Appends the bytes to an existing file and syncs them.
   virtual Result<Void> append_file(const std::string& path, std::string_view bytes) = 0;
-  /// The same without the wait for the disk: a power loss may take a part of the bytes away, or all.
+  /// Like append_file(), without the sync. A power loss may discard some or all of the bytes.
   virtual Result<Void> append_unsynced(const std::string& path, std::string_view bytes) = 0;
   virtual Result<Void> rename(const std::string& from, const std::string& to) = 0;
   /// Makes renames and new names in the directory survive a power loss.
   virtual Result<Void> sync_directory(const std::string& path) = 0;
-  /// Removes a file; one that is not there is fine.
+  /// Removes a file. A missing file is not an error.
   virtual Result<Void> remove_file(const std::string& path) = 0;
-  /// Removes an empty directory; one that is not there is fine.
+  /// Removes an empty directory. A missing directory is not an error.
   virtual Result<Void> remove_directory(const std::string& path) = 0;
-  /// Makes all changes in that file system survive a power loss, whoever has made them.
+  /// Syncs the whole file system that contains `path`, including changes by other processes.
   virtual Result<Void> sync_all(const std::string& path) = 0;
 };
 
-/// On the machine. Every function blocks; errors carry errno, the path and the failed call.
+/// FileOps on the real file system. Every function blocks. Errors contain the errno, the failed
+/// call and the path.
 class DiskOps final : public FileOps {
  public:
   Result<Void> make_directory(const std::string& path, mode_t mode) override;
@@ -52,11 +54,11 @@ class DiskOps final : public FileOps {
   Result<Void> sync_all(const std::string& path) override;
 };
 
-/// Changes files that may be a copy of what the disk has elsewhere: then without a wait for the disk, as they can be
-/// made anew after a power loss.
+/// Skips the syncs of write_file() and sync_directory() while the pool's journal holds the same
+/// data. The files can then be regenerated from the journal after a power loss.
 class RelaxedSyncOps final : public FileOps {
  public:
-  /// `ops` outlives it.
+  /// `ops` must outlive this object.
   explicit RelaxedSyncOps(FileOps& ops) : ops_(ops) {}
   void set_is_journaled(bool is_journaled) { is_journaled_ = is_journaled; }
   bool is_journaled() const { return is_journaled_; }
@@ -111,7 +113,7 @@ Result<std::vector<std::string>> list_directory(const std::string& path);
 
 bool is_directory(const std::string& path);
 
-/// errno as an Error: "CALL PATH: reason".
+/// Returns the current errno as an Error with the text "CALL PATH".
 std::unexpected<Error> fail_errno(std::string_view call, const std::string& path);
 
 }  // namespace ashlar::glusterd

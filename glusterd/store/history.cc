@@ -1,3 +1,4 @@
+// Appends lines to cmd_history.log in GlusterFS's format.
 #include "glusterd/store/history.h"
 
 #include <fcntl.h>
@@ -14,7 +15,7 @@
 namespace ashlar::glusterd {
 namespace {
 
-// One line an operation, whatever the operator typed.
+// Each command takes exactly one line, whatever the administrator typed.
 std::string on_one_line(std::string text) {
   std::ranges::replace(text, '\n', ' ');
   return escape_for_log(text);

@@ -1,4 +1,4 @@
-// cmd_history.log: what operators asked for, and how it went.   source  `spec/glusterd.md` §20
+// cmd_history.log: one line for each administrative command, with its result.
 #pragma once
 
 #include <string>
@@ -21,7 +21,7 @@ class History {
   const Log log_{"management"};
 };
 
-/// "[2026-11-22 06:31:38.832427 +0000]  : volume status : SUCCESS" and a newline.
+/// Formats "[2026-11-22 06:31:38.832427 +0000]  : volume status : SUCCESS" and a newline.
 std::string history_line(FileTime time, const std::string& command,
                          const cli_protocol::Reply& reply);
 

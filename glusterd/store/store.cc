@@ -1,3 +1,4 @@
+// Writes configuration changes to the working directory, in an order that survives a crash.
 #include "glusterd/store/store.h"
 
 #include <fmt/format.h>
@@ -11,7 +12,7 @@
 namespace ashlar::glusterd {
 namespace {
 
-// What we put into trash/; other names there are not ours to remove.
+// The store's own names in trash/. It must not remove any other name there.
 constexpr std::string_view new_prefix = "new.";
 constexpr std::string_view deleted_suffix = ".deleted";
 
@@ -27,8 +28,9 @@ std::uint16_t Store::port_of(const std::string& volume, const Brick& brick) cons
 }
 
 Result<Void> Store::save(const ClusterState& after, const Change& change) {
-  // Whatever comes first decides: each command changes one of these, or options beside the
-  // identity, where the identity alone is still a valid configuration.
+  // The first write is the commit point. Each command changes only one of these parts, except that
+  // one may change the identity and the options; the new identity alone is still a valid
+  // configuration.
   if (change.identity) TRY_VOID(save_identity(after));
   if (change.cluster_options) TRY_VOID(save_options(after));
   if (change.peers) TRY_VOID(save_peers(after));
@@ -48,7 +50,7 @@ Result<Void> Store::save_options(const ClusterState& state) {
   return replace_file(disk_, path("options"), print_key_values(pairs));
 }
 
-// The files are for those who look, and for a GlusterFS that takes over.
+// In a pool these files serve only administrators and a GlusterFS that takes the directory over.
 Result<Void> Store::save_peers(const ClusterState& state) {
   std::vector<std::string> wanted;
   for (const Peer& peer : state.peers) {
@@ -94,7 +96,9 @@ Result<Void> Store::create_volume(const ClusterState& state, const VolumeRecord&
   };
   if (Result<Void> built = build(); !built) {
     if (const Result<Void> removed = remove_tree(ops_, fresh); !removed)
-      log_.warning("{}; it goes at the next start", describe(removed.error()));
+      log_.warning(
+          "cannot remove an incomplete volume directory: {}; glusterd removes it at its next start",
+          describe(removed.error()));
     return built;
   }
   if (const Result<Void> synced = ops_.sync_directory(path("vols")); !synced)
@@ -108,13 +112,14 @@ Result<Void> Store::update_volume(const ClusterState& state, const VolumeRecord&
   TRY_VOID(write_bricks(record, directory, true));
   TRY_VOID(ops_.write_file(directory + "/info.tmp", info, 0600));
   TRY_VOID(ops_.rename(directory + "/info.tmp", directory + "/info"));
-  // From here on the change is made: what fails below does not undo it.
+  // The change is now committed. A failure below does not undo it.
   if (const Result<Void> synced = ops_.sync_directory(directory); !synced)
     log_.error("the change of volume {} may be lost in a power failure: {}", record.volume.name,
                describe(synced.error()));
   if (const Result<Void> derived = write_derived(state, record, info); !derived)
-    log_.error("volfiles of {} on the disk are behind until the next start: {}", record.volume.name,
-               describe(derived.error()));
+    log_.error(
+        "cannot update the volfiles of volume {}: {}; they are stale until glusterd restarts",
+        record.volume.name, describe(derived.error()));
   return Void{};
 }
 
@@ -133,8 +138,8 @@ Result<Void> Store::write_derived(const ClusterState& state, const VolumeRecord&
   return replace_file(ops_, directory + "/cksum", checksum_text(info));
 }
 
-// GETSPEC serves files: one of a transport or a daemon that is gone must not stay. The quota
-// crawler's, which GlusterFS makes at need, are left alone.
+// GETSPEC serves whatever file exists, so the volfile of a transport or daemon that is no longer in
+// use must be removed. Quota crawler volfiles, which GlusterFS creates on demand, are left alone.
 Result<Void> Store::remove_stale_volfiles(const VolumeRecord& record,
                                           const std::map<std::string, std::string>& wanted) {
   const std::string directory = volume_path(record.volume.name);
@@ -147,7 +152,7 @@ Result<Void> Store::remove_stale_volfiles(const VolumeRecord& record,
   return Void{};
 }
 
-// Of bricks that the volume has no more.
+// Removes the files and ports of bricks that have left the volume.
 Result<Void> Store::remove_stale_bricks(const VolumeRecord& record) {
   const std::string directory = volume_path(record.volume.name) + "/bricks";
   std::vector<std::string> wanted;
@@ -194,8 +199,8 @@ Result<Void> Store::delete_volume(const std::string& name) {
     return remove_tree(ops_, trash_path);
   };
   if (const Result<Void> finished = finish(); !finished)
-    log_.warning("volume {} is deleted, its files go at the next start: {}", name,
-                 describe(finished.error()));
+    log_.warning("volume {} is deleted, but its files remain in trash/ until glusterd restarts: {}",
+                 name, describe(finished.error()));
   return Void{};
 }
 
@@ -206,7 +211,7 @@ void Store::save_port(const ClusterState& state, const std::string& volume, cons
   ports_[{volume, brick_name(brick)}] = port;
   const std::string file = volume_path(volume) + "/bricks/" + brick_file_name(brick);
   const Result<Void> saved = replace_file(ops_, file, print_brick(*record, brick, port));
-  if (!saved) log_.warning("cannot note port {}: {}", port, describe(saved.error()));
+  if (!saved) log_.warning("cannot record brick port {}: {}", port, describe(saved.error()));
 }
 
 Result<Void> Store::rewrite_volfiles(const ClusterState& state) {

@@ -1,13 +1,14 @@
-// glusterd's directory: the configuration on the disk, in GlusterFS's own layout, so that either
-// can take it over from the other.   source  `spec/glusterd.md` §2–§4
+// Store: the configuration in glusterd's working directory. The layout is GlusterFS's, so either
+// daemon can take the directory over from the other. See docs/internals/glusterd.md.
 //
-// Commit points: a volume is made when its finished directory is renamed into vols/, changed when
-// its `info` is replaced, deleted when its directory is renamed into trash/. What can be worked out
-// from `info` (cksum, volfiles) is written after it, cksum last; load() writes it anew when cksum
-// does not fit, so a stop at any instant leaves the old or the new configuration.
+// Each change has one commit point. A volume is created when its complete directory is renamed into
+// vols/, changed when its `info` is replaced, and deleted when its directory is renamed into
+// trash/. Files derived from `info` (volfiles, then cksum) are written afterwards, and load()
+// regenerates them if cksum does not match. A crash therefore leaves the old or the new
+// configuration.
 //
-// In a pool the journal is the truth, and the volumes' files here are a copy of what it says: no change
-// waits until they are on the disk, and what a power loss has spoilt is written anew.
+// In a pool the journal is authoritative and the volume files only mirror it. They are written
+// without syncs, and regenerated if a power loss damages them.
 #pragma once
 
 #include <map>
@@ -20,43 +21,44 @@
 
 namespace ashlar::glusterd {
 
-/// Where bricks listen or listened last, by volume and "HOST:/path". Known to this node only.
+/// The current or last port of each brick, by volume and "HOST:/path". Ports are not replicated.
 using BrickPorts = std::map<std::pair<std::string, std::string>, std::uint16_t>;
 
 class Store {
  public:
-  /// `ops` outlives the store. No slash at the end of `directory`. `home`: where the files will be
-  /// used, when they are written for another place.
+  /// `ops` must outlive the store. `directory` has no trailing slash. `home` is the directory in
+  /// which the files will be used, if that differs from `directory`.
   Store(FileOps& ops, std::string directory, const std::string& home = {})
       : disk_(ops), directory_(std::move(directory)), home_(home.empty() ? directory_ : home) {}
 
   const std::string& directory() const { return directory_; }
 
-  /// Makes the directories that are missing, reads everything, and finishes or undoes what was cut
-  /// off. `fresh_node`: this node's uuid when it has none yet. Blocks.
-  /// errors  inval: a file is damaged, and which · errno of the file system
+  /// Creates missing directories, reads the configuration, and completes or rolls back interrupted
+  /// changes. `fresh_node` becomes this node's UUID if it has none yet. Blocks.
+  /// errors  inval: a file is damaged, which the message names · errno of the file system
   Result<ClusterState> load(const Gfid& fresh_node);
 
-  /// Whether the pool's journal has all volumes, too. load() sees for itself.
+  /// Sets whether the pool's journal also holds the volumes. load() detects the initial value.
   void set_is_journaled(bool is_journaled) { ops_.set_is_journaled(is_journaled); }
-  /// Makes a copy as good as the journal. Blocks.
+  /// Makes the files that were written without syncs durable. Blocks.
   Result<Void> sync() { return disk_.sync_all(directory_); }
 
-  /// Makes `after` durable, as far as it is no copy; `change` tells where it differs from what is there. Blocks.
+  /// Writes the parts of `after` that `change` names. They are durable on return, except for volume
+  /// files that mirror the journal. Blocks.
   /// errors  errno of the file system: nothing was changed
   Result<Void> save(const ClusterState& after, const Change& change);
 
-  /// Notes where a brick listens. Not part of the configuration; a failure is logged.
+  /// Records a brick's port, which is not part of the configuration. A failure is logged.
   void save_port(const ClusterState& state, const std::string& volume, const Brick& brick,
                  std::uint16_t port);
   const BrickPorts& ports() const { return ports_; }
 
-  /// Writes the volfiles of every volume anew (after an upgrade). Blocks.
+  /// Regenerates the volfiles of every volume, after an upgrade. Blocks.
   Result<Void> rewrite_volfiles(const ClusterState& state);
 
-  /// Makes `target`, which is missing or empty, a directory that GlusterFS 10's glusterd can have in
-  /// the place of this one, with `state` for the configuration and all files here that are not
-  /// Ashlar's alone. It appears whole or not at all. Blocks.
+  /// Creates a working directory for GlusterFS 10's glusterd at `target`, which must be missing or
+  /// empty. It contains `state` and every file of this directory that is not specific to Ashlar.
+  /// The directory appears atomically. Blocks.
   Result<Void> export_to(const ClusterState& state, const std::string& target) const;
 
  private:
@@ -90,7 +92,7 @@ class Store {
   std::uint16_t port_of(const std::string& volume, const Brick& brick) const;
 
   FileOps& disk_;
-  RelaxedSyncOps ops_{disk_};  // for all that belongs to volumes
+  RelaxedSyncOps ops_{disk_};  // for the files of volumes
   const std::string directory_;
   const std::string home_;
   BrickPorts ports_;

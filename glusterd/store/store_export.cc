@@ -1,4 +1,4 @@
-// A copy of glusterd's directory for GlusterFS's own glusterd.
+// Exports the working directory for use by GlusterFS's glusterd.
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/stat.h>
@@ -16,13 +16,13 @@ namespace {
 namespace fs = std::filesystem;
 using IsSkipped = bool (*)(std::string_view name);
 
-// Ashlar's alone, or written anew.
+// Entries that are specific to Ashlar or that the export regenerates.
 bool is_not_copied(std::string_view name) {
   constexpr std::string_view names[] = {"pool", "trash", "vols", "peers"};
   return std::ranges::find(names, name) != std::end(names);
 }
 
-// Written anew, or of processes that ran.
+// Entries that the export regenerates, and runtime files of processes.
 bool is_not_copied_of_volumes(std::string_view name) {
   constexpr std::string_view names[] = {"bricks", "run", "rebalance"};
   return std::ranges::find(names, name) != std::end(names) || name.ends_with(".vol");
@@ -30,7 +30,7 @@ bool is_not_copied_of_volumes(std::string_view name) {
 
 bool is_half_written(std::string_view name) { return name.ends_with(".tmp"); }
 
-/// Copies files, links and directories that `to` lacks, but for those that are skipped.
+/// Copies the files, symbolic links and directories that `to` lacks, except the skipped ones.
 Result<Void> copy_missing(const fs::path& from, const fs::path& to, IsSkipped is_skipped) {
   std::error_code error;
   for (fs::directory_iterator at(from, error), end; !error && at != end; at.increment(error)) {
@@ -38,7 +38,7 @@ Result<Void> copy_missing(const fs::path& from, const fs::path& to, IsSkipped is
     if (is_skipped(name.native()) || is_half_written(name.native())) continue;
     const fs::file_type type = at->symlink_status(error).type();
     const bool is_there = fs::exists(fs::symlink_status(to / name, error));
-    error.clear();  // of a name that is not there
+    error.clear();  // a missing name is not an error
     if (type == fs::file_type::directory) {
       if (!is_there) fs::create_directory(to / name, at->path(), error);
       if (!error) TRY_VOID(copy_missing(at->path(), to / name, is_half_written));
@@ -52,7 +52,7 @@ Result<Void> copy_missing(const fs::path& from, const fs::path& to, IsSkipped is
               fmt::format("copying {} to {}", from.native(), to.native()));
 }
 
-/// Gives the directory the mode of `like`, and has the disk keep all that is in it.
+/// Gives the directory the mode of `like` and syncs its file system.
 Result<Void> finish_directory(const std::string& path, const std::string& like) {
   struct stat status{};
   if (::stat(like.c_str(), &status) != 0) return fail_errno("stat", like);
@@ -77,7 +77,7 @@ Result<Void> Store::fill_export(const ClusterState& state, const std::string& fr
   TRY_VOID(copy.save(state, all));
   for (const std::string& name : all.volumes) {
     const std::string ours = volume_path(name), theirs = copy.volume_path(name);
-    // How the last rebalance went, or a removal of bricks that is not committed yet.
+    // Keep the status of the last rebalance or of an uncommitted remove-brick.
     if (const Result<std::string> task = read_file(ours + "/node_state.info"))
       TRY_VOID(disk_.write_file(theirs + "/node_state.info", *task, 0600));
     TRY_VOID(copy_missing(ours, theirs, is_not_copied_of_volumes));
@@ -89,10 +89,11 @@ Result<Void> Store::export_to(const ClusterState& state, const std::string& targ
   std::string fresh = target + ".XXXXXX";
   if (::mkdtemp(fresh.data()) == nullptr) return fail_errno("mkdtemp", fresh);
   Result<Void> made = fill_export(state, fresh);
-  if (made) made = disk_.rename(fresh, target);  // over an empty directory, too
+  if (made) made = disk_.rename(fresh, target);  // also replaces an empty directory
   if (made) return disk_.sync_directory(fs::path(target).parent_path());
   if (const Result<Void> removed = remove_tree(disk_, fresh); !removed)
-    log_.warning("{} is left over: {}", fresh, describe(removed.error()));
+    log_.warning("cannot remove the incomplete export {}: {}; remove it by hand", fresh,
+                 describe(removed.error()));
   return made;
 }
 

@@ -1,4 +1,4 @@
-// Reading glusterd's directory, and mending what a crash left.
+// Reads the working directory at startup and repairs what a crash left incomplete.
 #include <fmt/format.h>
 #include <sys/stat.h>
 
@@ -41,7 +41,7 @@ Result<ClusterState> Store::load(const Gfid& fresh_node) {
     const Result<Void> loaded = load_volume(state, name);
     if (loaded) continue;
     if (!ops_.is_journaled()) return std::unexpected(loaded.error());
-    log_.warning("{}; volume {} is written anew from the pool's journal", describe(loaded.error()),
+    log_.warning("{}; volume {} is regenerated from the pool's journal", describe(loaded.error()),
                  name);
   }
   return state;
@@ -71,7 +71,8 @@ Result<Void> Store::load_identity(ClusterState& state, const Gfid& fresh_node) {
   if (const std::string* uuid = find_value(pairs, "UUID")) {
     const auto node = Gfid::parse(*uuid);
     if (!node || node->is_null()) {
-      return fail(Errno::inval, "glusterd", fmt::format("{}: UUID={} is no UUID", file, *uuid));
+      return fail(Errno::inval, "glusterd",
+                  fmt::format("{}: UUID={} is not a valid UUID", file, *uuid));
     }
     state.node = *node;
   }
@@ -133,7 +134,7 @@ Result<Void> Store::load_peers(ClusterState& state) {
   return Void{};
 }
 
-// Snapshots are kept, not served: the count keeps their origin from being deleted.
+// Snapshots are preserved but not served. Their count prevents the deletion of the origin volume.
 Result<Void> Store::load_snapshots(ClusterState& state) {
   TRY(const std::vector<std::string> snapshots, list_directory(path("snaps")));
   for (const std::string& snapshot : snapshots) {
@@ -156,8 +157,8 @@ Result<Void> Store::load_volume(ClusterState& state, const std::string& name) {
   const std::string directory = volume_path(name);
   Result<std::string> text = read_file(directory + "/info");
   if (!text && text.error() == Errno::noent) {
-    // Left by a GlusterFS that stopped while it made or deleted the volume.
-    log_.warning("{} has no info file and is not taken for a volume; remove it", directory);
+    // GlusterFS leaves such a directory if it stops while creating or deleting the volume.
+    log_.warning("{} has no info file and is ignored; remove the directory", directory);
     return Void{};
   }
   if (!text) return std::unexpected(text.error());
@@ -179,16 +180,19 @@ Result<Void> Store::load_volume(ClusterState& state, const std::string& name) {
   }
   if (record.volume.bricks.empty() ||
       record.volume.bricks.size() % group_size(record.volume) != 0) {
-    return fail(Errno::inval, "glusterd",
-                fmt::format("{}/info: {} bricks make no whole groups of {}", directory,
-                            record.volume.bricks.size(), group_size(record.volume)));
+    return fail(
+        Errno::inval, "glusterd",
+        fmt::format(
+            "{}/info: the brick count {} is not a positive multiple of the subvolume size {}",
+            directory, record.volume.bricks.size(), group_size(record.volume)));
   }
   TRY_VOID(repair_volume(state, record));
   state.volumes.emplace(name, std::move(record));
   return Void{};
 }
 
-// cksum is written last: when it fits, everything else is up to date, but for a copy after a power loss.
+// cksum is written last, so a matching cksum means that the other files are current. That does not
+// hold for unsynced files after a power loss, so in a pool the volfiles are compared as well.
 Result<Void> Store::repair_volume(const ClusterState& state, const VolumeRecord& record) {
   const std::string directory = volume_path(record.volume.name);
   TRY(const std::string info, read_file(directory + "/info"));
@@ -204,7 +208,7 @@ Result<Void> Store::repair_volume(const ClusterState& state, const VolumeRecord&
     }
   }
   if (is_whole) return Void{};
-  log_.info("volume {}: completing files that were cut off or are missing", record.volume.name);
+  log_.info("volume {}: regenerating incomplete or missing volfiles", record.volume.name);
   return write_derived(state, record, info);
 }
 

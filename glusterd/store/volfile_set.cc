@@ -1,3 +1,4 @@
+// Generates the volfiles of a volume and resolves GETSPEC keys.
 #include "glusterd/store/volfile_set.h"
 
 #include <fmt/format.h>
@@ -38,7 +39,7 @@ std::string client_file(const Volume& volume, const VolfileId& id, bool is_trust
   return client_volfile_name(volume, has_secret, transport_of(volume, id));
 }
 
-// The file name decides, not the kind of key: the key of a brick can spell any file of the volume.
+// The file name decides, not the kind of key, because a brick key can name any file of the volume.
 VolfilePlace place_of_file(const Volume& volume, std::string file) {
   const bool is_public = file == client_volfile_name(volume, false, VolumeTransport::tcp) ||
                          file == client_volfile_name(volume, false, VolumeTransport::rdma);

@@ -1,4 +1,4 @@
-// The volfiles that a volume has in its directory.   source  `spec/volfiles.md` §3
+// The volfiles in a volume's directory, and the mapping from GETSPEC keys to those files.
 #pragma once
 
 #include <map>
@@ -12,29 +12,30 @@
 
 namespace ashlar::glusterd {
 
-/// File name, text.
+/// Maps file names to volfile text.
 using VolfileSet = std::map<std::string, std::string>;
 
-/// Every volfile of the volume as seen from `node`.
-/// cost  one graph for each brick and kind of client
+/// Generates every volfile of the volume for the node `node`.
+/// cost  one graph for each brick and each kind of client
 VolfileSet make_volfiles(const Volume& volume, const Gfid& node,
                          std::string_view working_directory);
 
-/// "path-with-dashes", without the leading one.
+/// Turns "/a/b" into "a-b".
 std::string dashed_path(std::string_view path);
 
-/// Where GETSPEC finds the text for a key.
-/// directory  below the working directory, "vols/VOL"      file  name in it
-/// is_public  the file is the ordinary client's, the only kind without the volume's credentials
+/// The location of a volfile.
+/// directory  relative to the working directory, such as "vols/VOL"
+/// file       the name in that directory
+/// is_public  it is the ordinary client volfile, the only kind without the volume's credentials
 struct VolfilePlace {
   std::string directory;
   std::string file;
   bool is_public = false;
 };
 
-/// Where GETSPEC looks for the text of `key`, best place first; empty when no volume fits.
-/// is_trusted  the asker is root on this node
-/// source      `spec/wire.md` §4.2 (key forms), `spec/volfiles.md` §3
+/// Returns the files that GETSPEC tries for `key`, in order. The list is empty if no volume
+/// matches. docs/internals/glusterd.md lists the key forms.
+/// is_trusted  the caller is root on this node
 std::vector<VolfilePlace> volfile_places(const std::map<std::string, VolumeRecord>& volumes,
                                          std::string_view key, bool is_trusted);
 

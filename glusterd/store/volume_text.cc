@@ -1,3 +1,4 @@
+// Prints and parses a volume's `info` file and its brick files.
 #include "glusterd/store/volume_text.h"
 
 #include <fmt/format.h>
@@ -8,7 +9,7 @@
 namespace ashlar::glusterd {
 namespace {
 
-// 1 and 3 as GlusterFS had them until release 6.
+// The codes 1 and 3 are those that GlusterFS used for striped volumes until release 6.
 constexpr std::uint32_t type_code(VolumeType type, bool is_striped) {
   switch (type) {
     case VolumeType::replicate:
@@ -33,7 +34,7 @@ class Writer {
   KeyValues pairs_;
 };
 
-// Lines of `info` that are no options; bricks are told by their prefix.
+// Keys of `info` that are not volume options. Brick keys are recognized by their prefix.
 constexpr std::array<std::string_view, 21> info_keys = {
     "type",
     "count",
@@ -62,7 +63,7 @@ std::string leaf_prefix(const Volume& volume) {
   return volume.leaf_prefix.empty() ? volume.name : volume.leaf_prefix;
 }
 
-// A reader of one file that remembers the first thing wrong with it.
+// Reads the values of one file and remembers the first error.
 class Reader {
  public:
   Reader(const KeyValues& pairs, std::string_view file) : pairs_(pairs), file_(file) {}
@@ -95,8 +96,8 @@ class Reader {
     const std::string value = text(key);
     const auto uuid = Gfid::parse(value);
     if (uuid) return *uuid;
-    record_error(
-        Error(Errno::inval, "glusterd", fmt::format("{}: {}={} is no UUID", file_, key, value)));
+    record_error(Error(Errno::inval, "glusterd",
+                       fmt::format("{}: {}={} is not a valid UUID", file_, key, value)));
     return {};
   }
   void wrong(std::string_view key, std::string_view why) {
@@ -161,7 +162,7 @@ void read_identity(Reader& in, Volume& volume) {
   volume.snapshots_max = in.number_or("snap-max-hard-limit", 256);
 }
 
-// The file name under `bricks/` comes from a file that anybody may have edited.
+// The name comes from `info`, which may have been edited by hand, and becomes part of a path.
 Result<Void> check_file_name(std::string_view name, std::string_view file) {
   if (!name.empty() && name.find('/') == std::string_view::npos && name.front() != '.') {
     return Void{};
@@ -295,8 +296,8 @@ Result<ParsedBrick> parse_brick(std::string_view text, std::string_view file) {
   TRY_VOID(in.outcome());
   if (brick.host.empty() || !brick.path.starts_with('/')) {
     return fail(Errno::inval, "glusterd",
-                fmt::format("{}: hostname={} path={} is no HOST and absolute path", file,
-                            brick.host, brick.path));
+                fmt::format("{}: hostname={} path={} must be a host name and an absolute path",
+                            file, brick.host, brick.path));
   }
   return parsed;
 }

@@ -1,4 +1,4 @@
-// A volume's files below vols/VOLUME, as text.   source  `spec/glusterd.md` §3, §4
+// The text formats of the files below vols/VOLUME. See docs/internals/glusterd.md.
 #pragma once
 
 #include <map>
@@ -13,13 +13,13 @@ namespace ashlar::glusterd {
 /// The text of `info`.
 std::string print_volume_info(const VolumeRecord& record);
 
-/// The text of a brick's file below `bricks/`. `port`: where it listens or listened, 0 for never.
+/// The text of a brick's file in `bricks/`. `port` is its current or last port, 0 if it never ran.
 std::string print_brick(const VolumeRecord& record, const Brick& brick, std::uint16_t port);
 
-/// The same for a thin-arbiter, the `index`-th.
+/// The same for the thin-arbiter of replica set `index`.
 std::string print_thin_arbiter(const VolumeRecord& record, std::size_t index);
 
-/// What `info` says, and which brick files it names. The bricks are not yet filled in.
+/// The contents of `info`. The record has no bricks yet; they are in the files named here.
 struct ParsedInfo {
   VolumeRecord record;
   std::vector<std::string> brick_files;

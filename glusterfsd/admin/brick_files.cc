@@ -1,3 +1,4 @@
+// Runs administrative fops on the brick's own graph.
 #include "glusterfsd/admin/brick_files.h"
 
 #include <fmt/format.h>

@@ -1,3 +1,4 @@
+// Administrative operations on a brick's files: resolve paths, clear locks and blame new replicas.
 #pragma once
 
 #include <string>
@@ -8,26 +9,30 @@
 
 namespace ashlar {
 
-/// The xlator that a brick's clients get: the one below protocol/server, or the top.
+/// The translator that serves a brick's clients: the child of protocol/server, or else the top.
 Xlator& brick_xlator(Graph& graph);
 
-/// Walks down from the root. Suspends. errors  inval: the path is not absolute · those of lookup
+/// Resolves a path from the root. Suspends.
+/// errors  inval: the path is not absolute · those of lookup
 Result<InodePtr> find_path(Graph& graph, std::string_view path);
 
-/// A path of the object in the volume, or "<gfid:…>" when the storage does not know any. Suspends.
+/// Returns a path of the object in the volume, or "<gfid:…>" if none is known. Suspends.
 std::string path_of(Graph& graph, const Gfid& gfid);
 
-/// What `volume clear-locks` is to clear (`spec/wire.md` §6, glusterfs.clrlk).
-/// kind  blocked, granted or all      type  inode, entry or posix      range  or basename, or ""
+/// The arguments of `volume clear-locks`, which become the virtual xattr glusterfs.clrlk.*.
+/// kind   blocked, granted or all
+/// type   inode, entry or posix
+/// range  a byte range, a base name for entry locks, or empty
 struct LocksToClear {
   std::string path, kind, type, range;
 };
 
-/// Clears them and gives the sentence about it. Suspends.
+/// Clears the locks and returns the summary of features/locks. Suspends.
 /// errors  those of find_path and getxattr
 Result<std::string> clear_locks(Graph& graph, const LocksToClear& what);
 
-/// The brick notes that copies of its group are empty: one change of everything on each of their `counters`. Suspends.
+/// Records that other replicas of this brick's set are empty: adds all_changes() to each of the
+/// root's pending xattrs in `counters`. Suspends.
 /// errors  those of xattrop
 Result<Void> blame_replicas(Graph& graph, const std::vector<std::string>& counters,
                             bool is_granular);

@@ -1,3 +1,4 @@
+// Authorizes and dispatches the requests that glusterd sends to the control socket.
 #include "glusterfsd/admin/brick_ops.h"
 
 #include <fmt/format.h>
@@ -24,8 +25,8 @@ Result<Json> question_of(const msg::BrickOpRequest& request) {
   return fail(Errno::inval, "brick", "the request has no question; is glusterd of this release?");
 }
 
-/// Waits until the new option, which comes with the volfile, is in force. Suspends.
-/// errors  timedout: it did not come
+/// Waits until the barrier option, which arrives with the new volfile, is in effect. Suspends.
+/// errors  timedout: the volfile did not arrive
 Result<Void> await_barrier(const Graph& graph, bool is_up) {
   constexpr Nanos wait_max = std::chrono::seconds(10), pause = std::chrono::milliseconds(5);
   const auto holds = [&](const XlatorSpec& one) {
@@ -36,7 +37,8 @@ Result<Void> await_barrier(const Graph& graph, bool is_up) {
   const Nanos end = graph.lane().now() + wait_max;
   while (std::ranges::none_of(graph.spec(), holds)) {
     if (graph.lane().now() >= end)
-      return fail(Errno::timedout, "brick", "it did not hear of the barrier");
+      return fail(Errno::timedout, "brick",
+                  "the volfile with the new barrier setting did not arrive within 10 s");
     if (this_fiber::sleep_for(pause) == Wake::canceled) return fail(Errno::canceled);
   }
   return Void{};
@@ -70,7 +72,7 @@ void BrickOps::serve(IncomingCall& call) {
   const bool is_terminate = call.procedure() == msg::terminate;
   msg::BrickOpReply reply;
   if (Result<Json> json = is_terminate ? Json::object() : answer(call.procedure(), *request)) {
-    // Names of files may be any bytes.
+    // File names may contain any bytes, so invalid UTF-8 is replaced.
     reply.output.dict.set_text(DictKey("answer"),
                                json->dump(-1, ' ', false, Json::error_handler_t::replace));
   } else {
@@ -104,7 +106,8 @@ Result<Json> BrickOps::answer(std::uint32_t procedure, const msg::BrickOpRequest
             fmt::format("brick operation {} of {} is not supported yet", procedure, request.name));
     }
   } catch (const Json::exception& error) {
-    return fail(Errno::inval, "brick", fmt::format("the question is wrong: {}", error.what()));
+    return fail(Errno::inval, "brick",
+                fmt::format("invalid request from glusterd: {}", error.what()));
   }
 }
 

@@ -1,3 +1,4 @@
+// BrickOps: the control socket of a brick, self-heal or rebalance process.
 #pragma once
 
 #include <functional>
@@ -9,26 +10,26 @@
 
 namespace ashlar {
 
-/// What glusterd asks of this process over its unix socket: the program "Gluster Brick operations"
-/// (`spec/wire.md` §9.4). Question and answer are JSON objects, as texts in the dicts' keys
-/// "question" and "answer"; answers have the fields of `docs/internals/cli-protocol.md`.
+/// Serves the RPC program "Gluster Brick operations" on a unix socket. Request and reply are JSON
+/// objects, stored as text under the dict keys "question" and "answer". The replies have the fields
+/// listed in docs/internals/cli-protocol.md.
 ///
 /// | procedure       | question |
 /// |-----------------|----------|
-/// | terminate       | – ; the process ends |
+/// | terminate       | – ; the process exits |
 /// | brick_status    | what: clients, client-list, mem, inode, fd, callpool |
 /// | xlator_info     | action profile: info, peek |
 /// | xlator_info     | action top: what, list_count, block_size, block_count |
-/// | xlator_op       | action heal: op; of self-heal daemons |
-/// | xlator_op       | action rebalance: op status, stop; of rebalance processes |
+/// | xlator_op       | action heal: op (self-heal daemons) |
+/// | xlator_op       | action rebalance: op status, stop (rebalance processes) |
 /// | brick_operation | action statedump |
-/// | brick_operation | action barrier: is_up; answers when it is |
+/// | brick_operation | action barrier: is_up; replies once it is in effect |
 /// | brick_operation | action clear-locks: path, kind, type, opts |
-/// | brick_operation | action blame: counters, is_granular; of copies that are new; answers has_noted |
+/// | brick_operation | action blame: counters, is_granular; the reply has `has_noted` |
 class BrickOps final : private Program {
  public:
-  /// What the process does for them. `graph`: the graph in force, or nullptr; does not suspend, as
-  /// `terminate`. `dump` writes a statedump and may suspend.
+  /// Callbacks into the process. `graph` returns the active graph or nullptr. `dump` writes a
+  /// statedump and may suspend; the other two must not suspend.
   struct Process {
     std::function<Graph*()> graph;
     std::function<void()> terminate;

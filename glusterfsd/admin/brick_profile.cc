@@ -1,3 +1,4 @@
+// Converts the counters of debug/io-stats to JSON, and measures disk throughput for `volume top`.
 #include "glusterfsd/admin/brick_profile.h"
 
 #include <fcntl.h>
@@ -68,7 +69,8 @@ Json files_json(Graph& graph, const ProfileSource& source, TopKind kind, std::si
   return files;
 }
 
-/// Blocks to write to a new file without a name, and perhaps to read again.
+/// A throughput test: write blocks to an unnamed temporary file, and read them back if `reads` is
+/// set.
 struct Measure {
   std::string directory;
   std::size_t block_size;
@@ -89,7 +91,7 @@ Result<Void> move_blocks(const Measure& measure, int fd, bool reads) {
   return Void{};
 }
 
-/// How long it takes. ns
+/// Returns the duration of the writes, or of the reads in a read test.
 Result<Nanos> measure_blocks(const Measure& measure, Lane& lane) {
   return offload([&]() -> Result<Nanos> {
     const int fd = ::open(measure.directory.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
@@ -114,7 +116,7 @@ Result<Void> add_throughput(Graph& graph, const Measure& measure, Json& answer) 
   const double time_us = std::max(static_cast<double>(took.count()) / 1e3, 1e-3);
   const auto bytes = static_cast<double>(measure.block_size * measure.block_count);
   answer["time_us"] = time_us;
-  answer["throughput"] = bytes / time_us;  // bytes a microsecond are MB a second
+  answer["throughput"] = bytes / time_us;  // bytes per microsecond equal MB/s
   return Void{};
 }
 

@@ -1,3 +1,4 @@
+// A brick's replies to `volume profile` and `volume top`.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -7,15 +8,16 @@
 
 namespace ashlar {
 
-/// What `volume profile V info` shows of this brick (`docs/internals/cli-protocol.md`, Profile without
-/// name). question  info: all, incremental, cumulative, clear · peek
-/// errors  opnotsupp: the graph counts nothing
+/// Returns this brick's Profile (docs/internals/cli-protocol.md), without its name.
+/// question  `info` (all, incremental, cumulative or clear) and `peek`
+/// errors    opnotsupp: the graph has no debug/io-stats
 Result<nlohmann::json> brick_profile(Graph& graph, const nlohmann::json& question);
 
-/// What `volume top` shows of this brick (Top without name). With block sizes it measures how fast
-/// the brick's file system reads or writes. Suspends.
-/// directory  of the brick      question  what, list_count, block_size, block_count
-/// errors  as brick_profile; of the measuring: those of the file system
+/// Returns this brick's Top, without its name. If a block size is given, it also measures the read
+/// or write throughput of the brick's file system. Suspends.
+/// directory  the brick's directory
+/// question   `what`, `list_count`, `block_size` and `block_count`
+/// errors     as brick_profile · errno of the file system during the measurement
 Result<nlohmann::json> brick_top_lists(Graph& graph, const std::string& directory,
                                        const nlohmann::json& question);
 

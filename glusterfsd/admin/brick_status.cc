@@ -1,3 +1,4 @@
+// Reports a process's clients, memory, inodes, open files and pending calls.
 #include "glusterfsd/admin/brick_status.h"
 
 #include <fmt/format.h>
@@ -45,7 +46,7 @@ Json memory_json() {
           {"keepcost", 0}};
 }
 
-// There is one table; GlusterFS, too, shows it with the first connection.
+// A brick has one inode table. As in GlusterFS, it is shown with the first connection.
 Json inode_tables_json(Graph& graph) {
   const InodeTable& inodes = graph.inodes();
   Json tables = Json::array();
@@ -74,7 +75,7 @@ Json fd_tables_json(const Graph& graph) {
   return tables;
 }
 
-// A call has one stack here: the frame of the brick that works on it.
+// A call has no per-translator frames here, so it is shown with one frame: the top of the graph.
 Json calls_json(const Graph& graph) {
   Json calls = Json::array();
   for (const ConnectedClient& client : clients_of(graph)) {

@@ -1,3 +1,4 @@
+// A process's reply to the detailed forms of `volume status`.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -7,8 +8,9 @@
 
 namespace ashlar {
 
-/// The field of `volume status V WHAT` for this process (`docs/internals/cli-protocol.md`, Node).
-/// errors  inval: no such `what`
+/// Returns the field that `volume status VOLUME WHAT` adds to this process's Node
+/// (docs/internals/cli-protocol.md).
+/// errors  inval: `what` is unknown
 Result<nlohmann::json> brick_status(Graph& graph, const std::string& what);
 
 }  // namespace ashlar

@@ -1,3 +1,4 @@
+// Lists the gfids in a brick's heal indices.
 #include "glusterfsd/admin/heal_index.h"
 
 #include <fmt/format.h>
@@ -9,19 +10,19 @@
 namespace ashlar {
 namespace {
 
-// More would not fit into one answer; who has so many wants their number.
+// More entries would not fit into one reply. For a larger backlog, heal-count gives the number.
 constexpr std::size_t entries_max = 50000;
 constexpr std::uint32_t readdir_bytes = 1 << 16;
-/// One brick's index, through its leaf.
+/// Reads one brick's indices through its protocol/client.
 class IndexReader {
  public:
   IndexReader(Graph& graph, Xlator& leaf) : graph_(graph), leaf_(leaf) {}
 
-  /// The objects named in any of the three directories, each once.
+  /// Returns the distinct gfids in the three index directories.
   Result<std::vector<Gfid>> read() {
     for (const KeyName& list : index_keys::lists) {
       Result<Void> added = add(list.text);
-      // A brick that never had such a change lacks the directory.
+      // A brick that never recorded such a change does not have the directory.
       if (!added && added.error() != Errno::noent && added.error() != Errno::stale &&
           added.error() != Errno::nodata)
         return std::unexpected(added.error());

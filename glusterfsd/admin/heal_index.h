@@ -1,4 +1,4 @@
-// The indices of a volume's bricks, as the heal tool reads them.
+// Reads the heal indices of a volume's bricks through the self-heal daemon's graph.
 #pragma once
 
 #include <vector>
@@ -7,20 +7,23 @@
 
 namespace ashlar {
 
-/// As whom the heal tool asks.
+/// A call with the special pid of GlusterFS's heal tool.
 inline Call heal_tool_call() { return {.pid = pids::heal_info}; }
 
-/// cost  1 round trip. Suspends. errors  what `xlator` says
+/// Reads an xattr through `xlator`. Suspends.
+/// cost    1 round trip
+/// errors  those of getxattr
 Result<Dict> get_xattr(Xlator& xlator, const InodePtr& inode, std::string_view name,
                        const Dict& xdata = {});
 
-/// The replica groups of a heal daemon's graph.
-/// errors  opnotsupp: a group of another kind
+/// Returns the replicate or disperse subvolumes of a self-heal daemon's graph.
+/// errors  opnotsupp: a subvolume has another type
 Result<std::vector<Xlator*>> replica_sets(Graph& graph);
 
-/// The objects that the index of the brick behind `leaf` names in any of its three directories,
-/// each once; the first 50,000 of each. cost  3 round trips for each directory. Suspends.
-/// errors  the brick's
+/// Returns the distinct gfids in the three index directories of the brick behind `leaf`. It stops
+/// reading after about 50,000 entries. Suspends.
+/// cost    3 round trips for each directory
+/// errors  those of the brick
 Result<std::vector<Gfid>> indexed_objects(Graph& graph, Xlator& leaf);
 
 }  // namespace ashlar

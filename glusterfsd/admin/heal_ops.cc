@@ -1,4 +1,4 @@
-// What bricks' indices and replicate tell of heals that are due. source  `spec/cluster.md` §3.13
+// Launches heals, and reports pending heals and crawl statistics for each brick.
 #include "glusterfsd/admin/heal_ops.h"
 
 #include <fmt/format.h>
@@ -28,7 +28,7 @@ std::string path_on(Graph& graph, Xlator& leaf, const Gfid& gfid) {
                                         : fmt::format("<gfid:{}>", gfid.text());
 }
 
-/// "heal", "split-brain", "possibly-healing"; empty when nothing is to be done.
+/// Returns "heal", "split-brain" or "possibly-healing", or an empty string if no heal is needed.
 Result<std::string> state_of(Graph& graph, Xlator& group, const Gfid& gfid) {
   TRY(const Dict dict, get_xattr(group, graph.inodes().intern(gfid), heal_names::info));
   const std::string_view text = dict.get_text(heal_names::state).value_or("");
@@ -42,7 +42,8 @@ Result<Json> entries_of(Graph& graph, Xlator& group, Xlator& leaf) {
   Json entries = Json::array();
   for (const Gfid& gfid : gfids) {
     Result<std::string> state = state_of(graph, group, gfid);
-    // Gone since it was noted: the daemon drops it from the index. Else nobody knows: show it.
+    // Skip a deleted file; the daemon drops it from the index. After any other error the state is
+    // unknown, so the file is listed.
     if (!state && (state.error() == Errno::noent || state.error() == Errno::stale)) continue;
     if (state && state->empty()) continue;
     entries.push_back({{"gfid", gfid.text()},
@@ -52,7 +53,7 @@ Result<Json> entries_of(Graph& graph, Xlator& group, Xlator& leaf) {
   return entries;
 }
 
-/// The root directory stands for all that an unverified brick may have lost.
+/// The root directory represents everything that an unverified brick may have lost.
 void add_unverified_root(Json& entries) {
   const std::string root = Gfid::root().text();
   auto entry =
@@ -67,7 +68,7 @@ Result<Json> brick_info(Graph& graph, Xlator& group, Xlator& leaf) {
   Lookup lookup{.loc = Loc::of(graph.inodes().root())};
   if (const Result<Lookup::Reply> root = leaf.fop(call, lookup); !root)
     return std::unexpected(root.error());
-  // Asked first: the brick is declared verified only after its index has the work that is left.
+  // Read this first: a brick is declared verified only after its index lists the remaining work.
   const Result<Dict> unverified =
       get_xattr(leaf, graph.inodes().root(), recovery_keys::unverified_since.text);
   if (!unverified && unverified.error() != Errno::nodata && unverified.error() != Errno::opnotsupp)
@@ -84,8 +85,8 @@ Result<Json> brick_count(Graph& graph, Xlator&, Xlator& leaf) {
   return Json{{"count", *count}};
 }
 
-/// Asks for the size of the index. A brick that was started just now is not connected yet: waits
-/// for it until then (lane time). Suspends
+/// Reads the size of the index. A brick that has just started may not be connected yet, so this
+/// retries up to the lane time `until`. Suspends.
 Result<Dict> await_index_count(Graph& graph, Xlator& leaf, Nanos until) {
   for (;;) {
     Result<Dict> answer = get_xattr(leaf, graph.inodes().root(), index_count);
@@ -95,8 +96,8 @@ Result<Dict> await_index_count(Graph& graph, Xlator& leaf, Nanos until) {
   }
 }
 
-/// Tells each group to heal what its bricks' indices name, or everything; it does so by and by.
-/// errors  notconn: a brick is down; what can be healed without it is healed
+/// Starts an index or full heal on each subvolume, and does not wait for it.
+/// errors  notconn: a brick is down; the other bricks are still healed
 Result<Json> launch_heal(Graph& graph, std::string_view what) {
   TRY(const std::vector<Xlator*> groups, replica_sets(graph));
   const Nanos until = graph.lane().now() + std::chrono::seconds(5);
@@ -111,7 +112,7 @@ Result<Json> launch_heal(Graph& graph, std::string_view what) {
   return outcome;
 }
 
-/// As ctime(3) has it.
+/// Formats the time as ctime(3) does.
 std::string local_time_text(std::int64_t seconds) {
   char text[64] = {};
   const std::time_t time = seconds;

@@ -1,3 +1,4 @@
+// The self-heal daemon's side of `volume heal`.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -6,10 +7,10 @@
 
 namespace ashlar {
 
-/// What glusterd asks of a self-heal daemon: `{"action":"heal", "op":n}`, see
-/// `docs/internals/cli-protocol.md`. Suspends.
-/// cost    op 3: for each brick 1 + 3 (index) round trips and 2 for each object in an index
-/// errors  opnotsupp: an operation that is not built · what a graph without copies says
+/// Executes glusterd's request `{"action":"heal", "op":n}`; see docs/internals/cli-protocol.md.
+/// Suspends.
+/// cost    for op 3: 1 + 3 (index) round trips for each brick, and 2 for each index entry
+/// errors  opnotsupp: the operation is unknown, or the graph is neither replicated nor dispersed
 Result<nlohmann::json> answer_heal_question(Graph& graph, const nlohmann::json& question);
 
 }  // namespace ashlar

@@ -1,4 +1,4 @@
-// volume heal split-brain: which copy is right, as the operator says. source  `spec/cli.md` §15
+// Resolves split brains by the policy or the source brick that the administrator chose.
 #include "glusterfsd/admin/heal_split_brain.h"
 
 #include <fmt/format.h>
@@ -22,12 +22,12 @@ class Resolver {
     if (!child.empty()) xdata_.set_text(DictKey(heal_names::child), std::move(child));
   }
 
-  /// Null when the group does not have the file. A name that leads to different objects is settled
-  /// on the way: `was_healed`.
+  /// Returns null if the replica set does not have the file. The lookups resolve any gfid split
+  /// brain on the path, and set `was_healed` if they do.
   Result<InodePtr> find(Xlator& group, std::string_view path, bool& was_healed) const {
     if (path.starts_with(gfid_prefix)) {
       const auto gfid = Gfid::parse(std::string(path.substr(gfid_prefix.size())));
-      if (!gfid) return fail(Errno::inval, {}, "it is no gfid");
+      if (!gfid) return fail(Errno::inval, {}, "the text after \"gfid:\" is not a valid gfid");
       return look_up(group, Loc::of(graph_.inodes().intern(*gfid)), was_healed);
     }
     InodePtr inode = graph_.inodes().root();
@@ -41,7 +41,7 @@ class Resolver {
     return inode;
   }
 
-  /// Empty when it is healed.
+  /// Heals the file. Returns the reason for a failure, or an empty string.
   std::string heal(Xlator& group, const InodePtr& inode) const {
     const Result<Dict> answer = get_xattr(group, inode, heal_names::split_brain, xdata_);
     if (!answer) return describe(answer.error());
@@ -56,7 +56,7 @@ class Resolver {
     if (!found && (found.error() == Errno::noent || found.error() == Errno::stale))
       return InodePtr();
     if (!found) return std::unexpected(found.error());
-    // Of a name that distribute has put elsewhere only a pointer is here.
+    // A linkto file: distribute stores the real file on another subvolume.
     if (found->stat.is_regular() && (found->stat.mode & 07777) == S_ISVTX && found->stat.size == 0)
       return InodePtr();
     was_healed = was_healed || found->xdata.contains(heal_names::gfid_message);
@@ -73,7 +73,7 @@ Json file_result(std::string name, const std::string& failure) {
   return file;
 }
 
-/// A directory is in every group, a file in one.
+/// A directory exists in every replica set, a file in only one.
 Result<Json> resolve_file(const Resolver& resolver, const std::vector<Xlator*>& groups,
                           const std::string& file) {
   bool is_known = false, was_healed = false;

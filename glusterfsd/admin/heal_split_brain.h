@@ -1,3 +1,4 @@
+// The self-heal daemon's side of `volume heal VOLUME split-brain`.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -7,11 +8,11 @@
 
 namespace ashlar {
 
-/// Ends split brains as the operator says: of `file` ("/path/in/volume" or "gfid:UUID"), or,
-/// without one, of all objects that the index of the source brick names. The brick is the
-/// `child`-th of the `group`-th replica group. Answers `{"files":[{name, failure?}, ...]}`. cost a
-/// lookup for each part of the path, a look and a heal for each object. Suspends. errors  noent,
-/// telling the file: it is nowhere · inval: no such group or brick
+/// Resolves split brains by the policy `op`. The request's `file` is "/path/in/volume" or
+/// "gfid:UUID". Without a file, every entry in the source brick's index is resolved. The source is
+/// brick `child` of replica set `group`. Returns `{"files":[{name, failure?}, ...]}`. Suspends.
+/// cost    a lookup for each path component, and an inspection and a heal for each file
+/// errors  noent: no replica set has the file · inval: no such replica set or brick
 Result<nlohmann::json> resolve_split_brain(Graph& graph, HealOp op, const nlohmann::json& question);
 
 }  // namespace ashlar

@@ -1,4 +1,4 @@
-// How the rebalance stands that distribute carries out in this process.
+// Reads the progress of the rebalance that distribute runs in this process, or stops it.
 #include "glusterfsd/admin/rebalance_ops.h"
 
 #include <algorithm>
@@ -19,7 +19,7 @@ Result<nlohmann::json> answer_rebalance_question(Graph& graph, const nlohmann::j
   Getxattr ask{.loc = Loc::of(graph.inodes().root()), .name_ = name};
   TRY(const Getxattr::Reply reply, (*dht)->fop(call, ask));
   const auto text = reply.dict.get_text(name);
-  // Before every subvolume has said whether it is there the work does not begin.
+  // The rebalance does not begin until every subvolume has reported up or down.
   if (!text)
     return nlohmann::json{{"status", 0},   {"files", 0},   {"size", 0},      {"lookups", 0},
                           {"failures", 0}, {"skipped", 0}, {"runtime", 0.0}, {"time_left", 0}};

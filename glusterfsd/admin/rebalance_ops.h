@@ -1,3 +1,4 @@
+// The rebalance process's side of `volume rebalance` and `volume remove-brick`.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -6,9 +7,10 @@
 
 namespace ashlar {
 
-/// What glusterd asks of a rebalance process: `{"action":"rebalance", "op":"status"}`, or "stop",
-/// see `docs/internals/cli-protocol.md`. Suspends; cost 0 round trips
-/// errors  opnotsupp: the process does not rebalance
+/// Executes glusterd's request `{"action":"rebalance", "op":"status"}`, or "stop"; see
+/// docs/internals/cli-protocol.md. Suspends.
+/// cost    0 round trips
+/// errors  opnotsupp: the graph has no cluster/distribute
 Result<nlohmann::json> answer_rebalance_question(Graph& graph, const nlohmann::json& question);
 
 }  // namespace ashlar

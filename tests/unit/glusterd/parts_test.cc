@@ -133,7 +133,7 @@ TEST(Fields, GiveWhatIsThereAndNameWhatIsWrong) {
   EXPECT_EQ(fields.object("client").number("pid").value(), 7);
   EXPECT_FALSE(fields.object("nothing").number("pid"));
   for (const Outcome<std::string>& wrong : {fields.text("count"), fields.text("nothing")})
-    EXPECT_NE(wrong.error().text.find("missing or no text"), std::string::npos);
+    EXPECT_NE(wrong.error().text.find("missing or not a text"), std::string::npos);
   EXPECT_FALSE(fields.number("name"));
   EXPECT_FALSE(fields.boolean("count"));
   EXPECT_FALSE(fields.texts("options"));

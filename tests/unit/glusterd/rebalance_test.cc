@@ -124,7 +124,7 @@ TEST_F(RebalanceTasks, NoShareBeginsWithAnOldConfiguration) {
     const auto request = job_request(later, removal(), lead_node, JobAction::work);
     const auto told = parts_->rebalances.serve_job(request.args);
     ASSERT_FALSE(told);
-    EXPECT_EQ(told.error().text, "the last change of volume v has not come here yet");
+    EXPECT_EQ(told.error().text, "this node has not yet received the latest change of volume v");
   });
 }
 

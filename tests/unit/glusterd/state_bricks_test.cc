@@ -1,5 +1,5 @@
-// Volumes that are made in their forms, grow, shrink, and get other bricks. Texts are recorded ones
-// (`spec/samples`), or were seen in runs of GlusterFS 10.3 on one node.
+// Volumes that are made in their forms, grow, shrink, and get other bricks. Texts are recorded ones,
+// or were seen in runs of GlusterFS 10.3 on one node.
 #include "fixtures.h"
 #include "glusterd/store/volume_text.h"
 #include "volfiles/graph_builder.h"
