@@ -57,7 +57,7 @@ namespace {
 Outcome<Void> claim_remote_directories(Services& services, const Gfid& volume_id,
                                        std::vector<Brick>& bricks, bool force) {
   TRY(const std::vector<nlohmann::json> answers,
-      services.bricks.run_on_peers("take", Volume{.name = "", .id = volume_id}, bricks,
+      services.bricks.run_on_peers(brick_action::claim, Volume{.name = "", .id = volume_id}, bricks,
                                    {{"force", force}}));
   std::size_t taken = 0;
   for (const nlohmann::json& answer : answers) {

@@ -49,7 +49,8 @@ Outcome<Void> journaled(Services& services, const Volume& volume, const std::vec
     else
       services.journal.undo(volume.id, own);
   });
-  if (const auto finished = services.bricks.run_on_peers(done ? "keep" : "undo", volume, bricks);
+  if (const auto finished = services.bricks.run_on_peers(
+          done ? brick_action::keep : brick_action::undo, volume, bricks);
       !finished)
     Log("management")
         .warning(

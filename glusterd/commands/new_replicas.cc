@@ -56,7 +56,8 @@ Outcome<Void> blame_new_replicas(Services& services, const Volume& volume,
     if (blame.counters.empty()) continue;
     TRY_VOID(blame_local(services, volume, here, blame));
     TRY_VOID(services.bricks.run_on_peers(
-        "blame", volume, all, {{"counters", blame.counters}, {"is_granular", blame.is_granular}}));
+        brick_action::blame, volume, all,
+        {{"counters", blame.counters}, {"is_granular", blame.is_granular}}));
   }
   return Void{};
 }

@@ -63,31 +63,31 @@ Outcome<Json> ask(Services& services, const RemoteBrickOp& remote_op, const Json
 Outcome<Json> execute(Services& services, RemoteBrickOp& remote_op, const Json& args) {
   const Volume& volume = remote_op.volume;
   const Brick& first = remote_op.bricks.front();
-  if (remote_op.action == "take") return claim(services, remote_op);
-  if (remote_op.action == "ask") return ask(services, remote_op, args);
-  if (remote_op.action == "online")
+  if (remote_op.action == brick_action::claim) return claim(services, remote_op);
+  if (remote_op.action == brick_action::ask) return ask(services, remote_op, args);
+  if (remote_op.action == brick_action::is_online)
     return Json{{"is_online", services.bricks.is_online(volume.name, first)}};
-  if (remote_op.action == "marked")
+  if (remote_op.action == brick_action::has_volume_id)
     return Json{{"is_marked", offload([&] { return has_volume_id(first.path); })}};
-  if (remote_op.action == "sharded")
+  if (remote_op.action == brick_action::has_shards)
     return Json{{"has_shards", offload([&] { return has_shards(remote_op.bricks); })}};
-  if (remote_op.action == "check") {
+  if (remote_op.action == brick_action::check) {
     TRY_VOID(services.bricks.check_start_local(volume, remote_op.force));
-  } else if (remote_op.action == "start") {
+  } else if (remote_op.action == brick_action::start) {
     TRY_VOID(services.bricks.start_local(volume, remote_op.bricks, remote_op.force));
     services.orphan_rollback.schedule_brick_check(volume, remote_op.bricks);
-  } else if (remote_op.action == "stop") {
+  } else if (remote_op.action == brick_action::stop) {
     services.bricks.stop_local(volume, remote_op.bricks);
-  } else if (remote_op.action == "dirty") {
+  } else if (remote_op.action == brick_action::set_dirty) {
     for (const Brick& brick : remote_op.bricks)
       TRY_VOID(offload([&] { return set_dirty_xattr(brick); }));
-  } else if (remote_op.action == "blame") {
+  } else if (remote_op.action == brick_action::blame) {
     Blame blame{.is_granular = flag_in(args, "is_granular")};
     TRY(blame.counters, Fields(args).texts("counters"));
     TRY_VOID(blame_local(services, volume, remote_op.bricks, blame));
-  } else if (remote_op.action == "keep") {
+  } else if (remote_op.action == brick_action::keep) {
     offload([&] { services.journal.keep(volume.id); });
-  } else if (remote_op.action == "undo") {
+  } else if (remote_op.action == brick_action::undo) {
     const std::vector<Brick> own = services.bricks.local_bricks(volume);
     offload([&] { services.journal.undo(volume.id, own); });
   } else {

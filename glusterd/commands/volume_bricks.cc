@@ -41,7 +41,7 @@ Outcome<Void> set_dirty(Services& services, const Volume& volume,
                         const std::vector<Brick>& bricks) {
   for (const Brick& brick : bricks)
     if (services.bricks.is_local(brick)) TRY_VOID(offload([&] { return set_dirty_xattr(brick); }));
-  TRY_VOID(services.bricks.run_on_peers("dirty", volume, bricks));
+  TRY_VOID(services.bricks.run_on_peers(brick_action::set_dirty, volume, bricks));
   return Void{};
 }
 
@@ -197,7 +197,7 @@ Outcome<Json> replace(Services& services, const Fields& fields) {
 
 bool is_claimed(Services& services, const Brick& brick) {
   if (services.bricks.is_local(brick)) return offload([&] { return has_volume_id(brick.path); });
-  const auto answers = services.bricks.run_on_peers("marked", Volume{}, {brick});
+  const auto answers = services.bricks.run_on_peers(brick_action::has_volume_id, Volume{}, {brick});
   return answers && !answers->empty() && flag_in(answers->front(), "is_marked");
 }
 

@@ -25,7 +25,7 @@ Outcome<Void> check_shards(Services& services, const Volume& before, const Volum
   constexpr const char* key = "features.shard";
   if (!is_enabled(before, key) || is_enabled(after, key)) return Void{};
   TRY(const std::vector<Json> others,
-      services.bricks.run_on_peers("sharded", before, before.bricks));
+      services.bricks.run_on_peers(brick_action::has_shards, before, before.bricks));
   const bool is_used =
       offload([&] { return has_shards(services.bricks.local_bricks(before)); }) ||
       std::ranges::any_of(others, [](const Json& node) { return flag_in(node, "has_shards"); });

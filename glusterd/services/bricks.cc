@@ -19,7 +19,7 @@ BrickProcess* Bricks::find(const std::string& volume, const Brick& brick) {
 
 bool Bricks::is_online(const std::string& volume, const Brick& brick) {
   if (!is_local(brick)) {
-    const auto answers = run_on_peers("online", Volume{.name = volume}, {brick});
+    const auto answers = run_on_peers(brick_action::is_online, Volume{.name = volume}, {brick});
     return answers && !answers->empty() && flag_in(answers->front(), "is_online");
   }
   const BrickProcess* process = find(volume, brick);
@@ -34,7 +34,7 @@ BrickProcess& Bricks::process_of(const Volume& volume, const Brick& brick) {
 
 Outcome<Void> Bricks::check_start(const Volume& volume, bool force) {
   TRY_VOID(check_start_local(volume, force));
-  TRY_VOID(run_on_peers("check", volume, volume.bricks, {{"force", force}}));
+  TRY_VOID(run_on_peers(brick_action::check, volume, volume.bricks, {{"force", force}}));
   return Void{};
 }
 
@@ -51,7 +51,7 @@ Outcome<Void> Bricks::start(const Volume& volume, const std::vector<Brick>& bric
   const std::vector<Outcome<Void>> outcomes =
       parallel(std::array{Where::local, Where::remote}, [&](Where where) -> Outcome<Void> {
         if (where == Where::local) return start_local(volume, bricks, force);
-        TRY_VOID(run_on_peers("start", volume, bricks, {{"force", force}}));
+        TRY_VOID(run_on_peers(brick_action::start, volume, bricks, {{"force", force}}));
         return Void{};
       });
   for (const Outcome<Void>& outcome : outcomes) TRY_VOID(outcome);
@@ -124,7 +124,7 @@ Result<ListenPorts> Bricks::choose_ports(VolumeTransport transport) {
 
 void Bricks::stop(const Volume& volume, const std::vector<Brick>& bricks) {
   stop_local(volume, bricks);
-  if (const auto stopped = run_on_peers("stop", volume, bricks); !stopped)
+  if (const auto stopped = run_on_peers(brick_action::stop, volume, bricks); !stopped)
     log_.error("volume {}: {}", volume.name, stopped.error().text);
 }
 
@@ -219,7 +219,7 @@ Result<nlohmann::json> Bricks::ask_one(const Volume& volume, const Brick& brick,
                                        msg::BrickOpProc procedure, const nlohmann::json& question) {
   if (!is_local(brick)) {
     const auto answers =
-        run_on_peers("ask", volume, {brick},
+        run_on_peers(brick_action::ask, volume, {brick},
                      {{"procedure", static_cast<int>(procedure)}, {"question", question}});
     if (!answers) return fail(Errno::notconn, "glusterd", answers.error().text);
     if (!answers->empty()) return answers->front();

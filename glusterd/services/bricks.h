@@ -16,6 +16,29 @@
 
 namespace ashlar::glusterd {
 
+/// The actions of a remote brick operation. The strings are sent to peers and must not change.
+namespace brick_action {
+/// These run Bricks::check_start_local, start_local, stop_local, is_online and ask on the peer.
+inline constexpr const char* check = "check";
+inline constexpr const char* start = "start";
+inline constexpr const char* stop = "stop";
+inline constexpr const char* is_online = "online";
+inline constexpr const char* ask = "ask";
+/// Prepares and claims the directories of new bricks, and returns their properties.
+inline constexpr const char* claim = "take";
+/// Confirm or roll back an earlier claim.
+inline constexpr const char* keep = "keep";
+inline constexpr const char* undo = "undo";
+/// Sets the dirty xattr on the roots of new replicas.
+inline constexpr const char* set_dirty = "dirty";
+/// Makes the bricks blame new replicas. The arguments are `counters` and `is_granular`.
+inline constexpr const char* blame = "blame";
+/// Reports whether the first brick's directory has a volume id.
+inline constexpr const char* has_volume_id = "marked";
+/// Reports whether any of the bricks has shards.
+inline constexpr const char* has_shards = "sharded";
+}  // namespace brick_action
+
 class Bricks {
  public:
   /// The arguments must outlive this object.

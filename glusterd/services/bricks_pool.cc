@@ -56,7 +56,7 @@ Outcome<std::vector<Json>> Bricks::run_on_peers(const char* action, const Volume
     }
     if (answers[i]->op_ret != 0) {
       const std::string_view what = action;
-      const bool is_check = what == "check" || what == "take";
+      const bool is_check = what == brick_action::check || what == brick_action::claim;
       return refuse(fmt::format("{} failed on {}. {}", is_check ? "Staging" : "Commit", name,
                                 answers[i]->op_errstr),
                     answers[i]->op_errno);
