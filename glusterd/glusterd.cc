@@ -66,10 +66,10 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
       cli_(services_, history_),
       listener_(
           lane, transport_options(settings), settings.working_directory, remote_connections_max(),
-          [this](Transport& transport, Newcomers::StayPtr pending) {
+          [this](Transport& transport, PendingConnections::TicketPtr pending) {
             cli_.serve(transport, std::move(pending));
           },
-          [this](std::unique_ptr<Transport> transport, Newcomers::StayPtr pending) {
+          [this](std::unique_ptr<Transport> transport, PendingConnections::TicketPtr pending) {
             pool_.serve(std::move(transport), std::move(pending));
           }) {}
 

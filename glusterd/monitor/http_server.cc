@@ -76,7 +76,7 @@ HttpServer::HttpServer(Lane& lane, Answer answer)
     : lane_(lane),
       answer_(std::move(answer)),
       pending_connections_(lane, "management",
-                           {.count_max = requests_max, .patience = request_time}) {}
+                           {.count_max = requests_max, .timeout = request_time}) {}
 
 std::string HttpServer::reply_to(std::string_view request) const {
   if (request.size() > request_bytes_max) return print_error(431, "the request is too long");
@@ -114,7 +114,7 @@ void HttpServer::accept_all(Listener& listener) {
 
 // Incomplete requests have a limit of their own. Only complete ones count against answers_max.
 void HttpServer::serve(Transport& transport) {
-  Newcomers::StayPtr pending = pending_connections_.admit(transport);
+  PendingConnections::TicketPtr pending = pending_connections_.admit(transport);
   const Result<std::string> request = receive_request(transport);
   if (!request || request->empty()) return;
   pending.reset();

@@ -73,7 +73,7 @@ class Pool {
                                   Nanos wait = std::chrono::seconds(60)) const;
   /// Serves a TLS connection from another node. `pending` is released once the peer proves to be a
   /// member. Suspends.
-  void serve(std::unique_ptr<Transport> transport, Newcomers::StayPtr pending);
+  void serve(std::unique_ptr<Transport> transport, PendingConnections::TicketPtr pending);
 
  private:
   struct InboundConnection;
@@ -82,7 +82,7 @@ class Pool {
   cli_protocol::Reply on_invite(const cli_protocol::Request& request, InboundConnection& inbound);
   cli_protocol::Reply on_join(const cli_protocol::Request& request, InboundConnection& inbound);
   void accept_link(const cli_protocol::Request& request, InboundConnection& inbound,
-                   Newcomers::StayPtr pending);
+                   PendingConnections::TicketPtr pending);
   const raft::Member* member_of(const std::string& key) const;
 
   void notify_peer_change() const;

@@ -19,7 +19,7 @@ constexpr std::size_t non_member_bytes_max = 1 << 20;
 
 }  // namespace
 
-void Pool::serve(std::unique_ptr<Transport> below, Newcomers::StayPtr pending) {
+void Pool::serve(std::unique_ptr<Transport> below, PendingConnections::TicketPtr pending) {
   if (links_.identity() == nullptr) return;
   auto transport =
       TlsTransport::start(TlsTransport::Side::server, std::move(below), links_.identity());
@@ -42,7 +42,7 @@ void Pool::serve(std::unique_ptr<Transport> below, Newcomers::StayPtr pending) {
 // joined while this node was down is unknown here, and proves that it has the pool's secret
 // instead.
 void Pool::accept_link(const Request& request, InboundConnection& inbound,
-                       Newcomers::StayPtr pending) {
+                       PendingConnections::TicketPtr pending) {
   const auto from = Gfid::parse(text_in(request.args, "from"));
   const auto to = Gfid::parse(text_in(request.args, "to"));
   const raft::Members& members = consensus_.members();

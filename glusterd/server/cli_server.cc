@@ -50,7 +50,7 @@ bool only_reads(const Operation& operation, const Request& request) {
 
 }  // namespace
 
-void CliServer::serve(Transport& transport, Newcomers::StayPtr pending) {
+void CliServer::serve(Transport& transport, PendingConnections::TicketPtr pending) {
   const bool is_remote = transport.peer().port != 0 || !transport.peer().is_privileged;
   Frames frames(transport);
   for (;;) {

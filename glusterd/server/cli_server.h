@@ -15,7 +15,7 @@ class CliServer {
 
   /// Serves requests in order until the connection closes. `pending` is released after the first
   /// request. Suspends.
-  void serve(Transport& transport, Newcomers::StayPtr pending);
+  void serve(Transport& transport, PendingConnections::TicketPtr pending);
   /// Executes one request. `is_remote` means that it came over TCP or from a user other than root;
   /// only operations with Access::read are allowed then. Suspends.
   cli_protocol::Reply answer(const cli_protocol::Request& request, bool is_remote);

@@ -79,12 +79,13 @@ void ManagementListener::serve_remote(std::unique_ptr<Transport> transport) {
         transport->peer().text, remote_count_);
   }
   ++remote_count_;
-  Newcomers::StayPtr pending = pending_connections_.admit(*transport);
+  PendingConnections::TicketPtr pending = pending_connections_.admit(*transport);
   serve(std::move(transport), std::move(pending));
   --remote_count_;
 }
 
-void ManagementListener::serve(std::unique_ptr<Transport> transport, Newcomers::StayPtr pending) {
+void ManagementListener::serve(std::unique_ptr<Transport> transport,
+                               PendingConnections::TicketPtr pending) {
   std::array<std::byte, 4096> first;
   const iovec piece{.iov_base = first.data(), .iov_len = first.size()};
   const Result<std::size_t> count = transport->receive({&piece, 1});
@@ -115,7 +116,7 @@ void ManagementListener::serve(std::unique_ptr<Transport> transport, Newcomers::
 }
 
 void ManagementListener::serve_secure(std::unique_ptr<Transport> transport,
-                                      Newcomers::StayPtr pending,
+                                      PendingConnections::TicketPtr pending,
                                       std::shared_ptr<TlsCredentials> credentials) {
   TransportOptions options = options_;
   options.tls = std::move(credentials);
@@ -125,11 +126,11 @@ void ManagementListener::serve_secure(std::unique_ptr<Transport> transport,
 }
 
 void ManagementListener::serve_rpc(std::unique_ptr<Transport> transport,
-                                   Newcomers::StayPtr pending) {
+                                   PendingConnections::TicketPtr pending) {
   const std::string name = "management:" + transport->peer().text;
   const ConnectionPtr connection(
       new Connection(lane_, std::move(transport), programs_, ConnectionOptions{}, name));
-  connection->set_newcomer(std::move(pending), Connection::KnownBy::message);
+  connection->set_pending(std::move(pending), Connection::KnownBy::message);
   const Error reason = connection->run();
   log_.debug("connection of {} ended: {}", connection->peer().text, describe(reason));
 }

@@ -21,9 +21,10 @@ class ManagementListener {
  public:
   /// Serves one CLI connection until it closes. `pending` is released after the first request; it
   /// is null for the unix socket. Suspends.
-  using ServeCli = std::function<void(Transport&, Newcomers::StayPtr pending)>;
+  using ServeCli = std::function<void(Transport&, PendingConnections::TicketPtr pending)>;
   /// The same for another node.
-  using ServeNode = std::function<void(std::unique_ptr<Transport>, Newcomers::StayPtr pending)>;
+  using ServeNode =
+      std::function<void(std::unique_ptr<Transport>, PendingConnections::TicketPtr pending)>;
 
   /// working_directory  the directory that may contain the file secure-access
   /// remote_max         the maximum number of concurrent network connections
@@ -46,9 +47,9 @@ class ManagementListener {
  private:
   void accept_all(Listener& listener);
   void serve_remote(std::unique_ptr<Transport> transport);
-  void serve(std::unique_ptr<Transport> transport, Newcomers::StayPtr pending);
-  void serve_rpc(std::unique_ptr<Transport> transport, Newcomers::StayPtr pending);
-  void serve_secure(std::unique_ptr<Transport> transport, Newcomers::StayPtr pending,
+  void serve(std::unique_ptr<Transport> transport, PendingConnections::TicketPtr pending);
+  void serve_rpc(std::unique_ptr<Transport> transport, PendingConnections::TicketPtr pending);
+  void serve_secure(std::unique_ptr<Transport> transport, PendingConnections::TicketPtr pending,
                     std::shared_ptr<TlsCredentials> credentials);
 
   Lane& lane_;
@@ -60,7 +61,7 @@ class ManagementListener {
   const Log log_{"management"};
   std::vector<Program*> programs_;
   // All clients of a large pool may connect at once.
-  Newcomers pending_connections_{lane_, "management", {.count_max = 2048}};
+  PendingConnections pending_connections_{lane_, "management", {.count_max = 2048}};
   std::size_t remote_count_ = 0;
   Nursery nursery_;
 };
