@@ -66,11 +66,11 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
       cli_(services_, history_),
       listener_(
           lane, transport_options(settings), settings.working_directory, remote_connections_max(),
-          [this](Transport& transport, PendingConnections::TicketPtr pending) {
-            cli_.serve(transport, std::move(pending));
+          [this](Transport& transport, PendingConnections::TicketPtr ticket) {
+            cli_.serve(transport, std::move(ticket));
           },
-          [this](std::unique_ptr<Transport> transport, PendingConnections::TicketPtr pending) {
-            pool_.serve(std::move(transport), std::move(pending));
+          [this](std::unique_ptr<Transport> transport, PendingConnections::TicketPtr ticket) {
+            pool_.serve(std::move(transport), std::move(ticket));
           }) {}
 
 Result<Void> Glusterd::run(const std::function<void()>& ready) {

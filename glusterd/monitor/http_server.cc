@@ -114,10 +114,10 @@ void HttpServer::accept_all(Listener& listener) {
 
 // Incomplete requests have a limit of their own. Only complete ones count against answers_max.
 void HttpServer::serve(Transport& transport) {
-  PendingConnections::TicketPtr pending = pending_connections_.admit(transport);
+  PendingConnections::TicketPtr ticket = pending_connections_.admit(transport);
   const Result<std::string> request = receive_request(transport);
   if (!request || request->empty()) return;
-  pending.reset();
+  ticket.reset();
   const bool is_crowded = answering_ >= answers_max;
   const Deadline deadline(transport, is_crowded ? refusal_time : answer_time);
   ++answering_;

@@ -71,9 +71,9 @@ class Pool {
   /// Suspends. errors  as Links::ask
   Result<cli_protocol::Reply> ask(const Node& node, const cli_protocol::Request& request,
                                   Nanos wait = std::chrono::seconds(60)) const;
-  /// Serves a TLS connection from another node. `pending` is released once the peer proves to be a
+  /// Serves a TLS connection from another node. `ticket` is released once the peer proves to be a
   /// member. Suspends.
-  void serve(std::unique_ptr<Transport> transport, PendingConnections::TicketPtr pending);
+  void serve(std::unique_ptr<Transport> transport, PendingConnections::TicketPtr ticket);
 
  private:
   struct InboundConnection;
@@ -82,7 +82,7 @@ class Pool {
   cli_protocol::Reply on_invite(const cli_protocol::Request& request, InboundConnection& inbound);
   cli_protocol::Reply on_join(const cli_protocol::Request& request, InboundConnection& inbound);
   void accept_link(const cli_protocol::Request& request, InboundConnection& inbound,
-                   PendingConnections::TicketPtr pending);
+                   PendingConnections::TicketPtr ticket);
   const raft::Member* member_of(const std::string& key) const;
 
   void notify_peer_change() const;

@@ -19,7 +19,7 @@ constexpr std::size_t non_member_bytes_max = 1 << 20;
 
 }  // namespace
 
-void Pool::serve(std::unique_ptr<Transport> below, PendingConnections::TicketPtr pending) {
+void Pool::serve(std::unique_ptr<Transport> below, PendingConnections::TicketPtr ticket) {
   if (links_.identity() == nullptr) return;
   auto transport =
       TlsTransport::start(TlsTransport::Side::server, std::move(below), links_.identity());
@@ -28,12 +28,12 @@ void Pool::serve(std::unique_ptr<Transport> below, PendingConnections::TicketPtr
   InboundConnection inbound{.transport = **transport, .frames = frames};
   for (;;) {
     const bool is_member = member_of((*transport)->peer_key()) != nullptr;
-    if (is_member) pending.reset();
+    if (is_member) ticket.reset();
     const Result<std::string> text = frames.receive(is_member ? SIZE_MAX : non_member_bytes_max);
     if (!text) return;
     const Result<Request> request = cli_protocol::decode_request(*text);
     if (!request) return log_.warning("{}: {}", inbound.name(), request.error().detail);
-    if (request->op == pool_op::link) return accept_link(*request, inbound, std::move(pending));
+    if (request->op == pool_op::link) return accept_link(*request, inbound, std::move(ticket));
     if (!frames.send(cli_protocol::encode(answer(*request, inbound)))) return;
   }
 }
@@ -42,7 +42,7 @@ void Pool::serve(std::unique_ptr<Transport> below, PendingConnections::TicketPtr
 // joined while this node was down is unknown here, and proves that it has the pool's secret
 // instead.
 void Pool::accept_link(const Request& request, InboundConnection& inbound,
-                       PendingConnections::TicketPtr pending) {
+                       PendingConnections::TicketPtr ticket) {
   const auto from = Gfid::parse(text_in(request.args, "from"));
   const auto to = Gfid::parse(text_in(request.args, "to"));
   const raft::Members& members = consensus_.members();
@@ -65,7 +65,7 @@ void Pool::accept_link(const Request& request, InboundConnection& inbound,
     reply.data["generation"] = members.generation;
   }
   if (!inbound.frames.send(cli_protocol::encode(reply)) || reply.op_ret != 0) return;
-  pending.reset();
+  ticket.reset();
   links_.serve(*from, inbound.transport, inbound.frames);
 }
 

@@ -50,7 +50,7 @@ bool only_reads(const Operation& operation, const Request& request) {
 
 }  // namespace
 
-void CliServer::serve(Transport& transport, PendingConnections::TicketPtr pending) {
+void CliServer::serve(Transport& transport, PendingConnections::TicketPtr ticket) {
   const bool is_remote = transport.peer().port != 0 || !transport.peer().is_privileged;
   Frames frames(transport);
   for (;;) {
@@ -58,7 +58,7 @@ void CliServer::serve(Transport& transport, PendingConnections::TicketPtr pendin
     if (!message && message.error() == Errno::fbig)
       log_.warning("command line {}: {}", transport.peer().text, message.error().detail);
     if (!message) return;
-    pending.reset();
+    ticket.reset();
     std::optional<Deadline> deadline;
     if (is_remote) deadline.emplace(transport, remote_timeout);
     const Result<Request> request = cli_protocol::decode_request(*message);

@@ -13,9 +13,9 @@ class CliServer {
   /// The arguments must outlive this object.
   CliServer(Services& services, History& history) : services_(services), history_(history) {}
 
-  /// Serves requests in order until the connection closes. `pending` is released after the first
+  /// Serves requests in order until the connection closes. `ticket` is released after the first
   /// request. Suspends.
-  void serve(Transport& transport, PendingConnections::TicketPtr pending);
+  void serve(Transport& transport, PendingConnections::TicketPtr ticket);
   /// Executes one request. `is_remote` means that it came over TCP or from a user other than root;
   /// only operations with Access::read are allowed then. Suspends.
   cli_protocol::Reply answer(const cli_protocol::Request& request, bool is_remote);

@@ -79,13 +79,13 @@ void ManagementListener::serve_remote(std::unique_ptr<Transport> transport) {
         transport->peer().text, remote_count_);
   }
   ++remote_count_;
-  PendingConnections::TicketPtr pending = pending_connections_.admit(*transport);
-  serve(std::move(transport), std::move(pending));
+  PendingConnections::TicketPtr ticket = pending_connections_.admit(*transport);
+  serve(std::move(transport), std::move(ticket));
   --remote_count_;
 }
 
 void ManagementListener::serve(std::unique_ptr<Transport> transport,
-                               PendingConnections::TicketPtr pending) {
+                               PendingConnections::TicketPtr ticket) {
   std::array<std::byte, 4096> first;
   const iovec piece{.iov_base = first.data(), .iov_len = first.size()};
   const Result<std::size_t> count = transport->receive({&piece, 1});
@@ -96,12 +96,12 @@ void ManagementListener::serve(std::unique_ptr<Transport> transport,
   auto prefixed =
       std::make_unique<PrefixedTransport>(std::move(transport), std::span(first).first(*count));
   if (is_tls && head.contains(pool_protocol))
-    return serve_node_(std::move(prefixed), std::move(pending));
+    return serve_node_(std::move(prefixed), std::move(ticket));
   const bool is_unix_socket = prefixed->peer().host.empty();
   const std::shared_ptr<TlsCredentials> credentials =
       is_unix_socket ? nullptr : management_credentials(working_directory_);
   if (credentials) {
-    if (is_tls) return serve_secure(std::move(prefixed), std::move(pending), credentials);
+    if (is_tls) return serve_secure(std::move(prefixed), std::move(ticket), credentials);
     return log_.warning(
         "{} speaks no TLS, which {}/secure-access requires: create that file on the client's host "
         "too",
@@ -111,26 +111,26 @@ void ManagementListener::serve(std::unique_ptr<Transport> transport,
     return log_.warning(
         "{} speaks TLS, and this node does not: create {}/secure-access on this node too",
         prefixed->peer().text, working_directory_);
-  if (!is_rpc) return serve_cli_(*prefixed, std::move(pending));
-  serve_rpc(std::move(prefixed), std::move(pending));
+  if (!is_rpc) return serve_cli_(*prefixed, std::move(ticket));
+  serve_rpc(std::move(prefixed), std::move(ticket));
 }
 
 void ManagementListener::serve_secure(std::unique_ptr<Transport> transport,
-                                      PendingConnections::TicketPtr pending,
+                                      PendingConnections::TicketPtr ticket,
                                       std::shared_ptr<TlsCredentials> credentials) {
   TransportOptions options = options_;
   options.tls = std::move(credentials);
   Result<std::unique_ptr<Transport>> greeted = greet_accepted(std::move(transport), options);
-  if (greeted) return serve_rpc(*std::move(greeted), std::move(pending));
+  if (greeted) return serve_rpc(*std::move(greeted), std::move(ticket));
   if (greeted.error() != Errno::canceled) log_.warning("{}", describe(greeted.error()));
 }
 
 void ManagementListener::serve_rpc(std::unique_ptr<Transport> transport,
-                                   PendingConnections::TicketPtr pending) {
+                                   PendingConnections::TicketPtr ticket) {
   const std::string name = "management:" + transport->peer().text;
   const ConnectionPtr connection(
       new Connection(lane_, std::move(transport), programs_, ConnectionOptions{}, name));
-  connection->set_pending(std::move(pending), Connection::KnownBy::message);
+  connection->set_pending(std::move(ticket), Connection::KnownBy::message);
   const Error reason = connection->run();
   log_.debug("connection of {} ended: {}", connection->peer().text, describe(reason));
 }

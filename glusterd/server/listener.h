@@ -19,12 +19,12 @@ namespace ashlar::glusterd {
 /// connections must use TLS too.
 class ManagementListener {
  public:
-  /// Serves one CLI connection until it closes. `pending` is released after the first request; it
+  /// Serves one CLI connection until it closes. `ticket` is released after the first request; it
   /// is null for the unix socket. Suspends.
-  using ServeCli = std::function<void(Transport&, PendingConnections::TicketPtr pending)>;
+  using ServeCli = std::function<void(Transport&, PendingConnections::TicketPtr ticket)>;
   /// The same for another node.
   using ServeNode =
-      std::function<void(std::unique_ptr<Transport>, PendingConnections::TicketPtr pending)>;
+      std::function<void(std::unique_ptr<Transport>, PendingConnections::TicketPtr ticket)>;
 
   /// working_directory  the directory that may contain the file secure-access
   /// remote_max         the maximum number of concurrent network connections
@@ -47,9 +47,9 @@ class ManagementListener {
  private:
   void accept_all(Listener& listener);
   void serve_remote(std::unique_ptr<Transport> transport);
-  void serve(std::unique_ptr<Transport> transport, PendingConnections::TicketPtr pending);
-  void serve_rpc(std::unique_ptr<Transport> transport, PendingConnections::TicketPtr pending);
-  void serve_secure(std::unique_ptr<Transport> transport, PendingConnections::TicketPtr pending,
+  void serve(std::unique_ptr<Transport> transport, PendingConnections::TicketPtr ticket);
+  void serve_rpc(std::unique_ptr<Transport> transport, PendingConnections::TicketPtr ticket);
+  void serve_secure(std::unique_ptr<Transport> transport, PendingConnections::TicketPtr ticket,
                     std::shared_ptr<TlsCredentials> credentials);
 
   Lane& lane_;
