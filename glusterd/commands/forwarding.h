@@ -1,5 +1,5 @@
 // Routes CLI operations in a pool: forwards an operation to the node that must execute it, and
-// aggregates the replies of peers. See docs/internals/consensus.md.
+// aggregates the replies of peers. See docs/internals/pool-commands.md.
 #pragma once
 
 #include <optional>

@@ -1,6 +1,6 @@
 // OrphanRollback: rolls back local work for a command whose coordinator may have failed before the
 // commit. After a delay it compares the work with the configuration, and undoes what was never
-// committed. See docs/internals/consensus.md.
+// committed. See docs/internals/pool-commands.md.
 #pragma once
 
 #include <vector>

@@ -1,5 +1,5 @@
 // Remote brick operations: work that a node does on its own bricks for a command that another node
-// coordinates. See docs/internals/consensus.md.
+// coordinates. See docs/internals/pool-commands.md.
 #pragma once
 
 #include "glusterd/commands/operation.h"

@@ -63,7 +63,7 @@ class LinksTest : public testing::Test {
     lane.spawn([&] {
       Links links(lane, {.receive = [](const raft::Message&) {},
                          .refused = [](const raft::Member&, const cli_protocol::Reply&) {},
-                         .moved = [] {}});
+                         .connection_changed = [] {}});
       links.set_identity(tls_);
       Peer peer(lane, tls_, then);
       const std::uint16_t port = peer.listen();
