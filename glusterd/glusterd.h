@@ -1,38 +1,38 @@
-// The daemon: all its parts, from start to end.
+// Glusterd: owns all components of the management daemon and runs them from startup to shutdown.
 #pragma once
 
 #include "core/real_lane.h"
-#include "glusterd/cluster.h"
-#include "glusterd/commands/hooks.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/server/cli_server.h"
-#include "glusterd/server/handshake_program.h"
 #include "glusterd/server/listener.h"
-#include "glusterd/server/portmap_program.h"
 #include "glusterd/services/bricks.h"
+#include "glusterd/services/creation_journal.h"
+#include "glusterd/services/handshake_program.h"
+#include "glusterd/services/hooks.h"
+#include "glusterd/services/portmap_program.h"
 #include "glusterd/services/server_quorum.h"
-#include "glusterd/store/creation_journal.h"
+#include "glusterd/store/cluster.h"
 #include "glusterd/store/file_ops.h"
 
 namespace ashlar::glusterd {
 
 class Glusterd {
  public:
-  /// `settings` outlive it.
+  /// `settings` must outlive this object.
   Glusterd(RealLane& lane, const Settings& settings);
 
-  /// Brings everything up, calls `ready`, and serves until a signal says to end; bricks run on.
-  /// Suspends.
-  /// errors  a file of the working directory is damaged, an address is in use
+  /// Starts all components, calls `ready`, and serves until SIGTERM or SIGINT. Bricks keep running
+  /// afterwards. Suspends.
+  /// errors  a file in the working directory is damaged · an address is in use
   Result<Void> run(const std::function<void()>& ready);
 
  private:
   Result<Void> bring_up();
   Result<Void> listen();
-  void spread_hooks();
+  void forward_hooks();
   void listen_to_signals();
-  void note_port(const std::string& path, std::uint16_t port);
+  void record_port(const std::string& path, std::uint16_t port);
   void end(const char* why);
 
   RealLane& lane_;
@@ -46,7 +46,7 @@ class Glusterd {
   Pool pool_;
   Portmap portmap_;
   Bricks bricks_;
-  SecondLook second_look_;
+  OrphanRollback orphan_rollback_;
   ServerQuorum quorum_;
   SelfHeal self_heal_;
   Rebalances rebalances_;

@@ -1,3 +1,4 @@
+// Compares resolved host names with the addresses of this host's interfaces.
 #include "glusterd/this_node.h"
 
 #include <arpa/inet.h>
@@ -18,7 +19,7 @@ std::string numeric(const sockaddr* address) {
   const socklen_t size = address->sa_family == AF_INET ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
   char text[NI_MAXHOST];
   if (::getnameinfo(address, size, text, sizeof text, nullptr, 0, NI_NUMERICHOST) != 0) return "";
-  // Link-local addresses carry the interface.
+  // Strip the "%interface" suffix of a link-local address.
   const std::string found = text;
   return found.substr(0, found.find('%'));
 }
@@ -50,7 +51,7 @@ std::vector<std::string> addresses_of(const std::string& host) {
   return addresses;
 }
 
-bool ThisNode::is_here(const std::string& host) const {
+bool ThisNode::is_local(const std::string& host) const {
   if (!bind_address_.empty() && host == bind_address_) return true;
   const std::vector<std::string> addresses = addresses_of(host);
   const std::vector<std::string> mine =
@@ -70,7 +71,7 @@ std::vector<std::string> ThisNode::own_among(const std::vector<std::string>& hos
   std::vector<std::string> own;
   for (const std::string& host : hosts) {
     const bool is_known = std::ranges::find(own, host) != own.end();
-    if (!is_known && is_here(host)) own.push_back(host);
+    if (!is_known && is_local(host)) own.push_back(host);
   }
   return own;
 }

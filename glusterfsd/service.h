@@ -1,3 +1,4 @@
+// Service: runs one translator graph from startup to shutdown, and applies volfile changes.
 #pragma once
 
 #include <memory>
@@ -14,14 +15,15 @@
 
 namespace ashlar {
 
-/// The process: a graph, and above it a mount, or a brick's protocol/server within it.
+/// Owns the graph and, in a mount, the FUSE bridge above it. In a brick, protocol/server is the top
+/// of the graph.
 class Service {
  public:
   Service(RealLane& lane, const Arguments& arguments, Daemon& daemon);
   ~Service();
 
-  /// Brings everything up, tells the daemon's parent, serves until told to end, and takes
-  /// everything down. Suspends. The exit status.
+  /// Starts the graph, reports readiness to the parent process, serves until asked to exit, and
+  /// shuts down. Returns the exit status. Suspends.
   int run();
 
  private:
@@ -32,12 +34,12 @@ class Service {
   void sign_in(const GraphSpec& spec);
   void listen_to_events(Graph& graph);
   void listen_to_signals();
-  void take_volfile(const std::string& text);
+  void on_new_volfile(const std::string& text);
   Result<Void> use_volfile(const std::string& text);
   void dump();
   Result<Void> switch_graph(const GraphSpec& spec);
   Result<Void> replace_graph(const GraphSpec& spec);
-  void take_down();
+  void shut_down();
   void end(const char* why);
 
   RealLane& lane_;
@@ -47,7 +49,7 @@ class Service {
   XlatorLoader loader_;
   VolfileSource source_;
   std::unique_ptr<Graph> graph_;
-  /// Stopped ones; answers to glusterd may still look at them.
+  /// Replaced graphs. They are stopped, but a request from glusterd may still refer to them.
   std::vector<std::unique_ptr<Graph>> retired_;
   std::unique_ptr<FuseBridge> bridge_;
   std::unique_ptr<BrickOps> brick_ops_;

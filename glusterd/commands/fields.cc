@@ -1,3 +1,4 @@
+// Reads and type-checks the arguments of a request.
 #include "glusterd/commands/fields.h"
 
 #include <fmt/format.h>
@@ -5,8 +6,8 @@
 namespace ashlar::glusterd {
 namespace {
 
-std::unexpected<Refusal> wrong_field(const char* name, const char* type) {
-  return refuse(fmt::format("the request's field \"{}\" is missing or no {}", name, type));
+std::unexpected<CommandError> wrong_field(const char* name, const char* type) {
+  return refuse(fmt::format("the request's field \"{}\" is missing or not a {}", name, type));
 }
 
 }  // namespace

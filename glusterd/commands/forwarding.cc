@@ -1,11 +1,11 @@
+// Forwards CLI operations to other nodes and merges per-node replies.
 #include "glusterd/commands/forwarding.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "glusterd/pool/visitor.h"
-#include "glusterd/server/client_kinds.h"
+#include "glusterd/commands/client_kinds.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
@@ -16,7 +16,7 @@ using cli_protocol::Reply;
 using cli_protocol::Request;
 using Json = nlohmann::json;
 
-// The command line waits longest for heals.
+// Just below the CLI's longest timeout, which is that of heal commands.
 constexpr Nanos long_wait = std::chrono::seconds(595);
 
 const Volume* volume_of(const Services& services, const Request& request) {
@@ -37,12 +37,13 @@ bool asks_for_crawls(const Request& request) {
   return request.op == op::volume_heal && words.size() == 1 && words.front() == "statistics";
 }
 
-// Those that end a rebalance, or must not come while one runs, ask the node that knows of it.
-bool is_for_rebalancer(const Request& request) {
+// Rebalance and remove-brick must run on the rebalance coordinator. Operations that end a rebalance
+// or conflict with one prefer the coordinator, but run locally if it is down.
+bool needs_rebalance_coordinator(const Request& request) {
   return request.op == op::volume_rebalance || request.op == op::volume_remove_brick;
 }
 
-bool wants_rebalancer(const Request& request) {
+bool prefers_rebalance_coordinator(const Request& request) {
   return request.op == op::volume_stop || request.op == op::volume_delete ||
          request.op == op::volume_add_brick;
 }
@@ -54,14 +55,14 @@ Reply run_on(Services& services, const Pool::Node& node, const Request& request)
       .command = ""};
   const Result<Reply> reply = services.pool.ask(node, wrapped, long_wait);
   if (reply) return *reply;
-  return refusal_reply(
+  return error_reply(
       {.text = fmt::format("Host {} not connected ({})", node.name(), describe(reply.error())),
        .op_errno = cli_protocol::op_errno::node_down});
 }
 
-// --- What volume status shows ---------------------------------------------------------------------
+// --- What volume status shows --------------------------------------------------------------------
 
-/// Bricks in the volume's order, then daemons, those of this node first.
+/// Sorts the rows: bricks in volume order, then daemons, with this node's daemons first.
 void sort_nodes(const Volume& volume, Json& nodes) {
   const auto place = [&](const Json& node) {
     if (text_in(node, "kind") != "brick") return volume.bricks.size();
@@ -90,7 +91,7 @@ void add_status(const Services& services, const Pool::Node& from, const Json& th
   }
 }
 
-/// Each self-heal daemon tells of the bricks on its own node.
+/// Each self-heal daemon reports only the crawls of the bricks on its own node.
 void add_crawls(const Json& theirs, Json& ours) {
   const std::vector<Json> bricks = list_in(theirs, "bricks");
   for (std::size_t i = 0; i < std::min(bricks.size(), ours["bricks"].size()); ++i)
@@ -98,7 +99,7 @@ void add_crawls(const Json& theirs, Json& ours) {
       ours["bricks"][i]["crawls"].push_back(crawl);
 }
 
-/// Bricks of nodes that did not answer: nobody knows more of them than that.
+/// Adds an "offline" row for each brick whose node did not reply.
 void add_absent(const Services& services, const Request& request, Json& ours) {
   const std::string what = text_in(request.args, "what"),
                     process = text_in(request.args, "process");
@@ -133,15 +134,16 @@ std::optional<Reply> forward(Services& services, const Request& request) {
   const Volume* volume = others.empty() ? nullptr : volume_of(services, request);
   if (volume == nullptr || volume->bricks.empty()) return std::nullopt;
   const bool is_heal = request.op == op::volume_heal || request.op == op::volume_heal_info;
-  if (!is_heal && !is_for_rebalancer(request) && !wants_rebalancer(request)) return std::nullopt;
-  if (is_heal && !services.bricks.here(*volume).empty()) return std::nullopt;
+  if (!is_heal && !needs_rebalance_coordinator(request) && !prefers_rebalance_coordinator(request))
+    return std::nullopt;
+  if (is_heal && !services.bricks.local_bricks(*volume).empty()) return std::nullopt;
   for (const Brick& brick : volume->bricks) {
-    if (services.bricks.is_here(brick)) return std::nullopt;
+    if (services.bricks.is_local(brick)) return std::nullopt;
     const std::optional<Pool::Node> node = services.pool.find(brick.node);
     if (node && node->is_connected) return run_on(services, *node, request);
-    if (is_for_rebalancer(request)) {
-      return refusal_reply({.text = fmt::format("Host {} not connected", brick.host),
-                            .op_errno = cli_protocol::op_errno::node_down});
+    if (needs_rebalance_coordinator(request)) {
+      return error_reply({.text = fmt::format("Host {} not connected", brick.host),
+                          .op_errno = cli_protocol::op_errno::node_down});
     }
     if (!is_heal) return std::nullopt;
   }
@@ -149,7 +151,7 @@ std::optional<Reply> forward(Services& services, const Request& request) {
 }
 
 void name_rebalancing_nodes(const Services& services, const Request& request, Reply& reply) {
-  if (!is_for_rebalancer(request) || !reply.data.contains("nodes")) return;
+  if (!needs_rebalance_coordinator(request) || !reply.data.contains("nodes")) return;
   const std::string self = services.cluster.state().node.text();
   std::vector<Json> nodes = list_in(reply.data, "nodes");
   std::erase_if(nodes, [](const Json& node) { return !node.is_object(); });
@@ -163,7 +165,7 @@ void name_rebalancing_nodes(const Services& services, const Request& request, Re
   reply.data["nodes"] = std::move(nodes);
 }
 
-void add_others(Services& services, const Request& request, Reply& reply) {
+void aggregate_peer_replies(Services& services, const Request& request, Reply& reply) {
   const bool is_status = request.op == op::volume_status;
   const bool is_about_crawls = asks_for_crawls(request);
   const bool is_for_healers = is_about_crawls || is_heal_launch(request);
@@ -178,18 +180,18 @@ void add_others(Services& services, const Request& request, Reply& reply) {
   std::vector<Pool::Node> nodes;
   for (const Pool::Node& node : services.pool.others())
     if (node.is_connected && has_part(node)) nodes.push_back(node);
-  const Request wrapped{.op = std::string(pool_op::here),
+  const Request wrapped{.op = std::string(pool_op::run_local),
                         .args = {{"op", request.op}, {"args", request.args}},
                         .command = ""};
   const auto answers =
       parallel(nodes, [&](const Pool::Node& node) { return services.pool.ask(node, wrapped); });
   for (std::size_t i = 0; i < nodes.size(); ++i) {
-    if (!answers[i]) continue;  // it was lost meanwhile
+    if (!answers[i]) continue;  // the peer disconnected meanwhile
     if (is_status && answers[i]->op_ret == 0)
       add_status(services, nodes[i], answers[i]->data, reply.data);
     if (is_about_crawls && answers[i]->op_ret == 0) add_crawls(answers[i]->data, reply.data);
     if (is_status || answers[i]->op_ret == 0) continue;
-    reply = refusal_reply(
+    reply = error_reply(
         {.text = fmt::format("Commit failed on {}. {}", nodes[i].name(), answers[i]->op_errstr)});
   }
   if (is_status && !services.pool.others().empty()) add_absent(services, request, reply.data);

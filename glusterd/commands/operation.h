@@ -1,4 +1,5 @@
-// Operations of the command line: what each one needs, and the table of them.
+// The interface of CLI operation handlers, and the table of operations. See
+// docs/internals/cli-protocol.md.
 #pragma once
 
 #include <nlohmann/json.hpp>
@@ -6,33 +7,33 @@
 #include <string>
 #include <string_view>
 
-#include "glusterd/cluster.h"
 #include "glusterd/commands/fields.h"
 #include "glusterd/commands/graph_check.h"
-#include "glusterd/commands/hooks.h"
 #include "glusterd/commands/orphan_rollback.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/rebalance/rebalance.h"
-#include "glusterd/server/handshake_program.h"
 #include "glusterd/services/bricks.h"
+#include "glusterd/services/creation_journal.h"
+#include "glusterd/services/handshake_program.h"
+#include "glusterd/services/hooks.h"
 #include "glusterd/services/self_heal.h"
 #include "glusterd/services/server_quorum.h"
 #include "glusterd/settings.h"
-#include "glusterd/store/creation_journal.h"
+#include "glusterd/store/cluster.h"
 #include "glusterd/this_node.h"
 #include "protocol/cli_protocol.h"
 
 namespace ashlar::glusterd {
 
-/// What operations work with.
+/// The components of the daemon that handlers use.
 struct Services {
   Lane& lane;
   const Settings& settings;
   Cluster& cluster;
   Pool& pool;
   CreationJournal& journal;
-  SecondLook& second_look;
+  OrphanRollback& orphan_rollback;
   Bricks& bricks;
   ServerQuorum& quorum;
   SelfHeal& self_heal;
@@ -45,10 +46,12 @@ struct Services {
   const ThisNode& node;
 };
 
-/// The "data" of the reply, or why not; "op_errno" in it goes to the envelope. May suspend.
+/// Returns the "data" of the reply. An "op_errno" field in it moves to the envelope. May suspend.
 using Handler = Outcome<nlohmann::json> (*)(Services& services, const Fields& fields);
 
-/// inspect  changes nothing, but is for the operator of this node alone
+/// read     changes nothing, and is open to remote callers
+/// inspect  changes nothing, but only root on this node may run it
+/// change   only root on this node may run it, one such operation at a time
 enum class Access { read, inspect, change };
 
 struct Operation {
@@ -58,18 +61,18 @@ struct Operation {
   bool is_recorded;  // in cmd_history.log
 };
 
-/// The operations of one file each; operation_table.cc gathers them.
+/// Each returns the operations of one source file. operation_table.cc searches them all.
 std::span<const Operation> volume_create_operations();
 std::span<const Operation> volume_brick_operations();
 std::span<const Operation> volume_heal_operations();
 std::span<const Operation> volume_rebalance_operations();
-std::span<const Operation> volume_life_operations();
+std::span<const Operation> volume_lifecycle_operations();
 std::span<const Operation> volume_option_operations();
 std::span<const Operation> volume_get_operations();
-std::span<const Operation> volume_view_operations();
+std::span<const Operation> volume_info_operations();
 std::span<const Operation> volume_status_operations();
 std::span<const Operation> volume_profile_operations();
-std::span<const Operation> volume_upkeep_operations();
+std::span<const Operation> volume_maintenance_operations();
 std::span<const Operation> peer_operations();
 std::span<const Operation> get_state_operations();
 std::span<const Operation> system_operations();

@@ -1,5 +1,4 @@
-// volume create: the directories of its bricks, then the configuration.   source  `spec/cli.md` §7,
-// §10
+// Handler of volume create. It claims the brick directories, then commits the new volume.
 #include <fmt/format.h>
 
 #include "glusterd/commands/new_bricks.h"
@@ -53,7 +52,7 @@ Outcome<CreateVolume> read_request(Services& services, const Fields& fields) {
 
 Outcome<Void> make_volume(Services& services, CreateVolume& command) {
   services.hooks.before("create", {"--volname=" + command.volume.name});
-  TRY_VOID(take_directories(services, command.volume.id, command.volume.bricks, command.force));
+  TRY_VOID(claim_directories(services, command.volume.id, command.volume.bricks, command.force));
   TRY_VOID(services.cluster.commit(command));
   return Void{};
 }

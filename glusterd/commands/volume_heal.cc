@@ -1,5 +1,4 @@
-// volume heal: switches, and what the self-heal daemon is asked.   source  `spec/cli.md` §15,
-// `spec/cluster.md` §3.13
+// Handlers of volume heal. They change heal options or pass the request to the self-heal daemon.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -11,7 +10,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-// Numbers that all parts of self-heal know them by. source `spec/cluster.md` §3.13
+// A heal command: the volume, and the words after its name.
 struct HealQuery {
   Volume volume;
   std::vector<std::string> words;
@@ -42,20 +41,21 @@ Outcome<Json> switch_daemon(Services& services, const HealQuery& query) {
       query.word(0));
 }
 
-// What the heal tool of GlusterFS says, with its exit codes.
-std::unexpected<Refusal> tool_refusal(std::string text, int code, int exit_code) {
-  return std::unexpected(Refusal{.text = std::move(text), .op_errno = code, .op_ret = -exit_code});
+// An error with the text and exit code of GlusterFS's heal tool, glfsheal.
+std::unexpected<CommandError> tool_error(std::string text, int code, int exit_code) {
+  return std::unexpected(
+      CommandError{.text = std::move(text), .op_errno = code, .op_ret = -exit_code});
 }
 
 Outcome<Void> check_for_tool(const HealQuery& query, bool is_for_disperse) {
   const Volume& volume = query.volume;
   if (volume.status != VolumeStatus::started)
-    return tool_refusal(fmt::format("{}: Not able to fetch volfile from glusterd", volume.name),
-                        EIO, 251);
+    return tool_error(fmt::format("{}: Not able to fetch volfile from glusterd", volume.name), EIO,
+                      251);
   if (volume.type == VolumeType::replicate) return Void{};
   if (volume.type == VolumeType::disperse && is_for_disperse) return Void{};
   const std::string_view kinds = is_for_disperse ? "replicate/disperse" : "replicate";
-  return tool_refusal(
+  return tool_error(
       fmt::format(
           "This command is supported for only volumes of {0} type. Volume {1} is not of type "
           "{0}",
@@ -63,7 +63,7 @@ Outcome<Void> check_for_tool(const HealQuery& query, bool is_for_disperse) {
       EINVAL, 234);
 }
 
-// --- Questions to the daemon --------------------------------------------------------------------
+// --- Requests to the self-heal daemon ------------------------------------------------------------
 
 Outcome<Void> check_for_daemon(const HealQuery& query) {
   const Volume& volume = query.volume;
@@ -78,7 +78,7 @@ Outcome<Void> check_for_daemon(const HealQuery& query) {
 
 Result<Json> ask(Services& services, const HealQuery& query, HealOp operation,
                  const Json& more = {}) {
-  // The command line gives up a little later.
+  // Slightly shorter than the CLI's timeout.
   constexpr Nanos wait = std::chrono::seconds(590);
   Json question = {{"action", "heal"}, {"op", static_cast<int>(operation)}};
   if (more.is_object()) question.update(more);
@@ -104,8 +104,7 @@ Outcome<Void> check_replicate(const HealQuery& query) {
                   query.volume.name));
 }
 
-/// What the daemon says of each brick, by its place in the volume; bricks it says nothing of are
-/// null.
+/// Returns the daemon's report for each brick in volume order, with null for a brick without one.
 Outcome<std::vector<Json>> per_brick(Services& services, const HealQuery& query, HealOp operation) {
   TRY(Json answer, or_refuse(ask(services, query, operation)));
   const std::size_t size = copies_size(query.volume);
@@ -119,7 +118,7 @@ Outcome<std::vector<Json>> per_brick(Services& services, const HealQuery& query,
   return facts;
 }
 
-// Which bricks' counts the operator wants: all, or those of one brick's group.
+// Selects the bricks to count: all, or those in the replica set of the named brick.
 std::vector<bool> counted_bricks(const HealQuery& query) {
   const std::string brick = query.word(3);
   std::vector<bool> counted;
@@ -158,7 +157,7 @@ Outcome<Json> statistics(Services& services, const HealQuery& query) {
   return Json{{"bricks", std::move(bricks)}};
 }
 
-// GlusterFS has a tool of its own for this; here the daemon, which has the graph, is asked.
+// GlusterFS runs a separate tool for this. Here the self-heal daemon answers, as it has the graph.
 Outcome<Json> heal_info(Services& services, const HealQuery& query) {
   TRY_VOID(check_for_tool(query, query.word(1) != "split-brain"));
   TRY(const std::vector<Json> facts, per_brick(services, query, HealOp::info));
@@ -174,18 +173,19 @@ Outcome<Json> heal_info(Services& services, const HealQuery& query) {
 
 // --- Granular entry heal ------------------------------------------------------------------------
 
-// What clients note of changed names may change only while nothing waits to be healed on any brick.
+// Granular entry heal may be enabled only while no brick has pending heals, because earlier changes
+// have no per-name records.
 Outcome<Void> check_nothing_waits(Services& services, const HealQuery& query) {
   TRY(const std::vector<Json> facts, per_brick(services, query, HealOp::info));
   for (const Json& brick : facts)
     if (!brick.is_object() || brick.contains("status"))
-      return tool_refusal(
+      return tool_error(
           "One or more bricks could be down. Please execute the command again after bringing all "
           "bricks online and finishing any pending heals",
           ENOTCONN, ENOTCONN);
   for (const Json& brick : facts)
     if (!brick.value("entries", Json::array()).empty())
-      return tool_refusal(
+      return tool_error(
           "One or more entries need heal. Please execute the command again after there are no "
           "entries to be healed",
           EINVAL, EINVAL);
@@ -222,10 +222,10 @@ Outcome<Void> check_file(const std::string& file) {
   constexpr std::string_view gfid = "gfid:";
   if (file.starts_with('/')) return Void{};
   if (!file.starts_with(gfid))
-    return tool_refusal("<FILE> must be absolute path w.r.t. the volume, starting with '/'", EINVAL,
-                        1);
+    return tool_error("<FILE> must be absolute path w.r.t. the volume, starting with '/'", EINVAL,
+                      1);
   if (!Gfid::parse(file.substr(gfid.size())))
-    return tool_refusal(fmt::format("Lookup failed on {}:Invalid argument.", file), EINVAL, EINVAL);
+    return tool_error(fmt::format("Lookup failed on {}:Invalid argument.", file), EINVAL, EINVAL);
   return Void{};
 }
 
@@ -238,7 +238,7 @@ Outcome<Json> split_brain(Services& services, const HealQuery& query) {
   if (names_brick) {
     const auto place = place_of(query.volume, query.word(2));
     if (!place)
-      return tool_refusal(
+      return tool_error(
           fmt::format("\"{}\"- No such brick available in the volume.", query.word(2)), EINVAL, 1);
     more.update({{"group", place->group}, {"child", place->child}});
   }
@@ -249,11 +249,11 @@ Outcome<Json> split_brain(Services& services, const HealQuery& query) {
   Result<Json> answer = ask(services, query, operation, more);
   if (answer) return *std::move(answer);
   const bool is_nowhere = answer.error() == Errno::noent;
-  return tool_refusal(is_nowhere ? answer.error().detail : describe(answer.error()),
-                      is_nowhere ? ENOENT : EIO,
-                      !is_nowhere             ? 1
-                      : file.starts_with('/') ? 22
-                                              : 2);
+  return tool_error(is_nowhere ? answer.error().detail : describe(answer.error()),
+                    is_nowhere ? ENOENT : EIO,
+                    !is_nowhere             ? 1
+                    : file.starts_with('/') ? 22
+                                            : 2);
 }
 
 // --- The commands -------------------------------------------------------------------------------
@@ -267,7 +267,7 @@ Outcome<HealQuery> read_query(Services& services, const Fields& fields) {
   if (record == nullptr) {
     std::string text = fmt::format("Volume {} does not exist", name);
     if (verb == "info" || verb == "split-brain" || verb == "granular-entry-heal")
-      return tool_refusal(std::move(text), ENOENT, 254);
+      return tool_error(std::move(text), ENOENT, 254);
     return refuse(std::move(text));
   }
   query.volume = record->volume;
@@ -282,7 +282,8 @@ Outcome<Json> heal(Services& services, const Fields& fields) {
   if (verb == "statistics") return statistics(services, query);
   if (verb.empty() || verb == "full") return launch(services, query);
   if (verb == "split-brain") return split_brain(services, query);
-  return refuse(fmt::format("heal {}: there is no such form", fmt::join(query.words, " ")));
+  return refuse(
+      fmt::format("heal {}: unknown form of the heal command", fmt::join(query.words, " ")));
 }
 
 Outcome<Json> heal_info(Services& services, const Fields& fields) {

@@ -1,10 +1,11 @@
-// volume status: what runs.   source  `spec/cli.md` §11.3
+// Handler of volume status. It reports this node's processes; forwarding.cc adds those of the
+// peers.
 #include <fmt/format.h>
 
 #include <algorithm>
 
+#include "glusterd/commands/client_kinds.h"
 #include "glusterd/commands/operation.h"
-#include "glusterd/server/client_kinds.h"
 #include "glusterd/services/brick_directory.h"
 #include "volfiles/volume_options.h"
 
@@ -50,7 +51,7 @@ Json brick_node(Services& services, const Volume& volume, const Brick& brick) {
           {"pid", facts.pid}};
 }
 
-// Of the daemons only that for self-heal is part of this release; others show no row.
+// This release has only the self-heal daemon. The other daemons produce no row.
 Outcome<Void> check_daemon(const Volume& volume, const std::string& process) {
   if (process == "nfs" && is_enabled(volume, "nfs.disable"))
     return refuse(fmt::format("NFS server is disabled for volume {}", volume.name));
@@ -90,7 +91,7 @@ bool is_daemon(const std::string& process) {
   return std::ranges::find(daemons, process) != std::end(daemons);
 }
 
-// A brick that does not answer shows as one that is offline.
+// A brick that does not reply is shown as offline.
 void add_answer(Json& node, const Result<Json>& answer) {
   if (!answer) {
     node["online"] = false;
@@ -119,7 +120,7 @@ Outcome<Json> nodes_of(Services& services, const Volume& volume, const Query& qu
   }
   if (!query.process.empty() && find_brick(volume, query.process) == nullptr)
     return refuse(fmt::format("No brick {} in volume {}", query.process, volume.name));
-  const std::vector<Brick> bricks = services.bricks.here(volume, query.process);
+  const std::vector<Brick> bricks = services.bricks.local_bricks(volume, query.process);
   std::vector<Result<Json>> answers;
   if (is_asked_of_bricks(query.what))
     answers = services.bricks.ask(volume, bricks, msg::brick_status, {{"what", query.what}});
@@ -129,7 +130,7 @@ Outcome<Json> nodes_of(Services& services, const Volume& volume, const Query& qu
     if (!answers.empty()) add_answer(node, answers[i]);
     nodes.push_back(std::move(node));
   }
-  const bool heals = is_self_heal_enabled(volume) && !services.bricks.here(volume).empty();
+  const bool heals = is_self_heal_enabled(volume) && !services.bricks.local_bricks(volume).empty();
   if (query.what.empty() && query.process.empty() && heals)
     nodes.push_back(self_heal_node(services, volume));
   return nodes;

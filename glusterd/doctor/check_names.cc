@@ -1,3 +1,4 @@
+// Doctor checks of name resolution: forward and reverse lookups of every node's host name.
 #include <fmt/format.h>
 #include <netdb.h>
 #include <sys/socket.h>
@@ -23,7 +24,7 @@ bool is_numeric(const std::string& host) {
   return true;
 }
 
-/// The name that an address leads back to, or nothing. Blocks.
+/// Returns the result of a reverse lookup, or an empty string. Blocks.
 std::string name_behind(const std::string& address) {
   addrinfo hints{};
   hints.ai_flags = AI_NUMERICHOST;
@@ -42,35 +43,35 @@ void check_way_back(const std::string& host, const std::string& address, Finding
   if (name.empty())
     return findings.warning(
         names_topic,
-        fmt::format("{} has the address {}, which leads back to no name", host, address),
+        fmt::format("{} has the address {}, which has no reverse DNS entry", host, address),
         names_remedy);
   const std::vector<std::string> again = addresses_of(name);
   if (std::ranges::find(again, address) != again.end()) return;
-  findings.warning(names_topic,
-                   fmt::format("{} has the address {}, which leads back to {}, which has another "
-                               "address",
-                               host, address, name),
-                   names_remedy);
+  findings.warning(
+      names_topic,
+      fmt::format("{} has the address {}, whose reverse lookup gives {}, which has another address",
+                  host, address, name),
+      names_remedy);
 }
 
 /// Blocks.
-void check_host(const ThisNode& node, const std::string& host, bool should_be_here,
+void check_host(const ThisNode& node, const std::string& host, bool should_be_local,
                 Findings& findings) {
   const std::vector<std::string> addresses = addresses_of(host);
   if (addresses.empty())
     return findings.problem(names_topic, fmt::format("{} has no address on this node", host),
                             names_remedy);
-  const bool is_here = node.is_here(host);
-  if (is_here && !should_be_here)
+  const bool is_local = node.is_local(host);
+  if (is_local && !should_be_local)
     return findings.problem(
         names_topic,
         fmt::format("{} is another node, but leads to this one ({})", host, addresses.front()),
         names_remedy);
-  if (!is_here && should_be_here)
-    return findings.problem(
-        names_topic,
-        fmt::format("{} stands for this node, but leads elsewhere ({})", host, addresses.front()),
-        names_remedy);
+  if (!is_local && should_be_local)
+    return findings.problem(names_topic,
+                            fmt::format("{} stands for this node, but leads to another host ({})",
+                                        host, addresses.front()),
+                            names_remedy);
   if (!is_numeric(host)) check_way_back(host, addresses.front(), findings);
 }
 
@@ -84,13 +85,13 @@ void check_names(Services& services, Findings& findings) {
   for (const Peer& peer : state.peers)
     for (const std::string& host : peer.hostnames) hosts[host] = false;
   offload([&] {
-    for (const auto& [host, should_be_here] : hosts)
-      check_host(services.node, host, should_be_here, findings);
+    for (const auto& [host, should_be_local] : hosts)
+      check_host(services.node, host, should_be_local, findings);
   });
   if (hosts.empty()) return;
   findings.otherwise_good(
       names_topic,
-      fmt::format("{} names of nodes lead to the right machines, and back", hosts.size()));
+      fmt::format("{} node names resolve correctly, forward and in reverse", hosts.size()));
 }
 
 }  // namespace ashlar::glusterd

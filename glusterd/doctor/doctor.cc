@@ -1,4 +1,4 @@
-// gluster doctor: looks at this node, and says in plain words what is wrong and what to do.
+// Handler of `gluster doctor`, which checks this node and reports each problem with a remedy.
 #include "glusterd/doctor/checks.h"
 
 namespace ashlar::glusterd {
@@ -20,7 +20,7 @@ const char* word_of(Finding::State state) {
 
 Outcome<Json> doctor(Services& services, const Fields&) {
   Findings findings;
-  const NodeFacts facts = services.monitor.look();
+  const NodeFacts facts = services.monitor.collect();
   check_bricks(services, facts, findings);
   check_space(services, facts, findings);
   check_peers(services, findings);

@@ -1,3 +1,4 @@
+// Encodes contacts and derives the peer list from the Raft membership.
 #include "glusterd/pool/contact.h"
 
 #include "glusterd/state/json_text.h"
@@ -16,7 +17,7 @@ std::vector<Peer> peers_of(const raft::Members& members, const Gfid& self) {
   constexpr std::uint32_t in_cluster = 3;
   std::vector<Peer> peers;
   for (const raft::Member& member : members.list) {
-    if (member.role == raft::Role::gone || member.id == self) continue;
+    if (member.role == raft::Role::removed || member.id == self) continue;
     Contact contact = contact_of(member);
     peers.push_back(
         {.uuid = contact.uuid, .state = in_cluster, .hostnames = std::move(contact.hostnames)});

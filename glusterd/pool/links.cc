@@ -1,3 +1,4 @@
+// Opens, authenticates and reconnects the links between pool members.
 #include "glusterd/pool/links.h"
 
 #include <fmt/format.h>
@@ -15,10 +16,10 @@ using std::chrono::seconds;
 constexpr Nanos first_retry = milliseconds(200);
 constexpr Nanos longest_retry = seconds(3);
 constexpr Nanos greeting_wait = seconds(5);
-// What is older was said again meanwhile.
+// A full queue is dropped, because Raft has retransmitted its contents by then.
 constexpr std::size_t mailbox_max = 256;
 
-// A host that vanishes is noticed within five seconds.
+// These options detect a dead host within five seconds.
 TransportOptions peer_options() {
   TransportOptions options;
   options.keepalive_idle_s = 2;
@@ -51,7 +52,7 @@ void Links::follow(const raft::Members& members, const Gfid& self) {
   self_ = self;
   std::erase_if(links_, [&](const auto& entry) {
     const raft::Member* member = members.find(entry.first);
-    const bool is_over = self.is_null() || member == nullptr || member->role == raft::Role::gone;
+    const bool is_over = self.is_null() || member == nullptr || member->role == raft::Role::removed;
     if (is_over) {
       entry.second->is_over = true;
       entry.second->mailbox.close();
@@ -60,12 +61,12 @@ void Links::follow(const raft::Members& members, const Gfid& self) {
   });
   if (self.is_null()) return;
   for (const raft::Member& member : members.list) {
-    if (member.role == raft::Role::gone || member.id == self) continue;
+    if (member.role == raft::Role::removed || member.id == self) continue;
     std::shared_ptr<Link>& link = links_[member.id];
     const bool is_new = link == nullptr;
     if (is_new) link = std::make_shared<Link>();
     link->member = member;
-    if (is_new) nursery_.spawn([this, link] { keep(*link); });
+    if (is_new) nursery_.spawn([this, link] { maintain(*link); });
   }
 }
 
@@ -82,26 +83,26 @@ void Links::send(const raft::Message& message) {
     found->second->put(raft::encode(message));
 }
 
-void Links::keep(Link& link) {
+void Links::maintain(Link& link) {
   Nanos retry = first_retry;
   while (!link.is_over && !nursery_.is_closing()) {
-    const Result<Void> held = hold(link);
+    const Result<Void> served = connect_and_serve(link);
     const bool was_connected = std::exchange(link.is_connected, false);
     if (link.is_over || nursery_.is_closing()) return;
-    if (was_connected) hooks_.moved();
+    if (was_connected) hooks_.connection_changed();
     const std::string name = name_of(contact_of(link.member));
     if (was_connected) {
       log_.warning("lost the connection to {}", name);
       retry = first_retry;
-    } else if (!held) {
-      log_.debug("no connection to {}: {}", name, describe(held.error()));
+    } else if (!served) {
+      log_.debug("no connection to {}: {}", name, describe(served.error()));
     }
     link.mailbox.changed.wait_until([&] { return link.is_over; }, lane_.now() + retry);
     retry = std::min(2 * retry, longest_retry);
   }
 }
 
-Result<Void> Links::hold(Link& link) {
+Result<Void> Links::connect_and_serve(Link& link) {
   const raft::Member member = link.member;
   const Contact contact = contact_of(member);
   TRY(const std::unique_ptr<TlsTransport> transport, dial(contact));
@@ -126,8 +127,8 @@ Result<Void> Links::hold(Link& link) {
   log_.info("connected to {}", name_of(contact));
   link.mailbox.messages.clear();
   link.is_connected = true;
-  hooks_.moved();
-  talk(*transport, frames, link.mailbox);
+  hooks_.connection_changed();
+  exchange_messages(*transport, frames, link.mailbox);
   link.mailbox.is_closed = false;
   return Void{};
 }
@@ -135,11 +136,11 @@ Result<Void> Links::hold(Link& link) {
 void Links::serve(const Gfid& member, Transport& transport, Frames& frames) {
   Mailbox mailbox;
   incoming_[member] = &mailbox;
-  talk(transport, frames, mailbox);
+  exchange_messages(transport, frames, mailbox);
   if (const auto found = incoming_.find(member); found->second == &mailbox) incoming_.erase(found);
 }
 
-void Links::talk(Transport& transport, Frames& frames, Mailbox& mailbox) {
+void Links::exchange_messages(Transport& transport, Frames& frames, Mailbox& mailbox) {
   Nursery listening;
   listening.spawn([&] {
     for (;;) {
@@ -167,7 +168,7 @@ void Links::talk(Transport& transport, Frames& frames, Mailbox& mailbox) {
 }
 
 Result<std::unique_ptr<TlsTransport>> Links::dial(const Contact& contact) const {
-  Error reason(Errno::hostunreach, "pool", "no name is known of " + contact.uuid.text());
+  Error reason(Errno::hostunreach, "pool", "no host name is known for node " + contact.uuid.text());
   for (const std::string& host : contact.hostnames) {
     auto below = connect_transport(lane_, Endpoint::tcp(host, contact.port), peer_options());
     if (!below) {
@@ -180,9 +181,10 @@ Result<std::unique_ptr<TlsTransport>> Links::dial(const Contact& contact) const 
       continue;
     }
     if (contact.key.empty() || (*transport)->peer_key() == contact.key) return transport;
-    reason = Error(
-        Errno::acces, "pool",
-        fmt::format("{} has another key than the node that was probed under that name", host));
+    reason = Error(Errno::acces, "pool",
+                   fmt::format("{} presents another key than the node that was probed under that "
+                               "name; if it was reinstalled, detach it and probe it again",
+                               host));
     log_.error("{}", reason.detail);
   }
   return std::unexpected(std::move(reason));
@@ -198,11 +200,10 @@ Result<cli_protocol::Reply> Links::ask(const Contact& contact, const cli_protoco
   const Result<std::string> text = asked ? frames.receive() : std::unexpected(asked.error());
   if (text) return cli_protocol::decode_reply(*text);
   if (deadline.has_passed()) {
-    return fail(Errno::timedout, "pool",
-                fmt::format("{} has not answered in time", name_of(contact)));
+    return fail(Errno::timedout, "pool", fmt::format("{} did not reply in time", name_of(contact)));
   }
   return fail(Errno::connreset, "pool",
-              fmt::format("{} has not answered: {}", name_of(contact), describe(text.error())));
+              fmt::format("{} did not reply: {}", name_of(contact), describe(text.error())));
 }
 
 void Links::close() {

@@ -1,3 +1,4 @@
+// Sets up the pool's links and consensus, looks up members, and handles leaving the pool.
 #include "glusterd/pool/pool.h"
 
 #include <fmt/format.h>
@@ -15,7 +16,7 @@ namespace {
 
 using raft::Role;
 
-/// The node's certificate, made at its first start. Blocks.
+/// Loads the node's certificate, which is created at the first start. Blocks.
 Result<std::shared_ptr<const TlsContext>> load_identity(FileOps& ops, const std::string& directory,
                                                         const Gfid& node) {
   TlsFiles files{.certificate = directory + "/node.pem",
@@ -45,17 +46,17 @@ Pool::Pool(Lane& lane, const Settings& settings, Cluster& cluster, FileOps& ops,
       ops_(ops),
       node_(node),
       directory_(settings.working_directory + "/pool"),
-      consent_(lane, directory_),
-      links_(lane, {.receive =
-                        [this](raft::Message message) { replication_.receive(std::move(message)); },
-                    .refused = [this](const raft::Member& by,
-                                      const cli_protocol::Reply& reply) { refused(by, reply); },
-                    .moved = [this] { tell_move(); }}),
-      replication_(
+      join_token_(lane, directory_),
+      links_(lane,
+             {.receive = [this](raft::Message message) { consensus_.receive(std::move(message)); },
+              .refused = [this](const raft::Member& by,
+                                const cli_protocol::Reply& reply) { refused(by, reply); },
+              .connection_changed = [this] { notify_peer_change(); }}),
+      consensus_(
           lane, cluster, ops, directory_ + "/journal",
           {.send = [this](raft::Message message) { links_.send(message); },
            .forward = [this](const Gfid& leader, const std::string& proposal) -> Result<Void> {
-             const raft::Member* member = replication_.members().find(leader);
+             const raft::Member* member = consensus_.members().find(leader);
              if (member == nullptr) return fail(Errno::notconn, "pool");
              TRY(const cli_protocol::Reply reply, links_.ask(contact_of(*member),
                                                              {.op = std::string(pool_op::propose),
@@ -67,36 +68,36 @@ Pool::Pool(Lane& lane, const Settings& settings, Cluster& cluster, FileOps& ops,
            },
            .changed =
                [this] {
-                 links_.follow(replication_.members(), replication_.self());
-                 tell_move();
+                 links_.follow(consensus_.members(), consensus_.self());
+                 notify_peer_change();
                }}) {}
 
-void Pool::tell_move() const {
-  if (moved_) moved_();
+void Pool::notify_peer_change() const {
+  if (peer_changed_) peer_changed_();
 }
 
 Result<Void> Pool::load() {
   const Gfid node = cluster_.state().node;
   TRY(auto tls, offload([&] { return load_identity(ops_, directory_, node); }));
   links_.set_identity(std::move(tls));
-  return replication_.load();
+  return consensus_.load();
 }
 
 void Pool::run(Answer answer) {
   answer_ = std::move(answer);
-  // The pool never came back to this node after it had agreed to join.
-  if (replication_.is_member() && !replication_.has_configuration()) dissolve();
-  replication_.run();
+  // This node agreed to join a pool, but never received the configuration.
+  if (consensus_.is_member() && !consensus_.has_configuration()) dissolve();
+  consensus_.run();
 }
 
 void Pool::close() {
   is_closing_ = true;
-  replication_.close();
+  consensus_.close();
   links_.close();
   nursery_.close();
 }
 
-// --- Members --------------------------------------------------------------------------------------
+// --- Members -------------------------------------------------------------------------------------
 
 std::string Pool::Node::name() const {
   return contact.hostnames.empty() ? contact.uuid.text() : contact.hostnames.front();
@@ -104,8 +105,8 @@ std::string Pool::Node::name() const {
 
 std::vector<Pool::Node> Pool::others() const {
   std::vector<Node> nodes;
-  for (const raft::Member& member : replication_.members().list) {
-    if (member.role == Role::gone || member.id == replication_.self()) continue;
+  for (const raft::Member& member : consensus_.members().list) {
+    if (member.role == Role::removed || member.id == consensus_.self()) continue;
     nodes.push_back(
         {.contact = contact_of(member), .is_connected = links_.is_connected(member.id)});
   }
@@ -135,7 +136,7 @@ std::optional<Pool::Node> Pool::find_host(const std::string& host) const {
 }
 
 std::vector<Gfid> Pool::reachable() const {
-  if (!replication_.is_member()) return {};
+  if (!consensus_.is_member()) return {};
   std::vector<Gfid> nodes = {cluster_.state().node};
   for (const Node& node : others())
     if (node.is_connected) nodes.push_back(node.contact.uuid);
@@ -144,7 +145,7 @@ std::vector<Gfid> Pool::reachable() const {
 
 const raft::Member* Pool::member_of(const std::string& key) const {
   // A node that was taken out and came back is there twice.
-  for (const raft::Member& member : std::views::reverse(replication_.members().list))
+  for (const raft::Member& member : std::views::reverse(consensus_.members().list))
     if (contact_of(member).key == key) return &member;
   return nullptr;
 }
@@ -154,7 +155,7 @@ Result<cli_protocol::Reply> Pool::ask(const Node& node, const cli_protocol::Requ
   return links_.ask(node.contact, request, wait);
 }
 
-// --- Being alone again ----------------------------------------------------------------------------
+// --- Leaving the pool ----------------------------------------------------------------------------
 
 ClusterState Pool::state_alone(bool keeps_volumes) const {
   if (!keeps_volumes) return ClusterState{.node = cluster_.state().node};
@@ -164,38 +165,41 @@ ClusterState Pool::state_alone(bool keeps_volumes) const {
 }
 
 void Pool::dissolve() {
-  const bool is_last = replication_.has_configuration();
-  if (const Result<Void> left = replication_.leave(state_alone(is_last)); !left)
+  const bool is_last = consensus_.has_configuration();
+  if (const Result<Void> left = consensus_.leave(state_alone(is_last)); !left)
     log_.error("{}", describe(left.error()));
 }
 
-// Those who were taken out while they were away hear of it when they come back. After a recovery
-// that is the operator's to decide: the node may know more than those who went on without it.
+// A node that was detached while it was down learns of it here and leaves the pool. After a forced
+// recovery the administrator must decide instead, because this node may have changes that the
+// recovered pool lacks.
 void Pool::refused(const raft::Member& by, const cli_protocol::Reply& reply) {
   const std::string name = Node{.contact = contact_of(by)}.name();
   const std::uint64_t generation = number_in(reply.data, "generation");
   if (reply.op_errno != static_cast<int>(Errno::stale) ||
-      generation != replication_.members().generation) {
+      generation != consensus_.members().generation) {
     return log_.error(
-        "{} does not take this node for a member: {}. 'gluster peer recover forget' makes this "
-        "node "
-        "free to be probed again",
+        "{} does not accept this node as a member: {}. To probe this node again, first run "
+        "'gluster peer recover forget' on it",
         name, reply.op_errstr);
   }
   if (is_closing_) return;
   nursery_.spawn([this, name] {
     const std::lock_guard lock(changing_);
-    if (!replication_.is_member()) return;
-    log_.warning("{} says that this node was detached: it forgets the pool and its volumes", name);
-    if (const Result<Void> left = replication_.leave(state_alone(false)); !left)
+    if (!consensus_.is_member()) return;
+    log_.warning(
+        "{} reports that this node was detached; leaving the pool and dropping its volume "
+        "definitions",
+        name);
+    if (const Result<Void> left = consensus_.leave(state_alone(false)); !left)
       log_.error("{}", describe(left.error()));
   });
 }
 
 Outcome<Void> Pool::forget() {
   const std::lock_guard lock(changing_);
-  if (!replication_.is_member()) return refuse("this node is in no pool");
-  return or_refuse(replication_.leave(state_alone(false)));
+  if (!consensus_.is_member()) return refuse("this node is in no pool");
+  return or_refuse(consensus_.leave(state_alone(false)));
 }
 
 }  // namespace ashlar::glusterd

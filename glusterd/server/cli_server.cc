@@ -1,3 +1,4 @@
+// Authorizes, routes, executes and records CLI requests.
 #include "glusterd/server/cli_server.h"
 
 #include <fmt/format.h>
@@ -8,7 +9,7 @@
 #include "glusterd/commands/forwarding.h"
 #include "glusterd/commands/remote_brick_ops.h"
 #include "glusterd/doctor/checks.h"
-#include "glusterd/server/frames.h"
+#include "glusterd/pool/frames.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
@@ -17,16 +18,10 @@ namespace {
 using cli_protocol::Reply;
 using cli_protocol::Request;
 
-// Whoever reaches the port may make us keep this much; requests that only read are short.
+// Limits the memory that an unauthenticated caller can occupy. Read-only requests are short.
 constexpr std::size_t remote_bytes_max = 64 << 10;
-// For its answer; one that is not read would be kept for ever.
-constexpr Nanos remote_patience = std::chrono::minutes(2);
-
-Reply refusal(Refusal refused) {
-  return Reply{.op_ret = refused.op_ret < 0 ? refused.op_ret : -1,
-               .op_errno = refused.op_errno,
-               .op_errstr = std::move(refused.text)};
-}
+// Limits the time for a remote request, because a reply that is never read would be kept forever.
+constexpr Nanos remote_timeout = std::chrono::minutes(2);
 
 Reply success(nlohmann::json data) {
   Reply reply;
@@ -38,7 +33,7 @@ Reply success(nlohmann::json data) {
   return reply;
 }
 
-// A token is nobody else's business, even when it is used up.
+// Keeps join tokens out of cmd_history.log, even used ones.
 std::string recorded_words(const Request& request) {
   const std::size_t token = request.command.find(" token ");
   if (request.op != cli_protocol::op::peer_probe || token == std::string::npos)
@@ -46,7 +41,7 @@ std::string recorded_words(const Request& request) {
   return request.command.substr(0, token);
 }
 
-// `volume profile` alone has a form of each kind.
+// `volume profile` is the only operation that has both a read-only and a modifying form.
 bool only_reads(const Operation& operation, const Request& request) {
   if (operation.name != cli_protocol::op::volume_profile) return operation.access != Access::change;
   const auto action = request.args.find("action");
@@ -65,13 +60,13 @@ void CliServer::serve(Transport& transport, PendingConnections::TicketPtr ticket
     if (!message) return;
     ticket.reset();
     std::optional<Deadline> deadline;
-    if (is_remote) deadline.emplace(transport, remote_patience);
+    if (is_remote) deadline.emplace(transport, remote_timeout);
     const Result<Request> request = cli_protocol::decode_request(*message);
     const Reply reply =
-        request ? answer(*request, is_remote) : refusal({.text = request.error().detail});
+        request ? answer(*request, is_remote) : error_reply({.text = request.error().detail});
     Result<Void> sent = frames.send(cli_protocol::encode(reply));
     if (!sent && sent.error() == Errno::fbig)
-      sent = frames.send(cli_protocol::encode(refusal({.text = sent.error().detail})));
+      sent = frames.send(cli_protocol::encode(error_reply({.text = sent.error().detail})));
     if (!sent) return;
   }
 }
@@ -79,7 +74,7 @@ void CliServer::serve(Transport& transport, PendingConnections::TicketPtr ticket
 Reply CliServer::answer(const Request& request, bool is_remote) {
   const Operation* operation = find_operation(request.op);
   if (operation == nullptr) {
-    const Reply reply = refusal(
+    const Reply reply = error_reply(
         {.text = fmt::format("{} is not supported by this version of glusterd yet", request.op),
          .op_errno = cli_protocol::op_errno::not_supported});
     if (!is_remote) history_.record(request.command, reply);
@@ -87,20 +82,20 @@ Reply CliServer::answer(const Request& request, bool is_remote) {
   }
   const bool is_read = only_reads(*operation, request);
   if (is_remote && (!is_read || operation->access == Access::inspect)) return Reply{.op_ret = -1};
-  // What was begun is finished, also when glusterd is asked to end meanwhile.
+  // An operation that has begun runs to completion, even if glusterd is asked to exit.
   const Shield shield;
   Reply reply;
   if (std::optional<Reply> answered = forward(services_, request)) {
     reply = *std::move(answered);
   } else {
-    reply = is_read ? run(*operation, request, is_remote) : carry_out(*operation, request);
+    reply = is_read ? run(*operation, request, is_remote) : execute(*operation, request);
   }
   name_rebalancing_nodes(services_, request, reply);
   if (operation->is_recorded) history_.record(recorded_words(request), reply);
   return reply;
 }
 
-// In GlusterFS's words.
+// Rejects changes while server quorum is not met, with GlusterFS's texts.
 Outcome<Void> CliServer::check_quorum(const Request& request) const {
   const ClusterState& state = services_.cluster.state();
   if (const VolumeRecord* record = state.find(text_in(request.args, "volname"));
@@ -115,34 +110,34 @@ Outcome<Void> CliServer::check_quorum(const Request& request) const {
   return refuse("Cluster quorum is not met. Changing peers is not allowed in this state");
 }
 
-Reply CliServer::carry_out(const Operation& operation, const Request& request) {
+Reply CliServer::execute(const Operation& operation, const Request& request) {
   if (only_reads(operation, request)) return run(operation, request);
-  if (Outcome<Void> fits = check_quorum(request); !fits) return refusal(std::move(fits).error());
+  if (Outcome<Void> fits = check_quorum(request); !fits) return error_reply(fits.error());
   const std::lock_guard lock(changing_);
   return run(operation, request);
 }
 
 Reply CliServer::run(const Operation& operation, const Request& request, bool is_remote) {
   Outcome<nlohmann::json> data = operation.handler(services_, Fields(request.args, is_remote));
-  Reply reply = data ? success(*std::move(data)) : refusal(std::move(data).error());
-  if (reply.op_ret == 0) add_others(services_, request, reply);
+  Reply reply = data ? success(*std::move(data)) : error_reply(data.error());
+  if (reply.op_ret == 0) aggregate_peer_replies(services_, request, reply);
   return reply;
 }
 
 Reply CliServer::answer_node(const Request& request) {
   const Shield shield;
-  if (request.op == pool_op::bricks) return do_errand(services_, request);
+  if (request.op == pool_op::bricks) return serve_remote_brick_op(services_, request);
   if (request.op == pool_op::reach) return answer_reach(services_, request);
-  if (request.op == pool_op::share) {
-    Outcome<RebalanceProgress> progress = services_.rebalances.attend_share(request.args);
-    return progress ? success(progress_json(*progress)) : refusal(std::move(progress).error());
+  if (request.op == pool_op::rebalance_job) {
+    Outcome<RebalanceProgress> progress = services_.rebalances.serve_job(request.args);
+    return progress ? success(progress_json(*progress)) : error_reply(progress.error());
   }
   if (request.op == pool_op::hooks) {
     const Fields fields(request.args);
     const std::string phase = text_in(request.args, "phase"),
                       event = text_in(request.args, "event");
-    services_.hooks.run_here(phase, event,
-                             fields.texts("arguments").value_or(std::vector<std::string>{}));
+    services_.hooks.run_local(phase, event,
+                              fields.texts("arguments").value_or(std::vector<std::string>{}));
     return {};
   }
   const Request inner{.op = text_in(request.args, "op"),
@@ -150,11 +145,11 @@ Reply CliServer::answer_node(const Request& request) {
                       .command = text_in(request.args, "command")};
   const Operation* operation = find_operation(inner.op);
   if (operation == nullptr)
-    return refusal({.text = fmt::format("{} is not supported yet by this release", inner.op),
-                    .op_errno = cli_protocol::op_errno::not_supported});
-  if (request.op == pool_op::run) return carry_out(*operation, inner);
+    return error_reply({.text = fmt::format("{} is not supported yet by this release", inner.op),
+                        .op_errno = cli_protocol::op_errno::not_supported});
+  if (request.op == pool_op::run) return execute(*operation, inner);
   Outcome<nlohmann::json> data = operation->handler(services_, Fields(inner.args));
-  return data ? success(*std::move(data)) : refusal(std::move(data).error());
+  return data ? success(*std::move(data)) : error_reply(data.error());
 }
 
 }  // namespace ashlar::glusterd

@@ -1,4 +1,4 @@
-// Answers the gluster command.
+// CliServer: executes the requests of the gluster command, and those that other nodes forward.
 #pragma once
 
 #include "glusterd/commands/operation.h"
@@ -10,28 +10,29 @@ namespace ashlar::glusterd {
 
 class CliServer {
  public:
-  /// Both outlive it.
+  /// The arguments must outlive this object.
   CliServer(Services& services, History& history) : services_(services), history_(history) {}
 
-  /// Serves requests one after another until the connection ends. `ticket` is given up after the first. Suspends.
+  /// Serves requests in order until the connection closes. `ticket` is released after the first
+  /// request. Suspends.
   void serve(Transport& transport, PendingConnections::TicketPtr ticket);
-  /// Carries one request out. `is_remote`: it came over TCP or from a user other than root, so
-  /// operations that change something are refused. Suspends.
+  /// Executes one request. `is_remote` means that it came over TCP or from a user other than root;
+  /// only operations with Access::read are allowed then. Suspends.
   cli_protocol::Reply answer(const cli_protocol::Request& request, bool is_remote);
-  /// Answers another node of the pool: whole operations that are this node's to carry out, this
-  /// node's part of others, and errands. Suspends.
+  /// Executes a request from another node of the pool: a forwarded operation, this node's part of
+  /// an operation, a remote brick operation, hooks or a rebalance job. Suspends.
   cli_protocol::Reply answer_node(const cli_protocol::Request& request);
 
  private:
   Outcome<Void> check_quorum(const cli_protocol::Request& request) const;
-  cli_protocol::Reply carry_out(const Operation& operation, const cli_protocol::Request& request);
+  cli_protocol::Reply execute(const Operation& operation, const cli_protocol::Request& request);
   cli_protocol::Reply run(const Operation& operation, const cli_protocol::Request& request,
                           bool is_remote = false);
 
   Services& services_;
   History& history_;
   const Log log_{"management"};
-  Mutex changing_;  // operations that change something come one after another
+  Mutex changing_;  // serializes the operations that make changes
 };
 
 }  // namespace ashlar::glusterd

@@ -1,3 +1,4 @@
+// Accepts management connections, detects their protocol and enforces secure-access.
 #include "glusterd/server/listener.h"
 
 #include <algorithm>
@@ -14,10 +15,10 @@ namespace {
 constexpr unsigned char rpc_record_bit = 0x80;
 constexpr unsigned char tls_handshake = 0x16;
 
-/// A transport whose first bytes were read already.
-class Replayed final : public Transport {
+/// A transport that first returns the bytes that protocol detection has already read.
+class PrefixedTransport final : public Transport {
  public:
-  Replayed(std::unique_ptr<Transport> below, std::span<const std::byte> first)
+  PrefixedTransport(std::unique_ptr<Transport> below, std::span<const std::byte> first)
       : below_(std::move(below)), first_(first.begin(), first.end()) {
     peer_ = below_->peer();
   }
@@ -57,25 +58,25 @@ void ManagementListener::accept_all(Listener& listener) {
   for (;;) {
     Result<std::unique_ptr<Transport>> accepted = listener.accept();
     if (accepted) {
-      const bool is_near =
-          (*accepted)->peer().host.empty();  // over the unix socket, which is root's
-      nursery_.spawn([this, is_near, transport = std::move(*accepted)]() mutable {
-        is_near ? serve(std::move(transport), nullptr) : serve_remote(std::move(transport));
+      const bool is_unix_socket = (*accepted)->peer().host.empty();
+      nursery_.spawn([this, is_unix_socket, transport = std::move(*accepted)]() mutable {
+        is_unix_socket ? serve(std::move(transport), nullptr) : serve_remote(std::move(transport));
       });
       continue;
     }
     if (accepted.error() == Errno::canceled) return;
-    // Out of descriptors, most likely: others will end.
+    // Most likely the process is out of descriptors, which closing connections will free.
     log_.error("{}; trying again in a second", describe(accepted.error()));
     if (this_fiber::sleep_for(std::chrono::seconds(1)) == Wake::canceled) return;
   }
 }
 
-// Whatever comes over the network leaves descriptors and memory for this node's own business.
+// The limit on network connections reserves descriptors and memory for this node's own work.
 void ManagementListener::serve_remote(std::unique_ptr<Transport> transport) {
   if (remote_count_ >= remote_max_) {
-    return log_.warning("{} is sent away: {} connections are open already", transport->peer().text,
-                        remote_count_);
+    return log_.warning(
+        "rejected the connection from {}: the limit of {} network connections is reached",
+        transport->peer().text, remote_count_);
   }
   ++remote_count_;
   PendingConnections::TicketPtr ticket = pending_connections_.admit(*transport);
@@ -92,23 +93,26 @@ void ManagementListener::serve(std::unique_ptr<Transport> transport,
   const std::string_view head(reinterpret_cast<const char*>(first.data()), *count);
   const bool is_tls = static_cast<unsigned char>(head[0]) == tls_handshake;
   const bool is_rpc = (static_cast<unsigned char>(head[0]) & rpc_record_bit) != 0;
-  auto replayed = std::make_unique<Replayed>(std::move(transport), std::span(first).first(*count));
+  auto prefixed =
+      std::make_unique<PrefixedTransport>(std::move(transport), std::span(first).first(*count));
   if (is_tls && head.contains(pool_protocol))
-    return serve_node_(std::move(replayed), std::move(ticket));
-  const bool is_near = replayed->peer().host.empty();
+    return serve_node_(std::move(prefixed), std::move(ticket));
+  const bool is_unix_socket = prefixed->peer().host.empty();
   const std::shared_ptr<TlsCredentials> credentials =
-      is_near ? nullptr : management_credentials(working_directory_);
+      is_unix_socket ? nullptr : management_credentials(working_directory_);
   if (credentials) {
-    if (is_tls) return serve_secure(std::move(replayed), std::move(ticket), credentials);
+    if (is_tls) return serve_secure(std::move(prefixed), std::move(ticket), credentials);
     return log_.warning(
-        "{} speaks no TLS, which {}/secure-access demands: make that file there, too",
-        replayed->peer().text, working_directory_);
+        "{} speaks no TLS, which {}/secure-access requires: create that file on the client's host "
+        "too",
+        prefixed->peer().text, working_directory_);
   }
   if (is_tls)
-    return log_.warning("{} speaks TLS, and this node does not: make {}/secure-access here, too",
-                        replayed->peer().text, working_directory_);
-  if (!is_rpc) return serve_cli_(*replayed, std::move(ticket));
-  serve_rpc(std::move(replayed), std::move(ticket));
+    return log_.warning(
+        "{} speaks TLS, and this node does not: create {}/secure-access on this node too",
+        prefixed->peer().text, working_directory_);
+  if (!is_rpc) return serve_cli_(*prefixed, std::move(ticket));
+  serve_rpc(std::move(prefixed), std::move(ticket));
 }
 
 void ManagementListener::serve_secure(std::unique_ptr<Transport> transport,

@@ -1,3 +1,4 @@
+// Builds the file names and the command line of a brick process.
 #include "glusterd/services/brick_process.h"
 
 #include <fmt/format.h>
@@ -18,7 +19,7 @@ ServiceNames names_of_brick(const BrickNames& brick) {
           .socket = brick.socket,
           .log_file = brick.log_file,
           .identity = {{"--brick-name", brick.path}, {"--volfile-id", brick.volfile_id}},
-          // It syncs its file system first. The command line waits two minutes for an answer.
+          // A brick syncs its file system before it exits. The CLI waits two minutes for a reply.
           .stop_wait = std::chrono::seconds(90)};
 }
 
@@ -67,8 +68,8 @@ std::vector<std::string> BrickProcess::command_line(const Gfid& node, ListenPort
   };
   if (ports.tcp != 0) listen("listen-port", ports.tcp);
   if (ports.rdma != 0) {
-    const auto told = std::ranges::find(words, "--brick-port") + 1;
-    *told += fmt::format(",{}", ports.rdma);
+    const auto port_argument = std::ranges::find(words, "--brick-port") + 1;
+    *port_argument += fmt::format(",{}", ports.rdma);
     listen("transport.rdma.listen-port", ports.rdma);
   }
   if (settings_.listen_port != cli_protocol::management_port) {

@@ -1,4 +1,4 @@
-// Reading glusterd's directory, and mending what a crash left.
+// Reads the working directory at startup and repairs what a crash left incomplete.
 #include <fmt/format.h>
 #include <sys/stat.h>
 
@@ -28,7 +28,7 @@ bool exists(const std::string& path) {
 
 Result<ClusterState> Store::load(const Gfid& fresh_node) {
   TRY_VOID(make_layout());
-  ops_.set_is_copy(exists(path("pool/journal")));
+  ops_.set_is_journaled(exists(path("pool/journal")));
   TRY_VOID(empty_trash());
   ClusterState state;
   TRY_VOID(load_identity(state, fresh_node));
@@ -40,8 +40,8 @@ Result<ClusterState> Store::load(const Gfid& fresh_node) {
     if (!is_directory(volume_path(name))) continue;
     const Result<Void> loaded = load_volume(state, name);
     if (loaded) continue;
-    if (!ops_.is_copy()) return std::unexpected(loaded.error());
-    log_.warning("{}; volume {} is written anew from the pool's journal", describe(loaded.error()),
+    if (!ops_.is_journaled()) return std::unexpected(loaded.error());
+    log_.warning("{}; volume {} is regenerated from the pool's journal", describe(loaded.error()),
                  name);
   }
   return state;
@@ -71,7 +71,8 @@ Result<Void> Store::load_identity(ClusterState& state, const Gfid& fresh_node) {
   if (const std::string* uuid = find_value(pairs, "UUID")) {
     const auto node = Gfid::parse(*uuid);
     if (!node || node->is_null()) {
-      return fail(Errno::inval, "glusterd", fmt::format("{}: UUID={} is no UUID", file, *uuid));
+      return fail(Errno::inval, "glusterd",
+                  fmt::format("{}: UUID={} is not a valid UUID", file, *uuid));
     }
     state.node = *node;
   }
@@ -91,8 +92,8 @@ Result<Void> Store::load_identity(ClusterState& state, const Gfid& fresh_node) {
   }
   const std::string upgrade = path("glusterd.upgrade");
   const std::string maximum = fmt::format("maximum-operating-version={}\n", op_version_max);
-  TRY(const std::string noted, read_if_there(upgrade));
-  if (noted != maximum) TRY_VOID(replace_file(ops_, upgrade, maximum));
+  TRY(const std::string stored, read_if_there(upgrade));
+  if (stored != maximum) TRY_VOID(replace_file(ops_, upgrade, maximum));
   return Void{};
 }
 
@@ -133,7 +134,7 @@ Result<Void> Store::load_peers(ClusterState& state) {
   return Void{};
 }
 
-// Snapshots are kept, not served: the count keeps their origin from being deleted.
+// Snapshots are preserved but not served. Their count prevents the deletion of the origin volume.
 Result<Void> Store::load_snapshots(ClusterState& state) {
   TRY(const std::vector<std::string> snapshots, list_directory(path("snaps")));
   for (const std::string& snapshot : snapshots) {
@@ -156,8 +157,8 @@ Result<Void> Store::load_volume(ClusterState& state, const std::string& name) {
   const std::string directory = volume_path(name);
   Result<std::string> text = read_file(directory + "/info");
   if (!text && text.error() == Errno::noent) {
-    // Left by a GlusterFS that stopped while it made or deleted the volume.
-    log_.warning("{} has no info file and is not taken for a volume; remove it", directory);
+    // GlusterFS leaves such a directory if it stops while creating or deleting the volume.
+    log_.warning("{} has no info file and is ignored; remove the directory", directory);
     return Void{};
   }
   if (!text) return std::unexpected(text.error());
@@ -179,24 +180,27 @@ Result<Void> Store::load_volume(ClusterState& state, const std::string& name) {
   }
   if (record.volume.bricks.empty() ||
       record.volume.bricks.size() % group_size(record.volume) != 0) {
-    return fail(Errno::inval, "glusterd",
-                fmt::format("{}/info: {} bricks make no whole groups of {}", directory,
-                            record.volume.bricks.size(), group_size(record.volume)));
+    return fail(
+        Errno::inval, "glusterd",
+        fmt::format(
+            "{}/info: the brick count {} is not a positive multiple of the subvolume size {}",
+            directory, record.volume.bricks.size(), group_size(record.volume)));
   }
   TRY_VOID(repair_volume(state, record));
   state.volumes.emplace(name, std::move(record));
   return Void{};
 }
 
-// cksum is written last: when it fits, everything else is up to date, but for a copy after a power loss.
+// cksum is written last, so a matching cksum means that the other files are current. That does not
+// hold for unsynced files after a power loss, so in a pool the volfiles are compared as well.
 Result<Void> Store::repair_volume(const ClusterState& state, const VolumeRecord& record) {
   const std::string directory = volume_path(record.volume.name);
   TRY(const std::string info, read_file(directory + "/info"));
-  TRY(const std::string noted, read_if_there(directory + "/cksum"));
-  bool is_whole = noted == fmt::format("info={}\n", info_checksum(info));
+  TRY(const std::string stored, read_if_there(directory + "/cksum"));
+  bool is_whole = stored == fmt::format("info={}\n", info_checksum(info));
   for (const auto& [file, text] : make_volfiles(record.volume, state.node, home_)) {
     const Result<std::string> there = read_file(fmt::format("{}/{}", directory, file));
-    if (ops_.is_copy() && there) {
+    if (ops_.is_journaled() && there) {
       is_whole = is_whole && *there == text;
     } else {
       is_whole = is_whole && (there || there.error() != Errno::noent ||
@@ -204,7 +208,7 @@ Result<Void> Store::repair_volume(const ClusterState& state, const VolumeRecord&
     }
   }
   if (is_whole) return Void{};
-  log_.info("volume {}: completing files that were cut off or are missing", record.volume.name);
+  log_.info("volume {}: regenerating incomplete or missing volfiles", record.volume.name);
   return write_derived(state, record, info);
 }
 

@@ -1,3 +1,4 @@
+// Prints and parses a volume's `info` file and its brick files.
 #include "glusterd/store/volume_text.h"
 
 #include <fmt/format.h>
@@ -8,7 +9,7 @@
 namespace ashlar::glusterd {
 namespace {
 
-// 1 and 3 as GlusterFS had them until release 6.
+// The codes 1 and 3 are those that GlusterFS used for striped volumes until release 6.
 constexpr std::uint32_t type_code(VolumeType type, bool is_striped) {
   switch (type) {
     case VolumeType::replicate:
@@ -33,7 +34,7 @@ class Writer {
   KeyValues pairs_;
 };
 
-// Lines of `info` that are no options; bricks are told by their prefix.
+// Keys of `info` that are not volume options. Brick keys are recognized by their prefix.
 constexpr std::array<std::string_view, 21> info_keys = {
     "type",
     "count",
@@ -62,7 +63,7 @@ std::string leaf_prefix(const Volume& volume) {
   return volume.leaf_prefix.empty() ? volume.name : volume.leaf_prefix;
 }
 
-// A reader of one file that remembers the first thing wrong with it.
+// Reads the values of one file and remembers the first error.
 class Reader {
  public:
   Reader(const KeyValues& pairs, std::string_view file) : pairs_(pairs), file_(file) {}
@@ -77,13 +78,14 @@ class Reader {
   std::uint64_t wide(std::string_view key, std::uint64_t maximum, const std::uint64_t* fallback) {
     Result<std::uint64_t> value = number_value(pairs_, key, file_, maximum, fallback);
     if (value) return *value;
-    note(value.error());
+    record_error(value.error());
     return 0;
   }
   std::string text(std::string_view key) {
     const std::string* value = find_value(pairs_, key);
     if (value != nullptr) return *value;
-    note(Error(Errno::inval, "glusterd", fmt::format("{}: the line {}=… is missing", file_, key)));
+    record_error(
+        Error(Errno::inval, "glusterd", fmt::format("{}: the line {}=… is missing", file_, key)));
     return "";
   }
   std::string text_or(std::string_view key, std::string_view fallback) const {
@@ -94,11 +96,13 @@ class Reader {
     const std::string value = text(key);
     const auto uuid = Gfid::parse(value);
     if (uuid) return *uuid;
-    note(Error(Errno::inval, "glusterd", fmt::format("{}: {}={} is no UUID", file_, key, value)));
+    record_error(Error(Errno::inval, "glusterd",
+                       fmt::format("{}: {}={} is not a valid UUID", file_, key, value)));
     return {};
   }
   void wrong(std::string_view key, std::string_view why) {
-    note(Error(Errno::inval, "glusterd", fmt::format("{}: {}={} {}", file_, key, text(key), why)));
+    record_error(
+        Error(Errno::inval, "glusterd", fmt::format("{}: {}={} {}", file_, key, text(key), why)));
   }
   Result<Void> outcome() const {
     if (is_good_) return Void{};
@@ -106,7 +110,7 @@ class Reader {
   }
 
  private:
-  void note(const Error& error) {
+  void record_error(const Error& error) {
     if (is_good_) error_ = error;
     is_good_ = false;
   }
@@ -158,7 +162,7 @@ void read_identity(Reader& in, Volume& volume) {
   volume.snapshots_max = in.number_or("snap-max-hard-limit", 256);
 }
 
-// The file name under `bricks/` comes from a file that anybody may have edited.
+// The name comes from `info`, which may have been edited by hand, and becomes part of a path.
 Result<Void> check_file_name(std::string_view name, std::string_view file) {
   if (!name.empty() && name.find('/') == std::string_view::npos && name.front() != '.') {
     return Void{};
@@ -292,8 +296,8 @@ Result<ParsedBrick> parse_brick(std::string_view text, std::string_view file) {
   TRY_VOID(in.outcome());
   if (brick.host.empty() || !brick.path.starts_with('/')) {
     return fail(Errno::inval, "glusterd",
-                fmt::format("{}: hostname={} path={} is no HOST and absolute path", file,
-                            brick.host, brick.path));
+                fmt::format("{}: hostname={} path={} must be a host name and an absolute path",
+                            file, brick.host, brick.path));
   }
   return parsed;
 }

@@ -1,4 +1,4 @@
-// volume heal split-brain: which copy is right, as the operator says. source  `spec/cli.md` §15
+// Resolves split brains by the policy or the source brick that the administrator chose.
 #include "glusterfsd/admin/heal_split_brain.h"
 
 #include <fmt/format.h>
@@ -22,13 +22,13 @@ class Resolver {
     if (!child.empty()) xdata_.set_text(DictKey(heal_names::child), std::move(child));
   }
 
-  /// Null when the group does not have the file. A name that leads to different objects is settled
-  /// on the way: `was_healed`.
+  /// Returns null if the replica set does not have the file. The lookups resolve any gfid split
+  /// brain on the path, and set `was_healed` if they do.
   Result<InodePtr> find(Xlator& group, std::string_view path, bool& was_healed) const {
     if (path.starts_with(gfid_prefix)) {
       const auto gfid = Gfid::parse(std::string(path.substr(gfid_prefix.size())));
-      if (!gfid) return fail(Errno::inval, {}, "it is no gfid");
-      return look(group, Loc::of(graph_.inodes().intern(*gfid)), was_healed);
+      if (!gfid) return fail(Errno::inval, {}, "the text after \"gfid:\" is not a valid gfid");
+      return look_up(group, Loc::of(graph_.inodes().intern(*gfid)), was_healed);
     }
     InodePtr inode = graph_.inodes().root();
     while (inode && !path.empty()) {
@@ -36,27 +36,27 @@ class Resolver {
       const std::string name(path.substr(0, path.find('/')));
       if (name.empty()) break;
       path.remove_prefix(name.size());
-      TRY(inode, look(group, Loc::of(inode, name), was_healed));
+      TRY(inode, look_up(group, Loc::of(inode, name), was_healed));
     }
     return inode;
   }
 
-  /// Empty when it is healed.
-  std::string settle(Xlator& group, const InodePtr& inode) const {
+  /// Heals the file. Returns the reason for a failure, or an empty string.
+  std::string heal(Xlator& group, const InodePtr& inode) const {
     const Result<Dict> answer = get_xattr(group, inode, heal_names::split_brain, xdata_);
     if (!answer) return describe(answer.error());
     return std::string(answer->get_text(heal_names::failure).value_or(""));
   }
 
  private:
-  Result<InodePtr> look(Xlator& group, const Loc& loc, bool& was_healed) const {
+  Result<InodePtr> look_up(Xlator& group, const Loc& loc, bool& was_healed) const {
     Call call = heal_tool_call();
     Lookup op{.loc = loc, .xdata = xdata_};
     const Result<Lookup::Reply> found = group.fop(call, op);
     if (!found && (found.error() == Errno::noent || found.error() == Errno::stale))
       return InodePtr();
     if (!found) return std::unexpected(found.error());
-    // Of a name that distribute has put elsewhere only a pointer is here.
+    // A linkto file: distribute stores the real file on another subvolume.
     if (found->stat.is_regular() && (found->stat.mode & 07777) == S_ISVTX && found->stat.size == 0)
       return InodePtr();
     was_healed = was_healed || found->xdata.contains(heal_names::gfid_message);
@@ -67,13 +67,13 @@ class Resolver {
   Dict xdata_;
 };
 
-Json told(std::string name, const std::string& failure) {
+Json file_result(std::string name, const std::string& failure) {
   Json file = {{"name", std::move(name)}};
   if (!failure.empty()) file["failure"] = failure;
   return file;
 }
 
-/// A directory is in every group, a file in one.
+/// A directory exists in every replica set, a file in only one.
 Result<Json> resolve_file(const Resolver& resolver, const std::vector<Xlator*>& groups,
                           const std::string& file) {
   bool is_known = false, was_healed = false;
@@ -82,22 +82,22 @@ Result<Json> resolve_file(const Resolver& resolver, const std::vector<Xlator*>& 
     TRY(const InodePtr inode, resolver.find(*group, file, was_healed));
     if (!inode) continue;
     is_known = true;
-    const std::string said = resolver.settle(*group, inode);
+    const std::string said = resolver.heal(*group, inode);
     was_healed = was_healed || said.empty();
     if (!said.empty()) failure = said;
   }
   if (!is_known)
     return fail(Errno::noent, {},
                 fmt::format("Lookup failed on {}:No such file or directory.", file));
-  return Json{{"files", Json::array({told(file, was_healed ? std::string() : failure)})}};
+  return Json{{"files", Json::array({file_result(file, was_healed ? std::string() : failure)})}};
 }
 
 Result<Json> resolve_all(Graph& graph, const Resolver& resolver, Xlator& group, Xlator& leaf) {
   TRY(const std::vector<Gfid> gfids, indexed_objects(graph, leaf));
   Json files = Json::array();
   for (const Gfid& gfid : gfids) {
-    const std::string failure = resolver.settle(group, graph.inodes().intern(gfid));
-    files.push_back(told(fmt::format("gfid:{}", gfid.text()), failure));
+    const std::string failure = resolver.heal(group, graph.inodes().intern(gfid));
+    files.push_back(file_result(fmt::format("gfid:{}", gfid.text()), failure));
   }
   return Json{{"files", std::move(files)}};
 }
@@ -105,7 +105,7 @@ Result<Json> resolve_all(Graph& graph, const Resolver& resolver, Xlator& group, 
 }  // namespace
 
 Result<Json> resolve_split_brain(Graph& graph, HealOp op, const Json& question) {
-  TRY(std::vector<Xlator*> groups, replica_groups(graph));
+  TRY(std::vector<Xlator*> groups, replica_sets(graph));
   const std::string file = question.value("file", "");
   if (op != HealOp::source_brick) return resolve_file(Resolver(graph, op, {}), groups, file);
   const auto number = question.at("group").get<std::size_t>();

@@ -1,4 +1,5 @@
-#include "glusterd/store/key_values.h"
+// Parses and prints `key=value` files.
+#include "glusterd/state/key_values.h"
 
 #include <fmt/format.h>
 

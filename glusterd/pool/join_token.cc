@@ -1,4 +1,5 @@
-#include "glusterd/pool/consent.h"
+// Creates join tokens and verifies proofs of them. The token itself is never sent.
+#include "glusterd/pool/join_token.h"
 
 #include <fmt/format.h>
 #include <sys/stat.h>
@@ -12,7 +13,7 @@ namespace ashlar::glusterd {
 namespace {
 
 constexpr Nanos token_life = std::chrono::minutes(10);
-// A shorter one could be guessed by who listens in.
+// A shorter token could be guessed from a captured proof.
 constexpr std::size_t token_bytes_min = 16;
 
 std::string proof_of(const std::string& token, const TlsTransport& transport,
@@ -20,7 +21,7 @@ std::string proof_of(const std::string& token, const TlsTransport& transport,
   return keyed_digest(token, std::string(role) + transport.channel_secret());
 }
 
-// As people type it.
+// Normalizes a token: drops separators and converts it to lower case.
 std::string plain(const std::string& token) {
   std::string text;
   for (const char one : token)
@@ -31,8 +32,8 @@ std::string plain(const std::string& token) {
 
 }  // namespace
 
-std::string Consent::make_token() {
-  // Without letters and digits that look alike.
+std::string JoinToken::make_token() {
+  // The alphabet omits characters that are easily confused.
   constexpr std::string_view letters = "23456789abcdefghjkmnpqrstuvwxyz";
   const std::string secret = make_secret();
   std::string token;
@@ -45,7 +46,7 @@ std::string Consent::make_token() {
   return token;
 }
 
-Outcome<std::string> Consent::token_of_file() const {
+Outcome<std::string> JoinToken::token_of_file() const {
   const std::string path = directory_ + "/token";
   struct stat status{};
   if (::stat(path.c_str(), &status) != 0) return std::string();
@@ -60,8 +61,8 @@ Outcome<std::string> Consent::token_of_file() const {
   return token;
 }
 
-Outcome<std::string> Consent::prove(const std::string& typed, const TlsTransport& transport,
-                                    std::string_view role) const {
+Outcome<std::string> JoinToken::prove(const std::string& typed, const TlsTransport& transport,
+                                      std::string_view role) const {
   std::string token = plain(typed);
   if (token.empty()) {
     TRY(token, offload([this] { return token_of_file(); }));
@@ -70,8 +71,8 @@ Outcome<std::string> Consent::prove(const std::string& typed, const TlsTransport
   return proof_of(token, transport, role);
 }
 
-std::string Consent::token_behind(const std::string& proof, const TlsTransport& transport,
-                                  std::string_view role) const {
+std::string JoinToken::token_behind(const std::string& proof, const TlsTransport& transport,
+                                    std::string_view role) const {
   if (proof.empty()) return "";
   const bool is_fresh = !token_.empty() && lane_.now() < token_until_;
   if (is_fresh && is_same_secret(proof, proof_of(token_, transport, role))) return token_;
@@ -81,7 +82,7 @@ std::string Consent::token_behind(const std::string& proof, const TlsTransport& 
   return is_same_secret(proof, proof_of(*token, transport, role)) ? *token : "";
 }
 
-std::string Consent::answer(const std::string& proof, const TlsTransport& transport) const {
+std::string JoinToken::answer(const std::string& proof, const TlsTransport& transport) const {
   const std::string token = token_behind(proof, transport, "probe");
   return token.empty() ? "" : proof_of(token, transport, "accept");
 }

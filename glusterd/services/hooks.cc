@@ -1,4 +1,5 @@
-#include "glusterd/commands/hooks.h"
+// Finds and runs hook scripts. A failed script is logged and does not fail the operation.
+#include "glusterd/services/hooks.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -10,7 +11,7 @@
 namespace ashlar::glusterd {
 namespace {
 
-// A script that hangs must not hold the operator's command for ever.
+// A script that hangs must not block the administrator's command forever.
 constexpr Nanos script_wait = std::chrono::minutes(10);
 
 bool is_executable_file(const std::string& path) {
@@ -34,12 +35,12 @@ std::vector<std::string> hook_scripts(const std::string& directory) {
 
 void Hooks::run_everywhere(const std::string& phase, const std::string& event,
                            const std::vector<std::string>& arguments) {
-  run_here(phase, event, arguments);
+  run_local(phase, event, arguments);
   if (others_) others_(phase, event, arguments);
 }
 
-void Hooks::run_here(const std::string& phase, const std::string& event,
-                     const std::vector<std::string>& arguments) {
+void Hooks::run_local(const std::string& phase, const std::string& event,
+                      const std::vector<std::string>& arguments) {
   const std::string directory = directory_ + "/" + event + "/" + phase;
   if (phase == "pre") return run({directory, arguments});
   queued_.push_back({directory, arguments});

@@ -1,4 +1,4 @@
-// volume list, info.   source  `spec/cli.md` §11, §27
+// Handlers of volume list and volume info.
 #include "glusterd/commands/operation.h"
 #include "volfiles/volume_options.h"
 
@@ -85,7 +85,7 @@ Outcome<nlohmann::json> volume_info(Services& services, const Fields& fields) {
 
 }  // namespace
 
-std::span<const Operation> volume_view_operations() {
+std::span<const Operation> volume_info_operations() {
   static constexpr Operation operations[] = {
       {cli_protocol::op::volume_list, list, Access::read, false},
       {cli_protocol::op::volume_info, volume_info, Access::read, false},

@@ -1,4 +1,5 @@
-#include "glusterd/server/frames.h"
+// Frame I/O and connection deadlines.
+#include "glusterd/pool/frames.h"
 
 #include <array>
 #include <mutex>

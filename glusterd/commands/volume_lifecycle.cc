@@ -1,4 +1,4 @@
-// volume start, stop, delete.   source  `spec/cli.md` §10
+// Handlers of volume start, stop and delete.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -24,8 +24,8 @@ std::vector<std::string> start_arguments(const Services& services, const std::st
           "--volume-op=start", "--gd-workdir=" + services.settings.working_directory};
 }
 
-// The bricks come first: a volume counts as started when it serves. What a crash leaves running in
-// between, the next start of glusterd ends.
+// The bricks start before the commit, so a volume counts as started only when it is serving. If
+// glusterd crashes in between, it stops those bricks at its next startup.
 Outcome<Void> bring_up(Services& services, const Volume& volume, const StartVolume& command) {
   const bool is_running = volume.status == VolumeStatus::started;
   Outcome<Void> started = services.bricks.start(volume, command.force);
@@ -48,7 +48,7 @@ Outcome<nlohmann::json> start(Services& services, const Fields& fields) {
   const std::vector<std::string> arguments = start_arguments(services, volume.name);
   services.hooks.before("start", arguments);
   TRY_VOID(bring_up(services, volume, command));
-  services.self_heal.hurry(volume.name);
+  services.self_heal.start_now(volume.name);
   services.hooks.after("start", arguments);
   return name_and_id(volume);
 }
@@ -92,7 +92,7 @@ Outcome<nlohmann::json> delete_volume(Services& services, const Fields& fields) 
 
 }  // namespace
 
-std::span<const Operation> volume_life_operations() {
+std::span<const Operation> volume_lifecycle_operations() {
   static constexpr Operation operations[] = {
       {cli_protocol::op::volume_start, start, Access::change, true},
       {cli_protocol::op::volume_stop, stop, Access::change, true},

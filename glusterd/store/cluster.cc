@@ -1,4 +1,5 @@
-#include "glusterd/cluster.h"
+// Commits commands on a standalone node, and installs the states that a pool has committed.
+#include "glusterd/store/cluster.h"
 
 #include <mutex>
 #include <utility>
@@ -15,9 +16,9 @@ Result<Void> Cluster::load() {
   return Void{};
 }
 
-void Cluster::set_order(Order order) {
-  order_ = std::move(order);
-  store_.set_is_copy(static_cast<bool>(order_));
+void Cluster::set_committer(Committer committer) {
+  committer_ = std::move(committer);
+  store_.set_is_journaled(static_cast<bool>(committer_));
 }
 
 Result<Void> Cluster::sync_files() {
@@ -26,7 +27,7 @@ Result<Void> Cluster::sync_files() {
 }
 
 Outcome<Change> Cluster::commit(const Command& command) {
-  if (order_) return order_(command);
+  if (committer_) return committer_(command);
   const std::lock_guard lock(changing_);
   ClusterState next = state_;
   TRY(Change change, next.apply(command));
@@ -44,7 +45,7 @@ Change Cluster::difference_to(const ClusterState& next) const {
               state_.options != next.options || state_.options_version != next.options_version,
           .identity = state_.op_version != next.op_version || state_.node != next.node,
           .peers = state_.peers != next.peers,
-          .is_of_pool = true};
+          .is_from_pool = true};
 }
 
 void Cluster::adopt(ClusterState next) {
@@ -57,13 +58,14 @@ void Cluster::adopt(ClusterState next) {
   for (const Listener& listener : listeners_) listener(change);
 }
 
-// One thing after another: what one volume's files do not take must not keep others back.
+// Saves each part separately, so that a failure in one volume's files does not block the others.
 void Cluster::save(const ClusterState& next, Change change) {
   change.add(std::exchange(unsaved_, {}));
   const auto write = [&](const Change& one) {
     const Result<Void> saved = offload([&] { return store_.save(next, one); });
     if (saved) return;
-    log_.error("the files of the configuration are behind: {}", describe(saved.error()));
+    log_.error("cannot update the configuration files: {}; retrying with the next change",
+               describe(saved.error()));
     unsaved_.add(one);
   };
   if (change.identity) write({.identity = true});

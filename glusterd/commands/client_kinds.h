@@ -1,0 +1,13 @@
+// Counts a volume's clients by kind, for `volume status VOLUME client-list`.
+#pragma once
+
+#include <nlohmann/json.hpp>
+
+namespace ashlar::glusterd {
+
+/// Adds the field "client_kinds" to each of `nodes`, the processes of one volume, from the client
+/// list in its field "processes". Each client is counted once, at its first appearance, however
+/// many bricks it is connected to.
+void count_clients(nlohmann::json& nodes);
+
+}  // namespace ashlar::glusterd
