@@ -38,7 +38,7 @@ def differences(expected, found):
 
 def explained():
     """The differences that docs/reference/posix.md gives reasons for: patterns of rows."""
-    lines = (_HERE.parents[1] / "docs" / "posix.md").read_text().splitlines()
+    lines = (_HERE.parents[1] / "docs" / "reference" / "posix.md").read_text().splitlines()
     cells = [line.split("|")[1] for line in lines if line.startswith("| `")]
     return [pattern for cell in cells for pattern in re.findall("`([^`]+)`", cell)]
 
