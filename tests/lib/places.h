@@ -6,7 +6,7 @@
 /// only, so that a compiler cache finds all others in another checkout too.
 namespace ashlar::places {
 
-/// The folder of the source tree with this name, as "volfiles/samples".
+/// The folder of the source tree with this name, as "tests/data/glusterfs-10.3/volfiles".
 std::string source(const std::string& inside);
 /// The modules of the build directory, as XlatorLoader takes them.
 std::string built_xlators();

@@ -34,7 +34,7 @@ std::size_t leaves(const Json& value) {
 TEST(JsonOutput, HasAllThatTheRecordedDocumentsHave) {
   int documents = 0;
   for (const auto& file :
-       std::filesystem::directory_iterator(places::source("tests/unit/cli/samples"))) {
+       std::filesystem::directory_iterator(places::source("tests/data/glusterfs-10.3/cli"))) {
     if (file.path().extension() != ".xml") continue;
     const std::string printed = load_sample(file.path().filename().string()).printed;
     const std::string xml = printed.substr(0, printed.find("\n--- stderr"));

@@ -86,7 +86,8 @@ class ScriptedServer final : public Server {
 }  // namespace
 
 Sample load_sample(std::string_view file_name) {
-  std::ifstream file(places::source("tests/unit/cli/samples") + "/" + std::string(file_name));
+  std::ifstream file(places::source("tests/data/glusterfs-10.3/cli") + "/" +
+                     std::string(file_name));
   EXPECT_TRUE(file.is_open()) << "no sample " << file_name;
   std::stringstream content;
   content << file.rdbuf();

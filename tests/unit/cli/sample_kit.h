@@ -24,7 +24,7 @@ struct Sample {
   int exit_code = 0;
   std::string printed;  ///< both streams, as the sample files put them together
 };
-/// From tests/unit/cli/samples; fails the test when there is no such file.
+/// From tests/data/glusterfs-10.3/cli; fails the test when there is no such file.
 Sample load_sample(std::string_view file_name);
 
 /// What our command did.

@@ -13,7 +13,7 @@
 
 namespace ashlar::glusterd {
 
-inline const std::string samples = places::source("tests/unit/glusterd/samples");
+inline const std::string samples = places::source("tests/data/glusterfs-10.3/glusterd");
 
 inline std::string text_of(const std::string& path) {
   std::ifstream in(path, std::ios::binary);

@@ -11,7 +11,9 @@
 namespace ashlar::recorded {
 
 /// The folder with volfiles that GlusterFS 10.3 wrote.
-inline std::filesystem::path folder() { return places::source("volfiles/samples"); }
+inline std::filesystem::path folder() {
+  return places::source("tests/data/glusterfs-10.3/volfiles");
+}
 
 /// A recorded file's text. Some start with a comment that says which command led to them.
 std::string text(const std::filesystem::path& file);

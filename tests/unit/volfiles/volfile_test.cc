@@ -225,9 +225,11 @@ TEST(SelectRoot, RefusesChildrenThatFollowTheirParent) {
 
 std::vector<std::string> recorded_volfiles() {
   std::vector<std::string> paths;
-  for (const auto& entry : fs::recursive_directory_iterator(places::source("volfiles/samples"))) {
+  for (const auto& entry :
+       fs::recursive_directory_iterator(places::source("tests/data/glusterfs-10.3/volfiles"))) {
     if (entry.path().extension() == ".vol") {
-      paths.push_back(fs::relative(entry.path(), places::source("volfiles/samples")));
+      paths.push_back(
+          fs::relative(entry.path(), places::source("tests/data/glusterfs-10.3/volfiles")));
     }
   }
   std::ranges::sort(paths);
@@ -237,7 +239,7 @@ std::vector<std::string> recorded_volfiles() {
 class RecordedVolfile : public testing::TestWithParam<std::string> {};
 
 TEST_P(RecordedVolfile, PrintsBackByteForByte) {
-  std::ifstream file(fs::path(places::source("volfiles/samples")) / GetParam());
+  std::ifstream file(fs::path(places::source("tests/data/glusterfs-10.3/volfiles")) / GetParam());
   std::stringstream content;
   content << file.rdbuf();
   std::string text = content.str();
