@@ -1,17 +1,24 @@
 libxml2_dep = dependency('libxml-2.0')
 libedit_dep = dependency('libedit')
 
+command_table = custom_target('command table',
+  input: ['make_command_table.py', 'commands.toml'],
+  output: ['command_patterns.inc', 'command_help.inc'],
+  command: [find_program('python3'), '@INPUT@', '@OUTPUT@'])
+
 cli_sources = files(
-  'commands/arguments.cc', 'connection.cc', 'shell/console.cc', 'shell/editor.cc', 'commands/global.cc', 'commands/heal.cc', 'commands/help.cc', 'options.cc',
-  'commands/peer.cc', 'program.cc', 'render/heal.cc', 'render/profile.cc', 'render/rebalance.cc', 'render/text_info.cc',
-  'render/text_node.cc', 'render/text_status.cc', 'render/top.cc', 'render/xml_info.cc', 'render/xml_status.cc',
-  'shell/session.cc', 'render/show.cc', 'commands/snapshot.cc', 'commands/system.cc', 'commands/volume_bricks.cc', 'commands/volume_create.cc',
-  'commands/volume_features.cc', 'commands/volume_life.cc', 'commands/volume_options.cc', 'commands/volume_profile.cc',
-  'commands/volume_upkeep.cc', 'commands/volume_view.cc', 'shell/words.cc', 'render/xml.cc',
-  'commands/doctor.cc', 'render/json.cc',
+  'connection.cc', 'options.cc', 'program.cc',
+  'commands/arguments.cc', 'commands/doctor.cc', 'commands/global.cc', 'commands/heal.cc', 'commands/help.cc',
+  'commands/peer.cc', 'commands/snapshot.cc', 'commands/system.cc', 'commands/volume_bricks.cc',
+  'commands/volume_create.cc', 'commands/volume_features.cc', 'commands/volume_life.cc', 'commands/volume_options.cc',
+  'commands/volume_profile.cc', 'commands/volume_upkeep.cc', 'commands/volume_view.cc',
+  'render/heal.cc', 'render/json.cc', 'render/profile.cc', 'render/rebalance.cc', 'render/show.cc',
+  'render/text_info.cc', 'render/text_node.cc', 'render/text_status.cc', 'render/top.cc', 'render/xml.cc',
+  'render/xml_info.cc', 'render/xml_status.cc',
+  'shell/console.cc', 'shell/editor.cc', 'shell/session.cc', 'shell/words.cc',
 )
 cli_deps = [cli_protocol_dep, libxml2_dep, libedit_dep, fmt_dep]
-cli_lib = static_library('ashlar-cli', cli_sources,
+cli_lib = static_library('ashlar-cli', cli_sources, command_table,
   override_options: unhurried,
   include_directories: root_inc,
   dependencies: cli_deps,

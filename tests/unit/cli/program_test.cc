@@ -1,5 +1,10 @@
 #include "cli/program.h"
 
+#include <algorithm>
+#include <set>
+#include <sstream>
+
+#include "cli/shell/session.h"
 #include "cli/shell/words.h"
 #include "tests/unit/cli/sample_kit.h"
 
@@ -8,6 +13,34 @@ namespace {
 
 Json volumes(std::initializer_list<const char*> names) {
   return {{"volumes", std::vector<std::string>(names.begin(), names.end())}};
+}
+
+std::vector<std::string> lines_of(const std::string& text) {
+  std::vector<std::string> lines;
+  std::istringstream stream(text);
+  for (std::string line; std::getline(stream, line);) lines.push_back(line);
+  return lines;
+}
+
+/// Expects a help command to print GlusterFS's layout and syntax lines, and `additions` among them.
+/// The descriptions are our own and are not compared.
+void expect_help_syntax(const std::string& file, const std::vector<std::string>& additions = {}) {
+  SCOPED_TRACE(file);
+  const Sample sample = load_sample("help-syntax/" + file);
+  const Ran ran = run(sample.arguments, {}, sample.input);
+  std::vector<std::string> common;
+  std::vector<std::string> added;
+  for (const std::string& line : lines_of(ran.printed())) {
+    const std::string syntax = line.substr(0, line.find(" - "));
+    (std::ranges::count(additions, syntax) == 0 ? common : added).push_back(syntax);
+  }
+  EXPECT_EQ(common, lines_of(sample.printed));
+  EXPECT_TRUE(std::ranges::is_permutation(added, additions));
+  EXPECT_EQ(ran.exit_code, sample.exit_code);
+}
+
+void expect_help_index(const std::string& file) {
+  expect_help_syntax(file, {" system:: help           "});
 }
 
 TEST(Options, AreRefusedWhenUnknownOrBad) {
@@ -37,8 +70,8 @@ TEST(Options, AreNotLookedForInGeoReplicationConfig) {
 }
 
 TEST(Options, ShowPlacesAndHelp) {
-  for (const char* sample :
-       {"option-help.txt", "option-print-logdir.txt", "option-print-statedumpdir.txt"})
+  expect_help_index("option-help.txt");
+  for (const char* sample : {"option-print-logdir.txt", "option-print-statedumpdir.txt"})
     expect_sample(sample);
 }
 
@@ -82,7 +115,7 @@ TEST(Program, FailsSilentlyWhereARemoteDaemonRefusesChanges) {
 TEST(Program, DoesNothingForQuit) { expect_sample("quit.txt"); }
 
 TEST(Interactive, EndsAtTheEndOfInput) { expect_sample("interactive-eof.txt"); }
-TEST(Interactive, ShowsHelpFromAPipe) { expect_sample("interactive-piped-help.txt"); }
+TEST(Interactive, ShowsHelpFromAPipe) { expect_help_index("interactive-piped-help.txt"); }
 
 TEST(Interactive, StopsAtTheFirstFailureOfAPipe) {
   // The sample holds standard error apart, so the warning of the first command stands last.
@@ -109,7 +142,7 @@ TEST(Interactive, TakesOptionsForOneLine) {
   EXPECT_NE(ran.out.find("</cliOutput>\nv\n"), std::string::npos) << ran.out;
 }
 
-TEST(Help, ShowsTheIndex) { expect_sample("help.txt"); }
+TEST(Help, ShowsTheIndex) { expect_help_index("help.txt"); }
 
 TEST(Help, ListsEveryCommandOfItsGroupInOrder) {
   for (const char* group : {"peer", "volume", "snapshot", "global", "system::"}) {
@@ -124,21 +157,40 @@ TEST(Help, ListsEveryCommandOfItsGroupInOrder) {
   }
 }
 
-/// The same lines as GlusterFS's, up to the description, which is our own.
 TEST(Help, HasThePatternsOfGlusterfs) {
-  const auto patterns = [](const std::string& text) {
-    std::string kept;
-    std::istringstream stream(text);
-    for (std::string line; std::getline(stream, line);)
-      kept += line.substr(0, line.find(" - ")) + "\n";
-    return kept;
-  };
-  for (const char* file :
-       {"help-all.txt", "peer-help.txt", "volume-help.txt", "bitrot-help.txt", "quota-help.txt",
-        "snapshot-help.txt", "global-help.txt", "system-help.txt"}) {
-    const Sample sample = load_sample(file);
-    EXPECT_EQ(patterns(run(sample.arguments).out), patterns(sample.printed)) << file;
+  const std::vector<std::string> peer = {"peer accept", "peer probe <HOSTNAME> token <TOKEN>",
+                                         "peer recover {<LOST-HOSTNAME> ... | forget}"};
+  const std::vector<std::string> volume = {
+      "volume create <NEW-VOLNAME> stripe <COUNT> [replica <COUNT>] "
+      "[transport <tcp|rdma|tcp,rdma>] <NEW-BRICK>... [force]",
+      "volume set {help|help-xml}"};
+  const std::vector<std::string> global = {"doctor", "exit", "help", "help all", "quit"};
+  std::vector<std::string> all = peer;
+  all.insert(all.end(), volume.begin(), volume.end());
+  all.insert(all.end(), global.begin(), global.end());
+  expect_help_syntax("help-all.txt", all);
+  expect_help_syntax("peer-help.txt", peer);
+  expect_help_syntax("volume-help.txt", volume);
+  expect_help_syntax("global-help.txt", global);
+  expect_help_syntax("system-help.txt", {"system:: export-classic <directory>"});
+  for (const char* file : {"bitrot-help.txt", "quota-help.txt", "snapshot-help.txt"})
+    expect_help_syntax(file);
+}
+
+TEST(Help, ListsEveryCommandOfTheGrammarAndNoOther) {
+  std::set<std::string_view> listed;
+  for (const std::string& line :
+       lines_of(run({"help", "all"}).out + run({"system::", "help"}).out)) {
+    // Skips empty lines, titles, underlines and the continuation lines of geo-replication.
+    if (line.empty() || line[0] == ' ' || line[0] == '=' || line.starts_with("gluster ")) continue;
+    const Words words = split_words(line.substr(0, line.find(" - ")));
+    const auto found = WordTree::grammar().find(words);
+    ASSERT_TRUE(found) << line;
+    listed.insert(found->command->words);
   }
+  for (const Command* command : WordTree::grammar().commands())
+    EXPECT_TRUE(listed.contains(command->words))
+        << command->words << " is not in cli/commands.toml";
 }
 
 }  // namespace
