@@ -6,8 +6,10 @@ usage: make_volume_options.py IN.tsv OUT.inc
 import re
 import sys
 
-FIELDS = 11
+FIELDS = 13
 SCOPES = {"volume", "all", "command"}
+# What `volume set help` adds to the description, by the effect column.
+EFFECTS = {"yes": "", "none": " Has no effect in Ashlar.", "refused": " Not built in Ashlar."}
 FLAGS = {
     "client", "help", "get", "written", "toggles-translator", "never-reset", "reset-needs-force",
 }
@@ -31,10 +33,12 @@ def default(text):
 
 
 def initialiser(fields):
-    key, value, kind, limit, only, op_version, xlators, option, scope, flags, text = fields
+    key, value, kind, limit, only, op_version, xlators, option, scope, flags, _topic, effect, text = fields
     flags = set() if flags == "-" else set(flags.split(","))
     if scope not in SCOPES or flags - FLAGS:
         raise ValueError(f"unknown scope or flag: {scope} {flags - FLAGS}")
+    if effect not in EFFECTS:
+        raise ValueError(f"unknown effect: {effect}")
     values, least, greatest = limits(limit)
     kind = {"enum": "enumeration"}.get(kind, kind.replace("-", "_"))
     booleans = [name in flags for name in (
@@ -45,7 +49,7 @@ def initialiser(fields):
         quoted("" if only == "-" else only), str(int(op_version)), quoted(xlators),
         quoted(option.removeprefix("!")), str(option.startswith("!")).lower(),
         f"OptionScope::{scope if scope != 'all' else 'cluster'}",
-        *(str(flag).lower() for flag in booleans), quoted(text),
+        *(str(flag).lower() for flag in booleans), quoted(text + EFFECTS[effect]),
     ]
     return "{" + ", ".join(parts) + "},\n"
 
