@@ -49,13 +49,6 @@ executable('glusterd', 'main.cc', dependencies: glusterd_daemon_dep, cpp_args: p
   install: true, install_dir: get_option('sbindir'),
   install_rpath: get_option('prefix') / get_option('libdir'))
 
-# Sets of options for `volume set V group NAME` (spec/glusterd.md §8); an operator's file of the same
-# name in glusterd's working directory comes first.
-install_data(
-  'groups/db-workload', 'groups/distributed-virt', 'groups/gluster-block', 'groups/metadata-cache',
-  'groups/nl-cache', 'groups/samba', 'groups/virt',
-  install_dir: get_option('datadir') / 'ashlar' / 'groups')
-
 configure_file(input: 'systemd/glusterd.service.in', output: 'glusterd.service',
   configuration: {'SBIN_DIR': get_option('prefix') / get_option('sbindir')},
   install_dir: get_option('prefix') / 'lib' / 'systemd' / 'system')

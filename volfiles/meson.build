@@ -4,8 +4,9 @@ volume_options_inc = custom_target('volume_options.inc',
   command: [find_program('python3'), '@INPUT0@', '@INPUT1@', '@OUTPUT@'])
 
 volfiles_lib = shared_library('ashlar-volfiles',
-  files('brick_graph.cc', 'client_graph.cc', 'graph_builder.cc', 'graph_parts.cc', 'lexer.cc', 'option_check.cc', 'option_lists.cc', 'option_value.cc', 'parser.cc', 'volfile.cc', 'volfile_names.cc', 'service_graph.cc', 'volume.cc',
-    'volume_options.cc'),
+  files('brick_graph.cc', 'client_graph.cc', 'graph_builder.cc', 'graph_parts.cc', 'lexer.cc', 'option_check.cc',
+    'option_lists.cc', 'option_value.cc', 'parser.cc', 'service_graph.cc', 'volfile.cc', 'volfile_names.cc',
+    'volume.cc', 'volume_options.cc'),
   volume_options_inc,
   override_options: unhurried,
   include_directories: root_inc,
@@ -13,3 +14,11 @@ volfiles_lib = shared_library('ashlar-volfiles',
   install: true)
 volfiles_dep = declare_dependency(link_with: volfiles_lib, include_directories: root_inc,
   dependencies: [core_dep])
+
+# One file for each group of `volume set VOLUME group NAME`. glusterd reads it unless the administrator has put a file
+# of the same name into glusterd's working directory.
+make_option_groups = [find_program('python3'), files('make_option_groups.py', 'option_groups.toml')]
+foreach group : run_command(make_option_groups, check: true).stdout().split()
+  configure_file(output: group, command: [make_option_groups, group], capture: true,
+    install_dir: get_option('datadir') / 'ashlar' / 'groups')
+endforeach
