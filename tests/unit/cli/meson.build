@@ -4,3 +4,6 @@ test('cli',
       'volume_view_test.cc', 'words_test.cc'),
     override_options: jumbo, dependencies: [cli_dep, places_dep, gtest_main_dep]),
   suite: 'unit')
+test('generated docs', find_program('python3'),
+  args: [meson.project_source_root() / 'tools' / 'generate-docs', '--check'],
+  suite: 'unit')
