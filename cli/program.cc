@@ -31,8 +31,8 @@ int run_session(Session& session, Console& console, bool is_terminal) {
 
 }  // namespace
 
-int run_program(std::span<const std::string> arguments, const Surroundings& surroundings) {
-  Console& console = surroundings.console;
+int run_program(std::span<const std::string> arguments, const Environment& environment) {
+  Console& console = environment.console;
   Options options;
   const auto words = take_options(arguments, options);
   if (!words) {
@@ -44,17 +44,17 @@ int run_program(std::span<const std::string> arguments, const Surroundings& surr
     console.out(show_information(options.show).out);
     return 0;
   }
-  if (!surroundings.open_log(options)) {
+  if (!environment.open_log(options)) {
     console.err(fmt::format("cannot open log file {}: {}; give another --log-file\n",
                             options.log_file, std::strerror(errno)));
     return 1;
   }
   const bool is_session = words->empty();
   // Nobody is there to answer when lines come from a pipe.
-  if (is_session && !surroundings.is_terminal) options.script_mode = true;
-  const std::unique_ptr<Server> server = surroundings.connect(options);
+  if (is_session && !environment.is_terminal) options.script_mode = true;
+  const std::unique_ptr<Server> server = environment.connect(options);
   Session session(options, console, *server);
-  return is_session ? run_session(session, console, surroundings.is_terminal) : session.run(*words);
+  return is_session ? run_session(session, console, environment.is_terminal) : session.run(*words);
 }
 
 }  // namespace ashlar::cli

@@ -13,7 +13,7 @@
 namespace ashlar::cli {
 
 /// How the program reaches the world; tests put their own here.
-struct Surroundings {
+struct Environment {
   Console& console;
   /// Whether lines are typed by a person.
   bool is_terminal = false;
@@ -24,6 +24,6 @@ struct Surroundings {
 
 /// Runs one command, or a session when there are no words (`spec/cli.md` §1 and §3).
 /// arguments  without the program's name
-int run_program(std::span<const std::string> arguments, const Surroundings& surroundings);
+int run_program(std::span<const std::string> arguments, const Environment& environment);
 
 }  // namespace ashlar::cli

@@ -32,7 +32,7 @@ class ClientGraph {
     add_top();
     graph_.apply_options();
     set_send_gids(graph_);
-    overrule();
+    apply_overrides();
     return graph_.take_finished();
   }
 
@@ -103,7 +103,7 @@ class ClientGraph {
   }
 
   // Where a block does not get what the volume's option says.
-  void overrule() {
+  void apply_overrides() {
     for (VolumeBlock& block : graph_.blocks()) {
       if (block.type == "features/read-only") block.set("read-only", "on");
       if (block.type == "performance/readdir-ahead" && readdir_ahead_count_ > 0) {

@@ -84,8 +84,8 @@ VolumeBlock& add_leaf(GraphBuilder& graph, std::string name, std::string_view ho
 
 /// Adds all leaves, then all replicate or disperse groups; gives the names of these.
 /// in_group  called with each group's block, for what a process adds to it
-std::vector<std::string> add_copies(GraphBuilder& graph, const LeafStyle& style,
-                                    const std::function<void(VolumeBlock&)>& in_group);
+std::vector<std::string> add_sets(GraphBuilder& graph, const LeafStyle& style,
+                                  const std::function<void(VolumeBlock&)>& in_group);
 /// The same, with stripes over them where the volume has such; gives the names distribute stands on.
 std::vector<std::string> add_groups(GraphBuilder& graph, const LeafStyle& style,
                                     const std::function<void(VolumeBlock&)>& in_group);

@@ -89,23 +89,23 @@ VolumeBlock& add_leaf(GraphBuilder& graph, std::string name, std::string_view ho
 
 std::vector<std::string> add_groups(GraphBuilder& graph, const LeafStyle& style,
                                     const std::function<void(VolumeBlock&)>& in_group) {
-  std::vector<std::string> copies = add_copies(graph, style, in_group);
+  std::vector<std::string> sets = add_sets(graph, style, in_group);
   const std::size_t width = graph.volume().stripe;
-  if (width <= 1) return copies;
+  if (width <= 1) return sets;
   std::vector<std::string> names;
-  for (std::size_t first = 0; first + width <= copies.size(); first += width) {
+  for (std::size_t first = 0; first + width <= sets.size(); first += width) {
     names.push_back(graph.volume().name + "-stripe-" + std::to_string(names.size()));
-    const auto begin = copies.begin() + static_cast<std::ptrdiff_t>(first);
+    const auto begin = sets.begin() + static_cast<std::ptrdiff_t>(first);
     graph.add(names.back(), "cluster/stripe",
               GraphBuilder::Subvolumes(begin, begin + static_cast<std::ptrdiff_t>(width)));
   }
   return names;
 }
 
-std::vector<std::string> add_copies(GraphBuilder& graph, const LeafStyle& style,
-                                    const std::function<void(VolumeBlock&)>& in_group) {
+std::vector<std::string> add_sets(GraphBuilder& graph, const LeafStyle& style,
+                                  const std::function<void(VolumeBlock&)>& in_group) {
   const Volume& volume = graph.volume();
-  const std::vector<std::span<const Brick>> groups = brick_copies(volume);
+  const std::vector<std::span<const Brick>> groups = brick_sets(volume);
   const bool has_thin_arbiters = volume.thin_arbiters.size() == groups.size();
   std::vector<GraphBuilder::Subvolumes> members(groups.size());
   for (std::size_t i = 0; i < groups.size(); ++i) {

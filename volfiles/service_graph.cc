@@ -23,7 +23,7 @@ LeafStyle bare_leaf(const Volume& volume) {
 }
 
 // Clients may leave healing to the daemon; the daemon itself always heals everything.
-void insist_on_healing(VolumeBlock& block) {
+void force_healing(VolumeBlock& block) {
   if (block.type != "cluster/replicate") return;
   block.set("background-self-heal-count", "0");
   block.set("metadata-self-heal", "on");
@@ -32,7 +32,7 @@ void insist_on_healing(VolumeBlock& block) {
 }
 
 void set_self_heal_options(const GraphBuilder& graph, VolumeBlock& block) {
-  insist_on_healing(block);
+  force_healing(block);
   block.set("self-heal-daemon", "enable");
   if (block.type == "cluster/replicate") {
     graph.copy_if_set(block, "cluster.self-heal-daemon", "self-heal-daemon");
@@ -67,8 +67,8 @@ Volfile bitrot_volfile(std::span<const Volume> volumes, BitrotRole role) {
     }
     move_blocks(graph.take_finished(), all);
   }
-  const Volume nobody;  // the daemon belongs to the node: its own block has only defaults
-  GraphBuilder top(nobody, GraphSide::client);
+  const Volume defaults;  // the daemon belongs to the node: its own block has only defaults
+  GraphBuilder top(defaults, GraphSide::client);
   add_io_stats(top, role == BitrotRole::signer ? "bitd" : "scrub", std::move(tops),
                GraphSide::client);
   move_blocks(top.take_finished(), all);
@@ -80,13 +80,13 @@ Volfile bitrot_volfile(std::span<const Volume> volumes, BitrotRole role) {
 Volfile self_heal_volfile(const Volume& volume) {
   GraphBuilder graph(volume, GraphSide::client);
   std::vector<std::string> groups =
-      add_copies(graph, {.transport = default_transport(volume)},
-                 [&](VolumeBlock& block) { set_self_heal_options(graph, block); });
+      add_sets(graph, {.transport = default_transport(volume)},
+               [&](VolumeBlock& block) { set_self_heal_options(graph, block); });
   add_io_stats(graph, volume.name, std::move(groups), GraphSide::client);
   graph.apply_options(is_cluster_type);
   for (VolumeBlock& block : graph.blocks()) {
     if (block.type != "cluster/replicate" && block.type != "cluster/disperse") continue;
-    insist_on_healing(block);  // again: the client's options have just been spread
+    force_healing(block);  // again: the client's options have just been spread
     block.set("iam-self-heal-daemon", "yes");
   }
   return graph.take_finished();

@@ -17,7 +17,7 @@ std::vector<std::span<const Brick>> in_parts(const Volume& volume, std::size_t s
 
 }  // namespace
 
-std::size_t copies_size(const Volume& volume) {
+std::size_t set_size(const Volume& volume) {
   switch (volume.type) {
     case VolumeType::replicate:
       return std::max(volume.replica, 1u);
@@ -30,15 +30,15 @@ std::size_t copies_size(const Volume& volume) {
 }
 
 std::size_t group_size(const Volume& volume) {
-  return copies_size(volume) * std::max(volume.stripe, 1u);
+  return set_size(volume) * std::max(volume.stripe, 1u);
 }
 
 std::vector<std::span<const Brick>> brick_groups(const Volume& volume) {
   return in_parts(volume, group_size(volume));
 }
 
-std::vector<std::span<const Brick>> brick_copies(const Volume& volume) {
-  return in_parts(volume, copies_size(volume));
+std::vector<std::span<const Brick>> brick_sets(const Volume& volume) {
+  return in_parts(volume, set_size(volume));
 }
 
 bool is_arbiter(const Volume& volume, const Brick& brick) {

@@ -72,12 +72,12 @@ struct Volume {
 /// Bricks in one group, which distribute sees as one: 1 for plain distribute.
 std::size_t group_size(const Volume& volume);
 /// Bricks that have the same data, or parts of a dispersed file: a group, or a part of a striped one.
-std::size_t copies_size(const Volume& volume);
+std::size_t set_size(const Volume& volume);
 
 /// The bricks group by group, whole groups only.
 std::vector<std::span<const Brick>> brick_groups(const Volume& volume);
-/// The same by copies_size.
-std::vector<std::span<const Brick>> brick_copies(const Volume& volume);
+/// The same by set_size.
+std::vector<std::span<const Brick>> brick_sets(const Volume& volume);
 
 /// Whether `brick`, of this volume, keeps names only.
 bool is_arbiter(const Volume& volume, const Brick& brick);

@@ -77,10 +77,10 @@ std::span<const Command> system_commands();
 std::span<const Command> volume_brick_commands();
 std::span<const Command> volume_feature_commands();
 std::span<const Command> volume_heal_commands();
-std::span<const Command> volume_life_commands();
+std::span<const Command> volume_lifecycle_commands();
 std::span<const Command> volume_option_commands();
 std::span<const Command> volume_profile_commands();
-std::span<const Command> volume_upkeep_commands();
+std::span<const Command> volume_maintenance_commands();
 std::span<const Command> volume_view_commands();
 
 }  // namespace ashlar::cli

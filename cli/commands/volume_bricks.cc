@@ -123,9 +123,9 @@ Parsed parse_remove_brick(Session& session, Args args) {
 
 /// The reply with a success message where XML has it.
 Reply with_message(const Reply& reply, std::string_view message) {
-  Reply told = reply;
-  if (told.op_ret == 0) told.op_errstr = message;
-  return told;
+  Reply changed = reply;
+  if (changed.op_ret == 0) changed.op_errstr = message;
+  return changed;
 }
 
 std::string_view remove_message(std::string_view action) {
@@ -175,7 +175,7 @@ Output show_remove_brick(const Exchange& exchange) {
 }
 
 /// The forms of replace-brick and reset-brick, whose success has a sentence.
-Output show_told(const Exchange& exchange, std::string_view prefix) {
+Output show_brick_change(const Exchange& exchange, std::string_view prefix) {
   const std::string message = optional_text(exchange.reply.data, "message");
   if (exchange.xml) return document(envelope_only(with_message(exchange.reply, message)));
   if (exchange.failed()) return failure(exchange, failed_line(prefix, exchange.reply));
@@ -194,7 +194,7 @@ Parsed parse_replace_brick(Session&, Args args) {
 }
 
 Output show_replace_brick(const Exchange& exchange) {
-  return show_told(exchange, "volume replace-brick");
+  return show_brick_change(exchange, "volume replace-brick");
 }
 
 std::unexpected<Refusal> wrong_reset_option(std::string_view word) {
@@ -225,7 +225,7 @@ Parsed parse_reset_brick(Session&, Args args) {
 }
 
 Output show_reset_brick(const Exchange& exchange) {
-  return show_told(exchange, "volume reset-brick");
+  return show_brick_change(exchange, "volume reset-brick");
 }
 
 Parsed parse_rebalance(Session&, Args args) {

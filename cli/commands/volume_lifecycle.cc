@@ -52,8 +52,8 @@ Parsed parse_delete(Session& session, Args args) {
 }
 
 /// `verb` as in the text, `element` as in XML.
-Output show_life(const Exchange& exchange, std::string_view verb, const char* element,
-                 std::string_view after_success = {}) {
+Output show_lifecycle(const Exchange& exchange, std::string_view verb, const char* element,
+                      std::string_view after_success = {}) {
   const Reply& reply = exchange.reply;
   if (exchange.xml) {
     XmlDocument xml;
@@ -73,15 +73,20 @@ Output show_life(const Exchange& exchange, std::string_view verb, const char* el
 }
 
 Output show_create(const Exchange& exchange) {
-  return show_life(exchange, "create", "volCreate", ": please start the volume to access data");
+  return show_lifecycle(exchange, "create", "volCreate",
+                        ": please start the volume to access data");
 }
-Output show_start(const Exchange& exchange) { return show_life(exchange, "start", "volStart"); }
-Output show_stop(const Exchange& exchange) { return show_life(exchange, "stop", "volStop"); }
-Output show_delete(const Exchange& exchange) { return show_life(exchange, "delete", "volDelete"); }
+Output show_start(const Exchange& exchange) {
+  return show_lifecycle(exchange, "start", "volStart");
+}
+Output show_stop(const Exchange& exchange) { return show_lifecycle(exchange, "stop", "volStop"); }
+Output show_delete(const Exchange& exchange) {
+  return show_lifecycle(exchange, "delete", "volDelete");
+}
 
 }  // namespace
 
-std::span<const Command> volume_life_commands() {
+std::span<const Command> volume_lifecycle_commands() {
   static constexpr Command commands[] = {
       {.words = "volume create",
        .usage = pattern::volume_create,

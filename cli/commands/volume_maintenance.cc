@@ -159,7 +159,7 @@ Output show_sync(const Exchange& exchange) {
 
 }  // namespace
 
-std::span<const Command> volume_upkeep_commands() {
+std::span<const Command> volume_maintenance_commands() {
   static constexpr Command commands[] = {
       {.words = "volume statedump",
        .usage = pattern::volume_statedump,

@@ -203,8 +203,8 @@ void add_empty_lists(const std::string& path, Ordered& object) {
     if (!list.path.starts_with(prefix)) continue;
     const std::string name(list.path.substr(prefix.size()));
     const bool is_below = name.find('/') == std::string::npos && (!path.empty() || object.empty());
-    const bool is_told = list.unless.empty() || !object.contains(std::string(list.unless));
-    if (is_below && is_told && !object.contains(name)) object[name] = Ordered::array();
+    const bool is_reported = list.unless.empty() || !object.contains(std::string(list.unless));
+    if (is_below && is_reported && !object.contains(name)) object[name] = Ordered::array();
   }
 }
 

@@ -51,7 +51,7 @@ int Session::run_line(std::string_view line) {
 
 int Session::run(const Words& words) {
   const auto found = WordTree::grammar().find(words);
-  if (found) return carry_out(*found->command, found->args, words);
+  if (found) return execute(*found->command, found->args, words);
   const auto [position, incomplete] = found.error();
   const std::string complaint =
       incomplete ? std::string("unrecognized command\n")
@@ -59,14 +59,14 @@ int Session::run(const Words& words) {
   return print({.out = complaint + usage_block(), .err = "", .exit_code = 1});
 }
 
-int Session::carry_out(const Command& command, Args args, const Words& words) {
+int Session::execute(const Command& command, Args args, const Words& words) {
   timeout_ = options_.timeout.value_or(std::chrono::seconds(command.timeout_s));
   if (command.local != nullptr) return print(command.local(*this, args));
   Parsed request = command.parse(*this, args);
   if (!request) return refuse(command, request.error());
   request->command = fmt::format("{}", fmt::join(words, " "));
   const Result<Reply> reply = call(*request);
-  if (!reply) return tell_no_answer(command, reply.error());
+  if (!reply) return report_no_answer(command, reply.error());
   try {
     Output shown = command.show(
         {*request, *reply, options_.xml || options_.json, console_.shows_on_terminal()});
@@ -81,7 +81,7 @@ int Session::carry_out(const Command& command, Args args, const Words& words) {
   }
 }
 
-int Session::tell_no_answer(const Command& command, const Error& error) {
+int Session::report_no_answer(const Command& command, const Error& error) {
   const Refusal refusal = no_answer(error);
   if (!options_.json) return refuse(command, refusal);
   const std::string reason = refusal.out.substr(0, refusal.out.find_last_not_of('\n') + 1);

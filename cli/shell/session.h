@@ -40,10 +40,10 @@ class Session {
   void quit() { wants_to_quit_ = true; }
 
  private:
-  int carry_out(const Command& command, Args args, const Words& words);
+  int execute(const Command& command, Args args, const Words& words);
   int print(const Output& output);
   int refuse(const Command& command, const Refusal& refusal);
-  int tell_no_answer(const Command& command, const Error& error);
+  int report_no_answer(const Command& command, const Error& error);
 
   Options options_;
   Console& console_;

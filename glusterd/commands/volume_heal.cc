@@ -108,7 +108,7 @@ Outcome<Void> check_replicate(const HealQuery& query) {
 /// null.
 Outcome<std::vector<Json>> per_brick(Services& services, const HealQuery& query, HealOp operation) {
   TRY(Json answer, or_refuse(ask(services, query, operation)));
-  const std::size_t size = copies_size(query.volume);
+  const std::size_t size = set_size(query.volume);
   std::vector<Json> facts(query.volume.bricks.size());
   const Json groups = answer.value("groups", Json::array());
   for (std::size_t group = 0; group < groups.size(); ++group) {
@@ -211,7 +211,7 @@ struct BrickPlace {
 };
 
 std::optional<BrickPlace> place_of(const Volume& volume, const std::string& name) {
-  const std::size_t size = copies_size(volume);
+  const std::size_t size = set_size(volume);
   for (std::size_t i = 0; i < volume.bricks.size(); ++i)
     if (brick_name(volume.bricks[i]) == name) return BrickPlace{i / size, i % size};
   return std::nullopt;
