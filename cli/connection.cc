@@ -1,3 +1,4 @@
+// Sends one request to glusterd and reads the reply, all within one deadline.
 #include "cli/connection.h"
 
 #include <fcntl.h>
@@ -45,7 +46,8 @@ Result<Void> wait_for(int fd, short events, Clock::time_point deadline) {
   while (true) {
     const auto left =
         std::chrono::duration_cast<std::chrono::milliseconds>(deadline - Clock::now()).count();
-    if (left <= 0) return fail(Errno::timedout, origin, "glusterd gave no answer in time");
+    if (left <= 0)
+      return fail(Errno::timedout, origin, "glusterd did not reply in time; raise --timeout");
     pollfd waiting{.fd = fd, .events = events, .revents = 0};
     const int ready = poll(&waiting, 1, static_cast<int>(std::min<std::int64_t>(left, 1 << 30)));
     if (ready > 0) return Void{};
@@ -53,7 +55,7 @@ Result<Void> wait_for(int fd, short events, Clock::time_point deadline) {
   }
 }
 
-/// A non-blocking connect that respects the deadline; `EINPROGRESS` is the usual course.
+/// A non-blocking connect that respects the deadline; `EINPROGRESS` is the normal case.
 Result<Void> finish_connect(const Socket& socket, const sockaddr* address, socklen_t length,
                             std::string_view where, Clock::time_point deadline) {
   if (connect(socket.fd(), address, length) == 0) return Void{};

@@ -1,4 +1,4 @@
-// The socket to glusterd.
+// The CLI's connection to glusterd, over a Unix socket or TCP.
 #pragma once
 
 #include <string>
@@ -7,7 +7,7 @@
 
 namespace ashlar::cli {
 
-/// glusterd, reached anew for each request, so that a session survives its restart.
+/// Opens a new connection for each request, so that a session survives a restart of glusterd.
 class Connection final : public Server {
  public:
   enum class Family { any, inet6 };

@@ -1,11 +1,11 @@
-# Completion of the gluster command for bash. The words come from `gluster help all`, so that they are those of the
-# installed version; names of volumes and options come from glusterd.
+# Bash completion for the gluster command. The words come from `gluster help all`, so they always match the installed
+# version. The names of volumes and options come from glusterd.
 
-# Prints what may follow the words "$@": words as they are, and <VOLUME> or <KEY> for names.
+# Prints the words that may follow "$@". <VOLUME> and <KEY> stand for the names of volumes and options.
 _gluster_next() {
   gluster help all 2>/dev/null | awk -v typed="$*" '
-    # "volume stop <VOLNAME> [force] - stop the bricks": words and names have a fixed place up to the first bracket;
-    # behind it any word of the pattern may follow.
+    # In "volume stop <VOLNAME> [force] - stop the bricks", words and names have fixed positions up to the first bracket.
+    # After it, any word of the syntax line may follow.
     BEGIN { count = split(typed, word, " ") }
     !/^[a-z].* - / { next }
     {

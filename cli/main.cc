@@ -1,4 +1,4 @@
-// gluster: the operator's command line.
+// main() of the gluster command: connects the program to the real console, log and glusterd.
 #include <memory>
 #include <string>
 #include <vector>
@@ -17,7 +17,7 @@ bool open_log(const Options& options) {
   ashlar::parse_log_level(options.log_level, level);
   ashlar::log_sink::set_level(level);
   if (ashlar::log_sink::open(options.log_file)) return true;
-  // Whoever may not write the usual log may still ask; a log asked for by name must be there.
+  // A user who cannot write the default log may still run commands. Only --log-file must work.
   if (options.log_file != Options{}.log_file) return false;
   ashlar::log_sink::set_level(ashlar::LogLevel::none);
   return true;

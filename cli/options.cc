@@ -1,3 +1,4 @@
+// Separates the options of the gluster command from the words of the command.
 #include "cli/options.h"
 
 #include <fmt/format.h>
@@ -27,7 +28,7 @@ std::string upper(std::string_view text) {
   return result;
 }
 
-/// An option without a value; false when `name` is none of these.
+/// Applies an option that has no value. Returns false if `name` is not such an option.
 bool take_flag(std::string_view name, Options& options) {
   using Show = Options::Show;
   if (name == "help")
@@ -65,7 +66,7 @@ bool take_log_level(std::string_view value, Options& options) {
   return std::ranges::find(log_levels, options.log_level) != log_levels.end();
 }
 
-/// An option with a value; false when `name` is none of these or the value is not one of its own.
+/// Applies an option that has a value. Returns false if `name` is unknown or `value` is invalid.
 bool take_setting(std::string_view name, std::string_view value, Options& options) {
   if (name == "mode") return take_mode(value, options);
   if (name == "log-level") return take_log_level(value, options);
@@ -90,7 +91,7 @@ std::expected<void, OptionError> take_timeout(std::string_view value, Options& o
   return {};
 }
 
-/// TLS to a remote glusterd comes with rpc's tls transport; refusing beats a plain connection.
+/// TLS to a remote glusterd is not built. Refusing is safer than silently connecting without it.
 OptionError no_secure_management() {
   return {.out = "",
           .err = "--secure-mgmt is not supported yet: run gluster on a node of the cluster\n",
@@ -116,7 +117,7 @@ std::expected<void, OptionError> take_option(std::string_view option, Options& o
   return std::unexpected(unrecognized(option));
 }
 
-/// Values of geo-replication's config may look like options, so nothing is taken there.
+/// Values of `geo-replication config` may look like options, so no options are extracted there.
 bool is_geo_replication_config(std::span<const std::string> arguments) {
   return arguments.size() > 2 && arguments[0] == "volume" && arguments[1] == "geo-replication" &&
          std::ranges::find(arguments, "config") != arguments.end();

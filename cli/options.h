@@ -1,4 +1,4 @@
-// Global options of the gluster command (`spec/cli.md` §1).
+// The command-line options of the gluster command; docs/man/gluster.8 describes them.
 #pragma once
 
 #include <chrono>
@@ -19,17 +19,17 @@ struct Options {
   enum class Show { nothing, help, version, log_directory, statedump_directory };
   Show show = Show::nothing;
   bool xml = false;
-  bool json = false;  ///< goes before xml
+  bool json = false;  ///< takes precedence over xml
   bool script_mode = false;
   bool wignore = false;            ///< create, add-brick: as a trailing "force"
-  bool wignore_partition = false;  ///< reset-brick: the root file system is fine
-  bool no_log = false;             ///< heal info: the helper writes no log
+  bool wignore_partition = false;  ///< accepted for GlusterFS scripts; unused
+  bool no_log = false;             ///< accepted for GlusterFS scripts; unused
   bool inet6 = false;
   std::string socket_path{cli_protocol::default_socket};
   std::string remote_host;
   std::string log_file{"/var/log/glusterfs/cli.log"};  ///< "-" is standard error
   std::string log_level{"INFO"};                       ///< upper case
-  std::optional<std::chrono::seconds> timeout;         ///< unset: by command
+  std::optional<std::chrono::seconds> timeout;         ///< unset: the command's own default
 };
 
 /// Why the options cannot be used: the text, its stream and the exit code.
@@ -39,8 +39,8 @@ struct OptionError {
   int exit_code = 255;
 };
 
-/// Takes the options out of `arguments` (without the program's name), wherever they stand, adds
-/// them to `options` and returns the command's words. Everything after "--" is a word.
+/// Extracts the options from any position in `arguments` (without the program's name), adds them
+/// to `options` and returns the command's words. Everything after "--" is a word.
 std::expected<Words, OptionError> take_options(std::span<const std::string> arguments,
                                                Options& options);
 

@@ -1,3 +1,4 @@
+// Handles the options of the gluster command, then runs one command or an interactive session.
 #include "cli/program.h"
 
 #include <fmt/format.h>
@@ -15,7 +16,7 @@ namespace {
 constexpr std::string_view welcome =
     "Welcome to gluster prompt, type 'help' to see the available commands.\n";
 
-/// One command a line. At a terminal errors do not end the session; otherwise the first does.
+/// Runs one command per line. The first failure ends the session, except on a terminal.
 int run_session(Session& session, Console& console, bool is_terminal) {
   console.err(welcome);
   if (is_terminal) prepare_line_editor();
@@ -50,7 +51,7 @@ int run_program(std::span<const std::string> arguments, const Environment& envir
     return 1;
   }
   const bool is_session = words->empty();
-  // Nobody is there to answer when lines come from a pipe.
+  // Questions cannot be answered when the commands come from a pipe.
   if (is_session && !environment.is_terminal) options.script_mode = true;
   const std::unique_ptr<Server> server = environment.connect(options);
   Session session(options, console, *server);

@@ -1,4 +1,4 @@
-// The gluster command from its arguments to its exit code.
+// The entry point of the gluster command, separate from main() so that tests can call it.
 #pragma once
 
 #include <functional>
@@ -12,7 +12,7 @@
 
 namespace ashlar::cli {
 
-/// How the program reaches the world; tests put their own here.
+/// The program's access to the console, the log and glusterd. Tests substitute their own.
 struct Environment {
   Console& console;
   /// Whether lines are typed by a person.
@@ -22,7 +22,7 @@ struct Environment {
   std::function<std::unique_ptr<Server>(const Options&)> connect;
 };
 
-/// Runs one command, or a session when there are no words (`spec/cli.md` §1 and §3).
+/// Runs one command, or an interactive session if no command is given.
 /// arguments  without the program's name
 int run_program(std::span<const std::string> arguments, const Environment& environment);
 

@@ -1,4 +1,4 @@
-// The glusterd at the other end.
+// The interface through which commands send requests to glusterd.
 #pragma once
 
 #include <chrono>
@@ -11,12 +11,12 @@ namespace ashlar::cli {
 using cli_protocol::Reply;
 using cli_protocol::Request;
 
-/// Something that answers requests: glusterd over a socket, or a script in a test.
+/// Answers requests: glusterd over a socket, or a script in a test.
 class Server {
  public:
   virtual ~Server() = default;
-  /// errors  notconn: no glusterd there · timedout: no reply in time, the operation may still
-  ///         complete · proto, inval, fbig: the answer is not one of this protocol
+  /// errors  notconn: glusterd is unreachable · timedout: no reply in time, though the operation
+  ///         may still complete · proto, inval, fbig: the reply is malformed
   /// cost    one connection and one round trip
   virtual Result<Reply> call(const Request& request, std::chrono::seconds timeout) = 0;
 };

@@ -1,3 +1,4 @@
+// Generates the volfile of a brick, from storage/posix up to protocol/server.
 #include <fmt/format.h>
 
 #include "volfiles/generate.h"
@@ -25,7 +26,7 @@ class BrickGraph {
     add_optional();
     add_top();
     graph_.apply_options();
-    // The operator's storage.build-pgfid must not switch off what these need.
+    // The operator's storage.build-pgfid must not switch off what quota and trash need.
     if (has_quota_ || graph_.is_on("features.trash")) {
       graph_.blocks().front().set("update-link-count-parent", "on");
     }
@@ -33,7 +34,7 @@ class BrickGraph {
   }
 
  private:
-  // Adds a layer; it is finished, debug xlators above it included, when `fill` returns.
+  // Adds a layer, lets `fill` set its options, and stacks any debug xlators above it.
   void layer(std::string_view type, const std::function<void(VolumeBlock&)>& fill = {}) {
     VolumeBlock& block = graph_.stack(type);
     if (fill) fill(block);
@@ -106,7 +107,7 @@ class BrickGraph {
       }
     });
     layer("features/quota", [&](VolumeBlock& block) {
-      block.set("volume-uuid", volume_.name);  // so called, but the name
+      block.set("volume-uuid", volume_.name);  // GlusterFS puts the name here
       block.set("server-quota", has_quota_ ? "on" : "off");
     });
   }

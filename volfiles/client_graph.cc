@@ -1,3 +1,4 @@
+// Generates the volfile of a client, from protocol/client up to debug/io-stats.
 #include "volfiles/generate.h"
 #include "volfiles/graph_builder.h"
 #include "volfiles/option_value.h"
@@ -69,7 +70,7 @@ class ClientGraph {
     if (kind_.is_proxy_user) graph_.stack("features/quiesce");
   }
 
-  // A user of the proxy only keeps write-behind; the proxy has the rest.
+  // A client of the proxy keeps only write-behind; the proxy has the rest.
   void add_performance() {
     const auto stack_if_on = [&](std::string_view key, std::string_view type) {
       if (graph_.is_on(key)) graph_.stack(type);
@@ -102,12 +103,12 @@ class ClientGraph {
     if (kind_.is_proxy) add_server(graph_, proxy_name(), transport_text(volume_.transport));
   }
 
-  // Where a block does not get what the volume's option says.
+  // Sets the options whose value in a block differs from the volume's option.
   void apply_overrides() {
     for (VolumeBlock& block : graph_.blocks()) {
       if (block.type == "features/read-only") block.set("read-only", "on");
       if (block.type == "performance/readdir-ahead" && readdir_ahead_count_ > 0) {
-        // The instances share the memory the operator grants.
+        // The configured limit is divided among the instances.
         const auto bytes = parse_size(graph_.value("performance.rda-cache-limit"));
         if (bytes) {
           block.set("rda-cache-limit", std::to_string(*bytes / readdir_ahead_count_) + 'B');

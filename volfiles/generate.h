@@ -1,3 +1,4 @@
+// Generates the volfiles of a volume's processes: bricks, clients and daemons.
 #pragma once
 
 #include <span>
@@ -8,51 +9,50 @@
 
 namespace ashlar {
 
-// The graphs of a volume's processes, as glusterd writes them.   source  `spec/volfiles.md` §4–§15
-//
-// All are pure: the same volume gives the same text on every node. Option values are expected to
-// have passed validate_volume_setting; one that is no boolean where a switch is read counts as the
-// default. None fails.
+// All functions are pure: the same volume gives the same text on every node. None of them fails.
+// Option values are expected to have passed validate_volume_setting; a switch whose value is not a
+// boolean counts as its default. Graphs for features that are not built (quota, bitrot, snapshots,
+// gfproxy) are generated as GlusterFS 10 does, and tested against its output.
 
-/// The brick process's graph: posix at the bottom, protocol/server on top (§5).
+/// The brick process's graph: posix at the bottom, protocol/server on top.
 /// brick               one of `volume`
 /// shared_brick_count  bricks of this volume on this node on the same file system; 0 on other nodes
 /// working_directory   glusterd's, without a slash at the end
 Volfile brick_volfile(const Volume& volume, const Brick& brick, int shared_brick_count,
                       std::string_view working_directory = "/var/lib/glusterd");
 
-/// The graph of mounts and libgfapi (§6).
-/// is_trusted  for clients on pool members: the leaves carry the volume's credentials
+/// The graph of mounts and libgfapi.
+/// is_trusted  for clients on nodes of the pool: the leaves carry the volume's credentials
 Volfile client_volfile(const Volume& volume, bool is_trusted);
 /// The same over one of the transports of a tcp,rdma volume.
 Volfile client_volfile(const Volume& volume, bool is_trusted, VolumeTransport transport);
 
-/// The self-heal daemon's graph (§7); meaningful for replicate and disperse.
+/// The self-heal daemon's graph; meaningful for replicate and disperse.
 Volfile self_heal_volfile(const Volume& volume);
 
-/// The rebalance process's graph (§8).
+/// The rebalance process's graph.
 Volfile rebalance_volfile(const Volume& volume);
 
-/// The quota crawler's graph: one brick's leaf (§9).
+/// The quota crawler's graph: one brick's leaf.
 Volfile quota_crawler_volfile(const Volume& volume, const Brick& brick);
 
-/// quotad's graph over `volumes`, those with quota (§9).
+/// quotad's graph over `volumes`, those with quota.
 Volfile quotad_volfile(std::span<const Volume> volumes);
 
-/// The graph of the bitrot signer (§10) over `volumes`, those with bitrot, whose bricks are cut
-/// down to this node's.
+/// The graph of the bitrot signer over `volumes`, those with bitrot. The caller has reduced
+/// their bricks to those of this node.
 Volfile bitd_volfile(std::span<const Volume> volumes);
 
 /// The same for the scrubber.
 Volfile scrub_volfile(std::span<const Volume> volumes);
 
-/// The snapshot daemon's graph (§11).
+/// The snapshot daemon's graph.
 Volfile snapd_volfile(const Volume& volume);
 
-/// The graph of the proxy in front of a volume (§12).
+/// The graph of the proxy in front of a volume.
 Volfile gfproxyd_volfile(const Volume& volume);
 
-/// The graph of clients of that proxy (§12); they are trusted.
+/// The graph of clients of that proxy; they are trusted.
 Volfile gfproxy_client_volfile(const Volume& volume);
 
 }  // namespace ashlar

@@ -1,3 +1,4 @@
+// GraphBuilder: stacks the blocks of a volfile and applies the volume's options to them.
 #include "volfiles/graph_builder.h"
 
 #include <algorithm>
@@ -63,7 +64,7 @@ void GraphBuilder::apply_option(const VolumeOption& option, std::string_view val
 
 void GraphBuilder::apply_options(const std::function<bool(std::string_view type)>& wants) {
   for (const VolumeOption& option : volume_options()) {
-    // performance.nfs.* has the same xlators in NFS graphs in mind.
+    // performance.nfs.* names the same xlator types, but applies only to the NFS server's graph.
     if (option.is_special || option.key.starts_with("performance.nfs.")) continue;
     const auto set = volume_.options.find(std::string(option.key));
     if (set != volume_.options.end()) {

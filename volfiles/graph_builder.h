@@ -1,3 +1,4 @@
+// Building blocks of the volfile generators. A leaf is a protocol/client block.
 #pragma once
 
 #include <functional>
@@ -14,10 +15,10 @@ namespace ashlar {
 
 enum class GraphSide { brick, client };
 
-/// Builds one volfile bottom to top, then spreads the volume's options over its blocks.
+/// Builds one volfile bottom to top, then copies the volume's options into its blocks.
 ///
-/// glusterd writes the newest option of a block first: blocks collect options oldest first here,
-/// and take_finished() turns them round.
+/// GlusterFS writes the newest option of a block first. Blocks collect their options oldest first,
+/// and take_finished() reverses them.
 class GraphBuilder {
  public:
   using Subvolumes = std::vector<std::string>;
@@ -26,31 +27,31 @@ class GraphBuilder {
 
   const Volume& volume() const { return volume_; }
 
-  /// Adds a block above nothing, or above `subvolumes`, and makes it the top.
-  /// The reference is good until the next block is added.
+  /// Adds a block with the children `subvolumes`, if any, and makes it the top.
+  /// The reference is valid until the next block is added.
   VolumeBlock& add(std::string name, std::string_view type, Subvolumes subvolumes = {});
 
   /// Adds `VOLUME-SHORT` of type `type` above the top, `SHORT` being the last part of the type.
   VolumeBlock& stack(std::string_view type);
 
-  /// Stacks the debug and user xlators the operator wants above the xlator called `short_name`.
-  /// source  `spec/volfiles.md` §5, last paragraph
+  /// Stacks the xlators that the options debug.trace, debug.error-gen, debug.delay-gen and
+  /// user.xlator.NAME place above the xlator called `short_name`.
   void insert_injected(std::string_view short_name);
 
   /// Name of the block added last.
   const std::string& top() const { return graph_.volumes.back().name; }
 
   /// Writes the volume's options, and the defaults that volfiles carry, into every block whose type
-  /// an option belongs to. `wants` picks the types. source  `spec/volfiles.md` §16
+  /// an option belongs to. `wants` selects the types.
   void apply_options(const std::function<bool(std::string_view type)>& wants);
   void apply_options() {
     apply_options([](std::string_view) { return true; });
   }
 
-  /// The blocks, for what has to be overruled after apply_options.
+  /// The blocks, for overriding options after apply_options.
   std::vector<VolumeBlock>& blocks() { return graph_.volumes; }
 
-  /// The value of `key`, a full one, or its default.
+  /// The value of the option with the full name `key`, or its default.
   std::string value(std::string_view key) const { return effective_value(volume_, key); }
   bool is_on(std::string_view key) const { return is_enabled(volume_, key); }
   /// Copies `key` into `block` as `name`, if the operator set it.
@@ -82,19 +83,20 @@ struct LeafStyle {
 VolumeBlock& add_leaf(GraphBuilder& graph, std::string name, std::string_view host,
                       std::string_view remote_subvolume, const LeafStyle& style);
 
-/// Adds all leaves, then all replicate or disperse groups; gives the names of these.
-/// in_group  called with each group's block, for what a process adds to it
+/// Adds all leaves, then a replicate or disperse block for each set. Returns the names of these
+/// blocks, or of the leaves in a plain distributed volume.
+/// in_group  called with each set's block, so that the caller can add options
 std::vector<std::string> add_sets(GraphBuilder& graph, const LeafStyle& style,
                                   const std::function<void(VolumeBlock&)>& in_group);
-/// The same, with stripes over them where the volume has such; gives the names distribute stands on.
+/// As add_sets, with stripe blocks on top in a striped volume. Returns distribute's subvolumes.
 std::vector<std::string> add_groups(GraphBuilder& graph, const LeafStyle& style,
                                     const std::function<void(VolumeBlock&)>& in_group);
 
 /// Adds distribute, or the variant the operator chose, called `name`.
 void add_distribute(GraphBuilder& graph, std::string name, std::vector<std::string> subvolumes);
 
-/// Adds the debug/io-stats block a graph's statistics are kept in. For daemons' graphs, whose
-/// options are not spread, this is all it carries.
+/// Adds the debug/io-stats block that keeps a graph's statistics, with log level and thread count.
+/// In daemons' graphs, to which the volume's options are not applied, it gets no other options.
 VolumeBlock& add_io_stats(GraphBuilder& graph, std::string name,
                           std::vector<std::string> subvolumes, GraphSide side);
 
@@ -102,7 +104,7 @@ VolumeBlock& add_io_stats(GraphBuilder& graph, std::string name,
 VolumeBlock& add_server(GraphBuilder& graph, const std::string& export_name,
                         std::string_view transport_type);
 
-/// Sets send-gids on every leaf, which only graphs that serve users carry.
+/// Sets send-gids on every leaf. Only graphs that serve users carry this option.
 void set_send_gids(GraphBuilder& graph);
 
 /// "tcp", "rdma", "tcp,rdma".

@@ -1,4 +1,5 @@
-// The pieces several graphs share: leaves, groups, distribute, io-stats, server.
+// The parts common to several graphs: leaves, replica and disperse sets, stripes, distribute,
+// io-stats and the server.
 #include <array>
 
 #include "volfiles/graph_builder.h"
@@ -26,7 +27,7 @@ void copy_ssl_options(const GraphBuilder& graph, VolumeBlock& block) {
   for (const Renamed& option : ssl_options) graph.copy_if_set(block, option.key, option.name);
 }
 
-// The names a group's changelogs use for its members, `spec/cluster.md`.
+// The names of a replica set's members in its pending xattrs, trusted.afr.NAME.
 std::string pending_names(const Volume& volume, std::span<const Brick> group,
                           const Brick* thin_arbiter) {
   std::string names;
@@ -179,7 +180,7 @@ VolumeBlock& add_server(GraphBuilder& graph, const std::string& export_name,
 void set_send_gids(GraphBuilder& graph) {
   const auto set = graph.volume().options.find("client.send-gids");
   const bool is_set = set != graph.volume().options.end();
-  // The servers look the groups up themselves, so that nobody has to send them.
+  // With server.manage-gids the bricks look up a user's groups, so clients need not send them.
   const bool is_sent = !graph.is_on("server.manage-gids");
   for (VolumeBlock& block : graph.blocks()) {
     if (block.type != "protocol/client") continue;

@@ -1,3 +1,4 @@
+// Splits volfile text into tokens, and tracks line and column for error messages.
 #include "volfiles/lexer.h"
 
 #include <fmt/format.h>
@@ -11,7 +12,7 @@ namespace {
 
 constexpr std::string_view origin = "volfile";
 
-// "subvolumeS" is what GlusterFS's scanner takes besides the plain spelling.
+// GlusterFS's scanner also accepts the spelling "subvolumeS".
 constexpr std::array<std::pair<std::string_view, VolfileToken>, 6> keywords = {{
     {"volume", VolfileToken::volume},
     {"type", VolfileToken::type},

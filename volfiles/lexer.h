@@ -1,3 +1,4 @@
+// The lexer of volfiles: keywords, words, quoted strings and # comments.
 #pragma once
 
 #include <cstddef>
@@ -10,7 +11,7 @@ namespace ashlar {
 
 enum class VolfileToken { word, volume, type, option, subvolumes, end_volume, end_of_file };
 
-/// Splits volfile text into tokens.   source  `spec/volfiles.md` §1, lexical rules
+/// Splits volfile text into tokens.
 class VolfileLexer {
  public:
   /// Both views must outlive the lexer.
@@ -51,10 +52,10 @@ class VolfileLexer {
   std::size_t column_ = 1;
 };
 
-/// Whether `word` means something else than itself unless it is quoted.
+/// Whether `word` must be quoted to be read back as the same word.
 bool needs_quotes(std::string_view word);
 
-/// `text` made fit for a one-line message: control bytes as \xNN, long text cut.
+/// Prepares `text` for a one-line message: escapes control bytes as \xNN and truncates it.
 std::string printable(std::string_view text);
 
 }  // namespace ashlar

@@ -1,4 +1,4 @@
-// What `volume set` accepts, and the words in which it refuses the rest.
+// Validates the keys and values of `volume set`. Most refusals use GlusterFS's wording.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -17,7 +17,7 @@ std::unexpected<Error> refuse(fmt::format_string<Args...> text, Args&&... args) 
   return fail(Errno::inval, "option", fmt::format(text, std::forward<Args>(args)...));
 }
 
-// The name messages use: the xlator's option, not the volume's key.
+// The option's name in messages: as in GlusterFS, the xlator's option and not the volume's key.
 std::string_view message_name(const VolumeOption& option) {
   if (option.xlators == "mgmt/glusterd") return option.key;
   std::string_view name = option.xlator_option;
@@ -26,7 +26,7 @@ std::string_view message_name(const VolumeOption& option) {
   return name;
 }
 
-// Values become lines of the configuration.
+// Values are stored in line-based files, so they must not contain control characters.
 Checked check_characters(std::string_view key, std::string_view value) {
   const auto is_control = [](char c) { return static_cast<unsigned char>(c) < 0x20; };
   if (std::ranges::none_of(value, is_control)) return Void{};
@@ -141,7 +141,7 @@ Checked check_dot_name(const VolumeOption& option, std::string_view value) {
       message_name(option), value);
 }
 
-// A name, an address, a range or a pattern of them; what is none of these never matches anybody.
+// Whether `item` can be a host name, address, range or pattern. Anything else matches no client.
 bool is_address_like(std::string_view item) {
   constexpr std::string_view others = ".:-_*?[]/";
   if (item.starts_with('!')) item.remove_prefix(1);
@@ -207,7 +207,7 @@ Checked check_value(const VolumeOption& option, std::string_view value) {
     case OptionType::command:
       return refuse("{} cannot be set; use the command `{}`", option.key, option.values);
     case OptionType::read_only:
-      return refuse("{} cannot be set; it only tells what the cluster supports", option.key);
+      return refuse("{} cannot be set; it only reports what the cluster supports", option.key);
     case OptionType::string:
     case OptionType::xlator:
     case OptionType::xlator_key:
@@ -217,7 +217,7 @@ Checked check_value(const VolumeOption& option, std::string_view value) {
   return Void{};
 }
 
-// Keys that belong to another command, in GlusterFS's words.
+// Refuses a key that only another command may set, in GlusterFS's wording.
 std::unexpected<Error> refuse_command(const VolumeOption& option, std::string_view value) {
   if (option.key == "features.quota" || option.key == "features.inode-quota") {
     return refuse(

@@ -1,3 +1,4 @@
+// Normalises the separators of list values, and parses address lists with subdirectories.
 #include "volfiles/option_lists.h"
 
 #include <fmt/format.h>
@@ -15,7 +16,7 @@ constexpr std::string_view blanks = " \t", list_separators = " \t,";
 constexpr auto comma_lists = std::to_array<std::string_view>(
     {"auth.ssl-allow", "debug.error-fops", "debug.exclude-ops", "debug.include-ops",
      "delay-gen.enable", "performance.xattr-cache-list"});
-// OpenSSL's lists.
+// These values go to OpenSSL, which separates items with colons.
 constexpr auto colon_lists = std::to_array<std::string_view>({"ssl.cipher-list", "ssl.ec-curve"});
 
 std::string_view without_leading(std::string_view text, std::string_view characters) {
@@ -37,7 +38,7 @@ std::string rejoined(std::string_view text, std::string_view separators,
   return fmt::format("{}", fmt::join(items, separator));
 }
 
-/// Takes "/dir(a|b)" or "/dir" from the start of `rest`. The name of a directory may contain blanks.
+/// Takes "/dir(a|b)" or "/dir" from the start of `rest`. A directory's name may contain blanks.
 /// follows_blank  only blanks separate it from the entry before
 Result<std::string> take_directory_entry(const VolumeOption& option, std::string_view& rest,
                                          bool follows_blank) {

@@ -1,4 +1,4 @@
-// Option values that are lists, as operators type them and as they are stored.
+// Normalises option values, especially lists, from the typed form to the stored form.
 #pragma once
 
 #include <string>

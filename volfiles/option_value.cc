@@ -1,3 +1,4 @@
+// Parses booleans, integers, sizes, percentages and times in the notations of GlusterFS.
 #include "volfiles/option_value.h"
 
 #include <algorithm>

@@ -1,3 +1,4 @@
+// Parsers of option values. Each parses the whole text or returns nullopt.
 #pragma once
 
 #include <cstdint>
@@ -5,9 +6,6 @@
 #include <string_view>
 
 namespace ashlar {
-
-// How option values are read, wherever they come from.   source  `spec/volfiles.md` §2
-// Each function reads the whole text or gives nothing.
 
 /// on/off, yes/no, true/false, enable/disable, 1/0, in any case.
 std::optional<bool> parse_boolean(std::string_view text);

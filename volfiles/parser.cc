@@ -1,3 +1,4 @@
+// The parser of volfiles; volfiles/README.md shows the grammar.
 #include <fmt/format.h>
 
 #include <string>
@@ -52,7 +53,7 @@ class VolfileParser {
     return lexer_.next();
   }
 
-  // From behind the type to behind "end-volume".
+  // Reads everything after the type, up to and including "end-volume".
   Result<Void> read_body() {
     while (lexer_.kind() != Token::end_volume) {
       if (lexer_.kind() == Token::option) {
@@ -91,7 +92,7 @@ class VolfileParser {
   Result<Void> read_subvolumes() {
     if (!block_.subvolumes.empty()) {
       return refuse(fmt::format(
-          "\"subvolumes\" stands twice in volume \"{}\"; put all names behind the first",
+          "\"subvolumes\" stands twice in volume \"{}\"; list all names after the first",
           printable(block_.name)));
     }
     TRY_VOID(lexer_.next());
@@ -138,7 +139,7 @@ class VolfileParser {
 Result<Volfile> parse_volfile(std::string_view text, std::string_view file_name) {
   if (text.size() > volfile_bytes_max) {
     return fail(Errno::toobig, "volfile",
-                fmt::format("{}: {} bytes are too many for a volfile, which may have {}; is this "
+                fmt::format("{}: the file has {} bytes, but a volfile may have at most {}; is this "
                             "the right file?",
                             file_name, text.size(), volfile_bytes_max));
   }

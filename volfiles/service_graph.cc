@@ -8,7 +8,7 @@
 namespace ashlar {
 namespace {
 
-// What these graphs take over from the volume; statistics options are for graphs users look at.
+// The xlator types that get the volume's options here. Statistics options are for clients only.
 bool is_cluster_type(std::string_view type) {
   return type.starts_with("cluster/") || type == "protocol/client";
 }
@@ -17,7 +17,7 @@ void move_blocks(Volfile graph, Volfile& into) {
   std::ranges::move(graph.volumes, std::back_inserter(into.volumes));
 }
 
-// Leaves that only name the brick: these daemons sit beside their bricks.
+// Leaves without TLS options, for daemons that run on the same host as their bricks.
 LeafStyle bare_leaf(const Volume& volume) {
   return {.transport = default_transport(volume), .has_ssl = false};
 }
@@ -86,7 +86,7 @@ Volfile self_heal_volfile(const Volume& volume) {
   graph.apply_options(is_cluster_type);
   for (VolumeBlock& block : graph.blocks()) {
     if (block.type != "cluster/replicate" && block.type != "cluster/disperse") continue;
-    force_healing(block);  // again: the client's options have just been spread
+    force_healing(block);  // again: apply_options has just set the clients' values
     block.set("iam-self-heal-daemon", "yes");
   }
   return graph.take_finished();

@@ -1,3 +1,4 @@
+// Prints volfiles, and selects the part of a graph below one volume.
 #include "volfiles/volfile.h"
 
 #include <fmt/format.h>
@@ -93,7 +94,7 @@ Result<Volfile> select_root(const Volfile& volfile, std::string_view root) {
     root_index = found->second;
   }
 
-  // Children stand before their parents, so one pass downwards reaches everything.
+  // Children precede their parents, so one pass downwards reaches everything.
   std::vector<bool> is_reached(root_index + 1, false);
   is_reached[root_index] = true;
   for (std::size_t i = root_index + 1; i-- > 0;) {

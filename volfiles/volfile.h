@@ -1,3 +1,4 @@
+// A volfile in memory, and its conversion from and to text.
 #pragma once
 
 #include <cstddef>
@@ -32,7 +33,7 @@ struct VolumeBlock {
   void set(std::string_view key, std::string_view value);
 };
 
-/// A parsed or generated volfile. Children stand before their parents; the last volume is the root.
+/// A parsed or generated volfile. Children precede their parents; the last volume is the root.
 struct Volfile {
   std::vector<VolumeBlock> volumes;
 
@@ -40,25 +41,24 @@ struct Volfile {
   const VolumeBlock* find(std::string_view name) const;
 };
 
-/// Larger texts are refused: no real volfile comes near, and the parser's memory follows the text.
+/// Larger texts are refused: real volfiles are far smaller, and memory use grows with the text.
 inline constexpr std::size_t volfile_bytes_max = std::size_t{64} << 20;
 
-/// Reads volfile text. `file_name` only serves the messages.
+/// Reads volfile text. `file_name` is used only in error messages.
 /// errors  inval, with file, line, column, the token and what was expected there; toobig
 /// differs from GlusterFS: back-ticks outside comments are refused (GlusterFS runs them through the
 ///         shell, in comments too), and an undefined subvolume fails here instead of at start
-/// cost    linear in the text, no recursion       source  `spec/volfiles.md` §1
+/// cost    linear in the text, no recursion
 Result<Volfile> parse_volfile(std::string_view text, std::string_view file_name);
 
 /// Writes `volfile` as glusterd does: four blanks, options in their order, subvolumes last, one
 /// empty line between blocks. Words the grammar would misread are quoted, which glusterd never
-/// needs; parsing the text gives `volfile` again.   source  `spec/volfiles.md` §4
+/// needs; parsing the text gives `volfile` again.
 std::string print_volfile(const Volfile& volfile);
 
 /// The graph below the volume called `root`: that volume last, and only what it reaches. An empty
-/// `root` means the last volume.
-/// errors  noent: no such volume · inval: a child is missing or stands after its parent
-/// source  `spec/volfiles.md` §1 (`--volume-name`)
+/// `root` means the last volume. This implements `glusterfs --volume-name`.
+/// errors  noent: no such volume · inval: a child is missing or follows its parent
 Result<Volfile> select_root(const Volfile& volfile, std::string_view root);
 
 }  // namespace ashlar

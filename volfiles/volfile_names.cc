@@ -1,3 +1,4 @@
+// Parses and formats volfile ids, and builds the file names of volfiles.
 #include "volfiles/volfile_names.h"
 
 #include <fmt/format.h>
@@ -32,7 +33,7 @@ constexpr std::array<std::pair<std::string_view, VolfileKind>, 4> node_services 
 
 constexpr std::string_view snapshot_prefix = "/snaps/";
 
-// Names become parts of paths, so that "../x" must not get through.
+// Names become parts of paths, so "../x" must be refused.
 constexpr std::string_view has_slash =
     "has a slash where a volume or brick is named; brick paths are written with dashes";
 
@@ -46,7 +47,7 @@ Result<VolfileId> node_service(std::string_view id) {
     if (name == service) return VolfileId{.kind = kind};
   }
   return fail(Errno::noent, "volfile",
-              fmt::format("volfile id \"{}\" asks for a service there is none of; the self-heal "
+              fmt::format("volfile id \"{}\" names an unknown service; the self-heal "
                           "daemon's is shd/VOLUME",
                           printable(id)));
 }

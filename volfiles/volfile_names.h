@@ -1,3 +1,5 @@
+// The names of volfiles: their file names in glusterd's directory, and the ids by which processes
+// fetch them with GETSPEC.
 #pragma once
 
 #include <optional>
@@ -8,9 +10,6 @@
 #include "volfiles/volume.h"
 
 namespace ashlar {
-
-// What volfiles are called: on glusterd's disk, and by those who fetch them.
-// source  `spec/volfiles.md` §3, `spec/wire.md` (GETSPEC)
 
 enum class VolfileKind {
   client,
@@ -27,13 +26,12 @@ enum class VolfileKind {
   nfs,
 };
 
-/// A fetch id taken apart.
+/// A parsed volfile id.
 /// volume    empty for the daemons that serve the whole node
-/// brick     "HOST.PATH-WITH-DASHES" of a brick or the crawler's brick. GlusterFS answers an id
-/// that
-///           names no brick of a known volume with the client's graph
-/// snapshot  the snapshot that `volume` is looked up in; empty for volumes of their own
-/// transport what the id asks for by name; nothing: tcp, or rdma where there is nothing else
+/// brick     "HOST.PATH-WITH-DASHES" of a brick or the crawler's brick. If it names no brick of a
+///           known volume, GlusterFS answers with the client's graph
+/// snapshot  the snapshot in which `volume` is looked up; empty for ordinary volumes
+/// transport the transport that the id names. If none: tcp, or rdma for an rdma-only volume
 struct VolfileId {
   VolfileKind kind = VolfileKind::client;
   std::string volume = {};
@@ -44,11 +42,11 @@ struct VolfileId {
   friend bool operator==(const VolfileId&, const VolfileId&) = default;
 };
 
-/// Takes apart the key of a GETSPEC request.
-/// errors  inval: too long, empty, or a part of it is · noent: gluster/SERVICE nobody knows
+/// Parses the key of a GETSPEC request.
+/// errors  inval: the id is too long, or it or a part is empty · noent: unknown gluster/SERVICE
 Result<VolfileId> parse_volfile_id(std::string_view id);
 
-/// The id `id` was taken from, in its usual spelling.
+/// The inverse of parse_volfile_id, in the usual spelling.
 std::string volfile_id_text(const VolfileId& id);
 
 /// "HOST.PATH-WITH-DASHES", the brick's part of ids and file names.

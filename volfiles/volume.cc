@@ -1,3 +1,4 @@
+// Divides a volume's bricks into sets and groups, and names its type.
 #include "volfiles/volume.h"
 
 #include <algorithm>

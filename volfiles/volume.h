@@ -1,3 +1,7 @@
+// The definition of a volume: its type, bricks and options. Volfiles are generated from it.
+//
+// A set is a replica set or a disperse set; in a plain distributed volume it is one brick. A group
+// is one subvolume of distribute: one set, or in a striped volume the sets of one stripe.
 #pragma once
 
 #include <cstddef>
@@ -16,12 +20,12 @@ enum class VolumeType { distribute, replicate, disperse };
 enum class VolumeStatus { created, started, stopped };
 enum class VolumeTransport { tcp, rdma, tcp_rdma };
 
-/// One directory of a volume on one server.   source  `spec/glusterd.md` §4
+/// One directory of a volume on one host.
 struct Brick {
   std::string host;
   std::string path;
-  Gfid node = {};        // which peer it is on; null when unknown
-  std::uint32_t id = 0;  // its leaf's number: never changes, `spec/volfiles.md` §4
+  Gfid node = {};        // the node that hosts it; null when unknown
+  std::uint32_t id = 0;  // N in VOLUME-client-N; never changes, as xattr names contain it
   std::string real_path = {};
   std::string mount_dir = {};  // the part of the path below the mount point
   std::uint64_t fsid = 0;      // bricks of one node with one fsid share a file system
@@ -30,20 +34,18 @@ struct Brick {
   friend bool operator==(const Brick&, const Brick&) = default;
 };
 
-/// A volume as the cluster knows it; volfiles are made of this and nothing else.
-/// Counts hold for one group of bricks, except for distribute, whose bricks stand alone.
-/// source  `spec/glusterd.md` §3 (`info`)
+/// A volume as the pool stores it. Volfiles depend on nothing else.
 struct Volume {
   std::string name;
   Gfid id = {};
   VolumeType type = VolumeType::distribute;
-  std::uint32_t replica = 1;       // bricks a group, arbiter included, for replicate
-  std::uint32_t arbiter = 0;       // 1: the last brick of a group keeps no data
-  std::uint32_t disperse = 0;      // bricks a group, for disperse
+  std::uint32_t replica = 1;       // bricks per replica set, including the arbiter
+  std::uint32_t arbiter = 0;       // 1: the last brick of a set stores no data
+  std::uint32_t disperse = 0;      // bricks per disperse set
   std::uint32_t redundancy = 0;    // of these, how many may fail
-  std::uint32_t stripe = 1;        // bricks, or sets of copies, that share each file
+  std::uint32_t stripe = 1;        // sets over which each file is striped
   std::vector<Brick> bricks = {};  // in group order
-  /// One for each group; managed by hand, hence no part of `bricks`.
+  /// One for each replica set. glusterd does not manage them, so they are not in `bricks`.
   std::vector<Brick> thin_arbiters = {};
 
   std::map<std::string, std::string> options = {};  // what the operator set, by full key
@@ -62,7 +64,7 @@ struct Volume {
   std::string parent = {};
   Gfid restored_from = {};
   std::uint32_t snapshots_max = 256;
-  /// What leaves are named after when it is not `name`: snapshots keep their origin's leaf names.
+  /// The prefix of leaf names if it is not `name`: snapshots keep their origin's leaf names.
   std::string leaf_prefix = {};
 
   bool is_snapshot() const { return !snapshot.empty(); }
@@ -71,21 +73,21 @@ struct Volume {
 
 /// Bricks in one group, which distribute sees as one: 1 for plain distribute.
 std::size_t group_size(const Volume& volume);
-/// Bricks that have the same data, or parts of a dispersed file: a group, or a part of a striped one.
+/// Bricks in one replica set or disperse set: 1 for plain distribute.
 std::size_t set_size(const Volume& volume);
 
 /// The bricks group by group, whole groups only.
 std::vector<std::span<const Brick>> brick_groups(const Volume& volume);
-/// The same by set_size.
+/// The bricks set by set, whole sets only.
 std::vector<std::span<const Brick>> brick_sets(const Volume& volume);
 
-/// Whether `brick`, of this volume, keeps names only.
+/// Whether `brick`, of this volume, is an arbiter, which stores no file data.
 bool is_arbiter(const Volume& volume, const Brick& brick);
 
-/// "Distribute", "Replicate", "Distributed-Replicate", …   source  `spec/cli.md` (volume info)
+/// "Distribute", "Replicate", "Distributed-Replicate", …, as `volume info` prints it.
 std::string type_text(const Volume& volume);
 
-/// Sets the options every new volume has.   source  `spec/glusterd.md` §3, recorded `info` files
+/// Sets the options that GlusterFS 10 gives every new volume.
 void set_creation_options(Volume& volume);
 
 }  // namespace ashlar

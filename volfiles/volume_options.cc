@@ -1,3 +1,4 @@
+// Looks up volume options in the generated table, and suggests keys for misspelt ones.
 #include "volfiles/volume_options.h"
 
 #include <fmt/format.h>
@@ -84,7 +85,7 @@ const VolumeOption* find_option(std::string_view key) {
 }
 
 std::string suggest_option(std::string_view key) {
-  // Long keys cannot be near to any option, and the distance costs their length.
+  // Long keys resemble no option, and computing the distance takes time in their length.
   key = key.substr(0, 256);
   std::set<std::string_view> same_ending;
   for (const VolumeOption& option : table) {

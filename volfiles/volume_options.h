@@ -1,3 +1,5 @@
+// The options of `volume set`: lookup, defaults and validation. The table is volume_options.tsv;
+// docs/reference/options.md lists it for administrators.
 #pragma once
 
 #include <cstdint>
@@ -39,7 +41,7 @@ enum class OptionScope { volume, cluster, command };
 inline constexpr std::int64_t option_no_minimum = std::numeric_limits<std::int64_t>::min();
 inline constexpr std::int64_t option_no_maximum = std::numeric_limits<std::int64_t>::max();
 
-/// What is known about one key of `volume set`.   source  `spec/options.tsv`
+/// One row of volume_options.tsv.
 struct VolumeOption {
   std::string_view key;
   std::optional<std::string_view> default_value;  // none: shown as "(null)"
@@ -51,7 +53,7 @@ struct VolumeOption {
   std::uint32_t op_version;    // lowest cluster version that knows it
   std::string_view xlators;    // comma list of types whose blocks carry it
   std::string_view xlator_option;
-  bool is_special;  // does not become an option as it is: the generator or glusterd acts on it
+  bool is_special;  // not copied into blocks as it is: the generator or glusterd acts on it
   OptionScope scope;
   bool is_for_clients;  // clients, too, must have `op_version`
   bool is_in_help;      // listed by `volume set help`
@@ -66,37 +68,35 @@ struct VolumeOption {
 /// Every option, in the order in which commands list them. Static.
 std::span<const VolumeOption> volume_options();
 
-/// The option called `key`; the part before the first dot may be left out where one option alone
-/// ends so. nullptr: unknown or ambiguous. Linear in the table.   source  `spec/cli.md` §12
+/// The option called `key`. The part before the first dot may be omitted if the rest is unique.
+/// Returns nullptr if `key` is unknown or ambiguous. Linear in the table.
 const VolumeOption* find_option(std::string_view key);
 
-/// "Did you mean X?" or "Did you mean X or ...y?" for a key nobody knows.
-/// source  `spec/cli.md` §12
+/// "Did you mean X?" or "Did you mean X or ...y?" for an unknown key.
 std::string suggest_option(std::string_view key);
 
-/// user.* keys take any value and only land in the volume's configuration.
+/// user.* keys take any value and are only stored in the volume's configuration.
 inline bool is_user_key(std::string_view key) { return key.starts_with("user."); }
 
-/// What `volume` does for `key`, a full one: the value set, else the default; empty for none.
+/// The value of the option with the full name `key`: as set, else the default, else empty.
 std::string effective_value(const Volume& volume, std::string_view key);
 
-/// As effective_value, for a switch; text that is no boolean counts as the default.
+/// As effective_value, for a switch; a value that is not a boolean counts as the default.
 bool is_enabled(const Volume& volume, std::string_view key);
 
-/// Checks `value` against the option's type and limits; gives what is to be stored: the value as
-/// typed, without blanks.
-/// errors  inval, in the words GlusterFS has for it      source  `spec/cli.md` §12
+/// Checks `value` against the option's type and limits. Returns the form to store (stored_form).
+/// errors  inval, in GlusterFS's wording
 Result<std::string> validate_option(const VolumeOption& option, std::string_view value);
 
-/// A setting fit to be stored: the full key and the value.
+/// A validated setting: the full key and the value.
 struct OptionSetting {
   std::string key;
   std::string value;
 };
 
-/// Checks one pair of `volume set VOLUME KEY VALUE`: the key is known and may be set on one volume
-/// of this type, the value fits. What depends on the state of the cluster (op-version, running
-/// bricks, other options) is up to the caller.
+/// Checks one pair of `volume set VOLUME KEY VALUE`: the key is known and applies to a volume of
+/// this type, and the value is valid. The caller makes the checks that depend on the state of the
+/// pool (op-version, running bricks, other options).
 /// errors  inval, in GlusterFS's words, without "volume set: failed: "
 Result<OptionSetting> validate_volume_setting(const Volume& volume, std::string_view key,
                                               std::string_view value);

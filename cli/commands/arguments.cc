@@ -1,3 +1,4 @@
+// Checks single arguments of commands. The refusals use GlusterFS's wording, which scripts match.
 #include "cli/commands/arguments.h"
 
 #include <arpa/inet.h>

@@ -1,4 +1,4 @@
-// Checks of single arguments that the command line makes itself (`spec/cli.md` §7).
+// Checks of numbers, volume names, bricks and hosts that the CLI makes before it asks glusterd.
 #pragma once
 
 #include <cstdint>
@@ -12,14 +12,14 @@
 
 namespace ashlar::cli {
 
-/// A decimal number from 0 to `max`; nothing for any other text.
+/// Parses a decimal number from 0 to `max`. Returns nullopt for any other text.
 std::optional<std::int64_t> parse_count(std::string_view word, std::int64_t max = INT32_MAX);
 
 /// Whether a new volume may have this name; the refusal says why not.
 std::expected<void, Refusal> check_new_volume_name(std::string_view name);
 
-/// HOST:/path with slashes squeezed and none at the end; nothing unless it has that form.
-/// The last ":/" divides, so that IPv6 addresses may be hosts.
+/// Parses HOST:/path and removes repeated and trailing slashes. Returns nullopt for another form.
+/// The last ":/" separates host and path, so that the host may be an IPv6 address.
 std::optional<std::string> parse_brick(std::string_view word);
 
 enum class BrickUse {
@@ -28,12 +28,13 @@ enum class BrickUse {
 };
 /// As parse_brick, with the refusal GlusterFS gives.
 std::expected<std::string, Refusal> require_brick(std::string_view word, BrickUse use);
-/// `words` as bricks, no two the same. A host name that no host can have is told on `warnings`,
-/// but goes to glusterd all the same, as GlusterFS 10.3 does.
+/// Parses `words` as distinct bricks. A malformed host name adds a line to `warnings` but is still
+/// sent to glusterd, as in GlusterFS 10.3.
 std::expected<std::vector<std::string>, Refusal> parse_new_bricks(Args words,
                                                                   std::string& warnings);
 
-/// IPv4 or IPv6 address or host name: labels of letters, digits and inner '-', joined by dots.
+/// Whether `host` is an IPv4 or IPv6 address, or a host name: dot-separated labels of letters,
+/// digits and inner '-'.
 bool is_internet_address(std::string_view host);
 
 inline bool has_last_word(Args args, std::string_view word) {

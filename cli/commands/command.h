@@ -1,4 +1,5 @@
-// What one command of the grammar consists of: its words, its texts, how it is asked and shown.
+// The description of one command: its words, its usage line, the function that turns its arguments
+// into a request, and the function that prints the reply. The help texts are in cli/commands.toml.
 #pragma once
 
 #include <expected>
@@ -12,10 +13,10 @@
 namespace ashlar::cli {
 
 class Session;
-/// A volume that other features keep their state on: who changes it is warned.
+/// The volume on which GlusterFS's features keep their state. Changing it needs confirmation.
 inline constexpr std::string_view shared_storage = "gluster_shared_storage";
 
-/// The words after a command's own.
+/// The arguments: the words that follow a command's literal words.
 using Args = std::span<const std::string>;
 
 /// What a command printed and how it ended.
@@ -34,7 +35,7 @@ struct Refusal {
 
   /// Wrong arguments: an optional specific line, then the usage.
   static Refusal usage(std::string_view line = {});
-  /// The operator said no where that is an ordinary outcome.
+  /// The user answered no to a question, and the command exits with 0.
   static Refusal declined();
   /// A failure that the usage would not explain.
   static Refusal failure(std::string_view line);
@@ -42,28 +43,28 @@ struct Refusal {
 
 using Parsed = std::expected<Request, Refusal>;
 
-/// For the daemon's operation `op` (cli_protocol::op), with its fields.
+/// Builds a request for glusterd's operation `op` (cli_protocol::op).
 inline Request request(std::string_view op, nlohmann::json args = nlohmann::json::object()) {
   return {.op = std::string(op), .args = std::move(args), .command = ""};
 }
 
-/// A request with its answer, to be shown.
+/// A request and its reply, ready to be printed.
 struct Exchange {
   const Request& request;
   const Reply& reply;
   bool xml = false;
   bool is_for_terminal = false;
   bool failed() const { return reply.op_ret != 0; }
-  /// As the shell sees op_ret of a failure.
+  /// The exit code for a failed reply.
   int exit_code() const { return -reply.op_ret & 0xff; }
 };
 
 struct Command {
   std::string_view words;  ///< the literal words, separated by single blanks
-  std::string_view usage;  ///< its pattern, or several lines of them
+  std::string_view usage;  ///< one or more syntax lines
   Parsed (*parse)(Session&, Args) = nullptr;
   Output (*show)(const Exchange&) = nullptr;
-  /// Instead of parse and show for what needs no glusterd.
+  /// Replaces parse and show in a command that must work without glusterd.
   Output (*local)(Session&, Args) = nullptr;
   int timeout_s = 120;
 };

@@ -1,4 +1,4 @@
-// doctor: what is wrong with this node, and what to do about it.
+// The doctor command: prints the problems that glusterd finds on this node, and their remedies.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -18,7 +18,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-/// The last line of glusterd's log that tells of an error; empty when there is none.
+/// The last line of glusterd's log that reports an error; empty when there is none.
 std::string last_error_of_daemon() {
   std::ifstream log("/var/log/glusterfs/glusterd.log");
   std::string found;
@@ -27,7 +27,7 @@ std::string last_error_of_daemon() {
   return found;
 }
 
-/// The daemon is the first thing to look at, and the only one when it does not answer.
+/// The findings when glusterd does not reply: no other check can run without it.
 Reply without_daemon(const std::string& socket, const std::string& reason) {
   const std::string error = last_error_of_daemon();
   const Json finding = {

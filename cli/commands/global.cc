@@ -1,4 +1,4 @@
-// help, quit, exit, get-state, nfs-ganesha, and the help commands of the groups.
+// The commands help, quit, exit, get-state and nfs-ganesha, and the help commands of the groups.
 #include <fmt/format.h>
 
 #include <string_view>
@@ -39,7 +39,7 @@ Parsed parse_get_state(Session&, Args args) {
     } else if ((word == "detail" || word == "volumeoptions") && args.empty()) {
       what = word;
     } else if (is_first && word != "glusterd") {
-      // Many words that are no options are a slip of the whole line, one is a wrong daemon.
+      // An unknown first word counts as a daemon's name, unless the line is too long for that.
       if (args.size() > 5) return wrong();
       return std::unexpected(Refusal::usage("glusterd is the only supported daemon."));
     } else if (!is_first) {

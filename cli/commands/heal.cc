@@ -1,4 +1,4 @@
-// volume heal (`spec/cli.md` §15).
+// The volume heal command: checks its forms and prints its replies.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -21,7 +21,7 @@ constexpr int heal_timeout_s = 600;
 
 // --- Words --------------------------------------------------------------------------------------
 
-/// A form that the words after the volume may have: "=word" stands for itself, "*" for any word.
+/// A form that the words after the volume may have. "*" stands for any word.
 using HealForm = std::array<std::string_view, 4>;
 
 constexpr HealForm heal_forms[] = {
@@ -73,7 +73,7 @@ struct HealWords {
   std::string word(std::size_t index) const {
     return index < words.size() ? as_text(words[index]) : "";
   }
-  /// What GlusterFS leaves to a tool of its own, which writes to standard output.
+  /// Whether GlusterFS runs this form in a helper program, which prints errors to standard output.
   bool is_tool() const {
     return word(0) == "info" || word(0) == "split-brain" || word(0) == "granular-entry-heal";
   }
@@ -81,7 +81,7 @@ struct HealWords {
   const Json& words;
 };
 
-/// How the sentence on a heal command begins.
+/// The beginning of the sentence that reports the result of a heal command.
 std::string sentence(const HealWords& words) {
   const std::string verb = words.word(0);
   if (verb == "enable") return "Enable heal";
@@ -134,7 +134,7 @@ std::string crawls_text(const Json& data) {
   return lines;
 }
 
-/// What the tool says of each file; of a whole brick, how many it healed too.
+/// Prints the result for each file and, for a whole brick, the number of healed files.
 Output show_split_brain(const HealWords& words, const Json& data, bool xml) {
   const bool is_whole_brick = words.word(1) == "source-brick" && words.word(3).empty();
   Output output;
@@ -178,7 +178,7 @@ Output show_refusal(const Exchange& exchange, const HealWords& words) {
                                        sentence(words), words.volume, exchange.reply.op_errstr));
 }
 
-/// But for info there is no XML form: GlusterFS prints text.
+/// Only `info` has an XML form. For the others, GlusterFS prints text even with --xml.
 Output show_heal(const Exchange& exchange) {
   const HealWords words(exchange);
   if (exchange.failed()) return show_refusal(exchange, words);

@@ -1,3 +1,4 @@
+// Formats the commands of cli/commands.toml in the layout of GlusterFS's help.
 #include "cli/commands/help.h"
 
 #include <fmt/format.h>

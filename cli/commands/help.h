@@ -1,4 +1,4 @@
-// Help texts: the index, the groups' lists, the usage block, version and places.
+// The help commands, the usage block, and the output of --version and --print-*.
 #pragma once
 
 #include <string>
@@ -7,11 +7,11 @@
 
 namespace ashlar::cli {
 
-/// The six lines of `gluster help`, without the blank line that ends it.
+/// The list of help commands that `gluster --help` prints. `gluster help` adds an empty line.
 std::string help_index();
-/// What follows a complaint about words or options, with the blank lines around it.
+/// The text that follows an error about an unknown word or option, with its empty lines.
 std::string usage_block();
-/// What an option asked for instead of a command.
+/// The output of an option such as --version, which replaces the command.
 Output show_information(Options::Show show);
 
 /// The help commands, one for each group, `help` and `help all`.

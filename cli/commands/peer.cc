@@ -1,4 +1,4 @@
-// peer probe, detach, status; pool list (`spec/cli.md` §9).
+// The commands peer probe, accept, detach, recover and status, and pool list.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -67,7 +67,7 @@ Output show_detach(const Exchange& exchange) {
   return success("peer detach: success\n");
 }
 
-// --- What GlusterFS has not: consent, and going on without a majority -----------------------------
+// --- Additions to GlusterFS: consent to a probe, and recovery from a lost majority --------------
 
 Parsed parse_accept(Session&, Args args) {
   if (!args.empty()) return std::unexpected(Refusal::usage());
@@ -95,11 +95,11 @@ Parsed parse_recover(Session& session, Args args) {
   const bool forgets = args.size() == 1 && args[0] == "forget";
   const char* const question =
       forgets
-          ? "This node forgets its pool and the volumes of that; their files stay on the bricks. "
-            "Changes that only this node knows are lost. Do you want to continue?"
-          : "The nodes named are taken out of the pool, and what only they know of its "
-            "configuration is lost. If one of them still runs, the pool is split in two: make "
-            "sure that they are off for good. Do you want to continue?";
+          ? "This node leaves its pool and forgets the pool's volumes; their files stay on the "
+            "bricks. Changes that only this node knows are lost. Do you want to continue?"
+          : "The named nodes are removed from the pool, and configuration changes that only they "
+            "know are lost. If one of them still runs, the pool splits in two: make sure that "
+            "they are off for good. Do you want to continue?";
   if (!session.confirm(question)) return std::unexpected(Refusal::declined());
   const std::vector<std::string> lost(args.begin(), forgets ? args.begin() : args.end());
   return request(cli_protocol::op::peer_recover, {{"lost", lost}, {"forget", forgets}});
@@ -150,7 +150,7 @@ void add_peer(XmlDocument& xml, const Json& peer) {
   xml.end();
 }
 
-/// Both forms share the element; the pool ends with this node.
+/// `peer status` and `pool list` use the same element. `pool list` appends this node.
 Output xml_peers(const Reply& reply, bool with_local) {
   XmlDocument xml;
   xml.begin_envelope(reply);

@@ -1,6 +1,6 @@
-// snapshot commands (`spec/cli.md` §20).
+// The snapshot commands.
 //
-// glusterd's side is not built yet: the number of words is checked, and they are sent on.
+// Snapshots are not built. The CLI checks the number of words and sends them; glusterd refuses.
 #include <fmt/format.h>
 
 #include <string_view>

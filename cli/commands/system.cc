@@ -1,4 +1,4 @@
-// system:: commands for tools and helpers (`spec/cli.md` §23).
+// The system:: commands, which are meant for tools and scripts.
 #include <fmt/format.h>
 
 #include <cerrno>
@@ -31,7 +31,7 @@ Parsed parse_getspec(Session&, Args args) {
   return request(cli_protocol::op::system_getspec, {{"key", args[0]}});
 }
 
-/// Scripts take the output as it is, so a refusal without a reason prints nothing.
+/// Scripts use the output verbatim, so a refusal without a reason prints nothing.
 Output refused(const Exchange& exchange) {
   const std::string& why = exchange.reply.op_errstr;
   return failure(exchange, why.empty() ? why : why + "\n");
@@ -149,7 +149,7 @@ Output show_execute(const Exchange& exchange) {
   return success(text(exchange.reply.data, "output"));
 }
 
-/// glusterd needs the whole path; it does not know where the operator stands.
+/// Sends an absolute path, because glusterd does not know the user's working directory.
 Parsed parse_copy_file(Session&, Args args) {
   if (args.size() != 1) return std::unexpected(Refusal::usage());
   const std::unique_ptr<char, decltype(&std::free)> path(realpath(args[0].c_str(), nullptr),

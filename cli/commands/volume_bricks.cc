@@ -1,4 +1,4 @@
-// volume add-brick, remove-brick, replace-brick, reset-brick, rebalance (`spec/cli.md` §13, §14).
+// The commands volume add-brick, remove-brick, replace-brick, reset-brick and rebalance.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -67,7 +67,7 @@ Output show_add_brick(const Exchange& exchange) {
                                 .failed_output = ""});
 }
 
-/// The bricks of a remove-brick, no two the same.
+/// Parses the bricks of a remove-brick, which must be distinct.
 std::expected<std::vector<std::string>, Refusal> parse_old_bricks(Args args) {
   std::vector<std::string> bricks;
   for (const std::string& word : args) {
@@ -121,7 +121,7 @@ Parsed parse_remove_brick(Session& session, Args args) {
       {{"volname", volume}, {"bricks", *bricks}, {"replica_count", *replica}, {"action", action}});
 }
 
-/// The reply with a success message where XML has it.
+/// Copies `reply` and, on success, puts `message` into op_errstr, where GlusterFS's XML has it.
 Reply with_message(const Reply& reply, std::string_view message) {
   Reply changed = reply;
   if (changed.op_ret == 0) changed.op_errstr = message;
@@ -174,7 +174,7 @@ Output show_remove_brick(const Exchange& exchange) {
   return success(lines + remove_advice(action));
 }
 
-/// The forms of replace-brick and reset-brick, whose success has a sentence.
+/// Prints the reply to replace-brick or reset-brick, which carries a message on success.
 Output show_brick_change(const Exchange& exchange, std::string_view prefix) {
   const std::string message = optional_text(exchange.reply.data, "message");
   if (exchange.xml) return document(envelope_only(with_message(exchange.reply, message)));
@@ -244,7 +244,7 @@ Parsed parse_rebalance(Session&, Args args) {
                  {{"volname", args[0]}, {"action", action}, {"force", third == "force"}});
 }
 
-/// Start, stop, status and fix-layout start. source  `spec/cli.md` §14
+/// GlusterFS's code for <op> in XML: 1 start, 2 stop, 3 status, 4 fix-layout start.
 std::int64_t rebalance_op(std::string_view action) {
   return action == "stop" ? 2 : action == "status" ? 3 : action == "start" ? 1 : 4;
 }

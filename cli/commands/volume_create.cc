@@ -1,3 +1,5 @@
+// Parses `volume create`: the keywords that give the volume's type, the bricks, and the geometry
+// of a dispersed volume.
 #include "cli/commands/volume_create.h"
 
 #include <fmt/format.h>
@@ -34,7 +36,7 @@ std::unexpected<Refusal> wrong(std::string_view line = {}) {
   return std::unexpected(Refusal::usage(line));
 }
 
-/// Takes keywords off the front of `args` until a word is none.
+/// Takes keywords off the front of `args` until a word is not a keyword.
 class ShapeParser {
  public:
   explicit ShapeParser(Args& args) : args_(args) {}
@@ -125,7 +127,7 @@ class ShapeParser {
     return {};
   }
 
-  /// The count may be left out: then every brick is in the one group.
+  /// The count may be left out: then all bricks form one disperse set.
   Checked take_disperse() {
     if (seen_disperse_) return wrong("disperse option given twice");
     seen_disperse_ = true;
@@ -153,7 +155,7 @@ class ShapeParser {
   bool seen_disperse_ = false;
 };
 
-/// Groups of a dispersed volume: bricks in a group, and how many of them may be lost.
+/// The number of bricks in a disperse set, and how many of them may fail.
 struct Geometry {
   std::int64_t disperse_count = 0;
   std::int64_t redundancy = 0;
@@ -194,7 +196,7 @@ class GeometryChooser {
   }
 
  private:
-  /// Of D = K + R, works out what the words left open.
+  /// Derives the missing terms of disperse = data + redundancy.
   Checked complete_by_data_count(std::optional<std::int64_t>& disperse,
                                  std::optional<std::int64_t>& redundancy) {
     const std::int64_t data = *shape_.data_count;
@@ -211,7 +213,7 @@ class GeometryChooser {
       redundancy = *disperse - data;
     } else {
       const std::int64_t left = brick_count_ - data;
-      // As many bricks again could as well be a second group.
+      // With this many bricks left over, they could equally be meant as a second disperse set.
       if (left >= data)
         return wrong("Please provide redundancy count along with disperse-data count");
       if (left > 0 &&
@@ -225,7 +227,7 @@ class GeometryChooser {
     return {};
   }
 
-  /// Nothing when the operator refuses.
+  /// Returns nullopt if the user declines the proposal.
   std::optional<std::int64_t> propose_redundancy(std::int64_t disperse_count) {
     const std::optional<std::int64_t> optimal = optimal_redundancy(disperse_count);
     if (!optimal) {

@@ -1,4 +1,4 @@
-// The words of `volume create`, the one command with a grammar of its own (`spec/cli.md` §10).
+// The parser of `volume create`, whose grammar is large enough for a file of its own.
 #pragma once
 
 #include "cli/commands/command.h"
@@ -7,7 +7,7 @@ namespace ashlar::cli {
 
 Parsed parse_volume_create(Session& session, Args args);
 
-/// The question before a volume of two copies without an arbiter is made.
+/// Asked before a volume gets two replicas and no arbiter.
 inline constexpr char replica_2_question[] =
     "Replica 2 volumes are prone to split-brain. Use Arbiter or Replica 3 to avoid this. See: "
     "http://docs.gluster.org/en/latest/Administrator-Guide/"

@@ -1,7 +1,7 @@
-// volume quota, inode-quota, bitrot, geo-replication (`spec/cli.md` §17, §18, §21).
+// The commands volume quota, inode-quota, bitrot and geo-replication.
 //
-// glusterd's side of these is not built yet: their words are checked as far as the grammar goes
-// and sent on, so that the refusal comes from glusterd and stands in its history.
+// These features are not built. The CLI checks the syntax and sends the request anyway, so that
+// the refusal comes from glusterd and appears in its command history.
 #include <fmt/format.h>
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// volume create, start, stop, delete.
+// The commands volume create, start, stop and delete.
 #include <fmt/format.h>
 
 #include <string_view>
@@ -51,7 +51,7 @@ Parsed parse_delete(Session& session, Args args) {
   return request(cli_protocol::op::volume_delete, {{"volname", args[0]}});
 }
 
-/// `verb` as in the text, `element` as in XML.
+/// `verb` names the command in text output, and `element` names it in XML.
 Output show_lifecycle(const Exchange& exchange, std::string_view verb, const char* element,
                       std::string_view after_success = {}) {
   const Reply& reply = exchange.reply;

@@ -1,4 +1,4 @@
-// volume statedump, clear-locks, log, barrier, sync (`spec/cli.md` §10 and §19).
+// The commands volume statedump, clear-locks, log, barrier and sync.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -120,7 +120,7 @@ Output show_log(const Exchange& exchange) {
                                 .failed_output = ""});
 }
 
-/// The word is glusterd's to judge: a wrong one gives its own error.
+/// glusterd validates the value, because a wrong one must produce glusterd's error text.
 Parsed parse_barrier(Session&, Args args) {
   if (args.size() != 2) return std::unexpected(Refusal::usage());
   return Request{.op = std::string(cli_protocol::op::volume_barrier),

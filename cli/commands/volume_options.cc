@@ -1,4 +1,4 @@
-// volume set, get, reset (`spec/cli.md` §12).
+// The commands volume set, get and reset.
 #include <fmt/format.h>
 
 #include <string_view>
@@ -22,7 +22,7 @@ Request set_request(std::string_view volume, Json options) {
           .command = ""};
 }
 
-/// glusterd reads the group's file, so that the command line need not know its directory.
+/// glusterd reads the group's file, so that the CLI need not know its directory.
 Parsed parse_group(Session& session, const std::string& volume, const std::string& group) {
   const Request question{
       .op = std::string(cli_protocol::op::option_group), .args = {{"group", group}}, .command = ""};
@@ -32,7 +32,7 @@ Parsed parse_group(Session& session, const std::string& volume, const std::strin
   return set_request(volume, field(answer->data, "options"));
 }
 
-/// Settings that take features away ask first; false when the operator does not want them.
+/// Asks for confirmation of the settings that GlusterFS warns about. Returns false if declined.
 bool confirm_setting(Session& session, std::string_view volume, std::string_view key,
                      std::string_view value) {
   const bool is_off = !option_text::parse_bool(value).value_or(true);

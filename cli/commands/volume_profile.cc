@@ -1,4 +1,4 @@
-// volume profile, top (`spec/cli.md` §16).
+// The commands volume profile and volume top.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -67,7 +67,7 @@ Output show_profile(const Exchange& exchange) {
                              action == "start" ? "Starting" : "Stopping", text(args, "volname")));
 }
 
-/// What `top` takes after its verb, in any order.
+/// Parses the arguments that follow the verb of `top`, in any order.
 class TopParser {
  public:
   TopParser(Args args, bool is_performance) : args_(args), is_performance_(is_performance) {}
@@ -152,7 +152,7 @@ Parsed parse_top(Session&, Args args) {
 
 Output show_top(const Exchange& exchange) {
   const Reply& reply = exchange.reply;
-  if (exchange.failed()) {  // in this form with --xml too
+  if (exchange.failed()) {  // printed as text even with --xml
     std::string why = reply.op_errstr;
     if (!why.empty()) why += "\n";
     return failure(exchange, why + "volume top unsuccessful\n");

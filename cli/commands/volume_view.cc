@@ -1,4 +1,4 @@
-// volume list, info, status (`spec/cli.md` §11).
+// The commands volume list, info and status.
 #include <fmt/format.h>
 
 #include <array>
@@ -53,7 +53,7 @@ Output show_info(const Exchange& exchange) {
   const Reply& reply = exchange.reply;
   if (exchange.xml) return document(render_xml_volume_info(reply));
   if (exchange.failed()) {
-    // The reason is made for XML, where the name is known from elsewhere.
+    // glusterd's error text is worded for XML and lacks the volume's name.
     if (reply.op_errno == cli_protocol::op_errno::no_such_volume)
       return failure(exchange, fmt::format("Volume {} does not exist\n",
                                            text(exchange.request.args, "volname")));
@@ -77,7 +77,7 @@ bool is_one_of(std::string_view word, std::initializer_list<std::string_view> wo
   return std::find(words.begin(), words.end(), word) != words.end();
 }
 
-/// What cannot be asked of one process; empty when it can.
+/// The error text if `process` cannot report `what`; otherwise empty.
 std::string_view impossible_detail(std::string_view process, std::string_view what) {
   if (process.empty() || what.empty()) return {};
   if (process == "nfs" && is_one_of(what, {"detail", "fd", "tasks"}))
@@ -114,7 +114,7 @@ Parsed parse_volume_status(Session&, Args args) {
           Refusal::usage(fmt::format("{} is not a valid status option", args[1])));
     if (all || word == what) {
       if (!word.empty()) return status_request(volume, "", word);
-      return status_request(volume, args[1], "");  // a brick, right or wrong
+      return status_request(volume, args[1], "");  // glusterd checks that it is a brick
     }
     return status_request(volume, word, "");
   }

@@ -1,4 +1,4 @@
-// Reading fields of a reply; a missing one ends the rendering, not the process.
+// Typed access to the fields of a reply. A missing field aborts the rendering, not the process.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 namespace ashlar::cli {
 
 /// A reply lacks a field that the protocol promises: a broken invariant between our own programs.
-/// Caught in `Session`, which tells the operator.
+/// Caught in `Session`, which prints an error.
 class BadReply : public std::runtime_error {
  public:
   BadReply(const char* field, const char* wanted)

@@ -1,4 +1,4 @@
-// volume heal … info, as text and XML (`spec/cli.md` §15).
+// Renders `volume heal VOLUME info` as text and XML.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -12,7 +12,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-/// What is said of one brick.
+/// The entries that one brick reports as needing heal.
 struct BrickHeals {
   explicit BrickHeals(const Json& brick)
       : is_connected(field(brick, "entries").is_array()),
@@ -113,7 +113,7 @@ std::string render_text_heal_info(const Json& data, std::string_view form) {
   return lines;
 }
 
-/// The body comes before opRet here.
+/// Unlike in other documents, GlusterFS puts the body before opRet here.
 std::string render_xml_heal_info(const Reply& reply, std::string_view form) {
   XmlDocument xml;
   xml.begin("cliOutput");

@@ -1,3 +1,4 @@
+// XML has no types, so tables in this file say which elements are arrays, numbers and booleans.
 #include "cli/render/json.h"
 
 #include <libxml/parser.h>
@@ -17,7 +18,7 @@ using Ordered = nlohmann::ordered_json;  // members as in the document
 /// An element that may come several times, by its path below the root.
 struct List {
   std::string_view path;
-  /// The form with this member does not tell what would be in the list.
+  /// If this sibling is present, the document is a summary and omits the list.
   std::string_view unless = {};
 };
 
@@ -56,7 +57,7 @@ constexpr List lists[] = {
     {"volTop/brick/file"},
 };
 
-// Where one of these is a text ("Connected", "Rebalance"), it stays one. Sorted.
+// Numeric elements, sorted. A value that is not a number ("Connected") stays a string.
 constexpr auto numbers = std::to_array<std::string_view>({
     "activeSize",
     "arbiterCount",
@@ -148,11 +149,11 @@ constexpr auto numbers = std::to_array<std::string_view>({
 static_assert(std::ranges::is_sorted(numbers));
 
 constexpr std::string_view booleans[] = {"connected", "isArbiter"};
-// Not known where a brick does not answer.
+// Strings that become null when they are unknown, as for an offline brick.
 constexpr std::string_view optional_texts[] = {"hostUuid", "maxOpenTime"};
-// Elements that have members, or else nothing in them.
+// Elements that become an object even when they are empty.
 constexpr std::string_view objects[] = {"callFrame", "connection", "uuidGenerate", "uuidReset"};
-// What an element is called that has a text beside attributes: files of heal info alone.
+// The member for the text of an element that also has attributes. Only heal info has such files.
 constexpr const char* text_member = "path";
 
 template <class Names>
@@ -196,7 +197,7 @@ bool has_elements(const xmlNode* node) {
   return false;
 }
 
-/// Lists that `path` may have in it and that are empty.
+/// Adds an empty array for each list that the element at `path` can contain but does not.
 void add_empty_lists(const std::string& path, Ordered& object) {
   const std::string prefix = path.empty() ? path : path + "/";
   for (const List& list : lists) {
@@ -208,7 +209,7 @@ void add_empty_lists(const std::string& path, Ordered& object) {
   }
 }
 
-// Documents are a few levels deep, and our own.
+// Recursion is safe: the documents are our own and only a few levels deep.
 Ordered value_of(const xmlNode* node, const std::string& path) {  // NOLINT(misc-no-recursion)
   const std::string_view name = text_of(node->name);
   Ordered object = Ordered::object();

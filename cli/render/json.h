@@ -1,4 +1,4 @@
-// What `gluster --json` prints: the document of --xml with the types that XML lacks.
+// Converts the output of --xml into typed JSON for --json; see docs/reference/json.md.
 #pragma once
 
 #include <string>
@@ -8,16 +8,16 @@
 
 namespace ashlar::cli {
 
-/// The document as JSON. Each element is a member by its name; those that may come several times are
-/// lists, however many there are; numbers are numbers, unknown ones null, yes and no booleans.
-/// Nothing when `xml` is no document.
+/// Converts `xml` to JSON. Each element becomes a member of the same name. An element that can
+/// repeat always becomes an array. Numbers, unknown numbers and flags become JSON numbers, null and
+/// booleans. Returns an empty string if `xml` is not a document.
 std::string json_of_xml(std::string_view xml);
 
-/// What a command showed as XML or text, as JSON. Failures have their exit code, which they lack as
-/// XML.
+/// Converts a command's XML or text output to JSON. A failure gets a nonzero exit code, which it
+/// lacks with --xml.
 Output as_json(const Reply& reply, Output shown);
 
-/// For a request without a reply.
+/// The document for a request that got no reply.
 std::string json_failure(int op_errno, std::string_view reason);
 
 }  // namespace ashlar::cli

@@ -1,3 +1,4 @@
+// Renders `volume profile` as text and XML.
 #include <fmt/format.h>
 
 #include <algorithm>

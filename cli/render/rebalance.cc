@@ -1,4 +1,4 @@
-// How tasks that move data stand: volume rebalance and remove-brick (`spec/cli.md` §13, §14).
+// Renders the status of volume rebalance and remove-brick as text and XML.
 #include "cli/render/rebalance.h"
 
 #include <fmt/format.h>
@@ -52,7 +52,7 @@ std::string data_table(const Json& data) {
   return lines;
 }
 
-/// Of the node that takes longest, in seconds.
+/// The longest run time and the longest remaining time among the nodes, in seconds.
 struct TaskTimes {
   double run = 0, left = 0;  // 0: not known yet
 
@@ -95,7 +95,7 @@ void add_numbers(XmlDocument& xml, const Json& node) {
   xml.element("runtime", fmt::format("{:.2f}", std::floor(real(node, "runtime"))));
 }
 
-/// Sums; of states the one that is worth most attention.
+/// Sums the counters of all nodes, and takes the status that needs the most attention.
 Json aggregate_of(const Json& nodes) {
   Json sum = {{"files", 0},   {"size", 0},   {"lookups", 0},     {"failures", 0},
               {"skipped", 0}, {"status", 0}, {"status_str", ""}, {"runtime", 0.0}};

@@ -1,4 +1,4 @@
-// Pure, as cli/render/render.h.
+// Renders the status of a rebalance or remove-brick. Pure functions, as in render.h.
 #pragma once
 
 #include <string>
@@ -7,9 +7,10 @@
 
 namespace ashlar::cli {
 
-/// The table of nodes, and while one works the time that is left and the rate; for a terminal with a bar.
+/// The table of nodes. While a node is still working, adds the remaining time and the rate, and
+/// on a terminal a progress bar.
 std::string render_text_rebalance(const nlohmann::json& data, bool is_for_terminal);
-/// From nodeCount to aggregate.
+/// Adds the elements from <nodeCount> to <aggregate>.
 void render_xml_rebalance(XmlDocument& xml, const nlohmann::json& data);
 
 }  // namespace ashlar::cli

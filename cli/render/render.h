@@ -1,4 +1,4 @@
-// Replies with much data, as text and as XML. Pure: a reply in, a text out.
+// Renders the larger replies as text and as XML. The functions have no side effects.
 //
 // All throw BadReply when the reply lacks a promised field.
 #pragma once
@@ -11,10 +11,10 @@
 namespace ashlar::cli {
 
 std::string render_text_volume_info(const nlohmann::json& data);
-/// Also for a refusal, where no volumes are shown.
+/// Also renders a refusal, as a document without volumes.
 std::string render_xml_volume_info(const Reply& reply);
 
-/// Text for both streams: what stands on standard error are volumes that are not started.
+/// Text for both streams: volumes that are not started are reported on standard error.
 struct StatusText {
   std::string out;
   std::string err;
@@ -35,7 +35,7 @@ std::string render_xml_top(const Reply& reply, const nlohmann::json& args);
 /// Bytes in the largest binary unit that leaves at least one, with one decimal ("11.8GB").
 std::string human_size(double bytes);
 
-/// Names of volume types and states of `spec/cli.md` §27; empty for codes not in use.
+/// The names of GlusterFS's codes for volume types and states; empty for an unused code.
 std::string_view volume_type_name(std::int64_t code);
 std::string_view volume_status_name(std::int64_t code);
 

@@ -1,3 +1,4 @@
+// The success and failure lines, and the generic XML form, that most commands print.
 #include "cli/render/show.h"
 
 #include <fmt/format.h>

@@ -1,4 +1,4 @@
-// Ways to show a reply that several commands share.
+// Helpers that print a reply in the forms common to several commands.
 #pragma once
 
 #include <string>
@@ -12,7 +12,7 @@ Output success(std::string text);
 /// `text` on standard error with the exit code of the reply.
 Output failure(const Exchange& exchange, std::string text);
 
-/// A document: GlusterFS ends with 0 whenever the daemon answered, even with a refusal.
+/// An XML document. As in GlusterFS, the exit code is 0 even if glusterd refused the command.
 Output document(std::string xml);
 
 /// "PREFIX: failed: REASON", or "PREFIX: failed" when glusterd gave no reason.
@@ -28,7 +28,7 @@ struct SimpleTexts {
 };
 Output show_simple(const Exchange& exchange, const SimpleTexts& texts);
 
-/// For commands without data and XML form of their own: the message of the reply, or `failed`.
+/// Prints the reply's message, or `failed`. For commands without data or XML of their own.
 Output show_message(const Exchange& exchange, std::string failed);
 
 }  // namespace ashlar::cli

@@ -1,3 +1,4 @@
+// Renders `volume info` as text.
 #include <fmt/format.h>
 
 #include <array>

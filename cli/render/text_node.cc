@@ -1,3 +1,4 @@
+// Renders one process's part of `volume status VOLUME clients|mem|inode|fd|callpool` as text.
 #include <fmt/format.h>
 
 #include <array>

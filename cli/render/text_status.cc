@@ -1,3 +1,4 @@
+// Renders `volume status` as text.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -23,7 +24,7 @@ std::string row_name(const nlohmann::json& node) {
   return fmt::format("{} on {}", process_name(kind), text(node, "hostname"));
 }
 
-/// Ports and pid as shown: N/A for what is offline or has none.
+/// Ports and pid as shown: N/A if the process is offline or has no port.
 struct Columns {
   std::string tcp = "N/A";
   std::string rdma = "N/A";
@@ -43,7 +44,7 @@ Columns columns_of(const nlohmann::json& node) {
   return columns;
 }
 
-/// Long names take several lines; the columns follow the last piece.
+/// Long names take several lines; the columns follow on the last line.
 std::string process_row(const nlohmann::json& node) {
   std::string name = row_name(node);
   std::string row;
@@ -85,7 +86,7 @@ std::string process_table(const nlohmann::json& volume, bool with_tasks) {
   return with_tasks ? lines + tasks_text(volume) : lines;
 }
 
-/// A field of "detail", N/A when the brick could not tell.
+/// A field of "detail", or N/A if the brick did not report it.
 std::string detail_value(const nlohmann::json& detail, const char* name) {
   const nlohmann::json& value = field(detail, name);
   if (value.is_string() && !value.get_ref<const std::string&>().empty())
@@ -120,7 +121,7 @@ std::string detail_text(const nlohmann::json& volume) {
   return lines + " \n";
 }
 
-/// Processes of clients by name, over all nodes, in order of first appearance.
+/// Counts the clients by process name over all bricks, in order of first appearance.
 std::string client_list_text(const nlohmann::json& volume) {
   std::vector<std::pair<std::string, std::int64_t>> kinds;
   std::int64_t total = 0;

@@ -1,3 +1,4 @@
+// Renders `volume top` as text and XML.
 #include <fmt/format.h>
 
 #include "cli/render/fields.h"

@@ -1,3 +1,4 @@
+// Builds and prints XML documents with libxml2's tree interface.
 #include "cli/render/xml.h"
 
 #include "core/check.h"
@@ -22,7 +23,7 @@ std::string without_controls(std::string_view text) {
 
 }  // namespace
 
-// libxml2's calls fail only for want of memory, which ends the process.
+// libxml2's calls fail only when memory runs out, which ends the process.
 XmlDocument::XmlDocument(Layout layout) : document_(xmlNewDoc(as_xml("1.0"))), layout_(layout) {
   check(document_ != nullptr, "libxml2 has memory for a document");
   document_->standalone = 1;

@@ -12,7 +12,7 @@
 namespace ashlar::cli {
 
 /// A document under construction; elements are closed in reverse order by `end`. It is printed as
-/// libxml2 prints trees, which GlusterFS does too: an element with text stands on one line.
+/// libxml2 prints trees, which GlusterFS does too: an element with text stays on one line.
 class XmlDocument {
  public:
   enum class Layout { indented, one_line };

@@ -1,3 +1,4 @@
+// Renders `volume info` as XML.
 #include "cli/render/fields.h"
 #include "cli/render/render.h"
 #include "cli/render/xml.h"
@@ -15,7 +16,7 @@ void add_counts(XmlDocument& xml, const nlohmann::json& volume) {
   xml.element("redundancyCount", number(volume, "redundancy_count"));
 }
 
-/// The brick's name stands both as text and as an element, for readers old and new.
+/// A brick's name appears both as text and as an element, as in GlusterFS: parsers use either.
 void add_bricks(XmlDocument& xml, const nlohmann::json& volume) {
   xml.begin("bricks");
   for (const nlohmann::json& brick : list(volume, "bricks")) {

@@ -1,3 +1,4 @@
+// Renders `volume status` as XML.
 #include <fmt/format.h>
 
 #include "cli/render/fields.h"

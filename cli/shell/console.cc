@@ -1,3 +1,4 @@
+// The console on the process's standard streams, with libedit on a terminal.
 #include "cli/shell/console.h"
 
 #include <editline/readline.h>
@@ -9,7 +10,7 @@
 namespace ashlar::cli {
 namespace {
 
-/// One line of standard input, unbuffered beyond the line by stdio alone.
+/// Reads one line of standard input through stdio, without line editing.
 std::optional<std::string> read_plain_line() {
   char* line = nullptr;
   std::size_t capacity = 0;

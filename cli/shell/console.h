@@ -1,4 +1,4 @@
-// Where the command line's words go and its answers come from.
+// The CLI's standard streams, behind an interface that tests can replace.
 #pragma once
 
 #include <optional>
@@ -14,9 +14,9 @@ class Console {
   virtual void out(std::string_view text) = 0;
   virtual void err(std::string_view text) = 0;
   /// Shows `prompt` on standard output and reads one line without its newline.
-  /// Nothing at the end of input.
+  /// Returns nullopt at the end of input.
   virtual std::optional<std::string> ask(std::string_view prompt) = 0;
-  /// A person reads standard output.
+  /// Whether standard output is a terminal.
   virtual bool shows_on_terminal() const { return false; }
 };
 

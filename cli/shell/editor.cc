@@ -1,3 +1,4 @@
+// Connects libedit's history and Tab completion to the command grammar.
 #include "cli/shell/editor.h"
 
 #include <editline/readline.h>
@@ -12,7 +13,7 @@
 namespace ashlar::cli {
 namespace {
 
-/// libedit frees the array and its strings. The first element is what all others begin with.
+/// libedit frees the array and its strings. The first element is the others' common prefix.
 char** as_matches(const std::vector<std::string>& found) {
   if (found.empty()) return nullptr;
   std::string common = found.front();

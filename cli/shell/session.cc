@@ -1,3 +1,4 @@
+// Executes a command: finds it in the grammar, parses it, calls glusterd and prints the reply.
 #include "cli/shell/session.h"
 
 #include <fmt/format.h>

@@ -1,4 +1,4 @@
-// One run of the gluster command: options, console, glusterd, and commands carried out with them.
+// A session of the gluster command: executes commands with given options, console and glusterd.
 #pragma once
 
 #include <span>
@@ -15,7 +15,7 @@ namespace ashlar::cli {
 
 class Session {
  public:
-  /// All must outlive the session.
+  /// `console` and `server` must outlive the session.
   Session(Options options, Console& console, Server& server)
       : options_(std::move(options)), console_(console), server_(server) {}
 
@@ -24,15 +24,15 @@ class Session {
   /// As run, for a line that may carry options of its own (they hold for that line only).
   int run_line(std::string_view line);
 
-  /// Asks unless in script mode, where the answer is yes (`spec/cli.md` §4).
+  /// Asks the user a yes/no question. In script mode, returns true without asking.
   bool confirm(std::string_view question);
-  /// Tells the operator something that does not stop the command.
+  /// Prints a warning that does not stop the command.
   void warn(std::string_view text) {
     if (!text.empty()) console_.err(text);
   }
   /// Sends a request besides the command's own. Errors as in `Server::call`.
   Result<Reply> call(const Request& request);
-  /// What to say when `call` gave no reply.
+  /// Logs that `call` failed with `error`, and returns the text to print.
   Refusal no_answer(const Error& error);
 
   const Options& options() const { return options_; }

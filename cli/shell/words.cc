@@ -1,3 +1,4 @@
+// Matches and completes words against the literal words of all commands.
 #include "cli/shell/words.h"
 
 #include <algorithm>
@@ -6,7 +7,7 @@
 namespace ashlar::cli {
 namespace {
 
-/// The literal word at `depth` of a command; empty when it has no so many.
+/// The literal word at `depth` of a command; empty if the command has fewer words.
 std::string_view word_at(const Command& command, std::size_t depth) {
   std::string_view rest = command.words;
   while (depth-- > 0) {
@@ -19,9 +20,9 @@ std::string_view word_at(const Command& command, std::size_t depth) {
 
 }  // namespace
 
-/// What one more word leads to.
+/// The result of matching one more word.
 struct WordTree::Step {
-  std::vector<const Command*> candidates;  ///< commands that go on with the word; empty: none
+  std::vector<const Command*> candidates;  ///< commands that continue with the word
   const Command* complete = nullptr;       ///< the command that needs no further word
 };
 
@@ -38,7 +39,7 @@ WordTree::Step WordTree::step(std::span<const Command* const> candidates, std::s
   }
   std::string_view chosen;
   if (matching.contains(word)) chosen = word;
-  // Where arguments may stand, only the whole word continues: a volume may be called "h".
+  // Where an argument may follow, abbreviations do not count: a volume may be called "h".
   else if (matching.size() == 1 && result.complete == nullptr)
     chosen = *matching.begin();
   if (chosen.empty()) return result;

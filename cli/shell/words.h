@@ -1,4 +1,4 @@
-// The tree of words that commands are made of (`spec/cli.md` §2).
+// The command grammar: finds the command that a list of possibly abbreviated words names.
 #pragma once
 
 #include <expected>
@@ -20,16 +20,16 @@ class WordTree {
     const Command* command;
     Args args;
   };
-  /// Position of the first word that fits nowhere or in several places; `incomplete` when the
-  /// words are a beginning that needs more.
+  /// `position` is that of the first unknown or ambiguous word. `incomplete` means that the words
+  /// are only the beginning of a command.
   struct NotFound {
     std::size_t position;
     bool incomplete;
   };
-  /// The command that `words` name, each word possibly shortened to a prefix of its own.
+  /// The command that `words` name. Each word may be abbreviated to an unambiguous prefix.
   std::expected<Found, NotFound> find(Args words) const;
 
-  /// The words that may stand after `before` and start with `prefix`, sorted.
+  /// The words that may follow `before` and start with `prefix`, sorted.
   std::vector<std::string> completions(Args before, std::string_view prefix) const;
 
   std::span<const Command* const> commands() const { return commands_; }

@@ -1,5 +1,5 @@
 // Runs the gluster command against a scripted glusterd and compares what it prints with a recorded
-// run of GlusterFS 10.3 (`spec/samples`).
+// run of GlusterFS 10.3 (tests/data/README.md).
 #pragma once
 
 #include <gtest/gtest.h>

@@ -39,7 +39,7 @@ Volume volume_zz() {
   return volume;
 }
 
-// What `volume set V group NAME` stands for. source: spec/glusterd.md §8
+// What `volume set V group NAME` stands for.
 const std::map<std::string, std::vector<VolfileOption>>& groups() {
   static const std::vector<VolfileOption> invalidation = {
       {"features.cache-invalidation", "on"},

@@ -128,7 +128,7 @@ TEST_P(RefusedSetting, SaysWhatGlusterFsSays) {
   EXPECT_EQ(set_error(GetParam().key, GetParam().value), GetParam().text);
 }
 
-// Recorded texts; see spec/cli.md §12.
+// Texts recorded from GlusterFS 10.3.
 const Refusal refusals[] = {
     {"Boolean", "performance.io-cache", "maybe",
      "Error, Validation Failed: 'maybe' is not a valid boolean value for performance.io-cache"},
