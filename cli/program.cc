@@ -1,3 +1,4 @@
+// Handles the options of the gluster command, then runs one command or an interactive session.
 #include "cli/program.h"
 
 #include <fmt/format.h>
@@ -15,7 +16,7 @@ namespace {
 constexpr std::string_view welcome =
     "Welcome to gluster prompt, type 'help' to see the available commands.\n";
 
-/// One command a line. At a terminal errors do not end the session; otherwise the first does.
+/// Runs one command per line. The first failure ends the session, except on a terminal.
 int run_session(Session& session, Console& console, bool is_terminal) {
   console.err(welcome);
   if (is_terminal) prepare_line_editor();
@@ -31,8 +32,8 @@ int run_session(Session& session, Console& console, bool is_terminal) {
 
 }  // namespace
 
-int run_program(std::span<const std::string> arguments, const Surroundings& surroundings) {
-  Console& console = surroundings.console;
+int run_program(std::span<const std::string> arguments, const Environment& environment) {
+  Console& console = environment.console;
   Options options;
   const auto words = take_options(arguments, options);
   if (!words) {
@@ -44,17 +45,17 @@ int run_program(std::span<const std::string> arguments, const Surroundings& surr
     console.out(show_information(options.show).out);
     return 0;
   }
-  if (!surroundings.open_log(options)) {
+  if (!environment.open_log(options)) {
     console.err(fmt::format("cannot open log file {}: {}; give another --log-file\n",
                             options.log_file, std::strerror(errno)));
     return 1;
   }
   const bool is_session = words->empty();
-  // Nobody is there to answer when lines come from a pipe.
-  if (is_session && !surroundings.is_terminal) options.script_mode = true;
-  const std::unique_ptr<Server> server = surroundings.connect(options);
+  // Questions cannot be answered when the commands come from a pipe.
+  if (is_session && !environment.is_terminal) options.script_mode = true;
+  const std::unique_ptr<Server> server = environment.connect(options);
   Session session(options, console, *server);
-  return is_session ? run_session(session, console, surroundings.is_terminal) : session.run(*words);
+  return is_session ? run_session(session, console, environment.is_terminal) : session.run(*words);
 }
 
 }  // namespace ashlar::cli

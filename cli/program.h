@@ -1,4 +1,4 @@
-// The gluster command from its arguments to its exit code.
+// The entry point of the gluster command, separate from main() so that tests can call it.
 #pragma once
 
 #include <functional>
@@ -12,8 +12,8 @@
 
 namespace ashlar::cli {
 
-/// How the program reaches the world; tests put their own here.
-struct Surroundings {
+/// The program's access to the console, the log and glusterd. Tests substitute their own.
+struct Environment {
   Console& console;
   /// Whether lines are typed by a person.
   bool is_terminal = false;
@@ -22,8 +22,8 @@ struct Surroundings {
   std::function<std::unique_ptr<Server>(const Options&)> connect;
 };
 
-/// Runs one command, or a session when there are no words (`spec/cli.md` §1 and §3).
+/// Runs one command, or an interactive session if no command is given.
 /// arguments  without the program's name
-int run_program(std::span<const std::string> arguments, const Surroundings& surroundings);
+int run_program(std::span<const std::string> arguments, const Environment& environment);
 
 }  // namespace ashlar::cli

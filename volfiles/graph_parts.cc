@@ -1,4 +1,5 @@
-// The pieces several graphs share: leaves, groups, distribute, io-stats, server.
+// The parts common to several graphs: leaves, replica and disperse sets, stripes, distribute,
+// io-stats and the server.
 #include <array>
 
 #include "volfiles/graph_builder.h"
@@ -26,7 +27,7 @@ void copy_ssl_options(const GraphBuilder& graph, VolumeBlock& block) {
   for (const Renamed& option : ssl_options) graph.copy_if_set(block, option.key, option.name);
 }
 
-// The names a group's changelogs use for its members, `spec/cluster.md`.
+// The names of a replica set's members in its pending xattrs, trusted.afr.NAME.
 std::string pending_names(const Volume& volume, std::span<const Brick> group,
                           const Brick* thin_arbiter) {
   std::string names;
@@ -89,23 +90,23 @@ VolumeBlock& add_leaf(GraphBuilder& graph, std::string name, std::string_view ho
 
 std::vector<std::string> add_groups(GraphBuilder& graph, const LeafStyle& style,
                                     const std::function<void(VolumeBlock&)>& in_group) {
-  std::vector<std::string> copies = add_copies(graph, style, in_group);
+  std::vector<std::string> sets = add_sets(graph, style, in_group);
   const std::size_t width = graph.volume().stripe;
-  if (width <= 1) return copies;
+  if (width <= 1) return sets;
   std::vector<std::string> names;
-  for (std::size_t first = 0; first + width <= copies.size(); first += width) {
+  for (std::size_t first = 0; first + width <= sets.size(); first += width) {
     names.push_back(graph.volume().name + "-stripe-" + std::to_string(names.size()));
-    const auto begin = copies.begin() + static_cast<std::ptrdiff_t>(first);
+    const auto begin = sets.begin() + static_cast<std::ptrdiff_t>(first);
     graph.add(names.back(), "cluster/stripe",
               GraphBuilder::Subvolumes(begin, begin + static_cast<std::ptrdiff_t>(width)));
   }
   return names;
 }
 
-std::vector<std::string> add_copies(GraphBuilder& graph, const LeafStyle& style,
-                                    const std::function<void(VolumeBlock&)>& in_group) {
+std::vector<std::string> add_sets(GraphBuilder& graph, const LeafStyle& style,
+                                  const std::function<void(VolumeBlock&)>& in_group) {
   const Volume& volume = graph.volume();
-  const std::vector<std::span<const Brick>> groups = brick_copies(volume);
+  const std::vector<std::span<const Brick>> groups = brick_sets(volume);
   const bool has_thin_arbiters = volume.thin_arbiters.size() == groups.size();
   std::vector<GraphBuilder::Subvolumes> members(groups.size());
   for (std::size_t i = 0; i < groups.size(); ++i) {
@@ -179,7 +180,7 @@ VolumeBlock& add_server(GraphBuilder& graph, const std::string& export_name,
 void set_send_gids(GraphBuilder& graph) {
   const auto set = graph.volume().options.find("client.send-gids");
   const bool is_set = set != graph.volume().options.end();
-  // The servers look the groups up themselves, so that nobody has to send them.
+  // With server.manage-gids the bricks look up a user's groups, so clients need not send them.
   const bool is_sent = !graph.is_on("server.manage-gids");
   for (VolumeBlock& block : graph.blocks()) {
     if (block.type != "protocol/client") continue;

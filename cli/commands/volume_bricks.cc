@@ -1,4 +1,4 @@
-// volume add-brick, remove-brick, replace-brick, reset-brick, rebalance (`spec/cli.md` §13, §14).
+// The commands volume add-brick, remove-brick, replace-brick, reset-brick and rebalance.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -67,7 +67,7 @@ Output show_add_brick(const Exchange& exchange) {
                                 .failed_output = ""});
 }
 
-/// The bricks of a remove-brick, no two the same.
+/// Parses the bricks of a remove-brick, which must be distinct.
 std::expected<std::vector<std::string>, Refusal> parse_old_bricks(Args args) {
   std::vector<std::string> bricks;
   for (const std::string& word : args) {
@@ -121,11 +121,11 @@ Parsed parse_remove_brick(Session& session, Args args) {
       {{"volname", volume}, {"bricks", *bricks}, {"replica_count", *replica}, {"action", action}});
 }
 
-/// The reply with a success message where XML has it.
+/// Copies `reply` and, on success, puts `message` into op_errstr, where GlusterFS's XML has it.
 Reply with_message(const Reply& reply, std::string_view message) {
-  Reply told = reply;
-  if (told.op_ret == 0) told.op_errstr = message;
-  return told;
+  Reply changed = reply;
+  if (changed.op_ret == 0) changed.op_errstr = message;
+  return changed;
 }
 
 std::string_view remove_message(std::string_view action) {
@@ -174,8 +174,8 @@ Output show_remove_brick(const Exchange& exchange) {
   return success(lines + remove_advice(action));
 }
 
-/// The forms of replace-brick and reset-brick, whose success has a sentence.
-Output show_told(const Exchange& exchange, std::string_view prefix) {
+/// Prints the reply to replace-brick or reset-brick, which carries a message on success.
+Output show_brick_change(const Exchange& exchange, std::string_view prefix) {
   const std::string message = optional_text(exchange.reply.data, "message");
   if (exchange.xml) return document(envelope_only(with_message(exchange.reply, message)));
   if (exchange.failed()) return failure(exchange, failed_line(prefix, exchange.reply));
@@ -194,7 +194,7 @@ Parsed parse_replace_brick(Session&, Args args) {
 }
 
 Output show_replace_brick(const Exchange& exchange) {
-  return show_told(exchange, "volume replace-brick");
+  return show_brick_change(exchange, "volume replace-brick");
 }
 
 std::unexpected<Refusal> wrong_reset_option(std::string_view word) {
@@ -225,7 +225,7 @@ Parsed parse_reset_brick(Session&, Args args) {
 }
 
 Output show_reset_brick(const Exchange& exchange) {
-  return show_told(exchange, "volume reset-brick");
+  return show_brick_change(exchange, "volume reset-brick");
 }
 
 Parsed parse_rebalance(Session&, Args args) {
@@ -244,7 +244,7 @@ Parsed parse_rebalance(Session&, Args args) {
                  {{"volname", args[0]}, {"action", action}, {"force", third == "force"}});
 }
 
-/// Start, stop, status and fix-layout start. source  `spec/cli.md` §14
+/// GlusterFS's code for <op> in XML: 1 start, 2 stop, 3 status, 4 fix-layout start.
 std::int64_t rebalance_op(std::string_view action) {
   return action == "stop" ? 2 : action == "status" ? 3 : action == "start" ? 1 : 4;
 }
