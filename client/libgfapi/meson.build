@@ -1,14 +1,19 @@
 # The C library through which Samba, NFS-Ganesha, QEMU and fio reach a volume.
 gfapi_map = meson.current_source_dir() / 'exports.map'
 # By itself: a version is given to a function in the file that defines it.
-gfapi_old_versions = static_library('gfapi-old-versions', 'old_versions.cc', places_h,
+gfapi_old_versions = static_library('gfapi-old-versions', 'abi/old_versions.cc', places_h,
   include_directories: include_directories('..'), dependencies: [volfile_source_dep, front_dep])
 gfapi_lib = shared_library('gfapi',
-  'acls.cc', 'async.cc', 'attributes.cc', 'callback_thread.cc', 'caller.cc', 'data.cc', 'directories.cc',
-  'instance.cc', 'io.cc', 'lane_thread.cc', 'locks.cc', 'memory.cc', 'names.cc', 'objects.cc', 'open_file.cc',
-  'opening.cc', 'paths.cc', 'private.cc', 'request.cc', 'upcalls.cc', 'volume.cc', 'volume_calls.cc', 'xattrs.cc',
+  'abi/memory.cc', 'abi/private.cc',
+  'calls/acls.cc', 'calls/async.cc', 'calls/attributes.cc', 'calls/data.cc', 'calls/directories.cc', 'calls/io.cc',
+  'calls/locks.cc', 'calls/names.cc', 'calls/objects.cc', 'calls/opening.cc', 'calls/volume_calls.cc',
+  'calls/xattrs.cc',
+  'instance/callback_thread.cc', 'instance/instance.cc', 'instance/lane_thread.cc', 'instance/open_file.cc',
+  'instance/upcalls.cc', 'instance/volume.cc',
+  'request/caller.cc', 'request/paths.cc', 'request/request.cc',
   places_h,
-  soversion: '0', override_options: get_option('jumbo') ? ['unity=on', 'unity_size=30'] : [], link_whole: gfapi_old_versions,
+  soversion: '0', override_options: get_option('jumbo') ? ['unity=on', 'unity_size=30'] : [],
+  link_whole: gfapi_old_versions,
   include_directories: include_directories('..'),
   dependencies: [volfile_source_dep, front_dep, threads_dep, libevent_dep, cpp.find_library('acl')],
   link_args: ['-Wl,--version-script,' + gfapi_map, '-Wl,-z,nodelete'],

@@ -1,4 +1,4 @@
-stripe_sources = files('data.cc', 'layout.cc', 'layout_xattrs.cc', 'mend.cc', 'names.cc', 'seek.cc', 'stripe.cc')
+stripe_sources = files('data.cc', 'layout.cc', 'layout_xattrs.cc', 'names.cc', 'repair.cc', 'seek.cc', 'stripe.cc')
 stripe_lib = static_library('stripe', stripe_sources, link_with: cluster_common_lib,
   dependencies: rpc_dep, cpp_args: xlator_cpp_args, override_options: jumbo)
 shared_module('stripe', 'module.cc', link_whole: stripe_lib, name_prefix: '', dependencies: rpc_dep,

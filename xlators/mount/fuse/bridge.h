@@ -12,16 +12,16 @@
 #include "core/graph.h"
 #include "core/real_lane.h"
 #include "xlators/mount/front/graph_use.h"
-#include "xlators/mount/fuse/credentials.h"
+#include "xlators/mount/fuse/identity/credentials.h"
 #include "xlators/mount/fuse/fuse_api.h"
-#include "xlators/mount/fuse/invalidator.h"
-#include "xlators/mount/fuse/kernel_cache.h"
-#include "xlators/mount/fuse/listing.h"
+#include "xlators/mount/fuse/cache/invalidator.h"
+#include "xlators/mount/fuse/cache/kernel_cache.h"
+#include "xlators/mount/fuse/ops/listing.h"
 #include "xlators/mount/fuse/mount_options.h"
 #include "xlators/mount/fuse/node_table.h"
-#include "xlators/mount/fuse/path_retries.h"
+#include "xlators/mount/fuse/cache/path_retries.h"
 #include "xlators/mount/fuse/receive_buffers.h"
-#include "xlators/mount/fuse/recent_parents.h"
+#include "xlators/mount/fuse/cache/recent_parents.h"
 
 namespace ashlar::fuse {
 

@@ -11,7 +11,7 @@
 
 #include "core/inode.h"
 #include "xlators/mount/front/lock_records.h"
-#include "xlators/mount/fuse/page_version.h"
+#include "xlators/mount/fuse/cache/page_version.h"
 
 namespace ashlar::fuse {
 

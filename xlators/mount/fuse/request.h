@@ -9,7 +9,7 @@
 #include "core/graph.h"
 #include "xlators/mount/front/gone.h"
 #include "xlators/mount/fuse/bridge.h"
-#include "xlators/mount/fuse/caller.h"
+#include "xlators/mount/fuse/identity/caller.h"
 
 namespace ashlar::fuse {
 

@@ -1,4 +1,4 @@
-#include "xlators/mount/fuse/credentials.h"
+#include "xlators/mount/fuse/identity/credentials.h"
 
 #include <gtest/gtest.h>
 #include <linux/capability.h>

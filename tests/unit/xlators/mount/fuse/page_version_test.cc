@@ -1,4 +1,4 @@
-#include "xlators/mount/fuse/page_version.h"
+#include "xlators/mount/fuse/cache/page_version.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // What the last change of a name told of its directory, and when that is not to be believed.
-#include "xlators/mount/fuse/recent_parents.h"
+#include "xlators/mount/fuse/cache/recent_parents.h"
 
 #include <gtest/gtest.h>
 #include <sys/stat.h>

@@ -1,0 +1,251 @@
+// Calls that go on while the program does something else, and end in its callback.
+#include <atomic>
+#include <cstring>
+#include <limits>
+#include <memory>
+
+#include "client/libgfapi/calls/attributes.h"
+#include "client/libgfapi/calls/io.h"
+
+namespace ashlar::gfapi {
+namespace {
+
+/// What a call has come to, for the callback.
+struct Ended {
+  std::int64_t bytes = 0;
+  Iatt prestat, poststat;
+  Payload data;             ///< For `into`.
+  std::vector<iovec> into;  ///< The program's memory.
+  bool fills_up = false;    ///< What lies past the end of the file is read as zeros.
+};
+
+Ended ended(const PrePostReply& reply) {
+  return {.prestat = reply.prestat, .poststat = reply.poststat};
+}
+
+/// QEMU asks for whole sectors, and takes a short answer for a fault.
+std::int64_t fill_up(std::span<const iovec> into, std::size_t got) {
+  std::size_t skipped = 0;
+  for (const iovec& piece : into) {
+    const std::size_t start = got > skipped ? std::min(got - skipped, piece.iov_len) : 0;
+    std::memset(static_cast<std::byte*>(piece.iov_base) + start, 0, piece.iov_len - start);
+    skipped += piece.iov_len;
+  }
+  return static_cast<std::int64_t>(skipped);
+}
+
+/// On the callback thread.
+void call_back(glfs_fd_t* file, const Result<Ended>& outcome, glfs_io_cbk callback, void* data) {
+  if (!outcome) {
+    errno = static_cast<int>(outcome.error().code);
+    return callback(file, -1, nullptr, nullptr, data);
+  }
+  std::int64_t count = outcome->bytes;
+  if (!outcome->into.empty()) {
+    const std::size_t got = scatter(outcome->data, outcome->into);
+    count = outcome->fills_up ? fill_up(outcome->into, got) : static_cast<std::int64_t>(got);
+  }
+  struct glfs_stat before, after;
+  tell(outcome->prestat, &before);
+  tell(outcome->poststat, &after);
+  callback(file, count, before.glfs_st_mask ? &before : nullptr,
+           after.glfs_st_mask ? &after : nullptr, data);
+}
+
+/// A thread while it asks for something. When it runs the lane itself and has the answer before it returns, it calls the
+/// program back at once, as GlusterFS does.
+class Submission {
+ public:
+  Submission() : around_(current()) {
+    // A callback that asks for more would have its answer inside of itself, and so on without end.
+    if (!around_) serial_ = ++submissions;
+    current() = this;
+  }
+  ~Submission() { current() = around_; }
+  Submission(const Submission&) = delete;
+  Submission& operator=(const Submission&) = delete;
+
+  std::uint64_t serial() const { return serial_; }
+  /// On the lane: the submission of this number, when its own thread runs the lane for it.
+  static Submission* here(std::uint64_t serial) {
+    Submission* at = current();
+    return at && serial != 0 && at->serial_ == serial ? at : nullptr;
+  }
+  void answer(Task callback) { answer_ = std::move(callback); }
+  void call_back() {
+    if (answer_) std::exchange(answer_, {})();
+  }
+
+ private:
+  // Never inlined: a fiber may go on on another thread.
+  [[gnu::noinline]] static Submission*& current() {
+    static thread_local Submission* submission = nullptr;
+    return submission;
+  }
+  static inline std::atomic<std::uint64_t> submissions = 0;
+
+  Submission* const around_;
+  std::uint64_t serial_ = 0;
+  Task answer_;
+};
+
+/// Starts `body(Request&, const FdPtr&, glfs_fd&)` and does not wait for it; its Result<Ended> goes to the callback.
+template <class F>
+int start(glfs_fd_t* given, glfs_io_cbk callback, void* data, F body) {
+  FileUse file(given);
+  if (!file) return failed(EBADF);
+  if (!callback) return failed(EINVAL);
+  const SessionUse use(*file->instance);
+  if (!use) return failed(EIO);
+  Submission submission;
+  Caller caller = Caller::with_open_file();
+  const uid_t user = caller.thread_user;
+  use->thread.start(
+      [session = use.get(), callback, data, file = std::move(file), body = std::move(body),
+       caller = std::move(caller), serial = submission.serial()]() mutable {
+        Request request(*session->volume, caller);
+        auto outcome = [&]() -> Result<Ended> {
+          TRY(const FdPtr fd, request.use(*file));
+          return body(request, fd, *file);
+        }();
+        Task answer = [callback, data, file = std::move(file), outcome = std::move(outcome)] {
+          call_back(&*file, outcome, callback, data);
+        };
+        if (Submission* here = Submission::here(serial))
+          here->answer(std::move(answer));
+        else
+          session->callbacks.post(std::move(answer));
+      },
+      user);
+  submission.call_back();
+  return 0;
+}
+
+constexpr std::int64_t here = -1;  // at the file's own offset, which moves
+
+int start_read(glfs_fd_t* file, std::vector<iovec> into, std::int64_t offset, glfs_io_cbk callback,
+               void* data, bool may_fill_up = false) {
+  constexpr std::size_t sector_bytes = 512;
+  const std::size_t size = size_of(into);
+  const bool fills_up = may_fill_up && size > 0 && size % sector_bytes == 0;
+  return start(file, callback, data,
+               [into = std::move(into), offset, size, fills_up](
+                   Request& request, const FdPtr& fd, glfs_fd& open) mutable -> Result<Ended> {
+                 const std::int64_t from = offset == here ? open.offset.load() : offset;
+                 TRY(Read::Reply reply,
+                     read_range(request, fd, static_cast<std::uint64_t>(from), size));
+                 if (offset == here)
+                   open.offset = from + static_cast<std::int64_t>(reply.data.size());
+                 return Ended{.poststat = reply.stat,
+                              .data = std::move(reply.data),
+                              .into = std::move(into),
+                              .fills_up = fills_up};
+               });
+}
+
+int start_write(glfs_fd_t* file, std::span<const iovec> from, std::int64_t offset,
+                glfs_io_cbk callback, void* data) {
+  return start(file, callback, data,
+               [payload = gather(from), offset](Request& request, const FdPtr& fd,
+                                                glfs_fd& open) -> Result<Ended> {
+                 const std::int64_t at = offset == here ? open.offset.load() : offset;
+                 TRY(const Written written,
+                     write_range(request, fd, static_cast<std::uint64_t>(at), payload));
+                 if (offset == here) open.offset = static_cast<std::int64_t>(written.end);
+                 return Ended{.bytes = static_cast<std::int64_t>(written.bytes),
+                              .prestat = written.prestat,
+                              .poststat = written.poststat};
+               });
+}
+
+bool is_range(std::int64_t offset, std::size_t size) {
+  return offset >= 0 &&
+         size <= static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max() - offset);
+}
+
+std::vector<iovec> copy_of(const iovec* iov, int count) { return {iov, iov + std::max(count, 0)}; }
+
+}  // namespace
+}  // namespace ashlar::gfapi
+
+using namespace ashlar;
+using namespace ashlar::gfapi;
+
+extern "C" {
+
+int glfs_read_async(glfs_fd_t* fd, void* buf, size_t count, int, glfs_io_cbk fn,
+                    void* data) noexcept {
+  return start_read(fd, {{.iov_base = buf, .iov_len = count}}, here, fn, data);
+}
+int glfs_readv_async(glfs_fd_t* fd, const struct iovec* iov, int count, int, glfs_io_cbk fn,
+                     void* data) noexcept {
+  return start_read(fd, copy_of(iov, count), here, fn, data);
+}
+int glfs_pread_async(glfs_fd_t* fd, void* buf, size_t count, off_t offset, int, glfs_io_cbk fn,
+                     void* data) noexcept {
+  if (!is_range(offset, count)) return failed(EINVAL);
+  return start_read(fd, {{.iov_base = buf, .iov_len = count}}, offset, fn, data);
+}
+int glfs_preadv_async(glfs_fd_t* fd, const struct iovec* iov, int count, off_t offset, int,
+                      glfs_io_cbk fn, void* data) noexcept {
+  std::vector<iovec> into = copy_of(iov, count);
+  if (!is_range(offset, size_of(into))) return failed(EINVAL);
+  return start_read(fd, std::move(into), offset, fn, data, true);
+}
+
+int glfs_write_async(glfs_fd_t* fd, const void* buf, size_t count, int, glfs_io_cbk fn,
+                     void* data) noexcept {
+  const iovec one{.iov_base = const_cast<void*>(buf), .iov_len = count};
+  return start_write(fd, {&one, 1}, here, fn, data);
+}
+int glfs_writev_async(glfs_fd_t* fd, const struct iovec* iov, int count, int, glfs_io_cbk fn,
+                      void* data) noexcept {
+  return start_write(fd, copy_of(iov, count), here, fn, data);
+}
+int glfs_pwrite_async(glfs_fd_t* fd, const void* buf, int count, off_t offset, int, glfs_io_cbk fn,
+                      void* data) noexcept {
+  if (count < 0 || !is_range(offset, static_cast<std::size_t>(count))) return failed(EINVAL);
+  const iovec one{.iov_base = const_cast<void*>(buf), .iov_len = static_cast<std::size_t>(count)};
+  return start_write(fd, {&one, 1}, offset, fn, data);
+}
+int glfs_pwritev_async(glfs_fd_t* fd, const struct iovec* iov, int count, off_t offset, int,
+                       glfs_io_cbk fn, void* data) noexcept {
+  const std::vector<iovec> from = copy_of(iov, count);
+  if (!is_range(offset, size_of(from))) return failed(EINVAL);
+  return start_write(fd, from, offset, fn, data);
+}
+
+int glfs_fsync_async(glfs_fd_t* fd, glfs_io_cbk fn, void* data) noexcept {
+  return start(fd, fn, data, [](Request& request, const FdPtr& open, glfs_fd&) -> Result<Ended> {
+    TRY(const PrePostReply reply, sync(request, open, false));
+    return ended(reply);
+  });
+}
+int glfs_fdatasync_async(glfs_fd_t* fd, glfs_io_cbk fn, void* data) noexcept {
+  return start(fd, fn, data, [](Request& request, const FdPtr& open, glfs_fd&) -> Result<Ended> {
+    TRY(const PrePostReply reply, sync(request, open, true));
+    return ended(reply);
+  });
+}
+int glfs_ftruncate_async(glfs_fd_t* fd, off_t length, glfs_io_cbk fn, void* data) noexcept {
+  return start(fd, fn, data, [=](Request& request, const FdPtr& open, glfs_fd&) -> Result<Ended> {
+    TRY(const PrePostReply reply, cut(request, open, length));
+    return ended(reply);
+  });
+}
+int glfs_discard_async(glfs_fd_t* fd, off_t offset, size_t len, glfs_io_cbk fn,
+                       void* data) noexcept {
+  return start(fd, fn, data, [=](Request& request, const FdPtr& open, glfs_fd&) -> Result<Ended> {
+    TRY(const PrePostReply reply, punch(request, open, offset, static_cast<std::int64_t>(len)));
+    return ended(reply);
+  });
+}
+int glfs_zerofill_async(glfs_fd_t* fd, off_t offset, off_t len, glfs_io_cbk fn,
+                        void* data) noexcept {
+  return start(fd, fn, data, [=](Request& request, const FdPtr& open, glfs_fd&) -> Result<Ended> {
+    TRY(const PrePostReply reply, zero(request, open, offset, len));
+    return ended(reply);
+  });
+}
+
+}  // extern "C"

@@ -1,0 +1,168 @@
+// Data of open files, as the lane reads and writes it.
+#include "client/libgfapi/calls/io.h"
+
+#include <fcntl.h>
+
+#include <algorithm>
+#include <cstring>
+
+#include "client/libgfapi/calls/attributes.h"
+
+namespace ashlar::gfapi {
+namespace {
+
+/// As the kernel cuts requests of a mount.
+constexpr std::size_t piece_bytes = 1 << 20;
+/// Under way at a time for one call.
+constexpr std::size_t pieces_max = 16;
+
+struct Piece {
+  std::uint64_t offset;
+  std::size_t size;
+};
+
+}  // namespace
+
+std::size_t size_of(std::span<const iovec> pieces) {
+  std::size_t size = 0;
+  for (const iovec& piece : pieces) size += piece.iov_len;
+  return size;
+}
+
+Payload gather(std::span<const iovec> from) {
+  Payload data;
+  std::size_t left = size_of(from);
+  auto piece = from.begin();
+  std::size_t used = 0;  // of `piece`
+  while (left > 0) {
+    const IoBuf buffer = IoBuf::allocate(std::min(left, piece_bytes));
+    for (std::size_t done = 0; done < buffer.size();) {
+      const std::size_t count = std::min(buffer.size() - done, piece->iov_len - used);
+      std::memcpy(buffer.data() + done, static_cast<const std::byte*>(piece->iov_base) + used,
+                  count);
+      done += count;
+      used += count;
+      if (used == piece->iov_len) {
+        ++piece;
+        used = 0;
+      }
+    }
+    left -= buffer.size();
+    data.append(buffer);
+  }
+  return data;
+}
+
+std::size_t scatter(const Payload& data, std::span<const iovec> to) {
+  std::size_t done = 0;
+  auto piece = to.begin();
+  std::size_t used = 0;
+  for (const IoBuf& buffer : data.buffers()) {
+    for (std::size_t taken = 0; taken < buffer.size();) {
+      while (piece != to.end() && used == piece->iov_len) {
+        ++piece;
+        used = 0;
+      }
+      if (piece == to.end()) return done;
+      const std::size_t count = std::min(buffer.size() - taken, piece->iov_len - used);
+      std::memcpy(static_cast<std::byte*>(piece->iov_base) + used, buffer.data() + taken, count);
+      taken += count;
+      used += count;
+      done += count;
+    }
+  }
+  return done;
+}
+
+Result<Read::Reply> read_range(Request& request, const FdPtr& fd, std::uint64_t offset,
+                               std::size_t size) {
+  // A cache would not ask how the file is open.
+  if ((fd->flags() & O_ACCMODE) == O_WRONLY || (fd->flags() & O_PATH)) return fail(Errno::badf);
+  if (size == 0) return Read::Reply{};
+  if (size <= piece_bytes) {
+    Read read{.fd = fd, .offset = offset, .size = static_cast<std::uint32_t>(size)};
+    return request.send(read);
+  }
+  Read::Reply whole;
+  while (whole.data.size() < size) {
+    std::vector<Piece> pieces;
+    std::uint64_t at = offset + whole.data.size();
+    const std::uint64_t end = offset + size;
+    for (; at < end && pieces.size() < pieces_max; at += pieces.back().size)
+      pieces.push_back({.offset = at, .size = std::min<std::size_t>(piece_bytes, end - at)});
+    auto replies = parallel(pieces, [&](const Piece& piece) {
+      Call own = request.call();
+      Read read{.fd = fd, .offset = piece.offset, .size = static_cast<std::uint32_t>(piece.size)};
+      return request.send_as(own, read);
+    });
+    for (std::size_t i = 0; i < replies.size(); ++i) {
+      if (!replies[i]) {
+        if (whole.data.empty()) return std::unexpected(replies[i].error());
+        return whole;
+      }
+      whole.data.append(replies[i]->data);
+      whole.stat = replies[i]->stat;
+      if (replies[i]->data.size() < pieces[i].size) return whole;
+    }
+  }
+  return whole;
+}
+
+Result<Written> write_range(Request& request, const FdPtr& fd, std::uint64_t offset,
+                            const Payload& data) {
+  if ((fd->flags() & O_ACCMODE) == O_RDONLY) return fail(Errno::badf);
+  Written written{.end = offset};
+  if (fd->flags() & O_APPEND) {
+    // Bricks append wherever we say it should go; what looks at the file meanwhile must know where that is.
+    TRY(const Iatt now, attributes_of(request, fd));
+    written.end = now.size;
+  }
+  for (const IoBuf& buffer : data.buffers()) {
+    Write write{.fd = fd, .offset = written.end, .data = Payload(buffer)};
+    const Result<Write::Reply> reply = request.send(write);
+    if (!reply && written.bytes == 0) return std::unexpected(reply.error());
+    if (!reply) break;
+    if (written.bytes == 0) written.prestat = reply->prestat;
+    written.poststat = reply->poststat;
+    written.bytes += reply->written;
+    written.end += reply->written;
+    if (reply->written < buffer.size()) break;
+  }
+  return written;
+}
+
+Result<PrePostReply> sync(Request& request, const FdPtr& fd, bool data_only) {
+  if (fd->inode()->is_dir()) {
+    Fsyncdir op{.fd = fd, .datasync = data_only};
+    TRY_VOID(request.send(op));
+    return PrePostReply{};
+  }
+  Fsync op{.fd = fd, .datasync = data_only};
+  return request.send(op);
+}
+
+Result<PrePostReply> cut(Request& request, const FdPtr& fd, std::int64_t size) {
+  if (size < 0) return fail(Errno::inval);
+  Ftruncate op{.fd = fd, .offset = static_cast<std::uint64_t>(size)};
+  return request.send(op);
+}
+
+Result<PrePostReply> punch(Request& request, const FdPtr& fd, std::int64_t offset,
+                           std::int64_t size) {
+  if (offset < 0 || size < 0) return fail(Errno::inval);
+  Discard op{.fd = fd,
+             .offset = static_cast<std::uint64_t>(offset),
+             .size = static_cast<std::uint64_t>(size)};
+  return request.send(op);
+}
+
+Result<PrePostReply> zero(Request& request, const FdPtr& fd, std::int64_t offset,
+                          std::int64_t size) {
+  if (offset < 0 || size < 0) return fail(Errno::inval);
+  Zerofill op{.fd = fd,
+              .offset = static_cast<std::uint64_t>(offset),
+              .size = static_cast<std::uint64_t>(size)};
+  return request.send(op);
+}
+
+}  // namespace ashlar::gfapi

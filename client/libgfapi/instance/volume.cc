@@ -1,0 +1,321 @@
+#include "client/libgfapi/instance/volume.h"
+
+#include <dlfcn.h>
+#include <unistd.h>
+
+#include "client/libgfapi/instance/open_file.h"
+#include "client/places.h"
+#include "protocol/caller_flags.h"
+#include "xlators/mount/front/handover.h"
+
+namespace ashlar::gfapi {
+namespace {
+
+/// What a brick that neither answers nor refuses may take of glfs_init.
+constexpr Nanos bricks_wait = std::chrono::seconds(20);
+constexpr Nanos root_wait = std::chrono::seconds(10);
+/// Calls that are under way may take so long of glfs_fini, as in GlusterFS.
+constexpr Nanos fini_patience = std::chrono::seconds(10);
+/// Inodes that no call refers to and that stay known.
+constexpr std::size_t lru_max = 16384;
+
+/// The library may be used from where it was built or copied to; its translators are beside it then.
+std::string xlator_path() {
+  Dl_info self{};
+  std::string path = places::xlator_dir;
+  if (::dladdr(reinterpret_cast<void*>(&xlator_path), &self) == 0 || !self.dli_fname) return path;
+  const std::string file = self.dli_fname;
+  return file.substr(0, file.rfind('/') + 1) + "ashlar/xlator:" + path;
+}
+
+}  // namespace
+
+Volume::Volume(RealLane& lane, Arguments arguments, std::vector<Endpoint> servers,
+               std::optional<std::int32_t> client_pid)
+    : lane_(lane),
+      arguments_(std::move(arguments)),
+      loader_(xlator_path()),
+      source_(lane, arguments_, std::move(servers)),
+      client_pid_(client_pid.value_or(::getpid())),
+      lock_owner_(LkOwner::from_number(lane.random() | 1)) {
+  source_.try_each_server_once();
+}
+
+Volume::~Volume() = default;
+
+// --- Coming up ----------------------------------------------------------------------------------
+
+Result<Void> Volume::bring_up() {
+  Result<std::string> text = source_.first();
+  if (!text) {
+    const bool is_answer = text.error() == Errno::noent || !arguments_.volfile.empty() ||
+                           text.error() == Errno::opnotsupp;
+    if (!is_answer) text.error().code = Errno::notconn;
+    return std::unexpected(text.error());
+  }
+  volfile_ = *std::move(text);
+  Result<GraphSpec> spec =
+      graph_spec(volfile_, arguments_.volfile_id, arguments_, source_.pinned_id());
+  if (!spec) return fail(Errno::inval, "gfapi", describe(spec.error()));
+  TRY(graph_, make_graph(*spec));
+  use_ = std::make_unique<front::GraphUse>();
+  use_->graph = graph_.get();
+  source_.watch([this](const std::string& changed) { take_volfile(changed); });
+  log_.info("volume {} is usable", arguments_.volfile_id);
+  return Void{};
+}
+
+/// A graph whose root has been seen; what does not get so far is stopped again.
+Result<std::unique_ptr<Graph>> Volume::make_graph(const GraphSpec& spec) {
+  TRY(std::unique_ptr<Graph> graph, Graph::build(spec, loader_, lane_, graphs_made_++, lru_max));
+  graph->on_event([this, made = graph.get()](const Event& event) { hear(*made, event); });
+  bricks_ = Bricks::unknown;
+  TRY_VOID(graph->start());
+  Result<Void> usable = wait_for_bricks();
+  if (usable) usable = see_root(*graph);
+  if (usable) return graph;
+  graph->stop();
+  return std::unexpected(usable.error());
+}
+
+void Volume::hear(const Graph& graph, const Event& event) {
+  if (&graph == graph_.get()) {
+    if (listener_) listener_(event);
+    return;
+  }
+  if (std::holds_alternative<ChildUp>(event)) bricks_ = Bricks::up;
+  if (std::holds_alternative<ChildDown>(event) || std::holds_alternative<AuthFailed>(event))
+    bricks_ = Bricks::down;
+  bricks_changed_.notify_all();
+  if (const auto* refused = std::get_if<AuthFailed>(&event))
+    log_.error("the volume's servers refuse this client: {}", refused->reason);
+}
+
+Result<Void> Volume::wait_for_bricks() {
+  bricks_changed_.wait_until([this] { return bricks_ != Bricks::unknown; },
+                             lane_.now() + bricks_wait);
+  if (bricks_ != Bricks::down) return Void{};
+  return fail(Errno::io, "gfapi",
+              fmt::format("no brick of volume {} can be reached; is it started (gluster volume "
+                          "status)?",
+                          arguments_.volfile_id));
+}
+
+Result<Void> Volume::see_root(Graph& graph) {
+  Result<Lookup::Reply> seen = fail(Errno::timedout);
+  bool is_done = false;
+  Condition done;
+  Nursery nursery;
+  nursery.spawn([&] {
+    Call call;
+    Lookup look{.loc = Loc::of(graph.inodes().root())};
+    seen = graph.top().fop(call, look);
+    is_done = true;
+    done.notify_all();
+  });
+  done.wait_until([&] { return is_done; }, lane_.now() + root_wait);
+  nursery.close();
+  if (seen) return Void{};
+  return fail(Errno::io, "gfapi",
+              fmt::format("the root of volume {} cannot be read: {}", arguments_.volfile_id,
+                          describe(seen.error())));
+}
+
+Result<Gfid> Volume::id() {
+  if (id_.is_null()) {
+    TRY(id_, source_.volume_id());
+  }
+  return id_;
+}
+
+front::GraphUse& Volume::join() {
+  Shield shield;  // a switch always ends
+  switched_.wait_until([this] { return !is_switching_; });
+  ++use_->in_flight;
+  return *use_;
+}
+
+// --- Another graph ------------------------------------------------------------------------------
+
+void Volume::set_option(XlatorOverride option) {
+  arguments_.overrides.push_back(std::move(option));
+  if (!changing_.try_lock()) return;  // the graph that is being made has it
+  if (const Result<Void> changed = use_volfile(volfile_); !changed)
+    log_.error("the option is not in force: {}", describe(changed.error()));
+  changing_.unlock();
+}
+
+/// Bricks may be out of reach just now, as when glusterd was started again and does not know their ports yet: then
+/// the volume stays as it was until they are there, or glusterd has another text.
+void Volume::take_volfile(const std::string& text) {
+  constexpr Nanos pause_first = std::chrono::milliseconds(100),
+                  pause_max = std::chrono::seconds(10);
+  newest_volfile_ = text;
+  changing_.lock();
+  for (Nanos pause = pause_first; newest_volfile_ == text; pause = std::min(pause * 2, pause_max)) {
+    const Result<Void> changed = use_volfile(text);
+    if (changed) {
+      volfile_ = text;
+      break;
+    }
+    log_.warning("the new volfile is not in force, the old one stays: {}",
+                 describe(changed.error()));
+    if (changed.error() != Errno::io || this_fiber::sleep_for(pause) == Wake::canceled) break;
+  }
+  changing_.unlock();
+}
+
+Result<Void> Volume::use_volfile(const std::string& text) {
+  TRY(const GraphSpec spec,
+      graph_spec(text, arguments_.volfile_id, arguments_, source_.pinned_id()));
+  TRY(const bool is_in_place, graph_->reconfigure(spec));
+  return is_in_place ? Void{} : switch_graph(spec);
+}
+
+Result<Void> Volume::switch_graph(const GraphSpec& spec) {
+  TRY(std::unique_ptr<Graph> next, make_graph(spec));
+  Shield shield;  // half a switch is worse than a late one
+  is_switching_ = true;
+  for (WaitingLock& waiting : waiting_locks) {
+    waiting.moved = true;
+    waiting.fiber->request_cancel();
+  }
+  use_->wait_unused(lane_.now() + front::switch_patience);
+  graph_->catch_up();
+  move_files(*graph_, *next);
+  const std::unique_ptr<front::GraphUse> old =
+      std::exchange(use_, std::make_unique<front::GraphUse>());
+  use_->graph = next.get();
+  std::swap(graph_, next);
+  is_switching_ = false;
+  switched_.notify_all();
+  old->wait_unused();
+  next->stop();
+  log_.info("switched to graph {}", graph_->id());
+  return Void{};
+}
+
+void Volume::move_files(Graph& from, Graph& next) {
+  constexpr std::size_t at_once = 64;
+  for (;;) {
+    // A call that is still under way may open another one meanwhile.
+    std::vector<glfs_fd*> left;
+    for (glfs_fd* file : files_)
+      if (&file->fd->inode()->table() != &next.inodes() && left.size() < at_once)
+        left.push_back(file);
+    if (left.empty()) return;
+    parallel(left, [&](glfs_fd* file) {
+      move_file(from, next, *file);
+      return true;
+    });
+  }
+}
+
+void Volume::move_file(Graph& from, Graph& next, glfs_fd& file) {
+  const FdPtr old = file.fd;
+  if (old->flags() & O_PATH) {  // no brick has it open
+    file.fd = Fd::anonymous(next.inodes().intern(old->gfid(), old->inode()->type()), O_PATH);
+    return;
+  }
+  front::Handover handover(from, next, log_);
+  Result<FdPtr> fd = handover.file(old, file.is_dir);
+  if (!files_.contains(&file) || file.fd != old) return;  // closed meanwhile
+  if (!fd) {
+    file.broken = fd.error().code;
+    file.fd = FdPtr(new Fd(next.inodes().intern(old->gfid(), old->inode()->type()), old->flags()));
+    return;
+  }
+  file.fd = *std::move(fd);
+  if (front::LockRecords* locks = locks_of(old->gfid()))
+    handover.locks(old, file.fd, reinterpret_cast<std::uintptr_t>(&file), *locks);
+}
+
+// --- Files --------------------------------------------------------------------------------------
+
+void Volume::opened(glfs_fd& file, Graph& graph) {
+  files_.insert(&file);
+  if (&graph != graph_.get()) move_file(graph, *graph_, file);
+}
+
+void Volume::adopt(const std::vector<glfs_fd*>& files) {
+  for (glfs_fd* file : files) {
+    const Gfid gfid = file->fd->gfid();
+    const std::uint32_t type = file->fd->inode()->type();
+    // The reference belongs to a graph that is the parent's: it is forgotten, not given back.
+    new (&file->fd) FdPtr();
+    const InodePtr inode = graph_->inodes().intern(gfid, type);
+    Call call = caller_flags::for_housekeeping({.pid = client_pid_});
+    Result<FdPtr> fd = file->flags & O_PATH
+                           ? Fd::anonymous(inode, O_PATH)
+                           : front::open_by_gfid(*graph_, call, inode, file->flags, file->is_dir);
+    if (!fd) {
+      log_.error("{}, open before the fork, cannot be opened again: {}", gfid.text(),
+                 describe(fd.error()));
+      file->broken = fd.error().code;
+      fd = FdPtr(new Fd(inode, file->flags));
+    }
+    file->fd = *std::move(fd);
+    files_.insert(file);
+  }
+}
+
+front::LockRecords* Volume::locks_of(const Gfid& gfid) {
+  const auto found = locks_.find(gfid);
+  return found == locks_.end() ? nullptr : &found->second;
+}
+
+void Volume::note_lock(const Flock& lock, const glfs_fd& file, const Gfid& gfid) {
+  front::LockRecords& records = locks_[gfid];
+  records.set(front::LockRecord::of(lock, reinterpret_cast<std::uintptr_t>(&file)));
+  if (records.empty()) locks_.erase(gfid);
+}
+
+void Volume::drop_locks(const Gfid& gfid, const LkOwner& owner) {
+  front::LockRecords* records = locks_of(gfid);
+  if (!records) return;
+  records->drop_owner(owner);
+  if (records->empty()) locks_.erase(gfid);
+}
+
+// --- The end ------------------------------------------------------------------------------------
+
+void Volume::catch_up() {
+  if (graph_) graph_->catch_up();
+}
+
+void Volume::end_calls() {
+  Shield shield;
+  for (const WaitingLock& waiting : waiting_locks) waiting.fiber->request_cancel();
+  use_->wait_unused(lane_.now() + fini_patience);
+  for (Fiber* fiber : at_work_) fiber->request_cancel();
+  use_->wait_unused();
+}
+
+/// Bricks would find out when they see the connection's end; who asks next may be quicker.
+void Volume::give_back_locks() {
+  for (const glfs_fd* file : files_) {
+    const LkOwner& owner = file->lock_owner.size > 0 ? file->lock_owner : lock_owner_;
+    const front::LockRecords* locks = locks_of(file->fd->gfid());
+    if (!locks || !locks->has_owner(owner)) continue;
+    Call call{.pid = client_pid_, .lk_owner = owner};
+    Flush flush{.fd = file->fd};
+    if (const auto flushed = graph_->top().fop(call, flush); !flushed)
+      log_.debug("locks of {}: {}", file->fd->gfid().text(), describe(flushed.error()));
+    drop_locks(file->fd->gfid(), owner);
+  }
+}
+
+void Volume::take_down() {
+  Shield shield;
+  source_.stop();
+  if (use_) end_calls();
+  give_back_locks();
+  for (glfs_fd* file : files_) {
+    file->fd = {};
+    file->close();
+  }
+  files_.clear();
+  if (graph_) graph_->stop();
+}
+
+}  // namespace ashlar::gfapi
