@@ -129,7 +129,7 @@ Result<std::string> VolfileSource::first() {
   };
   hooks.greet = [this](Connection& connection) -> Result<Void> {
     TRY_VOID(fetch(connection));
-    return tell_ports(connection);
+    return register_ports(connection);
   };
   hooks.failed = [this](const Error& error) {
     last_error_ = error;
@@ -242,7 +242,7 @@ std::vector<std::pair<std::string, std::uint16_t>> VolfileSource::ports() const 
   return ports;
 }
 
-Result<Void> VolfileSource::tell_ports(Connection& connection) {
+Result<Void> VolfileSource::register_ports(Connection& connection) {
   for (const auto& [name, port] : ports()) {
     const msg::SignInRequest request{.brick = name, .port = port, .pid = ::getpid()};
     TRY(const auto reply, connection.ask<msg::SignReply>(msg::programs::portmap, msg::sign_in,
@@ -259,8 +259,8 @@ void VolfileSource::sign_in(std::uint16_t port, std::uint16_t rdma_port) {
   rdma_port_ = rdma_port;
   if (!client_ || !client_->connection()) return;
   const ConnectionPtr connection = client_->connection();
-  if (Result<Void> told = tell_ports(*connection); !told)
-    log_.error("clients will not find this brick: {}", describe(told.error()));
+  if (Result<Void> registered = register_ports(*connection); !registered)
+    log_.error("clients will not find this brick: {}", describe(registered.error()));
 }
 
 void VolfileSource::sign_out() {

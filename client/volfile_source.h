@@ -54,7 +54,7 @@ class VolfileSource {
   Result<Void> fetch(Connection& connection);
   Result<Gfid> ask_volume_id(Connection& connection);
   Result<Void> check_volume_id(Connection& connection);
-  Result<Void> tell_ports(Connection& connection);
+  Result<Void> register_ports(Connection& connection);
   /// Where the brick listens, by the names that glusterd knows it by.
   std::vector<std::pair<std::string, std::uint16_t>> ports() const;
 

@@ -79,8 +79,8 @@ bool is_in_root(Request& request, const Iatt& object) {
   Call own;
   Getxattr ask{.loc = Loc::of(request.inode(object.gfid, object.type())),
                .name_ = std::string(path_name)};
-  const Result<Getxattr::Reply> told = request.send_as(own, ask);
-  const auto path = told ? told->dict.get_text(path_name) : std::nullopt;
+  const Result<Getxattr::Reply> reply = request.send_as(own, ask);
+  const auto path = reply ? reply->dict.get_text(path_name) : std::nullopt;
   return path && path->rfind('/') == 0;
 }
 
@@ -92,7 +92,7 @@ Result<Iatt> owner_of_acl(Request& request, const Iatt& object) {
   if (!object.is_link()) return object;
   TRY(const std::string text, link_text(request, object));
   if (!text.starts_with('/') && !is_in_root(request, object)) return fail(Errno::noent);
-  const Result<Place> place = request.find_from(Gfid::root(), text.c_str(), Request::Last::follow);
+  const Result<ResolvedPath> place = request.find_from(Gfid::root(), text.c_str(), Request::Last::follow);
   if (place && place->object) return *place->object;
   if (!place && (place.error() == Errno::notconn || place.error() == Errno::io))
     return std::unexpected(place.error());

@@ -11,7 +11,7 @@ namespace ashlar::gfapi {
 namespace {
 
 /// What a call has come to, for the callback.
-struct Ended {
+struct Completion {
   std::int64_t bytes = 0;
   Iatt prestat, poststat;
   Payload data;             ///< For `into`.
@@ -19,23 +19,23 @@ struct Ended {
   bool fills_up = false;    ///< What lies past the end of the file is read as zeros.
 };
 
-Ended ended(const PrePostReply& reply) {
+Completion completion_of(const PrePostReply& reply) {
   return {.prestat = reply.prestat, .poststat = reply.poststat};
 }
 
 /// QEMU asks for whole sectors, and takes a short answer for a fault.
 std::int64_t fill_up(std::span<const iovec> into, std::size_t got) {
   std::size_t skipped = 0;
-  for (const iovec& piece : into) {
-    const std::size_t start = got > skipped ? std::min(got - skipped, piece.iov_len) : 0;
-    std::memset(static_cast<std::byte*>(piece.iov_base) + start, 0, piece.iov_len - start);
-    skipped += piece.iov_len;
+  for (const iovec& segment : into) {
+    const std::size_t start = got > skipped ? std::min(got - skipped, segment.iov_len) : 0;
+    std::memset(static_cast<std::byte*>(segment.iov_base) + start, 0, segment.iov_len - start);
+    skipped += segment.iov_len;
   }
   return static_cast<std::int64_t>(skipped);
 }
 
 /// On the callback thread.
-void call_back(glfs_fd_t* file, const Result<Ended>& outcome, glfs_io_cbk callback, void* data) {
+void call_back(glfs_fd_t* file, const Result<Completion>& outcome, glfs_io_cbk callback, void* data) {
   if (!outcome) {
     errno = static_cast<int>(outcome.error().code);
     return callback(file, -1, nullptr, nullptr, data);
@@ -46,8 +46,8 @@ void call_back(glfs_fd_t* file, const Result<Ended>& outcome, glfs_io_cbk callba
     count = outcome->fills_up ? fill_up(outcome->into, got) : static_cast<std::int64_t>(got);
   }
   struct glfs_stat before, after;
-  tell(outcome->prestat, &before);
-  tell(outcome->poststat, &after);
+  to_glfs_stat(outcome->prestat, &before);
+  to_glfs_stat(outcome->poststat, &after);
   callback(file, count, before.glfs_st_mask ? &before : nullptr,
            after.glfs_st_mask ? &after : nullptr, data);
 }
@@ -104,7 +104,7 @@ int start(glfs_fd_t* given, glfs_io_cbk callback, void* data, F body) {
       [session = use.get(), callback, data, file = std::move(file), body = std::move(body),
        caller = std::move(caller), serial = submission.serial()]() mutable {
         Request request(*session->volume, caller);
-        auto outcome = [&]() -> Result<Ended> {
+        auto outcome = [&]() -> Result<Completion> {
           TRY(const FdPtr fd, request.use(*file));
           return body(request, fd, *file);
         }();
@@ -130,13 +130,13 @@ int start_read(glfs_fd_t* file, std::vector<iovec> into, std::int64_t offset, gl
   const bool fills_up = may_fill_up && size > 0 && size % sector_bytes == 0;
   return start(file, callback, data,
                [into = std::move(into), offset, size, fills_up](
-                   Request& request, const FdPtr& fd, glfs_fd& open) mutable -> Result<Ended> {
+                   Request& request, const FdPtr& fd, glfs_fd& open) mutable -> Result<Completion> {
                  const std::int64_t from = offset == here ? open.offset.load() : offset;
                  TRY(Read::Reply reply,
                      read_range(request, fd, static_cast<std::uint64_t>(from), size));
                  if (offset == here)
                    open.offset = from + static_cast<std::int64_t>(reply.data.size());
-                 return Ended{.poststat = reply.stat,
+                 return Completion{.poststat = reply.stat,
                               .data = std::move(reply.data),
                               .into = std::move(into),
                               .fills_up = fills_up};
@@ -147,12 +147,12 @@ int start_write(glfs_fd_t* file, std::span<const iovec> from, std::int64_t offse
                 glfs_io_cbk callback, void* data) {
   return start(file, callback, data,
                [payload = gather(from), offset](Request& request, const FdPtr& fd,
-                                                glfs_fd& open) -> Result<Ended> {
+                                                glfs_fd& open) -> Result<Completion> {
                  const std::int64_t at = offset == here ? open.offset.load() : offset;
                  TRY(const Written written,
                      write_range(request, fd, static_cast<std::uint64_t>(at), payload));
                  if (offset == here) open.offset = static_cast<std::int64_t>(written.end);
-                 return Ended{.bytes = static_cast<std::int64_t>(written.bytes),
+                 return Completion{.bytes = static_cast<std::int64_t>(written.bytes),
                               .prestat = written.prestat,
                               .poststat = written.poststat};
                });
@@ -216,35 +216,35 @@ int glfs_pwritev_async(glfs_fd_t* fd, const struct iovec* iov, int count, off_t 
 }
 
 int glfs_fsync_async(glfs_fd_t* fd, glfs_io_cbk fn, void* data) noexcept {
-  return start(fd, fn, data, [](Request& request, const FdPtr& open, glfs_fd&) -> Result<Ended> {
+  return start(fd, fn, data, [](Request& request, const FdPtr& open, glfs_fd&) -> Result<Completion> {
     TRY(const PrePostReply reply, sync(request, open, false));
-    return ended(reply);
+    return completion_of(reply);
   });
 }
 int glfs_fdatasync_async(glfs_fd_t* fd, glfs_io_cbk fn, void* data) noexcept {
-  return start(fd, fn, data, [](Request& request, const FdPtr& open, glfs_fd&) -> Result<Ended> {
+  return start(fd, fn, data, [](Request& request, const FdPtr& open, glfs_fd&) -> Result<Completion> {
     TRY(const PrePostReply reply, sync(request, open, true));
-    return ended(reply);
+    return completion_of(reply);
   });
 }
 int glfs_ftruncate_async(glfs_fd_t* fd, off_t length, glfs_io_cbk fn, void* data) noexcept {
-  return start(fd, fn, data, [=](Request& request, const FdPtr& open, glfs_fd&) -> Result<Ended> {
-    TRY(const PrePostReply reply, cut(request, open, length));
-    return ended(reply);
+  return start(fd, fn, data, [=](Request& request, const FdPtr& open, glfs_fd&) -> Result<Completion> {
+    TRY(const PrePostReply reply, truncate_file(request, open, length));
+    return completion_of(reply);
   });
 }
 int glfs_discard_async(glfs_fd_t* fd, off_t offset, size_t len, glfs_io_cbk fn,
                        void* data) noexcept {
-  return start(fd, fn, data, [=](Request& request, const FdPtr& open, glfs_fd&) -> Result<Ended> {
+  return start(fd, fn, data, [=](Request& request, const FdPtr& open, glfs_fd&) -> Result<Completion> {
     TRY(const PrePostReply reply, punch(request, open, offset, static_cast<std::int64_t>(len)));
-    return ended(reply);
+    return completion_of(reply);
   });
 }
 int glfs_zerofill_async(glfs_fd_t* fd, off_t offset, off_t len, glfs_io_cbk fn,
                         void* data) noexcept {
-  return start(fd, fn, data, [=](Request& request, const FdPtr& open, glfs_fd&) -> Result<Ended> {
+  return start(fd, fn, data, [=](Request& request, const FdPtr& open, glfs_fd&) -> Result<Completion> {
     TRY(const PrePostReply reply, zero(request, open, offset, len));
-    return ended(reply);
+    return completion_of(reply);
   });
 }
 

@@ -40,13 +40,13 @@ Change change_of_mode(mode_t mode) {
 
 }  // namespace
 
-struct stat shown(std::string_view volume_name, const Iatt& stat) {
+struct stat stat_for_caller(std::string_view volume_name, const Iatt& stat) {
   struct stat out = front::to_stat(stat);
   out.st_dev = device_of(volume_name);
   return out;
 }
 
-void tell(const Iatt& stat, struct glfs_stat* out) {
+void to_glfs_stat(const Iatt& stat, struct glfs_stat* out) {
   if (!out) return;
   *out = {};
   if (!stat.is_valid()) return;
@@ -124,8 +124,8 @@ Result<Void> apply(Request& request, const Iatt& object, const Change& change) {
     // Translators that split files truncate the parts through descriptors, which bricks do not check.
     Access may_write{.loc = loc, .mask = W_OK};
     if (object.is_regular()) TRY_VOID(request.send(may_write));
-    Truncate cut{.loc = loc, .offset = change.to.size};
-    TRY_VOID(request.send(cut));
+    Truncate truncation{.loc = loc, .offset = change.to.size};
+    TRY_VOID(request.send(truncation));
   }
   Setattr set{.loc = loc, .stbuf = change.to, .valid = change.valid & ~setattr_valid::size};
   if (set.valid != 0) TRY_VOID(request.send(set));
@@ -136,8 +136,8 @@ Result<Void> apply(Request& request, const FdPtr& fd, const Change& change) {
   const InodePtr& inode = fd->inode();
   if (inode->is_dir()) return apply(request, Iatt{.gfid = inode->gfid(), .mode = S_IFDIR}, change);
   if (change.valid & setattr_valid::size) {
-    Ftruncate cut{.fd = fd, .offset = change.to.size};
-    TRY_VOID(request.send(cut));
+    Ftruncate truncation{.fd = fd, .offset = change.to.size};
+    TRY_VOID(request.send(truncation));
   }
   Fsetattr set{.fd = fd, .stbuf = change.to, .valid = change.valid & ~setattr_valid::size};
   if (set.valid != 0) TRY_VOID(request.send(set));
@@ -164,7 +164,7 @@ int stat_path(glfs_t* fs, const char* path, bool follow, struct stat* out) {
   if (!fs) return failed(EINVAL);
   return status_of(fs->serve_name([&](Request& request) -> Result<Void> {
     TRY(const Iatt object, request.object_at(path, follow));
-    if (out) *out = shown(request.volume(), object);
+    if (out) *out = stat_for_caller(request.volume(), object);
     return Void{};
   }));
 }
@@ -201,7 +201,7 @@ int glfs_fstat(glfs_fd_t* fd, struct stat* buf) noexcept {
     }
     if (!stat) return std::unexpected(std::move(stat).error());
     if (fd->is_dir) fd->last_attributes = *stat;
-    if (buf) *buf = shown(request.volume(), *stat);
+    if (buf) *buf = stat_for_caller(request.volume(), *stat);
     return Void{};
   }));
 }
@@ -212,7 +212,7 @@ int glfs_statx(glfs_t* fs, const char* path, unsigned int mask,
   if (!fs || !path || (mask & ~GLFS_STAT_ALL) != 0) return failed(EINVAL);
   return status_of(fs->serve_name([&](Request& request) -> Result<Void> {
     TRY(const Iatt object, request.object_at(path, true));
-    tell(object, statxbuf);
+    to_glfs_stat(object, statxbuf);
     return Void{};
   }));
 }

@@ -6,12 +6,12 @@
 namespace ashlar::gfapi {
 
 /// Attributes as programs get them: with the volume's device number, the same on all clients.
-struct stat shown(std::string_view volume_name, const Iatt& stat);
-inline struct stat shown(const Volume& volume, const Iatt& stat) {
-  return shown(volume.name(), stat);
+struct stat stat_for_caller(std::string_view volume_name, const Iatt& stat);
+inline struct stat stat_for_caller(const Volume& volume, const Iatt& stat) {
+  return stat_for_caller(volume.name(), stat);
 }
 /// Fills `out`, if there is one; of attributes that are not known, the mask is 0.
-void tell(const Iatt& stat, struct glfs_stat* out);
+void to_glfs_stat(const Iatt& stat, struct glfs_stat* out);
 
 /// What a change of attributes sets (setattr_valid), and to what.
 struct Change {

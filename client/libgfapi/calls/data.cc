@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::int64_t offset_max = std::numeric_limits<std::int64_t>::max();
 
-std::span<const iovec> pieces(const iovec* iov, int count) {
+std::span<const iovec> segments(const iovec* iov, int count) {
   return {iov, static_cast<std::size_t>(std::max(count, 0))};
 }
 
@@ -26,7 +26,7 @@ ssize_t read_at(glfs_fd_t* file, std::span<const iovec> into, std::int64_t offse
     return read_range(request, fd, static_cast<std::uint64_t>(offset), size_of(into));
   });
   if (!reply) return failed(reply.error());
-  tell(reply->stat, poststat);
+  to_glfs_stat(reply->stat, poststat);
   return static_cast<ssize_t>(scatter(reply->data, into));
 }
 
@@ -39,8 +39,8 @@ ssize_t write_at(glfs_fd_t* file, std::span<const iovec> from, std::int64_t offs
     return write_range(request, fd, static_cast<std::uint64_t>(offset), data);
   });
   if (!written) return failed(written.error());
-  tell(written->prestat, prestat);
-  tell(written->poststat, poststat);
+  to_glfs_stat(written->prestat, prestat);
+  to_glfs_stat(written->poststat, poststat);
   if (end) *end = static_cast<std::int64_t>(written->end);
   return static_cast<ssize_t>(written->bytes);
 }
@@ -68,8 +68,8 @@ template <class F>
 int change(glfs_fd_t* file, struct glfs_stat* prestat, struct glfs_stat* poststat, F&& body) {
   const Result<PrePostReply> reply = serve_file(file, body);
   if (!reply) return failed(reply.error());
-  tell(reply->prestat, prestat);
-  tell(reply->poststat, poststat);
+  to_glfs_stat(reply->prestat, prestat);
+  to_glfs_stat(reply->poststat, poststat);
   return 0;
 }
 
@@ -131,7 +131,7 @@ ssize_t glfs_read(glfs_fd_t* fd, void* buf, size_t count, int) noexcept {
   return read_here(fd, {&one, 1});
 }
 ssize_t glfs_readv(glfs_fd_t* fd, const struct iovec* iov, int iovcnt, int) noexcept {
-  return read_here(fd, pieces(iov, iovcnt));
+  return read_here(fd, segments(iov, iovcnt));
 }
 ssize_t glfs_pread(glfs_fd_t* fd, void* buf, size_t count, off_t offset, int,
                    struct glfs_stat* poststat) noexcept {
@@ -140,7 +140,7 @@ ssize_t glfs_pread(glfs_fd_t* fd, void* buf, size_t count, off_t offset, int,
 }
 ssize_t glfs_preadv(glfs_fd_t* fd, const struct iovec* iov, int iovcnt, off_t offset,
                     int) noexcept {
-  return read_at(fd, pieces(iov, iovcnt), offset, nullptr);
+  return read_at(fd, segments(iov, iovcnt), offset, nullptr);
 }
 
 ssize_t glfs_write(glfs_fd_t* fd, const void* buf, size_t count, int) noexcept {
@@ -148,7 +148,7 @@ ssize_t glfs_write(glfs_fd_t* fd, const void* buf, size_t count, int) noexcept {
   return write_here(fd, {&one, 1});
 }
 ssize_t glfs_writev(glfs_fd_t* fd, const struct iovec* iov, int iovcnt, int) noexcept {
-  return write_here(fd, pieces(iov, iovcnt));
+  return write_here(fd, segments(iov, iovcnt));
 }
 ssize_t glfs_pwrite(glfs_fd_t* fd, const void* buf, size_t count, off_t offset, int,
                     struct glfs_stat* prestat, struct glfs_stat* poststat) noexcept {
@@ -157,7 +157,7 @@ ssize_t glfs_pwrite(glfs_fd_t* fd, const void* buf, size_t count, off_t offset, 
 }
 ssize_t glfs_pwritev(glfs_fd_t* fd, const struct iovec* iov, int iovcnt, off_t offset,
                      int) noexcept {
-  return write_at(fd, pieces(iov, iovcnt), offset, nullptr, nullptr, nullptr);
+  return write_at(fd, segments(iov, iovcnt), offset, nullptr, nullptr, nullptr);
 }
 
 int glfs_fsync(glfs_fd_t* fd, struct glfs_stat* prestat, struct glfs_stat* poststat) noexcept {
@@ -171,7 +171,7 @@ int glfs_fdatasync(glfs_fd_t* fd, struct glfs_stat* prestat, struct glfs_stat* p
 int glfs_ftruncate(glfs_fd_t* fd, off_t length, struct glfs_stat* prestat,
                    struct glfs_stat* poststat) noexcept {
   return change(fd, prestat, poststat,
-                [=](Request& request, const FdPtr& open) { return cut(request, open, length); });
+                [=](Request& request, const FdPtr& open) { return truncate_file(request, open, length); });
 }
 
 int glfs_fallocate(glfs_fd_t* fd, int keep_size, off_t offset, size_t len) noexcept {
@@ -220,9 +220,9 @@ ssize_t glfs_copy_file_range(glfs_fd_t* fd_in, off_t* off_in, glfs_fd_t* fd_out,
         return copy_here(request, copy);
       });
   if (!reply) return failed(reply.error());
-  tell(reply->stat, statbuf);
-  tell(reply->prestat, prestat);
-  tell(reply->poststat, poststat);
+  to_glfs_stat(reply->stat, statbuf);
+  to_glfs_stat(reply->prestat, prestat);
+  to_glfs_stat(reply->poststat, poststat);
   const std::int64_t copied = reply->copied;
   if (off_in)
     *off_in = start + copied;

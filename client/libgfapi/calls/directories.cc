@@ -85,7 +85,7 @@ int read_entry(glfs_fd_t* fd, struct stat* stat, struct dirent* out, struct dire
   if (!out) out = &directory->listing.last;
   fill(**entry, *out);
   if (stat) {
-    *stat = shown(directory->instance->volume_name(), (*entry)->stat);
+    *stat = stat_for_caller(directory->instance->volume_name(), (*entry)->stat);
     // ".." comes without attributes.
     if (stat->st_mode == 0) stat->st_mode = DTTOIF(out->d_type);
     if (stat->st_ino == 0) stat->st_ino = out->d_ino;

@@ -12,38 +12,38 @@ namespace ashlar::gfapi {
 namespace {
 
 /// As the kernel cuts requests of a mount.
-constexpr std::size_t piece_bytes = 1 << 20;
+constexpr std::size_t segment_bytes = 1 << 20;
 /// Under way at a time for one call.
-constexpr std::size_t pieces_max = 16;
+constexpr std::size_t segments_max = 16;
 
-struct Piece {
+struct Segment {
   std::uint64_t offset;
   std::size_t size;
 };
 
 }  // namespace
 
-std::size_t size_of(std::span<const iovec> pieces) {
+std::size_t size_of(std::span<const iovec> segments) {
   std::size_t size = 0;
-  for (const iovec& piece : pieces) size += piece.iov_len;
+  for (const iovec& segment : segments) size += segment.iov_len;
   return size;
 }
 
 Payload gather(std::span<const iovec> from) {
   Payload data;
   std::size_t left = size_of(from);
-  auto piece = from.begin();
-  std::size_t used = 0;  // of `piece`
+  auto segment = from.begin();
+  std::size_t used = 0;  // of `segment`
   while (left > 0) {
-    const IoBuf buffer = IoBuf::allocate(std::min(left, piece_bytes));
+    const IoBuf buffer = IoBuf::allocate(std::min(left, segment_bytes));
     for (std::size_t done = 0; done < buffer.size();) {
-      const std::size_t count = std::min(buffer.size() - done, piece->iov_len - used);
-      std::memcpy(buffer.data() + done, static_cast<const std::byte*>(piece->iov_base) + used,
+      const std::size_t count = std::min(buffer.size() - done, segment->iov_len - used);
+      std::memcpy(buffer.data() + done, static_cast<const std::byte*>(segment->iov_base) + used,
                   count);
       done += count;
       used += count;
-      if (used == piece->iov_len) {
-        ++piece;
+      if (used == segment->iov_len) {
+        ++segment;
         used = 0;
       }
     }
@@ -55,17 +55,17 @@ Payload gather(std::span<const iovec> from) {
 
 std::size_t scatter(const Payload& data, std::span<const iovec> to) {
   std::size_t done = 0;
-  auto piece = to.begin();
+  auto segment = to.begin();
   std::size_t used = 0;
   for (const IoBuf& buffer : data.buffers()) {
     for (std::size_t taken = 0; taken < buffer.size();) {
-      while (piece != to.end() && used == piece->iov_len) {
-        ++piece;
+      while (segment != to.end() && used == segment->iov_len) {
+        ++segment;
         used = 0;
       }
-      if (piece == to.end()) return done;
-      const std::size_t count = std::min(buffer.size() - taken, piece->iov_len - used);
-      std::memcpy(static_cast<std::byte*>(piece->iov_base) + used, buffer.data() + taken, count);
+      if (segment == to.end()) return done;
+      const std::size_t count = std::min(buffer.size() - taken, segment->iov_len - used);
+      std::memcpy(static_cast<std::byte*>(segment->iov_base) + used, buffer.data() + taken, count);
       taken += count;
       used += count;
       done += count;
@@ -79,20 +79,20 @@ Result<Read::Reply> read_range(Request& request, const FdPtr& fd, std::uint64_t 
   // A cache would not ask how the file is open.
   if ((fd->flags() & O_ACCMODE) == O_WRONLY || (fd->flags() & O_PATH)) return fail(Errno::badf);
   if (size == 0) return Read::Reply{};
-  if (size <= piece_bytes) {
+  if (size <= segment_bytes) {
     Read read{.fd = fd, .offset = offset, .size = static_cast<std::uint32_t>(size)};
     return request.send(read);
   }
   Read::Reply whole;
   while (whole.data.size() < size) {
-    std::vector<Piece> pieces;
+    std::vector<Segment> segments;
     std::uint64_t at = offset + whole.data.size();
     const std::uint64_t end = offset + size;
-    for (; at < end && pieces.size() < pieces_max; at += pieces.back().size)
-      pieces.push_back({.offset = at, .size = std::min<std::size_t>(piece_bytes, end - at)});
-    auto replies = parallel(pieces, [&](const Piece& piece) {
+    for (; at < end && segments.size() < segments_max; at += segments.back().size)
+      segments.push_back({.offset = at, .size = std::min<std::size_t>(segment_bytes, end - at)});
+    auto replies = parallel(segments, [&](const Segment& segment) {
       Call own = request.call();
-      Read read{.fd = fd, .offset = piece.offset, .size = static_cast<std::uint32_t>(piece.size)};
+      Read read{.fd = fd, .offset = segment.offset, .size = static_cast<std::uint32_t>(segment.size)};
       return request.send_as(own, read);
     });
     for (std::size_t i = 0; i < replies.size(); ++i) {
@@ -102,7 +102,7 @@ Result<Read::Reply> read_range(Request& request, const FdPtr& fd, std::uint64_t 
       }
       whole.data.append(replies[i]->data);
       whole.stat = replies[i]->stat;
-      if (replies[i]->data.size() < pieces[i].size) return whole;
+      if (replies[i]->data.size() < segments[i].size) return whole;
     }
   }
   return whole;
@@ -141,7 +141,7 @@ Result<PrePostReply> sync(Request& request, const FdPtr& fd, bool data_only) {
   return request.send(op);
 }
 
-Result<PrePostReply> cut(Request& request, const FdPtr& fd, std::int64_t size) {
+Result<PrePostReply> truncate_file(Request& request, const FdPtr& fd, std::int64_t size) {
   if (size < 0) return fail(Errno::inval);
   Ftruncate op{.fd = fd, .offset = static_cast<std::uint64_t>(size)};
   return request.send(op);

@@ -22,10 +22,10 @@ Result<Written> write_range(Request& request, const FdPtr& fd, std::uint64_t off
 Payload gather(std::span<const iovec> from);
 /// Bytes that had room.
 std::size_t scatter(const Payload& data, std::span<const iovec> to);
-std::size_t size_of(std::span<const iovec> pieces);
+std::size_t size_of(std::span<const iovec> segments);
 
 Result<PrePostReply> sync(Request& request, const FdPtr& fd, bool data_only);
-Result<PrePostReply> cut(Request& request, const FdPtr& fd, std::int64_t size);
+Result<PrePostReply> truncate_file(Request& request, const FdPtr& fd, std::int64_t size);
 Result<PrePostReply> punch(Request& request, const FdPtr& fd, std::int64_t offset,
                            std::int64_t size);
 Result<PrePostReply> zero(Request& request, const FdPtr& fd, std::int64_t offset,

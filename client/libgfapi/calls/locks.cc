@@ -99,7 +99,7 @@ Result<Void> lock_range(Request& request, const glfs_fd& file, const FdPtr& fd, 
   } else {
     return fail(Errno::inval);
   }
-  request.volume().note_lock(range, file, fd->gfid());
+  request.volume().record_lock(range, file, fd->gfid());
   return Void{};
 }
 

@@ -61,7 +61,7 @@ Result<std::string> link_text(Request& request, const Iatt& object) {
   return std::move(reply.path);
 }
 
-ssize_t give_text(const Result<std::string>& text, char* buffer, std::size_t size) {
+ssize_t copy_text_out(const Result<std::string>& text, char* buffer, std::size_t size) {
   if (!text) return failed(text.error());
   if (!buffer) return failed(EINVAL);
   return static_cast<ssize_t>(text->copy(buffer, size));
@@ -89,7 +89,7 @@ std::string text_of(const Trail& trail) {
 
 /// The way to the directory itself.
 Result<Trail> trail_to(Request& request, const char* path) {
-  TRY(Place place, request.find(path, Request::Last::follow));
+  TRY(ResolvedPath place, request.find(path, Request::Last::follow));
   if (!place.object) return fail(Errno::noent);
   if (!place.object->is_dir()) return fail(Errno::notdir);
   if (!place.name.empty())
@@ -100,7 +100,7 @@ Result<Trail> trail_to(Request& request, const char* path) {
 Result<std::string> real_path(glfs_t* fs, const char* path) {
   if (!fs) return fail(Errno::inval);
   return fs->serve_name([&](Request& request) -> Result<std::string> {
-    TRY(Place place, request.find(path, Request::Last::follow));
+    TRY(ResolvedPath place, request.find(path, Request::Last::follow));
     if (!place.object) return fail(Errno::noent);
     if (!place.name.empty())
       place.trail.push_back({.gfid = place.object->gfid, .name = std::move(place.name)});
@@ -152,7 +152,7 @@ int glfs_link(glfs_t* fs, const char* oldpath, const char* newpath) noexcept {
 
 ssize_t glfs_readlink(glfs_t* fs, const char* path, char* buf, size_t bufsiz) noexcept {
   if (!fs) return failed(EINVAL);
-  return give_text(fs->serve_name([&](Request& request) -> Result<std::string> {
+  return copy_text_out(fs->serve_name([&](Request& request) -> Result<std::string> {
     TRY(const Iatt object, request.object_at(path, false));
     return link_text(request, object);
   }),

@@ -19,6 +19,6 @@ Result<Void> rename(Request& request, Loc from, Loc to);
 Result<std::string> link_text(Request& request, const Iatt& object);
 
 /// Copies what fits, without a zero at the end, and returns how much that is.
-ssize_t give_text(const Result<std::string>& text, char* buffer, std::size_t size);
+ssize_t copy_text_out(const Result<std::string>& text, char* buffer, std::size_t size);
 
 }  // namespace ashlar::gfapi

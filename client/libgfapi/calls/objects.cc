@@ -26,9 +26,9 @@ using Last = Request::Last;
 glfs_object* new_object(const glfs_object& object) { return new glfs_object(object); }
 
 /// The program's, with its attributes in `stat`. Null and errno on failure.
-glfs_object* give_object(glfs_t* fs, const Result<Iatt>& found, struct stat* stat) {
+glfs_object* return_object(glfs_t* fs, const Result<Iatt>& found, struct stat* stat) {
   if (!found) return failed(found.error()), nullptr;
-  if (stat) *stat = shown(fs->volume_name(), *found);
+  if (stat) *stat = stat_for_caller(fs->volume_name(), *found);
   return new_object(glfs_object::of(*found));
 }
 
@@ -37,13 +37,13 @@ Gfid directory_of(const glfs_object* parent) { return parent ? parent->gfid : Gf
 /// Runs `body(Request&, const Place&)` on a path from a directory.
 template <class F>
 auto at_place(glfs_t* fs, const glfs_object* parent, const char* path, Last last, F&& body)
-    -> std::invoke_result_t<F&, Request&, const Place&> {
+    -> std::invoke_result_t<F&, Request&, const ResolvedPath&> {
   if (!fs || !path) return fail(Errno::inval);
   const bool is_itself = std::string_view(path).find_first_not_of("./") == std::string_view::npos;
   if (parent && parent->type != 0 && parent->type != S_IFDIR && !is_itself)
     return fail(Errno::notdir);
-  return fs->serve_name([&](Request& request) -> std::invoke_result_t<F&, Request&, const Place&> {
-    TRY(const Place place, request.find_from(directory_of(parent), path, last));
+  return fs->serve_name([&](Request& request) -> std::invoke_result_t<F&, Request&, const ResolvedPath&> {
+    TRY(const ResolvedPath place, request.find_from(directory_of(parent), path, last));
     return body(request, place);
   });
 }
@@ -52,9 +52,9 @@ auto at_place(glfs_t* fs, const glfs_object* parent, const char* path, Last last
 template <class F>
 glfs_object* make_at(glfs_t* fs, const glfs_object* parent, const char* path, struct stat* stat,
                      F&& make) {
-  return give_object(fs,
+  return return_object(fs,
                      at_place(fs, parent, path, Last::leave,
-                              [&](Request& request, const Place& place) -> Result<Iatt> {
+                              [&](Request& request, const ResolvedPath& place) -> Result<Iatt> {
                                 if (place.name.empty()) return fail(Errno::exist);
                                 return make(request, request.loc_of(place));
                               }),
@@ -82,9 +82,9 @@ Result<Iatt> attributes_now(Request& request, const Iatt& object) {
   return reply.stat;
 }
 
-int tell_attributes(glfs_t* fs, const Result<Iatt>& found, struct stat* stat) {
+int return_attributes(glfs_t* fs, const Result<Iatt>& found, struct stat* stat) {
   if (!found) return failed(found.error());
-  if (stat) *stat = shown(fs->volume_name(), *found);
+  if (stat) *stat = stat_for_caller(fs->volume_name(), *found);
   return 0;
 }
 
@@ -116,9 +116,9 @@ extern "C" {
 glfs_object_t* glfs_h_lookupat(glfs_t* fs, glfs_object_t* parent, const char* path,
                                struct stat* stat, int follow) noexcept {
   const Last last = follow ? Last::follow : Last::look;
-  return give_object(fs,
+  return return_object(fs,
                      at_place(fs, parent, path, last,
-                              [](Request&, const Place& place) -> Result<Iatt> {
+                              [](Request&, const ResolvedPath& place) -> Result<Iatt> {
                                 if (!place.object) return fail(Errno::noent);
                                 return *place.object;
                               }),
@@ -131,12 +131,12 @@ glfs_object_t* glfs_h_creat_open(glfs_t* fs, glfs_object_t* parent, const char* 
   // What bricks make of no flags at all, and NFS-Ganesha means by them.
   if (flags == 0) flags = O_RDWR | O_EXCL;
   const Result<Created> made =
-      at_place(fs, parent, path, Last::look, [&](Request& request, const Place& place) {
+      at_place(fs, parent, path, Last::look, [&](Request& request, const ResolvedPath& place) {
         return create_at(*fs, request, place, flags, mode);
       });
   if (!made) return failed(made.error()), nullptr;
   *out_fd = made->file;
-  return give_object(fs, made->object, sb);
+  return return_object(fs, made->object, sb);
 }
 
 glfs_object_t* glfs_h_creat(glfs_t* fs, glfs_object_t* parent, const char* path, int flags,
@@ -171,7 +171,7 @@ glfs_object_t* glfs_h_symlink(glfs_t* fs, glfs_object_t* parent, const char* nam
 
 int glfs_h_unlink(glfs_t* fs, glfs_object_t* parent, const char* path) noexcept {
   return status_of(at_place(
-      fs, parent, path, Last::look, [](Request& request, const Place& place) -> Result<Void> {
+      fs, parent, path, Last::look, [](Request& request, const ResolvedPath& place) -> Result<Void> {
         if (place.name.empty()) return fail(Errno::inval);
         if (!place.object) return fail(Errno::noent);
         const Loc loc = request.loc_of(place);
@@ -183,7 +183,7 @@ int glfs_h_link(glfs_t* fs, glfs_object_t* linksrc, glfs_object_t* parent,
                 const char* name) noexcept {
   if (!linksrc) return failed(EINVAL);
   return status_of(at_place(fs, parent, name, Last::leave,
-                            [&](Request& request, const Place& place) -> Result<Void> {
+                            [&](Request& request, const ResolvedPath& place) -> Result<Void> {
                               const Iatt object{.gfid = linksrc->gfid, .mode = linksrc->type};
                               return make_link(request, object, request.loc_of(place));
                             }));
@@ -192,8 +192,8 @@ int glfs_h_link(glfs_t* fs, glfs_object_t* linksrc, glfs_object_t* parent,
 int glfs_h_rename(glfs_t* fs, glfs_object_t* olddir, const char* oldname, glfs_object_t* newdir,
                   const char* newname) noexcept {
   return status_of(at_place(
-      fs, olddir, oldname, Last::leave, [&](Request& request, const Place& from) -> Result<Void> {
-        TRY(const Place to, request.find_from(directory_of(newdir), newname, Last::leave));
+      fs, olddir, oldname, Last::leave, [&](Request& request, const ResolvedPath& from) -> Result<Void> {
+        TRY(const ResolvedPath to, request.find_from(directory_of(newdir), newname, Last::leave));
         if (from.name.empty() || to.name.empty()) return fail(Errno::inval);
         return gfapi::rename(request, request.loc_of(from), request.loc_of(to));
       }));
@@ -223,16 +223,16 @@ glfs_object_t* glfs_h_create_from_handle(glfs_t* fs, unsigned char* handle, int 
   glfs_object wanted;
   std::memcpy(wanted.gfid.bytes.data(), handle, GFAPI_HANDLE_LENGTH);
   if (wanted.gfid.is_null()) return failed(EINVAL), nullptr;
-  return give_object(fs, serve_object(fs, &wanted, look), stat);
+  return return_object(fs, serve_object(fs, &wanted, look), stat);
 }
 
 // --- Attributes ---------------------------------------------------------------------------------
 
 int glfs_h_stat(glfs_t* fs, glfs_object_t* object, struct stat* stat) noexcept {
-  return tell_attributes(fs, serve_object(fs, object, attributes_now), stat);
+  return return_attributes(fs, serve_object(fs, object, attributes_now), stat);
 }
 int glfs_h_getattrs(glfs_t* fs, glfs_object_t* object, struct stat* stat) noexcept {
-  return tell_attributes(fs, serve_object(fs, object, look), stat);
+  return return_attributes(fs, serve_object(fs, object, look), stat);
 }
 int glfs_h_setattrs(glfs_t* fs, glfs_object_t* object, struct stat* sb, int valid) noexcept {
   if (!sb) return failed(EINVAL);
@@ -268,12 +268,12 @@ int glfs_h_statfs(glfs_t* fs, glfs_object_t* object, struct statvfs* stat) noexc
       }));
 }
 int glfs_h_readlink(glfs_t* fs, glfs_object_t* object, char* buf, size_t bufsiz) noexcept {
-  return static_cast<int>(give_text(serve_object(fs, object, link_text), buf, bufsiz));
+  return static_cast<int>(copy_text_out(serve_object(fs, object, link_text), buf, bufsiz));
 }
 
 int glfs_h_getxattrs(glfs_t* fs, glfs_object_t* object, const char* name, void* value,
                      size_t size) noexcept {
-  return static_cast<int>(give(serve_object(fs, object,
+  return static_cast<int>(copy_out(serve_object(fs, object,
                                             [&](Request& request, const Iatt& target) {
                                               return name ? xattr(request, target, name)
                                                           : xattr_names(request, target);
@@ -358,7 +358,7 @@ int glfs_xreaddirplus_r(glfs_fd_t* fd, uint32_t flags, glfs_xreaddirp_stat_t** x
   const bool is_dot = (*entry)->name == "." || (*entry)->name == "..";
   found->flags =
       flags & (is_dot ? GFAPI_XREADDIRP_STAT : GFAPI_XREADDIRP_STAT | GFAPI_XREADDIRP_HANDLE);
-  found->stat = shown(directory->instance->volume_name(), stat);
+  found->stat = stat_for_caller(directory->instance->volume_name(), stat);
   found->object = glfs_object::of(stat);
   return static_cast<int>(found->flags);
 }

@@ -29,9 +29,9 @@ Result<Void> check_rights(Request& request, const InodePtr& inode, int flags) {
   return Void{};
 }
 
-Result<Void> cut_to_nothing(Request& request, const FdPtr& fd) {
-  Ftruncate cut{.fd = fd};
-  TRY_VOID(request.send(cut));
+Result<Void> truncate_to_zero(Request& request, const FdPtr& fd) {
+  Ftruncate truncation{.fd = fd};
+  TRY_VOID(request.send(truncation));
   return Void{};
 }
 
@@ -75,17 +75,17 @@ Result<glfs_fd*> open_object(Instance& instance, Request& request, const Iatt& o
   // A descriptor that is open only for reading cannot truncate the file.
   const bool is_read_only = (flags & O_ACCMODE) == O_RDONLY;
   if (is_read_only && (flags & O_TRUNC)) {
-    Truncate cut{.loc = Loc::of(inode)};
-    TRY_VOID(request.send(cut));
+    Truncate truncation{.loc = Loc::of(inode)};
+    TRY_VOID(request.send(truncation));
   }
   Open open{.loc = Loc::of(inode), .flags = flags & ~flags_not_sent};
   TRY(Open::Reply reply, request.send(open));
   // As the kernel does it on a mount: open, then cut.
-  if (!is_read_only && (flags & O_TRUNC)) TRY_VOID(cut_to_nothing(request, reply.fd));
+  if (!is_read_only && (flags & O_TRUNC)) TRY_VOID(truncate_to_zero(request, reply.fd));
   return hold(instance, request, std::move(reply.fd), false);
 }
 
-Result<Created> create_at(Instance& instance, Request& request, const Place& place, int flags,
+Result<Created> create_at(Instance& instance, Request& request, const ResolvedPath& place, int flags,
                           mode_t mode) {
   if (place.object) {
     if (flags & O_EXCL) return fail(Errno::exist);
@@ -163,7 +163,7 @@ glfs_fd_t* glfs_creat(glfs_t* fs, const char* path, int flags, mode_t mode) noex
   const Request::Last last =
       flags & (O_EXCL | O_NOFOLLOW) ? Request::Last::look : Request::Last::follow;
   return value_of<glfs_fd*>(fs->serve_name([&](Request& request) -> Result<glfs_fd*> {
-    TRY(const Place place, request.find(path, last));
+    TRY(const ResolvedPath place, request.find(path, last));
     TRY(const Created made, create_at(*fs, request, place, flags, mode));
     return made.file;
   }),

@@ -15,7 +15,7 @@ struct Created {
   glfs_fd* file = nullptr;
 };
 /// Opens what is at `place`, or makes it. Suspends. errors  exist: with O_EXCL · as open_object and create
-Result<Created> create_at(Instance& instance, Request& request, const Place& place, int flags,
+Result<Created> create_at(Instance& instance, Request& request, const ResolvedPath& place, int flags,
                           mode_t mode);
 
 /// Ends the program's use of a file. errors  of writes that were answered early

@@ -26,7 +26,7 @@ Result<Void> check_volume_name(std::string_view name) {
 }
 
 /// Programs that say nothing of a log want none.
-void be_silent_at_first() {
+void disable_log_by_default() {
   static std::once_flag once;
   std::call_once(once, [] { log_sink::open("/dev/null"); });
 }
@@ -51,7 +51,7 @@ extern "C" {
 
 glfs_t* glfs_new(const char* volname) noexcept {
   if (!volname || !check_volume_name(volname)) return failed(EINVAL), nullptr;
-  be_silent_at_first();
+  disable_log_by_default();
   return new_instance(volname);
 }
 
@@ -88,7 +88,7 @@ int glfs_set_xlator_option(glfs_t* fs, const char* xlator, const char* key,
 
 int glfs_set_logging(glfs_t* fs, const char* logfile, int loglevel) noexcept {
   if (!fs) return failed(EINVAL);
-  be_silent_at_first();
+  disable_log_by_default();
   if (loglevel > static_cast<int>(LogLevel::trace)) return failed(EINVAL);
   if (loglevel >= 0) log_sink::set_level(static_cast<LogLevel>(loglevel));
   // A log that cannot be written is no reason to do without the volume; errno tells.

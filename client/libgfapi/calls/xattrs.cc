@@ -89,7 +89,7 @@ Result<Void> remove_xattr(Request& request, const Iatt& object, const char* name
   return Void{};
 }
 
-ssize_t give(const Result<std::string>& value, void* buffer, std::size_t size) {
+ssize_t copy_out(const Result<std::string>& value, void* buffer, std::size_t size) {
   if (!value) return failed(value.error());
   if (buffer && size > 0) {
     if (value->size() > size) return failed(ERANGE);
@@ -113,13 +113,13 @@ auto at_path(glfs_t* fs, const char* path, bool follow, F&& body)
 
 ssize_t get_at(glfs_t* fs, const char* path, bool follow, const char* name, void* value,
                size_t size) {
-  return give(
+  return copy_out(
       at_path(fs, path, follow,
               [&](Request& request, const Iatt& object) { return xattr(request, object, name); }),
       value, size);
 }
 ssize_t list_at(glfs_t* fs, const char* path, bool follow, void* value, size_t size) {
-  return give(at_path(fs, path, follow, xattr_names), value, size);
+  return copy_out(at_path(fs, path, follow, xattr_names), value, size);
 }
 int set_at(glfs_t* fs, const char* path, bool follow, const char* name, const void* value,
            size_t size, int flags) {
@@ -150,7 +150,7 @@ ssize_t glfs_lgetxattr(glfs_t* fs, const char* path, const char* name, void* val
   return get_at(fs, path, false, name, value, size);
 }
 ssize_t glfs_fgetxattr(glfs_fd_t* fd, const char* name, void* value, size_t size) noexcept {
-  return give(serve_file(fd,
+  return copy_out(serve_file(fd,
                          [&](Request& request, const FdPtr& open) -> Result<std::string> {
                            TRY_VOID(check_name(name));
                            return value_in(send_to(request, open, Fgetxattr{.name_ = name},
@@ -167,7 +167,7 @@ ssize_t glfs_llistxattr(glfs_t* fs, const char* path, void* value, size_t size) 
   return list_at(fs, path, false, value, size);
 }
 ssize_t glfs_flistxattr(glfs_fd_t* fd, void* value, size_t size) noexcept {
-  return give(serve_file(fd,
+  return copy_out(serve_file(fd,
                          [&](Request& request, const FdPtr& open) -> Result<std::string> {
                            return names_in(send_to(request, open, Fgetxattr{}, Getxattr{}));
                          }),

@@ -16,6 +16,6 @@ Result<Void> remove_xattr(Request& request, const Iatt& object, const char* name
 
 /// Copies the bytes to the program's memory and returns their number; without room (size 0) only that.
 /// errors  range: they do not fit
-ssize_t give(const Result<std::string>& value, void* buffer, std::size_t size);
+ssize_t copy_out(const Result<std::string>& value, void* buffer, std::size_t size);
 
 }  // namespace ashlar::gfapi

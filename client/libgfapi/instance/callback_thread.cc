@@ -9,8 +9,8 @@ CallbackThread::~CallbackThread() {
     std::lock_guard lock(mutex_);
     is_ending_ = true;
   }
-  news_.fetch_add(1);
-  news_.notify_one();
+  posts_.fetch_add(1);
+  posts_.notify_one();
   if (thread_.joinable()) thread_.join();
 }
 
@@ -20,14 +20,14 @@ void CallbackThread::post(Task callback) {
     waiting_.push_back(std::move(callback));
     if (!thread_.joinable()) thread_ = start_thread("gfapi-callback", [this] { serve(); });
   }
-  news_.fetch_add(1);
-  news_.notify_one();
+  posts_.fetch_add(1);
+  posts_.notify_one();
 }
 
 void CallbackThread::serve() {
   std::vector<Task> due;
   for (;;) {
-    const std::uint32_t seen = news_.load();
+    const std::uint32_t seen = posts_.load();
     bool is_last = false;
     {
       std::lock_guard lock(mutex_);
@@ -35,7 +35,7 @@ void CallbackThread::serve() {
       is_last = is_ending_;
     }
     if (due.empty() && is_last) return;
-    if (due.empty()) news_.wait(seen);
+    if (due.empty()) posts_.wait(seen);
     for (Task& callback : due) callback();
     due.clear();
   }

@@ -29,7 +29,7 @@ class CallbackThread {
 
   std::mutex mutex_;
   std::vector<Task> waiting_;
-  std::atomic<std::uint32_t> news_ = 0;  ///< Counts posts.
+  std::atomic<std::uint32_t> posts_ = 0;  ///< Counts posts.
   bool is_ending_ = false;
   std::thread thread_;
 };

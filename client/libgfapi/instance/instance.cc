@@ -16,7 +16,7 @@ namespace ashlar::gfapi {
 namespace {
 
 /// A process that ends waits so long for bricks to get what was answered early.
-constexpr Nanos exit_patience = std::chrono::seconds(10);
+constexpr Nanos exit_timeout = std::chrono::seconds(10);
 
 /// All instances, for what concerns the whole process.
 struct Registry {
@@ -152,8 +152,8 @@ Result<std::unique_ptr<Session>> Instance::begin_session() {
   const Result<Void> up = session->thread.run([&]() -> Result<Void> {
     session->volume =
         std::make_unique<Volume>(session->thread.lane(), arguments_, servers_, client_pid_);
-    session->volume->on_news([this, callbacks = &session->callbacks](const Event& event) {
-      upcalls_->hear(event, *callbacks);
+    session->volume->on_upcall([this, callbacks = &session->callbacks](const Event& event) {
+      upcalls_->handle_event(event, *callbacks);
     });
     return session->volume->bring_up();
   });
@@ -221,7 +221,7 @@ void Instance::after_fork_in_child() {
     forget_session();
     return;
   }
-  if (session_ && !is_forked_) session_->thread.close_copies();
+  if (session_ && !is_forked_) session_->thread.close_inherited_fds();
   if (session_) is_forked_ = true;
   mutex_.unlock();
 }
@@ -260,7 +260,7 @@ void Instance::at_exit() {
       session->volume->catch_up();
       done->open();
     });
-    done->wait_for(exit_patience);
+    done->wait_for(exit_timeout);
   }
   mutex_.unlock();
 }

@@ -11,7 +11,7 @@ namespace ashlar::gfapi {
 namespace {
 
 /// A lane that has not stood still for so long is in trouble, and a fork does not wait for its end.
-constexpr Nanos pause_patience = std::chrono::seconds(2);
+constexpr Nanos pause_timeout = std::chrono::seconds(2);
 
 }  // namespace
 
@@ -51,7 +51,7 @@ void LaneThread::pause() {
     pause->is_paused.open();
     pause->is_over.wait();
   });
-  pause_->is_paused.wait_for(pause_patience);
+  pause_->is_paused.wait_for(pause_timeout);
 }
 
 void LaneThread::resume() {
@@ -59,7 +59,7 @@ void LaneThread::resume() {
   pause_.reset();
 }
 
-void LaneThread::close_copies() {
+void LaneThread::close_inherited_fds() {
   // A copy of a connection would keep it, and the locks that a brick granted over it, after the parent's end.
   std::set<int> descriptors;
   event_base_foreach_event(

@@ -83,7 +83,7 @@ class LaneThread {
   void resume();
   /// In a forked child, where its thread does not exist: closes the child's copies of its descriptors. The rest stays
   /// as it is, for ever: this object must not be destroyed.
-  void close_copies();
+  void close_inherited_fds();
 
  private:
   struct Pause {

@@ -37,7 +37,7 @@ std::uint32_t kind_of(const Event& event) {
 constexpr std::uint32_t all_kinds = GLFS_EVENT_INODE_INVALIDATE | GLFS_EVENT_RECALL_LEASE;
 
 /// Null when the upcall does not tell of such an object.
-glfs_object_t* told(glfs_object& object) { return object.gfid.is_null() ? nullptr : &object; }
+glfs_object_t* object_or_null(glfs_object& object) { return object.gfid.is_null() ? nullptr : &object; }
 
 }  // namespace
 
@@ -64,7 +64,7 @@ glfs_upcall* Upcalls::make(const Event& event) const {
   return upcall;
 }
 
-void Upcalls::hear(const Event& event, CallbackThread& callbacks) {
+void Upcalls::handle_event(const Event& event, CallbackThread& callbacks) {
   const std::uint32_t kind = kind_of(event);
   std::lock_guard lock(mutex_);
   if (callback_ && (wanted_ & kind)) {
@@ -146,26 +146,26 @@ void* glfs_upcall_get_event(glfs_upcall_t* arg) noexcept {
 }
 
 glfs_object_t* glfs_upcall_inode_get_object(glfs_upcall_inode_t* arg) noexcept {
-  return told(arg->object);
+  return object_or_null(arg->object);
 }
 uint64_t glfs_upcall_inode_get_flags(glfs_upcall_inode_t* arg) noexcept { return arg->flags; }
 struct stat* glfs_upcall_inode_get_stat(glfs_upcall_inode_t* arg) noexcept { return &arg->stat; }
 uint64_t glfs_upcall_inode_get_expire(glfs_upcall_inode_t* arg) noexcept { return arg->expire_s; }
 glfs_object_t* glfs_upcall_inode_get_pobject(glfs_upcall_inode_t* arg) noexcept {
-  return told(arg->parent);
+  return object_or_null(arg->parent);
 }
 struct stat* glfs_upcall_inode_get_pstat(glfs_upcall_inode_t* arg) noexcept {
   return &arg->parent_stat;
 }
 glfs_object_t* glfs_upcall_inode_get_oldpobject(glfs_upcall_inode_t* arg) noexcept {
-  return told(arg->old_parent);
+  return object_or_null(arg->old_parent);
 }
 struct stat* glfs_upcall_inode_get_oldpstat(glfs_upcall_inode_t* arg) noexcept {
   return &arg->old_parent_stat;
 }
 
 glfs_object_t* glfs_upcall_lease_get_object(glfs_upcall_lease_t* arg) noexcept {
-  return told(arg->object);
+  return object_or_null(arg->object);
 }
 uint32_t glfs_upcall_lease_get_lease_type(glfs_upcall_lease_t* arg) noexcept { return arg->type; }
 

@@ -21,7 +21,7 @@ class Upcalls {
   Upcalls& operator=(const Upcalls&) = delete;
 
   /// The lane's part: takes the event if somebody wants it.
-  void hear(const Event& event, CallbackThread& callbacks);
+  void handle_event(const Event& event, CallbackThread& callbacks);
 
   void listen(std::uint32_t events, glfs_upcall_cbk callback, void* data);
   /// The events of these that were listened to.

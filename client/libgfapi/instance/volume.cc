@@ -15,7 +15,7 @@ namespace {
 constexpr Nanos bricks_wait = std::chrono::seconds(20);
 constexpr Nanos root_wait = std::chrono::seconds(10);
 /// Calls that are under way may take so long of glfs_fini, as in GlusterFS.
-constexpr Nanos fini_patience = std::chrono::seconds(10);
+constexpr Nanos fini_timeout = std::chrono::seconds(10);
 /// Inodes that no call refers to and that stay known.
 constexpr std::size_t lru_max = 16384;
 
@@ -68,17 +68,17 @@ Result<Void> Volume::bring_up() {
 /// A graph whose root has been seen; what does not get so far is stopped again.
 Result<std::unique_ptr<Graph>> Volume::make_graph(const GraphSpec& spec) {
   TRY(std::unique_ptr<Graph> graph, Graph::build(spec, loader_, lane_, graphs_made_++, lru_max));
-  graph->on_event([this, made = graph.get()](const Event& event) { hear(*made, event); });
+  graph->on_event([this, made = graph.get()](const Event& event) { handle_event(*made, event); });
   bricks_ = Bricks::unknown;
   TRY_VOID(graph->start());
   Result<Void> usable = wait_for_bricks();
-  if (usable) usable = see_root(*graph);
+  if (usable) usable = look_up_root(*graph);
   if (usable) return graph;
   graph->stop();
   return std::unexpected(usable.error());
 }
 
-void Volume::hear(const Graph& graph, const Event& event) {
+void Volume::handle_event(const Graph& graph, const Event& event) {
   if (&graph == graph_.get()) {
     if (listener_) listener_(event);
     return;
@@ -101,7 +101,7 @@ Result<Void> Volume::wait_for_bricks() {
                           arguments_.volfile_id));
 }
 
-Result<Void> Volume::see_root(Graph& graph) {
+Result<Void> Volume::look_up_root(Graph& graph) {
   Result<Lookup::Reply> seen = fail(Errno::timedout);
   bool is_done = false;
   Condition done;
@@ -180,7 +180,7 @@ Result<Void> Volume::switch_graph(const GraphSpec& spec) {
     waiting.moved = true;
     waiting.fiber->request_cancel();
   }
-  use_->wait_unused(lane_.now() + front::switch_patience);
+  use_->wait_unused(lane_.now() + front::switch_timeout);
   graph_->catch_up();
   move_files(*graph_, *next);
   const std::unique_ptr<front::GraphUse> old =
@@ -264,7 +264,7 @@ front::LockRecords* Volume::locks_of(const Gfid& gfid) {
   return found == locks_.end() ? nullptr : &found->second;
 }
 
-void Volume::note_lock(const Flock& lock, const glfs_fd& file, const Gfid& gfid) {
+void Volume::record_lock(const Flock& lock, const glfs_fd& file, const Gfid& gfid) {
   front::LockRecords& records = locks_[gfid];
   records.set(front::LockRecord::of(lock, reinterpret_cast<std::uintptr_t>(&file)));
   if (records.empty()) locks_.erase(gfid);
@@ -286,13 +286,13 @@ void Volume::catch_up() {
 void Volume::end_calls() {
   Shield shield;
   for (const WaitingLock& waiting : waiting_locks) waiting.fiber->request_cancel();
-  use_->wait_unused(lane_.now() + fini_patience);
-  for (Fiber* fiber : at_work_) fiber->request_cancel();
+  use_->wait_unused(lane_.now() + fini_timeout);
+  for (Fiber* fiber : request_fibers_) fiber->request_cancel();
   use_->wait_unused();
 }
 
 /// Bricks would find out when they see the connection's end; who asks next may be quicker.
-void Volume::give_back_locks() {
+void Volume::release_locks() {
   for (const glfs_fd* file : files_) {
     const LkOwner& owner = file->lock_owner.size > 0 ? file->lock_owner : lock_owner_;
     const front::LockRecords* locks = locks_of(file->fd->gfid());
@@ -309,7 +309,7 @@ void Volume::take_down() {
   Shield shield;
   source_.stop();
   if (use_) end_calls();
-  give_back_locks();
+  release_locks();
   for (glfs_fd* file : files_) {
     file->fd = {};
     file->close();

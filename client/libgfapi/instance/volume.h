@@ -62,21 +62,21 @@ class Volume {
 
   /// The locks granted through this instance; null: none on this file.
   front::LockRecords* locks_of(const Gfid& gfid);
-  void note_lock(const Flock& lock, const glfs_fd& file, const Gfid& gfid);
+  void record_lock(const Flock& lock, const glfs_fd& file, const Gfid& gfid);
   void drop_locks(const Gfid& gfid, const LkOwner& owner);
 
   /// Of the present graph and those to come. Suspends.
   void set_option(XlatorOverride option);
 
   /// Hears what bricks say about files that others change.
-  void on_news(std::function<void(const Event&)> listener) { listener_ = std::move(listener); }
+  void on_upcall(std::function<void(const Event&)> listener) { listener_ = std::move(listener); }
 
   RealLane& lane() const { return lane_; }
   /// The graph in force, with one more request under way on it. Suspends while the graph changes.
   front::GraphUse& join();
   /// The calling fiber serves a request: the end of the volume asks it to end too.
-  void began(Fiber& fiber) { at_work_.insert(&fiber); }
-  void ended(Fiber& fiber) { at_work_.erase(&fiber); }
+  void began(Fiber& fiber) { request_fibers_.insert(&fiber); }
+  void ended(Fiber& fiber) { request_fibers_.erase(&fiber); }
   Graph& graph() const { return *graph_; }
   const std::string& name() const { return arguments_.volfile_id; }
   const std::string& volfile() const { return volfile_; }
@@ -98,13 +98,13 @@ class Volume {
  private:
   enum class Bricks : std::uint8_t { unknown, up, down };
   Result<std::unique_ptr<Graph>> make_graph(const GraphSpec& spec);
-  void hear(const Graph& graph, const Event& event);
+  void handle_event(const Graph& graph, const Event& event);
   Result<Void> wait_for_bricks();
-  Result<Void> see_root(Graph& graph);
+  Result<Void> look_up_root(Graph& graph);
   void take_volfile(const std::string& text);
   Result<Void> use_volfile(const std::string& text);
   Result<Void> switch_graph(const GraphSpec& spec);
-  void give_back_locks();
+  void release_locks();
   void move_files(Graph& from, Graph& next);
   void move_file(Graph& from, Graph& next, glfs_fd& file);
 
@@ -126,7 +126,7 @@ class Volume {
   Condition bricks_changed_;
   const std::int32_t client_pid_;
   const LkOwner lock_owner_;
-  std::set<Fiber*> at_work_;
+  std::set<Fiber*> request_fibers_;
   std::set<glfs_fd*> files_;
   std::unordered_map<Gfid, front::LockRecords, GfidHash> locks_;
   std::function<void(const Event&)> listener_;

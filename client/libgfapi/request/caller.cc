@@ -22,25 +22,25 @@ std::vector<std::uint32_t> groups_of_thread() {
 
 }  // namespace
 
-Assumed& Assumed::of_this_thread() {
-  thread_local Assumed assumed;
-  return assumed;
+ThreadIdentity& ThreadIdentity::of_this_thread() {
+  thread_local ThreadIdentity identity;
+  return identity;
 }
 
 Caller Caller::current() {
-  const Assumed& assumed = Assumed::of_this_thread();
+  const ThreadIdentity& identity = ThreadIdentity::of_this_thread();
   const uid_t user = ::geteuid();
-  return {.uid = assumed.uid ? *assumed.uid : user,
-          .gid = assumed.gid ? *assumed.gid : ::getegid(),
-          .groups = assumed.groups ? *assumed.groups : groups_of_thread(),
-          .lease = assumed.lease,
+  return {.uid = identity.uid ? *identity.uid : user,
+          .gid = identity.gid ? *identity.gid : ::getegid(),
+          .groups = identity.groups ? *identity.groups : groups_of_thread(),
+          .lease = identity.lease,
           .thread_user = user};
 }
 
 Caller Caller::with_open_file() {
-  const Assumed& assumed = Assumed::of_this_thread();
-  const bool is_root = !assumed.uid && !assumed.gid && !assumed.groups && ::geteuid() == 0;
-  return is_root ? Caller{.lease = assumed.lease} : current();
+  const ThreadIdentity& identity = ThreadIdentity::of_this_thread();
+  const bool is_root = !identity.uid && !identity.gid && !identity.groups && ::geteuid() == 0;
+  return is_root ? Caller{.lease = identity.lease} : current();
 }
 
 Call Caller::call(std::int32_t pid) const {
@@ -54,28 +54,28 @@ Call Caller::call(std::int32_t pid) const {
 
 }  // namespace ashlar::gfapi
 
-using ashlar::gfapi::Assumed;
+using ashlar::gfapi::ThreadIdentity;
 
 extern "C" {
 
 int glfs_setfsuid(uid_t fsuid) noexcept {
-  Assumed::of_this_thread().uid = fsuid;
+  ThreadIdentity::of_this_thread().uid = fsuid;
   return 0;
 }
 
 int glfs_setfsgid(gid_t fsgid) noexcept {
-  Assumed::of_this_thread().gid = fsgid;
+  ThreadIdentity::of_this_thread().gid = fsgid;
   return 0;
 }
 
 int glfs_setfsgroups(size_t size, const gid_t* list) noexcept {
   if (size > 0 && list == nullptr) return ashlar::gfapi::failed(EINVAL);
-  Assumed::of_this_thread().groups.emplace(list, list + size);
+  ThreadIdentity::of_this_thread().groups.emplace(list, list + size);
   return 0;
 }
 
 int glfs_setfsleaseid(glfs_leaseid_t leaseid) noexcept {
-  auto& lease = Assumed::of_this_thread().lease;
+  auto& lease = ThreadIdentity::of_this_thread().lease;
   lease.reset();
   if (leaseid) std::memcpy(lease.emplace().data(), leaseid, GLFS_LEASE_ID_SIZE);
   return 0;

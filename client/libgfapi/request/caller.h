@@ -31,12 +31,12 @@ struct Caller {
 };
 
 /// What this thread has said it is; empty members: what the system says.
-struct Assumed {
+struct ThreadIdentity {
   std::optional<std::uint32_t> uid, gid;
   std::optional<std::vector<std::uint32_t>> groups;
   std::optional<LeaseId> lease;
 
-  static Assumed& of_this_thread();
+  static ThreadIdentity& of_this_thread();
 };
 
 }  // namespace ashlar::gfapi

@@ -20,7 +20,7 @@ class Request::Walk {
     append(path);
   }
 
-  Result<Place> run(Last last) {
+  Result<ResolvedPath> run(Last last) {
     while (!rest_.empty()) {
       const std::string name = std::move(rest_.back());
       rest_.pop_back();
@@ -56,7 +56,7 @@ class Request::Walk {
  private:
   const Gfid& here() const { return trail_.empty() ? base_ : trail_.back().gfid; }
 
-  Place place(std::string name, std::optional<Iatt> object) {
+  ResolvedPath place(std::string name, std::optional<Iatt> object) {
     const Gfid directory = here();
     return {.directory = directory,
             .name = std::move(name),
@@ -116,39 +116,39 @@ Result<Trail> Request::trail_of(const Gfid& directory) {
   constexpr std::string_view path_name = "glusterfs.gfidtopath";
   if (directory.is_root()) return Trail();
   Getxattr ask{.loc = Loc::of(inode(directory, S_IFDIR)), .name_ = std::string(path_name)};
-  TRY(const Getxattr::Reply told, send(ask));
-  const auto path = told.dict.get_text(path_name);
+  TRY(const Getxattr::Reply reply, send(ask));
+  const auto path = reply.dict.get_text(path_name);
   if (!path) return fail(Errno::noent);
-  TRY(Place self, Walk(*this, Gfid::root(), {}, *path).run(Last::leave));
+  TRY(ResolvedPath self, Walk(*this, Gfid::root(), {}, *path).run(Last::leave));
   self.trail.push_back({.gfid = directory, .name = std::move(self.name)});
   return std::move(self.trail);
 }
 
-Result<Place> Request::find(const char* path, Last last) {
+Result<ResolvedPath> Request::find(const char* path, Last last) {
   if (!path || *path == '\0') return fail(Errno::inval);
   const bool is_absolute = *path == '/';
   return Walk(*this, Gfid::root(), is_absolute ? Trail() : volume_.working_directory, path)
       .run(last);
 }
 
-Result<Place> Request::find_from(const Gfid& directory, const char* path, Last last) {
+Result<ResolvedPath> Request::find_from(const Gfid& directory, const char* path, Last last) {
   if (!path || *path == '\0') return fail(Errno::inval);
   return Walk(*this, directory, {}, path).run(last);
 }
 
 Result<Iatt> Request::object_at(const char* path, bool follow) {
-  TRY(const Place place, find(path, follow ? Last::follow : Last::look));
+  TRY(const ResolvedPath place, find(path, follow ? Last::follow : Last::look));
   if (!place.object) return fail(Errno::noent);
   return *place.object;
 }
 
 Result<Loc> Request::name_at(const char* path, Errno nameless) {
-  TRY(const Place place, find(path, Last::leave));
+  TRY(const ResolvedPath place, find(path, Last::leave));
   if (place.name.empty()) return fail(nameless);
   return loc_of(place);
 }
 
-Loc Request::loc_of(const Place& place) const {
+Loc Request::loc_of(const ResolvedPath& place) const {
   return Loc::of(inode(place.directory, S_IFDIR), place.name);
 }
 

@@ -14,7 +14,7 @@ namespace ashlar::gfapi {
 using front::is_gone;
 
 /// Where a path leads: a name in a directory, and what has it.
-struct Place {
+struct ResolvedPath {
   Gfid directory = Gfid::root();
   std::string name;  ///< Empty: the path names `directory` itself, as "/", "." and ".." do.
   std::optional<Iatt> object;
@@ -67,15 +67,15 @@ class Request {
   /// Walks the path. What is missing at its end is no error. Suspends.
   /// errors  inval: an empty path · noent, notdir, nametoolong, loop · as lookup
   /// cost    1 round trip for each name, and 1 for each link
-  Result<Place> find(const char* path, Last last);
+  Result<ResolvedPath> find(const char* path, Last last);
   /// As above from a directory, which an absolute path does not leave either.
-  Result<Place> find_from(const Gfid& directory, const char* path, Last last);
+  Result<ResolvedPath> find_from(const Gfid& directory, const char* path, Last last);
   /// As find; what is missing is an error.
   Result<Iatt> object_at(const char* path, bool follow);
   /// The path's last name in its directory, for what makes, moves or removes it.
   /// errors  `nameless`, when the path has no last name, as "/"
   Result<Loc> name_at(const char* path, Errno nameless);
-  Loc loc_of(const Place& place) const;
+  Loc loc_of(const ResolvedPath& place) const;
   /// The final object, or the symbolic link, that a path led to most recently; null if none.
   const Gfid& last_found() const { return last_found_; }
   /// The way to a directory that is known by its gfid only. Suspends.

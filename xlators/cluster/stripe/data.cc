@@ -19,7 +19,7 @@ std::uint64_t within(const Part& part, std::uint64_t file_size) {
   return part.start >= file_size ? 0 : std::min(part.size, file_size - part.start);
 }
 
-bool tells_of_move(std::uint32_t mode) { return (mode & S_ISVTX) && (mode & S_ISGID); }
+bool indicates_migration(std::uint32_t mode) { return (mode & S_ISVTX) && (mode & S_ISGID); }
 
 }  // namespace
 
@@ -30,7 +30,7 @@ Result<std::uint32_t> Stripe::mode_after(const Call& caller, const FdPtr& fd,
                                          const FileState& state,
                                          const std::vector<std::uint32_t>& of_pieces) {
   for (const std::uint32_t mode : of_pieces)
-    if (tells_of_move(mode)) return mode;
+    if (indicates_migration(mode)) return mode;
   const std::uint32_t known = state.stat.mode;
   const bool is_as_known =
       std::ranges::all_of(of_pieces, [&](std::uint32_t mode) { return mode == known; });
@@ -83,7 +83,7 @@ Result<Open::Reply> Stripe::fop(Call& call, Open& op) {
 // --- read ---------------------------------------------------------------------------------------
 
 /// Those that are not read yet. Suspends; cost 1 round trip
-Result<Void> Stripe::read_shares(const Call& caller, const Read& op, const Plan& plan,
+Result<Void> Stripe::read_extents(const Call& caller, const Read& op, const Plan& plan,
                                  std::vector<Piece>& pieces) {
   std::vector<std::size_t> wanted;
   for (std::size_t i = 0; i < pieces.size(); ++i)
@@ -92,10 +92,10 @@ Result<Void> Stripe::read_shares(const Call& caller, const Read& op, const Plan&
     Call call = caller;
     Read read = op;
     read.flag &= ~static_cast<std::uint32_t>(O_APPEND);
-    read.offset = plan.shares[i].offset;
-    read.size = static_cast<std::uint32_t>(plan.shares[i].size);
+    read.offset = plan.extents[i].offset;
+    read.size = static_cast<std::uint32_t>(plan.extents[i].size);
     TRY(Read::Reply reply, cluster::read_whole(read, name(), [&](Read& part) {
-          return group_.wind(plan.shares[i].child, call, std::move(part));
+          return group_.wind(plan.extents[i].child, call, std::move(part));
         }));
     pieces[i] = {.data = std::move(reply.data), .is_read = true, .mode = reply.stat.mode};
     return Void{};
@@ -114,13 +114,13 @@ Result<Read::Reply> Stripe::fop(Call& call, Read& op) {
   if (op.offset > static_cast<std::uint64_t>(INT64_MAX) - op.size) return raise(Errno::inval);
   const std::uint64_t end = op.offset + op.size;
   const Plan requests = plan(state->layout, op.offset, op.size);
-  std::vector<Piece> pieces(requests.shares.size());
-  TRY_VOID(read_shares(call, op, requests, pieces));
+  std::vector<Piece> pieces(requests.extents.size());
+  TRY_VOID(read_extents(call, op, requests, pieces));
   const auto has_gaps = [&](std::uint64_t size) {
     bool found = false;
     for (const Part& part : requests.parts)
-      if (pieces[part.share].data.size() < part.place + within(part, size))
-        pieces[part.share].is_read = false, found = true;
+      if (pieces[part.extent].data.size() < part.place + within(part, size))
+        pieces[part.extent].is_read = false, found = true;
     return found;
   };
   std::uint64_t size = end;
@@ -129,20 +129,20 @@ Result<Read::Reply> Stripe::fop(Call& call, Read& op) {
     TRY(const Fstat::Reply now, fop(call, ask));
     size = now.stat.size;
     for (Piece& piece : pieces) piece.is_read = true;
-    if (has_gaps(size)) TRY_VOID(read_shares(call, op, requests, pieces));
+    if (has_gaps(size)) TRY_VOID(read_extents(call, op, requests, pieces));
   }
   std::vector<std::uint32_t> modes;
   modes.reserve(pieces.size() + 1);
   for (const Piece& piece : pieces) modes.push_back(piece.mode);
   // The size may have been that of what a move has left. Only that counts for a read, not that the file was moving before.
   if (size != end) modes.push_back(state->stat.mode);
-  std::erase_if(modes, tells_of_move);
+  std::erase_if(modes, indicates_migration);
   TRY(const std::uint32_t mode, mode_after(call, op.fd, *state, modes));
   Read::Reply reply{.stat = state->stat, .at_end = end > size};
   reply.stat.mode = mode;
   for (const Part& part : requests.parts) {
     const std::uint64_t wanted = within(part, size);
-    const Payload data = pieces[part.share].data.slice(part.place, wanted);
+    const Payload data = pieces[part.extent].data.slice(part.place, wanted);
     reply.data.append(data);
     if (data.size() < wanted) reply.data.append(zeros(wanted - data.size()));
   }
@@ -155,23 +155,23 @@ Result<Write::Reply> Stripe::write_at(const Call& caller, const Write& op, FileS
                                       std::uint64_t offset) {
   const std::uint64_t end = offset + op.data.size();
   const Plan requests = plan(state.layout, offset, op.data.size());
-  std::vector<std::size_t> indexes(requests.shares.size());
+  std::vector<std::size_t> indexes(requests.extents.size());
   std::iota(indexes.begin(), indexes.end(), std::size_t{0});
   const auto answers = parallel(indexes, [&](std::size_t i) {
     Call call = caller;
     Write write{.fd = op.fd,
-                .offset = requests.shares[i].offset,
+                .offset = requests.extents[i].offset,
                 .flag = op.flag & ~static_cast<std::uint32_t>(O_APPEND),
                 .xdata = op.xdata};
     for (const Part& part : requests.parts)
-      if (part.share == i) write.data.append(op.data.slice(part.start - offset, part.size));
-    return group_.wind(requests.shares[i].child, call, std::move(write));
+      if (part.extent == i) write.data.append(op.data.slice(part.start - offset, part.size));
+    return group_.wind(requests.extents[i].child, call, std::move(write));
   });
   const Iatt before = state.stat;
   std::vector<std::uint32_t> modes;
   for (std::size_t i = 0; i < answers.size(); ++i) {
     if (!answers[i]) return std::unexpected(answers[i].error());
-    if (answers[i]->written < requests.shares[i].size)
+    if (answers[i]->written < requests.extents[i].size)
       return raise(Errno::nospc, "a subvolume takes only a part of its share");
     modes.push_back(answers[i]->poststat.mode);
     state.stat.mtime = std::max(state.stat.mtime, answers[i]->poststat.mtime);
@@ -203,7 +203,7 @@ Result<Void> Stripe::sync_pieces_once(const Call& caller, const Write& op, FileS
 
 /// The end of the file is held meanwhile, so that no other client appends there. Suspends
 Result<Write::Reply> Stripe::append(const Call& caller, const Write& op, FileState& state) {
-  return holding(caller, op.fd, "append", [&]() -> Result<Write::Reply> {
+  return with_file_lock(caller, op.fd, "append", [&]() -> Result<Write::Reply> {
     Call call = as_root(caller);
     Fstat ask{.fd = op.fd};
     TRY(const Fstat::Reply now, fop(call, ask));
@@ -229,7 +229,7 @@ Result<Write::Reply> Stripe::fop(Call& call, Write& op) {
 
 /// cost  1 round trip
 template <class F>
-Result<PrePostReply> Stripe::cut(Call& call, F& op, const InodePtr& inode) {
+Result<PrePostReply> Stripe::truncate_file(Call& call, F& op, const InodePtr& inode) {
   TRY(FileState* const state, state_of(call, inode));
   if (!state) return group_.wind(0, call, op);
   if (op.offset > static_cast<std::uint64_t>(INT64_MAX)) return raise(Errno::inval);
@@ -258,11 +258,11 @@ Result<PrePostReply> Stripe::cut(Call& call, F& op, const InodePtr& inode) {
 }
 
 Result<Truncate::Reply> Stripe::fop(Call& call, Truncate& op) {
-  return cut(call, op, op.loc.inode);
+  return truncate_file(call, op, op.loc.inode);
 }
 Result<Ftruncate::Reply> Stripe::fop(Call& call, Ftruncate& op) {
   if (!op.fd) return raise(Errno::badf);
-  return cut(call, op, op.fd->inode());
+  return truncate_file(call, op, op.fd->inode());
 }
 
 /// In the pieces a range is whole where chunks lie one behind the other; else chunk by chunk.
@@ -281,12 +281,12 @@ Result<PrePostReply> Stripe::change_range(Call& call, F& op) {
   const Plan requests = plan(state->layout, op.offset, op.size);
   // One child's shares in turn: there may be very many.
   const auto outcomes = parallel(group_.all(), [&](std::size_t child) -> Result<Void> {
-    for (const Share& share : requests.shares) {
-      if (share.child != child) continue;
+    for (const Extent& extent : requests.extents) {
+      if (extent.child != child) continue;
       Call own = call;
       F piece = op;
-      piece.offset = share.offset;
-      piece.size = share.size;
+      piece.offset = extent.offset;
+      piece.size = extent.size;
       TRY_VOID(group_.wind(child, own, std::move(piece)));
     }
     return Void{};

@@ -4,7 +4,7 @@
 
 namespace ashlar::stripe {
 
-std::uint64_t Layout::place_of(std::uint64_t offset) const {
+std::uint64_t Layout::offset_in_piece(std::uint64_t offset) const {
   return coalesces ? offset / (chunk_size * count) * chunk_size + offset % chunk_size : offset;
 }
 
@@ -33,14 +33,14 @@ Plan plan(const Layout& layout, std::uint64_t offset, std::uint64_t size) {
     const std::uint64_t taken =
         std::min(end - offset, layout.chunk_size - offset % layout.chunk_size);
     const std::size_t child = layout.child_of(offset);
-    const std::uint64_t place = layout.place_of(offset);
-    const auto share = std::ranges::find_if(result.shares, [&](const Share& one) {
+    const std::uint64_t place = layout.offset_in_piece(offset);
+    const auto extent = std::ranges::find_if(result.extents, [&](const Extent& one) {
       return one.child == child && one.offset + one.size == place;
     });
-    const auto index = static_cast<std::size_t>(share - result.shares.begin());
-    if (share == result.shares.end()) result.shares.push_back({.child = child, .offset = place});
-    Share& request = result.shares[index];
-    result.parts.push_back({.start = offset, .size = taken, .share = index, .place = request.size});
+    const auto index = static_cast<std::size_t>(extent - result.extents.begin());
+    if (extent == result.extents.end()) result.extents.push_back({.child = child, .offset = place});
+    Extent& request = result.extents[index];
+    result.parts.push_back({.start = offset, .size = taken, .extent = index, .place = request.size});
     request.size += taken;
     offset += taken;
   }

@@ -16,7 +16,7 @@ struct Layout {
 
   std::size_t child_of(std::uint64_t offset) const { return offset / chunk_size % count; }
   /// Where the file's byte is in its piece.
-  std::uint64_t place_of(std::uint64_t offset) const;
+  std::uint64_t offset_in_piece(std::uint64_t offset) const;
   /// The file's byte that is at this place of a piece.
   std::uint64_t offset_of(std::size_t child, std::uint64_t place) const {
     return file_size(child, place + 1) - 1;
@@ -31,18 +31,18 @@ struct Layout {
 };
 
 /// A request to one child.
-struct Share {
+struct Extent {
   std::size_t child = 0;
   std::uint64_t offset = 0, size = 0;  ///< In the piece.
 };
 /// What of a range lies in one chunk.
 struct Part {
   std::uint64_t start = 0, size = 0;  ///< In the file.
-  std::size_t share = 0;              ///< Index of its request.
+  std::size_t extent = 0;              ///< Index of its request.
   std::uint64_t place = 0;            ///< In the request's data.
 };
 struct Plan {
-  std::vector<Share> shares;
+  std::vector<Extent> extents;
   std::vector<Part> parts;  ///< In the file's order.
 };
 /// The fewest requests for a range. `offset + size` does not overflow.

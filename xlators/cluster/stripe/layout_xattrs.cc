@@ -32,15 +32,15 @@ void LayoutXattrs::drop_from(Dict& dict) {
 }
 
 Dict LayoutXattrs::with_layout(const Dict& xdata, const Layout& layout, std::size_t child) const {
-  Dict dressed = xdata;
+  Dict result = xdata;
   const auto set = [&](const char* word, std::uint64_t number) {
-    dressed.set_bytes(DictKey(prefixes_.front() + word), std::to_string(number) + '\0');
+    result.set_bytes(DictKey(prefixes_.front() + word), std::to_string(number) + '\0');
   };
   set(size_word, layout.chunk_size);
   set(count_word, layout.count);
   set(index_word, child);
   set(coalesce_word, layout.coalesces ? 1 : 0);
-  return dressed;
+  return result;
 }
 
 void LayoutXattrs::ask(Dict& xdata) const {

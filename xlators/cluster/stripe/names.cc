@@ -91,12 +91,12 @@ Result<Lookup::Reply> Stripe::fop(Call& call, Lookup& op) {
         return raise(Errno::io, describe(op.loc) + ": subvolumes differ, and cannot be mended");
       NameLock lock(*this, call);
       TRY_VOID(lock.take({op.loc}));
-      TRY_VOID(mend(call, op.loc));
+      TRY_VOID(repair(call, op.loc));
       continue;
     }
-    mend_rights(call, pieces);
+    repair_permissions(call, pieces);
     if (reply.stat.is_dir()) return reply;
-    TRY(FileState* const state, note(call, (*answers[0])->stat, (*answers[0])->xdata));
+    TRY(FileState* const state, update_state(call, (*answers[0])->stat, (*answers[0])->xdata));
     reply.stat = state->stat = merge(state->layout, pieces);
     const auto content = reply.xdata.get_bytes(keys::content);
     const bool is_whole = reply.stat.size <= state->layout.chunk_size;
@@ -195,7 +195,7 @@ Result<Create::Reply> Stripe::fop(Call& call, Create& op) {
         return piece;
       }));
   Create::Reply reply = std::move(**answers[0]);
-  TRY(FileState* const state, note(call, reply.stat, first.xdata));
+  TRY(FileState* const state, update_state(call, reply.stat, first.xdata));
   if (state) state->stat = reply.stat;
   std::array<FdPtr, cluster::children_max> fds;
   fds[0] = std::move(reply.fd);
@@ -224,7 +224,7 @@ Result<Mknod::Reply> Stripe::fop(Call& call, Mknod& op) {
   // A brick that has a piece of this gfid gives it one more name. Who moves the file here must not take it for empty.
   for (const std::size_t child : others())
     reply.stat.nlink = std::max(reply.stat.nlink, (*answers[child])->stat.nlink);
-  TRY(FileState* const state, note(call, reply.stat, first.xdata));
+  TRY(FileState* const state, update_state(call, reply.stat, first.xdata));
   if (state) state->stat = reply.stat;
   return reply;
 }
@@ -244,14 +244,14 @@ Result<Link::Reply> Stripe::fop(Call& call, Link& op) {
   if (!state) return group_.wind(0, call, op);
   NameLock lock(*this, call);
   TRY_VOID(lock.take({op.to}));
-  TRY(const Mended there, mend(call, op.to));
+  TRY(const RepairResult there, repair(call, op.to));
   if (there.exists) return group_.wind(0, call, op);  // which tells whether it was sent twice
   Call root = as_root(call);
   const Answers<Link> answers = group_.wind_all(others(), root, op);
   const ChildSet lost = failed(answers);
   Result<Link::Reply> reply = lost.empty() ? group_.wind(0, call, op) : *answers[lost.front()];
   if (!reply) {
-    (void)mend(call, op.to);  // what is left is mended later
+    (void)repair(call, op.to);  // what is left is mended later
     return reply;
   }
   std::vector<const Iatt*> pieces = {&reply->stat};
@@ -270,12 +270,12 @@ Result<typename F::Reply> Stripe::change_names(
     const std::function<Result<Void>(std::size_t, const typename F::Reply&)>& follow) {
   NameLock lock(*this, call);
   TRY_VOID(lock.take(names));
-  const auto mended = parallel(names, [&](const Loc& name) { return mend(call, name); });
-  for (const Result<Mended>& one : mended)
+  const auto repaired = parallel(names, [&](const Loc& name) { return repair(call, name); });
+  for (const Result<RepairResult>& one : repaired)
     if (!one) return std::unexpected(one.error());
   Result<typename F::Reply> reply = group_.wind(0, call, op);
   if (!reply) return reply;
-  const Result<Void> synced = mended.back()->has_other_data ? sync_first(call) : Void{};
+  const Result<Void> synced = repaired.back()->has_other_data ? sync_first(call) : Void{};
   parallel(others(), [&](std::size_t child) {
     const Result<Void> done = synced ? follow(child, *reply) : synced;
     if (!done && !is_absent(done.error().code))

@@ -8,7 +8,7 @@
 
 namespace ashlar::stripe {
 
-Loc Stripe::aside(const Gfid& gfid) const {
+Loc Stripe::parking_name(const Gfid& gfid) const {
   return Loc::of(inodes().root(), ".glusterfs-stripe-piece-" + gfid.text());
 }
 
@@ -23,7 +23,7 @@ Result<Void> Stripe::sync_first(const Call& caller) {
 }
 
 /// The name is held. Suspends; cost 1 round trip where all fits
-Result<Stripe::Mended> Stripe::mend(const Call& caller, const Loc& loc) {
+Result<Stripe::RepairResult> Stripe::repair(const Call& caller, const Loc& loc) {
   Call call = as_root(caller);
   Lookup look{.loc = Loc::of(loc.parent, loc.name)};
   xattrs_.ask(look.xdata);
@@ -32,20 +32,20 @@ Result<Stripe::Mended> Stripe::mend(const Call& caller, const Loc& loc) {
     if (!*answer && !is_absent(answer->error().code)) return std::unexpected(answer->error());
   const Result<Lookup::Reply>& first = *answers[0];
   const bool has_pieces = first && (first->stat.is_regular() || first->stat.is_dir());
-  Mended mended{.exists = first.has_value()};
+  RepairResult repaired{.exists = first.has_value()};
   for (const std::size_t child : others()) {
     const Result<Lookup::Reply>& named = *answers[child];
     const bool fits = has_pieces && named && named->stat.gfid == first->stat.gfid;
-    if (first && first->stat.is_regular()) mended.has_other_data |= !fits || named->stat.size > 0;
+    if (first && first->stat.is_regular()) repaired.has_other_data |= !fits || named->stat.size > 0;
     if (fits) continue;
     if (named) TRY_VOID(remove_stray(call, look.loc, named->stat, child));
-    if (has_pieces) TRY_VOID(bring(call, look.loc, *first, child));
+    if (has_pieces) TRY_VOID(restore_name(call, look.loc, *first, child));
   }
-  return mended;
+  return repaired;
 }
 
 /// Gives the child's part of an object the name that it has on the first one; an empty part where there is none. Suspends
-Result<Void> Stripe::bring(Call& call, const Loc& loc, const Lookup::Reply& first,
+Result<Void> Stripe::restore_name(Call& call, const Loc& loc, const Lookup::Reply& first,
                            std::size_t child) {
   const Iatt& stat = first.stat;
   const InodePtr inode = inodes().intern(stat);
@@ -59,7 +59,7 @@ Result<Void> Stripe::bring(Call& call, const Loc& loc, const Lookup::Reply& firs
   }
   if (elsewhere) {
     TRY_VOID(group_.wind(child, call, Link{.from = Loc::of(inode), .to = loc}));
-    const auto dropped = group_.wind(child, call, Unlink{.loc = aside(stat.gfid)});
+    const auto dropped = group_.wind(child, call, Unlink{.loc = parking_name(stat.gfid)});
     if (!dropped && !is_absent(dropped.error().code)) return std::unexpected(dropped.error());
     return Void{};
   }
@@ -69,16 +69,16 @@ Result<Void> Stripe::bring(Call& call, const Loc& loc, const Lookup::Reply& firs
     make.xdata.set_gfid(keys::gfid_req, stat.gfid);
     TRY_VOID(group_.wind(child, owner, make));
   } else {
-    TRY(const FileState* const state, note(call, stat, first.xdata));
+    TRY(const FileState* const state, update_state(call, stat, first.xdata));
     Mknod make{
         .loc = loc, .mode = stat.mode, .xdata = xattrs_.with_layout({}, state->layout, child)};
     make.xdata.set_gfid(keys::gfid_req, stat.gfid);
     TRY_VOID(group_.wind(child, owner, make));
   }
-  Setattr dress{.loc = Loc::of(inode),
+  Setattr set_permissions{.loc = Loc::of(inode),
                 .stbuf = stat,
                 .valid = setattr_valid::mode | setattr_valid::uid | setattr_valid::gid};
-  TRY_VOID(group_.wind(child, call, dress));
+  TRY_VOID(group_.wind(child, call, set_permissions));
   return Void{};
 }
 
@@ -94,11 +94,11 @@ Result<Void> Stripe::remove_stray(const Call& caller, const Loc& loc, const Iatt
             group_[child].xlator->name(), lives ? "set aside" : "removed");
   if (stat.is_dir() && !lives) return remove_directory(call, loc, child);
   if (stat.is_dir()) {
-    TRY_VOID(group_.wind(child, call, Rename{.from = loc, .to = aside(stat.gfid)}));
+    TRY_VOID(group_.wind(child, call, Rename{.from = loc, .to = parking_name(stat.gfid)}));
     return Void{};
   }
   if (lives)
-    if (const auto kept = group_.wind(child, call, Link{.from = object, .to = aside(stat.gfid)});
+    if (const auto kept = group_.wind(child, call, Link{.from = object, .to = parking_name(stat.gfid)});
         !kept && kept.error() != Errno::exist)
       return std::unexpected(kept.error());
   if (!lives && stat.size > 0) TRY_VOID(sync_first(call));
@@ -121,7 +121,7 @@ Result<Void> Stripe::remove_directory(const Call& caller, const Loc& loc, std::s
     const Loc inner = Loc::of(directory, entry);
     TRY(const Lookup::Reply stray, group_.wind(child, call, Lookup{.loc = inner}));
     if (stray.stat.is_dir())
-      TRY_VOID(group_.wind(child, call, Rename{.from = inner, .to = aside(stray.stat.gfid)}));
+      TRY_VOID(group_.wind(child, call, Rename{.from = inner, .to = parking_name(stray.stat.gfid)}));
     else
       TRY_VOID(remove_stray(call, inner, stray.stat, child));
   }

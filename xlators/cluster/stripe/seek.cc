@@ -15,7 +15,7 @@ Result<std::uint64_t> Stripe::seek_on(std::size_t child, Call call, const Seek& 
   std::uint64_t offset = layout.next_on(child, op.offset);
   for (int looks = 0; offset < size && looks < looks_max; ++looks) {
     Seek piece = op;
-    piece.offset = layout.place_of(offset);
+    piece.offset = layout.offset_in_piece(offset);
     const Result<Seek::Reply> found = group_.wind(child, call, std::move(piece));
     if (!found && found.error() != Errno::nxio) return std::unexpected(found.error());
     if (!found) return wants_data ? size : offset;  // behind a piece's end is a hole

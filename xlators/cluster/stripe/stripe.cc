@@ -94,18 +94,18 @@ void Stripe::notify(Xlator& from, const Event& event) {
   if (is_up || is_down || tries_again) {
     group_.note(*child, is_up);
     const bool is_whole = group_.up() == group_.all();
-    if (!is_whole && !group_.have_all_reported() && !has_told_) return;
-    if (has_told_ && is_whole == is_told_up_) return;
-    has_told_ = true;
-    is_told_up_ = is_whole;
+    if (!is_whole && !group_.have_all_reported() && !has_reported_) return;
+    if (has_reported_ && is_whole == is_reported_up_) return;
+    has_reported_ = true;
+    is_reported_up_ = is_whole;
     if (is_whole) return notify_parents(ChildUp{});
     log_.warning("{} is away: files of this group cannot be used until it is back",
                  is_up ? "a subvolume" : from.name());
     return notify_parents(ChildDown{});
   }
   if (std::holds_alternative<ChildConnecting>(event)) return;
-  if (const auto* told = std::get_if<CacheInvalidation>(&event)) {
-    CacheInvalidation whole = *told;
+  if (const auto* invalidation = std::get_if<CacheInvalidation>(&event)) {
+    CacheInvalidation whole = *invalidation;
     whole.stat = {};  // it is one piece's
     return notify_parents(whole);
   }
@@ -128,7 +128,7 @@ Call Stripe::as_root(const Call& call) { return caller_flags::for_housekeeping(c
 /// Null: no regular file. `xattrs`: of the first piece.
 /// errors  io: its xattrs are damaged, or of another volume. Suspends; cost 0, or 1 round trip for the first file that was made under
 ///         a former name of this stripe
-Result<Stripe::FileState*> Stripe::note(const Call& caller, const Iatt& stat, const Dict& xattrs) {
+Result<Stripe::FileState*> Stripe::update_state(const Call& caller, const Iatt& stat, const Dict& xattrs) {
   if (!stat.is_valid() || !stat.is_regular()) return nullptr;
   const InodePtr inode = inodes().intern(stat);
   std::optional<Layout> layout = xattrs_.read(xattrs);
@@ -257,7 +257,7 @@ Result<Answers<F>> Stripe::change_mode(Call& call, const F& op) {
     fd = op.fd;
   else
     fd = Fd::anonymous(op.loc.inode, O_RDWR);
-  return holding(call, fd, "mode", [&]() -> Result<Answers<F>> {
+  return with_file_lock(call, fd, "mode", [&]() -> Result<Answers<F>> {
     TRY(typename F::Reply first, group_.wind(0, call, op));
     F rest = op;
     setattr_keys::drop_conditions(rest.xdata);
@@ -269,7 +269,7 @@ Result<Answers<F>> Stripe::change_mode(Call& call, const F& op) {
 }
 
 /// Each brick checks rights by its own piece, which a change that was cut short may not have reached. Suspends; cost 0, or 4 round trips
-void Stripe::mend_rights(const Call& caller, const std::vector<const Iatt*>& pieces) {
+void Stripe::repair_permissions(const Call& caller, const std::vector<const Iatt*>& pieces) {
   const Iatt& first = *pieces.front();
   // A file loses set-user-id and set-group-id where it is written.
   const std::uint32_t bits = first.is_dir() ? 07777 : 0777;
@@ -280,17 +280,17 @@ void Stripe::mend_rights(const Call& caller, const std::vector<const Iatt*>& pie
   if (std::ranges::none_of(pieces, differs)) return;
   Call call = as_root(caller);
   const Loc loc = Loc::of(inodes().intern(first));
-  const Result<Void> mended =
-      holding(call, Fd::anonymous(loc.inode, O_RDWR), "mode", [&]() -> Result<Void> {
+  const Result<Void> repaired =
+      with_file_lock(call, Fd::anonymous(loc.inode, O_RDWR), "mode", [&]() -> Result<Void> {
         TRY(const Stat::Reply now, group_.wind(0, call, Stat{.loc = loc}));
         const Answers<Setattr> answers = follow_first(call, Setattr{.loc = loc}, now.stat);
         if (const ChildSet lost = failed(answers); !lost.empty())
           return std::unexpected(answers[lost.front()]->error());
         return Void{};
       });
-  if (!mended)
+  if (!repaired)
     log_.info("<gfid:{}>: not all its pieces have its owner and mode: {}; the next lookup mends it",
-              first.gfid.text(), describe(mended.error()));
+              first.gfid.text(), describe(repaired.error()));
 }
 
 /// What has no code of its own: changes of an object, at all children that have it; the rest, such as
@@ -334,11 +334,11 @@ Result<typename F::Reply> Stripe::every(Call& call, F& op) {
       const Iatt merged_before = merge(state->layout, before);
       reply.poststat = state->stat = merge(state->layout, after);
       reply.prestat = merged_before;
-    } else if (Iatt* const told = attributes_in(reply); told && state) {
-      std::vector<const Iatt*> pieces = {told};
+    } else if (Iatt* const attributes = attributes_in(reply); attributes && state) {
+      std::vector<const Iatt*> pieces = {attributes};
       for (const std::size_t child : others())
         pieces.push_back(*answers[child] ? attributes_in(**answers[child]) : nullptr);
-      *told = merge(state->layout, pieces);
+      *attributes = merge(state->layout, pieces);
     }
     return reply;
   }

@@ -110,26 +110,26 @@ class Stripe final : public EveryFopXlator<Stripe> {
   static Iatt merge(const Layout& layout, const std::vector<const Iatt*>& pieces);
   /// Null: no file. Suspends; cost 0 for a known one, else 1 round trip
   Result<FileState*> state_of(const Call& call, const InodePtr& inode);
-  Result<FileState*> note(const Call& call, const Iatt& stat, const Dict& xattrs);
+  Result<FileState*> update_state(const Call& call, const Iatt& stat, const Dict& xattrs);
   Layout layout_for(std::string_view file_name) const;
   template <class F>
   Answers<F> follow_first(const Call& call, F op, const Iatt& first);
   template <class F>
   Result<Answers<F>> change_mode(Call& call, const F& op);
-  void mend_rights(const Call& call, const std::vector<const Iatt*>& pieces);
+  void repair_permissions(const Call& call, const std::vector<const Iatt*>& pieces);
   template <class Work>
-  std::invoke_result_t<Work> holding(const Call& call, const FdPtr& fd, const char* purpose,
+  std::invoke_result_t<Work> with_file_lock(const Call& call, const FdPtr& fd, const char* purpose,
                                      Work work);
 
   // mend.cc
-  Loc aside(const Gfid& gfid) const;
-  struct Mended {
+  Loc parking_name(const Gfid& gfid) const;
+  struct RepairResult {
     bool exists = false;          ///< The first child has the name.
     bool has_other_data = false;  ///< It is a file with data on other children.
   };
-  Result<Mended> mend(const Call& call, const Loc& loc);
+  Result<RepairResult> repair(const Call& call, const Loc& loc);
   Result<Void> sync_first(const Call& call);
-  Result<Void> bring(Call& call, const Loc& loc, const Lookup::Reply& first, std::size_t child);
+  Result<Void> restore_name(Call& call, const Loc& loc, const Lookup::Reply& first, std::size_t child);
   Result<Void> remove_stray(const Call& call, const Loc& loc, const Iatt& stat, std::size_t child);
   Result<Void> remove_directory(const Call& call, const Loc& loc, std::size_t child);
 
@@ -153,14 +153,14 @@ class Stripe final : public EveryFopXlator<Stripe> {
                                    const std::vector<std::uint32_t>& of_pieces);
   template <class F>
   Result<typename F::Reply> open(Call& call, F& op, std::int32_t flags);
-  Result<Void> read_shares(const Call& call, const Read& op, const Plan& plan,
+  Result<Void> read_extents(const Call& call, const Read& op, const Plan& plan,
                            std::vector<Piece>& pieces);
   Result<Write::Reply> write_at(const Call& call, const Write& op, FileState& state,
                                 std::uint64_t offset);
   Result<Void> sync_pieces_once(const Call& call, const Write& op, FileState& state);
   Result<Write::Reply> append(const Call& call, const Write& op, FileState& state);
   template <class F>
-  Result<PrePostReply> cut(Call& call, F& op, const InodePtr& inode);
+  Result<PrePostReply> truncate_file(Call& call, F& op, const InodePtr& inode);
   template <class F>
   Result<PrePostReply> change_range(Call& call, F& op);
 
@@ -172,12 +172,12 @@ class Stripe final : public EveryFopXlator<Stripe> {
   std::vector<SizeRule> sizes_;
   LayoutXattrs xattrs_;
   cluster::ChildGroup group_;
-  bool is_told_up_ = false, has_told_ = false;
+  bool is_reported_up_ = false, has_reported_ = false;
 };
 
 /// Runs `work` while no other client does for this file and `purpose`. Suspends; cost 2 round trips
 template <class Work>
-std::invoke_result_t<Work> Stripe::holding(const Call& caller, const FdPtr& fd, const char* purpose,
+std::invoke_result_t<Work> Stripe::with_file_lock(const Call& caller, const FdPtr& fd, const char* purpose,
                                            Work work) {
   Call call = as_root(caller);
   call.lk_owner = LkOwner::from_number(lane().random());

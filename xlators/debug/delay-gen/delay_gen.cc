@@ -12,11 +12,11 @@ namespace ashlar {
 class DelayGen final : public EveryFopXlator<DelayGen> {
  public:
   struct Options {
-    Percent share{10};
+    Percent percentage{10};
     std::int64_t duration_us = 100000;
     std::string fops;
     static constexpr auto keys = std::tuple{
-        key("delay-percentage", &Options::share, "Share of fops that are delayed"),
+        key("delay-percentage", &Options::percentage, "Share of fops that are delayed"),
         key("delay-duration", &Options::duration_us, "Microseconds of delay").range(0, 1e12),
         key("enable", &Options::fops, "Names of the fops that may be delayed; none means all"),
     };
@@ -42,7 +42,7 @@ class DelayGen final : public EveryFopXlator<DelayGen> {
   }
   void dump(StateDump& out) const override {
     out.section("xlator.debug.delay-gen." + name() + ".priv");
-    out.value("delay-percentage", options_.share.value);
+    out.value("delay-percentage", options_.percentage.value);
     out.value("delay-duration", options_.duration_us);
     out.value("delayed", delayed_);
   }
@@ -57,7 +57,7 @@ class DelayGen final : public EveryFopXlator<DelayGen> {
   }
   bool is_drawn() const {
     constexpr std::uint64_t parts = 1 << 20;
-    return static_cast<double>(lane().random() % parts) < options_.share.value * parts / 100;
+    return static_cast<double>(lane().random() % parts) < options_.percentage.value * parts / 100;
   }
 
   Options options_;

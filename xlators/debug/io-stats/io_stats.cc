@@ -76,7 +76,7 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource {
     count<F>(took);
     if (reply) {
       track_fd<F>(*reply);
-      note_file(op, *reply, took);
+      record_file(op, *reply, took);
     }
     return reply;
   }
@@ -128,7 +128,7 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource {
     if constexpr (AnyOf<F, Open, Create, Opendir>) opened(reply.fd, AnyOf<F, Opendir>);
   }
   template <class F>
-  void note_file(const F& op, const typename F::Reply& reply, Nanos took) {
+  void record_file(const F& op, const typename F::Reply& reply, Nanos took) {
     if constexpr (AnyOf<F, Read>)
       transferred(op.fd, TopKind::read, reply.data.size(), took);
     else if constexpr (AnyOf<F, Write>)
@@ -253,7 +253,7 @@ void IoStats::bump(Inode& inode, TopKind kind) {
   if (!file)
     file = &inode.slots().put(index(), std::make_unique<FileStats>(&cumulative_, &interval_));
   const auto place = static_cast<std::size_t>(kind);
-  top_[place].note(inode.gfid(), static_cast<double>(++file->calls[place]), FileTime{});
+  top_[place].record(inode.gfid(), static_cast<double>(++file->calls[place]), FileTime{});
 }
 
 void IoStats::transferred(const FdPtr& fd, TopKind kind, std::size_t bytes, Nanos took) {
@@ -269,7 +269,7 @@ void IoStats::transferred(const FdPtr& fd, TopKind kind, std::size_t bytes, Nano
   if (took <= Nanos{0} || bytes == 0) return;
   const double mb_per_s = static_cast<double>(bytes) * 1e3 / static_cast<double>(took.count());
   const TopKind perf = is_read ? TopKind::read_perf : TopKind::write_perf;
-  top_[static_cast<std::size_t>(perf)].note(fd->gfid(), mb_per_s, lane().wall_time());
+  top_[static_cast<std::size_t>(perf)].record(fd->gfid(), mb_per_s, lane().wall_time());
 }
 
 Result<Setxattr::Reply> IoStats::fop(Call& call, Setxattr& op) {

@@ -38,7 +38,7 @@ IoProfile Tally::profile() const {
   return profile;
 }
 
-void TopList::note(const Gfid& gfid, double value, FileTime time) {
+void TopList::record(const Gfid& gfid, double value, FileTime time) {
   if (entries_.size() == entries_max && value <= smallest_) return;
   auto entry = std::ranges::find(entries_, gfid, &TopEntry::gfid);
   if (entry == entries_.end()) {

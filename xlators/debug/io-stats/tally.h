@@ -46,7 +46,7 @@ class TopList {
 
   /// A file has this value now; a smaller one than before is ignored.
   /// cost  a comparison when the list is full and the value small, else linear in entries_max
-  void note(const Gfid& gfid, double value, FileTime time);
+  void record(const Gfid& gfid, double value, FileTime time);
   /// Largest first.
   std::vector<TopEntry> first(std::size_t count) const;
   void clear() { entries_.clear(); }

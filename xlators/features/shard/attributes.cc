@@ -22,7 +22,7 @@ bool has_own(const Dict& dict) {
 // --- Times --------------------------------------------------------------------------------------
 
 /// Blocks of the file were written, but not block 0. Other clients see its new times a second later.
-void Shard::note_written(const Call& call, const File& file) {
+void Shard::record_write_time(const Call& call, const File& file) {
   FileState& state = *file.state;
   const FileTime now = call.time_flags & time_flags::mtime ? call.time : lane().wall_time();
   state.written_at = state.stat.mtime = state.stat.ctime = now;

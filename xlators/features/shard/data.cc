@@ -27,7 +27,7 @@ std::uint64_t within(const Part& part, std::uint64_t file_size) {
 
 // --- read ---------------------------------------------------------------------------------------
 
-Result<Payload> Shard::read_piece(const Call& caller, const File& file, const Read& op,
+Result<Payload> Shard::read_segment(const Call& caller, const File& file, const Read& op,
                                   const Part& part) {
   Call call = caller;
   Read read{.fd = file.fd,
@@ -45,17 +45,17 @@ Result<Payload> Shard::read_piece(const Call& caller, const File& file, const Re
 }
 
 /// Those that are not read yet; at the same time the file's size. Suspends
-Result<Void> Shard::read_pieces(const Call& call, const File& file, const Read& op,
-                                std::vector<Piece>& pieces, bool asks_size) {
+Result<Void> Shard::read_segments(const Call& call, const File& file, const Read& op,
+                                std::vector<Segment>& segments, bool asks_size) {
   Result<Void> asked = Void{};
   Nursery asking;
   if (asks_size) asking.spawn([&] { asked = sizes_.refresh(call, file); });
-  std::vector<Piece*> wanted;
-  for (Piece& piece : pieces)
-    if (!piece.is_read) wanted.push_back(&piece);
-  const auto outcomes = parallel(wanted, [&](Piece* piece) -> Result<Void> {
-    TRY(piece->data, read_piece(call, file, op, piece->part));
-    piece->is_read = true;
+  std::vector<Segment*> wanted;
+  for (Segment& segment : segments)
+    if (!segment.is_read) wanted.push_back(&segment);
+  const auto outcomes = parallel(wanted, [&](Segment* segment) -> Result<Void> {
+    TRY(segment->data, read_segment(call, file, op, segment->part));
+    segment->is_read = true;
     return Void{};
   });
   asking.join();
@@ -74,25 +74,25 @@ Result<Read::Reply> Shard::handle(Call& call, Read& op) {
   const std::uint64_t end = op.offset + op.size;
   const Sizes before = state.sizes();
   const bool asks_size = end > before.size;
-  std::vector<Piece> pieces;
+  std::vector<Segment> segments;
   for (const Part& part : split(op.offset, op.size, file.block_size()))
-    pieces.push_back({.part = part});
-  TRY_VOID(read_pieces(call, file, op, pieces, asks_size));
+    segments.push_back({.part = part});
+  TRY_VOID(read_segments(call, file, op, segments, asks_size));
   const auto has_gaps = [&](std::uint64_t size) {
-    for (Piece& piece : pieces) piece.is_read = piece.data.size() >= within(piece.part, size);
-    return !std::ranges::all_of(pieces, &Piece::is_read);
+    for (Segment& segment : segments) segment.is_read = segment.data.size() >= within(segment.part, size);
+    return !std::ranges::all_of(segments, &Segment::is_read);
   };
   std::uint64_t size = state.stat.size;
   if (has_gaps(size)) {
     if (!asks_size) TRY_VOID(sizes_.refresh(call, file));
     size = state.stat.size;
     if (state.sizes() != before && has_gaps(size))
-      TRY_VOID(read_pieces(call, file, op, pieces, false));
+      TRY_VOID(read_segments(call, file, op, segments, false));
   }
   Read::Reply reply{.stat = state.stat, .at_end = end >= size};
-  for (const Piece& piece : pieces) {
-    const std::uint64_t wanted = within(piece.part, size);
-    const Payload data = piece.data.slice(0, wanted);
+  for (const Segment& segment : segments) {
+    const std::uint64_t wanted = within(segment.part, size);
+    const Payload data = segment.data.slice(0, wanted);
     reply.data.append(data);
     if (data.size() < wanted) reply.data.append(zeros(wanted - data.size()));
   }
@@ -104,10 +104,10 @@ Result<Read::Reply> Shard::handle(Call& call, Read& op) {
 /// The file has no name any more, but grows: the mark for its shards must cover the new ones.
 /// Suspends; cost 0 but for such files
 Result<Void> Shard::cover_growth(const Call& call, const File& file, std::uint64_t end) {
-  std::optional<std::uint64_t>& marked = file.state->marked_size;
+  std::optional<std::uint64_t>& marked = file.state->marker_size;
   if (!marked || end <= *marked) return Void{};
   const std::uint64_t covered = (last_block(end, file.block_size()) + 1) * file.block_size();
-  TRY_VOID(removals_.mark(call, file.gfid(), file.block_size(), covered));
+  TRY_VOID(removals_.add_marker(call, file.gfid(), file.block_size(), covered));
   marked = covered;
   return Void{};
 }
@@ -149,7 +149,7 @@ Result<Write::Reply> Shard::write_part(const Call& caller, const File& file, con
           call, file.gfid(), part.block, write,
           [&] { return admit_shard(caller, file, part.block, held); }, &shard));
   // Only now: an fsync that began before need not have seen it.
-  file.state->note_unsynced(shard, part.block);
+  file.state->record_unsynced(shard, part.block);
   return *std::move(reply);
 }
 
@@ -164,7 +164,7 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
   TRY_VOID(cover_growth(caller, file, end));
   Result<Void> asked = Void{};
   Nursery asking;
-  if (extends) asking.spawn([&] { asked = sizes_.learn(caller, file); });
+  if (extends) asking.spawn([&] { asked = sizes_.ensure_size_known(caller, file); });
   const std::vector<Part> parts = split(offset, op.data.size(), file.block_size());
   const auto answers = parallel(
       parts, [&](const Part& part) { return write_part(caller, file, op, part, offset, held); });
@@ -186,9 +186,9 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
     TRY_VOID(sizes_.count(caller, file, offset + written, blocks, held));
   TRY_VOID(cover_growth(caller, file, offset + written));  // the last name may have gone meanwhile
   if (parts.front().block == 0)
-    state.see(answers.front()->poststat);
+    state.observe(answers.front()->poststat);
   else
-    note_written(caller, file);
+    record_write_time(caller, file);
   const std::int32_t flags = file.fd->flags() | static_cast<std::int32_t>(op.flag);
   if (flags & sync_flags) TRY_VOID(sync_size(caller, file));
   return Write::Reply{.written = written, .prestat = before, .poststat = state.stat};
@@ -196,11 +196,11 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
 
 /// What has failed may have made shards. Those of a file without a name may all have been removed before: its mark has them
 /// looked for again. Suspends; cost 0, or 1 to 3 round trips
-void Shard::mark_again(const Call& call, const FdPtr& fd) {
+void Shard::renew_marker(const Call& call, const FdPtr& fd) {
   const FileStatePtr state = fd ? known(fd->gfid()) : nullptr;
-  if (!state || state->marked_size.value_or(0) == 0) return;
+  if (!state || state->marker_size.value_or(0) == 0) return;
   const Result<Void> marked =
-      removals_.mark(call, fd->gfid(), state->block_size, *state->marked_size);
+      removals_.add_marker(call, fd->gfid(), state->block_size, *state->marker_size);
   if (!marked)
     log_.warning("<gfid:{}>: shards of a failed write may be left, as they cannot be marked: {}",
                  fd->gfid().text(), describe(marked.error()));
@@ -210,7 +210,7 @@ void Shard::mark_again(const Call& call, const FdPtr& fd) {
 ///       of several that make it longer 1 more for the lock; a new block 3 more
 Result<Write::Reply> Shard::handle(Call& call, Write& op) {
   Result<Write::Reply> reply = write(call, op);
-  if (!reply) mark_again(call, op.fd);
+  if (!reply) renew_marker(call, op.fd);
   return reply;
 }
 
@@ -222,7 +222,7 @@ Result<Write::Reply> Shard::write(Call& call, Write& op) {
   if (file.appends) {
     std::lock_guard alone(state.data);
     TRY(const SizeKeeper::Hold held, sizes_.hold(call, file));
-    TRY_VOID(sizes_.learn(call, file));
+    TRY_VOID(sizes_.ensure_size_known(call, file));
     return write_at(call, file, op, state.stat.size, &held);
   }
   if (op.offset > static_cast<std::uint64_t>(INT64_MAX) - op.data.size()) return raise(Errno::fbig);
@@ -240,7 +240,7 @@ Result<Flush::Reply> Shard::handle(Call& call, Flush& op) {
   TRY(const File file, file_of(call, op.fd));
   if (file.state) {
     (void)store_times(file.inode, file.state);  // it is logged, and no data depends on it
-    SizeKeeper::let_go(*file.state);
+    SizeKeeper::request_release(*file.state);
   }
   return pass(call, op);
 }

@@ -69,7 +69,7 @@ struct Count {
 struct WrittenShard {
   InodePtr inode;  ///< Translators below note in it whether a brick has lost those writes.
   std::uint64_t index = 0;
-  std::uint64_t cuts = 0;  ///< Of the file, at the last write.
+  std::uint64_t truncations = 0;  ///< Of the file, at the last write.
 };
 
 /// What is known of a sharded file. Shared, as requests may outlast what their graph keeps.
@@ -79,7 +79,7 @@ struct FileState {
   const std::uint64_t block_size;
   /// The file's attributes as callers see them, when they were last seen.
   Iatt stat;
-  std::uint64_t cuts = 0;
+  std::uint64_t truncations = 0;
   /// A change of the sizes failed: copies may differ, and are made equal before they are read again.
   bool has_doubtful_sizes = false;
   /// Writers share it; who cuts the file, or appends, is alone.
@@ -106,27 +106,27 @@ struct FileState {
   bool has_timer = false;
   Mutex timing;
   /// The file has lost its last name; its mark, as far as that is known here, says that it is so long.
-  std::optional<std::uint64_t> marked_size;
+  std::optional<std::uint64_t> marker_size;
 
-  void note_unsynced(const InodePtr& shard, std::uint64_t index) {
-    unsynced[shard->gfid()] = {.inode = shard, .index = index, .cuts = cuts};
+  void record_unsynced(const InodePtr& shard, std::uint64_t index) {
+    unsynced[shard->gfid()] = {.inode = shard, .index = index, .truncations = truncations};
   }
-  void note_unknown_from(std::uint64_t index) {
+  void record_unknown_from(std::uint64_t index) {
     unknown_from = std::max<std::uint64_t>(1, std::min(index, unknown_from.value_or(index)));
   }
-  void note_loss(Errno code) {
+  void record_loss(Errno code) {
     ++losses;
     last_loss = code;
   }
-  Sizes sizes() const { return {.size = stat.size, .blocks = stat.blocks, .cuts = cuts}; }
+  Sizes sizes() const { return {.size = stat.size, .blocks = stat.blocks, .truncations = truncations}; }
   void set_sizes(const Sizes& sizes) {
     if (sizes.size != stat.size) ++size_changes;
     stat.size = sizes.size;
     stat.blocks = sizes.blocks;
-    cuts = sizes.cuts;
+    truncations = sizes.truncations;
   }
   /// The attributes of block 0 came.
-  void see(const Iatt& base) {
+  void observe(const Iatt& base) {
     if (!base.is_valid()) return;
     const Sizes known = sizes();
     stat = base;

@@ -23,7 +23,7 @@ std::string shard_name(const Gfid& file, std::uint64_t index) {
 
 std::string Sizes::encode() const {
   std::string xattr;
-  for (const std::uint64_t number : {size, std::uint64_t{0}, blocks, cuts})
+  for (const std::uint64_t number : {size, std::uint64_t{0}, blocks, truncations})
     append_number(xattr, number);
   return xattr;
 }
@@ -32,7 +32,7 @@ std::optional<Sizes> Sizes::parse(std::string_view xattr) {
   if (xattr.size() != 32) return std::nullopt;
   return Sizes{.size = read_number(xattr),
                .blocks = read_number(xattr.substr(16)),
-               .cuts = read_number(xattr.substr(24))};
+               .truncations = read_number(xattr.substr(24))};
 }
 
 std::string encode_block_size(std::uint64_t bytes) {
@@ -50,10 +50,10 @@ std::vector<Part> split(std::uint64_t offset, std::uint64_t size, std::uint64_t 
   std::vector<Part> parts;
   for (const std::uint64_t end = offset + size; offset < end;) {
     const std::uint64_t inside = offset % block_size;
-    const std::uint64_t share = std::min(end - offset, block_size - inside);
+    const std::uint64_t length = std::min(end - offset, block_size - inside);
     parts.push_back(
-        {.block = offset / block_size, .offset = inside, .size = share, .start = offset});
-    offset += share;
+        {.block = offset / block_size, .offset = inside, .size = length, .start = offset});
+    offset += length;
   }
   return parts;
 }

@@ -20,10 +20,10 @@ inline constexpr std::string_view own_prefix = "trusted.glusterfs.shard.";
 
 /// The directory of all shards, in the root, and the one below it for files whose shards must go.
 inline constexpr std::string_view directory_name = ".shard";
-inline constexpr std::string_view marks_name = ".remove_me";
+inline constexpr std::string_view markers_name = ".remove_me";
 inline constexpr Gfid directory_gfid{.bytes = {0xbe, 0x31, 0x86, 0x38, 0xe8, 0xa0, 0x4c, 0x6d, 0x97,
                                                0x7d, 0x7a, 0x93, 0x7a, 0xa8, 0x48, 0x06}};
-inline constexpr Gfid marks_gfid{.bytes = {0x77, 0xdd, 0x5a, 0x45, 0xdb, 0xf5, 0x45, 0x92, 0xb3,
+inline constexpr Gfid markers_gfid{.bytes = {0x77, 0xdd, 0x5a, 0x45, 0xdb, 0xf5, 0x45, 0x92, 0xb3,
                                            0x1b, 0xb4, 0x40, 0x38, 0x23, 0x02, 0xe9}};
 
 /// Name of the shard that is block `index` of the file; block 0 is the file itself.
@@ -34,7 +34,7 @@ struct Sizes {
   std::uint64_t size = 0;    ///< Bytes.
   std::uint64_t blocks = 0;  ///< Of 512 bytes, in all shards.
   /// How often it got shorter: shards that were there before may have gone. Ashlar's own; GlusterFS leaves it alone.
-  std::uint64_t cuts = 0;
+  std::uint64_t truncations = 0;
 
   /// Also differences, as two's complement.
   std::string encode() const;

@@ -14,7 +14,7 @@ Result<Lookup::Reply> Shard::handle(Call& call, Lookup& op) {
   Result<Lookup::Reply> reply = next(call, op);
   drop_own(op.xdata);
   if (!reply) return reply;
-  TRY(const FileStatePtr state, note(reply->stat, reply->xdata, asked));
+  TRY(const FileStatePtr state, update_state(reply->stat, reply->xdata, asked));
   drop_own(reply->xdata);
   if (!state) return reply;
   reply->stat = state->stat;
@@ -32,7 +32,7 @@ Result<StatReply> Shard::stat(Call& call, F& op) {
   Result<StatReply> reply = next(call, op);
   drop_own(op.xdata);
   if (!reply) return reply;
-  TRY(const FileStatePtr state, note(reply->stat, reply->xdata, asked));
+  TRY(const FileStatePtr state, update_state(reply->stat, reply->xdata, asked));
   drop_own(reply->xdata);
   if (state) reply->stat = state->stat;
   return reply;
@@ -74,7 +74,7 @@ Result<Readdirp::Reply> Shard::handle(Call& call, Readdirp& op) {
   if (!reply) return reply;
   for (DirEntry& entry : reply->entries) {
     if (entry.dict.contains(block_size_key)) {
-      if (const Result<FileStatePtr> state = note(entry.stat, entry.dict, asked); state && *state)
+      if (const Result<FileStatePtr> state = update_state(entry.stat, entry.dict, asked); state && *state)
         entry.stat = (*state)->stat;
       else
         entry.stat = {};  // whoever looks it up hears why
@@ -109,16 +109,16 @@ Result<Create::Reply> Shard::handle(Call& call, Create& op) {
   copy.xdata = with_sizes(op.xdata);
   TRY(Create::Reply reply, next(call, copy));
   if (reply.stat.gfid == op.xdata.get_gfid(keys::gfid_req)) {
-    TRY(const FileStatePtr state, note(reply.stat, copy.xdata, sizes_.changes()));
+    TRY(const FileStatePtr state, update_state(reply.stat, copy.xdata, sizes_.changes()));
     if (state) state->unknown_from.reset();
-    show(reply.stat);
+    to_logical_stat(reply.stat);
     reply.fd = for_callers(std::move(reply.fd), op.flags);
     return reply;
   }
   Open open{.loc = Loc::of(inodes().intern(reply.stat)), .flags = op.flags & ~(O_CREAT | O_EXCL)};
   TRY(Open::Reply opened, handle(call, open));
   reply.fd = std::move(opened.fd);
-  show(reply.stat);
+  to_logical_stat(reply.stat);
   return reply;
 }
 
@@ -129,8 +129,8 @@ Result<Mknod::Reply> Shard::handle(Call& call, Mknod& op) {
   Mknod copy = op;
   copy.xdata = with_sizes(op.xdata);
   TRY(Mknod::Reply reply, next(call, copy));
-  TRY_VOID(note(reply.stat, copy.xdata, sizes_.changes()));
-  show(reply.stat);
+  TRY_VOID(update_state(reply.stat, copy.xdata, sizes_.changes()));
+  to_logical_stat(reply.stat);
   return reply;
 }
 
@@ -153,9 +153,9 @@ Result<Open::Reply> Shard::handle(Call& call, Open& op) {
 // --- Names that go ------------------------------------------------------------------------------
 
 /// The file may still be open, and grow: its mark must then cover more.
-void Shard::note_removal(const Removals::Name& name) {
+void Shard::record_removal(const Removals::Name& name) {
   if (!name.inode || !name.is_last) return;
-  if (const FileStatePtr state = known(name.inode->gfid())) state->marked_size = name.marked_size;
+  if (const FileStatePtr state = known(name.inode->gfid())) state->marker_size = name.marker_size;
 }
 
 Result<Removals::Name> Shard::begin_removal(const Call& call, const Loc& loc) {
@@ -169,7 +169,7 @@ Result<Removals::Name> Shard::begin_removal(const Call& call, const Loc& loc) {
 Result<Unlink::Reply> Shard::handle(Call& call, Unlink& op) {
   TRY(const Removals::Name name, begin_removal(call, op.loc));
   Result<Unlink::Reply> reply = next(call, op);
-  if (reply) note_removal(name);
+  if (reply) record_removal(name);
   removals_.end(call, name);
   return reply;
 }
@@ -179,8 +179,8 @@ Result<Rename::Reply> Shard::handle(Call& call, Rename& op) {
   TRY(const Removals::Name name, begin_removal(call, op.to));
   Result<Rename::Reply> reply = next(call, op);
   if (reply) {
-    note_removal(name);
-    show(reply->stat);
+    record_removal(name);
+    to_logical_stat(reply->stat);
   }
   removals_.end(call, name);
   return reply;

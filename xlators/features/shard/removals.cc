@@ -14,9 +14,9 @@ constexpr Nanos pause_min = std::chrono::seconds(2), pause_max = std::chrono::se
 constexpr Nanos idle_pause_max = std::chrono::minutes(4);
 /// A mark for a file that has its name still, after so long, was left by a client that died. Longer than a brick takes to remove
 /// a file that others have locked, and to notice that the client is dead.
-constexpr Nanos mark_age = std::chrono::seconds(150);
+constexpr Nanos marker_age_max = std::chrono::seconds(150);
 
-Dict marks_xattrs(std::uint64_t block_size, std::uint64_t size) {
+Dict marker_xattrs(std::uint64_t block_size, std::uint64_t size) {
   Dict xattrs;
   xattrs.set_bytes(block_size_key, encode_block_size(block_size));
   xattrs.set_bytes(sizes_key, Sizes{.size = size}.encode());
@@ -74,10 +74,10 @@ Result<Removals::Name> Removals::begin(const Call& caller, const Loc& loc,
     if (!seen) return name;
     name.inode = owner_.inodes().intern(seen->stat);
     name.is_last = seen->links <= 1;
-    name.marked_size = seen->block_size;
+    name.marker_size = seen->block_size;
     // Block 0 is all of it, and nobody can add more.
     if (seen->covered() <= seen->block_size && !(name.is_last && seen->is_open)) return name;
-    const Result<bool> marked = lock_and_mark(caller, loc, hold_size, name);
+    const Result<bool> marked = lock_and_add_marker(caller, loc, hold_size, name);
     if (marked && *marked) return name;
     name.size.reset();
     end(caller, name);
@@ -88,7 +88,7 @@ Result<Removals::Name> Removals::begin(const Call& caller, const Loc& loc,
 
 /// Two clients may take away one of two last names each: each one looks under the file's lock.
 /// False: the name leads to another file by now.
-Result<bool> Removals::lock_and_mark(const Call& caller, const Loc& loc, const HoldSize& hold_size,
+Result<bool> Removals::lock_and_add_marker(const Call& caller, const Loc& loc, const HoldSize& hold_size,
                                      Name& name) {
   name.owner = LkOwner::from_number(owner_.lane().random());
   // Both locks lie on one subvolume. While that is away nobody can make the file longer; at worst, when two of its
@@ -104,27 +104,27 @@ Result<bool> Removals::lock_and_mark(const Call& caller, const Loc& loc, const H
   if (!seen || seen->stat.gfid != name.inode->gfid()) return false;
   name.is_last = seen->links <= 1;
   if (!name.is_last || seen->covered() <= seen->block_size) return true;
-  Result<Void> locked = lock_mark(name.inode->gfid(), name.owner, EntrylkCmd::lock);
+  Result<Void> locked = lock_marker(name.inode->gfid(), name.owner, EntrylkCmd::lock);
   if (!locked && is_absent(locked.error().code)) {
     TRY_VOID(make_directories(caller));
-    locked = lock_mark(name.inode->gfid(), name.owner, EntrylkCmd::lock);
+    locked = lock_marker(name.inode->gfid(), name.owner, EntrylkCmd::lock);
   }
   TRY_VOID(locked);
-  name.is_mark_locked = true;
-  name.marked_size = seen->covered();
-  TRY_VOID(mark(caller, name.inode->gfid(), seen->block_size, seen->covered()));
+  name.is_marker_locked = true;
+  name.marker_size = seen->covered();
+  TRY_VOID(add_marker(caller, name.inode->gfid(), seen->block_size, seen->covered()));
   return true;
 }
 
 void Removals::end(const Call&, const Name& name) {
-  if (!name.is_locked && !name.is_mark_locked) return;
+  if (!name.is_locked && !name.is_marker_locked) return;
   Shield shield;
   const auto check = [&](const Result<Void>& unlocked) {
     if (!unlocked && !is_absent(unlocked.error().code))
       log_.debug("<gfid:{}>: cannot unlock: {}", name.inode->gfid().text(),
                  describe(unlocked.error()));
   };
-  if (name.is_mark_locked) check(lock_mark(name.inode->gfid(), name.owner, EntrylkCmd::unlock));
+  if (name.is_marker_locked) check(lock_marker(name.inode->gfid(), name.owner, EntrylkCmd::unlock));
   if (name.is_locked) check(lock_file(name, EntrylkCmd::unlock));
   wake();
 }
@@ -140,9 +140,9 @@ Result<Void> Removals::lock_file(const Name& name, EntrylkCmd cmd) {
   return send_lock(owner_, call, op);
 }
 
-Result<Void> Removals::lock_mark(const Gfid& file, const LkOwner& owner, EntrylkCmd cmd) {
+Result<Void> Removals::lock_marker(const Gfid& file, const LkOwner& owner, EntrylkCmd cmd) {
   Call call{.lk_owner = owner};
-  Entrylk op{.loc = Loc::of(marks()),
+  Entrylk op{.loc = Loc::of(markers()),
              .volume = owner_.name(),
              .basename = file.text(),
              .cmd = cmd,
@@ -152,22 +152,22 @@ Result<Void> Removals::lock_mark(const Gfid& file, const LkOwner& owner, Entrylk
 
 Result<Void> Removals::make_directories(const Call& caller) {
   TRY_VOID(store_.make_directory(caller, owner_.inodes().root(), directory_name, directory_gfid));
-  return store_.make_directory(caller, store_.directory(), marks_name, marks_gfid);
+  return store_.make_directory(caller, store_.directory(), markers_name, markers_gfid);
 }
 
-Result<Void> Removals::mark(const Call& caller, const Gfid& file, std::uint64_t block_size,
+Result<Void> Removals::add_marker(const Call& caller, const Gfid& file, std::uint64_t block_size,
                             std::uint64_t size) {
-  Result<Void> written = write_mark(caller, file, block_size, size);
+  Result<Void> written = write_marker(caller, file, block_size, size);
   wake();  // after a failure some brick may have it, too
   return written;
 }
 
-Result<Void> Removals::write_mark(const Call& caller, const Gfid& file, std::uint64_t block_size,
+Result<Void> Removals::write_marker(const Call& caller, const Gfid& file, std::uint64_t block_size,
                                   std::uint64_t size) {
-  const Loc loc = Loc::of(marks(), file.text());
+  const Loc loc = Loc::of(markers(), file.text());
   for (bool is_again = false;; is_again = true) {
     Call call = as_root(caller);
-    Mknod op{.loc = loc, .mode = S_IFREG, .umask = 0644, .xdata = marks_xattrs(block_size, size)};
+    Mknod op{.loc = loc, .mode = S_IFREG, .umask = 0644, .xdata = marker_xattrs(block_size, size)};
     op.xdata.set_gfid(keys::gfid_req, owner_.lane().new_gfid());
     op.xdata.set_int(keys::internal_fop, 1);
     const Result<Mknod::Reply> made = owner_.next(call, op);
@@ -190,7 +190,7 @@ Result<Void> Removals::write_mark(const Call& caller, const Gfid& file, std::uin
   if (marked && marked->size >= size) return Void{};
   Xattrop change{.loc = Loc::of(owner_.inodes().intern(found.stat)),
                  .flags = XattropFlags::get_and_set,
-                 .dict = marks_xattrs(block_size, size)};
+                 .dict = marker_xattrs(block_size, size)};
   TRY_VOID(owner_.next(call, change));
   return Void{};
 }
@@ -214,7 +214,7 @@ void Removals::work() {
     const Result<std::vector<Gfid>> files = list();
     std::size_t left = files ? files->size() : 1;
     if (!files)
-      log_.debug("cannot list {}/{}: {}", directory_name, marks_name, describe(files.error()));
+      log_.debug("cannot list {}/{}: {}", directory_name, markers_name, describe(files.error()));
     for (std::size_t i = 0; files && i < files->size() && !this_fiber::stopping(); ++i) {
       const Result<bool> removed = remove_shards_of((*files)[i]);
       if (removed && *removed) --left;
@@ -232,11 +232,11 @@ Result<std::vector<Gfid>> Removals::list() {
   std::vector<Gfid> files;
   Call call = caller_flags::for_housekeeping();
   // By its name, which heals it on bricks that lack it.
-  Lookup look{.loc = Loc::of(store_.directory(), marks_name)};
+  Lookup look{.loc = Loc::of(store_.directory(), markers_name)};
   const Result<Lookup::Reply> found = owner_.next(call, look);
   if (!found && is_absent(found.error().code)) return files;
   if (!found) return std::unexpected(found.error());
-  TRY_VOID(store_.for_each_name(call, marks(), [&](std::string_view name) {
+  TRY_VOID(store_.for_each_name(call, markers(), [&](std::string_view name) {
     if (const auto gfid = Gfid::parse(name)) files.push_back(*gfid);
   }));
   return files;
@@ -245,28 +245,28 @@ Result<std::vector<Gfid>> Removals::list() {
 /// False: it must wait. Suspends
 Result<bool> Removals::remove_shards_of(const Gfid& file) {
   const LkOwner owner = LkOwner::from_number(owner_.lane().random());
-  const Result<Void> locked = lock_mark(file, owner, EntrylkCmd::lock_nb);
+  const Result<Void> locked = lock_marker(file, owner, EntrylkCmd::lock_nb);
   if (!locked && locked.error() == Errno::again) return false;  // another client is at it
   TRY_VOID(locked);
   Result<bool> removed = remove_locked(file);
   Shield shield;
-  if (const auto unlocked = lock_mark(file, owner, EntrylkCmd::unlock); !unlocked)
+  if (const auto unlocked = lock_marker(file, owner, EntrylkCmd::unlock); !unlocked)
     log_.debug("cannot unlock the mark of <gfid:{}>: {}", file.text(), describe(unlocked.error()));
   return removed;
 }
 
 Result<bool> Removals::remove_locked(const Gfid& file) {
   Call call = caller_flags::for_housekeeping();
-  const Loc loc = Loc::of(marks(), file.text());
-  TRY(const std::optional<Seen> mark, look(call, loc));
-  if (!mark) return true;
+  const Loc loc = Loc::of(markers(), file.text());
+  TRY(const std::optional<Seen> marker, look(call, loc));
+  if (!marker) return true;
   TRY(const std::optional<Iatt> base, base_of(file));
   if (base) {
     const Nanos now = owner_.lane().now();
     const Nanos since = kept_since_.try_emplace(file, now).first->second;
-    if (base->nlink == 0 || now - since < mark_age) return false;
+    if (base->nlink == 0 || now - since < marker_age_max) return false;
   } else {
-    const std::uint64_t last = last_block(mark->sizes.size, mark->block_size);
+    const std::uint64_t last = last_block(marker->sizes.size, marker->block_size);
     if (last > 0) TRY_VOID(store_.remove(call, file, 1, last, at_once_));
     ++removed_files_;
   }

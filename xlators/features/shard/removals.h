@@ -26,8 +26,8 @@ class Removals {
   struct Name {
     InodePtr inode;  ///< Null: no sharded file has the name.
     bool is_last = false;
-    std::uint64_t marked_size = 0;  ///< Bytes of the file whose shards the mark covers.
-    bool is_locked = false, is_mark_locked = false;
+    std::uint64_t marker_size = 0;  ///< Bytes of the file whose shards the mark covers.
+    bool is_locked = false, is_marker_locked = false;
     LkOwner owner;
     std::optional<SizeKeeper::Hold> size;
   };
@@ -38,7 +38,7 @@ class Removals {
   void end(const Call& caller, const Name& name);
   /// Leaves a mark that covers so many bytes at least. The size is held.
   /// Suspends; cost 2 round trips, 3 to change it
-  Result<Void> mark(const Call& caller, const Gfid& file, std::uint64_t block_size,
+  Result<Void> add_marker(const Call& caller, const Gfid& file, std::uint64_t block_size,
                     std::uint64_t size);
 
   /// The volume is there: shards that were left are removed from now on.
@@ -62,14 +62,14 @@ class Removals {
     }
   };
   Result<std::optional<Seen>> look(const Call& caller, const Loc& loc);
-  Result<bool> lock_and_mark(const Call& caller, const Loc& loc, const HoldSize& hold_size,
+  Result<bool> lock_and_add_marker(const Call& caller, const Loc& loc, const HoldSize& hold_size,
                              Name& name);
   Result<Void> lock_file(const Name& name, EntrylkCmd cmd);
-  Result<Void> lock_mark(const Gfid& file, const LkOwner& owner, EntrylkCmd cmd);
+  Result<Void> lock_marker(const Gfid& file, const LkOwner& owner, EntrylkCmd cmd);
   Result<Void> make_directories(const Call& caller);
-  Result<Void> write_mark(const Call& caller, const Gfid& file, std::uint64_t block_size,
+  Result<Void> write_marker(const Call& caller, const Gfid& file, std::uint64_t block_size,
                           std::uint64_t size);
-  InodePtr marks() const { return owner_.inodes().intern(marks_gfid, S_IFDIR); }
+  InodePtr markers() const { return owner_.inodes().intern(markers_gfid, S_IFDIR); }
 
   void wake();
   void work();

@@ -33,7 +33,7 @@ void Shard::notify(Xlator& from, const Event& event) {
   if (const auto* waits = std::get_if<EntrylkContention>(&event);
       waits && waits->domain == sizes_.domain()) {
     const FileStatePtr state = known(Gfid::parse(waits->name).value_or(Gfid::null()));
-    if (state) SizeKeeper::let_go(*state);
+    if (state) SizeKeeper::request_release(*state);
     return;
   }
   Xlator::notify(from, event);
@@ -64,7 +64,7 @@ void Shard::dump(StateDump& out) const {
 
 /// errors  perm: the shards of files are nobody's business
 Result<Void> Shard::refuse_own(const Loc& loc) const {
-  const auto is_own = [](const Gfid& gfid) { return gfid == directory_gfid || gfid == marks_gfid; };
+  const auto is_own = [](const Gfid& gfid) { return gfid == directory_gfid || gfid == markers_gfid; };
   const bool is_top = loc.parent && loc.parent->is_root() && loc.name == directory_name;
   if (is_top || is_own(loc.gfid()) || is_own(loc.pargfid())) return raise(Errno::perm);
   return Void{};
@@ -104,7 +104,7 @@ FileStatePtr Shard::known(const Gfid& gfid) const {
 
 /// Attributes came with the answer to ask_for_own. Null: not sharded.
 /// errors  io: the xattrs on the brick are damaged
-Result<FileStatePtr> Shard::note(const Iatt& stat, const Dict& xattrs, std::uint64_t asked) {
+Result<FileStatePtr> Shard::update_state(const Iatt& stat, const Dict& xattrs, std::uint64_t asked) {
   if (!stat.is_valid() || !stat.is_regular()) return FileStatePtr();
   const InodePtr inode = inodes().intern(stat);
   KnownFile& file = inode->slots().get_or_make<KnownFile>(index());
@@ -118,8 +118,8 @@ Result<FileStatePtr> Shard::note(const Iatt& stat, const Dict& xattrs, std::uint
                              stat.gfid.text(), own_prefix));
   if (!file.state) file.state = std::make_shared<FileState>(*block_size);
   FileState& state = *file.state;
-  state.see(stat);
-  sizes_.see(state, *sizes, asked);
+  state.observe(stat);
+  sizes_.observe(state, *sizes, asked);
   return file.state;
 }
 
@@ -133,7 +133,7 @@ Result<FileStatePtr> Shard::state_of(const Call& caller, const InodePtr& inode, 
   const std::uint64_t asked = sizes_.changes();
   TRY(const Fstat::Reply reply, next(call, op));
   inode->set_type(reply.stat.mode);
-  return note(reply.stat, reply.xdata, asked);
+  return update_state(reply.stat, reply.xdata, asked);
 }
 
 /// The fd as those below know it.
@@ -165,7 +165,7 @@ Result<File> Shard::file_of(const Call& call, const InodePtr& inode) {
 // --- Replies ------------------------------------------------------------------------------------
 
 /// Attributes of a file as it is now: with the size of all its blocks.
-void Shard::show(Iatt& stat) const {
+void Shard::to_logical_stat(Iatt& stat) const {
   if (!stat.is_valid() || !stat.is_regular()) return;
   const InodePtr inode = inodes().find(stat.gfid);
   const KnownFile* file = inode ? inode->slots().get<KnownFile>(index()) : nullptr;
@@ -175,13 +175,13 @@ void Shard::show(Iatt& stat) const {
     stat = {};
     stat.gfid = gfid;
   } else if (file->state) {
-    file->state->see(stat);
+    file->state->observe(stat);
     stat = file->state->stat;
   }
 }
 
 /// The same, of a moment ago.
-void Shard::show_before(Iatt& stat) const {
+void Shard::to_logical_prestat(Iatt& stat) const {
   if (const FileStatePtr state = known(stat.gfid)) {
     stat.size = state->stat.size;
     stat.blocks = state->stat.blocks;

@@ -67,12 +67,12 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<File> file_of(const Call& call, const FdPtr& fd);
   Result<File> file_of(const Call& call, const InodePtr& inode);
   Result<FileStatePtr> state_of(const Call& call, const InodePtr& inode, const FdPtr& fd);
-  Result<FileStatePtr> note(const Iatt& stat, const Dict& xattrs, std::uint64_t asked);
+  Result<FileStatePtr> update_state(const Iatt& stat, const Dict& xattrs, std::uint64_t asked);
   FileStatePtr known(const Gfid& gfid) const;
   static void ask_for_own(Dict& xdata);
   static void drop_own(Dict& xdata);
-  void show(Iatt& stat) const;
-  void show_before(Iatt& stat) const;
+  void to_logical_stat(Iatt& stat) const;
+  void to_logical_prestat(Iatt& stat) const;
   /// What is about block 0, or about no file at all.
   template <class F>
   Result<typename F::Reply> pass(Call& call, F& op) {
@@ -81,8 +81,8 @@ class Shard final : public EveryFopXlator<Shard> {
     Result<typename F::Reply> reply = next(call, op);
     if constexpr (FdFop<F>) op.fd = std::move(given);
     if (!reply) return reply;
-    if constexpr (requires { reply->prestat; }) show_before(reply->prestat);
-    if (Iatt* shown = attributes_in(*reply)) show(*shown);
+    if constexpr (requires { reply->prestat; }) to_logical_prestat(reply->prestat);
+    if (Iatt* shown = attributes_in(*reply)) to_logical_stat(*shown);
     return reply;
   }
   template <class F>
@@ -104,7 +104,7 @@ class Shard final : public EveryFopXlator<Shard> {
   FdPtr for_callers(FdPtr fd, std::int32_t flags) const;
   Dict with_sizes(const Dict& xdata) const;
   Result<Removals::Name> begin_removal(const Call& call, const Loc& loc);
-  void note_removal(const Removals::Name& name);
+  void record_removal(const Removals::Name& name);
 
   // --- attributes.cc
   Result<Setattr::Reply> handle(Call& call, Setattr& op);
@@ -117,7 +117,7 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<Fsetxattr::Reply> handle(Call& call, Fsetxattr& op);
   Result<Removexattr::Reply> handle(Call& call, Removexattr& op);
   Result<Fremovexattr::Reply> handle(Call& call, Fremovexattr& op);
-  void note_written(const Call& call, const File& file);
+  void record_write_time(const Call& call, const File& file);
   Result<Void> store_times(const InodePtr& inode, const FileStatePtr& state);
 
   // --- data.cc
@@ -125,14 +125,14 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<Write::Reply> handle(Call& call, Write& op);
   Result<Flush::Reply> handle(Call& call, Flush& op);
   Result<CopyFileRange::Reply> handle(Call& call, CopyFileRange& op);
-  struct Piece {
+  struct Segment {
     Part part;
     Payload data;  ///< Short: a hole, or the file's end, follows.
     bool is_read = false;
   };
-  Result<Void> read_pieces(const Call& call, const File& file, const Read& op,
-                           std::vector<Piece>& pieces, bool asks_size);
-  Result<Payload> read_piece(const Call& call, const File& file, const Read& op, const Part& part);
+  Result<Void> read_segments(const Call& call, const File& file, const Read& op,
+                           std::vector<Segment>& segments, bool asks_size);
+  Result<Payload> read_segment(const Call& call, const File& file, const Read& op, const Part& part);
   Result<std::uint32_t> admit_shard(const Call& call, const File& file, std::uint64_t block,
                                     const SizeKeeper::Hold* held);
   Result<Write::Reply> write_part(const Call& call, const File& file, const Write& op,
@@ -140,7 +140,7 @@ class Shard final : public EveryFopXlator<Shard> {
                                   const SizeKeeper::Hold* held);
   Result<Write::Reply> write_at(const Call& call, const File& file, const Write& op,
                                 std::uint64_t offset, const SizeKeeper::Hold* held);
-  void mark_again(const Call& call, const FdPtr& fd);
+  void renew_marker(const Call& call, const FdPtr& fd);
   Result<Write::Reply> write(Call& call, Write& op);
   Result<Void> cover_growth(const Call& call, const File& file, std::uint64_t end);
 
@@ -161,8 +161,8 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<Zerofill::Reply> handle(Call& call, Zerofill& op);
   Result<Seek::Reply> handle(Call& call, Seek& op);
   template <class F>
-  Result<PrePostReply> cut(Call& call, F& op, const File& file);
-  Result<std::int64_t> cut_shards(const Call& call, const File& file, std::uint64_t size,
+  Result<PrePostReply> truncate_file(Call& call, F& op, const File& file);
+  Result<std::int64_t> truncate_shards(const Call& call, const File& file, std::uint64_t size,
                                   std::uint64_t last);
   template <class F>
   Result<PrePostReply> change_range(Call& call, F& op, bool keeps_size);

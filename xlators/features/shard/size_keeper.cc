@@ -11,7 +11,7 @@ namespace ashlar::shard {
 namespace {
 
 /// An idle lock is kept for so long.
-constexpr Nanos linger = std::chrono::seconds(1);
+constexpr Nanos idle_timeout = std::chrono::seconds(1);
 /// A lock is given back after so long in any case: it may have been lost with a connection, and
 /// bricks need not tell that somebody waits.
 constexpr Nanos held_max = std::chrono::seconds(10);
@@ -58,16 +58,16 @@ Result<Void> SizeKeeper::take(const Call&, const File& file) {
   state.size_lock.is_held = true;
   state.size_lock.is_size_known = state.size_lock.is_due = false;
   state.size_lock.since = owner_.lane().now();
-  nursery_.spawn([this, inode = file.inode, shared = file.state] { keep(inode, shared); });
+  nursery_.spawn([this, inode = file.inode, shared = file.state] { release_when_idle(inode, shared); });
   return Void{};
 }
 
 /// Gives the lock back when it is due, or nobody has used it for a while.
-void SizeKeeper::keep(const InodePtr& inode, const FileStatePtr& state) {
+void SizeKeeper::release_when_idle(const InodePtr& inode, const FileStatePtr& state) {
   SizeLock& lock = state->size_lock;
   for (bool is_over = false; !is_over;) {
     Nanos end = lock.since + held_max;
-    if (lock.users == 0) end = std::min(end, lock.last_use + linger);
+    if (lock.users == 0) end = std::min(end, lock.last_use + idle_timeout);
     is_over = lock.is_due || owner_.lane().now() >= end || lock.changed.wait(end) == Wake::canceled;
   }
   Shield shield;
@@ -87,12 +87,12 @@ void SizeKeeper::unlock(const InodePtr& inode, FileState& state) {
 // --- Sizes --------------------------------------------------------------------------------------
 
 /// A shard that another client has removed must not be read by its gfid: a replica that missed it has it still.
-void SizeKeeper::take_over(FileState& state, const Sizes& sizes, std::uint64_t own_cuts) {
-  if (sizes.cuts != state.cuts + own_cuts) store_.forget_all(state.stat.gfid);
+void SizeKeeper::adopt_sizes(FileState& state, const Sizes& sizes, std::uint64_t own_truncations) {
+  if (sizes.truncations != state.truncations + own_truncations) store_.forget_all(state.stat.gfid);
   state.set_sizes(sizes);
 }
 
-Result<Void> SizeKeeper::learn(const Call& caller, const File& file) {
+Result<Void> SizeKeeper::ensure_size_known(const Call& caller, const File& file) {
   SizeLock& lock = file.state->size_lock;
   if (lock.is_size_known) return Void{};
   TRY_VOID(refresh(caller, file));
@@ -101,7 +101,7 @@ Result<Void> SizeKeeper::learn(const Call& caller, const File& file) {
 }
 
 /// Replicate makes copies equal that may differ before anything is added, be it nothing, and then wants to be asked again.
-Result<Void> SizeKeeper::settle(const Call& caller, const File& file) {
+Result<Void> SizeKeeper::resolve_doubtful_sizes(const Call& caller, const File& file) {
   constexpr int attempts_max = 3;
   for (int attempt = 1; file.state->has_doubtful_sizes; ++attempt) {
     Call call = as_root(caller);
@@ -117,7 +117,7 @@ Result<Void> SizeKeeper::settle(const Call& caller, const File& file) {
 }
 
 Result<Void> SizeKeeper::refresh(const Call& caller, const File& file) {
-  TRY_VOID(settle(caller, file));
+  TRY_VOID(resolve_doubtful_sizes(caller, file));
   const std::uint64_t asked = changes_;
   Call call = as_root(caller);
   Fstat op{.fd = file.fd};
@@ -129,14 +129,14 @@ Result<Void> SizeKeeper::refresh(const Call& caller, const File& file) {
     return fail(Errno::io, owner_.name(),
                 "<gfid:" + file.gfid().text() + "> has no valid xattr " +
                     std::string(sizes_key.text) + "; restore it on its brick");
-  file.state->see(reply.stat);
-  if (reply.stat.nlink == 0 && !file.state->marked_size) file.state->marked_size = 0;
+  file.state->observe(reply.stat);
+  if (reply.stat.nlink == 0 && !file.state->marker_size) file.state->marker_size = 0;
   file.state->reach = parse_block_size(reply.xdata.get_bytes(reach_key).value_or("")).value_or(0);
-  see(*file.state, *sizes, asked);
+  observe(*file.state, *sizes, asked);
   return Void{};
 }
 
-Result<Void> SizeKeeper::note_reach(const Call& caller, const File& file, std::uint64_t last) {
+Result<Void> SizeKeeper::store_reach(const Call& caller, const File& file, std::uint64_t last) {
   Call call = as_root(caller);
   Fsetxattr op{.fd = file.fd};
   op.dict.set_bytes(reach_key, encode_block_size(last));
@@ -150,13 +150,13 @@ Result<Void> SizeKeeper::reach(const Call& caller, const File& file, std::uint64
   FileState& state = *file.state;
   if (last <= last_block(state.stat.size, state.block_size)) return Void{};
   std::lock_guard turn(state.reaching);
-  TRY_VOID(learn(caller, file));
+  TRY_VOID(ensure_size_known(caller, file));
   if (last <= std::max(state.reach, last_block(state.stat.size, state.block_size))) return Void{};
-  return note_reach(caller, file, last);
+  return store_reach(caller, file, last);
 }
 
-Result<Void> SizeKeeper::draw_back(const Call& caller, const File& file, std::uint64_t last) {
-  return file.state->reach > last ? note_reach(caller, file, last) : Void{};
+Result<Void> SizeKeeper::lower_reach(const Call& caller, const File& file, std::uint64_t last) {
+  return file.state->reach > last ? store_reach(caller, file, last) : Void{};
 }
 
 Result<Void> SizeKeeper::add(const Call& caller, const File& file, std::int64_t bytes,
@@ -169,7 +169,7 @@ Result<Void> SizeKeeper::add(const Call& caller, const File& file, std::int64_t 
     Fxattrop op{.fd = file.fd, .flags = XattropFlags::add64};
     const Sizes change{.size = static_cast<std::uint64_t>(bytes),
                        .blocks = static_cast<std::uint64_t>(blocks),
-                       .cuts = bytes < 0 ? 1u : 0u};
+                       .truncations = bytes < 0 ? 1u : 0u};
     op.dict.set_bytes(sizes_key, change.encode());
     op.xdata.set_int(counter_keys::was_read, 1);
     ++changes_;
@@ -182,7 +182,7 @@ Result<Void> SizeKeeper::add(const Call& caller, const File& file, std::int64_t 
     }
     const auto sizes = Sizes::parse(reply->dict.get_bytes(sizes_key).value_or(""));
     if (!sizes) return fail(Errno::io, owner_.name(), "a brick does not tell a file's new size");
-    take_over(state, *sizes, change.cuts);
+    adopt_sizes(state, *sizes, change.truncations);
     if (!state.size_lock.is_held || bytes == 0 || sizes->size == expected) break;
     // Distribute repeats what met the end of the file's move to another subvolume: the xattr may
     // have gone there with the addition in it.
@@ -209,13 +209,13 @@ Result<Void> SizeKeeper::set(const Call& caller, const File& file, std::uint64_t
         !added && (added.error() == Errno::notconn || added.error() == Errno::again);
     if (!may_repeat || attempt == attempts_max) return added;
     TRY_VOID(lock(file.inode, state, EntrylkCmd::lock));
-    TRY_VOID(learn(caller, file));
+    TRY_VOID(ensure_size_known(caller, file));
     blocks = 0;  // at worst they are not counted
   }
 }
 
 /// One request for all that `count` has. A file that another client has cut shows it in the answer.
-Result<Void> SizeKeeper::tell(const Call& caller, const File& file, const Count& count) {
+Result<Void> SizeKeeper::commit_count(const Call& caller, const File& file, const Count& count) {
   const FileState& state = *file.state;
   if (state.size_lock.is_held && state.size_lock.is_size_known && count.end > state.stat.size)
     return set(caller, file, count.end, count.blocks);
@@ -237,7 +237,7 @@ Result<Void> SizeKeeper::count(const Call& caller, const File& file, std::uint64
     std::lock_guard turn(state.counting);
     if (!mine->outcome) {
       state.next_count.reset();  // it is this one: only who counts it takes it away
-      mine->outcome = tell(caller, file, *mine);
+      mine->outcome = commit_count(caller, file, *mine);
     }
   }
   TRY_VOID(*mine->outcome);
@@ -247,7 +247,7 @@ Result<Void> SizeKeeper::count(const Call& caller, const File& file, std::uint64
     TRY(own, hold(caller, file));
     held = &*own;
   }
-  TRY_VOID(learn(caller, file));
+  TRY_VOID(ensure_size_known(caller, file));
   if (end <= state.stat.size) return Void{};
   return count(caller, file, end, 0, held);
 }

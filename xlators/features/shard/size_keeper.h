@@ -42,21 +42,21 @@ class SizeKeeper {
   /// Asks the bricks for size and attributes. Suspends; cost 1 round trip, after a change that failed 2
   Result<Void> refresh(const Call& caller, const File& file);
   /// For who holds the size. Suspends; cost 0 when it is known, else 1 round trip
-  Result<Void> learn(const Call& caller, const File& file);
+  Result<Void> ensure_size_known(const Call& caller, const File& file);
   /// Notes that there may be shards up to block `last` from now on, before the file is so long. The size is held.
   /// Suspends; cost 0, or 1 round trip for a new block
   Result<Void> reach(const Call& caller, const File& file, std::uint64_t last);
   /// The same when there are none any more behind block `last`.
-  Result<Void> draw_back(const Call& caller, const File& file, std::uint64_t last);
+  Result<Void> lower_reach(const Call& caller, const File& file, std::uint64_t last);
   /// A brick told the sizes; `asked` is what changes() was when it was asked.
-  void see(FileState& state, const Sizes& sizes, std::uint64_t asked) {
+  void observe(FileState& state, const Sizes& sizes, std::uint64_t asked) {
     const SizeLock& lock = state.size_lock;
     // Who holds the size knows better than an answer that his own changes have overtaken. What clients
     // of GlusterFS do meanwhile, only the bricks tell.
     if (lock.is_held && lock.is_size_known && asked != changes_) return;
     if (sizes.size != state.stat.size)
-      state.note_unknown_from(std::min(sizes.size, state.stat.size) / state.block_size);
-    take_over(state, sizes, 0);
+      state.record_unknown_from(std::min(sizes.size, state.stat.size) / state.block_size);
+    adopt_sizes(state, sizes, 0);
   }
   /// Grows when this client begins or ends to change a size.
   std::uint64_t changes() const { return changes_; }
@@ -70,7 +70,7 @@ class SizeKeeper {
   Result<Void> set(const Call& caller, const File& file, std::uint64_t size, std::int64_t blocks);
 
   /// The lock is given back once nobody here uses it.
-  static void let_go(FileState& state) {
+  static void request_release(FileState& state) {
     state.size_lock.is_due = true;
     state.size_lock.changed.notify_all();
   }
@@ -80,13 +80,13 @@ class SizeKeeper {
   void close() { nursery_.close(); }
 
  private:
-  void take_over(FileState& state, const Sizes& sizes, std::uint64_t own_cuts);
+  void adopt_sizes(FileState& state, const Sizes& sizes, std::uint64_t own_truncations);
   Result<Void> take(const Call& caller, const File& file);
-  Result<Void> settle(const Call& caller, const File& file);
+  Result<Void> resolve_doubtful_sizes(const Call& caller, const File& file);
   Result<Void> add(const Call& caller, const File& file, std::int64_t bytes, std::int64_t blocks);
-  Result<Void> tell(const Call& caller, const File& file, const Count& count);
-  Result<Void> note_reach(const Call& caller, const File& file, std::uint64_t last);
-  void keep(const InodePtr& inode, const FileStatePtr& state);
+  Result<Void> commit_count(const Call& caller, const File& file, const Count& count);
+  Result<Void> store_reach(const Call& caller, const File& file, std::uint64_t last);
+  void release_when_idle(const InodePtr& inode, const FileStatePtr& state);
   void unlock(const InodePtr& inode, FileState& state);
   Result<Entrylk::Reply> lock(const InodePtr& inode, FileState& state, EntrylkCmd cmd);
 

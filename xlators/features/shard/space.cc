@@ -27,7 +27,7 @@ bool is_range(std::uint64_t offset, std::uint64_t size) {
 
 /// Leaves nothing of the blocks up to `last` that lies beyond `size`. The change in blocks of 512
 /// bytes. This is synced, or a power loss could bring old data back behind the new end. Suspends
-Result<std::int64_t> Shard::cut_shards(const Call& call, const File& file, std::uint64_t size,
+Result<std::int64_t> Shard::truncate_shards(const Call& call, const File& file, std::uint64_t size,
                                        std::uint64_t last) {
   const std::uint64_t first = last_block(size, file.block_size());
   std::erase_if(file.state->unsynced, [&](const auto& one) { return one.second.index > first; });
@@ -35,12 +35,12 @@ Result<std::int64_t> Shard::cut_shards(const Call& call, const File& file, std::
                                                static_cast<std::uint64_t>(options_.deletion_rate)));
   const std::int64_t gained = -static_cast<std::int64_t>(freed);
   if (first == 0) return gained;
-  const Ftruncate cut{.offset = size - first * file.block_size()};
+  const Ftruncate truncation{.offset = size - first * file.block_size()};
   InodePtr shard;
   TRY(const std::optional<PrePostReply> reply,
-      store_.send(call, file.gfid(), first, cut, {}, &shard));
+      store_.send(call, file.gfid(), first, truncation, {}, &shard));
   if (!reply) return gained;
-  file.state->note_unsynced(shard, first);
+  file.state->record_unsynced(shard, first);
   if (reply->poststat.size < reply->prestat.size) TRY_VOID(sync_block(call, file, shard, false));
   return gained + blocks_gained(*reply);
 }
@@ -49,12 +49,12 @@ Result<std::int64_t> Shard::cut_shards(const Call& call, const File& file, std::
 /// gets longer is cut, too: behind its end may be what a client wrote that died before it could tell
 /// the new size. cost  3 round trips; 2 for each shard that goes, many at a time; 1 for the lock
 template <class F>
-Result<PrePostReply> Shard::cut(Call& call, F& op, const File& file) {
+Result<PrePostReply> Shard::truncate_file(Call& call, F& op, const File& file) {
   if (!is_range(op.offset, 0)) return raise(Errno::inval);
   FileState& state = *file.state;
   std::lock_guard alone(state.data);
   TRY(const SizeKeeper::Hold held, sizes_.hold(call, file));
-  TRY_VOID(sizes_.learn(call, file));
+  TRY_VOID(sizes_.ensure_size_known(call, file));
   const Iatt before = state.stat;
   const std::uint64_t kept = std::min(op.offset, before.size);
   F base = op;
@@ -63,20 +63,20 @@ Result<PrePostReply> Shard::cut(Call& call, F& op, const File& file) {
   TRY(const PrePostReply reply, next(call, base));
   const std::uint64_t last = std::max(
       state.reach, last_block(before.size, file.block_size()) + (op.offset > before.size ? 1 : 0));
-  TRY(const std::int64_t gained, cut_shards(call, file, kept, last));
+  TRY(const std::int64_t gained, truncate_shards(call, file, kept, last));
   TRY_VOID(sizes_.set(call, file, op.offset, gained + blocks_gained(reply)));
-  TRY_VOID(sizes_.draw_back(call, file, last_block(op.offset, file.block_size())));
-  state.see(reply.poststat);
+  TRY_VOID(sizes_.lower_reach(call, file, last_block(op.offset, file.block_size())));
+  state.observe(reply.poststat);
   return PrePostReply{.prestat = before, .poststat = state.stat};
 }
 
 Result<Truncate::Reply> Shard::handle(Call& call, Truncate& op) {
   TRY(const File file, file_of(call, op.loc.inode));
-  return file.state ? cut(call, op, file) : pass(call, op);
+  return file.state ? truncate_file(call, op, file) : pass(call, op);
 }
 Result<Ftruncate::Reply> Shard::handle(Call& call, Ftruncate& op) {
   TRY(const File file, file_of(call, op.fd));
-  return file.state ? cut(call, op, file) : pass(call, op);
+  return file.state ? truncate_file(call, op, file) : pass(call, op);
 }
 
 // --- Ranges -------------------------------------------------------------------------------------
@@ -101,7 +101,7 @@ Result<std::optional<PrePostReply>> Shard::change_part(const Call& caller, const
     admit = [&] { return admit_shard(caller, file, part.block, &held); };
   InodePtr shard;
   auto reply = store_.send(call, file.gfid(), part.block, change, admit, &shard);
-  if (shard) file.state->note_unsynced(shard, part.block);
+  if (shard) file.state->record_unsynced(shard, part.block);
   return reply;
 }
 
@@ -116,7 +116,7 @@ Result<PrePostReply> Shard::change_range(Call& call, F& op, bool keeps_size) {
   std::shared_lock shared(state.data);
   // Where there are no shards nothing tells that another client has cut the file: the size must.
   TRY(const SizeKeeper::Hold held, sizes_.hold(call, file));
-  TRY_VOID(sizes_.learn(call, file));
+  TRY_VOID(sizes_.ensure_size_known(call, file));
   std::uint64_t end = op.offset + op.size;
   // New shards beyond the last block would stay when the file goes. There may be some already, with what a write left that
   // failed: it must not show when the file grows.
@@ -147,13 +147,13 @@ Result<PrePostReply> Shard::change_range(Call& call, F& op, bool keeps_size) {
   if (reached > before.size || blocks != 0)
     TRY_VOID(sizes_.count(call, file, reached, blocks, &held));
   TRY_VOID(cover_growth(call, file, reached));
-  note_written(call, file);
+  record_write_time(call, file);
   return PrePostReply{.prestat = before, .poststat = state.stat};
 }
 
 Result<Fallocate::Reply> Shard::handle(Call& call, Fallocate& op) {
   Result<Fallocate::Reply> reply = change_range(call, op, (op.flags & FALLOC_FL_KEEP_SIZE) != 0);
-  if (!reply) mark_again(call, op.fd);
+  if (!reply) renew_marker(call, op.fd);
   return reply;
 }
 Result<Discard::Reply> Shard::handle(Call& call, Discard& op) {

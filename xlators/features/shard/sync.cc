@@ -40,7 +40,7 @@ Result<Void> Shard::sync_block(const Call& caller, const File& file, const Inode
   if (synced) return Void{};
   const Errno code = synced.error().code;
   if (code != Errno::notconn && code != Errno::canceled && !is_absent(code))
-    file.state->note_loss(code);
+    file.state->record_loss(code);
   return std::unexpected(synced.error());
 }
 
@@ -62,11 +62,11 @@ Result<Void> Shard::check_truncated(const Call& call, const File& file, const Wr
   std::shared_lock shared(state.data);
   TRY(const SizeKeeper::Hold held, sizes_.hold(call, file));  // awaits a truncation in progress
   TRY_VOID(sizes_.refresh(call, file));
-  if (state.cuts != shard.cuts) return Void{};
+  if (state.truncations != shard.truncations) return Void{};
   log_.error(
       "<gfid:{}>: shard {} is gone with writes that were not synced; did a brick lose power?",
       file.gfid().text(), shard.index);
-  state.note_loss(Errno::io);
+  state.record_loss(Errno::io);
   return Void{};
 }
 
@@ -102,7 +102,7 @@ Result<Void> Shard::sync_unknown(const Call& call, const File& file) {
     });
   };
   Result<Void> outcome = sync();
-  if (!outcome) state.note_unknown_from(first);
+  if (!outcome) state.record_unknown_from(first);
   return outcome;
 }
 

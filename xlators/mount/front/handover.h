@@ -6,7 +6,7 @@
 namespace ashlar::front {
 
 /// How long what is under way on a graph may hold up the switch to the next one.
-inline constexpr Nanos switch_patience = std::chrono::seconds(5);
+inline constexpr Nanos switch_timeout = std::chrono::seconds(5);
 
 /// Opens what was open elsewhere: `flags` as then. Suspends.
 /// errors  as open or opendir; that it has no name any more is none

@@ -93,13 +93,13 @@ class Bridge {
   void drop_pages(std::uint64_t node);
   /// The kernel will believe names and attributes for a second or longer, and no lock was granted lately: who gets one
   /// is to see what is there then.
-  bool is_believed() const;
+  bool allows_cached_lookup() const;
   /// A regular file was just verified and is being opened: invalidates what the kernel has of
   /// older versions. Returns whether the kernel may keep its pages. Suspends.
   bool prepare_caches_for_open(std::uint64_t node);
 
   /// Attributes of the object that were asked for until now are not the last word.
-  void overtake(const Gfid& gfid);
+  void outdate(const Gfid& gfid);
   /// Nothing that went through this mount, and no upcall, has changed the object since.
   bool is_unchanged_since(const Gfid& gfid, Nanos asked) const;
 
@@ -131,7 +131,7 @@ class Bridge {
  private:
   Result<Void> open_session();
   Result<Void> begin();
-  void complete_init_reply(std::span<iovec> pieces);
+  void complete_init_reply(std::span<iovec> segments);
   void read_requests();
   Result<InodePtr> find_root(Graph& graph);
   void move_nodes(Graph& next, const InodePtr& root);

@@ -52,7 +52,7 @@ Result<Void> Bridge::switch_to(Graph& next) {
   Graph& from = *graph_->graph;
   // What is under way, or was answered early, must not come after what goes to the new graph. A
   // brick that does not answer must not hold the mount up for long, though.
-  graph_->wait_unused(lane_.now() + front::switch_patience);
+  graph_->wait_unused(lane_.now() + front::switch_timeout);
   from.catch_up();
   move_nodes(next, root);
   std::vector<Handle*> open;

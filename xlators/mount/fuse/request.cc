@@ -52,7 +52,7 @@ void Request::join_graph() {
 
 void Request::leave_graph() { use_->left(); }
 
-Fiber& Request::start_beside(Task work) {
+Fiber& Request::spawn_background(Task work) {
   ++use_->in_flight;
   return bridge_.requests_.spawn([use = use_, work = std::move(work)]() mutable {
     work();
@@ -139,9 +139,9 @@ void Request::fail(Errno code) {
 }
 
 /// The kernel is about to learn these attributes. Returns how long it may cache them, in seconds.
-double Request::told(Node& node, const Iatt& stat) const {
+double Request::record_attributes(Node& node, const Iatt& stat) const {
   const double timeout_s = bridge_.cache_.grant_attributes(node, stat, asked_);
-  node.pages.told(stat);
+  node.pages.observe(stat);
   node.stat = stat;
   node.has_setid = stat.is_regular() && (stat.mode & (S_ISUID | S_ISGID)) != 0;
   return timeout_s;
@@ -168,7 +168,7 @@ Result<fuse_entry_param> Request::enter(const Iatt& stat, fuse_ino_t parent,
   entry.ino = node.id;
   entry.generation = node.generation;
   entry.attr = bridge_.to_stat(stat, node.id == NodeTable::root_id);
-  entry.attr_timeout = told(node, stat);
+  entry.attr_timeout = record_attributes(node, stat);
   entry.entry_timeout = bridge_.cache_.grant_name(node, {parent, std::string(name)}, asked_);
   return entry;
 }
@@ -202,15 +202,15 @@ Result<Void> Request::created(const Iatt& stat, fuse_ino_t parent, std::string_v
   return Void{};
 }
 
-void Request::note_parent(const Gfid& parent, const Iatt* told) {
+void Request::record_parent(const Gfid& parent, const Iatt* stat) {
   const Nanos now = bridge_.lane_.now();
-  if (told && told->gfid == parent)
-    bridge_.parents_.changed(*told, began_, now);
+  if (stat && stat->gfid == parent)
+    bridge_.parents_.changed(*stat, began_, now);
   else
-    bridge_.parents_.overtaken(parent, now);
+    bridge_.parents_.outdated(parent, now);
 }
 
-bool Request::answer_from_names(fuse_ino_t id) {
+bool Request::reply_from_recent_parents(fuse_ino_t id) {
   Node* node = bridge_.nodes_.find(id);
   if (!node || !node->inode || !node->inode->is_dir()) return false;
   using Seconds = std::chrono::duration<double>;
@@ -220,7 +220,7 @@ bool Request::answer_from_names(fuse_ino_t id) {
   if (!stat) return false;
   replied_ = true;
   const struct stat attributes = bridge_.to_stat(*stat, id == NodeTable::root_id);
-  const double left_s = told(*node, *stat) - Seconds(began_ - asked_).count();
+  const double left_s = record_attributes(*node, *stat) - Seconds(began_ - asked_).count();
   fuse_reply_attr(request_, &attributes, std::max(0.0, left_s));
   return true;
 }
@@ -229,7 +229,7 @@ void Request::attributes(const Iatt& stat, fuse_ino_t id) {
   replied_ = true;
   Node* node = bridge_.nodes_.find(id);
   const struct stat attributes = bridge_.to_stat(stat, id == NodeTable::root_id);
-  fuse_reply_attr(request_, &attributes, node ? told(*node, stat) : 0);
+  fuse_reply_attr(request_, &attributes, node ? record_attributes(*node, stat) : 0);
 }
 
 void Request::attributes_of_removed(const Node& node) {
@@ -253,9 +253,9 @@ void Request::data(const Payload& payload) {
                    payload.size());
     return;
   }
-  std::vector<iovec> pieces;
-  payload.append_iovecs(pieces);
-  fuse_reply_iov(request_, pieces.data(), static_cast<int>(pieces.size()));
+  std::vector<iovec> segments;
+  payload.append_iovecs(segments);
+  fuse_reply_iov(request_, segments.data(), static_cast<int>(segments.size()));
 }
 
 void Request::bytes(std::string_view text) {
@@ -290,16 +290,16 @@ bool is_file(const Node* node) { return node && node->inode && !node->inode->is_
 
 }  // namespace
 
-void Bridge::overtake(const Gfid& gfid) {
+void Bridge::outdate(const Gfid& gfid) {
   Node* node = nodes_.find(gfid);
-  if (node) node->pages.overtaken(lane_.now());
-  if (!is_file(node)) parents_.overtaken(gfid, lane_.now());
+  if (node) node->pages.outdated(lane_.now());
+  if (!is_file(node)) parents_.outdated(gfid, lane_.now());
 }
 
 bool Bridge::is_unchanged_since(const Gfid& gfid, Nanos asked) const {
   const Node* node = nodes_.find(gfid);
-  if (node && node->pages.is_overtaken_since(asked)) return false;
-  return is_file(node) || !parents_.is_overtaken_since(gfid, asked);
+  if (node && node->pages.is_outdated_since(asked)) return false;
+  return is_file(node) || !parents_.is_outdated_since(gfid, asked);
 }
 
 Handle& Bridge::add_handle(std::uint64_t node, FdPtr fd, bool is_dir, Graph& graph) {

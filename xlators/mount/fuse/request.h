@@ -36,12 +36,12 @@ class Request {
   /// When it arrived, lane time.
   Nanos began() const { return began_; }
   /// The attributes that it will tell were asked for before it came.
-  void tells_as_of(Nanos asked) { asked_ = asked; }
+  void set_asked_at(Nanos asked) { asked_ = asked; }
 
   /// Locks and data operations of an open file belong to the kernel's owner, not to the process.
   void set_lock_owner(std::uint64_t owner) { call_.lk_owner = LkOwner::from_number(owner); }
   /// Runs `work` on a fiber that may outlive this request; it counts as under way on its graph.
-  Fiber& start_beside(Task work);
+  Fiber& spawn_background(Task work);
   /// Goes on on the graph in force, when it is another than the one that it began with. Suspends.
   void change_graph();
 
@@ -107,7 +107,7 @@ class Request {
   /// With a negative entry, or with ENOENT if the kernel is not to cache it.
   void no_entry(fuse_ino_t parent, std::string_view name);
   /// With a directory's attributes as the last change of a name in it told. False: not known.
-  bool answer_from_names(fuse_ino_t id);
+  bool reply_from_recent_parents(fuse_ino_t id);
   /// With the handle `info.fh`.
   void opened(const fuse_file_info& info);
   void data(const Payload& payload);
@@ -127,7 +127,7 @@ class Request {
   Result<typename F::Reply> send_once(F& op) {
     Result<typename F::Reply> reply = graph().top().fop(call_, op);
     if constexpr (InodeWrite<F>) changed(op);
-    if constexpr (EntryWrite<F>) note_parents(op, reply);
+    if constexpr (EntryWrite<F>) record_parents(op, reply);
     if (!reply && reply.error() == Errno::io) name_fop(op, reply.error());
     return reply;
   }
@@ -145,29 +145,29 @@ class Request {
     error.detail = error.detail.empty() ? what : what + ": " + error.detail;
   }
   template <class F>
-  void note_parents(const F& op, const Result<typename F::Reply>& reply) {
+  void record_parents(const F& op, const Result<typename F::Reply>& reply) {
     if constexpr (std::same_as<F, Rename>) {
-      note_parent(op.from.pargfid(), reply ? &reply->postoldparent : nullptr);
+      record_parent(op.from.pargfid(), reply ? &reply->postoldparent : nullptr);
       if (op.from.pargfid() != op.to.pargfid())
-        note_parent(op.to.pargfid(), reply ? &reply->postnewparent : nullptr);
+        record_parent(op.to.pargfid(), reply ? &reply->postnewparent : nullptr);
     } else if constexpr (std::same_as<F, Link>) {
-      note_parent(op.to.pargfid(), reply ? &reply->postparent : nullptr);
+      record_parent(op.to.pargfid(), reply ? &reply->postparent : nullptr);
     } else {
-      note_parent(op.loc.pargfid(), reply ? &reply->postparent : nullptr);
+      record_parent(op.loc.pargfid(), reply ? &reply->postparent : nullptr);
     }
   }
-  void note_parent(const Gfid& parent, const Iatt* told);
+  void record_parent(const Gfid& parent, const Iatt* stat);
   /// The kernel's attributes of what the fop changed, or tried to change, are out of date.
   template <class F>
   void changed(const F& op) {
     const Inode* inode = target_inode(op);
     if constexpr (std::same_as<F, CopyFileRange>) inode = op.to->inode().get();
-    bridge_.overtake(inode->gfid());
+    bridge_.outdate(inode->gfid());
   }
   void join_graph();
   void leave_graph();
   bool revalidate(Inode* inode);
-  double told(Node& node, const Iatt& stat) const;
+  double record_attributes(Node& node, const Iatt& stat) const;
 
   const fuse_req_t request_;
   Bridge& bridge_;

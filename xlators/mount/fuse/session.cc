@@ -122,9 +122,9 @@ Result<Void> Bridge::mount(const std::string& mount_point) {
   std::string options = options_.mount_flags;
   const AtimeFlags flags = AtimeFlags::take_from(options);
   // The mount works without them: access times are the volume's affair (ctime.noatime).
-  if (const Errno told = offload([&] { return flags.apply(mount_point); }); told != Errno::ok)
+  if (const Errno code = offload([&] { return flags.apply(mount_point); }); code != Errno::ok)
     log_.warning("the kernel does not take the options about access times of {}: {}",
-                 options_.mount_flags, describe(told));
+                 options_.mount_flags, describe(code));
   return Void{};
 }
 
@@ -138,21 +138,21 @@ Result<Void> Bridge::attach(int fd) {
 /// lookup of a directory at a time; without FUSE_HANDLE_KILLPRIV_V2 it asks for security.capability
 /// before every write, which is as many requests again. Bricks drop capabilities with a write, and
 /// all bits with a chown, as their file systems do; for the rest there is Request::drop_setid.
-void Bridge::complete_init_reply(std::span<iovec> pieces) {
-  if (pieces.size() < 2 || pieces[1].iov_len < sizeof(fuse_init_out)) return;
+void Bridge::complete_init_reply(std::span<iovec> segments) {
+  if (segments.size() < 2 || segments[1].iov_len < sizeof(fuse_init_out)) return;
   has_init_reply_ = true;
-  auto* reply = static_cast<fuse_init_out*>(pieces[1].iov_base);
+  auto* reply = static_cast<fuse_init_out*>(segments[1].iov_base);
   reply->flags |= FUSE_HANDLE_KILLPRIV_V2;
   if (has_parallel_dirops_) reply->flags |= FUSE_PARALLEL_DIROPS;
 }
 
 Result<Void> Bridge::begin() {
   static const fuse_custom_io io = {
-      .writev = [](int to, iovec* pieces, int count, void* userdata) -> ssize_t {
+      .writev = [](int to, iovec* segments, int count, void* userdata) -> ssize_t {
         Bridge& bridge = bridge_of(userdata);
         if (bridge.is_initialised_ && !bridge.has_init_reply_)
-          bridge.complete_init_reply({pieces, static_cast<std::size_t>(count)});
-        return ::writev(to, pieces, count);
+          bridge.complete_init_reply({segments, static_cast<std::size_t>(count)});
+        return ::writev(to, segments, count);
       },
       .read = [](int from, void* space, std::size_t size, void*) -> ssize_t {
         return ::read(from, space, std::min(size, request_bytes_max));
@@ -226,7 +226,7 @@ void Bridge::on_init(fuse_conn_info& connection) {
 // One program at a time waits for its answer before it asks again, so looking for a second request is
 // a system call in vain. It is done now and then, and again and again while it finds some.
 void Bridge::read_requests() {
-  constexpr unsigned looks_once_in = 8;
+  constexpr unsigned extra_read_interval = 8;
   FdWatch watch(lane_, fuse_session_fd(session_), FdWatch::Trigger::level);
   ReceiveBuffers buffers(request_bytes_max);
   bool are_queued = true;
@@ -249,7 +249,7 @@ void Bridge::read_requests() {
       current_request_ = &request;
       fuse_session_process_buf(session_, &one);
     });
-    are_queued = are_queued || ++read % looks_once_in == 0;
+    are_queued = are_queued || ++read % extra_read_interval == 0;
   }
   is_over_ = true;
   changed_.notify_all();

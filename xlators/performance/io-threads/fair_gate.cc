@@ -26,7 +26,7 @@ Wake FairGate::enter(const Client* client, Nanos deadline) {
   line_of(client).tickets.push_back(&ticket);
   const Wake wake = ticket.turn.wait(deadline);
   if (ticket.admitted) return Wake::signaled;
-  if (ticket.turned_away) return Wake::canceled;
+  if (ticket.is_canceled) return Wake::canceled;
   leave_line(client, ticket);
   return wake;
 }
@@ -53,11 +53,11 @@ void FairGate::resize(std::ptrdiff_t difference) {
   while (permits_ > 0 && admit_next()) --permits_;
 }
 
-void FairGate::turn_away(const Client* client) {
+void FairGate::cancel_client(const Client* client) {
   auto line = std::ranges::find(lines_, client, &Line::client);
   if (line == lines_.end()) return;
   for (Ticket* ticket : line->tickets) {
-    ticket->turned_away = true;
+    ticket->is_canceled = true;
     ticket->turn.wake_one();
   }
   lines_.erase(line);

@@ -23,7 +23,7 @@ class FairGate {
   /// Changes the bound; those inside stay.
   void resize(std::ptrdiff_t difference);
   /// Turns the waiting callers of this client away: their enter gives Wake::canceled.
-  void turn_away(const Client* client);
+  void cancel_client(const Client* client);
   std::size_t waiting() const;
 
  private:
@@ -31,7 +31,7 @@ class FairGate {
   struct Ticket {
     WaitQueue turn;
     bool admitted = false;
-    bool turned_away = false;
+    bool is_canceled = false;
   };
   struct Line {
     const Client* client;

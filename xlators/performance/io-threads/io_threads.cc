@@ -99,8 +99,8 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
 
   void client_gone(Client& client) override {
     if (!options_.cleanup_disconnected) return;
-    all_.turn_away(&client);
-    for (FairGate& gate : gates_) gate.turn_away(&client);
+    all_.cancel_client(&client);
+    for (FairGate& gate : gates_) gate.cancel_client(&client);
   }
 
   void dump(StateDump& out) const override {
@@ -133,9 +133,9 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
   /// Runs the fop when it is its turn. Suspends.
   template <class F>
   Result<typename F::Reply> next_in_turn(Call& call, F& op) {
-    const Nanos patience =
+    const Nanos timeout =
         options_.watchdog_s > 0 ? std::chrono::seconds(options_.watchdog_s) : stall_max;
-    const Nanos deadline = lane().now() + patience;
+    const Nanos deadline = lane().now() + timeout;
     FairGate& gate = gates_[static_cast<std::size_t>(call.priority)];
     const Wake first = gate.enter(call.client.get(), deadline);
     if (first == Wake::canceled) return gone(call);

@@ -36,10 +36,10 @@ void Contents::set_limits(const Limits& limits) {
 bool Contents::is_fresh(const KnownFile& file, Nanos now) const {
   const Content* content = file.content();
   return content && now - content->confirmed < limits_.timeout &&
-         content->confirmed > believed_since_;
+         content->confirmed > valid_since_;
 }
 
-void Contents::see(KnownFile& file, const Iatt& stat, const Question& question) {
+void Contents::observe(KnownFile& file, const Iatt& stat, const Query& query) {
   if (!stat.is_valid()) return;
   file.size_ = stat.size;
   file.newest_ctime_ = std::max(file.newest_ctime_, stat.ctime);
@@ -47,28 +47,28 @@ void Contents::see(KnownFile& file, const Iatt& stat, const Question& question) 
   if (!content) return;
   if (!is_same_version(stat, content->stat))
     drop(file);
-  else if (content->is_settled)
-    content->confirmed = std::max(content->confirmed, question.asked);
+  else if (content->is_stable)
+    content->confirmed = std::max(content->confirmed, query.asked);
 }
 
-bool Contents::may_be_overtaken(const KnownFile& file, const Iatt& stat,
-                                const Question& question) const {
-  return file.changing_ > 0 || file.changed_ > question.change || lost_change_ > question.change ||
-         (file.is_changed_here_ && !question.names_inode) || stat.ctime < file.newest_ctime_;
+bool Contents::may_be_outdated(const KnownFile& file, const Iatt& stat,
+                                const Query& query) const {
+  return file.changing_ > 0 || file.changed_ > query.change || lost_change_ > query.change ||
+         (file.is_changed_here_ && !query.names_inode) || stat.ctime < file.newest_ctime_;
 }
 
 void Contents::keep(KnownFile& file, const Iatt& stat, std::string_view bytes,
-                    const Question& question) {
+                    const Query& query) {
   if (bytes.size() != stat.size || !stat.is_regular() || !may_be_kept(stat.size)) return;
-  if (may_be_overtaken(file, stat, question)) return;
+  if (may_be_outdated(file, stat, query)) return;
   drop(file);
   file.is_changed_here_ = false;
   file.is_withheld = false;
   file.content_ =
       std::make_unique<Content>(Content{.bytes = IoBuf::copy_of(bytes),
                                         .stat = stat,
-                                        .confirmed = question.asked,
-                                        .is_settled = stat.ctime.sec + settle_s < question.wall.sec,
+                                        .confirmed = query.asked,
+                                        .is_stable = stat.ctime.sec + stable_after_s < query.wall.sec,
                                         .place = recent_.insert(recent_.end(), &file)});
   bytes_ += cost_of(*file.content_);
   trim();

@@ -18,7 +18,7 @@ struct Content {
   IoBuf bytes;
   Iatt stat;
   Nanos confirmed{0};       ///< It was the file's content then.
-  bool is_settled = false;  ///< So old when it was read that any later write shows in the times.
+  bool is_stable = false;  ///< So old when it was read that any later write shows in the times.
   std::list<KnownFile*>::iterator place;  ///< In Contents' list.
 };
 
@@ -54,7 +54,7 @@ class KnownFile final : public Slot {
 };
 
 /// A request for content or attributes, as of its start.
-struct Question {
+struct Query {
   Nanos asked{0};            ///< Lane time.
   FileTime wall;             ///< Wall-clock time.
   std::uint64_t change = 0;  ///< Contents::last_change().
@@ -67,7 +67,7 @@ class Contents {
  public:
   /// A write this much later than the change that a file shows carries another time stamp,
   /// whatever the difference of two clients' clocks, or the tick of a brick's clock.
-  static constexpr std::int64_t settle_s = 2;
+  static constexpr std::int64_t stable_after_s = 2;
 
   struct Limits {
     std::uint64_t bytes = 0;       ///< Of all contents, in whole pages.
@@ -87,15 +87,15 @@ class Contents {
   bool is_fresh(const KnownFile& file, Nanos now) const;
   /// The content, now old, becomes fresh when the attributes are still the same.
   bool can_be_confirmed(const KnownFile& file) const {
-    return file.content_ && file.content_->is_settled;
+    return file.content_ && file.content_->is_stable;
   }
   /// A reader gets the content.
-  void note_read(const Content& content) { recent_.splice(recent_.end(), recent_, content.place); }
+  void record_read(const Content& content) { recent_.splice(recent_.end(), recent_, content.place); }
 
   /// Attributes came: confirms the content, or drops it.
-  void see(KnownFile& file, const Iatt& stat, const Question& question);
+  void observe(KnownFile& file, const Iatt& stat, const Query& query);
   /// Content came with its attributes: keeps it, unless it is not whole or may be overtaken.
-  void keep(KnownFile& file, const Iatt& stat, std::string_view bytes, const Question& question);
+  void keep(KnownFile& file, const Iatt& stat, std::string_view bytes, const Query& query);
   void drop(KnownFile& file);
 
   /// A change by this mount begins or ends; content that is asked for before it ends is not kept.
@@ -104,11 +104,11 @@ class Contents {
   /// Somebody has changed the file, or any file that is not known here.
   void changed(KnownFile* file);
   /// Nothing that was confirmed until now is believed any more.
-  void doubt_all(Nanos now) { believed_since_ = now; }
+  void expire_all(Nanos now) { valid_since_ = now; }
 
  private:
   friend class KnownFile;
-  bool may_be_overtaken(const KnownFile& file, const Iatt& stat, const Question& question) const;
+  bool may_be_outdated(const KnownFile& file, const Iatt& stat, const Query& query) const;
   void trim();
 
   Limits limits_;
@@ -117,7 +117,7 @@ class Contents {
   std::uint64_t changes_ = 0;
   /// Last change of a file whose KnownFile is gone.
   std::uint64_t lost_change_ = 0;
-  Nanos believed_since_{Nanos::min()};
+  Nanos valid_since_{Nanos::min()};
 };
 
 }  // namespace ashlar

@@ -12,7 +12,7 @@ namespace ashlar {
 /// another name comes to its place, and may be out of date. Its size is fixed.
 class NameHints {
  public:
-  void note(const Loc& loc, const Gfid& gfid) {
+  void record(const Loc& loc, const Gfid& gfid) {
     if (!loc.is_named() || !loc.parent) return;
     if (hints_.empty()) hints_.resize(places);
     const std::uint64_t hash = hash_of(loc);

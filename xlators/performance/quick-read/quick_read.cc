@@ -95,7 +95,7 @@ class QuickRead final : public EveryFopXlator<QuickRead> {
   /// Whoever had the lock before may have changed any file, through another mount.
   Result<Lk::Reply> fop(Call& call, Lk& op) override {
     Result<Lk::Reply> reply = next(call, op);
-    if (op.flock.type != Flock::unlock) contents_.doubt_all(lane().now());
+    if (op.flock.type != Flock::unlock) contents_.expire_all(lane().now());
     return reply;
   }
 
@@ -110,14 +110,14 @@ class QuickRead final : public EveryFopXlator<QuickRead> {
     if constexpr (!ShowsAttributes<F>) {
       return next(call, op);
     } else {
-      const Question question = ask(false);
+      const Query query = ask(false);
       Result<typename F::Reply> reply = next(call, op);
       if (!reply) return reply;
       if constexpr (SetsAttributes<F>)
-        see(reply->poststat, question);
+        observe(reply->poststat, query);
       else
-        see(reply->stat, question);
-      if constexpr (MakesFile<F>) note_made(op.loc, reply->stat);
+        observe(reply->stat, query);
+      if constexpr (MakesFile<F>) record_created(op.loc, reply->stat);
       return reply;
     }
   }
@@ -170,29 +170,29 @@ class QuickRead final : public EveryFopXlator<QuickRead> {
   InodePtr find_inode(const Gfid& gfid) {
     return gfid.is_null() ? InodePtr() : inodes().find(gfid);
   }
-  Question ask(bool names_inode) const {
+  Query ask(bool names_inode) const {
     return {.asked = lane().now(),
             .wall = lane().wall_time(),
             .change = contents_.last_change(),
             .names_inode = names_inode};
   }
-  void see(const Iatt& stat, const Question& question) {
+  void observe(const Iatt& stat, const Query& query) {
     if (!stat.is_regular()) return;
     if (const InodePtr inode = find_inode(stat.gfid))
-      if (KnownFile* file = known(*inode)) contents_.see(*file, stat, question);
+      if (KnownFile* file = known(*inode)) contents_.observe(*file, stat, query);
   }
 
-  void note_made(const Loc& loc, const Iatt& stat) {
+  void record_created(const Loc& loc, const Iatt& stat) {
     if (!stat.is_valid()) return;
-    hints_.note(loc, stat.gfid);
+    hints_.record(loc, stat.gfid);
     const InodePtr inode = inodes().intern(stat);
     contents_.changed(&known_or_new(*inode));
   }
 
   bool wants_content(const InodePtr& inode, bool may_be_old) const;
   Result<Lookup::Reply> look(Call& call, Lookup& op, bool wants);
-  void take(Lookup::Reply& reply, bool wants, const Question& question);
-  KnownFile* bring(Call& call, const InodePtr& inode, bool may_ask, bool from_start);
+  void take(Lookup::Reply& reply, bool wants, const Query& query);
+  KnownFile* fresh_file(Call& call, const InodePtr& inode, bool may_ask, bool from_start);
   bool may_fetch(const KnownFile& file, bool from_start) const;
   void fetch(Call& call, const InodePtr& inode);
   static Read::Reply serve(const IoBuf& bytes, const Iatt& stat, const Read& op);
@@ -245,24 +245,24 @@ Result<Lookup::Reply> QuickRead::fop(Call& call, Lookup& op) {
 
 Result<Lookup::Reply> QuickRead::look(Call& call, Lookup& op, bool wants) {
   if (wants) op.xdata.set_uint(keys::content, options_.file_size_max.bytes);
-  const Question question = ask(op.loc.inode != nullptr);
+  const Query query = ask(op.loc.inode != nullptr);
   Result<Lookup::Reply> reply = next(call, op);
   if (wants) op.xdata.erase(keys::content);
   if (!reply) return reply;
-  hints_.note(op.loc, reply->stat.gfid);
-  take(*reply, wants, question);
+  hints_.record(op.loc, reply->stat.gfid);
+  take(*reply, wants, query);
   return reply;
 }
 
-void QuickRead::take(Lookup::Reply& reply, bool wants, const Question& question) {
+void QuickRead::take(Lookup::Reply& reply, bool wants, const Query& query) {
   if (options_.pass_through || !reply.stat.is_valid() || !reply.stat.is_regular()) return;
   const InodePtr inode = inodes().intern(reply.stat);
   KnownFile& file = known_or_new(*inode);
-  contents_.see(file, reply.stat, question);
+  contents_.observe(file, reply.stat, query);
   if (!wants) return;
   if (!contents_.can_be_confirmed(file)) contents_.drop(file);
   if (const auto content = reply.xdata.get_bytes(keys::content)) {
-    contents_.keep(file, reply.stat, *content, question);
+    contents_.keep(file, reply.stat, *content, query);
     reply.xdata.erase(keys::content);
   } else if (contents_.may_be_kept(reply.stat.size)) {
     file.is_withheld = true;
@@ -270,16 +270,16 @@ void QuickRead::take(Lookup::Reply& reply, bool wants, const Question& question)
 }
 
 Result<Readdirp::Reply> QuickRead::fop(Call& call, Readdirp& op) {
-  const Question question = ask(false);
+  const Query query = ask(false);
   Result<Readdirp::Reply> reply = next(call, op);
   if (!reply || options_.pass_through) return reply;
   for (const DirEntry& entry : reply->entries) {
     // That a file is small is worth knowing: the kernel will not look it up before it reads it.
     if (!entry.stat.is_valid() || !entry.stat.is_regular()) continue;
     if (contents_.may_be_kept(entry.stat.size))
-      contents_.see(known_or_new(*inodes().intern(entry.stat)), entry.stat, question);
+      contents_.observe(known_or_new(*inodes().intern(entry.stat)), entry.stat, query);
     else
-      see(entry.stat, question);
+      observe(entry.stat, query);
   }
   return reply;
 }
@@ -290,10 +290,10 @@ Result<Read::Reply> QuickRead::fop(Call& call, Read& op) {
   const int flags = op.fd ? op.fd->flags() | static_cast<int>(op.flag) : O_DIRECT;
   if (options_.pass_through || flags & O_DIRECT) return every(call, op);
   const bool may_ask = (op.fd->flags() & O_ACCMODE) == O_RDONLY;
-  if (KnownFile* file = bring(call, op.fd->inode(), may_ask, op.offset == 0)) {
+  if (KnownFile* file = fresh_file(call, op.fd->inode(), may_ask, op.offset == 0)) {
     ++hits_;
     const Content& content = *file->content();
-    contents_.note_read(content);
+    contents_.record_read(content);
     return serve(content.bytes, content.stat, op);
   }
   ++misses_;
@@ -327,7 +327,7 @@ Result<Fstat::Reply> QuickRead::fop(Call& call, Fstat& op) {
 }
 
 /// A file with a fresh content, which it may have to ask for. Null: the file must be read. Suspends then.
-KnownFile* QuickRead::bring(Call& call, const InodePtr& inode, bool may_ask, bool from_start) {
+KnownFile* QuickRead::fresh_file(Call& call, const InodePtr& inode, bool may_ask, bool from_start) {
   KnownFile* file = known(*inode);
   // One trip for attributes that may confirm an old content; another one when they do not.
   for (int trips = 0; file; ++trips) {
@@ -370,9 +370,9 @@ Read::Reply QuickRead::serve(const IoBuf& bytes, const Iatt& stat, const Read& o
 // --- Life ---------------------------------------------------------------------------------------
 
 void QuickRead::notify(Xlator& from, const Event& event) {
-  if (std::holds_alternative<ChildDown>(event)) contents_.doubt_all(lane().now());
-  if (const auto* told = std::get_if<CacheInvalidation>(&event); told && told->flags & data_flags) {
-    const InodePtr inode = find_inode(told->gfid);
+  if (std::holds_alternative<ChildDown>(event)) contents_.expire_all(lane().now());
+  if (const auto* invalidation = std::get_if<CacheInvalidation>(&event); invalidation && invalidation->flags & data_flags) {
+    const InodePtr inode = find_inode(invalidation->gfid);
     contents_.changed(inode ? known(*inode) : nullptr);
   }
   Xlator::notify(from, event);

@@ -72,12 +72,12 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
     if constexpr (!PassesBy<F>) {
-      if constexpr (requires { op.fd; }) TRY_VOID(settle<F>(op.fd->inode()));
-      if constexpr (requires { op.loc; }) TRY_VOID(settle<F>(op.loc.inode));
-      if constexpr (AnyOf<F, Rename, Link>) TRY_VOID(settle<F>(op.from.inode));
+      if constexpr (requires { op.fd; }) TRY_VOID(wait_written<F>(op.fd->inode()));
+      if constexpr (requires { op.loc; }) TRY_VOID(wait_written<F>(op.loc.inode));
+      if constexpr (AnyOf<F, Rename, Link>) TRY_VOID(wait_written<F>(op.from.inode));
       if constexpr (std::same_as<F, CopyFileRange>) {
-        TRY_VOID(settle<F>(op.from->inode()));
-        TRY_VOID(settle<F>(op.to->inode()));
+        TRY_VOID(wait_written<F>(op.from->inode()));
+        TRY_VOID(wait_written<F>(op.to->inode()));
       }
     }
     Result<typename F::Reply> reply = next(call, op);
@@ -99,8 +99,8 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   Result<Write::Reply> write_through(Call& call, Write& op) override { return next(call, op); }
   void spawn(Task task) override;
   std::uint64_t count_ended() override { return ++ended_; }
-  void queue_came(WriteQueue& queue) override { queues_.insert(&queue); }
-  void queue_goes(WriteQueue& queue) override { queues_.erase(&queue); }
+  void register_queue(WriteQueue& queue) override { queues_.insert(&queue); }
+  void unregister_queue(WriteQueue& queue) override { queues_.erase(&queue); }
   Lane& queue_lane() const override { return lane(); }
   const Log& log() const override { return log_; }
 
@@ -113,8 +113,8 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   }
   WriteQueue& queue_of(const InodePtr& inode);
   template <class F>
-  Result<Void> settle(const InodePtr& inode);
-  Result<Void> settle_all();
+  Result<Void> wait_written(const InodePtr& inode);
+  Result<Void> wait_all_written();
   Result<Flush::Reply> flush(Call& call, Flush& op, WriteQueue& queue);
   void flush_later(const Call& call, const Flush& op);
   void end_flush(WriteQueue& queue);
@@ -130,12 +130,12 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   };
 
   /// Somebody looks at files while it lives.
-  class Look {
+  class AttributeReader {
    public:
-    explicit Look(std::size_t& count) : count_(count) { ++count_; }
-    ~Look() { --count_; }
-    Look(const Look&) = delete;
-    Look& operator=(const Look&) = delete;
+    explicit AttributeReader(std::size_t& count) : count_(count) { ++count_; }
+    ~AttributeReader() { --count_; }
+    AttributeReader(const AttributeReader&) = delete;
+    AttributeReader& operator=(const AttributeReader&) = delete;
 
    private:
     std::size_t& count_;
@@ -143,8 +143,8 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
 
   Options options_;
   Policy policy_;
-  std::size_t looks_ = 0;
-  std::size_t at_work_ = 0;  // fibers
+  std::size_t attribute_readers_ = 0;
+  std::size_t active_fibers_ = 0;  // fibers
   std::uint64_t ended_ = 0;  // writes
   std::unordered_set<WriteQueue*> queues_;
   Condition idle_;
@@ -164,29 +164,29 @@ WriteQueue& WriteBehind::queue_of(const InodePtr& inode) {
 }
 
 void WriteBehind::spawn(Task task) {
-  ++at_work_;
+  ++active_fibers_;
   nursery_.spawn([this, task = std::move(task)]() mutable {
     task();
-    if (--at_work_ == 0) idle_.notify_all();
+    if (--active_fibers_ == 0) idle_.notify_all();
   });
 }
 
 /// Waits for the unwritten data of a file, if it has any. Suspends.
 template <class F>
-Result<Void> WriteBehind::settle(const InodePtr& inode) {
+Result<Void> WriteBehind::wait_written(const InodePtr& inode) {
   WriteQueue* queue = find_queue(inode);
   if (!queue || queue->empty()) return Void{};
-  Result<Void> settled = queue->settle();
-  if (settled || settled.error() == Errno::canceled || ChangesData<F>) return settled;
+  Result<Void> waited = queue->wait_written();
+  if (waited || waited.error() == Errno::canceled || ChangesData<F>) return waited;
   return Void{};  // fsync and close are who reports it
 }
 
 /// Waits for what has been acknowledged until now, of whatever file. Suspends.
-Result<Void> WriteBehind::settle_all() {
-  std::vector<InodePtr> owing;
+Result<Void> WriteBehind::wait_all_written() {
+  std::vector<InodePtr> pending;
   for (const WriteQueue* queue : queues_)
-    if (!queue->empty()) owing.emplace_back(&queue->inode());
-  for (const InodePtr& inode : owing) TRY_VOID(settle<Lk>(inode));
+    if (!queue->empty()) pending.emplace_back(&queue->inode());
+  for (const InodePtr& inode : pending) TRY_VOID(wait_written<Lk>(inode));
   return Void{};
 }
 
@@ -216,7 +216,7 @@ bool WriteBehind::may_answer_early(const Write& op) const {
 Result<Write::Reply> WriteBehind::fop(Call& call, Write& op) {
   TRY_VOID(take_loss(*op.fd));
   if (!may_answer_early(op) || call.is_internal()) {
-    TRY_VOID(settle<Ftruncate>(op.fd->inode()));
+    TRY_VOID(wait_written<Ftruncate>(op.fd->inode()));
     return next(call, op);
   }
   const FdPtr fd = op.fd;
@@ -228,7 +228,7 @@ Result<Write::Reply> WriteBehind::fop(Call& call, Write& op) {
 
 Result<Read::Reply> WriteBehind::fop(Call& call, Read& op) {
   if (WriteQueue* queue = find_queue(op.fd->inode()); queue && !queue->empty())
-    TRY_VOID(queue->settle({.start = op.offset, .end = op.offset + op.size}));
+    TRY_VOID(queue->wait_written({.start = op.offset, .end = op.offset + op.size}));
   return next(call, op);
 }
 
@@ -236,7 +236,7 @@ Result<Fsync::Reply> WriteBehind::fop(Call& call, Fsync& op) {
   const FdPtr fd = op.fd;
   Result<Void> written;
   if (WriteQueue* queue = find_queue(fd->inode()); queue && !queue->empty())
-    written = options_.resync_after_fsync ? queue->settle() : queue->drain();
+    written = options_.resync_after_fsync ? queue->wait_written() : queue->drain();
   TRY_VOID(take_loss(*fd));
   TRY_VOID(written);
   return next(call, op);
@@ -269,7 +269,7 @@ Result<Flush::Reply> WriteBehind::fop(Call& call, Flush& op) {
 Result<Flush::Reply> WriteBehind::flush(Call& call, Flush& op, WriteQueue& queue) {
   const Result<Void> drained = queue.drain();
   if (queue.was_locked)
-    (void)settle_all();  // see Lk; another file's loss is its own close's to tell
+    (void)wait_all_written();  // see Lk; another file's loss is its own close's to tell
   // The locks of the owner end with the close, whatever became of the data.
   Result<Flush::Reply> flushed = next(call, op);
   if (!drained) return std::unexpected(drained.error());
@@ -292,7 +292,7 @@ void WriteBehind::flush_later(const Call& call, const Flush& op) {
 void WriteBehind::end_flush(WriteQueue& queue) {
   queue.flush_ended();
   // A lookup that is under way still needs to know when the last write ended.
-  if (queue.is_idle() && looks_ == 0) queue.inode().slots().drop(index());
+  if (queue.is_idle() && attribute_readers_ == 0) queue.inode().slots().drop(index());
 }
 
 /// A flush on its way ends locks of the same owner, so a new one waits for it, and for a lock that is being given
@@ -304,12 +304,12 @@ Result<Lk::Reply> WriteBehind::fop(Call& call, Lk& op) {
   if (queue.wait_for_flushes() == Wake::canceled) return raise(Errno::canceled);
   if (op.flock.type != Flock::unlock) {
     queue.was_locked |= op.cmd != LockCmd::getlk;
-    TRY_VOID(settle<Lk>(fd->inode()));
+    TRY_VOID(wait_written<Lk>(fd->inode()));
     return next(call, op);
   }
   queue.flush_began();
-  Result<Void> settled = settle_all();
-  Result<Lk::Reply> reply = settled ? next(call, op) : std::unexpected(settled.error());
+  Result<Void> waited = wait_all_written();
+  Result<Lk::Reply> reply = waited ? next(call, op) : std::unexpected(waited.error());
   queue.flush_ended();
   return reply;
 }
@@ -317,24 +317,24 @@ Result<Lk::Reply> WriteBehind::fop(Call& call, Lk& op) {
 // --- Looking ------------------------------------------------------------------------------------
 
 Result<Lookup::Reply> WriteBehind::fop(Call& call, Lookup& op) {
-  TRY_VOID(settle<Lookup>(op.loc.inode));
-  const Look look(looks_);
+  TRY_VOID(wait_written<Lookup>(op.loc.inode));
+  const AttributeReader reader(attribute_readers_);
   const std::uint64_t ended = ended_;
   Result<Lookup::Reply> reply = next(call, op);
-  if (!reply || (at_work_ == 0 && ended == ended_)) return reply;
+  if (!reply || (active_fibers_ == 0 && ended == ended_)) return reply;
   // A name may lead to a file that the caller did not expect there, with writes on their way.
   const InodePtr inode = inodes().find(reply->stat.gfid);
   const WriteQueue* queue = find_queue(inode);
   if (!queue || !queue->may_outdate(ended)) return reply;
-  TRY_VOID(settle<Lookup>(inode));
+  TRY_VOID(wait_written<Lookup>(inode));
   return next(call, op);
 }
 
 Result<Readdirp::Reply> WriteBehind::fop(Call& call, Readdirp& op) {
-  const Look look(looks_);
+  const AttributeReader reader(attribute_readers_);
   const std::uint64_t ended = ended_;
   Result<Readdirp::Reply> reply = next(call, op);
-  if (!reply || (at_work_ == 0 && ended == ended_)) return reply;
+  if (!reply || (active_fibers_ == 0 && ended == ended_)) return reply;
   for (DirEntry& entry : reply->entries) {
     if (!entry.stat.is_valid()) continue;
     const WriteQueue* queue = find_queue(inodes().find(entry.stat.gfid));
@@ -346,18 +346,18 @@ Result<Readdirp::Reply> WriteBehind::fop(Call& call, Readdirp& op) {
 // --- Life ---------------------------------------------------------------------------------------
 
 void WriteBehind::catch_up() {
-  constexpr Nanos patience = std::chrono::seconds(30);
-  const auto is_idle = [this] { return at_work_ == 0; };
-  if (idle_.wait_until(is_idle, lane().now() + patience) != Wake::signaled)
-    log_.error("{} writes or flushes that were answered are not done after {} s", at_work_,
-               patience / std::chrono::seconds(1));
+  constexpr Nanos timeout = std::chrono::seconds(30);
+  const auto is_idle = [this] { return active_fibers_ == 0; };
+  if (idle_.wait_until(is_idle, lane().now() + timeout) != Wake::signaled)
+    log_.error("{} writes or flushes that were answered are not done after {} s", active_fibers_,
+               timeout / std::chrono::seconds(1));
 }
 
 void WriteBehind::dump(StateDump& out) const {
   out.section("xlator.performance.write-behind." + name() + ".priv");
   out.value("aggregate_size", policy_.aggregate_size);
   out.value("window_size", policy_.window);
-  out.value("in_flight", at_work_);
+  out.value("in_flight", active_fibers_);
 }
 
 }  // namespace ashlar::write_behind

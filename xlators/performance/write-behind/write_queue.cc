@@ -27,7 +27,7 @@ Result<Void> WriteQueue::wait_for_room() {
   const Wake wake = changed_.wait_until(has_room);
   --waiters_;
   if (wake == Wake::canceled) return fail(Errno::canceled);
-  for (const Chunk& chunk : flying_)
+  for (const Chunk& chunk : in_flight_)
     if (chunk.has_failed()) return std::unexpected(*chunk.failure);
   return Void{};
 }
@@ -40,7 +40,7 @@ Range WriteQueue::order_range(const Write& op) const {
 
 void WriteQueue::add(const Call& call, const Write& op) {
   unwritten_ += op.data.size();
-  if (!join_last(call, op)) {
+  if (!merge_into_last(call, op)) {
     waiting_.push_back(Chunk{
         .number = next_number_++,
         // Bricks take set-user-id bits away when another user than root writes.
@@ -51,7 +51,7 @@ void WriteQueue::add(const Call& call, const Write& op) {
   dispatch();
 }
 
-bool WriteQueue::join_last(const Call& call, const Write& op) {
+bool WriteQueue::merge_into_last(const Call& call, const Write& op) {
   if (waiting_.empty()) return false;
   Chunk& last = waiting_.back();
   const bool is_adjacent = last.op.offset + last.op.data.size() == op.offset;
@@ -69,7 +69,7 @@ bool WriteQueue::join_last(const Call& call, const Write& op) {
 /// One of those numbered below `before` that meets the range, one that failed first.
 const WriteQueue::Chunk* WriteQueue::conflict(const Range& range, std::uint64_t before) const {
   const Chunk* found = nullptr;
-  for (const Chunks* chunks : {&flying_, &waiting_}) {
+  for (const Chunks* chunks : {&in_flight_, &waiting_}) {
     for (const Chunk& chunk : *chunks) {
       if (chunk.number >= before || !chunk.range.overlaps(range)) continue;
       if (chunk.has_failed()) return &chunk;
@@ -79,10 +79,10 @@ const WriteQueue::Chunk* WriteQueue::conflict(const Range& range, std::uint64_t 
   return found;
 }
 
-Result<Void> WriteQueue::settle(const Range& range) {
+Result<Void> WriteQueue::wait_written(const Range& range) {
   const std::uint64_t before = next_number_;
   Result<Void> outcome;
-  ++in_a_hurry_;
+  ++urgent_waiters_;
   dispatch();
   while (const Chunk* chunk = conflict(range, before)) {
     if (chunk->has_failed()) {
@@ -94,24 +94,24 @@ Result<Void> WriteQueue::settle(const Range& range) {
       break;
     }
   }
-  --in_a_hurry_;
+  --urgent_waiters_;
   return outcome;
 }
 
 Result<Void> WriteQueue::drain() {
   Result<Void> outcome;
   while (!empty()) {
-    const Result<Void> settled = settle();
-    if (settled) break;
-    if (outcome) outcome = settled;
-    if (settled.error() == Errno::canceled) break;
+    const Result<Void> waited = wait_written();
+    if (waited) break;
+    if (outcome) outcome = waited;
+    if (waited.error() == Errno::canceled) break;
     give_up_failed();
   }
   return outcome;
 }
 
 void WriteQueue::give_up_failed() {
-  for (Chunk& chunk : flying_) {
+  for (Chunk& chunk : in_flight_) {
     if (!chunk.has_failed()) continue;
     chunk.is_given_up = true;
     --failures_;
@@ -123,15 +123,15 @@ void WriteQueue::give_up_failed() {
 // --- Sending ------------------------------------------------------------------------------------
 
 bool WriteQueue::must_wait(Chunks::const_iterator chunk) const {
-  if (policy_.keeps_order && !flying_.empty()) return true;
+  if (policy_.keeps_order && !in_flight_.empty()) return true;
   const auto is_met = [&](const Chunk& older) { return older.range.overlaps(chunk->range); };
-  return std::ranges::any_of(flying_, is_met) || std::any_of(waiting_.begin(), chunk, is_met);
+  return std::ranges::any_of(in_flight_, is_met) || std::any_of(waiting_.begin(), chunk, is_met);
 }
 
 /// The last one may grow as long as nobody waits for it.
 bool WriteQueue::is_held_back(Chunks::const_iterator chunk) const {
-  if (in_a_hurry_ > 0 || std::next(chunk) != waiting_.end()) return false;
-  if (flying_.empty() && policy_.trickles) return false;
+  if (urgent_waiters_ > 0 || std::next(chunk) != waiting_.end()) return false;
+  if (in_flight_.empty() && policy_.trickles) return false;
   return chunk->op.data.size() < policy_.aggregate_size && unwritten_ < policy_.window;
 }
 
@@ -140,7 +140,7 @@ bool WriteQueue::is_held_back(Chunks::const_iterator chunk) const {
 /// waits.
 bool WriteQueue::is_collecting() const {
   constexpr std::size_t batch = 8, small_bytes = 16 << 10;
-  return in_a_hurry_ == 0 && !flying_.empty() && waiting_.size() < batch && !waiting_.empty() &&
+  return urgent_waiters_ == 0 && !in_flight_.empty() && waiting_.size() < batch && !waiting_.empty() &&
          waiting_.back().op.data.size() <= small_bytes && unwritten_ < policy_.window;
 }
 
@@ -153,7 +153,7 @@ void WriteQueue::dispatch() {
       if (policy_.keeps_order) return;
       continue;
     }
-    flying_.splice(flying_.end(), waiting_, chunk);
+    in_flight_.splice(in_flight_.end(), waiting_, chunk);
     outlet_.spawn([this, chunk] { send(chunk); });
   }
 }
@@ -198,7 +198,7 @@ void WriteQueue::finish(Chunks::iterator chunk) {
   if (chunk->has_failed()) --failures_;
   unwritten_ -= chunk->op.data.size();
   last_end_ = outlet_.count_ended();
-  flying_.erase(chunk);
+  in_flight_.erase(chunk);
   dispatch();
   changed_.notify_all();
 }

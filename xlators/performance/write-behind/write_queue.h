@@ -40,8 +40,8 @@ class Outlet {
   virtual std::uint64_t count_ended() = 0;
   /// Acknowledged data that process `pid` wrote through `fd` is discarded because of `error`.
   virtual void data_lost(Fd& fd, std::int32_t pid, const Error& error) = 0;
-  virtual void queue_came(WriteQueue& queue) = 0;
-  virtual void queue_goes(WriteQueue& queue) = 0;
+  virtual void register_queue(WriteQueue& queue) = 0;
+  virtual void unregister_queue(WriteQueue& queue) = 0;
   virtual Lane& queue_lane() const = 0;
   virtual const Log& log() const = 0;
 
@@ -59,17 +59,17 @@ class WriteQueue final : public Slot {
  public:
   WriteQueue(Outlet& outlet, const Policy& policy, Inode& inode)
       : outlet_(outlet), policy_(policy), inode_(inode) {
-    outlet_.queue_came(*this);
+    outlet_.register_queue(*this);
   }
-  ~WriteQueue() override { outlet_.queue_goes(*this); }
+  ~WriteQueue() override { outlet_.unregister_queue(*this); }
 
   /// The file.
   Inode& inode() const { return inode_; }
 
-  bool empty() const { return waiting_.empty() && flying_.empty(); }
+  bool empty() const { return waiting_.empty() && in_flight_.empty(); }
   /// Nothing is under way, and nobody waits: it may go.
   bool is_idle() const {
-    return empty() && flushes_ == 0 && in_a_hurry_ == 0 && waiters_ == 0 && !was_locked;
+    return empty() && flushes_ == 0 && urgent_waiters_ == 0 && waiters_ == 0 && !was_locked;
   }
   /// What a fop that began when `ended` writes had ended tells of the file may be old.
   bool may_outdate(std::uint64_t ended) const { return !empty() || last_end_ > ended; }
@@ -84,7 +84,7 @@ class WriteQueue final : public Slot {
   /// Waits until what was acknowledged so far is written where it meets `range`; a write that makes
   /// the file longer meets everything behind the old end. Suspends.
   /// errors  that of a write in the range · canceled
-  Result<Void> settle(const Range& range = {});
+  Result<Void> wait_written(const Range& range = {});
   /// Waits until all is written, and gives up what cannot be. Suspends.
   /// errors  that of the first write that is given up · canceled
   Result<Void> drain();
@@ -115,7 +115,7 @@ class WriteQueue final : public Slot {
   using Chunks = std::list<Chunk>;
 
   Range order_range(const Write& op) const;
-  bool join_last(const Call& call, const Write& op);
+  bool merge_into_last(const Call& call, const Write& op);
   const Chunk* conflict(const Range& range, std::uint64_t before) const;
   bool must_wait(Chunks::const_iterator chunk) const;
   bool is_held_back(Chunks::const_iterator chunk) const;
@@ -129,12 +129,12 @@ class WriteQueue final : public Slot {
   Outlet& outlet_;
   const Policy& policy_;
   Inode& inode_;
-  Chunks waiting_, flying_;
+  Chunks waiting_, in_flight_;
   std::uint64_t unwritten_ = 0;
   std::uint64_t last_end_ = 0;  // Outlet::count_ended at the end of the latest write
   std::uint64_t next_number_ = 0;
   std::uint64_t known_size_ = 0;  // the file has at least this size
-  int in_a_hurry_ = 0;            // fibers that wait for writes: nothing is held back for them
+  int urgent_waiters_ = 0;            // fibers that wait for writes: nothing is held back for them
   int failures_ = 0;              // chunks that has_failed()
   int flushes_ = 0;
   int waiters_ = 0;  // fibers in wait_for_room() and wait_for_flushes()

@@ -5,7 +5,7 @@
 
 namespace ashlar::fuse {
 
-bool Bridge::is_believed() const {
+bool Bridge::allows_cached_lookup() const {
   return options_.entry_timeout_s >= 1 && options_.attribute_timeout_s >= 1 &&
          !cache_.are_locks_in_use();
 }
@@ -15,9 +15,9 @@ void Bridge::drop_pages(std::uint64_t id) {
   const Node* before = nodes_.find(id);
   if (!before) return;
   const std::uint64_t version = before->pages.number();
-  const bool is_settled = before->pages.is_settled(lane_.wall_time());
+  const bool is_stable = before->pages.is_stable(lane_.wall_time());
   if (before->may_have_pages) invalidator_.at_once({{.node = id, .what = Invalidator::What::data}});
-  if (Node* node = nodes_.find(id); node && is_settled) node->pages.pages_dropped(version);
+  if (Node* node = nodes_.find(id); node && is_stable) node->pages.pages_dropped(version);
 }
 
 bool Bridge::prepare_caches_for_open(std::uint64_t id) {
@@ -29,7 +29,7 @@ bool Bridge::prepare_caches_for_open(std::uint64_t id) {
   if (node->pages.are_pages_current()) return true;
   // The kernel drops the pages only some time after the reply. A second open may keep them as soon
   // as they count as current, so they have to be gone by then.
-  if (node->pages.is_settled(lane_.wall_time())) drop_pages(id);
+  if (node->pages.is_stable(lane_.wall_time())) drop_pages(id);
   return false;
 }
 

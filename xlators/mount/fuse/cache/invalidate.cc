@@ -17,7 +17,7 @@ void Bridge::notify(const Event& event) {
   if (!changed || changed->flags == 0) return;
   const Node* node = nodes_.find(changed->gfid);
   if (!node) return;
-  overtake(changed->gfid);
+  outdate(changed->gfid);
   constexpr std::uint32_t name_flags = upcall::nlink | upcall::rename | upcall::forget;
   constexpr std::uint32_t data_flags = upcall::size | upcall::forget | upcall::explicit_lookup;
   if ((changed->flags & name_flags) && node->parent != 0)

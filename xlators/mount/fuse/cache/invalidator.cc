@@ -20,10 +20,10 @@ int notify_expire_entry(fuse_session* session, std::uint64_t parent, const std::
   fuse_out_header header{};
   header.len = static_cast<std::uint32_t>(sizeof header + sizeof body + name.size() + 1);
   header.error = FUSE_NOTIFY_INVAL_ENTRY;
-  const std::array<iovec, 3> pieces = {{{&header, sizeof header},
+  const std::array<iovec, 3> segments = {{{&header, sizeof header},
                                         {&body, sizeof body},
                                         {const_cast<char*>(name.c_str()), name.size() + 1}}};
-  return ::writev(fuse_session_fd(session), pieces.data(), pieces.size()) < 0 ? -errno : 0;
+  return ::writev(fuse_session_fd(session), segments.data(), segments.size()) < 0 ? -errno : 0;
 }
 
 }  // namespace
@@ -47,11 +47,11 @@ void Invalidator::add(Item item) {
 
 void Invalidator::at_once(const std::deque<Item>& items) {
   if (!session_ || items.empty()) return;
-  offload([&, session = session_] { tell_kernel(session, can_expire_, items); });
+  offload([&, session = session_] { notify_kernel(session, can_expire_, items); });
 }
 
 void Invalidator::attributes_at_once(std::uint64_t node) {
-  if (session_) tell_kernel(session_, can_expire_, {{.node = node, .what = What::attributes}});
+  if (session_) notify_kernel(session_, can_expire_, {{.node = node, .what = What::attributes}});
 }
 
 void Invalidator::run() {
@@ -64,14 +64,14 @@ void Invalidator::run() {
       due_.pop_front();
     }
     under_way_ = count;
-    offload([&, session = session_] { tell_kernel(session, can_expire_, batch); }, Priority::low);
+    offload([&, session = session_] { notify_kernel(session, can_expire_, batch); }, Priority::low);
     under_way_ = 0;
   }
 }
 
 // ENOENT means that the kernel does not have it cached any more; the other errors mean that the
 // session is over. Neither leaves stale data behind.
-void Invalidator::tell_kernel(fuse_session* session, bool can_expire,
+void Invalidator::notify_kernel(fuse_session* session, bool can_expire,
                               const std::deque<Item>& items) {
   for (const Item& item : items) {
     switch (item.what) {

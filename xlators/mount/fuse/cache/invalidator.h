@@ -58,7 +58,7 @@ class Invalidator {
 
   void add(Item item);
   void run();
-  static void tell_kernel(fuse_session* session, bool can_expire, const std::deque<Item>& items);
+  static void notify_kernel(fuse_session* session, bool can_expire, const std::deque<Item>& items);
 
   fuse_session* session_ = nullptr;
   bool can_expire_ = false;

@@ -17,7 +17,7 @@ double KernelCache::grant_name(Node& node, EntryName name, Nanos asked) {
   if (!node.is_dir()) {
     // A revocation misses a reply that the kernel has received but not yet applied. The name of a
     // lock file must be right in spite of that, and a new file may be the next lock file.
-    const bool is_new = !node.pages.is_settled(lane_.wall_time());
+    const bool is_new = !node.pages.is_stable(lane_.wall_time());
     if (node.was_locked || (is_new && are_locks_in_use())) return 0;
     if (node.cached_name != name && has_name(node)) return 0;
   }

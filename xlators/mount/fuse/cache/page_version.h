@@ -24,24 +24,24 @@ struct FileVersion {
 ///   version.
 /// * A write may leave the times unchanged if it follows another write within the difference of
 ///   two clients' clocks, or within one tick of a brick's clock. Pages therefore count as current
-///   only if they were read at least `settle_s` after the last change.
+///   only if they were read at least `stable_after_s` after the last change.
 class PageVersion {
  public:
   /// The largest clock difference, or clock tick, that is tolerated.
-  static constexpr std::int64_t settle_s = 2;
+  static constexpr std::int64_t stable_after_s = 2;
 
   /// The bricks reported these attributes.
-  void told(const Iatt& stat) {
+  void observe(const Iatt& stat) {
     if (FileVersion::of(stat) == version_) return;
     version_ = FileVersion::of(stat);
     advance();
   }
   /// A change through this mount ended, or an upcall arrived, at `now` (lane time).
-  void overtaken(Nanos now) {
-    overtaken_ = now;
+  void outdated(Nanos now) {
+    outdated_ = now;
     advance();
   }
-  bool is_overtaken_since(Nanos time) const { return overtaken_ >= time; }
+  bool is_outdated_since(Nanos time) const { return outdated_ >= time; }
 
   /// The version that was reported last.
   const FileVersion& version() const { return version_; }
@@ -50,7 +50,7 @@ class PageVersion {
   /// All cached pages belong to the version that was reported last.
   bool are_pages_current() const { return are_pages_current_; }
   /// Any write after `wall_now` will change the file's times.
-  bool is_settled(FileTime wall_now) const { return version_.ctime.sec + settle_s < wall_now.sec; }
+  bool is_stable(FileTime wall_now) const { return version_.ctime.sec + stable_after_s < wall_now.sec; }
   /// The kernel has dropped all pages, beginning when version `number` was known and settled.
   void pages_dropped(std::uint64_t number) { are_pages_current_ = number == number_; }
 
@@ -63,7 +63,7 @@ class PageVersion {
   FileVersion version_;
   std::uint64_t number_ = 0;
   bool are_pages_current_ = false;
-  Nanos overtaken_ = Nanos::min();
+  Nanos outdated_ = Nanos::min();
 };
 
 }  // namespace ashlar::fuse

@@ -19,14 +19,14 @@ class RecentParents {
   /// meanwhile, nobody knows which of the two saw the other.
   void changed(const Iatt& stat, Nanos began, Nanos now) {
     Entry& entry = entry_of(stat.gfid);
-    const bool is_last_word = began > entry.overtaken && stat.is_valid();
-    entry = {.stat = is_last_word ? stat : Iatt{}, .began = began, .overtaken = now};
+    const bool is_latest = began > entry.outdated && stat.is_valid();
+    entry = {.stat = is_latest ? stat : Iatt{}, .began = began, .outdated = now};
   }
   /// The directory changed, or may have; what is known of it is old.
-  void overtaken(const Gfid& gfid, Nanos now) { entry_of(gfid) = {.overtaken = now}; }
+  void outdated(const Gfid& gfid, Nanos now) { entry_of(gfid) = {.outdated = now}; }
   /// May say so of a directory that did not change.
-  bool is_overtaken_since(const Gfid& gfid, Nanos time) const {
-    return entries_[GfidHash()(gfid) % entries_.size()].overtaken >= time;
+  bool is_outdated_since(const Gfid& gfid, Nanos time) const {
+    return entries_[GfidHash()(gfid) % entries_.size()].outdated >= time;
   }
   /// Null: not known, or from before `oldest`. `began` is then as old as they may be.
   const Iatt* find(const Gfid& gfid, Nanos oldest, Nanos& began) const {
@@ -40,7 +40,7 @@ class RecentParents {
   struct Entry {
     Iatt stat{};
     Nanos began{0};
-    Nanos overtaken{-1};  ///< Of any directory that has this place.
+    Nanos outdated{-1};  ///< Of any directory that has this place.
   };
   Entry& entry_of(const Gfid& gfid) { return entries_[GfidHash()(gfid) % entries_.size()]; }
 

@@ -80,7 +80,7 @@ void read_ahead(Request& request, const FdPtr& fd, const std::shared_ptr<Listing
                 std::size_t size) {
   if (!listing->reads_ahead || !listing->batch->is_used_up() || listing->batch->at_end) return;
   listing->is_reading = true;
-  request.start_beside([listing, fd, size = std::max(size, Listing::bytes_min),
+  request.spawn_background([listing, fd, size = std::max(size, Listing::bytes_min),
                         offset = listing->batch->offset, call = request.call(),
                         graph = &request.graph()]() mutable {
     Result<Listing::Batch> read = read_batch(*graph, call, fd, offset, size);
@@ -146,7 +146,7 @@ Result<Void> readdirplus(Request& request, fuse_ino_t id, std::size_t size, off_
   TRY(const std::shared_ptr<Listing> listing,
       entries_from(request, info, static_cast<std::uint64_t>(offset), size));
   Listing::Batch& batch = *listing->batch;
-  request.tells_as_of(batch.asked);
+  request.set_asked_at(batch.asked);
   NodeTable& nodes = request.bridge().nodes_;
   std::vector<fuse_ino_t> entered;
   const std::string text =

@@ -49,7 +49,7 @@ Result<Void> lookup(Request& request, fuse_ino_t parent, const char* name) {
   Lookup op{.loc = std::move(loc), .xdata = request.new_gfid_xdata()};
   Bridge& bridge = request.bridge();
   const bool is_retry = bridge.retries_.has(request.thread());
-  if (!is_retry && bridge.is_believed()) op.xdata.set_int(lookup_keys::may_be_old, 1);
+  if (!is_retry && bridge.allows_cached_lookup()) op.xdata.set_int(lookup_keys::may_be_old, 1);
   auto found = is_retry ? bridge.retries_.look_up(request, {parent, name}, op) : request.send(op);
   if (found) return request.entry(found->stat, parent, name);
   if (found.error() != Errno::noent) return std::unexpected(std::move(found).error());
@@ -143,7 +143,7 @@ Result<Void> unlink(Request& request, fuse_ino_t parent, const char* name) {
 /// change of a name in it returned (RecentParents) no longer describe it.
 void outdate_directory(Bridge& bridge, fuse_ino_t parent, std::string_view name) {
   if (const Node* node = bridge.nodes_.find_directory(parent, name))
-    bridge.overtake(node->inode->gfid());
+    bridge.outdate(node->inode->gfid());
 }
 
 Result<Void> rmdir(Request& request, fuse_ino_t parent, const char* name) {
@@ -158,7 +158,7 @@ Result<Void> rmdir(Request& request, fuse_ino_t parent, const char* name) {
 }
 
 /// Keeps the place of a node that moved, for later invalidations by name.
-void note_rename(Bridge& bridge, const Iatt& stat, fuse_ino_t parent, std::string_view name) {
+void record_rename(Bridge& bridge, const Iatt& stat, fuse_ino_t parent, std::string_view name) {
   if (Node* node = stat.gfid.is_null() ? nullptr : bridge.nodes_.find(stat.gfid))
     bridge.nodes_.place(*node, parent, name);
 }
@@ -218,7 +218,7 @@ Result<Void> rename(Request& request, fuse_ino_t parent, const char* name, fuse_
   }
   outdate_directory(request.bridge(), parent, name);
   outdate_directory(request.bridge(), new_parent, new_name);
-  note_rename(request.bridge(), stat, new_parent, new_name);
+  record_rename(request.bridge(), stat, new_parent, new_name);
   request.bridge().cache_.renamed(request.bridge().nodes_, {parent, name}, {new_parent, new_name});
   request.done();
   return Void{};

@@ -25,7 +25,7 @@ Result<Flock> to_protocol(const struct flock& lock, const Request& request) {
   return front::to_flock(lock, static_cast<std::uint32_t>(fuse_req_ctx(request.raw())->pid));
 }
 
-void note(Request& request, fuse_ino_t id, const fuse_file_info& info, const Flock& lock) {
+void record_lock(Request& request, fuse_ino_t id, const fuse_file_info& info, const Flock& lock) {
   Node* node = request.bridge().nodes_.find(id);
   if (!node) return;
   if (!node->locks) node->locks = std::make_unique<front::LockRecords>();
@@ -33,7 +33,7 @@ void note(Request& request, fuse_ino_t id, const fuse_file_info& info, const Flo
   if (node->locks->empty()) node->locks.reset();
 }
 
-void give_back(BlockedLock& blocked) {
+void release_lock(BlockedLock& blocked) {
   Lk op{.fd = blocked.fd, .cmd = LockCmd::setlk, .flock = blocked.flock};
   op.flock.type = Flock::unlock;
   // There is nobody to tell; a brick that cannot be reached drops the lock with the connection.
@@ -44,7 +44,7 @@ void run_blocked(BlockedLock& blocked) {
   Lk op{.fd = blocked.fd, .cmd = LockCmd::setlkw, .flock = blocked.flock};
   blocked.reply = blocked.graph.top().fop(blocked.call, op);
   blocked.is_done = true;
-  if (blocked.is_abandoned && blocked.reply) give_back(blocked);
+  if (blocked.is_abandoned && blocked.reply) release_lock(blocked);
   blocked.changed.notify_all();
 }
 
@@ -69,7 +69,7 @@ struct Interrupt {
 // libfuse holds a mutex of the request here: nothing may suspend.
 void on_interrupt(fuse_req_t, void* data) {
   auto& interrupt = *static_cast<Interrupt*>(data);
-  interrupt.request.start_beside([blocked = interrupt.blocked] { withdraw(blocked); });
+  interrupt.request.spawn_background([blocked = interrupt.blocked] { withdraw(blocked); });
 }
 
 /// Waits for the lock, over graph switches. Suspends, for as long as it takes.
@@ -80,7 +80,7 @@ Result<Void> wait_for_lock(Request& request, const fuse_file_info& info, const F
         .graph = request.graph(), .call = request.call(), .fd = std::move(fd), .flock = lock});
     std::list<WaitingLock>& waiting = request.bridge().waiting_locks_;
     const auto place = waiting.emplace(waiting.end());
-    place->fiber = &request.start_beside([blocked] { run_blocked(*blocked); });
+    place->fiber = &request.spawn_background([blocked] { run_blocked(*blocked); });
     Interrupt interrupt{.request = request, .blocked = blocked};
     fuse_req_interrupt_func(request.raw(), &on_interrupt, &interrupt);
     {
@@ -95,7 +95,7 @@ Result<Void> wait_for_lock(Request& request, const fuse_file_info& info, const F
       if (!blocked->reply) return std::unexpected(std::move(blocked->reply).error());
       return Void{};
     }
-    if (blocked->reply) give_back(*blocked);
+    if (blocked->reply) release_lock(*blocked);
     request.change_graph();
   }
 }
@@ -111,7 +111,7 @@ void revalidate_pages(Request& request, fuse_ino_t id, const fuse_file_info& inf
     // The lock is held by now, so a failure only means that the pages are not kept.
     const Result<Fstat::Reply> now = request.send(op);
     if (node = bridge.nodes_.find(id); node && now) {
-      node->pages.told(now->stat);
+      node->pages.observe(now->stat);
       if (node->pages.are_pages_current()) return;
     }
   }
@@ -130,7 +130,7 @@ Result<Void> set_lock(Request& request, fuse_ino_t id, const fuse_file_info& inf
     Lk op{.fd = std::move(fd), .cmd = LockCmd::setlk, .flock = lock};
     TRY_VOID(request.send(op));
   }
-  note(request, id, info, lock);
+  record_lock(request, id, info, lock);
   if (lock.type != Flock::unlock) {
     request.bridge().lock_granted(id);
     revalidate_pages(request, id, info);

@@ -67,7 +67,7 @@ Result<FdPtr> open_verified(Request& request, fuse_ino_t id, int flags, bool is_
   if (!opened) return std::unexpected(std::move(opened).error());
   Node* node = bridge.nodes_.find(id);
   if (!node) return fail(Errno::stale);
-  node->pages.told(*stat);
+  node->pages.observe(*stat);
   // With its write-back cache on, the kernel ignores the sizes that it is given.
   const bool is_resized = stat->size != node->stat.size && !bridge.options_.kernel_writeback_cache;
   const bool has_new_rights =

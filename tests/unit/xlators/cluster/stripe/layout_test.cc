@@ -21,8 +21,8 @@ TEST(StripeLayout, AgreesWithCountingBytes) {
       EXPECT_EQ(furthest, size);
       const std::size_t child = layout.child_of(size);
       EXPECT_EQ(child, size / 4 % 3);
-      EXPECT_EQ(layout.place_of(size), coalesces ? sizes[child] : size);
-      sizes[child] = layout.place_of(size) + 1;
+      EXPECT_EQ(layout.offset_in_piece(size), coalesces ? sizes[child] : size);
+      sizes[child] = layout.offset_in_piece(size) + 1;
     }
   }
 }
@@ -30,16 +30,16 @@ TEST(StripeLayout, AgreesWithCountingBytes) {
 TEST(StripeLayout, AsksEachChildOnceWhereChunksFollowEachOther) {
   const Layout layout{.chunk_size = 4, .count = 2, .coalesces = true};
   const Plan requests = plan(layout, 2, 15);  // 2-3 | 4-7 | 8-11 | 12-15 | 16
-  ASSERT_EQ(requests.shares.size(), 2u);
-  EXPECT_EQ(requests.shares[0].offset, 2u);
-  EXPECT_EQ(requests.shares[0].size, 7u);
-  EXPECT_EQ(requests.shares[1].offset, 0u);
-  EXPECT_EQ(requests.shares[1].size, 8u);
+  ASSERT_EQ(requests.extents.size(), 2u);
+  EXPECT_EQ(requests.extents[0].offset, 2u);
+  EXPECT_EQ(requests.extents[0].size, 7u);
+  EXPECT_EQ(requests.extents[1].offset, 0u);
+  EXPECT_EQ(requests.extents[1].size, 8u);
   ASSERT_EQ(requests.parts.size(), 5u);
-  EXPECT_EQ(requests.parts[2].share, 0u);
+  EXPECT_EQ(requests.parts[2].extent, 0u);
   EXPECT_EQ(requests.parts[2].place, 2u);
-  EXPECT_EQ(plan({.chunk_size = 4, .count = 2}, 2, 15).shares.size(), 5u);
-  EXPECT_TRUE(plan(layout, 7, 0).shares.empty());
+  EXPECT_EQ(plan({.chunk_size = 4, .count = 2}, 2, 15).extents.size(), 5u);
+  EXPECT_TRUE(plan(layout, 7, 0).extents.empty());
 }
 
 }  // namespace

@@ -178,7 +178,7 @@ TEST_F(IoStatsTest, ListsTheBusiestFilesFirst) {
 TEST(TopListTest, KeepsTheHundredLargest) {
   TopList list;
   for (std::uint64_t i = 1; i <= 150; ++i)
-    list.note(Gfid::from_random(i, i * 7), static_cast<double>(i), {});
+    list.record(Gfid::from_random(i, i * 7), static_cast<double>(i), {});
   auto first = list.first(1000);
   ASSERT_EQ(first.size(), TopList::entries_max);
   EXPECT_EQ(first.front().value, 150);

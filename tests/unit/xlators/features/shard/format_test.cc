@@ -39,7 +39,7 @@ TEST(ShardFormat, ShardsAreNamedByGfidAndIndex) {
   EXPECT_EQ(shard_name(*Gfid::parse("0A0B0C0D-0102-0304-0506-070809101112"), 12),
             "0a0b0c0d-0102-0304-0506-070809101112.12");
   EXPECT_EQ(directory_gfid.text(), "be318638-e8a0-4c6d-977d-7a937aa84806");
-  EXPECT_EQ(marks_gfid.text(), "77dd5a45-dbf5-4592-b31b-b440382302e9");
+  EXPECT_EQ(markers_gfid.text(), "77dd5a45-dbf5-4592-b31b-b440382302e9");
 }
 
 }  // namespace

@@ -189,7 +189,7 @@ TEST_F(ShardTest, AMarkForAFileWithANameIsNoHarm) {
     ASSERT_TRUE(one.send(Unlink{.loc = Loc::of(one.root(), "g")}));
     this_fiber::sleep_for(seconds(10));
     SimClient plain = client(false);
-    const InodePtr marks = plain.root()->table().intern(marks_gfid, S_IFDIR);
+    const InodePtr marks = plain.root()->table().intern(markers_gfid, S_IFDIR);
     Mknod mark{.loc = Loc::of(marks, fd->gfid().text()), .mode = S_IFREG};
     mark.xdata.set_gfid(keys::gfid_req, plain.lane().new_gfid());
     mark.xdata.set_bytes(block_size_key, encode_block_size(block));

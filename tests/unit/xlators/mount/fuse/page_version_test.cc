@@ -16,7 +16,7 @@ Iatt version(std::int64_t ctime_s, std::int64_t mtime_s, std::uint64_t size = 5)
 /// The kernel has read its pages from version(50, 50).
 PageVersion current_pages() {
   PageVersion pages;
-  pages.told(version(50, 50));
+  pages.observe(version(50, 50));
   EXPECT_FALSE(pages.are_pages_current()) << "they may be of what was there before";
   pages.pages_dropped(pages.number());
   return pages;
@@ -24,39 +24,39 @@ PageVersion current_pages() {
 
 TEST(PageVersion, PagesOfAnUnchangedFileStayCurrent) {
   PageVersion pages = current_pages();
-  pages.told(version(50, 50));
+  pages.observe(version(50, 50));
   EXPECT_TRUE(pages.are_pages_current());
 }
 
 TEST(PageVersion, ANewCtimeMtimeOrSizeIsANewVersion) {
   for (const Iatt& changed : {version(60, 50), version(50, 60), version(50, 50, 6)}) {
     PageVersion pages = current_pages();
-    pages.told(changed);
+    pages.observe(changed);
     EXPECT_FALSE(pages.are_pages_current());
   }
 }
 
 TEST(PageVersion, AnOwnChangeIsANewVersion) {
   PageVersion pages = current_pages();
-  pages.overtaken(Nanos(7));
+  pages.outdated(Nanos(7));
   EXPECT_FALSE(pages.are_pages_current());
-  EXPECT_TRUE(pages.is_overtaken_since(Nanos(7)));
-  EXPECT_FALSE(pages.is_overtaken_since(Nanos(8)));
+  EXPECT_TRUE(pages.is_outdated_since(Nanos(7)));
+  EXPECT_FALSE(pages.is_outdated_since(Nanos(8)));
 }
 
 TEST(PageVersion, ADropThatAChangeOvertakesDoesNotCount) {
   PageVersion pages = current_pages();
   const std::uint64_t began = pages.number();
-  pages.told(version(60, 60));
+  pages.observe(version(60, 60));
   pages.pages_dropped(began);
   EXPECT_FALSE(pages.are_pages_current());
 }
 
 TEST(PageVersion, ARecentOrFutureChangeIsNotSettled) {
   const PageVersion pages = current_pages();
-  EXPECT_FALSE(pages.is_settled({.sec = 10}));
-  EXPECT_FALSE(pages.is_settled({.sec = 52}));
-  EXPECT_TRUE(pages.is_settled({.sec = 53}));
+  EXPECT_FALSE(pages.is_stable({.sec = 10}));
+  EXPECT_FALSE(pages.is_stable({.sec = 52}));
+  EXPECT_TRUE(pages.is_stable({.sec = 53}));
 }
 
 }  // namespace

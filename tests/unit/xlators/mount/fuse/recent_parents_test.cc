@@ -44,7 +44,7 @@ TEST_F(RecentParentsTest, KnowsNothingOfChangesThatCrossed) {
 
 TEST_F(RecentParentsTest, ForgetsWhatWasOvertaken) {
   parents.changed(directory(3), 10ms, 20ms);
-  parents.overtaken(Gfid::reserved(1), 30ms);
+  parents.outdated(Gfid::reserved(1), 30ms);
   EXPECT_EQ(links(), 0u);
   parents.changed(directory(4), 25ms, 35ms);
   EXPECT_EQ(links(), 0u) << "it began before the directory changed";

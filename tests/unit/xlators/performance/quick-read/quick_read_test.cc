@@ -496,16 +496,16 @@ class ContentsTest : public XlatorTest {
     out.size = size;
     return out;
   }
-  static constexpr Question question{.asked = seconds(1), .wall = {.sec = 100}};
+  static constexpr Query query{.asked = seconds(1), .wall = {.sec = 100}};
 };
 
 TEST_F(ContentsTest, TheLeastRecentlyReadGoesFirst) {
   Contents contents({.bytes = 2 * (4096 + 512), .file_bytes = 4096, .timeout = seconds(1)});
   KnownFile one(contents), two(contents), three(contents);
-  contents.keep(one, stat(3), "one", question);
-  contents.keep(two, stat(3), "two", question);
-  contents.note_read(*one.content());
-  contents.keep(three, stat(5), "three", question);
+  contents.keep(one, stat(3), "one", query);
+  contents.keep(two, stat(3), "two", query);
+  contents.record_read(*one.content());
+  contents.keep(three, stat(5), "three", query);
   EXPECT_TRUE(one.content());
   EXPECT_FALSE(two.content());
   EXPECT_TRUE(three.content());
@@ -520,7 +520,7 @@ TEST_F(ContentsTest, TheLeastRecentlyReadGoesFirst) {
 TEST_F(ContentsTest, KeepsOnlyWhatIsWhole) {
   Contents contents({.bytes = 1 << 20, .file_bytes = 4096, .timeout = seconds(1)});
   KnownFile file(contents);
-  contents.keep(file, stat(4), "one", question);
+  contents.keep(file, stat(4), "one", query);
   EXPECT_FALSE(file.content());
 }
 
@@ -529,10 +529,10 @@ TEST_F(ContentsTest, IgnoresContentOlderThanWhatWasSeen) {
   KnownFile file(contents);
   Iatt newer = stat(3);
   newer.ctime.sec = 5;
-  contents.see(file, newer, question);
-  contents.keep(file, stat(3), "one", question);
+  contents.observe(file, newer, query);
+  contents.keep(file, stat(3), "one", query);
   EXPECT_FALSE(file.content());
-  contents.keep(file, newer, "two", question);
+  contents.keep(file, newer, "two", query);
   EXPECT_TRUE(file.content());
 }
 
@@ -544,9 +544,9 @@ TEST_F(ContentsTest, RemembersChangesOfFilesThatItForgot) {
     contents.change_ended(file);
   }
   KnownFile again(contents);
-  contents.keep(again, stat(3), "old", question);
+  contents.keep(again, stat(3), "old", query);
   EXPECT_FALSE(again.content());
-  Question later = question;
+  Query later = query;
   later.change = contents.last_change();
   contents.keep(again, stat(3), "new", later);
   EXPECT_TRUE(again.content());
@@ -557,7 +557,7 @@ TEST_F(ContentsTest, HintsAreAboutNamesInDirectories) {
     NameHints hints;
     const Loc name = Loc::of(inode(1, S_IFDIR), "a");
     EXPECT_TRUE(hints.find(name).is_null());
-    hints.note(name, Gfid::reserved(9));
+    hints.record(name, Gfid::reserved(9));
     EXPECT_EQ(hints.find(name), Gfid::reserved(9));
     EXPECT_TRUE(hints.find(Loc::of(inode(2, S_IFDIR), "a")).is_null());
     EXPECT_TRUE(hints.find(Loc::of(inode(9))).is_null());
