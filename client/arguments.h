@@ -1,3 +1,4 @@
+// The settings of a client, brick or daemon process, from its command line or from libgfapi.
 #pragma once
 
 #include <string>
@@ -10,25 +11,25 @@
 
 namespace ashlar {
 
-/// `--xlator-option PATTERN.KEY=VALUE`: sets KEY in every volume whose name matches the shell
-/// pattern (`spec/volfiles.md` §2).
+/// `--xlator-option PATTERN.KEY=VALUE`: sets KEY in every translator whose name matches the shell
+/// pattern.
 struct XlatorOverride {
   std::string pattern;
   std::string key;
   std::string value;
 };
 
-/// What the command line of glusterfs and glusterfsd says; see docs/man/glusterfs.8.
+/// The parsed command line of glusterfs and glusterfsd; see docs/man/glusterfs.8.
 struct Arguments {
   std::vector<std::string> volfile_servers;
   std::uint16_t volfile_server_port = 24007;
   std::string volfile_server_transport = "socket";
   std::string volfile_id;
-  /// Not on the command line: the id that the volume must have; null: whichever it has at first.
+  /// The id that the volume must have; null accepts the first id seen. Not a command-line option.
   Gfid volume_id;
   std::string volfile;      ///< A file instead of a server.
   std::string volume_name;  ///< Root of the graph; empty: the last volume.
-  std::string mount_point;  ///< Empty: no mount, a brick or another service.
+  std::string mount_point;  ///< Empty for a brick or another service.
   MountOptions mount;
   bool no_root_squash = false;
   std::vector<XlatorOverride> overrides;
@@ -36,7 +37,7 @@ struct Arguments {
   std::string log_file;  ///< Empty: chosen by mount point or program.
   LogLevel log_level = LogLevel::info;
   std::string pid_file;
-  std::string socket_file;  ///< Where glusterd reaches this process.
+  std::string socket_file;  ///< The socket on which glusterd contacts this process.
   std::string brick_name;
   std::uint16_t brick_port = 0;
   std::uint16_t brick_rdma_port = 0;

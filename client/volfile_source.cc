@@ -1,3 +1,4 @@
+// Fetches volfiles from a file or from glusterd, and turns them into graph specifications.
 #include "client/volfile_source.h"
 
 #include <fmt/format.h>
@@ -15,7 +16,7 @@
 namespace ashlar {
 namespace {
 
-/// What this build understands, as GlusterFS counts (`spec/wire.md` §4.2).
+/// The range of GlusterFS op-versions that this build supports.
 constexpr std::int64_t op_version_min = 1, op_version_max = 100000;
 constexpr Nanos answer_wait = std::chrono::seconds(30);
 
@@ -24,7 +25,7 @@ Result<std::string> read_file(const std::string& path) {
     const auto unreadable = [&](Errno code) {
       return fail(code, "glusterfs", fmt::format("cannot read volfile {}", path));
     };
-    // A stream opens a directory, and throws when it is read from.
+    // A stream opens a directory without an error, and throws on the first read.
     std::error_code error;
     if (std::filesystem::is_directory(path, error)) return unreadable(Errno::isdir);
     std::ifstream file(path, std::ios::binary);
@@ -44,10 +45,11 @@ std::vector<Endpoint> servers_of(const Arguments& arguments) {
   return servers;
 }
 
-/// A mount or a program with libgfapi. Daemons serve whichever volume has the name.
+/// True for a mount or a libgfapi program. Daemons serve whichever volume has the name.
 bool is_client(const Arguments& arguments) {
   const Result<VolfileId> id = parse_volfile_id(arguments.volfile_id);
-  // For a key of a brick's form that names no brick, glusterd sends the client's volfile.
+  // For a volfile id that has the form of a brick's but names no brick, glusterd sends the client
+  // volfile.
   return id && !arguments.is_brick() &&
          (id->kind == VolfileKind::client || id->kind == VolfileKind::brick);
 }
@@ -71,7 +73,7 @@ Result<Void> apply_override(GraphSpec& spec, const XlatorOverride& override) {
 
 }  // namespace
 
-/// What glusterd calls here.
+/// Serves the callbacks that glusterd sends to this process.
 class VolfileSource::Callbacks final : public Program {
  public:
   explicit Callbacks(VolfileSource& source)
@@ -79,8 +81,9 @@ class VolfileSource::Callbacks final : public Program {
 
   void serve(IncomingCall& call) override {
     if (call.procedure() == msg::statedump) return dump(call);
-    if (call.procedure() != msg::fetchspec) return;  // the others concern snapd
-    // Not awaited here: a call ends before its connection, and the answer comes over it.
+    if (call.procedure() != msg::fetchspec) return;  // the other procedures concern snapd
+    // The fetch runs on its own fiber: this call must end before its connection does, and the reply
+    // to the fetch arrives on that connection.
     source_.nursery_.spawn([this] {
       ConnectionPtr connection = source_.client_->connection();
       if (!connection) return;
@@ -90,7 +93,7 @@ class VolfileSource::Callbacks final : public Program {
   }
 
  private:
-  /// glusterd knows which host it asks, not which of its processes.
+  /// glusterd sends the request to every process of a host, so each one checks the pid.
   void dump(IncomingCall& call) {
     XdrReader in(call.arguments());
     const auto asked = xdr::read<msg::StatedumpBody>(in);
@@ -173,8 +176,8 @@ Result<Void> VolfileSource::fetch(Connection& connection) {
                 fmt::format("failed to get the 'volume file' of \"{}\" from server; {}",
                             arguments_.volfile_id, remedy));
   }
-  // The id is asked for after the text. Ids are never reused, so if it is still the same, the text
-  // is that volume's.
+  // The id is requested after the volfile. Ids are never reused, so if the id is unchanged, the
+  // volfile belongs to the same volume.
   TRY_VOID(check_volume_id(connection));
   const bool is_first = !has_text_, is_new = reply.spec != text_;
   text_ = reply.spec;
@@ -185,7 +188,7 @@ Result<Void> VolfileSource::fetch(Connection& connection) {
 }
 
 /// Pins the id of a client's volume with the first volfile, and compares it for later ones.
-/// errors  stale: it is another volume now · as ask_volume_id
+/// errors  stale: the name now belongs to another volume · as ask_volume_id
 Result<Void> VolfileSource::check_volume_id(Connection& connection) {
   if (pinned_id_.is_null()) {
     if (has_text_ || !is_client(arguments_)) return Void{};
@@ -270,7 +273,8 @@ void VolfileSource::sign_out() {
     const msg::SignOutRequest request{.brick = name, .port = port};
     const auto reply = connection->ask<msg::SignReply>(
         msg::programs::portmap, msg::sign_out, request, lane_.now() + std::chrono::seconds(1));
-    if (!reply) log_.debug("sign-out: {}", describe(reply.error()));  // the closing tells it too
+    // Glusterd also sees the disconnect.
+    if (!reply) log_.debug("sign-out: {}", describe(reply.error()));
   }
 }
 
@@ -289,7 +293,8 @@ Result<GraphSpec> graph_spec(const std::string& volfile_text, const std::string&
     for (const VolfileOption& option : block.options) one.options[option.key] = option.value;
     spec.push_back(std::move(one));
   }
-  // A brick keeps a client inside of its directory, and grants by it; it has to know.
+  // A brick confines a client to the mounted subdirectory and grants access by it, so the handshake
+  // has to carry it.
   for (XlatorSpec& one : spec) {
     if (one.type != "protocol/client") continue;
     if (!arguments.mount.subdir.empty()) one.options["subdir-mount"] = arguments.mount.subdir;

@@ -1,3 +1,4 @@
+// The source of a process's volfile, and the connection to glusterd that reports changes to it.
 #pragma once
 
 #include <functional>
@@ -10,8 +11,9 @@
 
 namespace ashlar {
 
-/// Where this process gets its volfile from: a file, or glusterd. Keeps the connection to glusterd
-/// for the life of the process: it hears of changes there, and bricks register their port.
+/// Supplies this process with its volfile, from a file or from glusterd. The connection to glusterd
+/// stays open for the life of the process: glusterd announces new volfiles on it, and bricks
+/// register their ports on it.
 class VolfileSource {
  public:
   VolfileSource(Lane& lane, const Arguments& arguments);
@@ -19,28 +21,29 @@ class VolfileSource {
   VolfileSource(Lane& lane, const Arguments& arguments, std::vector<Endpoint> servers);
   ~VolfileSource();
 
-  /// first() gives up when each server has been tried, not after `first_wait`.
+  /// Makes first() give up after one attempt at each server, instead of after `first_wait`.
   void try_each_server_once() { tries_once_ = true; }
-  /// The first text. Tries each server in turn for as long as `first_wait`, and `server_wait` more
-  /// for each backup server. Suspends.
-  /// errors  what the file system or glusterd says; notconn: no server was reached
+  /// Returns the first volfile. Tries the servers in turn for `first_wait`, plus `server_wait` for
+  /// each backup server. Suspends.
+  /// errors  those of the file system or of glusterd · notconn: no server was reached
   Result<std::string> first();
-  /// Calls `changed(text)` on a fiber whenever glusterd has another text from now on.
+  /// From now on, calls `changed(text)` on a fiber whenever glusterd has a different volfile.
   void watch(std::function<void(const std::string&)> changed) { changed_ = std::move(changed); }
   /// Calls `dump` on a fiber whenever glusterd wants this process to write a statedump.
   void on_statedump(std::function<void()> dump) { dump_wanted_ = std::move(dump); }
-  /// The id that the volume had when a client got its first volfile. A volume that is created
-  /// later under the same name has another id, and its volfiles are ignored. Null for bricks and
-  /// daemons, for a volfile from a file, and when glusterd tells no id.
+  /// The id that the volume had when a client got its first volfile. A volume that is created later
+  /// under the same name has another id, and its volfiles are ignored. Null for bricks and daemons,
+  /// for a volfile from a file, and when glusterd returns no id.
   const Gfid& pinned_id() const { return pinned_id_; }
-  /// The volume's id: the pinned one, or else as glusterd has it. Suspends.
-  /// errors  noent: the volfile came from a file · notconn · as glusterd answers
+  /// Returns the pinned id, or asks glusterd if there is none. Suspends.
+  /// errors  noent: the volfile came from a file · notconn · those of glusterd
   Result<Gfid> volume_id();
-  /// A brick: tells glusterd the ports, now and after each reconnect; 0: it does not listen so. Suspends.
+  /// Registers a brick's ports with glusterd, now and after each reconnect. Port 0 means that the
+  /// brick does not listen on that transport. Suspends.
   void sign_in(std::uint16_t port, std::uint16_t rdma_port);
-  /// A brick ends in good order: tells glusterd. Suspends.
+  /// Unregisters the ports of a brick that is shutting down cleanly. Suspends.
   void sign_out();
-  /// Suspends.
+  /// Closes the connection to glusterd. Suspends.
   void stop();
 
   static constexpr Nanos first_wait = std::chrono::seconds(10);
@@ -55,7 +58,7 @@ class VolfileSource {
   Result<Gfid> ask_volume_id(Connection& connection);
   Result<Void> check_volume_id(Connection& connection);
   Result<Void> register_ports(Connection& connection);
-  /// Where the brick listens, by the names that glusterd knows it by.
+  /// The brick's ports, with the names under which glusterd registers them.
   std::vector<std::pair<std::string, std::uint16_t>> ports() const;
 
   Lane& lane_;
@@ -68,7 +71,7 @@ class VolfileSource {
   bool tries_once_ = false;
   std::string text_;
   Gfid pinned_id_;
-  Gfid foreign_id_;  ///< Of the last other volume that has been logged.
+  Gfid foreign_id_;  ///< The last mismatching volume id that was logged.
   Error last_error_{Errno::notconn};
   bool has_text_ = false;
   bool is_refused_ = false;
@@ -81,10 +84,10 @@ class VolfileSource {
   Nursery nursery_;
 };
 
-/// The graph that a volfile describes, with the command line's overrides applied.
+/// Returns the graph that a volfile describes, with the command line's overrides applied.
 /// volume_id  unless it is null, only bricks of the volume with this id accept the graph's clients
-/// errors  inval, noent: see parse_volfile and select_root; an override whose exact name matches no
-///         volume
+/// errors     inval, noent: see parse_volfile and select_root; an override whose exact name matches
+///            no translator
 Result<GraphSpec> graph_spec(const std::string& volfile_text, const std::string& source_name,
                              const Arguments& arguments, const Gfid& volume_id = {});
 

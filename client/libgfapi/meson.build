@@ -1,6 +1,6 @@
 # The C library through which Samba, NFS-Ganesha, QEMU and fio reach a volume.
 gfapi_map = meson.current_source_dir() / 'exports.map'
-# By itself: a version is given to a function in the file that defines it.
+# Outside the unity build: .symver must be in the object file that defines the function.
 gfapi_old_versions = static_library('gfapi-old-versions', 'abi/old_versions.cc', places_h,
   include_directories: include_directories('..'), dependencies: [volfile_source_dep, front_dep])
 gfapi_lib = shared_library('gfapi',
@@ -26,7 +26,7 @@ import('pkgconfig').generate(
   name: 'glusterfs-api',
   filebase: 'glusterfs-api',
   description: 'Access to volumes without a mount',
-  # As GlusterFS 10.3 counts it: programs ask for features by this number.
+  # The API version of GlusterFS 10.3. Programs test for features by this number.
   version: '7.10.3',
   libraries: '-L${libdir} -lgfapi',
   subdirs: ['.', 'glusterfs'],

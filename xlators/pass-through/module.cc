@@ -1,4 +1,4 @@
-// One module for each type that passes through: ASHLAR_PASS_TYPE comes from meson.build.
+// The entry point of each pass-through module. meson.build defines ASHLAR_PASS_TYPE.
 #include "pass_through.h"
 
 extern "C" [[gnu::visibility("default")]] const ashlar::XlatorModule ashlar_xlator;

@@ -1,3 +1,4 @@
+// Refuses the options that would switch on a feature that is not implemented.
 #include "pass_through.h"
 
 #include <fmt/format.h>
@@ -8,11 +9,11 @@
 namespace ashlar {
 namespace {
 
-/// A boolean option whose true value asks for something that is not built.
+/// A boolean option that, when true, requests an unimplemented feature.
 struct Refusal {
   std::string_view type;
   std::string_view option;
-  std::string_view volume_key;  ///< Or the command that sets it (`spec/options.tsv`).
+  std::string_view volume_key;  ///< The volume option, or the command, that sets it.
 };
 
 constexpr std::array refusals = {

@@ -1,3 +1,4 @@
+// A placeholder for translator types that are not implemented.
 #pragma once
 
 #include <string_view>
@@ -6,24 +7,24 @@
 
 namespace ashlar {
 
-/// Stands in a graph for an xlator type that is not built yet, as far as doing nothing is right.
+/// Stands in for an unimplemented translator type, as long as doing nothing is correct.
 ///
-/// Place     wherever glusterd writes one of the types of the table in pass_through.cc.
-/// Promise   performance types: every fop passes untouched, the graph is only slower.
-///           feature types: the same while the feature is off; an option that asks for the feature
-///           is refused with an Error that names option, volume key and remedy, at start and in
-///           reconfigure, so that no graph ever pretends to have it.
-/// Cost      one virtual call a fop.
+/// Place     wherever glusterd writes one of the types listed in features/ and performance/.
+/// Promise   performance types: every fop passes untouched, and the graph is only slower. Feature
+///           types: the same while the feature is off. An option that switches the feature on is
+///           refused, at start and in reconfigure, with an error that names the option, the volume
+///           key and the remedy. So no graph pretends to have the feature.
+/// Cost      one virtual call per fop.
 class PassThrough final : public Xlator {
  public:
   using Xlator::Xlator;
 
-  /// errors  inval: `options` ask for what is not built, or have a value that is no boolean
+  /// errors  inval: `options` request an unimplemented feature, or a value is not a boolean
   static Result<std::unique_ptr<Xlator>> make(Setup setup, const OptionMap& options);
-  /// Nothing: what the real xlator would read is not promised here.
+  /// Empty: a placeholder implements none of the real translator's options.
   static std::vector<OptionInfo> options() { return {}; }
 
-  /// Says once that nothing is done here.
+  /// Logs once that the translator does nothing.
   Result<Void> init() override;
   /// errors  as make
   Result<Void> reconfigure(const OptionMap& options) override;

@@ -1,3 +1,4 @@
+// glfs_free, and the allocation of strings that it can release.
 #include "client/libgfapi/abi/memory.h"
 
 #include <cstring>

@@ -1,3 +1,4 @@
+// Allocation of the objects that a program releases with glfs_free.
 #pragma once
 
 #include <cstddef>
@@ -8,7 +9,7 @@
 
 namespace ashlar::gfapi {
 
-/// What programs give back by glfs_free, whatever it is: in front of it stands how that is done.
+/// Precedes every such object in memory, so that glfs_free can destroy it without knowing its type.
 struct alignas(std::max_align_t) FreeHeader {
   void (*destroy)(void* object);
 };
@@ -20,9 +21,9 @@ T* make_freeable(Args&&... args) {
       new (memory) FreeHeader{[](void* object) { std::destroy_at(static_cast<T*>(object)); }};
   return new (header + 1) T{std::forward<Args>(args)...};
 }
-/// A copy with a terminating zero.
+/// Returns a NUL-terminated copy.
 char* make_freeable_text(std::string_view text);
-/// Null is nothing.
+/// Does nothing for null.
 void free_freeable(void* object);
 
 }  // namespace ashlar::gfapi

@@ -1,5 +1,5 @@
-// Older versions of functions that have other arguments by now: programs that were built then ask for these
-// (`spec/gfapi.md` §3).
+// Older symbol versions of the functions whose arguments have changed. Programs that were linked
+// against an older libgfapi use these.
 #include <climits>
 #include <cstdlib>
 #include <cstring>
@@ -7,7 +7,7 @@
 #include "client/libgfapi/instance/instance.h"
 #include "client/libgfapi/instance/upcalls.h"
 
-/// Exports `function` as this version of `name`, which the linker script (exports.map) does not list.
+/// Exports `function` as this version of `name`. The linker script, exports.map, does not list it.
 #define GFAPI_OLD(function, name, version) \
   __asm__(".symver " #function ", " #name "@GFAPI_" #version)
 
@@ -26,7 +26,7 @@ void call_back(glfs_fd_t* fd, ssize_t ret, struct glfs_stat*, struct glfs_stat*,
   call.callback(fd, ret, call.data);
 }
 
-/// Runs `start(callback, data)` with the present form of an old callback.
+/// Runs `begin(callback, data)` with an adapter from the current callback type to the old one.
 template <class F>
 int start(OldCallback callback, void* data, F begin) {
   if (!callback) return ashlar::gfapi::failed(EINVAL);
@@ -163,7 +163,7 @@ int glfs_zerofill_async_35(glfs_fd_t* fd, off_t offset, off_t len, OldCallback f
 }
 GFAPI_OLD(glfs_zerofill_async_35, glfs_zerofill_async, 3.5.0);
 
-/// Its result is for free(3).
+/// The caller releases the result with free(3).
 char* glfs_realpath_34(glfs_t* fs, const char* path, char* resolved_path) noexcept {
   if (resolved_path) return glfs_realpath(fs, path, resolved_path);
   char* found = glfs_realpath(fs, path, nullptr);
@@ -179,7 +179,7 @@ glfs_object_t* glfs_h_lookupat_342(glfs_t* fs, glfs_object_t* parent, const char
 }
 GFAPI_OLD(glfs_h_lookupat_342, glfs_h_lookupat, 3.4.2);
 
-/// No program that is known calls it; its events would be structures with a layout of their own.
+/// Not implemented: no known program calls it, and its events have a different structure.
 int glfs_h_poll_upcall_370(glfs_t* fs, void*) noexcept {
   if (!fs) return ashlar::gfapi::failed(EINVAL);
   return ashlar::gfapi::not_built("glfs_h_poll_upcall of version 3.7.0");

@@ -1,3 +1,4 @@
+// Converts a Result to the C convention: a value, or -1 (or null) with errno set.
 #pragma once
 
 #include <cerrno>
@@ -7,7 +8,7 @@
 
 namespace ashlar::gfapi {
 
-/// How outcomes leave the library: a value, or -1 (nullptr) and errno.
+/// Sets errno and returns -1.
 
 inline int failed(int code) {
   errno = code;
@@ -15,7 +16,7 @@ inline int failed(int code) {
 }
 inline int failed(const Error& error) { return failed(static_cast<int>(error.code)); }
 
-/// ENOSYS, and a line in the log.
+/// Logs that `function` is not implemented, and fails with ENOSYS.
 int not_built(const char* function);
 
 inline int status_of(const Result<Void>& outcome) { return outcome ? 0 : failed(outcome.error()); }

@@ -1,5 +1,5 @@
-// What GlusterFS's own programs share with its library, in its internal types: there so that the list of versions is
-// whole. No other program asks for these (`spec/gfapi.md` §3, Private).
+// The GFAPI_PRIVATE_* symbols. Only GlusterFS's own programs use them, mostly with its internal
+// types. They exist so that the list of symbol versions is complete.
 #include "client/libgfapi/instance/instance.h"
 
 namespace ashlar::gfapi {

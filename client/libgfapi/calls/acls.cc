@@ -1,4 +1,4 @@
-// POSIX access control lists, between libacl's form and the xattr's.
+// glfs_h_acl_get and glfs_h_acl_set: POSIX ACLs, converted between libacl's form and the xattr's.
 #include <acl/libacl.h>
 
 #include <algorithm>
@@ -42,7 +42,7 @@ Result<acl_t> to_libacl(const Acl& acl) {
   acl_t raw = ::acl_init(static_cast<int>(acl.entries().size()));
   if (!raw) return fail(last_errno());
   for (const Acl::Entry& entry : acl.entries()) {
-    const Result<Void> added = add_entry(raw, entry);  // which may move the list
+    const Result<Void> added = add_entry(raw, entry);  // may reallocate the list
     if (added) continue;
     ::acl_free(raw);
     return std::unexpected(added.error());
@@ -50,7 +50,7 @@ Result<acl_t> to_libacl(const Acl& acl) {
   return raw;
 }
 
-/// errors  inval: no list
+/// errors  inval: `list` is not a valid ACL
 Result<Acl> from_libacl(acl_t list) {
   std::vector<Acl::Entry> entries;
   acl_entry_t entry{};
@@ -84,10 +84,10 @@ bool is_in_root(Request& request, const Iatt& object) {
   return path && path->rfind('/') == 0;
 }
 
-/// A symbolic link has no ACL. GlusterFS uses that of its target, which it looks up from the root of the
-/// volume. That finds the right object only if the link's text is absolute or the link is in the root,
-/// so other links count as dangling here.
-/// errors  noent: the link leads nowhere, which NFS-Ganesha accepts as "no ACL"
+/// A symbolic link has no ACL. GlusterFS uses that of its target, which it looks up from the root
+/// of the volume. That finds the right object only if the link's text is absolute or the link is in
+/// the root, so other links count as dangling here.
+/// errors  noent: the link is dangling, which NFS-Ganesha accepts as "no ACL"
 Result<Iatt> owner_of_acl(Request& request, const Iatt& object) {
   if (!object.is_link()) return object;
   TRY(const std::string text, link_text(request, object));
@@ -99,7 +99,8 @@ Result<Iatt> owner_of_acl(Request& request, const Iatt& object) {
   return fail(Errno::noent);
 }
 
-/// Without a list of its own, an object has its mode as one; a directory no default.
+/// For an object without an ACL, the access ACL is derived from its mode, and the default ACL of a
+/// directory is empty.
 Result<acl_t> read_acl(glfs_t* fs, const glfs_object* object, acl_type_t type) {
   const char* name = name_of(type);
   if (!name) return fail(Errno::inval);

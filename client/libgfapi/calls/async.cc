@@ -1,4 +1,4 @@
-// Calls that go on while the program does something else, and end in its callback.
+// The asynchronous calls (glfs_*_async): they return at once and complete in a callback.
 #include <atomic>
 #include <cstring>
 #include <limits>
@@ -10,20 +10,20 @@
 namespace ashlar::gfapi {
 namespace {
 
-/// What a call has come to, for the callback.
+/// The result of a call, for its callback.
 struct Completion {
   std::int64_t bytes = 0;
   Iatt prestat, poststat;
-  Payload data;             ///< For `into`.
-  std::vector<iovec> into;  ///< The program's memory.
-  bool fills_up = false;    ///< What lies past the end of the file is read as zeros.
+  Payload data;  ///< To be copied to `into`.
+  std::vector<iovec> into;  ///< The program's buffers.
+  bool fills_up = false;  ///< The part of `into` beyond the end of the file is zeroed.
 };
 
 Completion completion_of(const PrePostReply& reply) {
   return {.prestat = reply.prestat, .poststat = reply.poststat};
 }
 
-/// QEMU asks for whole sectors, and takes a short answer for a fault.
+/// Zeroes the rest of a short read. QEMU reads whole sectors and treats a short count as an error.
 std::int64_t fill_up(std::span<const iovec> into, std::size_t got) {
   std::size_t skipped = 0;
   for (const iovec& segment : into) {
@@ -34,7 +34,7 @@ std::int64_t fill_up(std::span<const iovec> into, std::size_t got) {
   return static_cast<std::int64_t>(skipped);
 }
 
-/// On the callback thread.
+/// Copies the data out and invokes the program's callback. Must not run on a fiber.
 void call_back(glfs_fd_t* file, const Result<Completion>& outcome, glfs_io_cbk callback, void* data) {
   if (!outcome) {
     errno = static_cast<int>(outcome.error().code);
@@ -52,12 +52,13 @@ void call_back(glfs_fd_t* file, const Result<Completion>& outcome, glfs_io_cbk c
            after.glfs_st_mask ? &after : nullptr, data);
 }
 
-/// A thread while it asks for something. When it runs the lane itself and has the answer before it returns, it calls the
-/// program back at once, as GlusterFS does.
+/// Marks a thread that is submitting a call. If the thread runs the lane itself and the call
+/// completes before the submission returns, the callback runs on that thread, as in GlusterFS.
 class Submission {
  public:
   Submission() : around_(current()) {
-    // A callback that asks for more would have its answer inside of itself, and so on without end.
+    // A nested submission completes on the callback thread. Otherwise a callback that submits
+    // another call could recurse without limit.
     if (!around_) serial_ = ++submissions;
     current() = this;
   }
@@ -66,7 +67,8 @@ class Submission {
   Submission& operator=(const Submission&) = delete;
 
   std::uint64_t serial() const { return serial_; }
-  /// On the lane: the submission of this number, when its own thread runs the lane for it.
+  /// Called on the lane. Returns the submission with this serial number if the submitting thread is
+  /// the one that is running the lane, else null.
   static Submission* here(std::uint64_t serial) {
     Submission* at = current();
     return at && serial != 0 && at->serial_ == serial ? at : nullptr;
@@ -77,7 +79,7 @@ class Submission {
   }
 
  private:
-  // Never inlined: a fiber may go on on another thread.
+  // Never inlined: a fiber may resume on another thread, so the address must not be cached.
   [[gnu::noinline]] static Submission*& current() {
     static thread_local Submission* submission = nullptr;
     return submission;
@@ -89,7 +91,8 @@ class Submission {
   Task answer_;
 };
 
-/// Starts `body(Request&, const FdPtr&, glfs_fd&)` and does not wait for it; its Result<Ended> goes to the callback.
+/// Starts `body(Request&, const FdPtr&, glfs_fd&)` without waiting for it. Its Result<Completion>
+/// goes to the callback.
 template <class F>
 int start(glfs_fd_t* given, glfs_io_cbk callback, void* data, F body) {
   FileUse file(given);
@@ -121,7 +124,7 @@ int start(glfs_fd_t* given, glfs_io_cbk callback, void* data, F body) {
   return 0;
 }
 
-constexpr std::int64_t here = -1;  // at the file's own offset, which moves
+constexpr std::int64_t here = -1;  // use and advance the file's own offset
 
 int start_read(glfs_fd_t* file, std::vector<iovec> into, std::int64_t offset, glfs_io_cbk callback,
                void* data, bool may_fill_up = false) {

@@ -1,4 +1,5 @@
-// Attributes of objects: by path, and of open files.
+// The calls that read and change attributes: stat, statvfs, access, chmod, chown, utimens, setattr
+// and truncate.
 #include "client/libgfapi/calls/attributes.h"
 
 #include <sys/sysmacros.h>
@@ -10,7 +11,7 @@
 namespace ashlar::gfapi {
 namespace {
 
-/// File servers take it for the file system's identity.
+/// Derives st_dev from the volume's name. File servers use it to identify the file system.
 std::uint32_t device_of(std::string_view volume_name) {
   std::uint32_t hash = 2166136261u;  // FNV-1a
   for (const char c : volume_name) hash = (hash ^ static_cast<unsigned char>(c)) * 16777619u;
@@ -121,7 +122,8 @@ Result<Iatt> attributes_of(Request& request, const FdPtr& fd) {
 Result<Void> apply(Request& request, const Iatt& object, const Change& change) {
   const Loc loc = Loc::of(request.inode(object.gfid, object.type()));
   if (change.valid & setattr_valid::size) {
-    // Translators that split files truncate the parts through descriptors, which bricks do not check.
+    // Translators that split files truncate the parts through descriptors, for which bricks do not
+    // check permissions.
     Access may_write{.loc = loc, .mask = W_OK};
     if (object.is_regular()) TRY_VOID(request.send(may_write));
     Truncate truncation{.loc = loc, .offset = change.to.size};
@@ -206,7 +208,7 @@ int glfs_fstat(glfs_fd_t* fd, struct stat* buf) noexcept {
   }));
 }
 
-/// Of an internal version: unknown bits of the mask are refused.
+/// Exported under a private symbol version. Unknown bits in the mask are refused.
 int glfs_statx(glfs_t* fs, const char* path, unsigned int mask,
                struct glfs_stat* statxbuf) noexcept {
   if (!fs || !path || (mask & ~GLFS_STAT_ALL) != 0) return failed(EINVAL);

@@ -1,3 +1,4 @@
+// Conversion and modification of attributes, shared by the calls on paths, descriptors and handles.
 #pragma once
 
 #include "client/libgfapi/include/glusterfs/api/glfs.h"
@@ -5,25 +6,26 @@
 
 namespace ashlar::gfapi {
 
-/// Attributes as programs get them: with the volume's device number, the same on all clients.
+/// Returns attributes in the caller's form. The device number depends only on the volume's name, so
+/// it is the same on all clients.
 struct stat stat_for_caller(std::string_view volume_name, const Iatt& stat);
 inline struct stat stat_for_caller(const Volume& volume, const Iatt& stat) {
   return stat_for_caller(volume.name(), stat);
 }
-/// Fills `out`, if there is one; of attributes that are not known, the mask is 0.
+/// Fills `out` unless it is null. The mask is 0 if the attributes are unknown.
 void to_glfs_stat(const Iatt& stat, struct glfs_stat* out);
 
-/// What a change of attributes sets (setattr_valid), and to what.
+/// A change of attributes: `valid` (setattr_valid) selects the fields of `to`.
 struct Change {
   Iatt to;
   std::uint32_t valid = 0;
 };
 Change change_of_times(const timespec times[2], FileTime now);
-/// errors  inval: no attributes
+/// errors  inval: `stat` is null
 Result<Change> change_of(const struct glfs_stat* stat, FileTime now);
 
 Result<Iatt> attributes_of(Request& request, const FdPtr& fd);
-/// To an object, or to an open file; nothing to change is no error. Suspend.
+/// Apply a change to an object or to an open file. An empty change succeeds. Both suspend.
 Result<Void> apply(Request& request, const Iatt& object, const Change& change);
 Result<Void> apply(Request& request, const FdPtr& fd, const Change& change);
 

@@ -1,4 +1,4 @@
-// Reads and writes that the calling thread waits for.
+// The synchronous calls on file data: read, write, seek, sync, allocation and copy_file_range.
 #include <fcntl.h>
 
 #include <limits>
@@ -30,7 +30,7 @@ ssize_t read_at(glfs_fd_t* file, std::span<const iovec> into, std::int64_t offse
   return static_cast<ssize_t>(scatter(reply->data, into));
 }
 
-/// `end`: where the data ends in the file.
+/// `end`, unless null, receives the file offset that follows the written data.
 ssize_t write_at(glfs_fd_t* file, std::span<const iovec> from, std::int64_t offset,
                  std::int64_t* end, struct glfs_stat* prestat, struct glfs_stat* poststat) {
   if (!fits(offset, size_of(from))) return failed(EINVAL);
@@ -63,7 +63,7 @@ ssize_t write_here(glfs_fd_t* given, std::span<const iovec> from) {
   return put;
 }
 
-/// A call whose reply is attributes from before and after.
+/// Runs a call whose reply holds the attributes before and after the change.
 template <class F>
 int change(glfs_fd_t* file, struct glfs_stat* prestat, struct glfs_stat* poststat, F&& body) {
   const Result<PrePostReply> reply = serve_file(file, body);
@@ -73,7 +73,8 @@ int change(glfs_fd_t* file, struct glfs_stat* prestat, struct glfs_stat* poststa
   return 0;
 }
 
-/// Through this client, where the volume does not copy by itself: up to a few requests' worth, as a short count is legal.
+/// Copies through this client when the volume cannot copy on the bricks. It copies at most 4 MiB,
+/// since a short count is legal.
 Result<CopyFileRange::Reply> copy_here(Request& request, const CopyFileRange& copy) {
   constexpr std::size_t bytes_max = 4 << 20;
   TRY(const Read::Reply read,
@@ -89,7 +90,8 @@ bool is_not_offered(Errno code) {
   return code == Errno::opnotsupp || code == Errno::nosys || code == Errno::xdev;
 }
 
-/// Where SEEK_CUR, SEEK_END, SEEK_DATA and SEEK_HOLE lead. errors  inval · nxio: nothing there
+/// Returns the offset that glfs_lseek moves to.
+/// errors  inval: unknown `whence` · nxio: no data or hole at or after `offset`
 Result<std::int64_t> seek(glfs_fd& file, std::int64_t offset, int whence) {
   if (whence == SEEK_SET) return offset;
   if (whence == SEEK_CUR) return file.offset + offset;
@@ -198,8 +200,9 @@ int glfs_zerofill(glfs_fd_t* fd, off_t offset, off_t len) noexcept {
 ssize_t glfs_copy_file_range(glfs_fd_t* fd_in, off_t* off_in, glfs_fd_t* fd_out, off_t* off_out,
                              size_t len, unsigned int flags, struct glfs_stat* statbuf,
                              struct glfs_stat* prestat, struct glfs_stat* poststat) noexcept {
+  // The protocol's size has 32 bits, and a short copy is legal.
   constexpr std::size_t copy_max = 1
-                                   << 30;  // the protocol's size has 32 bits; a short copy is fine
+                                   << 30;
   const FileUse from(fd_in), to(fd_out);
   if (!from || !to) return failed(EBADF);
   if (from->instance != to->instance) return failed(EXDEV);

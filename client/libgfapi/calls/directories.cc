@@ -1,4 +1,4 @@
-// Listings of directories.
+// The calls that read directories: readdir and its variants, telldir and seekdir.
 #include "client/libgfapi/calls/directories.h"
 
 #include <cstring>
@@ -8,10 +8,10 @@
 namespace ashlar::gfapi {
 namespace {
 
-/// Of entries, as bricks count them, in one request.
+/// The size of one READDIRP request, in bytes of entries as the bricks count them.
 constexpr std::uint32_t page_bytes = 128 * 1024;
 
-/// Always with attributes: without them a brick reports the inode numbers of its own file system.
+/// Always uses READDIRP: with READDIR a brick reports the inode numbers of its own file system.
 Result<Void> read_page(glfs_fd& directory) {
   Listing& listing = directory.listing;
   auto page = directory.instance->serve([&](Request& request) -> Result<Readdirp::Reply> {
@@ -27,7 +27,8 @@ Result<Void> read_page(glfs_fd& directory) {
   return Void{};
 }
 
-/// The attributes of an entry that came without. errors  noent: it has vanished
+/// Looks up an entry that was listed without attributes.
+/// errors  noent: the entry has been removed
 Result<Iatt> attributes_of_entry(glfs_fd& directory, const std::string& name) {
   return directory.instance->serve([&](Request& request) -> Result<Iatt> {
     TRY(const FdPtr fd, request.use(directory));
@@ -72,7 +73,7 @@ void fill(const DirEntry& entry, dirent& out) {
 
 namespace {
 
-/// The forms for several threads: 0 and a null `*result` at the end.
+/// Implements the reentrant forms. At the end of the directory it returns 0 and a null `*result`.
 int read_entry(glfs_fd_t* fd, struct stat* stat, struct dirent* out, struct dirent** result) {
   const FileUse directory(fd);
   if (!directory) return failed(EBADF);

@@ -1,3 +1,4 @@
+// Iteration over an open directory, shared by glfs_readdir and glfs_xreaddirplus_r.
 #pragma once
 
 #include <optional>
@@ -6,8 +7,8 @@
 
 namespace ashlar::gfapi {
 
-/// The next entry of an open directory; nothing at its end. With `needs_attributes` they are filled, but for "..",
-/// and entries that vanish meanwhile are left out.
+/// Returns the next entry of an open directory, or nothing at its end. With `needs_attributes`,
+/// every entry except ".." has attributes, and entries that were removed meanwhile are skipped.
 Result<std::optional<DirEntry>> next_entry(glfs_fd& directory, bool needs_attributes);
 
 void fill(const DirEntry& entry, dirent& out);

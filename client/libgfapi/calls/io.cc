@@ -1,4 +1,4 @@
-// Data of open files, as the lane reads and writes it.
+// Splits reads and writes into fops, and copies data between the program's buffers and IoBufs.
 #include "client/libgfapi/calls/io.h"
 
 #include <fcntl.h>
@@ -11,9 +11,9 @@
 namespace ashlar::gfapi {
 namespace {
 
-/// As the kernel cuts requests of a mount.
+/// The largest read or write fop, the same as on a FUSE mount.
 constexpr std::size_t segment_bytes = 1 << 20;
-/// Under way at a time for one call.
+/// The number of read fops that one call has in flight.
 constexpr std::size_t segments_max = 16;
 
 struct Segment {
@@ -76,7 +76,7 @@ std::size_t scatter(const Payload& data, std::span<const iovec> to) {
 
 Result<Read::Reply> read_range(Request& request, const FdPtr& fd, std::uint64_t offset,
                                std::size_t size) {
-  // A cache would not ask how the file is open.
+  // Checked here because a cache in the graph would not check the open mode.
   if ((fd->flags() & O_ACCMODE) == O_WRONLY || (fd->flags() & O_PATH)) return fail(Errno::badf);
   if (size == 0) return Read::Reply{};
   if (size <= segment_bytes) {
@@ -113,7 +113,8 @@ Result<Written> write_range(Request& request, const FdPtr& fd, std::uint64_t off
   if ((fd->flags() & O_ACCMODE) == O_RDONLY) return fail(Errno::badf);
   Written written{.end = offset};
   if (fd->flags() & O_APPEND) {
-    // Bricks append wherever we say it should go; what looks at the file meanwhile must know where that is.
+    // Bricks append whatever offset is given, but translators that order other fops against this
+    // write need the real offset.
     TRY(const Iatt now, attributes_of(request, fd));
     written.end = now.size;
   }

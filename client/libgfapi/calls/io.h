@@ -1,3 +1,4 @@
+// Operations on file data, shared by the synchronous, asynchronous and handle calls.
 #pragma once
 
 #include <span>
@@ -6,21 +7,23 @@
 
 namespace ashlar::gfapi {
 
-/// Reads and writes on the lane, in pieces that bricks take. `size` up to SSIZE_MAX; a short count is legal. Suspend.
+/// read_range and write_range run on the lane and split the range into fops that bricks accept.
+/// `size` may be up to SSIZE_MAX, and a short count is legal. Both suspend.
 Result<Read::Reply> read_range(Request& request, const FdPtr& fd, std::uint64_t offset,
                                std::size_t size);
 struct Written {
   std::size_t bytes = 0;
+  /// The file offset after the written data, also for a file opened with O_APPEND.
   std::uint64_t end =
-      0;  ///< Of the data in the file; where it lies when the file is opened with O_APPEND.
+      0;
   Iatt prestat, poststat;
 };
 Result<Written> write_range(Request& request, const FdPtr& fd, std::uint64_t offset,
                             const Payload& data);
 
-/// The program's memory ↔ the library's. On the program's threads.
+/// Copies the program's buffers into a payload. Runs on the program's thread.
 Payload gather(std::span<const iovec> from);
-/// Bytes that had room.
+/// Copies a payload into the program's buffers, and returns the number of bytes that fit.
 std::size_t scatter(const Payload& data, std::span<const iovec> to);
 std::size_t size_of(std::span<const iovec> segments);
 

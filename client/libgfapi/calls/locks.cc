@@ -1,4 +1,4 @@
-// Byte-range locks and leases.
+// The calls for byte-range locks and leases.
 #include <fcntl.h>
 
 #include <cstring>
@@ -10,7 +10,8 @@
 namespace ashlar::gfapi {
 namespace {
 
-/// Longer owners leave no room in a request for the caller's groups (`spec/wire.md` §1.6.4).
+/// Longer lock owners are hashed, because the owner shares the fixed space of the RPC credential
+/// with the caller's groups.
 constexpr std::size_t owner_bytes_max = 16;
 
 std::uint64_t hash_of(std::string_view bytes, std::uint64_t seed) {
@@ -33,7 +34,7 @@ LkOwner owner_of(std::string_view bytes) {
   return owner;
 }
 
-/// From the start of the file, as the protocol has ranges.
+/// Converts the start of a lock to an absolute offset, as the protocol requires.
 Result<std::int64_t> start_of(Request& request, const glfs_fd& file, const FdPtr& fd,
                               const struct flock& lock) {
   switch (lock.l_whence) {
@@ -50,7 +51,7 @@ Result<std::int64_t> start_of(Request& request, const glfs_fd& file, const FdPtr
   }
 }
 
-/// Waits as long as it takes, over changes of the graph.
+/// Waits for the lock without a time limit, and repeats the request after a graph switch.
 Result<Void> wait_for_lock(Request& request, const glfs_fd& file, const Lk& wanted) {
   for (;;) {
     TRY(const FdPtr fd, request.use(file));
@@ -68,10 +69,10 @@ Result<Void> wait_for_lock(Request& request, const glfs_fd& file, const Lk& want
     if (!moved && !reply) return std::unexpected(reply.error());
     if (!moved) return Void{};
     if (reply) {
-      // Granted when nobody waited for it on that graph any more.
+      // The old graph granted the lock after the wait had moved to the new one.
       op.cmd = LockCmd::setlk;
       op.flock.type = Flock::unlock;
-      (void)request.send_as(own, op);  // else the brick drops it with the connection
+      (void)request.send_as(own, op);  // on failure the brick drops the lock at disconnect
     }
     request.change_graph();
   }
@@ -111,14 +112,15 @@ int lock_file(glfs_fd_t* given, int command, struct flock* lock, bool is_mandato
   }));
 }
 
-/// Whether a file that is open so can have the lease; any may be asked for the one that it has.
+/// Whether a file that is open with `flags` may take the lease. GLFS_GET_LEASE is always allowed.
 bool suits(const glfs_lease_t& asked, int flags) {
   const int access = flags & O_ACCMODE;
   if (asked.cmd == GLFS_GET_LEASE) return true;
   return asked.lease_type == GLFS_RD_LEASE ? access != O_WRONLY : access != O_RDONLY;
 }
 
-/// errors  inval: a null id, an unknown type · nosys: features.leases is off · perm: others use the file, or have a lease
+/// errors  inval: a null id or an unknown type · nosys: features.leases is off · perm: other owners
+///         use the file or hold a lease
 Result<Void> lease(Request& request, const InodePtr& inode, glfs_lease_t& asked) {
   LeaseData data{.cmd = static_cast<std::uint32_t>(asked.cmd),
                  .lease_type = static_cast<std::uint32_t>(asked.lease_type),
@@ -158,8 +160,8 @@ int glfs_fd_set_lkowner(glfs_fd_t* fd, void* data, int len) noexcept {
   }));
 }
 
-/// A recall comes by glfs_upcall_register() or glfs_h_poll_upcall(), as in GlusterFS, whose library never calls the
-/// callback either.
+/// The callback is never invoked, as in GlusterFS. Recalls are delivered through
+/// glfs_upcall_register() or glfs_h_poll_upcall().
 int glfs_lease(glfs_fd_t* fd, glfs_lease_t* asked, glfs_recall_cbk, void*) noexcept {
   if (!asked) return failed(EINVAL);
   return status_of(serve_file(fd, [&](Request& request, const FdPtr& open) -> Result<Void> {

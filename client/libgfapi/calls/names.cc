@@ -1,4 +1,4 @@
-// Names: made, moved, removed; the working directory.
+// The calls that create, rename and remove names by path, and those for the working directory.
 #include "client/libgfapi/calls/names.h"
 
 #include <climits>
@@ -69,7 +69,8 @@ ssize_t copy_text_out(const Result<std::string>& text, char* buffer, std::size_t
 
 namespace {
 
-/// Runs `body(Request&, Loc)` on the path's last name. `nameless`: of a path that has none, as "/".
+/// Runs `body(Request&, Loc)` on the last component of the path. `nameless` is the error for a path
+/// without one, such as "/".
 template <class F>
 int at_name(glfs_t* fs, const char* path, Errno nameless, F&& body) {
   if (!fs) return failed(EINVAL);
@@ -87,7 +88,7 @@ std::string text_of(const Trail& trail) {
   return path.empty() ? "/" : path;
 }
 
-/// The way to the directory itself.
+/// Returns the directories from the root down to and including the one that `path` names.
 Result<Trail> trail_to(Request& request, const char* path) {
   TRY(ResolvedPath place, request.find(path, Request::Last::follow));
   if (!place.object) return fail(Errno::noent);

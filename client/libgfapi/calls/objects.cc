@@ -1,4 +1,4 @@
-// Objects by handle: for file servers, whose clients have handles and no paths.
+// The handle calls (glfs_h_*), for file servers whose clients use handles instead of paths.
 #include "client/libgfapi/calls/objects.h"
 
 #include <cstring>
@@ -13,7 +13,7 @@
 #include "xlators/mount/front/posix_forms.h"
 
 struct glfs_xreaddirp_stat {
-  std::uint32_t flags = 0;  ///< Which of the two are there.
+  std::uint32_t flags = 0;  ///< Which of `stat` and `object` are valid.
   struct stat stat{};
   glfs_object object;
 };
@@ -25,7 +25,8 @@ using Last = Request::Last;
 
 glfs_object* new_object(const glfs_object& object) { return new glfs_object(object); }
 
-/// The program's, with its attributes in `stat`. Null and errno on failure.
+/// Returns a new handle that the program owns, and fills `stat`. On failure, sets errno and returns
+/// null.
 glfs_object* return_object(glfs_t* fs, const Result<Iatt>& found, struct stat* stat) {
   if (!found) return failed(found.error()), nullptr;
   if (stat) *stat = stat_for_caller(fs->volume_name(), *found);
@@ -34,7 +35,7 @@ glfs_object* return_object(glfs_t* fs, const Result<Iatt>& found, struct stat* s
 
 Gfid directory_of(const glfs_object* parent) { return parent ? parent->gfid : Gfid::root(); }
 
-/// Runs `body(Request&, const Place&)` on a path from a directory.
+/// Resolves `path` relative to `parent` and runs `body(Request&, const ResolvedPath&)`.
 template <class F>
 auto at_place(glfs_t* fs, const glfs_object* parent, const char* path, Last last, F&& body)
     -> std::invoke_result_t<F&, Request&, const ResolvedPath&> {
@@ -48,7 +49,7 @@ auto at_place(glfs_t* fs, const glfs_object* parent, const char* path, Last last
   });
 }
 
-/// Makes something new under a name: `make(Request&, Loc)`.
+/// Creates an object under a new name with `make(Request&, Loc)`.
 template <class F>
 glfs_object* make_at(glfs_t* fs, const glfs_object* parent, const char* path, struct stat* stat,
                      F&& make) {
@@ -61,7 +62,8 @@ glfs_object* make_at(glfs_t* fs, const glfs_object* parent, const char* path, st
                      stat);
 }
 
-/// Attributes as of now. errors  noent, stale: it is gone
+/// Looks the object up and returns its current attributes.
+/// errors  noent, stale: the object no longer exists
 Result<Iatt> look(Request& request, const Iatt& object) {
   Lookup look{.loc = Loc::of(request.inode(object.gfid, object.type()))};
   TRY(const Lookup::Reply found, request.send(look));
@@ -75,7 +77,7 @@ Result<glfs_fd*> open_handle(Instance& instance, Request& request, const Iatt& o
   return open_object(instance, request, object, flags);
 }
 
-/// As look(), also of a file that is open and has lost its names.
+/// As look(), but also works for an open file that has lost its last name.
 Result<Iatt> attributes_now(Request& request, const Iatt& object) {
   Stat ask{.loc = Loc::of(request.inode(object.gfid, object.type()))};
   TRY(const Stat::Reply reply, request.send(ask));
@@ -111,7 +113,7 @@ using namespace ashlar::gfapi;
 
 extern "C" {
 
-// --- Found, made, removed -----------------------------------------------------------------------
+// --- Lookup, creation and removal ---------------------------------------------------------------
 
 glfs_object_t* glfs_h_lookupat(glfs_t* fs, glfs_object_t* parent, const char* path,
                                struct stat* stat, int follow) noexcept {
@@ -128,7 +130,7 @@ glfs_object_t* glfs_h_lookupat(glfs_t* fs, glfs_object_t* parent, const char* pa
 glfs_object_t* glfs_h_creat_open(glfs_t* fs, glfs_object_t* parent, const char* path, int flags,
                                  mode_t mode, struct stat* sb, glfs_fd_t** out_fd) noexcept {
   if (!out_fd) return failed(EINVAL), nullptr;
-  // What bricks make of no flags at all, and NFS-Ganesha means by them.
+  // Bricks interpret flags of 0 in this way, and NFS-Ganesha relies on it.
   if (flags == 0) flags = O_RDWR | O_EXCL;
   const Result<Created> made =
       at_place(fs, parent, path, Last::look, [&](Request& request, const ResolvedPath& place) {

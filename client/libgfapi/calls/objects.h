@@ -1,3 +1,4 @@
+// Runs a call that takes a handle.
 #pragma once
 
 #include "client/libgfapi/instance/instance.h"
@@ -5,8 +6,8 @@
 
 namespace ashlar::gfapi {
 
-/// For functions that take a handle: `body(Request&, const Iatt&)`, whose attributes are gfid and type alone.
-/// errors  inval: none was given · noent: the object is gone · the body's
+/// Runs `body(Request&, const Iatt&)`. Only the gfid and the type of the attributes are set.
+/// errors  inval: a null argument · noent: the object no longer exists · those of `body`
 template <class F>
 std::invoke_result_t<F&, Request&, const Iatt&> serve_object(glfs_t* fs, const glfs_object* object,
                                                              F&& body) {

@@ -1,4 +1,4 @@
-// Files come and go: open, create, duplicate, close.
+// The calls that open, create, duplicate and close files.
 #include "client/libgfapi/calls/opening.h"
 
 #include <fcntl.h>
@@ -7,7 +7,7 @@
 namespace ashlar::gfapi {
 namespace {
 
-/// For the library, or for the first open alone.
+/// Flags that the library handles itself, or that apply only to the first open.
 constexpr int flags_not_sent = O_CREAT | O_EXCL | O_TRUNC | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
 
 glfs_fd* hold(Instance& instance, Request& request, FdPtr fd, bool is_dir) {
@@ -16,8 +16,9 @@ glfs_fd* hold(Instance& instance, Request& request, FdPtr fd, bool is_dir) {
   return file;
 }
 
-/// On a mount the kernel looks at the rights before it opens, and open-behind counts on that. Costs 1 round trip
-/// for who is not root.
+/// Checks permissions before an open. On a mount the kernel does this, and open-behind relies on
+/// it.
+/// cost  1 round trip, except for root
 Result<Void> check_rights(Request& request, const InodePtr& inode, int flags) {
   if (request.call().uid == 0) return Void{};
   const int access = flags & O_ACCMODE;
@@ -80,7 +81,7 @@ Result<glfs_fd*> open_object(Instance& instance, Request& request, const Iatt& o
   }
   Open open{.loc = Loc::of(inode), .flags = flags & ~flags_not_sent};
   TRY(Open::Reply reply, request.send(open));
-  // As the kernel does it on a mount: open, then cut.
+  // Open, then truncate, as the kernel does on a mount.
   if (!is_read_only && (flags & O_TRUNC)) TRY_VOID(truncate_to_zero(request, reply.fd));
   return hold(instance, request, std::move(reply.fd), false);
 }
@@ -89,7 +90,7 @@ Result<Created> create_at(Instance& instance, Request& request, const ResolvedPa
                           mode_t mode) {
   if (place.object) {
     if (flags & O_EXCL) return fail(Errno::exist);
-    // What creates opens for writing, whatever it may not write.
+    // A create always fails on a directory, even with read-only flags.
     if (place.object->is_dir()) return fail(Errno::isdir);
     TRY(glfs_fd * file, open_object(instance, request, *place.object, flags));
     return Created{.object = *place.object, .file = file};
@@ -105,8 +106,8 @@ Result<Created> create_at(Instance& instance, Request& request, const ResolvedPa
 
 namespace {
 
-/// Tells the bricks that the file is closed by its owner, where that means something: it reports writes that failed
-/// after they were answered, and gives locks back.
+/// Sends FLUSH if it can have an effect: it reports acknowledged writes that have failed, and
+/// releases the owner's locks.
 Result<Void> flush(Request& request, const glfs_fd& file) {
   TRY(const FdPtr fd, request.use(file));
   const LkOwner owner = request.call().lk_owner;
@@ -159,7 +160,7 @@ glfs_fd_t* glfs_open(glfs_t* fs, const char* path, int flags) noexcept {
 
 glfs_fd_t* glfs_creat(glfs_t* fs, const char* path, int flags, mode_t mode) noexcept {
   if (!fs) return failed(EINVAL), nullptr;
-  // O_EXCL means the name itself, were it a link to nothing.
+  // With O_EXCL a dangling symbolic link counts as an existing name.
   const Request::Last last =
       flags & (O_EXCL | O_NOFOLLOW) ? Request::Last::look : Request::Last::follow;
   return value_of<glfs_fd*>(fs->serve_name([&](Request& request) -> Result<glfs_fd*> {

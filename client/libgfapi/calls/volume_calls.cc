@@ -1,4 +1,4 @@
-// Instances: made, told where their volume is, begun, ended.
+// The calls on a whole instance: glfs_new, its settings, glfs_init, glfs_fini and statedumps.
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/stat.h>
@@ -15,7 +15,7 @@ namespace {
 
 constexpr int default_port = 24007;
 
-/// errors  inval: GlusterFS would not take it for a volume's name either
+/// errors  inval: GlusterFS also rejects this volume name
 Result<Void> check_volume_name(std::string_view name) {
   if (name.starts_with("/snaps/")) return Void{};
   const bool is_plain = name.find_first_not_of(
@@ -25,7 +25,7 @@ Result<Void> check_volume_name(std::string_view name) {
   return Void{};
 }
 
-/// Programs that say nothing of a log want none.
+/// Nothing is logged until the program calls glfs_set_logging.
 void disable_log_by_default() {
   static std::once_flag once;
   std::call_once(once, [] { log_sink::open("/dev/null"); });
@@ -78,7 +78,7 @@ int glfs_unset_volfile_server(glfs_t* fs, const char* transport, const char* hos
 int glfs_set_xlator_option(glfs_t* fs, const char* xlator, const char* key,
                            const char* value) noexcept {
   if (!fs || !xlator || *xlator == '\0' || !key || !value) return failed(EINVAL);
-  // A pattern may match nothing, while the name of a volume that is not there would be a mistake.
+  // Turn a plain name into a pattern: a pattern may match nothing, but an unknown name is an error.
   std::string pattern = xlator;
   if (pattern[0] != '*' && pattern[0] != '[')
     pattern = fmt::format("[{}]{}", pattern[0], pattern.substr(1));
@@ -91,7 +91,7 @@ int glfs_set_logging(glfs_t* fs, const char* logfile, int loglevel) noexcept {
   disable_log_by_default();
   if (loglevel > static_cast<int>(LogLevel::trace)) return failed(EINVAL);
   if (loglevel >= 0) log_sink::set_level(static_cast<LogLevel>(loglevel));
-  // A log that cannot be written is no reason to do without the volume; errno tells.
+  // An unwritable log does not fail the call; errno has the reason.
   log_sink::open(logfile ? logfile : fs->default_log_file());
   return 0;
 }

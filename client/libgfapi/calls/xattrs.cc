@@ -1,4 +1,4 @@
-// Extended attributes, real and virtual.
+// The calls for extended attributes, real and virtual.
 #include "client/libgfapi/calls/xattrs.h"
 
 #include <linux/limits.h>
@@ -20,7 +20,8 @@ std::string_view bytes_of(const Gfid& gfid) {
   return {reinterpret_cast<const char*>(gfid.bytes.data()), gfid.bytes.size()};
 }
 
-/// Directories are asked by what they are: not all xlators know what to do with their descriptors.
+/// Directories and O_PATH descriptors are addressed by inode, because some translators cannot
+/// handle their descriptors.
 template <class ByFd, class ByLoc>
 auto send_to(Request& request, const FdPtr& fd, ByFd by_fd, ByLoc by_loc) {
   if (!fd->inode()->is_dir() && !(fd->flags() & O_PATH)) {
@@ -100,7 +101,7 @@ ssize_t copy_out(const Result<std::string>& value, void* buffer, std::size_t siz
 
 namespace {
 
-/// Runs `body(Request&, const Iatt&)` on what the path leads to.
+/// Resolves the path and runs `body(Request&, const Iatt&)` on its object.
 template <class F>
 auto at_path(glfs_t* fs, const char* path, bool follow, F&& body)
     -> std::invoke_result_t<F&, Request&, const Iatt&> {

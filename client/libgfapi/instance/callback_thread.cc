@@ -1,3 +1,4 @@
+// The queue and the loop of the thread that runs a program's callbacks.
 #include "client/libgfapi/instance/callback_thread.h"
 
 #include "client/libgfapi/instance/lane_thread.h"

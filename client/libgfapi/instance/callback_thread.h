@@ -1,3 +1,4 @@
+// The thread on which libgfapi invokes a program's callbacks.
 #pragma once
 
 #include <atomic>
@@ -9,19 +10,20 @@
 
 namespace ashlar::gfapi {
 
-/// Where a program's callbacks run: an ordinary thread, as they may call any function of the library and need
-/// more stack than a fiber has. It starts with the first one.
+/// Runs callbacks on an ordinary thread, because they may call into the library and may need more
+/// stack than a fiber has. The thread starts with the first callback.
 class CallbackThread {
  public:
   CallbackThread() = default;
-  /// Runs what is left first.
+  /// Runs the remaining callbacks first.
   ~CallbackThread();
   CallbackThread(const CallbackThread&) = delete;
   CallbackThread& operator=(const CallbackThread&) = delete;
 
-  /// In order. cost  one wake-up when the thread sleeps
+  /// Queues a callback; callbacks run in order.
+  /// cost  one wake-up if the thread is asleep
   void post(Task callback);
-  /// True on this thread.
+  /// True when called on the callback thread.
   bool is_current() const { return std::this_thread::get_id() == thread_.get_id(); }
 
  private:
@@ -29,7 +31,7 @@ class CallbackThread {
 
   std::mutex mutex_;
   std::vector<Task> waiting_;
-  std::atomic<std::uint32_t> posts_ = 0;  ///< Counts posts.
+  std::atomic<std::uint32_t> posts_ = 0;  ///< A counter on which the idle thread waits.
   bool is_ending_ = false;
   std::thread thread_;
 };

@@ -1,3 +1,4 @@
+// The life cycle of a glfs_t: settings, init and fini, and the handlers for fork and exit.
 #include "client/libgfapi/instance/instance.h"
 
 #include <fmt/format.h>
@@ -15,10 +16,10 @@
 namespace ashlar::gfapi {
 namespace {
 
-/// A process that ends waits so long for bricks to get what was answered early.
+/// How long an exiting process waits for acknowledged writes to reach the bricks.
 constexpr Nanos exit_timeout = std::chrono::seconds(10);
 
-/// All instances, for what concerns the whole process.
+/// All instances of the process, for the fork and exit handlers.
 struct Registry {
   std::mutex mutex;
   std::set<Instance*> instances;
@@ -32,8 +33,9 @@ struct Registry {
     });
   }
   static Registry& get() {
+    // Never destroyed: threads may call the library during exit.
     static auto* registry =
-        new Registry;  // never destroyed: threads may call the library to the end
+        new Registry;
     return *registry;
   }
   void before_fork() {
@@ -145,7 +147,7 @@ Result<Void> Instance::write_statedump() {
   });
 }
 
-// --- Life ---------------------------------------------------------------------------------------
+// --- Init and fini ------------------------------------------------------------------------------
 
 Result<std::unique_ptr<Session>> Instance::begin_session() {
   auto session = std::make_unique<Session>();
@@ -200,10 +202,10 @@ bool Instance::fini() {
 
 bool Instance::is_usable() { return static_cast<bool>(SessionUse(*this)); }
 
-// --- The whole process --------------------------------------------------------------------------
+// --- Fork and exit ------------------------------------------------------------------------------
 
 void Instance::before_fork() {
-  // Who begins or ends just now may take long over it.
+  // Only try: a thread in init() or fini() may hold the mutex for a long time.
   is_held_for_fork_ = mutex_.try_lock();
   if (is_held_for_fork_ && session_ && !is_forked_) session_->thread.pause();
 }
@@ -226,14 +228,15 @@ void Instance::after_fork_in_child() {
   mutex_.unlock();
 }
 
-/// The parent's, whose threads do not exist here, cannot be ended in order.
+/// Leaks the session inherited from the parent. Its threads do not exist in the child, so it cannot
+/// be shut down.
 void Instance::forget_session() {
   usable_ = nullptr;
   is_forked_ = false;
   (void)session_.release();  // NOLINT(bugprone-unused-return-value)
 }
 
-/// What was open at the fork is opened again, by this process.
+/// Starts a new session in the child and reopens the files that were open at the fork.
 void Instance::reopen_after_fork() {
   std::lock_guard lock(mutex_);
   if (!is_forked_) return;
@@ -253,7 +256,7 @@ void Instance::reopen_after_fork() {
 }
 
 void Instance::at_exit() {
-  if (!mutex_.try_lock()) return;  // it begins or ends, and has nothing to catch up with
+  if (!mutex_.try_lock()) return;  // in init() or fini(): nothing to flush
   if (Session* session = usable_; session && !is_forked_) {
     const auto done = std::make_shared<Gate>();
     session->thread.post([session, done] {

@@ -1,3 +1,4 @@
+// The object behind a glfs_t, and the functions that run a program's call on its lane.
 #pragma once
 
 #include <atomic>
@@ -14,23 +15,23 @@ namespace ashlar::gfapi {
 
 class Upcalls;
 
-/// What runs between glfs_init and glfs_fini.
+/// The threads and the volume that exist between glfs_init and glfs_fini.
 struct Session {
   LaneThread thread;
   CallbackThread callbacks;
-  std::unique_ptr<Volume> volume;  ///< The lane's.
+  std::unique_ptr<Volume> volume;  ///< Used only on the lane.
 };
 
 class Instance;
 
-/// Keeps a session while a call is on its way to the lane.
+/// Keeps the session alive for the duration of a call.
 class SessionUse {
  public:
   explicit SessionUse(Instance& instance);
   ~SessionUse();
   SessionUse(const SessionUse&) = delete;
   SessionUse& operator=(const SessionUse&) = delete;
-  /// False: the instance is not usable.
+  /// False if the instance is not initialized.
   explicit operator bool() const { return session_ != nullptr; }
   Session* get() const { return session_; }
   Session* operator->() const { return session_; }
@@ -40,7 +41,7 @@ class SessionUse {
   Session* session_;
 };
 
-/// What a program knows as glfs_t. Any thread may call it.
+/// The implementation of glfs_t. Any thread may call it.
 class Instance {
  public:
   explicit Instance(std::string volume_name);
@@ -48,22 +49,22 @@ class Instance {
   Instance(const Instance&) = delete;
   Instance& operator=(const Instance&) = delete;
 
-  // Before init().
-  /// False: a file was given already, or a server.
+  // Settings, to be made before init(). set_volfile returns false if a file or a server is set.
   bool set_volfile(const std::string& path);
-  /// False: a file was given already.
+  /// Returns false if a volfile is set.
   bool add_server(Endpoint server);
-  /// False: there is none like it, or it is the first.
+  /// Returns false if the server is not in the list, or is its first entry.
   bool remove_server(const Endpoint& server);
   void set_option(XlatorOverride option);
 
   /// errors  as Volume::bring_up
   Result<Void> init();
-  /// False: it was never usable. Nothing of it runs any more.
+  /// Stops everything that runs for the instance. Returns false if it was never initialized.
   bool fini();
 
-  /// Runs `body(Request&)` on the lane and gives its Result. In a forked child, the first call opens the volume
-  /// anew. errors  io: there was no successful init()
+  /// Runs `body(Request&)` on the lane and returns its Result. In a forked child, the first call
+  /// reconnects to the volume.
+  /// errors  io: init() has not succeeded
   template <class F>
   std::invoke_result_t<F&, Request&> serve(F&& body, const Caller& caller = Caller::current()) {
     const SessionUse session(*this);
@@ -90,9 +91,9 @@ class Instance {
     });
   }
 
-  /// In a forked child, opens the volume anew first.
+  /// In a forked child, reconnects to the volume first.
   bool is_usable();
-  /// Where its log goes when the program names none.
+  /// The log file that is used when the program names none.
   std::string default_log_file() const;
   const std::string& volume_name() const { return arguments_.volfile_id; }
   Upcalls& upcalls() { return *upcalls_; }
@@ -101,11 +102,11 @@ class Instance {
   /// errors  as open(2)
   Result<Void> write_statedump();
 
-  // For fork(2): nothing of the library is at work while the process is doubled.
+  // The pthread_atfork handlers. They pause the lane while the process forks.
   void before_fork();
   void after_fork_in_parent();
   void after_fork_in_child();
-  /// The process ends without fini(): bricks get what was answered.
+  /// Sends acknowledged writes to the bricks when the process exits without fini().
   void at_exit();
 
  private:
@@ -115,21 +116,21 @@ class Instance {
   void forget_session();
   void reopen_after_fork();
 
-  std::mutex mutex_;  ///< Of all below; held while a session begins or ends.
+  std::mutex mutex_;  ///< Guards the members below; held while a session begins or ends.
   Arguments arguments_;
   std::vector<Endpoint> servers_;
   std::optional<std::int32_t> client_pid_;
   std::string statedump_directory_;
   std::unique_ptr<Session> session_;
   std::atomic<Session*> usable_ = nullptr;
-  std::atomic<std::uint32_t> calls_ = 0;  ///< SessionUses.
+  std::atomic<std::uint32_t> calls_ = 0;  ///< The number of live SessionUse objects.
   std::atomic<bool> is_forked_ = false;
   bool is_held_for_fork_ = false;
   std::unique_ptr<Upcalls> upcalls_;
 };
 
-/// For functions that take an open file: `body(Request&, const FdPtr&)`.
-/// errors  badf, badfd, and the body's
+/// Runs `body(Request&, const FdPtr&)` for a call that takes an open file.
+/// errors  badf, badfd, and those of `body`
 template <class F>
 std::invoke_result_t<F&, Request&, const FdPtr&> serve_file(glfs_fd* given, F&& body) {
   const FileUse file(given);

@@ -1,3 +1,4 @@
+// Starts, pauses and stops the thread that runs an instance's lane.
 #include "client/libgfapi/instance/lane_thread.h"
 
 #include <event2/event.h>
@@ -10,7 +11,7 @@
 namespace ashlar::gfapi {
 namespace {
 
-/// A lane that has not stood still for so long is in trouble, and a fork does not wait for its end.
+/// How long a fork waits for the lane to pause. A lane that needs longer is stuck.
 constexpr Nanos pause_timeout = std::chrono::seconds(2);
 
 }  // namespace
@@ -46,7 +47,7 @@ LaneThread::~LaneThread() {
 
 void LaneThread::pause() {
   pause_ = std::make_shared<Pause>();
-  // The gates may outlive this object's interest in them: the lane looks at them last.
+  // The gates are shared because the lane may still use them after resume() has returned.
   lane_->post([pause = pause_] {
     pause->is_paused.open();
     pause->is_over.wait();
@@ -60,7 +61,8 @@ void LaneThread::resume() {
 }
 
 void LaneThread::close_inherited_fds() {
-  // A copy of a connection would keep it, and the locks that a brick granted over it, after the parent's end.
+  // An inherited socket would keep the connection open after the parent exits, and with it the
+  // locks that a brick granted on it.
   std::set<int> descriptors;
   event_base_foreach_event(
       lane_->base(),

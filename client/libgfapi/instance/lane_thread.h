@@ -1,3 +1,4 @@
+// Lets a program's ordinary threads run work on a lane.
 #pragma once
 
 #include <unistd.h>
@@ -12,13 +13,13 @@
 
 namespace ashlar::gfapi {
 
-/// What an ordinary thread waits on until another one has done its work.
+/// A one-shot event on which an ordinary thread waits for another thread.
 class Gate {
  public:
   void wait() const { is_open_.wait(0, std::memory_order_acquire); }
-  /// Not 0: it is open.
+  /// Nonzero once the gate is open.
   const std::atomic<std::uint32_t>& state() const { return is_open_; }
-  /// False when it did not open in time.
+  /// Returns false on timeout.
   bool wait_for(Nanos duration) const;
   void open() {
     is_open_.store(1, std::memory_order_release);
@@ -29,12 +30,13 @@ class Gate {
   std::atomic<std::uint32_t> is_open_ = 0;
 };
 
-/// A lane for callers that are ordinary threads. Who calls runs it (RealLane::lend); a thread of its own does
-/// what is left. That one gets no signals: those are the program's.
+/// A lane for callers that are ordinary threads. The calling thread runs the lane (RealLane::lend),
+/// and a dedicated thread runs the work that is left over. The dedicated thread blocks all signals,
+/// because they belong to the program.
 class LaneThread {
  public:
   LaneThread();
-  /// Whatever ran on the lane has ended.
+  /// All work on the lane must have ended.
   ~LaneThread();
   LaneThread(const LaneThread&) = delete;
   LaneThread& operator=(const LaneThread&) = delete;
@@ -44,11 +46,12 @@ class LaneThread {
   /// Starts `task` on a fiber.
   void post(Task task) { lane_->post(std::move(task)); }
 
-  // `user`: the effective one of the calling thread. Who has other rights than the lane's own thread, as Samba has while
-  // it serves a user, could neither open files of bricks nor connect to them, and does not run the lane.
+  // `user` is the effective uid of the calling thread. A thread whose uid differs from that of the
+  // lane's own thread, as Samba's does while it serves a user, does not run the lane: it could
+  // neither open brick files nor connect to bricks.
 
-  /// Runs `fn` on a fiber, and does not wait for its end.
-  /// cost  this thread does what can be done at once, unless another one runs the lane
+  /// Runs `fn` on a fiber without waiting for it to end.
+  /// cost  this thread does the work that is ready, unless another thread is running the lane
   template <class F>
   void start(F fn, uid_t user = ::geteuid()) {
     lane_->ask(
@@ -59,9 +62,9 @@ class LaneThread {
         nullptr, user == user_);
   }
 
-  /// Runs `fn` on a fiber and gives its value. Not from the lane itself.
-  /// cost  no switch of threads when no other thread runs the lane; else that one is woken unless it is awake, and
-  ///       then this one
+  /// Runs `fn` on a fiber and returns its value. Must not be called from the lane.
+  /// cost  no thread switch unless another thread is running the lane; then up to one wake-up of
+  ///       that thread and one of this thread
   template <class F>
   std::invoke_result_t<F&> run(F&& fn, uid_t user = ::geteuid()) {
     using R = std::invoke_result_t<F&>;
@@ -78,11 +81,11 @@ class LaneThread {
     return *std::move(value);
   }
 
-  /// Keeps the lane from running anything until resume(). From any other thread.
+  /// Stops the lane until resume(). Must not be called from the lane.
   void pause();
   void resume();
-  /// In a forked child, where its thread does not exist: closes the child's copies of its descriptors. The rest stays
-  /// as it is, for ever: this object must not be destroyed.
+  /// Closes the lane's descriptors in a forked child, where the lane's thread does not exist.
+  /// Everything else is leaked: this object must not be destroyed afterwards.
   void close_inherited_fds();
 
  private:
@@ -96,7 +99,7 @@ class LaneThread {
   std::thread thread_;
 };
 
-/// Starts a thread of the library.
+/// Starts a named thread with all signals blocked.
 std::thread start_thread(const char* name, Task body);
 
 }  // namespace ashlar::gfapi

@@ -1,3 +1,4 @@
+// Allocation and reference counting of glfs_fd objects.
 #include "client/libgfapi/instance/open_file.h"
 
 namespace {
@@ -8,7 +9,7 @@ struct Unused {
 };
 
 Unused& unused() {
-  static auto* instance = new Unused;  // never destroyed: programs may close files to the end
+  static auto* instance = new Unused;  // never destroyed: files may be closed during exit
   return *instance;
 }
 

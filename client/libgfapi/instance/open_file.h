@@ -1,3 +1,4 @@
+// The object behind a glfs_fd_t.
 #pragma once
 
 #include <atomic>
@@ -11,43 +12,43 @@ namespace ashlar::gfapi {
 
 class Instance;
 
-/// Where a program is in a directory: entries that have been read and not yet given, and where they end.
+/// A program's position in a directory, with the entries that were read but not yet returned.
 struct Listing {
   std::mutex mutex;  ///< One reader at a time.
   std::vector<DirEntry> entries;
   std::size_t next = 0;
-  std::uint64_t position = 0;  ///< After the last entry that was given.
-  dirent last{};               ///< What glfs_readdir gives out.
+  std::uint64_t position = 0;  ///< The offset after the last entry that was returned.
+  dirent last{};  ///< The entry that glfs_readdir returns.
 };
 
 }  // namespace ashlar::gfapi
 
-/// An open file or directory, as programs hold it. Its memory is used again, but never given back to the system:
-/// so a file that is closed twice, or used after the end of its instance, is told from one that is open.
+/// An open file or directory. These objects are recycled but never freed, so the library can detect
+/// a file that is closed twice, or is used after glfs_fini.
 struct glfs_fd {
   ashlar::gfapi::Instance* instance = nullptr;
 
-  // The lane's.
+  // Used only on the lane.
   ashlar::FdPtr fd;
-  /// Why it could not be opened on a new graph, or after a fork; ok: it could.
+  /// The error that prevented a reopen after a graph switch or a fork; ok if there was none.
   ashlar::Errno broken = ashlar::Errno::ok;
 
-  /// Of a directory, as last seen: fstat answers with them once the directory is removed.
+  /// The last known attributes of a directory. fstat returns them once the directory is removed.
   ashlar::Iatt last_attributes;
 
   bool is_dir = false;
   std::int32_t flags = 0;
   std::atomic<std::int64_t> offset = 0;
-  /// Of this file alone; empty: the instance's.
+  /// The lock owner of this file. If it is empty, the instance's owner applies.
   ashlar::LkOwner lock_owner;
   ashlar::gfapi::Listing listing;
 
-  /// On the lane. One use is the program's, until it closes the file.
+  /// Called on the lane. The program holds one reference until it closes the file.
   static glfs_fd* make(ashlar::gfapi::Instance& instance, ashlar::FdPtr opened, bool is_dir);
-  /// Counts one more use; false: it is not open.
+  /// Takes a reference. Returns false if the file is not open.
   bool use();
   void unuse();
-  /// The program's use ends; false: it had ended.
+  /// Drops the program's reference. Returns false if the file was already closed.
   bool close();
 
  private:
@@ -57,7 +58,7 @@ struct glfs_fd {
 
 namespace ashlar::gfapi {
 
-/// Keeps an open file in memory.
+/// A reference that keeps an open file from being recycled.
 class FileUse {
  public:
   explicit FileUse(glfs_fd* file) : file_(file && file->use() ? file : nullptr) {}
@@ -66,7 +67,7 @@ class FileUse {
   ~FileUse() {
     if (file_) file_->unuse();
   }
-  /// False: the program has closed it, or never had it.
+  /// False if the file is null or closed.
   explicit operator bool() const { return file_ != nullptr; }
   glfs_fd& operator*() const { return *file_; }
   glfs_fd* operator->() const { return file_; }

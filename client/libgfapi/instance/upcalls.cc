@@ -1,3 +1,4 @@
+// Converts cache invalidations and lease recalls to glfs_upcall_t, and implements the upcall calls.
 #include "client/libgfapi/instance/upcalls.h"
 
 #include <cerrno>
@@ -36,7 +37,7 @@ std::uint32_t kind_of(const Event& event) {
 
 constexpr std::uint32_t all_kinds = GLFS_EVENT_INODE_INVALIDATE | GLFS_EVENT_RECALL_LEASE;
 
-/// Null when the upcall does not tell of such an object.
+/// Returns null if the upcall does not include this object.
 glfs_object_t* object_or_null(glfs_object& object) { return object.gfid.is_null() ? nullptr : &object; }
 
 }  // namespace

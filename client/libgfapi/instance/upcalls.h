@@ -1,3 +1,4 @@
+// Delivery of upcalls to a libgfapi program.
 #pragma once
 
 #include <deque>
@@ -11,8 +12,8 @@ namespace ashlar::gfapi {
 
 class Instance;
 
-/// What bricks tell of changes by others, on its way to the program: to its callback, or to a queue that it looks
-/// into (glfs_h_poll_upcall).
+/// Delivers the bricks' notifications of changes by other clients: to the program's callback, or to
+/// the queue that glfs_h_poll_upcall reads.
 class Upcalls {
  public:
   explicit Upcalls(Instance& instance) : instance_(instance) {}
@@ -20,17 +21,17 @@ class Upcalls {
   Upcalls(const Upcalls&) = delete;
   Upcalls& operator=(const Upcalls&) = delete;
 
-  /// The lane's part: takes the event if somebody wants it.
+  /// Called on the lane. Drops the event unless the program has registered for it or polls.
   void handle_event(const Event& event, CallbackThread& callbacks);
 
   void listen(std::uint32_t events, glfs_upcall_cbk callback, void* data);
-  /// The events of these that were listened to.
+  /// Unregisters `events`, and returns those that were registered.
   std::uint32_t ignore(std::uint32_t events);
-  /// The next one from the queue, which exists from the first call on; null: none.
+  /// Returns the next queued upcall, or null. Queueing begins with the first call.
   glfs_upcall* next();
 
  private:
-  /// More than a program that looks now and then can be behind.
+  /// Further upcalls are dropped. A program that polls regularly stays below this.
   static constexpr std::size_t queue_max = 16384;
 
   glfs_upcall* make(const Event& event) const;

@@ -1,3 +1,4 @@
+// Builds the graph of a libgfapi instance, switches it when the volfile changes, and shuts it down.
 #include "client/libgfapi/instance/volume.h"
 
 #include <dlfcn.h>
@@ -11,15 +12,15 @@
 namespace ashlar::gfapi {
 namespace {
 
-/// What a brick that neither answers nor refuses may take of glfs_init.
+/// How long glfs_init waits for a brick that neither answers nor refuses the connection.
 constexpr Nanos bricks_wait = std::chrono::seconds(20);
 constexpr Nanos root_wait = std::chrono::seconds(10);
-/// Calls that are under way may take so long of glfs_fini, as in GlusterFS.
+/// How long glfs_fini waits for calls in flight, as in GlusterFS.
 constexpr Nanos fini_timeout = std::chrono::seconds(10);
-/// Inodes that no call refers to and that stay known.
+/// The number of unreferenced inodes that stay cached.
 constexpr std::size_t lru_max = 16384;
 
-/// The library may be used from where it was built or copied to; its translators are beside it then.
+/// The translators beside the library come first, so that it also works in a build tree or a copy.
 std::string xlator_path() {
   Dl_info self{};
   std::string path = places::xlator_dir;
@@ -43,7 +44,7 @@ Volume::Volume(RealLane& lane, Arguments arguments, std::vector<Endpoint> server
 
 Volume::~Volume() = default;
 
-// --- Coming up ----------------------------------------------------------------------------------
+// --- Startup ------------------------------------------------------------------------------------
 
 Result<Void> Volume::bring_up() {
   Result<std::string> text = source_.first();
@@ -65,7 +66,7 @@ Result<Void> Volume::bring_up() {
   return Void{};
 }
 
-/// A graph whose root has been seen; what does not get so far is stopped again.
+/// Builds and starts a graph, and looks up its root. A graph that fails is stopped again.
 Result<std::unique_ptr<Graph>> Volume::make_graph(const GraphSpec& spec) {
   TRY(std::unique_ptr<Graph> graph, Graph::build(spec, loader_, lane_, graphs_made_++, lru_max));
   graph->on_event([this, made = graph.get()](const Event& event) { handle_event(*made, event); });
@@ -129,24 +130,25 @@ Result<Gfid> Volume::id() {
 }
 
 front::GraphUse& Volume::join() {
-  Shield shield;  // a switch always ends
+  Shield shield;  // a switch always completes
   switched_.wait_until([this] { return !is_switching_; });
   ++use_->in_flight;
   return *use_;
 }
 
-// --- Another graph ------------------------------------------------------------------------------
+// --- Graph switch -------------------------------------------------------------------------------
 
 void Volume::set_option(XlatorOverride option) {
   arguments_.overrides.push_back(std::move(option));
-  if (!changing_.try_lock()) return;  // the graph that is being made has it
+  if (!changing_.try_lock()) return;  // the graph being built will have it
   if (const Result<Void> changed = use_volfile(volfile_); !changed)
     log_.error("the option is not in force: {}", describe(changed.error()));
   changing_.unlock();
 }
 
-/// Bricks may be out of reach just now, as when glusterd was started again and does not know their ports yet: then
-/// the volume stays as it was until they are there, or glusterd has another text.
+/// Applies a new volfile. The bricks may be unreachable, for example while a restarted glusterd
+/// does not know their ports yet. The old graph then stays in use, and the switch is retried until
+/// it succeeds or glusterd sends a newer volfile.
 void Volume::take_volfile(const std::string& text) {
   constexpr Nanos pause_first = std::chrono::milliseconds(100),
                   pause_max = std::chrono::seconds(10);
@@ -174,7 +176,7 @@ Result<Void> Volume::use_volfile(const std::string& text) {
 
 Result<Void> Volume::switch_graph(const GraphSpec& spec) {
   TRY(std::unique_ptr<Graph> next, make_graph(spec));
-  Shield shield;  // half a switch is worse than a late one
+  Shield shield;  // a switch must not stop halfway
   is_switching_ = true;
   for (WaitingLock& waiting : waiting_locks) {
     waiting.moved = true;
@@ -198,7 +200,7 @@ Result<Void> Volume::switch_graph(const GraphSpec& spec) {
 void Volume::move_files(Graph& from, Graph& next) {
   constexpr std::size_t at_once = 64;
   for (;;) {
-    // A call that is still under way may open another one meanwhile.
+    // A call that is still in flight may open another file, so repeat until none is left.
     std::vector<glfs_fd*> left;
     for (glfs_fd* file : files_)
       if (&file->fd->inode()->table() != &next.inodes() && left.size() < at_once)
@@ -241,7 +243,7 @@ void Volume::adopt(const std::vector<glfs_fd*>& files) {
   for (glfs_fd* file : files) {
     const Gfid gfid = file->fd->gfid();
     const std::uint32_t type = file->fd->inode()->type();
-    // The reference belongs to a graph that is the parent's: it is forgotten, not given back.
+    // The reference belongs to the parent's graph, so it is leaked instead of released.
     new (&file->fd) FdPtr();
     const InodePtr inode = graph_->inodes().intern(gfid, type);
     Call call = caller_flags::for_housekeeping({.pid = client_pid_});
@@ -277,7 +279,7 @@ void Volume::drop_locks(const Gfid& gfid, const LkOwner& owner) {
   if (records->empty()) locks_.erase(gfid);
 }
 
-// --- The end ------------------------------------------------------------------------------------
+// --- Shutdown -----------------------------------------------------------------------------------
 
 void Volume::catch_up() {
   if (graph_) graph_->catch_up();
@@ -291,7 +293,8 @@ void Volume::end_calls() {
   use_->wait_unused();
 }
 
-/// Bricks would find out when they see the connection's end; who asks next may be quicker.
+/// Releases locks explicitly. The bricks would do so at disconnect, but another client's lock
+/// request could arrive before that.
 void Volume::release_locks() {
   for (const glfs_fd* file : files_) {
     const LkOwner& owner = file->lock_owner.size > 0 ? file->lock_owner : lock_owner_;

@@ -1,3 +1,4 @@
+// The state that a libgfapi instance keeps on its lane: the graph, open files and granted locks.
 #pragma once
 
 #include <functional>
@@ -19,22 +20,22 @@ struct glfs_fd;
 
 namespace ashlar::gfapi {
 
-/// A directory below the root, as it was found on the way there.
+/// One directory on a resolved path.
 struct Step {
   Gfid gfid;
   std::string name;
 };
-/// The directories from the root's child down; empty: the root.
+/// The directories of a path, without the root. An empty trail is the root.
 using Trail = std::vector<Step>;
 
-/// A blocking lock request that waits; a graph switch sends it to the new graph.
+/// A blocked lock request. A graph switch repeats it on the new graph.
 struct WaitingLock {
   Fiber* fiber = nullptr;
   bool moved = false;
 };
 
-/// A volume as one program uses it: a graph that follows the volfile, and what is open on it. An object of the
-/// lane, which requests (request.h) work on.
+/// A volume as one instance uses it: a graph that follows the volfile, and the files that are open
+/// on it. It belongs to the lane, and requests (request/request.h) operate on it.
 class Volume {
  public:
   Volume(RealLane& lane, Arguments arguments, std::vector<Endpoint> servers,
@@ -43,54 +44,57 @@ class Volume {
   Volume(const Volume&) = delete;
   Volume& operator=(const Volume&) = delete;
 
-  /// Fetches the volfile, connects, and returns when the root has been seen. Suspends.
-  /// errors  noent: no such volume · notconn: no server · io: no brick · inval: the volfile
+  /// Fetches the volfile, connects to the bricks and looks up the root. Suspends.
+  /// errors  noent: no such volume · notconn: no server reachable · io: no brick reachable · inval:
+  ///         a bad volfile
   Result<Void> bring_up();
-  /// Waits for the calls that are under way, and asks those to end that take too long. Suspends.
+  /// Waits for the calls in flight, and cancels those that take too long. Suspends.
   void end_calls();
-  /// Ends all calls and closes all files; everything that was answered is at the bricks. Suspends.
+  /// Ends all calls, closes all files and stops the graph, which sends acknowledged writes to the
+  /// bricks. Suspends.
   void take_down();
-  /// Waits until the bricks have what was answered early. Suspends.
+  /// Waits until acknowledged writes have reached the bricks. Suspends.
   void catch_up();
 
-  /// Opens on this volume what another one had open before a fork. Suspends.
+  /// Reopens on this volume the files that the parent process had open at a fork. Suspends.
   void adopt(const std::vector<glfs_fd*>& files);
-  /// A request on `graph` has opened it. Suspends when the graph in force is another by now.
+  /// Registers a file that was opened on `graph`. Suspends if that is no longer the current graph.
   void opened(glfs_fd& file, Graph& graph);
   void closed(glfs_fd& file) { files_.erase(&file); }
   const std::set<glfs_fd*>& files() const { return files_; }
 
-  /// The locks granted through this instance; null: none on this file.
+  /// The locks granted through this instance on a file; null if there are none.
   front::LockRecords* locks_of(const Gfid& gfid);
   void record_lock(const Flock& lock, const glfs_fd& file, const Gfid& gfid);
   void drop_locks(const Gfid& gfid, const LkOwner& owner);
 
-  /// Of the present graph and those to come. Suspends.
+  /// Sets an option in the current graph and in all later ones. Suspends.
   void set_option(XlatorOverride option);
 
-  /// Hears what bricks say about files that others change.
+  /// Sets the function that receives the events of the current graph, such as upcalls.
   void on_upcall(std::function<void(const Event&)> listener) { listener_ = std::move(listener); }
 
   RealLane& lane() const { return lane_; }
-  /// The graph in force, with one more request under way on it. Suspends while the graph changes.
+  /// Returns the current graph and counts one more request on it. Suspends during a graph switch.
   front::GraphUse& join();
-  /// The calling fiber serves a request: the end of the volume asks it to end too.
+  /// Registers the fiber of a request, so that end_calls() can cancel it.
   void began(Fiber& fiber) { request_fibers_.insert(&fiber); }
   void ended(Fiber& fiber) { request_fibers_.erase(&fiber); }
   Graph& graph() const { return *graph_; }
   const std::string& name() const { return arguments_.volfile_id; }
   const std::string& volfile() const { return volfile_; }
-  /// Whom bricks see: the process, and the owner of locks of files that have none of their own.
+  /// The pid that the bricks see, and the lock owner of files that have none of their own.
   std::int32_t client_pid() const { return client_pid_; }
   const LkOwner& lock_owner() const { return lock_owner_; }
-  /// errors  as glusterd answers. Suspends the first time.
+  /// Returns the volume's id. May suspend on the first call.
+  /// errors  those of glusterd
   Result<Gfid> id();
   /// See VolfileSource::pinned_id.
   const Gfid& pinned_id() const { return source_.pinned_id(); }
 
   Trail working_directory;
-  /// The program has taken a lease: from now on bricks hear for which of its owners each fop is. Before, all are
-  /// the program's, and its writes are gathered as those of other programs.
+  /// Set once the program has taken a lease; from then on every fop carries the caller's lease id.
+  /// Until then fops carry none, which lets write-behind aggregate the writes.
   bool has_leases = false;
   SetidFiles setid_files;
   std::list<WaitingLock> waiting_locks;

@@ -1,3 +1,4 @@
+// Determines the credentials of a call, and implements glfs_setfsuid and its siblings.
 #include "client/libgfapi/request/caller.h"
 
 #include <unistd.h>

@@ -1,3 +1,4 @@
+// The credentials with which a libgfapi call is made.
 #pragma once
 
 #include <sys/types.h>
@@ -12,25 +13,27 @@
 
 namespace ashlar::gfapi {
 
-/// Who makes a call: the calling thread's effective ids, which may differ from the process's and from those at the
-/// call before, unless glfs_setfsuid() and the like have said otherwise for this thread.
+/// The credentials of one call. They are the calling thread's effective ids, which may differ from
+/// the process's and from those of the previous call, unless glfs_setfsuid() and its siblings have
+/// overridden them for this thread.
 struct Caller {
   std::uint32_t uid = 0;
   std::uint32_t gid = 0;
   std::vector<std::uint32_t> groups;
   std::optional<LeaseId> lease;
-  /// Of the thread itself, whatever it has said it is.
+  /// The thread's effective uid, regardless of overrides.
   uid_t thread_user = 0;
 
-  /// cost  3 system calls that do not wait
+  /// cost  3 non-blocking system calls
   static Caller current();
-  /// For what concerns an open file only: there nobody asks for root's groups. cost  1 system call for root
+  /// For calls on an open file, which do not depend on root's groups.
+  /// cost  1 system call for root
   static Caller with_open_file();
-  /// `pid`: 0 for the process's own.
+  /// Returns a Call with these credentials and `pid`.
   Call call(std::int32_t pid) const;
 };
 
-/// What this thread has said it is; empty members: what the system says.
+/// The overrides of one thread. For an empty member, the thread's effective id applies.
 struct ThreadIdentity {
   std::optional<std::uint32_t> uid, gid;
   std::optional<std::vector<std::uint32_t>> groups;

@@ -1,4 +1,5 @@
-// Where paths lead. Names are asked of the volume each time: nobody tells this client when others change them.
+// Path resolution. Every component is looked up on each call, because this client is not notified
+// when another client changes a name.
 #include <algorithm>
 
 #include "client/libgfapi/request/request.h"
@@ -12,7 +13,7 @@ constexpr int links_max = 40;
 
 }  // namespace
 
-/// The way so far, and the names that are still to be looked up, the next one last.
+/// The state of one resolution: the directories passed so far, and a stack of remaining components.
 class Request::Walk {
  public:
   Walk(Request& request, const Gfid& base, Trail trail, std::string_view path)
@@ -111,7 +112,7 @@ Result<Iatt> Request::attributes_of(const Gfid& gfid) {
   return found.stat;
 }
 
-/// The volume tells the path of a directory, and the walk along it the gfids on the way.
+/// Asks the volume for the directory's path, then resolves that path to get the gfids along it.
 Result<Trail> Request::trail_of(const Gfid& directory) {
   constexpr std::string_view path_name = "glusterfs.gfidtopath";
   if (directory.is_root()) return Trail();

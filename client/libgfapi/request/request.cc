@@ -1,3 +1,4 @@
+// Attaches a call to the current graph, and maps open files onto that graph.
 #include "client/libgfapi/request/request.h"
 
 #include <unistd.h>
@@ -26,7 +27,7 @@ Result<FdPtr> Request::use(const glfs_fd& file) {
   if (file.broken != Errno::ok) return fail(Errno::badfd);
   if (!file.fd) return fail(Errno::badf);
   const Inode& inode = *file.fd->inode();
-  // The graph changes, and this call ends on the old one.
+  // A graph switch has moved the file, but this call completes on the old graph.
   if (&inode.table() != &graph().inodes())
     return Fd::anonymous(graph().inodes().intern(inode.gfid(), inode.type()), file.flags);
   return file.fd;

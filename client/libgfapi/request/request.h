@@ -1,3 +1,4 @@
+// One libgfapi call while it runs on the lane: its credentials, its graph and path resolution.
 #pragma once
 
 #include <optional>
@@ -13,18 +14,18 @@ namespace ashlar::gfapi {
 
 using front::is_gone;
 
-/// Where a path leads: a name in a directory, and what has it.
+/// The result of resolving a path: a name in a directory, and the object if the name exists.
 struct ResolvedPath {
   Gfid directory = Gfid::root();
-  std::string name;  ///< Empty: the path names `directory` itself, as "/", "." and ".." do.
+  std::string name;  ///< Empty if the path names `directory` itself, as "/", "." and ".." do.
   std::optional<Iatt> object;
-  Trail trail;  ///< To `directory`.
+  Trail trail;  ///< The directories that lead to `directory`.
 };
 
-/// One call of a program, from its arrival on the lane to its outcome. Lives on the call's fiber.
+/// One call of a program, from its arrival on the lane to its result. It lives on the call's fiber.
 class Request {
  public:
-  /// Waits while the graph changes, then counts as under way on the graph in force. Suspends.
+  /// Waits for a graph switch to end, then counts as in flight on the current graph. Suspends.
   Request(Volume& volume, const Caller& caller);
   ~Request();
   Request(const Request&) = delete;
@@ -33,7 +34,7 @@ class Request {
   Volume& volume() const { return volume_; }
   Graph& graph() const { return *use_->graph; }
   Call& call() { return call_; }
-  /// Goes on on the graph in force, when it is another than the one that it began with. Suspends.
+  /// Moves the request to the current graph after a graph switch. Suspends.
   void change_graph();
 
   /// Sends the fop to the top of the graph. Suspends.
@@ -54,31 +55,33 @@ class Request {
   InodePtr inode(const Gfid& gfid, std::uint32_t type = 0) const {
     return graph().inodes().intern(gfid, type);
   }
-  /// The file on this request's graph; the request is its lock owner's from now on.
-  /// errors  badf: it is closed · badfd: it was lost when the graph changed
+  /// Returns the file's descriptor on this request's graph, and adopts the file's lock owner.
+  /// errors  badf: the file is closed · badfd: it could not be reopened after a graph switch or a
+  ///         fork
   Result<FdPtr> use(const glfs_fd& file);
-  /// xdata with a fresh gfid for an object that may be made.
+  /// Returns xdata with a new gfid, for an object that the fop may create.
   Dict new_gfid_xdata() const;
 
   // paths.cc
 
-  /// What becomes of the path's last name: it is looked up, and followed if it is a link; looked up; left alone.
+  /// The treatment of a path's last component. follow: look it up and follow a symbolic link. look:
+  /// look it up only. leave: do not look it up.
   enum class Last : std::uint8_t { follow, look, leave };
-  /// Walks the path. What is missing at its end is no error. Suspends.
-  /// errors  inval: an empty path · noent, notdir, nametoolong, loop · as lookup
-  /// cost    1 round trip for each name, and 1 for each link
+  /// Resolves a path. A missing last component is not an error. Suspends.
+  /// errors  inval: an empty path · noent, notdir, nametoolong, loop · those of LOOKUP
+  /// cost    1 round trip for each component, and 1 for each symbolic link
   Result<ResolvedPath> find(const char* path, Last last);
-  /// As above from a directory, which an absolute path does not leave either.
+  /// As find(), but relative to `directory`, even if the path begins with a slash.
   Result<ResolvedPath> find_from(const Gfid& directory, const char* path, Last last);
-  /// As find; what is missing is an error.
+  /// As find(), but a missing last component is an error.
   Result<Iatt> object_at(const char* path, bool follow);
-  /// The path's last name in its directory, for what makes, moves or removes it.
-  /// errors  `nameless`, when the path has no last name, as "/"
+  /// Returns the path's last component and its directory, for a create, rename or removal.
+  /// errors  `nameless`, if the path has no last component, such as "/"
   Result<Loc> name_at(const char* path, Errno nameless);
   Loc loc_of(const ResolvedPath& place) const;
   /// The final object, or the symbolic link, that a path led to most recently; null if none.
   const Gfid& last_found() const { return last_found_; }
-  /// The way to a directory that is known by its gfid only. Suspends.
+  /// Returns the directories that lead to a directory of which only the gfid is known. Suspends.
   Result<Trail> trail_of(const Gfid& directory);
 
  private:
@@ -89,7 +92,7 @@ class Request {
   front::GraphUse* use_;
   Call call_;
   Gfid last_found_;
-  std::optional<LeaseId> lease_id_;  ///< Of the calling thread, where it matters.
+  std::optional<LeaseId> lease_id_;  ///< The calling thread's, once the program has taken a lease.
 };
 
 }  // namespace ashlar::gfapi

@@ -1,3 +1,4 @@
+// Clears set-user-ID and set-group-ID before a libgfapi program changes a file's data.
 #pragma once
 
 #include <fcntl.h>

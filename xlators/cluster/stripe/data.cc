@@ -1,4 +1,4 @@
-// Open files: reads and writes go to all children that have a share, at once.
+// Fops on file data. A read or write goes in parallel to every child that holds part of its range.
 #include <algorithm>
 #include <cstring>
 #include <numeric>
@@ -23,9 +23,11 @@ bool indicates_migration(std::uint32_t mode) { return (mode & S_ISVTX) && (mode 
 
 }  // namespace
 
-/// The file's mode after a request whose pieces told these. Distribute sees by it that the file moves or has moved, so it is never
-/// one from before the request. The first piece has the truth; others follow it (change_mode), and are believed where they tell
-/// of a move, which distribute looks into, or of no news. Suspends; cost 0, or 1 round trip
+/// Returns the file's mode after a request whose pieces reported `of_pieces`. Distribute detects a
+/// migration by this mode, so it must never predate the request. The first piece is authoritative,
+/// and the others follow it (change_mode). Their modes are trusted only if they indicate a
+/// migration, which distribute verifies, or equal the cached mode.
+/// Suspends; cost 0, or 1 round trip
 Result<std::uint32_t> Stripe::mode_after(const Call& caller, const FdPtr& fd,
                                          const FileState& state,
                                          const std::vector<std::uint32_t>& of_pieces) {
@@ -43,7 +45,8 @@ Result<std::uint32_t> Stripe::mode_after(const Call& caller, const FdPtr& fd,
 
 // --- open ---------------------------------------------------------------------------------------
 
-/// The first child says whether the caller may. cost  1 round trip
+/// The first child checks the caller's permissions.
+/// cost  1 round trip
 template <class F>
 Result<typename F::Reply> Stripe::open(Call& call, F& op, std::int32_t flags) {
   Call own = as_root(call);
@@ -65,7 +68,7 @@ Result<Opendir::Reply> Stripe::fop(Call& call, Opendir& op) {
   return open(call, op, O_DIRECTORY);
 }
 
-/// A child would append to its piece what is appended to the file: it opens without that flag.
+/// The children open without O_APPEND, because each would append to its own piece.
 Result<Open::Reply> Stripe::fop(Call& call, Open& op) {
   TRY(const FileState* const state, state_of(call, op.loc.inode));
   if (!state) return group_.wind(0, call, op);
@@ -82,7 +85,7 @@ Result<Open::Reply> Stripe::fop(Call& call, Open& op) {
 
 // --- read ---------------------------------------------------------------------------------------
 
-/// Those that are not read yet. Suspends; cost 1 round trip
+/// Reads the extents that are not read yet. Suspends; cost 1 round trip
 Result<Void> Stripe::read_extents(const Call& caller, const Read& op, const Plan& plan,
                                  std::vector<Piece>& pieces) {
   std::vector<std::size_t> wanted;
@@ -104,9 +107,10 @@ Result<Void> Stripe::read_extents(const Call& caller, const Read& op, const Plan
   return Void{};
 }
 
-/// A short piece is a hole, or the end of the file: the size tells. It is read again after that, since
-/// another client may have made the file longer between the two. cost  1 round trip; at the end of the
-/// file and in holes 2 or 3
+/// A short extent is a hole or the end of the file, and the file's size decides which. The extent
+/// is then read again, because another client may have extended the file between the read and the
+/// size query.
+/// cost  1 round trip; 2 or 3 at the end of the file and in holes
 Result<Read::Reply> Stripe::fop(Call& call, Read& op) {
   if (!op.fd) return raise(Errno::badf);
   TRY(FileState* const state, state_of(call, op.fd->inode()));
@@ -134,7 +138,8 @@ Result<Read::Reply> Stripe::fop(Call& call, Read& op) {
   std::vector<std::uint32_t> modes;
   modes.reserve(pieces.size() + 1);
   for (const Piece& piece : pieces) modes.push_back(piece.mode);
-  // The size may have been that of what a move has left. Only that counts for a read, not that the file was moving before.
+  // The size may have come from the linkto file that a migration left behind. A read needs to
+  // report only a completed migration, not one in progress.
   if (size != end) modes.push_back(state->stat.mode);
   std::erase_if(modes, indicates_migration);
   TRY(const std::uint32_t mode, mode_after(call, op.fd, *state, modes));
@@ -201,14 +206,14 @@ Result<Void> Stripe::sync_pieces_once(const Call& caller, const Write& op, FileS
   return Void{};
 }
 
-/// The end of the file is held meanwhile, so that no other client appends there. Suspends
+/// Appends under a lock, so that no other client appends at the same offset. Suspends
 Result<Write::Reply> Stripe::append(const Call& caller, const Write& op, FileState& state) {
   return with_file_lock(caller, op.fd, "append", [&]() -> Result<Write::Reply> {
     Call call = as_root(caller);
     Fstat ask{.fd = op.fd};
     TRY(const Fstat::Reply now, fop(call, ask));
     TRY(Write::Reply reply, write_at(caller, op, state, now.stat.size));
-    // By these distribute knows where it went.
+    // Distribute derives the offset of the append from these sizes.
     reply.prestat.size = now.stat.size;
     reply.poststat.size = now.stat.size + reply.written;
     return reply;
@@ -265,7 +270,7 @@ Result<Ftruncate::Reply> Stripe::fop(Call& call, Ftruncate& op) {
   return truncate_file(call, op, op.fd->inode());
 }
 
-/// In the pieces a range is whole where chunks lie one behind the other; else chunk by chunk.
+/// Sends one request to each child of a coalesced file, and otherwise one for each chunk.
 /// cost  1 round trip, and 1 for the attributes
 template <class F>
 Result<PrePostReply> Stripe::change_range(Call& call, F& op) {
@@ -279,7 +284,7 @@ Result<PrePostReply> Stripe::change_range(Call& call, F& op) {
   Fstat ask{.fd = op.fd};
   TRY(const Fstat::Reply before, fop(call, ask));
   const Plan requests = plan(state->layout, op.offset, op.size);
-  // One child's shares in turn: there may be very many.
+  // Each child gets its extents one at a time, because there may be very many.
   const auto outcomes = parallel(group_.all(), [&](std::size_t child) -> Result<Void> {
     for (const Extent& extent : requests.extents) {
       if (extent.child != child) continue;
@@ -300,10 +305,10 @@ Result<Fallocate::Reply> Stripe::fop(Call& call, Fallocate& op) { return change_
 Result<Discard::Reply> Stripe::fop(Call& call, Discard& op) { return change_range(call, op); }
 Result<Zerofill::Reply> Stripe::fop(Call& call, Zerofill& op) { return change_range(call, op); }
 
-/// errors  xdev: the caller copies himself
+/// errors  xdev, always: the caller has to copy the data itself
 Result<CopyFileRange::Reply> Stripe::fop(Call&, CopyFileRange&) { return raise(Errno::xdev); }
 
-/// Nobody could compare it with anything.
+/// Not supported: no brick has a checksum with which the result could be compared.
 Result<Rchecksum::Reply> Stripe::fop(Call&, Rchecksum&) {
   return raise(Errno::opnotsupp, "a striped file has no checksum of its own");
 }

@@ -1,3 +1,4 @@
+// The arithmetic between offsets in a striped file and offsets in its pieces.
 #include "xlators/cluster/stripe/layout.h"
 
 #include <algorithm>

@@ -1,3 +1,4 @@
+// The layout of a striped file, and the requests that a byte range needs.
 #pragma once
 
 #include <cstddef>
@@ -6,46 +7,46 @@
 
 namespace ashlar::stripe {
 
-/// How a file lies on the children, one piece on each: chunk after chunk in turn.
-/// source  `spec/cluster.md` §6
+/// A file is divided into chunks, which go to the children round-robin. The chunks of one child
+/// form one file on its brick, called a piece. See docs/internals/striping.md.
 struct Layout {
-  std::uint64_t chunk_size = 0;  ///< Bytes.
-  std::uint64_t count = 0;       ///< Of children.
-  /// Chunks lie in their piece one behind the other; else each at the offset that it has in the file.
+  std::uint64_t chunk_size = 0;  ///< In bytes.
+  std::uint64_t count = 0;  ///< The number of children.
+  /// If true, a piece holds its chunks contiguously. Otherwise each chunk keeps its file offset.
   bool coalesces = false;
 
   std::size_t child_of(std::uint64_t offset) const { return offset / chunk_size % count; }
-  /// Where the file's byte is in its piece.
+  /// Converts a file offset to the offset in the piece that holds it.
   std::uint64_t offset_in_piece(std::uint64_t offset) const;
-  /// The file's byte that is at this place of a piece.
+  /// Converts an offset in a child's piece to the file offset.
   std::uint64_t offset_of(std::size_t child, std::uint64_t place) const {
     return file_size(child, place + 1) - 1;
   }
-  /// The first byte of the file from `offset` on that lies on this child.
+  /// The first file offset at or after `offset` that this child holds.
   std::uint64_t next_on(std::size_t child, std::uint64_t offset) const;
-  /// How long the piece of a file of this size is.
+  /// The size of a child's piece for a file of this size.
   std::uint64_t piece_size(std::size_t child, std::uint64_t file_size) const;
-  /// Where the file ends as far as this piece tells; the furthest end counts.
+  /// The file size that one piece implies. The largest value over all pieces is the file's size.
   std::uint64_t file_size(std::size_t child, std::uint64_t piece_size) const;
   friend bool operator==(const Layout&, const Layout&) = default;
 };
 
-/// A request to one child.
+/// A contiguous range of one piece, served by one request.
 struct Extent {
   std::size_t child = 0;
   std::uint64_t offset = 0, size = 0;  ///< In the piece.
 };
-/// What of a range lies in one chunk.
+/// The part of a range that lies within one chunk.
 struct Part {
   std::uint64_t start = 0, size = 0;  ///< In the file.
-  std::size_t extent = 0;              ///< Index of its request.
-  std::uint64_t place = 0;            ///< In the request's data.
+  std::size_t extent = 0;  ///< Index into Plan::extents.
+  std::uint64_t place = 0;  ///< Offset in the extent's data.
 };
 struct Plan {
   std::vector<Extent> extents;
   std::vector<Part> parts;  ///< In the file's order.
 };
-/// The fewest requests for a range. `offset + size` does not overflow.
+/// Returns the fewest requests that cover a range. `offset + size` must not overflow.
 Plan plan(const Layout& layout, std::uint64_t offset, std::uint64_t size);
 
 }  // namespace ashlar::stripe

@@ -1,3 +1,4 @@
+// Encodes and decodes the layout xattrs of a piece.
 #include "xlators/cluster/stripe/layout_xattrs.h"
 
 #include <algorithm>
@@ -8,10 +9,10 @@ namespace {
 constexpr const char *size_word = "stripe-size", *count_word = "stripe-count",
                      *index_word = "stripe-index", *coalesce_word = "stripe-coalesce";
 
-/// Numbers are text that ends with a zero. 0: it is absent, or no number.
+/// The values are decimal text with a terminating NUL. Returns 0 if the xattr is absent or invalid.
 std::uint64_t number_in(const Dict& xattrs, const std::string& key) {
   const auto text = xattrs.get_text(key);
-  Dict parsed;  // which reads numbers in text
+  Dict parsed;  // Dict::get_int parses text
   if (text) parsed.set_text(DictKey(key), std::string(*text));
   return static_cast<std::uint64_t>(std::max<std::int64_t>(0, parsed.get_int(key).value_or(0)));
 }

@@ -1,4 +1,4 @@
-// The exported symbol, apart so that tests can link the parts.
+// The module's entry point.
 #include "xlators/cluster/stripe/stripe.h"
 
 using ashlar::stripe::Stripe;

@@ -1,6 +1,6 @@
-// Names. The first child has the truth: a name is made there first, and goes there first. Clients
-// that change a name hold it by a lock meanwhile, so what the other children have beside it, or lack,
-// was left by a failure: the next lookup, or the next who wants the name, mends it (mend.cc).
+// Namespace fops. The first child is authoritative: a name is created and removed there first. A
+// client holds an entry lock while it changes a name, so any difference seen under that lock is the
+// result of a failure. The next lookup or change of the name repairs it (repair.cc).
 #include <algorithm>
 #include <tuple>
 
@@ -8,7 +8,7 @@
 
 namespace ashlar::stripe {
 
-/// Names that this client changes. Give them back with release(), also after an error.
+/// Entry locks, on the first child, for the names that one operation changes.
 class Stripe::NameLock {
  public:
   NameLock(Stripe& owner, const Call& call) : owner_(owner), call_(as_root(call)) {
@@ -18,7 +18,7 @@ class Stripe::NameLock {
   NameLock(const NameLock&) = delete;
   NameLock& operator=(const NameLock&) = delete;
 
-  /// In one order on all clients. Suspends; cost 1 round trip for each
+  /// Locks the names in an order that all clients share. Suspends; cost 1 round trip for each
   Result<Void> take(std::vector<Loc> names) {
     std::ranges::sort(names, {},
                       [](const Loc& loc) { return std::tuple(loc.pargfid(), loc.name); });
@@ -32,11 +32,11 @@ class Stripe::NameLock {
     }
     return Void{};
   }
-  /// Without waiting for the answer.
+  /// Unlocks without waiting for the replies.
   void release() {
     for (Loc& loc : held_)
       owner_.nursery_.spawn([owner = &owner_, call = call_, loc = std::move(loc)]() mutable {
-        Shield shield;  // a lock that is left behind blocks everybody
+        Shield shield;  // a leaked lock would block every client
         const auto done = owner->group_.wind(0, call, request(*owner, loc, EntrylkCmd::unlock));
         if (!done && !is_absent(done.error().code) && done.error() != Errno::notconn)
           owner->log_.warning("cannot unlock {}: {}", describe(loc), describe(done.error()));
@@ -58,9 +58,9 @@ class Stripe::NameLock {
   std::vector<Loc> held_;
 };
 
-// --- What there is ------------------------------------------------------------------------------
+// --- Lookup and listing -------------------------------------------------------------------------
 
-/// cost  1 round trip; 5 or more to mend
+/// cost  1 round trip; 5 or more with a repair
 Result<Lookup::Reply> Stripe::fop(Call& call, Lookup& op) {
   Lookup all = op;
   xattrs_.ask(all.xdata);
@@ -85,7 +85,7 @@ Result<Lookup::Reply> Stripe::fop(Call& call, Lookup& op) {
       differs |= !fits;
       pieces.push_back(fits ? &answer->stat : nullptr);
     }
-    // By its gfid an object is found wherever it lies: what is not there has no data either.
+    // A lookup by gfid finds a piece under any name, so a missing piece has no data to recover.
     if (differs && op.loc.is_named()) {
       if (attempt == attempts_max)
         return raise(Errno::io, describe(op.loc) + ": subvolumes differ, and cannot be mended");
@@ -106,7 +106,8 @@ Result<Lookup::Reply> Stripe::fop(Call& call, Lookup& op) {
   }
 }
 
-/// Sizes of files are in all children: callers look those up that they want to know.
+/// Regular files are listed without attributes, because their size depends on all children. The
+/// caller looks up the ones that it needs.
 /// cost  1 round trip
 Result<Readdirp::Reply> Stripe::fop(Call& call, Readdirp& op) {
   Result<Readdirp::Reply> reply = group_.wind(0, call, op);
@@ -120,14 +121,15 @@ Result<Readdirp::Reply> Stripe::fop(Call& call, Readdirp& op) {
 
 // --- New names ----------------------------------------------------------------------------------
 
-/// On the first child, then on the others. The name is held. When one fails, all is undone.
+/// Creates the object on the first child, then on the others, and undoes everything if one fails.
+/// The caller holds the entry lock.
 template <class F>
 Result<Answers<F>> Stripe::make_everywhere(Call& call, const F& first, const Loc& loc,
                                            const std::function<F(std::size_t)>& request) {
   Answers<F> answers(group_.size());
   answers[0].emplace(group_.wind(0, call, first));
   if (!*answers[0]) return std::unexpected(answers[0]->error());
-  // The brick had something of that gfid that has no pieces, and has given it the name.
+  // The brick already had a non-regular object with this gfid, and has linked it to the name.
   if (std::same_as<F, Mknod> && !(*answers[0])->stat.is_regular()) return answers;
   const Gfid gfid = (*answers[0])->stat.gfid;
   const Loc name = Loc::of(loc.parent, loc.name);
@@ -142,7 +144,8 @@ Result<Answers<F>> Stripe::make_everywhere(Call& call, const F& first, const Loc
     } else if constexpr (std::same_as<F, Mkdir>) {
       return Mkdir::Reply{.stat = there.stat};
     } else {
-      TRY_VOID(group_.wind(child, root, Unlink{.loc = name}));  // of the time before it moved away
+      // Left over from an earlier migration.
+      TRY_VOID(group_.wind(child, root, Unlink{.loc = name}));
     }
     return group_.wind(child, own, request(child));
   };
@@ -155,14 +158,14 @@ Result<Answers<F>> Stripe::make_everywhere(Call& call, const F& first, const Loc
   Call root = as_root(call);
   for (const std::size_t child : succeeded(answers)) {
     if constexpr (std::same_as<F, Mkdir>)
-      (void)group_.wind(child, root, Rmdir{.loc = name});  // what is left is mended later
+      (void)group_.wind(child, root, Rmdir{.loc = name});  // leftovers are repaired later
     else
       (void)group_.wind(child, root, Unlink{.loc = name});
   }
   return std::unexpected(answers[lost.front()]->error());
 }
 
-/// cost  3 round trips; 4 when the file is there already
+/// cost  3 round trips; 4 if the file exists
 Result<Create::Reply> Stripe::fop(Call& call, Create& op) {
   const Layout layout = layout_for(op.loc.name);
   NameLock lock(*this, call);
@@ -172,7 +175,7 @@ Result<Create::Reply> Stripe::fop(Call& call, Create& op) {
   first.xdata = xattrs_.with_layout(op.xdata, layout, 0);
   Call root = as_root(call);
   if (!(op.flags & O_EXCL)) {
-    // What is there is opened, on all children alike.
+    // An existing file is opened on all children instead.
     const Loc name = Loc::of(op.loc.parent, op.loc.name);
     const Result<Lookup::Reply> there = group_.wind(0, root, Lookup{.loc = name});
     if (there) {
@@ -205,7 +208,8 @@ Result<Create::Reply> Stripe::fop(Call& call, Create& op) {
   return reply;
 }
 
-/// What has no data is on the first child only. cost  3 round trips; 1 for what is no file
+/// Special files exist on the first child only.
+/// cost  3 round trips; 1 for a special file
 Result<Mknod::Reply> Stripe::fop(Call& call, Mknod& op) {
   const std::uint32_t type = op.mode & S_IFMT;
   if (type != S_IFREG && type != 0) return group_.wind(0, call, op);
@@ -221,7 +225,8 @@ Result<Mknod::Reply> Stripe::fop(Call& call, Mknod& op) {
   TRY(Answers<Mknod> answers, make_everywhere<Mknod>(call, first, op.loc, request));
   Mknod::Reply reply = std::move(**answers[0]);
   if (!reply.stat.is_regular()) return reply;
-  // A brick that has a piece of this gfid gives it one more name. Who moves the file here must not take it for empty.
+  // A brick that already has a piece with this gfid links the name to it. The link count shows
+  // this, so that the migrator does not take the file for a new, empty one.
   for (const std::size_t child : others())
     reply.stat.nlink = std::max(reply.stat.nlink, (*answers[child])->stat.nlink);
   TRY(FileState* const state, update_state(call, reply.stat, first.xdata));
@@ -238,20 +243,22 @@ Result<Mkdir::Reply> Stripe::fop(Call& call, Mkdir& op) {
   return std::move(**answers[0]);
 }
 
-/// The first child comes last: a name that it alone had would lose its pieces with the file's other name. cost  4 round trips
+/// Links on the first child last. If only the first child had the new name, removing the file's
+/// other name would delete the other pieces.
+/// cost  4 round trips
 Result<Link::Reply> Stripe::fop(Call& call, Link& op) {
   TRY(const FileState* const state, state_of(call, op.from.inode));
   if (!state) return group_.wind(0, call, op);
   NameLock lock(*this, call);
   TRY_VOID(lock.take({op.to}));
   TRY(const RepairResult there, repair(call, op.to));
-  if (there.exists) return group_.wind(0, call, op);  // which tells whether it was sent twice
+  if (there.exists) return group_.wind(0, call, op);  // it detects a repeated request
   Call root = as_root(call);
   const Answers<Link> answers = group_.wind_all(others(), root, op);
   const ChildSet lost = failed(answers);
   Result<Link::Reply> reply = lost.empty() ? group_.wind(0, call, op) : *answers[lost.front()];
   if (!reply) {
-    (void)repair(call, op.to);  // what is left is mended later
+    (void)repair(call, op.to);  // leftovers are repaired later
     return reply;
   }
   std::vector<const Iatt*> pieces = {&reply->stat};
@@ -260,10 +267,11 @@ Result<Link::Reply> Stripe::fop(Call& call, Link& op) {
   return reply;
 }
 
-// --- Names that go ------------------------------------------------------------------------------
+// --- Removal and rename -------------------------------------------------------------------------
 
-/// On the first child, then on the others. Their names are mended before: one may be all that a piece of another file has.
-/// The last of `names` is the one whose object goes.
+/// Applies `op` to the first child, then `follow` to the others. The names are repaired first,
+/// because one of them may be the only name of another file's piece. The last of `names` is the one
+/// whose object is removed.
 template <class F>
 Result<typename F::Reply> Stripe::change_names(
     Call& call, const F& op, const std::vector<Loc>& names,
@@ -309,7 +317,7 @@ Result<Rename::Reply> Stripe::fop(Call& call, Rename& op) {
     Call own = as_root(call);
     const Loc name = Loc::of(op.to.parent, op.to.name);
     if (!first.stat.is_regular() && !first.stat.is_dir()) {
-      // What has no pieces may replace a file that has.
+      // A special file or a symbolic link may replace a file that has pieces.
       TRY_VOID(group_.wind(child, own, Unlink{.loc = name}));
       return Void{};
     }

@@ -1,7 +1,10 @@
-// What a change of names left that was cut short: the other children get what the first one has.
+// Repairs a name after an interrupted namespace operation, by making the other children match the
+// first.
 //
-// A piece under a wrong name may be the only one of a file that was renamed on the first child alone. So whatever that child still has
-// is not removed, but set aside in the root of its own child, which nobody lists. From there it gets its name when that is looked up.
+// A piece under a wrong name may be the only copy of its data, if the file was renamed on the first
+// child alone. So a piece whose object still exists on the first child is never removed. It is
+// parked in the root of its own child, which is never listed, and gets its correct name when that
+// name is looked up.
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/common/listing.h"
 #include "xlators/cluster/stripe/stripe.h"
@@ -12,17 +15,18 @@ Loc Stripe::parking_name(const Gfid& gfid) const {
   return Loc::of(inodes().root(), ".glusterfs-stripe-piece-" + gfid.text());
 }
 
-/// Makes the names on the first child durable, before pieces with data are removed because it has lost
-/// their file: a power loss could bring the file back with holes. Suspends; cost 1 round trip
+/// Makes the first child's names durable. This must precede the removal of pieces whose file is
+/// gone from the first child, or a power loss could bring the file back with holes.
+/// Suspends; cost 1 round trip
 Result<Void> Stripe::sync_first(const Call& caller) {
   Call call = as_root(caller);
-  // A new connection may lead to a brick that has lost power since.
+  // Fail after a reconnect: the brick may have lost power since the removal.
   call.locks_since = std::min(call.locks_since, lane().now());
   TRY_VOID(group_.wind(0, call, Fsyncdir{.fd = Fd::anonymous(inodes().root(), O_RDONLY)}));
   return Void{};
 }
 
-/// The name is held. Suspends; cost 1 round trip where all fits
+/// The caller holds the entry lock. Suspends; cost 1 round trip if all children agree
 Result<Stripe::RepairResult> Stripe::repair(const Call& caller, const Loc& loc) {
   Call call = as_root(caller);
   Lookup look{.loc = Loc::of(loc.parent, loc.name)};
@@ -44,7 +48,8 @@ Result<Stripe::RepairResult> Stripe::repair(const Call& caller, const Loc& loc) 
   return repaired;
 }
 
-/// Gives the child's part of an object the name that it has on the first one; an empty part where there is none. Suspends
+/// Gives the object on `child` the name that it has on the first child. If `child` lacks the
+/// object, creates an empty piece or directory. Suspends
 Result<Void> Stripe::restore_name(Call& call, const Loc& loc, const Lookup::Reply& first,
                            std::size_t child) {
   const Iatt& stat = first.stat;
@@ -82,7 +87,8 @@ Result<Void> Stripe::restore_name(Call& call, const Loc& loc, const Lookup::Repl
   return Void{};
 }
 
-/// The first child has something else under the name, or nothing. Suspends; cost 2 to 3 round trips, more for a directory
+/// Removes or parks an entry that the first child lacks, or has with another gfid.
+/// Suspends; cost 2 to 3 round trips, more for a directory
 Result<Void> Stripe::remove_stray(const Call& caller, const Loc& loc, const Iatt& stat,
                                   std::size_t child) {
   Call call = as_root(caller);
@@ -106,8 +112,8 @@ Result<Void> Stripe::remove_stray(const Call& caller, const Loc& loc, const Iatt
   return Void{};
 }
 
-/// The first child has it no more, so all that is in it has strayed. Directories in it are set aside as they are, however deep.
-/// Suspends; cost 1 round trip if it is empty
+/// Removes a directory that the first child no longer has, so all its entries are strays.
+/// Subdirectories are parked whole, without recursion. Suspends; cost 1 round trip if it is empty
 Result<Void> Stripe::remove_directory(const Call& caller, const Loc& loc, std::size_t child) {
   Call call = as_root(caller);
   const Result<Rmdir::Reply> removed = group_.wind(child, call, Rmdir{.loc = loc});

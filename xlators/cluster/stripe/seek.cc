@@ -1,13 +1,14 @@
-// Where a file has data, and where holes: each piece knows it of its own chunks.
+// SEEK_DATA and SEEK_HOLE: each child searches its own chunks, and the lowest offset wins.
 #include <algorithm>
 
 #include "xlators/cluster/stripe/stripe.h"
 
 namespace ashlar::stripe {
 
-/// The first offset of the file that has what `op` wants and lies on this child, or `size`. A piece that is not coalesced has a hole for
-/// every chunk of the others. After so many of these the rest counts as data, as lseek(2) permits.
-/// Suspends; cost 1 round trip, not coalesced up to 32
+/// Returns the first file offset on this child that has the data or hole that `op` seeks, or
+/// `size`. A piece that is not coalesced has a hole for every chunk of the other children. After 32
+/// attempts the rest counts as data, as lseek(2) permits.
+/// Suspends; cost 1 round trip, or up to 32 if the file is not coalesced
 Result<std::uint64_t> Stripe::seek_on(std::size_t child, Call call, const Seek& op,
                                       const Layout& layout, std::uint64_t size) {
   constexpr int looks_max = 32;
@@ -18,7 +19,7 @@ Result<std::uint64_t> Stripe::seek_on(std::size_t child, Call call, const Seek& 
     piece.offset = layout.offset_in_piece(offset);
     const Result<Seek::Reply> found = group_.wind(child, call, std::move(piece));
     if (!found && found.error() != Errno::nxio) return std::unexpected(found.error());
-    if (!found) return wants_data ? size : offset;  // behind a piece's end is a hole
+    if (!found) return wants_data ? size : offset;  // past a piece's end is a hole
     const std::uint64_t there = layout.offset_of(child, found->offset);
     offset = layout.next_on(child, there);
     if (offset == there) return std::min(offset, size);
@@ -26,7 +27,8 @@ Result<std::uint64_t> Stripe::seek_on(std::size_t child, Call call, const Seek& 
   return wants_data ? std::min(offset, size) : size;
 }
 
-/// errors  nxio: behind the end of the file, or there is no more data. cost  2 round trips; see seek_on
+/// errors  nxio: the offset is past the end of the file, or no data follows
+/// cost    2 round trips; see seek_on
 Result<Seek::Reply> Stripe::fop(Call& call, Seek& op) {
   if (!op.fd) return raise(Errno::badf);
   TRY(const FileState* const state, state_of(call, op.fd->inode()));

@@ -1,5 +1,5 @@
-// The group of children, what is known of a file, and attributes: of names and metadata the first
-// child's count, of sizes and times those of all.
+// Options, child status, cached file state and attributes. Names and metadata come from the first
+// child; sizes and times are merged from all children.
 #include "xlators/cluster/stripe/stripe.h"
 
 #include <fmt/format.h>
@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::uint64_t size_min = 16 << 10, size_unit = 512;
 
-/// What changes an object wherever it is.
+/// The fops that go to every child that has the object.
 template <class F>
 concept ConcernsAll = AnyOf<F, Setattr, Fsetattr, Setxattr, Fsetxattr, Removexattr, Fremovexattr,
                             Xattrop, Fxattrop, Flush, Fsync, Fsyncdir, Ipc>;
@@ -34,7 +34,7 @@ Stripe::~Stripe() = default;
 
 // --- Options ------------------------------------------------------------------------------------
 
-/// "128KB", or "*.img:1MB,*:128KB": the first pattern that fits a new file's name.
+/// Parses "128KB" or "*.img:1MB,*:128KB". The first pattern that matches a new file's name applies.
 /// errors  inval, naming the part that is wrong
 Result<std::vector<Stripe::SizeRule>> Stripe::parse_sizes(const std::string& text) const {
   std::vector<SizeRule> rules;
@@ -84,7 +84,7 @@ Layout Stripe::layout_for(std::string_view file_name) const {
 
 // --- Children -----------------------------------------------------------------------------------
 
-/// Up when all children are: there is no part of a file that could be done without.
+/// The stripe is up only while all children are up, because every file needs all of them.
 void Stripe::notify(Xlator& from, const Event& event) {
   const std::optional<std::size_t> child = group_.find(from);
   if (!child) return;
@@ -106,7 +106,7 @@ void Stripe::notify(Xlator& from, const Event& event) {
   if (std::holds_alternative<ChildConnecting>(event)) return;
   if (const auto* invalidation = std::get_if<CacheInvalidation>(&event)) {
     CacheInvalidation whole = *invalidation;
-    whole.stat = {};  // it is one piece's
+    whole.stat = {};  // these describe only one piece
     return notify_parents(whole);
   }
   notify_parents(event);
@@ -123,11 +123,12 @@ void Stripe::dump(StateDump& out) const {
 
 Call Stripe::as_root(const Call& call) { return caller_flags::for_housekeeping(call); }
 
-// --- What is known of a file --------------------------------------------------------------------
+// --- Cached file state --------------------------------------------------------------------------
 
-/// Null: no regular file. `xattrs`: of the first piece.
-/// errors  io: its xattrs are damaged, or of another volume. Suspends; cost 0, or 1 round trip for the first file that was made under
-///         a former name of this stripe
+/// Caches a file's layout from the xattrs of its first piece. Returns null for other types.
+/// errors  io: the xattrs are damaged or belong to another volume
+/// Suspends; cost 0, or 1 round trip for the first file that was created under a former name of
+/// this stripe
 Result<Stripe::FileState*> Stripe::update_state(const Call& caller, const Iatt& stat, const Dict& xattrs) {
   if (!stat.is_valid() || !stat.is_regular()) return nullptr;
   const InodePtr inode = inodes().intern(stat);
@@ -157,10 +158,10 @@ Result<Stripe::FileState*> Stripe::state_of(const Call& caller, const InodePtr& 
   Lookup look{.loc = Loc::of(inode)};
   const Result<Lookup::Reply> found = fop(call, look);
   if (!found && known && is_absent(found.error().code))
-    return known;  // it is open, and has no name
+    return known;  // unlinked, but still open
   if (!found) return std::unexpected(found.error());
   inode->set_type(found->stat.mode);
-  // A symbolic link may have taken the place of its linkto file.
+  // A symbolic link may have replaced its linkto file.
   return found->stat.is_regular() ? inode->slots().get<FileState>(index()) : nullptr;
 }
 
@@ -191,7 +192,7 @@ Result<StatReply> Stripe::merged_stat(Call& call, F& op) {
   std::vector<const Iatt*> pieces;
   for (std::size_t child = 0; child < group_.size(); ++child) {
     const Result<StatReply>& answer = *answers[child];
-    // A piece that is not there yet is an empty one; the next lookup makes it.
+    // A missing piece counts as empty. The next lookup creates it.
     if (!answer && (child == 0 || !is_absent(answer.error().code)))
       return std::unexpected(answer.error());
     pieces.push_back(answer ? &answer->stat : nullptr);
@@ -204,7 +205,8 @@ Result<StatReply> Stripe::merged_stat(Call& call, F& op) {
 Result<Stat::Reply> Stripe::fop(Call& call, Stat& op) { return merged_stat(call, op); }
 Result<Fstat::Reply> Stripe::fop(Call& call, Fstat& op) { return merged_stat(call, op); }
 
-/// As much room as the fullest child has for its share. cost  1 round trip
+/// Reports the space of the fullest child, multiplied by the number of children.
+/// cost  1 round trip
 Result<Statfs::Reply> Stripe::fop(Call& call, Statfs& op) {
   Answers<Statfs> answers = group_.wind_all(group_.all(), call, op);
   if (const ChildSet lost = failed(answers); !lost.empty())
@@ -237,7 +239,8 @@ Result<Fgetxattr::Reply> Stripe::fop(Call& call, Fgetxattr& op) { return get_xat
 constexpr std::uint32_t owner_and_mode =
     setattr_valid::uid | setattr_valid::gid | setattr_valid::mode;
 
-/// The others get `op` with the owner and mode of the first piece. Suspends; cost 1 round trip
+/// Sends `op` to the other children, with the first piece's owner and mode.
+/// Suspends; cost 1 round trip
 template <class F>
 Answers<F> Stripe::follow_first(const Call& caller, F op, const Iatt& first) {
   op.stbuf.mode = first.mode;
@@ -248,8 +251,9 @@ Answers<F> Stripe::follow_first(const Call& caller, F op, const Iatt& first) {
   return group_.wind_all(others(), call, op);
 }
 
-/// Distribute tells by the mode that a file moves, and a write hears only that of its own pieces. So the first piece decides, with one
-/// client at a time, and the others get the mode and owner that it has then. Suspends; cost 4 round trips
+/// Changes the owner or mode. Distribute detects a migration by the mode, and a write sees only the
+/// mode of the pieces that it touches. So the first piece is changed under a lock, and the others
+/// then get its resulting owner and mode. Suspends; cost 4 round trips
 template <class F>
 Result<Answers<F>> Stripe::change_mode(Call& call, const F& op) {
   FdPtr fd;
@@ -268,10 +272,11 @@ Result<Answers<F>> Stripe::change_mode(Call& call, const F& op) {
   });
 }
 
-/// Each brick checks rights by its own piece, which a change that was cut short may not have reached. Suspends; cost 0, or 4 round trips
+/// Copies the first piece's owner and mode to pieces that an interrupted change did not reach. Each
+/// brick checks permissions against its own piece. Suspends; cost 0, or 4 round trips
 void Stripe::repair_permissions(const Call& caller, const std::vector<const Iatt*>& pieces) {
   const Iatt& first = *pieces.front();
-  // A file loses set-user-id and set-group-id where it is written.
+  // A write clears set-user-ID and set-group-ID only on the pieces that it touches.
   const std::uint32_t bits = first.is_dir() ? 07777 : 0777;
   const auto differs = [&](const Iatt* piece) {
     return piece && (piece->uid != first.uid || piece->gid != first.gid ||
@@ -293,8 +298,9 @@ void Stripe::repair_permissions(const Call& caller, const std::vector<const Iatt
               first.gfid.text(), describe(repaired.error()));
 }
 
-/// What has no code of its own: changes of an object, at all children that have it; the rest, such as
-/// locks, at the first child. cost  1 round trip; a mode or owner 4
+/// Handles the remaining fops. Changes to an object go to every child that has it. The rest, such
+/// as locks, go to the first child.
+/// cost  1 round trip; 4 to change the mode or owner
 template <class F>
 Result<typename F::Reply> Stripe::every(Call& call, F& op) {
   if constexpr (AnyOf<F, Put, Icreate, Namelink>) {

@@ -1,3 +1,4 @@
+// Declares cluster/stripe. The format and the protocols are in docs/internals/striping.md.
 #pragma once
 
 #include <fcntl.h>
@@ -18,15 +19,14 @@ using cluster::ChildSet;
 using cluster::failed;
 using cluster::succeeded;
 
-/// cluster/stripe: each file lies in pieces on all children, so that they share the work.
+/// cluster/stripe: divides each file among all children, so that they serve it in parallel.
 ///
-/// Place    client graph, below distribute, above leaves or replicate; 2 to 31 children.
-/// Promise  callers see one file. Nothing is kept twice: while a child is away, so is the group. The
-///          first child says which names there are; what others lack, or have too much, is what a
-///          client left that died, and is mended by the next lookup.
-/// Cost     one request to each child that a request concerns, at once; new and changed names 3 to 5
-///          round trips.
-/// source   `spec/cluster.md` §6, docs/guide/striping.md
+/// Place    client graph, below distribute, above protocol/client or replicate; 2 to 31 children.
+/// Promise  callers see one file. There is no redundancy: while a child is down, the stripe is
+///          down. The first child decides which names exist. Entries that a failed client left
+///          missing or surplus on the others are repaired by the next lookup.
+/// Cost     one request to each child involved, in parallel; 3 to 5 round trips to create or change
+///          a name.
 class Stripe final : public EveryFopXlator<Stripe> {
  public:
   struct Options {
@@ -83,11 +83,11 @@ class Stripe final : public EveryFopXlator<Stripe> {
   Result<typename F::Reply> every(Call& call, F& op);
 
  private:
-  /// What is known of a file.
+  /// The cached state of a regular file.
   struct FileState final : Slot {
     Layout layout;
-    Iatt stat;  ///< As callers see it, when it was last seen.
-    /// It was seen to be absent, or a linkto file: it may have come back since, with another layout.
+    Iatt stat;  ///< The merged attributes, as last seen.
+    /// The file was absent or a linkto file, so it may have been recreated with another layout.
     bool may_be_new = false;
     /// The name and the length of every piece are known to be durable.
     bool are_pieces_synced = false;
@@ -106,9 +106,9 @@ class Stripe final : public EveryFopXlator<Stripe> {
   Result<StatReply> merged_stat(Call& call, F& op);
   template <class F>
   Result<DictReply> get_xattr(Call& call, F& op);
-  /// The file's attributes out of those of its pieces, by child.
+  /// Merges the attributes of the pieces, indexed by child, into those of the file.
   static Iatt merge(const Layout& layout, const std::vector<const Iatt*>& pieces);
-  /// Null: no file. Suspends; cost 0 for a known one, else 1 round trip
+  /// Returns null unless the inode is a regular file. Suspends; cost 0 if cached, else 1 round trip
   Result<FileState*> state_of(const Call& call, const InodePtr& inode);
   Result<FileState*> update_state(const Call& call, const Iatt& stat, const Dict& xattrs);
   Layout layout_for(std::string_view file_name) const;
@@ -121,11 +121,11 @@ class Stripe final : public EveryFopXlator<Stripe> {
   std::invoke_result_t<Work> with_file_lock(const Call& call, const FdPtr& fd, const char* purpose,
                                      Work work);
 
-  // mend.cc
+  // repair.cc
   Loc parking_name(const Gfid& gfid) const;
   struct RepairResult {
     bool exists = false;          ///< The first child has the name.
-    bool has_other_data = false;  ///< It is a file with data on other children.
+    bool has_other_data = false;  ///< It is a file that may have data on other children.
   };
   Result<RepairResult> repair(const Call& call, const Loc& loc);
   Result<Void> sync_first(const Call& call);
@@ -175,7 +175,8 @@ class Stripe final : public EveryFopXlator<Stripe> {
   bool is_reported_up_ = false, has_reported_ = false;
 };
 
-/// Runs `work` while no other client does for this file and `purpose`. Suspends; cost 2 round trips
+/// Runs `work` under a lock on the file, which excludes other clients with the same `purpose`.
+/// Suspends; cost 2 round trips
 template <class Work>
 std::invoke_result_t<Work> Stripe::with_file_lock(const Call& caller, const FdPtr& fd, const char* purpose,
                                            Work work) {

@@ -1,8 +1,7 @@
-// debug/delay-gen: makes fops slow, for tests of what waits for them.
+// debug/delay-gen: delays fops, to test how the layers above handle a slow child.
 //
-// Place     anywhere in a graph, one child: above the xlator that debug.delay-gen names.
-// Promise   a share of the fops, drawn at random, sleeps before it goes on; none is changed.
-// source    `spec/options.tsv` delay-gen.*
+// Place     anywhere in a graph, one child: above the translator that debug.delay-gen names.
+// Promise   a random percentage of the fops sleeps before it is passed on; no fop is changed.
 #include "core/fop_set.h"
 #include "core/xlator.h"
 #include "protocol/local_file.h"

@@ -1,9 +1,8 @@
-// debug/error-gen: makes fops fail, for tests of who must bear it.
+// debug/error-gen: injects errors, to test how the layers above handle them.
 //
-// Place     anywhere in a graph, one child: above the xlator that debug.error-gen names.
+// Place     anywhere in a graph, one child: above the translator that debug.error-gen names.
 // Promise   of the fops in `enable`, `failure` percent fail without reaching the child: every n-th,
 //           or with random-failure each with that probability. The others pass untouched.
-// source    `spec/options.tsv` debug.error-*
 #include "core/fop_set.h"
 #include "core/xlator.h"
 #include "errors.h"
@@ -92,7 +91,7 @@ class ErrorGen final : public EveryFopXlator<ErrorGen> {
   Options options_;
   FopSet fops_;
   std::optional<InjectedError> error_;
-  double percents_ = 0;  ///< Collected since the last failure; at 100 the next fop fails.
+  double percents_ = 0;  ///< Accumulates `failure` for each fop; a fop fails when it reaches 100.
   std::uint64_t seen_ = 0, failed_ = 0;
 };
 

@@ -1,3 +1,4 @@
+// The error names that the option error-no accepts.
 #include "errors.h"
 
 #include <algorithm>

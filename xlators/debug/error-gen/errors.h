@@ -1,3 +1,4 @@
+// The errors that debug/error-gen can inject.
 #pragma once
 
 #include <array>
@@ -9,14 +10,14 @@
 
 namespace ashlar {
 
-/// What option error-no may name (`spec/options.tsv` debug.error-number).
-/// is_short_write  writes succeed, but take only half of the data; other fops fail with `code`
+/// A value of the option error-no (the volume option debug.error-number).
+/// is_short_write  writes succeed but take only half of the data; other fops fail with `code`
 struct InjectedError {
   Errno code = Errno::io;
   bool is_short_write = false;
 };
 
-/// Nothing when there is no such name.
+/// Returns nothing for an unknown name.
 std::optional<InjectedError> error_named(std::string_view name);
 
 namespace detail {
@@ -24,8 +25,7 @@ template <Errno... codes>
 inline constexpr std::array some_errors = {codes...};
 }
 
-/// Errors that a fop may give in real life, for those who named none. The first is the same for
-/// all of a kind.
+/// The errors that a fop can really return, from which one is drawn when error-no is not set.
 template <class F>
 constexpr std::span<const Errno> plausible_errors() {
   using enum Errno;

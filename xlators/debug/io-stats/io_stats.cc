@@ -1,11 +1,11 @@
 // debug/io-stats: counts and times fops, for `volume profile`, `volume top` and dumps.
 //
 // Place     top of every client graph, and of every brick graph below protocol/server.
-// Promise   changes no fop, except that setxattr of trusted.io-stats-dump ends here: on a client it
-//           writes the counters to a file below the run directory, on a brick it is dropped.
-// Cost      one branch a fop while count-fop-hits and latency-measurement are off; open and create
-//           always allocate a slot, since `volume top` knows the open fds at any time.
-// source    `spec/brick.md` §18.2, `spec/cli.md` §16
+// Promise   changes no fop, except that a setxattr of trusted.io-stats-dump ends here: on a client
+//           it writes the counters to a file in the run directory, on a brick it is dropped.
+// Cost      one branch per fop while count-fop-hits and latency-measurement are off. Open and
+//           create always allocate a slot, because `volume top` can report the open fds at any
+//           time.
 #include "core/private_file.h"
 #include "core/xlator.h"
 #include "protocol/local_file.h"
@@ -17,7 +17,7 @@ namespace {
 constexpr Nanos unmeasured{-1};
 constexpr KeyName dump_key{"trusted.io-stats-dump"};
 
-/// What this xlator knows of a file.
+/// The counters of one file.
 struct FileStats final : Slot {
   explicit FileStats(Tally* cumulative_, Tally* interval_)
       : cumulative(cumulative_), interval(interval_) {}
@@ -95,7 +95,7 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource {
   void clear_top() override;
 
  private:
-  /// What this xlator knows of an open file or directory; its end is the release.
+  /// The counters of one open file or directory. Its destruction counts as the release.
   struct FdStats final : Slot {
     FdStats(IoStats& owner_, Gfid gfid_, bool is_dir_)
         : owner(owner_), gfid(gfid_), is_dir(is_dir_), opened(owner_.lane().now()) {}

@@ -1,3 +1,4 @@
+// Accumulates the counters of debug/io-stats, and formats them as text and as JSON.
 #include "tally.h"
 
 #include <fmt/format.h>

@@ -1,3 +1,4 @@
+// The counters and the top lists of debug/io-stats.
 #pragma once
 
 #include <algorithm>
@@ -10,7 +11,7 @@
 
 namespace ashlar {
 
-/// What is no fop but counted stands after them.
+/// Events that are counted although they are not fops. Their indexes follow those of the fops.
 inline constexpr std::size_t forget_index = AllFops::size, release_index = AllFops::size + 1,
                              releasedir_index = AllFops::size + 2, counted_fops = AllFops::size + 3;
 
@@ -44,8 +45,8 @@ class TopList {
  public:
   static constexpr std::size_t entries_max = 100;
 
-  /// A file has this value now; a smaller one than before is ignored.
-  /// cost  a comparison when the list is full and the value small, else linear in entries_max
+  /// Records a file's value, unless it is smaller than the one already recorded.
+  /// cost  one comparison if the list is full and the value is small, else linear in entries_max
   void record(const Gfid& gfid, double value, FileTime time);
   /// Largest first.
   std::vector<TopEntry> first(std::size_t count) const;
@@ -56,7 +57,7 @@ class TopList {
   double smallest_ = 0;
 };
 
-/// "READDIRP" for the place in the table.
+/// Returns the upper-case name for a counter's index, such as "READDIRP".
 std::string counted_name(std::size_t index);
 
 /// The profile as text, as `trusted.io-stats-dump` writes it, and as one JSON object.

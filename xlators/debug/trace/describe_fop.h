@@ -1,3 +1,4 @@
+// Formats fops and their replies as text for debug/trace.
 #pragma once
 
 #include <fmt/format.h>
@@ -13,7 +14,7 @@
 
 namespace ashlar {
 
-/// Names and values: short text as it is, bytes in hexadecimal, long ones by their size.
+/// Formats a dict: text as it is, binary values in hexadecimal, and long values by their size.
 inline std::string describe_dict(std::string_view title, const Dict& dict) {
   if (dict.empty()) return {};
   std::string text = fmt::format(" {}={{", title);
@@ -39,7 +40,7 @@ inline std::string describe_dict(std::string_view title, const Dict& dict) {
   return text + '}';
 }
 
-/// What a fop is asked to do, in words for people.
+/// Formats a fop with its arguments.
 template <class F>
 std::string describe_request(const F& op) {
   std::string text(F::name);
@@ -78,7 +79,7 @@ inline std::string describe_iatt(std::string_view title, const Iatt& iatt) {
                      iatt.blocks);
 }
 
-/// How it went.
+/// Formats a fop's reply or error.
 template <class F>
 std::string describe_outcome(const Result<typename F::Reply>& reply) {
   std::string text(F::name);

@@ -1,10 +1,9 @@
-// debug/trace: writes down every fop that passes, and how it went.
+// debug/trace: logs every fop that passes, and its result.
 //
-// Place     anywhere in a graph, one child: above the xlator that debug.trace names.
-// Promise   changes no fop. With log-file on, lines go to the log, unmuted; with log-history on,
-//           the last history-size lines are kept for state dumps.
-// Cost      one branch a fop while both are off or the fop is not among those traced.
-// source    `spec/options.tsv` debug.log-*, debug.*-ops
+// Place     anywhere in a graph, one child: above the translator that debug.trace names.
+// Promise   changes no fop. With log-file on, lines go to the log without rate limiting. With
+//           log-history on, the last history-size lines are kept for statedumps.
+// Cost      one branch per fop while both are off or the fop is not traced.
 #include <deque>
 
 #include "core/fop_set.h"
@@ -91,7 +90,7 @@ class Trace final : public EveryFopXlator<Trace> {
   Options options_;
   FopSet fops_;
   std::deque<Line> history_;
-  std::uint64_t last_number_ = 0;  ///< Joins the two lines of a fop.
+  std::uint64_t last_number_ = 0;  ///< Pairs the request line of a fop with its result line.
 };
 
 }  // namespace ashlar

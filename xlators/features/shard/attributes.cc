@@ -1,5 +1,5 @@
-// Attributes and xattrs: those of block 0 are the file's. Times of writes to other blocks are
-// brought there after a moment, as one request for many writes.
+// Attributes and xattrs. Those of block 0 are the file's. The mtime of writes to other blocks is
+// stored on block 0 after a delay, so that one request covers many writes.
 #include <algorithm>
 #include <mutex>
 
@@ -21,7 +21,7 @@ bool has_own(const Dict& dict) {
 
 // --- Times --------------------------------------------------------------------------------------
 
-/// Blocks of the file were written, but not block 0. Other clients see its new times a second later.
+/// Records a write that did not touch block 0. Other clients see the new times a second later.
 void Shard::record_write_time(const Call& call, const File& file) {
   FileState& state = *file.state;
   const FileTime now = call.time_flags & time_flags::mtime ? call.time : lane().wall_time();
@@ -31,11 +31,11 @@ void Shard::record_write_time(const Call& call, const File& file) {
   nursery_.spawn([this, inode = file.inode, shared = file.state] {
     this_fiber::sleep_for(times_delay);
     shared->has_timer = false;
-    (void)store_times(inode, shared);  // it is logged, and the next flush or fsync tries again
+    (void)store_times(inode, shared);  // logged; the next flush or fsync retries
   });
 }
 
-/// Suspends; cost 1 round trip when there is something to store
+/// Stores a pending mtime on block 0. Suspends; cost 1 round trip if there is one
 Result<Void> Shard::store_times(const InodePtr& inode, const FileStatePtr& state) {
   Shield shield;
   std::lock_guard turn(state->timing);
@@ -73,7 +73,8 @@ Result<Fsetattr::Reply> Shard::handle(Call& call, Fsetattr& op) { return set_att
 
 // --- Xattrs -------------------------------------------------------------------------------------
 
-/// errors  nodata: an xattr of sharding's own. cost  1 round trip, as all of these
+/// errors  nodata: an internal xattr of sharding
+/// cost    1 round trip, as for all xattr fops
 Result<Getxattr::Reply> Shard::handle(Call& call, Getxattr& op) {
   if (is_own(op.name_)) return raise(Errno::nodata);
   TRY(DictReply reply, pass(call, op));
@@ -87,7 +88,7 @@ Result<Fgetxattr::Reply> Shard::handle(Call& call, Fgetxattr& op) {
   return reply;
 }
 
-/// errors  perm: an xattr of sharding's own
+/// errors  perm: an internal xattr of sharding
 Result<Setxattr::Reply> Shard::handle(Call& call, Setxattr& op) {
   if (has_own(op.dict)) return raise(Errno::perm);
   return pass(call, op);
@@ -97,7 +98,7 @@ Result<Fsetxattr::Reply> Shard::handle(Call& call, Fsetxattr& op) {
   return pass(call, op);
 }
 
-/// errors  perm: an xattr of sharding's own, also among several that are named in xdata
+/// errors  perm: an internal xattr of sharding, also in a bulk removal that lists names in xdata
 Result<Removexattr::Reply> Shard::handle(Call& call, Removexattr& op) {
   if (is_own(op.name_) || (op.name_.empty() && has_own(op.xdata))) return raise(Errno::perm);
   return pass(call, op);

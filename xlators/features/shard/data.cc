@@ -1,4 +1,4 @@
-// Reads and writes. A range is split where the blocks begin; the shares are served at once.
+// Reads and writes. A range is split at block boundaries, and the parts are served in parallel.
 #include <algorithm>
 #include <cstring>
 #include <mutex>
@@ -18,7 +18,7 @@ IoBuf zeros(std::size_t size) {
   return buffer;
 }
 
-/// How much of a part lies within the file.
+/// The number of bytes of a part that lie within the file.
 std::uint64_t within(const Part& part, std::uint64_t file_size) {
   return part.start >= file_size ? 0 : std::min(part.size, file_size - part.start);
 }
@@ -44,7 +44,7 @@ Result<Payload> Shard::read_segment(const Call& caller, const File& file, const 
   return std::move(reply.data);
 }
 
-/// Those that are not read yet; at the same time the file's size. Suspends
+/// Reads the segments that are not read yet, and with `asks_size` the size in parallel. Suspends
 Result<Void> Shard::read_segments(const Call& call, const File& file, const Read& op,
                                 std::vector<Segment>& segments, bool asks_size) {
   Result<Void> asked = Void{};
@@ -63,9 +63,9 @@ Result<Void> Shard::read_segments(const Call& call, const File& file, const Read
   return asked;
 }
 
-/// A short piece is a hole or the end of the file; which one, the size tells. One that was read
-/// before the size may also lack what another client has just written, and is read again.
-/// cost  1 round trip; 2 where there are holes; 3 when another client made the file longer meanwhile
+/// A short segment is a hole or the end of the file, and the size decides which. If the size has
+/// changed, short segments are read again, because they may predate another client's write.
+/// cost  1 round trip; 2 where there are holes; 3 if another client has extended the file
 Result<Read::Reply> Shard::handle(Call& call, Read& op) {
   TRY(const File file, file_of(call, op.fd));
   if (!file.state) return pass(call, op);
@@ -101,8 +101,8 @@ Result<Read::Reply> Shard::handle(Call& call, Read& op) {
 
 // --- write --------------------------------------------------------------------------------------
 
-/// The file has no name any more, but grows: the mark for its shards must cover the new ones.
-/// Suspends; cost 0 but for such files
+/// When an unlinked file grows, extends its removal marker to cover the new shards.
+/// Suspends; cost 0 for other files
 Result<Void> Shard::cover_growth(const Call& call, const File& file, std::uint64_t end) {
   std::optional<std::uint64_t>& marked = file.state->marker_size;
   if (!marked || end <= *marked) return Void{};
@@ -112,9 +112,11 @@ Result<Void> Shard::cover_growth(const Call& call, const File& file, std::uint64
   return Void{};
 }
 
-/// Before a shard is made; its mode. Another client may have cut the file, also under a lock that this one has lost with its
-/// connection, and nobody would find a shard behind the end if the request fails, or after a power loss.
-/// Suspends; cost 1 round trip, 2 if the file has grown since the last sync, up to 3 more after such a cut
+/// Prepares the creation of a shard and returns its mode. Another client may have truncated the
+/// file, even under a lock that this client lost with its connection. A shard beyond the recorded
+/// end would be orphaned by a failed request or a power loss.
+/// Suspends; cost 1 round trip, 2 if the file has grown since the last sync, and up to 3 more after
+/// such a truncation
 Result<std::uint32_t> Shard::admit_shard(const Call& call, const File& file, std::uint64_t block,
                                          const SizeKeeper::Hold* held) {
   const FileState& state = *file.state;
@@ -148,12 +150,12 @@ Result<Write::Reply> Shard::write_part(const Call& caller, const File& file, con
       store_.send(
           call, file.gfid(), part.block, write,
           [&] { return admit_shard(caller, file, part.block, held); }, &shard));
-  // Only now: an fsync that began before need not have seen it.
+  // Recorded after the write: an fsync that began earlier need not have covered it.
   file.state->record_unsynced(shard, part.block);
   return *std::move(reply);
 }
 
-/// `held`: needed when the file gets longer. Suspends
+/// `held` must be set if the write extends the file. Suspends
 Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const Write& op,
                                      std::uint64_t offset, const SizeKeeper::Hold* held) {
   FileState& state = *file.state;
@@ -181,10 +183,10 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
     if (is_whole) written += reply.written;
     is_whole = is_whole && reply.written == parts[i].size;
   }
-  // A shard that gets longer, or takes more of the disk, may be one that another client has cut.
+  // If a shard grew or allocated space, another client may have truncated the file.
   if (has_grown || blocks != 0)
     TRY_VOID(sizes_.count(caller, file, offset + written, blocks, held));
-  TRY_VOID(cover_growth(caller, file, offset + written));  // the last name may have gone meanwhile
+  TRY_VOID(cover_growth(caller, file, offset + written));  // it may have been unlinked meanwhile
   if (parts.front().block == 0)
     state.observe(answers.front()->poststat);
   else
@@ -194,8 +196,9 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
   return Write::Reply{.written = written, .prestat = before, .poststat = state.stat};
 }
 
-/// What has failed may have made shards. Those of a file without a name may all have been removed before: its mark has them
-/// looked for again. Suspends; cost 0, or 1 to 3 round trips
+/// A failed request may have created shards. If the file is unlinked, its shards and marker may
+/// already have been removed, so the marker is written again. Suspends; cost 0, or 1 to 3 round
+/// trips
 void Shard::renew_marker(const Call& call, const FdPtr& fd) {
   const FileStatePtr state = fd ? known(fd->gfid()) : nullptr;
   if (!state || state->marker_size.value_or(0) == 0) return;
@@ -206,8 +209,8 @@ void Shard::renew_marker(const Call& call, const FdPtr& fd) {
                  fd->gfid().text(), describe(marked.error()));
 }
 
-/// cost  1 round trip; 1 more when it takes more of the disk or makes the file longer, and the first
-///       of several that make it longer 1 more for the lock; a new block 3 more
+/// cost  1 round trip; 1 more if the write allocates space or extends the file; 1 more for the lock
+///       on the first of several extending writes; 3 more for a new block
 Result<Write::Reply> Shard::handle(Call& call, Write& op) {
   Result<Write::Reply> reply = write(call, op);
   if (!reply) renew_marker(call, op.fd);
@@ -239,13 +242,14 @@ Result<Write::Reply> Shard::write(Call& call, Write& op) {
 Result<Flush::Reply> Shard::handle(Call& call, Flush& op) {
   TRY(const File file, file_of(call, op.fd));
   if (file.state) {
-    (void)store_times(file.inode, file.state);  // it is logged, and no data depends on it
+    (void)store_times(file.inode, file.state);  // logged; no data depends on it
     SizeKeeper::request_release(*file.state);
   }
   return pass(call, op);
 }
 
-/// errors  xdev: the caller copies sharded files himself. cost  1 round trip
+/// errors  xdev: a file is sharded, so the caller has to copy the data itself
+/// cost    1 round trip
 Result<CopyFileRange::Reply> Shard::handle(Call& call, CopyFileRange& op) {
   TRY(const File from, file_of(call, op.from));
   TRY(const File to, file_of(call, op.to));

@@ -1,3 +1,4 @@
+// The state that a client caches for each sharded file.
 #pragma once
 
 #include <algorithm>
@@ -12,7 +13,7 @@
 
 namespace ashlar::shard {
 
-/// Many share it, or one has it alone; who wants it alone does not wait for newcomers.
+/// A reader-writer lock for fibers. A waiting writer blocks new readers.
 class SharedMutex {
  public:
   /// Suspends, as lock does. Not interruptible.
@@ -43,49 +44,49 @@ class SharedMutex {
   Condition changed_;
 };
 
-/// The lock on the file's size that this client holds at the bricks, see SizeKeeper.
+/// This client's lock on the file's size at the bricks; see SizeKeeper.
 struct SizeLock {
   bool is_held = false;
-  bool is_size_known = false;  ///< FileState::stat has the size, and nobody else changes it.
-  bool is_due = false;         ///< To be given back as soon as nobody here uses it.
+  bool is_size_known = false;  ///< FileState::stat has the size, which no other client can change.
+  bool is_due = false;  ///< To be released as soon as it has no users.
   std::uint32_t users = 0;
-  /// How often it was asked for. A request that was answered with a lost connection may have been granted elsewhere, and
-  /// who asks again has the lock twice.
+  /// The number of lock requests sent. One that failed with a lost connection may still have been
+  /// granted by other bricks, so each request needs its own unlock.
   std::uint32_t requests = 0;
   LkOwner owner;
   Nanos since{0}, last_use{0};
-  Mutex turn;  ///< Who takes it or gives it back.
+  Mutex turn;  ///< Held while the lock is acquired or released.
   Condition changed;
 };
 
-/// Growth that one request tells the bricks, for all who waited for the one before.
+/// The growth of all writers that waited for the previous size update, sent as one request.
 struct Count {
-  std::uint64_t end = 0;  ///< The file is at least so long.
+  std::uint64_t end = 0;  ///< The minimum size of the file.
   std::int64_t blocks = 0;
   std::optional<Result<Void>> outcome;
 };
 
 /// A shard with writes that are not synced.
 struct WrittenShard {
-  InodePtr inode;  ///< Translators below note in it whether a brick has lost those writes.
+  InodePtr inode;  ///< Translators below record in it whether a brick has lost those writes.
   std::uint64_t index = 0;
-  std::uint64_t truncations = 0;  ///< Of the file, at the last write.
+  std::uint64_t truncations = 0;  ///< The file's count at the last write.
 };
 
-/// What is known of a sharded file. Shared, as requests may outlast what their graph keeps.
+/// The cached state of a sharded file. It is shared because a request may outlive the inode's slot.
 struct FileState {
   explicit FileState(std::uint64_t bytes) : block_size(bytes) {}
 
   const std::uint64_t block_size;
-  /// The file's attributes as callers see them, when they were last seen.
+  /// The attributes of the whole file, as last seen.
   Iatt stat;
   std::uint64_t truncations = 0;
-  /// A change of the sizes failed: copies may differ, and are made equal before they are read again.
+  /// A size update failed, so replicas may differ. They are made equal before the next read.
   bool has_doubtful_sizes = false;
-  /// Writers share it; who cuts the file, or appends, is alone.
+  /// Shared by writes; exclusive for truncation and append.
   SharedMutex data;
   SizeLock size_lock;
-  /// What reach_key says; for who holds the size.
+  /// The value of reach_key. Valid while the size lock is held.
   std::uint64_t reach = 0;
   Mutex reaching;
   Mutex counting;
@@ -96,16 +97,16 @@ struct FileState {
   std::optional<std::uint64_t> unknown_from = 1;
   /// Counts changes of the size and the reach; they are durable when the two numbers are equal.
   std::uint64_t size_changes = 1, synced_size_changes = 0;
-  /// Counts how often written data was found lost. Each open fd reports that once.
+  /// Counts detected losses of written data. Each open fd reports a loss once.
   std::uint64_t losses = 0;
   Errno last_loss = Errno::ok;
   Mutex syncing;
-  /// When other blocks than the first were written last, and whether that one has been told.
+  /// The time of the last write that did not touch block 0, and whether block 0 has that mtime.
   std::optional<FileTime> written_at;
   bool is_time_stored = false;
   bool has_timer = false;
   Mutex timing;
-  /// The file has lost its last name; its mark, as far as that is known here, says that it is so long.
+  /// Set once the file is unlinked: the size that its removal marker is known to cover.
   std::optional<std::uint64_t> marker_size;
 
   void record_unsynced(const InodePtr& shard, std::uint64_t index) {
@@ -125,7 +126,7 @@ struct FileState {
     stat.blocks = sizes.blocks;
     truncations = sizes.truncations;
   }
-  /// The attributes of block 0 came.
+  /// Updates `stat` from the attributes of block 0.
   void observe(const Iatt& base) {
     if (!base.is_valid()) return;
     const Sizes known = sizes();
@@ -133,23 +134,24 @@ struct FileState {
     stat.size = known.size;
     stat.blocks = known.blocks;
     if (!written_at || *written_at <= stat.mtime) return;
-    // An answer from before it was stored may come after that; a date that somebody set since has a later ctime.
+    // A reply that predates the stored time may arrive after the store. An mtime that was set
+    // explicitly since then has a later ctime.
     if (!is_time_stored || stat.ctime < *written_at) stat.mtime = stat.ctime = *written_at;
   }
 };
 
 using FileStatePtr = std::shared_ptr<FileState>;
 
-/// What an inode carries. A null state: the file lies in one piece.
+/// The slot of an inode. The state is null if the file is not sharded.
 struct KnownFile final : Slot {
   FileStatePtr state;
 };
 
-/// A file that a request is about.
+/// The file that a request operates on.
 struct File {
   InodePtr inode;
-  FdPtr fd;            ///< Of block 0; anonymous when the request has none.
-  FileStatePtr state;  ///< Null: not sharded.
+  FdPtr fd;  ///< The fd of block 0; anonymous if the request has none.
+  FileStatePtr state;  ///< Null if the file is not sharded.
   bool appends = false;
 
   const Gfid& gfid() const { return inode->gfid(); }

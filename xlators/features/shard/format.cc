@@ -1,3 +1,4 @@
+// Encodes the shard xattrs and names, and splits ranges into blocks.
 #include "xlators/features/shard/format.h"
 
 #include <algorithm>

@@ -1,3 +1,4 @@
+// The on-disk format of sharded files, which is GlusterFS's. See docs/internals/sharding.md.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +11,6 @@
 #include "core/keys.h"
 #include "protocol/inode_keys.h"
 
-// What GlusterFS's sharding has on the bricks. source  `spec/cluster.md` §5.1 to §5.3
 namespace ashlar::shard {
 
 inline constexpr KeyName block_size_key{"trusted.glusterfs.shard.block-size"};
@@ -18,7 +18,7 @@ inline constexpr KeyName sizes_key{"trusted.glusterfs.shard.file-size"};
 using shard_keys::reach_key;
 inline constexpr std::string_view own_prefix = "trusted.glusterfs.shard.";
 
-/// The directory of all shards, in the root, and the one below it for files whose shards must go.
+/// The directory of all shards, in the root, and its subdirectory of removal markers.
 inline constexpr std::string_view directory_name = ".shard";
 inline constexpr std::string_view markers_name = ".remove_me";
 inline constexpr Gfid directory_gfid{.bytes = {0xbe, 0x31, 0x86, 0x38, 0xe8, 0xa0, 0x4c, 0x6d, 0x97,
@@ -29,25 +29,26 @@ inline constexpr Gfid markers_gfid{.bytes = {0x77, 0xdd, 0x5a, 0x45, 0xdb, 0xf5,
 /// Name of the shard that is block `index` of the file; block 0 is the file itself.
 std::string shard_name(const Gfid& file, std::uint64_t index);
 
-/// What a sharded file's own attributes do not tell.
+/// The value of sizes_key: the size and allocation of the whole file.
 struct Sizes {
-  std::uint64_t size = 0;    ///< Bytes.
-  std::uint64_t blocks = 0;  ///< Of 512 bytes, in all shards.
-  /// How often it got shorter: shards that were there before may have gone. Ashlar's own; GlusterFS leaves it alone.
+  std::uint64_t size = 0;  ///< In bytes.
+  std::uint64_t blocks = 0;  ///< In units of 512 bytes, over all shards.
+  /// Counts how often the file has shrunk, which may have removed shards. An Ashlar extension that
+  /// GlusterFS leaves unchanged.
   std::uint64_t truncations = 0;
 
-  /// Also differences, as two's complement.
+  /// Also encodes differences, in two's complement.
   std::string encode() const;
-  /// Nothing when it is no such xattr.
+  /// Returns nothing if the value is malformed.
   static std::optional<Sizes> parse(std::string_view xattr);
   friend bool operator==(const Sizes&, const Sizes&) = default;
 };
 
 std::string encode_block_size(std::uint64_t bytes);
-/// Nothing when it is no such xattr, or 0.
+/// Returns nothing if the value is malformed or 0.
 std::optional<std::uint64_t> parse_block_size(std::string_view xattr);
 
-/// The share of one block in a range of the file.
+/// The part of a range that lies within one block.
 struct Part {
   std::uint64_t block = 0;   ///< Index.
   std::uint64_t offset = 0;  ///< In the block.
@@ -55,7 +56,7 @@ struct Part {
   std::uint64_t start = 0;  ///< In the file.
   friend bool operator==(const Part&, const Part&) = default;
 };
-/// In the file's order; none for an empty range. `offset + size` does not overflow.
+/// Returns the parts in file order; none for an empty range. `offset + size` must not overflow.
 std::vector<Part> split(std::uint64_t offset, std::uint64_t size, std::uint64_t block_size);
 
 /// Index of the last block of a file; 0 for an empty one.

@@ -1,4 +1,4 @@
-// The exported symbol, apart so that tests can link the parts.
+// The module's entry point.
 #include "xlators/features/shard/shard.h"
 
 using ashlar::shard::Shard;

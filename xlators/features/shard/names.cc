@@ -1,11 +1,11 @@
-// Names of files: what is under one, new ones, and those that go.
+// Namespace fops: lookup, stat, listing, create, open, unlink and rename.
 #include <algorithm>
 
 #include "xlators/features/shard/shard.h"
 
 namespace ashlar::shard {
 
-// --- What there is ------------------------------------------------------------------------------
+// --- Lookup and listing -------------------------------------------------------------------------
 
 /// cost  1 round trip
 Result<Lookup::Reply> Shard::handle(Call& call, Lookup& op) {
@@ -18,7 +18,7 @@ Result<Lookup::Reply> Shard::handle(Call& call, Lookup& op) {
   drop_own(reply->xdata);
   if (!state) return reply;
   reply->stat = state->stat;
-  // A small file's content comes with its lookup; of a larger one that is block 0 only.
+  // A lookup can return the content of a small file, but only that of block 0.
   const auto content = reply->xdata.get_bytes(keys::content);
   if (content && content->size() != reply->stat.size) reply->xdata.erase(keys::content);
   return reply;
@@ -44,7 +44,7 @@ Result<Fstat::Reply> Shard::handle(Call& call, Fstat& op) {
   return stat(call, copy);
 }
 
-/// Without the directory of the shards. A batch that held nothing else would mean the end.
+/// Hides /.shard. If it was a batch's only entry, reads on, because an empty batch means the end.
 template <class F>
 Result<Readdir::Reply> Shard::list(Call& call, F& op) {
   const bool is_root = op.fd && op.fd->inode()->is_root();
@@ -77,7 +77,7 @@ Result<Readdirp::Reply> Shard::handle(Call& call, Readdirp& op) {
       if (const Result<FileStatePtr> state = update_state(entry.stat, entry.dict, asked); state && *state)
         entry.stat = (*state)->stat;
       else
-        entry.stat = {};  // whoever looks it up hears why
+        entry.stat = {};  // a lookup of the entry reports the error
     }
     drop_own(entry.dict);
   }
@@ -93,7 +93,8 @@ Dict Shard::with_sizes(const Dict& xdata) const {
   return sized;
 }
 
-/// A brick would append to block 0 what an fd that appends writes: below it does not.
+/// Wraps `fd` if the caller wants O_APPEND. The fd below lacks that flag, because a brick would
+/// append to block 0.
 FdPtr Shard::for_callers(FdPtr fd, std::int32_t flags) const {
   FdPtr given = flags & O_APPEND ? FdPtr(new Fd(fd->inode(), flags, fd->pid())) : fd;
   OpenFile& open = given->slots().get_or_make<OpenFile>(index());
@@ -102,7 +103,7 @@ FdPtr Shard::for_callers(FdPtr fd, std::int32_t flags) const {
   return given;
 }
 
-/// cost  1 round trip; 2 when the file is there already
+/// cost  1 round trip; 2 if the file exists
 Result<Create::Reply> Shard::handle(Call& call, Create& op) {
   Create copy = op;
   copy.flags &= ~(O_APPEND | O_TRUNC);
@@ -134,14 +135,14 @@ Result<Mknod::Reply> Shard::handle(Call& call, Mknod& op) {
   return reply;
 }
 
-/// cost  1 round trip; to empty the file, what truncate costs
+/// cost  1 round trip, plus that of a truncation for O_TRUNC
 Result<Open::Reply> Shard::handle(Call& call, Open& op) {
   TRY(const File file, file_of(call, op.loc.inode));
   if (!file.state) return next(call, op);
   Open copy = op;
   copy.flags &= ~(O_APPEND | O_TRUNC);
   TRY(Open::Reply reply, next(call, copy));
-  store_.forget_all(file.gfid());  // looking for a shard tells whose copy of it is good by now
+  store_.forget_all(file.gfid());  // a new lookup finds each shard's good replicas
   if (op.flags & O_TRUNC) {
     Ftruncate empty{.fd = reply.fd};
     TRY_VOID(handle(call, empty));
@@ -150,9 +151,9 @@ Result<Open::Reply> Shard::handle(Call& call, Open& op) {
   return reply;
 }
 
-// --- Names that go ------------------------------------------------------------------------------
+// --- Removal and rename -------------------------------------------------------------------------
 
-/// The file may still be open, and grow: its mark must then cover more.
+/// Records the marker's size. The file may still be open and grow, and the marker must then follow.
 void Shard::record_removal(const Removals::Name& name) {
   if (!name.inode || !name.is_last) return;
   if (const FileStatePtr state = known(name.inode->gfid())) state->marker_size = name.marker_size;
@@ -174,7 +175,8 @@ Result<Unlink::Reply> Shard::handle(Call& call, Unlink& op) {
   return reply;
 }
 
-/// What has the new name goes, as with unlink. cost  as unlink
+/// A file that has the new name is removed as by unlink.
+/// cost  as unlink
 Result<Rename::Reply> Shard::handle(Call& call, Rename& op) {
   TRY(const Removals::Name name, begin_removal(call, op.to));
   Result<Rename::Reply> reply = next(call, op);

@@ -1,3 +1,4 @@
+// Writes removal markers, and deletes the shards of marked files in the background.
 #include "xlators/features/shard/removals.h"
 
 #include <algorithm>
@@ -8,12 +9,13 @@
 namespace ashlar::shard {
 namespace {
 
-/// Marks are looked for again after so long; longer each time, up to this while there are any.
+/// The interval between scans for markers. It doubles, up to pause_max while markers remain.
 constexpr Nanos pause_min = std::chrono::seconds(2), pause_max = std::chrono::seconds(60);
-/// And up to this without any: another client may die, and bricks that were away may come back with one.
+/// The limit when there are no markers. Scans continue because another client may die, and a brick
+/// that was down may return with a marker.
 constexpr Nanos idle_pause_max = std::chrono::minutes(4);
-/// A mark for a file that has its name still, after so long, was left by a client that died. Longer than a brick takes to remove
-/// a file that others have locked, and to notice that the client is dead.
+/// If a marked file still has a name after this time, the client that wrote the marker has died.
+/// This exceeds the time that a brick needs to remove a locked file and to detect a dead client.
 constexpr Nanos marker_age_max = std::chrono::seconds(150);
 
 Dict marker_xattrs(std::uint64_t block_size, std::uint64_t size) {
@@ -23,13 +25,14 @@ Dict marker_xattrs(std::uint64_t block_size, std::uint64_t size) {
   return xattrs;
 }
 
-/// Once more when a connection was lost. Other bricks may have given the lock: it would be held twice.
+/// Retries once after a lost connection. It unlocks first, because other bricks may have granted
+/// the first request, and the lock would then be held twice.
 Result<Void> send_lock(Xlator& owner, Call& call, Entrylk& op) {
   Result<XdataReply> reply = owner.next(call, op);
   if (!reply && reply.error() == Errno::notconn) {
     Entrylk undo = op;
     undo.cmd = EntrylkCmd::unlock;
-    (void)owner.next(call, undo);  // who has nothing of it refuses
+    (void)owner.next(call, undo);  // bricks without the lock refuse this
     reply = owner.next(call, op);
   }
   TRY_VOID(reply);
@@ -38,9 +41,9 @@ Result<Void> send_lock(Xlator& owner, Call& call, Entrylk& op) {
 
 }  // namespace
 
-// --- Names that go ------------------------------------------------------------------------------
+// --- Removing a name ----------------------------------------------------------------------------
 
-/// Nothing: no sharded file has the name.
+/// Returns nothing unless the name belongs to a sharded file.
 Result<std::optional<Removals::Seen>> Removals::look(const Call& caller, const Loc& loc) {
   Call call = as_root(caller);
   Lookup op{.loc = loc};
@@ -75,7 +78,7 @@ Result<Removals::Name> Removals::begin(const Call& caller, const Loc& loc,
     name.inode = owner_.inodes().intern(seen->stat);
     name.is_last = seen->links <= 1;
     name.marker_size = seen->block_size;
-    // Block 0 is all of it, and nobody can add more.
+    // The file has only block 0, and cannot grow once it is unlinked.
     if (seen->covered() <= seen->block_size && !(name.is_last && seen->is_open)) return name;
     const Result<bool> marked = lock_and_add_marker(caller, loc, hold_size, name);
     if (marked && *marked) return name;
@@ -86,13 +89,14 @@ Result<Removals::Name> Removals::begin(const Call& caller, const Loc& loc,
   return fail(Errno::busy, owner_.name(), "other clients change the same name all the time");
 }
 
-/// Two clients may take away one of two last names each: each one looks under the file's lock.
-/// False: the name leads to another file by now.
+/// Locks the file, checks its link count again and writes the marker if needed. The lock orders two
+/// clients that each remove one of the last two names. Returns false if the name now belongs to
+/// another file.
 Result<bool> Removals::lock_and_add_marker(const Call& caller, const Loc& loc, const HoldSize& hold_size,
                                      Name& name) {
   name.owner = LkOwner::from_number(owner_.lane().random());
-  // Both locks lie on one subvolume. While that is away nobody can make the file longer; at worst, when two of its
-  // names go at once, its shards stay.
+  // Both locks are on the same subvolume. While that is down, no client can extend the file. At
+  // worst, two of its names are removed concurrently and its shards leak.
   const Result<Void> locked_file = lock_file(name, EntrylkCmd::lock);
   name.is_locked = locked_file.has_value();
   if (Result<SizeKeeper::Hold> held = hold_size(name.inode); locked_file && held)
@@ -129,7 +133,7 @@ void Removals::end(const Call&, const Name& name) {
   wake();
 }
 
-/// A name in the root, as SizeKeeper::lock has it: the file may move meanwhile.
+/// Locks the gfid as a name in the root, as SizeKeeper::lock does, because the file may migrate.
 Result<Void> Removals::lock_file(const Name& name, EntrylkCmd cmd) {
   Call call{.lk_owner = name.owner};
   Entrylk op{.loc = Loc::of(owner_.inodes().root()),
@@ -158,7 +162,7 @@ Result<Void> Removals::make_directories(const Call& caller) {
 Result<Void> Removals::add_marker(const Call& caller, const Gfid& file, std::uint64_t block_size,
                             std::uint64_t size) {
   Result<Void> written = write_marker(caller, file, block_size, size);
-  wake();  // after a failure some brick may have it, too
+  wake();  // even after a failure, some brick may have the marker
   return written;
 }
 
@@ -172,7 +176,7 @@ Result<Void> Removals::write_marker(const Call& caller, const Gfid& file, std::u
     op.xdata.set_int(keys::internal_fop, 1);
     const Result<Mknod::Reply> made = owner_.next(call, op);
     if (made) {
-      // Without the mark, a power loss would leave shards that nobody ever removes.
+      // Without a durable marker, a power loss would orphan the shards.
       Fsync sync{.fd = Fd::anonymous(owner_.inodes().intern(made->stat), O_RDWR)};
       const Result<Fsync::Reply> synced = owner_.next(call, sync);
       if (!synced && !is_absent(synced.error().code)) return std::unexpected(synced.error());
@@ -195,7 +199,7 @@ Result<Void> Removals::write_marker(const Call& caller, const Gfid& file, std::u
   return Void{};
 }
 
-// --- Shards that go -----------------------------------------------------------------------------
+// --- Removing shards ----------------------------------------------------------------------------
 
 void Removals::wake() {
   is_wanted_ = true;
@@ -227,11 +231,12 @@ void Removals::work() {
   }
 }
 
-/// Files whose shards must go. cost  1 round trip when there never were any, else 3
+/// Returns the files that have a marker.
+/// cost  1 round trip if the marker directory does not exist, else 3
 Result<std::vector<Gfid>> Removals::list() {
   std::vector<Gfid> files;
   Call call = caller_flags::for_housekeeping();
-  // By its name, which heals it on bricks that lack it.
+  // A lookup by name heals the directory on bricks that lack it.
   Lookup look{.loc = Loc::of(store_.directory(), markers_name)};
   const Result<Lookup::Reply> found = owner_.next(call, look);
   if (!found && is_absent(found.error().code)) return files;
@@ -242,11 +247,11 @@ Result<std::vector<Gfid>> Removals::list() {
   return files;
 }
 
-/// False: it must wait. Suspends
+/// Returns false if the removal has to be retried later. Suspends
 Result<bool> Removals::remove_shards_of(const Gfid& file) {
   const LkOwner owner = LkOwner::from_number(owner_.lane().random());
   const Result<Void> locked = lock_marker(file, owner, EntrylkCmd::lock_nb);
-  if (!locked && locked.error() == Errno::again) return false;  // another client is at it
+  if (!locked && locked.error() == Errno::again) return false;  // another client has it
   TRY_VOID(locked);
   Result<bool> removed = remove_locked(file);
   Shield shield;
@@ -278,9 +283,10 @@ Result<bool> Removals::remove_locked(const Gfid& file) {
   return true;
 }
 
-/// The file itself, also when it is only open; nothing when it is gone: that must be sure, or a file in
-/// use would lose its shards, so it is asked twice. In between its removal is synced, as a power loss
-/// could bring it back. cost  3 round trips
+/// Returns the attributes of block 0, even if the file is unlinked but open, or nothing if it is
+/// gone. A wrong "gone" would delete the shards of a file in use, so the lookup is made twice. In
+/// between, the removal is synced, because a power loss could undo it.
+/// cost  3 round trips
 Result<std::optional<Iatt>> Removals::base_of(const Gfid& file) {
   for (int attempt = 0; attempt < 2; ++attempt) {
     Call call = caller_flags::for_housekeeping();

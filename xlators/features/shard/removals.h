@@ -1,3 +1,4 @@
+// The removal of sharded files. See docs/internals/sharding.md.
 #pragma once
 
 #include <functional>
@@ -10,53 +11,54 @@
 
 namespace ashlar::shard {
 
-/// Files that lose their last name, and their shards.
+/// Removes the shards of files that have lost their last name.
 ///
-/// Before the name goes, a mark in /.shard/.remove_me tells which shards there are. The name is gone
-/// with one operation, however large the file; any client of the volume removes the shards after it,
-/// and goes on with what one left that died. While somebody has the file open, its shards stay. Who
-/// makes it longer then marks what he adds: from mark to removal the size is held, so that he either
-/// was seen or sees that the name is gone.
-/// source  `spec/cluster.md` §5.4
+/// Before the name is removed, a marker in /.shard/.remove_me records which shards may exist. The
+/// name then disappears in one operation, however large the file is. Any client of the volume
+/// removes the shards afterwards, which also completes the work of a client that died. The shards
+/// stay while the file is open, and a client that extends it also extends the marker. The size lock
+/// is held from the marker to the unlink, so a concurrent writer is either covered by the marker or
+/// sees that the name is gone.
 class Removals {
  public:
   Removals(Xlator& owner, Store& store, const Log& log) : owner_(owner), store_(store), log_(log) {}
 
-  /// A name that is about to go, and what is locked for it.
+  /// A name that is about to be removed, and the locks held for it.
   struct Name {
-    InodePtr inode;  ///< Null: no sharded file has the name.
+    InodePtr inode;  ///< Null unless the name belongs to a sharded file.
     bool is_last = false;
-    std::uint64_t marker_size = 0;  ///< Bytes of the file whose shards the mark covers.
+    std::uint64_t marker_size = 0;  ///< The file size that the marker covers, in bytes.
     bool is_locked = false, is_marker_locked = false;
     LkOwner owner;
     std::optional<SizeKeeper::Hold> size;
   };
   using HoldSize = std::function<Result<SizeKeeper::Hold>(const InodePtr& file)>;
-  /// Suspends; cost 1 round trip; 4 for a file that is open; 7 for the last name of one that has shards
+  /// Takes the locks and writes the marker for the removal of a name.
+  /// Suspends; cost 1 round trip; 4 for an open file; 7 for the last name of a file with shards
   Result<Name> begin(const Call& caller, const Loc& loc, const HoldSize& hold_size);
-  /// The name is gone, or it was not to be. Suspends; cost 0 to 1 round trip
+  /// Unlocks after the removal, whether or not it succeeded. Suspends; cost 0 to 1 round trip
   void end(const Call& caller, const Name& name);
-  /// Leaves a mark that covers so many bytes at least. The size is held.
-  /// Suspends; cost 2 round trips, 3 to change it
+  /// Writes a marker that covers at least `size` bytes. The caller holds the size lock.
+  /// Suspends; cost 2 round trips, 3 to change an existing marker
   Result<Void> add_marker(const Call& caller, const Gfid& file, std::uint64_t block_size,
                     std::uint64_t size);
 
-  /// The volume is there: shards that were left are removed from now on.
+  /// Starts the background removal of shards. Called when the child is up.
   void start();
   void close() { nursery_.close(); }
   void set_rate(std::uint64_t at_once) { at_once_ = at_once; }
   std::uint64_t removed_files() const { return removed_files_; }
 
  private:
-  /// What a lookup tells of a sharded file.
+  /// The result of looking up a sharded file.
   struct Seen {
     Iatt stat;
     std::uint64_t block_size = 0;
     Sizes sizes;
     std::uint64_t reach = 0;
-    std::uint32_t links = 0;  ///< Of the copy that has the fewest.
+    std::uint32_t links = 0;  ///< The lowest link count among the replicas.
     bool is_open = false;
-    /// Bytes that shards may hold.
+    /// The file size that covers every shard that may exist.
     std::uint64_t covered() const {
       return reach == 0 ? sizes.size : std::max(sizes.size, (reach + 1) * block_size);
     }
@@ -83,7 +85,7 @@ class Removals {
   const Log& log_;
   std::uint64_t at_once_ = 100;
   std::uint64_t removed_files_ = 0;
-  /// Marked files that are there still: when that was first seen.
+  /// Marked files that still exist, with the time at which this client first saw each.
   std::map<Gfid, Nanos> kept_since_;
   bool is_wanted_ = false;
   Condition wanted_;

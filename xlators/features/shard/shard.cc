@@ -1,4 +1,5 @@
-// What most fops need: what is known of a file, and its attributes as callers see them.
+// The parts that all fops share: cached file state, protection of /.shard, and the conversion of
+// block 0's attributes to those of the whole file.
 #include "xlators/features/shard/shard.h"
 
 #include <fmt/format.h>
@@ -19,7 +20,7 @@ Shard::Shard(Setup setup, Options options)
 
 Shard::~Shard() = default;
 
-// --- Life ---------------------------------------------------------------------------------------
+// --- Life cycle ---------------------------------------------------------------------------------
 
 Result<Void> Shard::reconfigure(const OptionMap& map) {
   TRY(options_, load_options<Options>(map, name()));
@@ -60,9 +61,9 @@ void Shard::dump(StateDump& out) const {
   out.value("removed-files", removals_.removed_files());
 }
 
-// --- Names of our own ---------------------------------------------------------------------------
+// --- Internal names -----------------------------------------------------------------------------
 
-/// errors  perm: the shards of files are nobody's business
+/// errors  perm: the fop addresses /.shard or something in it
 Result<Void> Shard::refuse_own(const Loc& loc) const {
   const auto is_own = [](const Gfid& gfid) { return gfid == directory_gfid || gfid == markers_gfid; };
   const bool is_top = loc.parent && loc.parent->is_root() && loc.name == directory_name;
@@ -82,7 +83,7 @@ Result<Void> Shard::refuse_own_names(const F& op) const {
   }
 }
 
-// --- What is known ------------------------------------------------------------------------------
+// --- Cached file state --------------------------------------------------------------------------
 
 void Shard::ask_for_own(Dict& xdata) {
   xdata.set_uint(block_size_key, 0);
@@ -95,14 +96,15 @@ void Shard::drop_own(Dict& xdata) {
   xdata.erase(reach_key);
 }
 
-/// Null: not sharded, or not known.
+/// Returns null if the file is not sharded or not cached.
 FileStatePtr Shard::known(const Gfid& gfid) const {
   const InodePtr inode = gfid.is_null() ? InodePtr() : inodes().find(gfid);
   const KnownFile* file = inode ? inode->slots().get<KnownFile>(index()) : nullptr;
   return file ? file->state : nullptr;
 }
 
-/// Attributes came with the answer to ask_for_own. Null: not sharded.
+/// Updates the cache from a reply that has the xattrs of ask_for_own. Returns null if the file is
+/// not sharded.
 /// errors  io: the xattrs on the brick are damaged
 Result<FileStatePtr> Shard::update_state(const Iatt& stat, const Dict& xattrs, std::uint64_t asked) {
   if (!stat.is_valid() || !stat.is_regular()) return FileStatePtr();
@@ -123,7 +125,8 @@ Result<FileStatePtr> Shard::update_state(const Iatt& stat, const Dict& xattrs, s
   return file.state;
 }
 
-/// Null: not sharded. Suspends; cost 0, or 1 round trip for a file that was never looked up
+/// Returns null if the file is not sharded.
+/// Suspends; cost 0, or 1 round trip for a file that was never looked up
 Result<FileStatePtr> Shard::state_of(const Call& caller, const InodePtr& inode, const FdPtr& fd) {
   if (const KnownFile* file = inode->slots().get<KnownFile>(index())) return file->state;
   if (inode->type() != 0 && inode->type() != S_IFREG) return FileStatePtr();
@@ -136,7 +139,7 @@ Result<FileStatePtr> Shard::state_of(const Call& caller, const InodePtr& inode, 
   return update_state(reply.stat, reply.xdata, asked);
 }
 
-/// The fd as those below know it.
+/// Returns the fd to pass to the child.
 FdPtr Shard::below(const FdPtr& fd) const {
   if (!fd) return fd;
   if (const OpenFile* open = fd->slots().get<OpenFile>(index()); open && open->below)
@@ -164,13 +167,13 @@ Result<File> Shard::file_of(const Call& call, const InodePtr& inode) {
 
 // --- Replies ------------------------------------------------------------------------------------
 
-/// Attributes of a file as it is now: with the size of all its blocks.
+/// Converts the attributes of block 0 to those of the whole file.
 void Shard::to_logical_stat(Iatt& stat) const {
   if (!stat.is_valid() || !stat.is_regular()) return;
   const InodePtr inode = inodes().find(stat.gfid);
   const KnownFile* file = inode ? inode->slots().get<KnownFile>(index()) : nullptr;
   if (!file) {
-    // Its size is not known here; without a type these are no attributes.
+    // The size is unknown, so clear the type, which makes the attributes invalid.
     const Gfid gfid = stat.gfid;
     stat = {};
     stat.gfid = gfid;
@@ -180,7 +183,7 @@ void Shard::to_logical_stat(Iatt& stat) const {
   }
 }
 
-/// The same, of a moment ago.
+/// Converts the attributes from before a change, without updating the cache.
 void Shard::to_logical_prestat(Iatt& stat) const {
   if (const FileStatePtr state = known(stat.gfid)) {
     stat.size = state->stat.size;
@@ -199,7 +202,7 @@ Result<typename F::Reply> Shard::handle(Call& call, F& op) {
       store_.forget_all(op.fd->gfid());
     return reply;
   } else {
-    // The reply shows a file that may never have been looked up.
+    // The reply has the attributes of a file that may never have been looked up.
     if constexpr (AnyOf<F, Link>) TRY_VOID(file_of(call, op.from.inode));
     return pass(call, op);
   }

@@ -1,3 +1,4 @@
+// Declares features/shard. The format and the protocols are in docs/internals/sharding.md.
 #pragma once
 
 #include "core/reply_attributes.h"
@@ -9,16 +10,15 @@
 
 namespace ashlar::shard {
 
-/// features/shard: large files lie on the bricks as many of one size.
+/// features/shard: stores a large file as many files of a fixed size.
 ///
 /// Place    client graph, above distribute; one child.
-/// Promise  callers see one file. What was acknowledged is there from the end of the request on, for
-///          every client; a size that any client sees covers all that was acknowledged before.
-/// Format   GlusterFS's, see format.h and docs/guide/sharding.md. A file keeps the block size that it was
-///          made with; one that was made without sharding lies in one piece.
-/// Cost     within one block what the request costs without sharding. A write that makes the file
-///          longer, or takes more of the disk, adds 1 round trip.
-/// source   `spec/cluster.md` §5
+/// Promise  callers see one file. An acknowledged write is visible to every client, and any size
+///          that a client reads covers all writes acknowledged before.
+/// Format   GlusterFS's; see format.h. A file keeps the block size that it was created with. A file
+///          that was created without sharding stays whole.
+/// Cost     within one block, the same as without sharding. A write that extends the file or
+///          allocates space adds 1 round trip.
 class Shard final : public EveryFopXlator<Shard> {
  public:
   struct Options {
@@ -45,19 +45,20 @@ class Shard final : public EveryFopXlator<Shard> {
   using EveryFopXlator<Shard>::fop;
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    if (call.pid == pids::gsyncd) return next(call, op);  // it replicates what is on the bricks
+    if (call.pid == pids::gsyncd) return next(call, op);  // geo-replication copies the raw shards
     TRY_VOID(refuse_own_names(op));
     return handle(call, op);
   }
 
  private:
   struct OpenFile final : Slot {
-    /// What an fd opened for appending is below: a brick would append to block 0. Else null.
+    /// For an O_APPEND fd, the child's fd without that flag; else null. See for_callers.
     FdPtr below;
-    std::uint64_t losses_seen = 0;  ///< Of FileState::losses: reported, or older than the fd.
+    /// The value of FileState::losses at the open or the last report.
+    std::uint64_t losses_seen = 0;
   };
 
-  // --- shard.cc: what most fops need
+  // shard.cc
   template <class F>
   Result<typename F::Reply> handle(Call& call, F& op);
   template <class F>
@@ -73,7 +74,7 @@ class Shard final : public EveryFopXlator<Shard> {
   static void drop_own(Dict& xdata);
   void to_logical_stat(Iatt& stat) const;
   void to_logical_prestat(Iatt& stat) const;
-  /// What is about block 0, or about no file at all.
+  /// Passes on a fop that concerns only block 0, or no sharded file.
   template <class F>
   Result<typename F::Reply> pass(Call& call, F& op) {
     FdPtr given;
@@ -88,7 +89,7 @@ class Shard final : public EveryFopXlator<Shard> {
   template <class F>
   Result<StatReply> stat(Call& call, F& op);
 
-  // --- names.cc
+  // names.cc
   Result<Lookup::Reply> handle(Call& call, Lookup& op);
   Result<Stat::Reply> handle(Call& call, Stat& op);
   Result<Fstat::Reply> handle(Call& call, Fstat& op);
@@ -106,7 +107,7 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<Removals::Name> begin_removal(const Call& call, const Loc& loc);
   void record_removal(const Removals::Name& name);
 
-  // --- attributes.cc
+  // attributes.cc
   Result<Setattr::Reply> handle(Call& call, Setattr& op);
   Result<Fsetattr::Reply> handle(Call& call, Fsetattr& op);
   template <class F>
@@ -120,14 +121,14 @@ class Shard final : public EveryFopXlator<Shard> {
   void record_write_time(const Call& call, const File& file);
   Result<Void> store_times(const InodePtr& inode, const FileStatePtr& state);
 
-  // --- data.cc
+  // data.cc
   Result<Read::Reply> handle(Call& call, Read& op);
   Result<Write::Reply> handle(Call& call, Write& op);
   Result<Flush::Reply> handle(Call& call, Flush& op);
   Result<CopyFileRange::Reply> handle(Call& call, CopyFileRange& op);
   struct Segment {
     Part part;
-    Payload data;  ///< Short: a hole, or the file's end, follows.
+    Payload data;  ///< Short if a hole or the end of the file follows.
     bool is_read = false;
   };
   Result<Void> read_segments(const Call& call, const File& file, const Read& op,
@@ -144,7 +145,7 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<Write::Reply> write(Call& call, Write& op);
   Result<Void> cover_growth(const Call& call, const File& file, std::uint64_t end);
 
-  // --- sync.cc
+  // sync.cc
   Result<Fsync::Reply> handle(Call& call, Fsync& op);
   Result<Void> sync_block(const Call& call, const File& file, const InodePtr& block,
                           bool is_data_only);
@@ -153,7 +154,7 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<Void> sync_unknown(const Call& call, const File& file);
   Result<Void> check_truncated(const Call& call, const File& file, const WrittenShard& shard);
 
-  // --- space.cc
+  // space.cc
   Result<Truncate::Reply> handle(Call& call, Truncate& op);
   Result<Ftruncate::Reply> handle(Call& call, Ftruncate& op);
   Result<Fallocate::Reply> handle(Call& call, Fallocate& op);

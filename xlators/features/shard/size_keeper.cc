@@ -1,3 +1,4 @@
+// Acquires and caches the size lock, and updates the size and reach xattrs.
 #include "xlators/features/shard/size_keeper.h"
 
 #include <fcntl.h>
@@ -10,18 +11,18 @@
 namespace ashlar::shard {
 namespace {
 
-/// An idle lock is kept for so long.
+/// How long an unused lock is kept.
 constexpr Nanos idle_timeout = std::chrono::seconds(1);
-/// A lock is given back after so long in any case: it may have been lost with a connection, and
-/// bricks need not tell that somebody waits.
+/// The longest time that a lock is kept. It may have been lost with a connection, and a brick may
+/// not send contention notifications.
 constexpr Nanos held_max = std::chrono::seconds(10);
 
 }  // namespace
 
 // --- The lock -----------------------------------------------------------------------------------
 
-/// The file's gfid as a name in the root: a lock on the file itself would stay where it is when the file
-/// moves to another subvolume, and others would get one there.
+/// Locks the file's gfid as a name in the root. A lock on the file itself would stay behind when
+/// the file migrates, and another client could then lock it on the new subvolume.
 Result<Entrylk::Reply> SizeKeeper::lock(const InodePtr& inode, FileState& state, EntrylkCmd cmd) {
   if (cmd == EntrylkCmd::lock) ++state.size_lock.requests;
   Call call{.lk_owner = state.size_lock.owner};
@@ -48,7 +49,7 @@ Result<Void> SizeKeeper::take(const Call&, const File& file) {
   state.size_lock.owner = LkOwner::from_number(owner_.lane().random());
   state.size_lock.requests = 0;
   Result<Entrylk::Reply> locked = lock(file.inode, state, EntrylkCmd::lock);
-  // With the connection the brick has dropped what it may have given; the next one waits for it.
+  // The brick dropped any lock with the connection. The retry waits for the reconnect.
   if (!locked && locked.error() == Errno::notconn)
     locked = lock(file.inode, state, EntrylkCmd::lock);
   if (!locked) {
@@ -62,7 +63,7 @@ Result<Void> SizeKeeper::take(const Call&, const File& file) {
   return Void{};
 }
 
-/// Gives the lock back when it is due, or nobody has used it for a while.
+/// Releases the lock on request, after held_max, or after idle_timeout without a user.
 void SizeKeeper::release_when_idle(const InodePtr& inode, const FileStatePtr& state) {
   SizeLock& lock = state->size_lock;
   for (bool is_over = false; !is_over;) {
@@ -86,7 +87,8 @@ void SizeKeeper::unlock(const InodePtr& inode, FileState& state) {
 
 // --- Sizes --------------------------------------------------------------------------------------
 
-/// A shard that another client has removed must not be read by its gfid: a replica that missed it has it still.
+/// Drops the cached shards if another client has truncated the file. A removed shard must not be
+/// read by its gfid, because a replica that missed the removal still has it.
 void SizeKeeper::adopt_sizes(FileState& state, const Sizes& sizes, std::uint64_t own_truncations) {
   if (sizes.truncations != state.truncations + own_truncations) store_.forget_all(state.stat.gfid);
   state.set_sizes(sizes);
@@ -100,7 +102,8 @@ Result<Void> SizeKeeper::ensure_size_known(const Call& caller, const File& file)
   return Void{};
 }
 
-/// Replicate makes copies equal that may differ before anything is added, be it nothing, and then wants to be asked again.
+/// Adds zero to the sizes. Before any addition, replicate makes differing replicas equal and
+/// returns EAGAIN, so the request is repeated.
 Result<Void> SizeKeeper::resolve_doubtful_sizes(const Call& caller, const File& file) {
   constexpr int attempts_max = 3;
   for (int attempt = 1; file.state->has_doubtful_sizes; ++attempt) {
@@ -176,7 +179,7 @@ Result<Void> SizeKeeper::add(const Call& caller, const File& file, std::int64_t 
     const Result<Fxattrop::Reply> reply = owner_.next(call, op);
     ++changes_;
     if (!reply) {
-      state.size_lock.is_size_known = false;  // it may have been added, or not
+      state.size_lock.is_size_known = false;  // the addition may or may not have been applied
       state.has_doubtful_sizes = true;
       return std::unexpected(reply.error());
     }
@@ -184,11 +187,12 @@ Result<Void> SizeKeeper::add(const Call& caller, const File& file, std::int64_t 
     if (!sizes) return fail(Errno::io, owner_.name(), "a brick does not tell a file's new size");
     adopt_sizes(state, *sizes, change.truncations);
     if (!state.size_lock.is_held || bytes == 0 || sizes->size == expected) break;
-    // Distribute repeats what met the end of the file's move to another subvolume: the xattr may
-    // have gone there with the addition in it.
+    // Distribute repeats an xattrop that raced with the end of a migration, and the migrated xattr
+    // may already include the addition.
     const bool is_counted_twice = sizes->size == expected + static_cast<std::uint64_t>(bytes);
-    // Or it had another size than was read: that came from a copy with a change in doubt, or a client takes no lock, as
-    // GlusterFS's do. Where both have made it longer, both have added what lies up to the end of the shorter one.
+    // Otherwise the size differed from the one that was read: it came from a replica with a change
+    // in doubt, or another client takes no lock, as GlusterFS clients do. If both clients extended
+    // the file, both added the range up to the smaller of the two ends.
     const std::uint64_t before = sizes->size - static_cast<std::uint64_t>(bytes);
     const std::uint64_t right =
         is_counted_twice || bytes < 0 ? expected : std::max(before, expected);
@@ -210,11 +214,11 @@ Result<Void> SizeKeeper::set(const Call& caller, const File& file, std::uint64_t
     if (!may_repeat || attempt == attempts_max) return added;
     TRY_VOID(lock(file.inode, state, EntrylkCmd::lock));
     TRY_VOID(ensure_size_known(caller, file));
-    blocks = 0;  // at worst they are not counted
+    blocks = 0;  // at worst the block count is too low
   }
 }
 
-/// One request for all that `count` has. A file that another client has cut shows it in the answer.
+/// Sends one update for a batch. The reply reveals a truncation by another client.
 Result<Void> SizeKeeper::commit_count(const Call& caller, const File& file, const Count& count) {
   const FileState& state = *file.state;
   if (state.size_lock.is_held && state.size_lock.is_size_known && count.end > state.stat.size)
@@ -236,7 +240,7 @@ Result<Void> SizeKeeper::count(const Call& caller, const File& file, std::uint64
   {
     std::lock_guard turn(state.counting);
     if (!mine->outcome) {
-      state.next_count.reset();  // it is this one: only who counts it takes it away
+      state.next_count.reset();  // it is `mine`: only the sender of a batch detaches it
       mine->outcome = commit_count(caller, file, *mine);
     }
   }

@@ -1,3 +1,4 @@
+// The size protocol of sharded files. See docs/internals/sharding.md.
 #pragma once
 
 #include "core/xlator.h"
@@ -6,19 +7,19 @@
 
 namespace ashlar::shard {
 
-/// How long files are, kept in an xattr of each that clients add to.
+/// Maintains the size of each file in an xattr to which clients add differences.
 ///
-/// Whoever changes a size knows it: he holds a lock at the bricks, so that two clients that write to
-/// the end of one file do not both add what only one of them adds. The lock is kept while it is
-/// used, and for a moment after it; a client that waits for it gets it at once. GlusterFS's clients
-/// take no such lock: beside one of them, only one client may make a file longer.
+/// A client changes the size only under a lock at the bricks, and reads the size under that lock
+/// first. Otherwise two clients that extend one file would both add the same growth. The lock is
+/// kept while it is in use and briefly afterwards, and is released early when another client waits.
+/// GlusterFS clients take no such lock, so while one is writing, only one client may extend a file.
 class SizeKeeper {
  public:
   SizeKeeper(Xlator& owner, Store& store, const Log& log)
       : owner_(owner), store_(store), log_(log) {}
 
-  /// The right to change a file's size, as long as it lives. Who has one must not ask for another one: it may be due
-  /// to be given back.
+  /// A reference to the size lock. Its owner must not request a second one: that would deadlock if
+  /// the lock is due for release.
   class Hold {
    public:
     explicit Hold(FileStatePtr state) : state_(std::move(state)) {}
@@ -37,46 +38,48 @@ class SizeKeeper {
     FileStatePtr state_;
   };
 
-  /// Suspends; cost 0 while the lock is kept, else 1 round trip
+  /// Acquires the size lock. Suspends; cost 0 while the lock is cached, else 1 round trip
   Result<Hold> hold(const Call& caller, const File& file);
-  /// Asks the bricks for size and attributes. Suspends; cost 1 round trip, after a change that failed 2
+  /// Reads the size and the attributes from the bricks.
+  /// Suspends; cost 1 round trip, or 2 after a failed size update
   Result<Void> refresh(const Call& caller, const File& file);
-  /// For who holds the size. Suspends; cost 0 when it is known, else 1 round trip
+  /// The caller holds the size lock. Suspends; cost 0 if the size is known, else 1 round trip
   Result<Void> ensure_size_known(const Call& caller, const File& file);
-  /// Notes that there may be shards up to block `last` from now on, before the file is so long. The size is held.
-  /// Suspends; cost 0, or 1 round trip for a new block
+  /// Records that shards may exist up to block `last`, before the size covers them. The caller
+  /// holds the size lock. Suspends; cost 0, or 1 round trip for a new block
   Result<Void> reach(const Call& caller, const File& file, std::uint64_t last);
-  /// The same when there are none any more behind block `last`.
+  /// Records that no shards exist beyond block `last` any more.
   Result<Void> lower_reach(const Call& caller, const File& file, std::uint64_t last);
-  /// A brick told the sizes; `asked` is what changes() was when it was asked.
+  /// Caches the sizes from a reply. `asked` is the value of changes() when the request was sent.
   void observe(FileState& state, const Sizes& sizes, std::uint64_t asked) {
     const SizeLock& lock = state.size_lock;
-    // Who holds the size knows better than an answer that his own changes have overtaken. What clients
-    // of GlusterFS do meanwhile, only the bricks tell.
+    // Under the lock, ignore a reply that this client's own updates may have made obsolete. Other
+    // replies count, because GlusterFS clients change the size without the lock.
     if (lock.is_held && lock.is_size_known && asked != changes_) return;
     if (sizes.size != state.stat.size)
       state.record_unknown_from(std::min(sizes.size, state.stat.size) / state.block_size);
     adopt_sizes(state, sizes, 0);
   }
-  /// Grows when this client begins or ends to change a size.
+  /// Increases whenever this client begins or ends a size update.
   std::uint64_t changes() const { return changes_; }
-  /// Makes the file at least `end` long and adds `blocks` to what it takes. With several callers at
-  /// once, one tells the bricks of all. `held`: what the caller holds, if anything.
-  /// Suspends; cost 1 round trip; 3 more when the file turns out to have been cut by another client
+  /// Extends the file to at least `end` and adds `blocks` to its allocation. Concurrent callers are
+  /// batched into one request. `held` is the caller's lock, or null.
+  /// Suspends; cost 1 round trip; 3 more if another client has truncated the file
   Result<Void> count(const Call& caller, const File& file, std::uint64_t end, std::int64_t blocks,
                      const Hold* held);
-  /// The file is this long now, and takes `blocks` more. The size is held and known. Should the
-  /// connection be lost, its end tells whether that was done. Suspends; cost 1 round trip
+  /// Sets the size and adds `blocks` to the allocation. The caller holds the size lock and knows
+  /// the size. After a lost connection, the size is read again to find out whether the update was
+  /// applied. Suspends; cost 1 round trip
   Result<Void> set(const Call& caller, const File& file, std::uint64_t size, std::int64_t blocks);
 
-  /// The lock is given back once nobody here uses it.
+  /// Has the lock released as soon as it has no users.
   static void request_release(FileState& state) {
     state.size_lock.is_due = true;
     state.size_lock.changed.notify_all();
   }
-  /// Name of the locks at the bricks.
+  /// The lock domain at the bricks.
   std::string domain() const { return owner_.name() + ":size"; }
-  /// All locks are given back. Suspends
+  /// Releases all locks. Suspends
   void close() { nursery_.close(); }
 
  private:

@@ -10,7 +10,7 @@
 namespace ashlar::shard {
 namespace {
 
-/// Shards that one request changes at a time.
+/// The number of shards that one request changes in parallel.
 constexpr std::size_t parts_max = 16;
 
 std::int64_t blocks_gained(const PrePostReply& reply) {
@@ -25,8 +25,9 @@ bool is_range(std::uint64_t offset, std::uint64_t size) {
 
 // --- truncate -----------------------------------------------------------------------------------
 
-/// Leaves nothing of the blocks up to `last` that lies beyond `size`. The change in blocks of 512
-/// bytes. This is synced, or a power loss could bring old data back behind the new end. Suspends
+/// Removes all data beyond `size` from the blocks up to `last`, and returns the change in
+/// allocation in units of 512 bytes. The removal is synced, or a power loss could bring back old
+/// data beyond the new end. Suspends
 Result<std::int64_t> Shard::truncate_shards(const Call& call, const File& file, std::uint64_t size,
                                        std::uint64_t last) {
   const std::uint64_t first = last_block(size, file.block_size());
@@ -45,9 +46,10 @@ Result<std::int64_t> Shard::truncate_shards(const Call& call, const File& file, 
   return gained + blocks_gained(*reply);
 }
 
-/// Block 0 comes first, since there a caller without the right to do this is refused. A file that
-/// gets longer is cut, too: behind its end may be what a client wrote that died before it could tell
-/// the new size. cost  3 round trips; 2 for each shard that goes, many at a time; 1 for the lock
+/// Truncates block 0 first, because its brick checks the caller's permission. A file that grows is
+/// first truncated to its old size: a client that died before it updated the size may have left
+/// data beyond the end.
+/// cost  3 round trips; 1 for the lock; 2 for each removed shard, many in parallel
 template <class F>
 Result<PrePostReply> Shard::truncate_file(Call& call, F& op, const File& file) {
   if (!is_range(op.offset, 0)) return raise(Errno::inval);
@@ -81,7 +83,7 @@ Result<Ftruncate::Reply> Shard::handle(Call& call, Ftruncate& op) {
 
 // --- Ranges -------------------------------------------------------------------------------------
 
-/// Nothing: there is no such shard, and the request needs none.
+/// Returns nothing if the shard does not exist and the request does not need it.
 template <class F>
 Result<std::optional<PrePostReply>> Shard::change_part(const Call& caller, const File& file,
                                                        const F& op, const Part& part,
@@ -114,12 +116,13 @@ Result<PrePostReply> Shard::change_range(Call& call, F& op, bool keeps_size) {
   if (!is_range(op.offset, op.size)) return raise(Errno::fbig);
   FileState& state = *file.state;
   std::shared_lock shared(state.data);
-  // Where there are no shards nothing tells that another client has cut the file: the size must.
+  // A missing shard does not reveal a truncation by another client, so read the size under lock.
   TRY(const SizeKeeper::Hold held, sizes_.hold(call, file));
   TRY_VOID(sizes_.ensure_size_known(call, file));
   std::uint64_t end = op.offset + op.size;
-  // New shards beyond the last block would stay when the file goes. There may be some already, with what a write left that
-  // failed: it must not show when the file grows.
+  // New shards beyond the last block would leak when the file is removed. Shards up to the reach
+  // are included: a failed write may have left data in them, which must not appear when the file
+  // grows.
   if (keeps_size) {
     const std::uint64_t last =
         std::max(state.reach, last_block(state.stat.size, file.block_size()));
@@ -159,15 +162,15 @@ Result<Fallocate::Reply> Shard::handle(Call& call, Fallocate& op) {
 Result<Discard::Reply> Shard::handle(Call& call, Discard& op) {
   return change_range(call, op, true);
 }
-/// Where there is no shard are zeros already.
+/// A missing shard already reads as zeros, so none is created.
 Result<Zerofill::Reply> Shard::handle(Call& call, Zerofill& op) {
   return change_range(call, op, false);
 }
 
 // --- seek ---------------------------------------------------------------------------------------
 
-/// errors  nxio: there is none between the offset and the file's end
-/// cost  1 round trip, and 1 for each block that is looked at
+/// errors  nxio: the offset is past the end of the file, or no data follows
+/// cost    1 round trip, and 1 for each block that is examined
 Result<Seek::Reply> Shard::handle(Call& call, Seek& op) {
   TRY(const File file, file_of(call, op.fd));
   if (!file.state) return pass(call, op);
@@ -187,7 +190,7 @@ Result<Seek::Reply> Shard::handle(Call& call, Seek& op) {
         found && *found ? std::optional((*found)->offset) : std::nullopt;
     if (wants_data && inside && start + *inside < size)
       return Seek::Reply{.offset = start + *inside};
-    // What lies behind the end of a shard is a hole, unless the block ends there.
+    // The range beyond the end of a shard is a hole, unless the shard fills its block.
     if (!wants_data && !inside) return Seek::Reply{.offset = from};
     if (!wants_data && *inside < block_size)
       return Seek::Reply{.offset = std::min(start + *inside, size)};

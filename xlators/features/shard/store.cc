@@ -1,3 +1,4 @@
+// Looks up, creates and removes the files in /.shard, and caches their inodes.
 #include "xlators/features/shard/store.h"
 
 #include <fmt/format.h>
@@ -58,7 +59,7 @@ Result<InodePtr> Store::find(const Call& caller, const Gfid& file, std::uint64_t
   }
   Call call = as_root(caller);
   if (!is_directory_seen_) {
-    // By its name once, which heals it on bricks that came since.
+    // One lookup by name heals the directory on bricks that were added since its creation.
     Lookup look{.loc = Loc::of(owner_.inodes().root(), directory_name)};
     const Result<Lookup::Reply> seen = owner_.next(call, look);
     if (!seen && is_absent(seen.error().code)) return InodePtr();
@@ -142,12 +143,12 @@ Result<Void> Store::make_directory(const Call& caller, const InodePtr& parent,
   op.xdata.set_int(keys::internal_fop, 1);
   const Result<Mkdir::Reply> made = owner_.next(call, op);
   if (!made && made.error() != Errno::exist) return std::unexpected(made.error());
-  // A subvolume that is down has not got the directory either.
+  // A subvolume that is down has not created the directory, so it has nothing to sync.
   const Result<Void> synced = sync_names(caller);
   return synced || synced.error() == Errno::notconn ? Void{} : synced;
 }
 
-/// A brick commits all its metadata with any directory, and every subvolume has the root.
+/// An fsync of any directory commits all of a brick's metadata, and every subvolume has the root.
 Result<Void> Store::sync_names(const Call& caller) {
   Call call = as_root(caller);
   Fsyncdir sync{.fd = Fd::anonymous(owner_.inodes().root(), O_RDONLY)};

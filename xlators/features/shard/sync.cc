@@ -1,8 +1,8 @@
 // Durability: fsync of all shards of a file, and of its size.
 //
-// Shards lie on other bricks than the file's size, and each brick can lose its unsynced changes alone.
-// So the size, or the reach, is synced before a shard is made that only they lead to, and a truncation
-// syncs the shards before it lowers the size.
+// Shards are on other bricks than the file's size, and each brick can lose its unsynced changes
+// independently. So the size or the reach is synced before a shard is created that only they
+// account for, and a truncation syncs the shards before it lowers the size.
 #include <algorithm>
 #include <mutex>
 #include <shared_mutex>
@@ -12,7 +12,7 @@
 namespace ashlar::shard {
 namespace {
 
-/// Shards that one fsync asks for at a time.
+/// The number of shards that one fsync syncs in parallel.
 constexpr std::size_t syncs_max = 16;
 
 /// Runs `sync` for every item, also after a failure, and returns the first error. Suspends
@@ -55,8 +55,8 @@ Result<Void> Shard::sync_size(const Call& call, const File& file) {
   return Void{};
 }
 
-/// A shard that this client wrote to is gone.
-/// errors  io: no truncation explains that, so its brick has lost it. Suspends; cost 2 round trips
+/// Handles a missing shard that this client has written. Unless a truncation explains that, the
+/// brick has lost the shard, and the file records EIO. Suspends; cost 2 round trips
 Result<Void> Shard::check_truncated(const Call& call, const File& file, const WrittenShard& shard) {
   FileState& state = *file.state;
   std::shared_lock shared(state.data);
@@ -83,8 +83,8 @@ Result<Void> Shard::sync_written(const Call& call, const File& file, bool is_dat
   });
 }
 
-/// Syncs the shards of which this client does not know whether they were written: another client may
-/// have done so, or this one before it dropped the file from its cache.
+/// Syncs the shards that may have unsynced writes of which this client has no record: those of
+/// another client, or its own from before it dropped the file from its cache.
 /// Suspends; cost 0, or 1 round trip and 2 for 16 shards
 Result<Void> Shard::sync_unknown(const Call& call, const File& file) {
   FileState& state = *file.state;
@@ -106,8 +106,9 @@ Result<Void> Shard::sync_unknown(const Call& call, const File& file) {
   return outcome;
 }
 
-/// The shards first, then block 0, which has the size. cost  1 round trip; 2 or more when other
-/// blocks were written, and for the first fsync of a file that this client did not create
+/// Syncs the shards first, then block 0, which has the size.
+/// cost  1 round trip; 2 or more when other blocks were written, and for the first fsync of a file
+///       that this client did not create
 Result<Fsync::Reply> Shard::handle(Call& call, Fsync& op) {
   TRY(const File file, file_of(call, op.fd));
   if (!file.state) return pass(call, op);

@@ -1,3 +1,4 @@
+// Recognizes the errors that mean that an object no longer exists.
 #pragma once
 
 #include "core/result.h"

@@ -1,3 +1,4 @@
+// Reopens files and transfers POSIX locks on the new graph during a graph switch.
 #include "xlators/mount/front/handover.h"
 
 #include <fcntl.h>
@@ -9,9 +10,9 @@
 namespace ashlar::front {
 namespace {
 
-/// Keys of the exchange that moves posix locks between two fds (`spec/brick.md`, locks).
+/// The virtual xattr through which a brick moves POSIX locks from one fd to another.
 constexpr std::string_view lock_info = "trusted.glusterfs.lockinfo";
-/// Marks the last FSYNC on a graph (`spec/wire.md` §5.5.3).
+/// The xdata key that identifies the last FSYNC of a file on the old graph.
 constexpr std::string_view last_fsync = "last-fsync";
 
 Flock flock_of(const LockRecord& lock, std::uint32_t type) {
@@ -36,8 +37,7 @@ Result<FdPtr> open_by_gfid(Graph& graph, Call& call, const InodePtr& inode, std:
                            bool is_dir) {
   Xlator& top = graph.top();
   Lookup lookup{.loc = Loc::of(inode)};
-  // A file that was unlinked while open cannot be looked up, yet may still be opened by its gfid:
-  // the open decides.
+  // A file that was unlinked while open cannot be looked up, but may still be opened by its gfid.
   const bool has_name = top.fop(call, lookup).has_value();
   if (is_dir) {
     Opendir op{.loc = Loc::of(inode)};
@@ -47,8 +47,8 @@ Result<FdPtr> open_by_gfid(Graph& graph, Call& call, const InodePtr& inode, std:
   Open op{.loc = Loc::of(inode), .flags = flags & ~(O_CREAT | O_EXCL | O_TRUNC)};
   TRY(Open::Reply reply, top.fop(call, op));
   if (!has_name) {
-    // The old graph's fd is all that keeps the file: it must be open at the bricks by now, and an
-    // xlator may have put that off until the fd is used.
+    // Only the old graph's fd keeps this file alive, so the new fd must be open at the bricks
+    // before that one closes. A translator may have deferred the open until the first use.
     Fsync use{.fd = reply.fd, .datasync = true};
     TRY_VOID(top.fop(call, use));
   }
@@ -72,8 +72,8 @@ Result<FdPtr> Handover::file(const FdPtr& old, bool is_dir) {
   return fd;
 }
 
-/// The bricks move the locks from fd to fd if they can; otherwise they are given back and taken
-/// again, and somebody else may come first.
+/// The bricks move the locks between the fds if they can. Otherwise each lock is released and
+/// acquired again, and another client may take it in between.
 void Handover::locks(const FdPtr& old, const FdPtr& fd, std::uint64_t handle, LockRecords& locks) {
   if (move_lock_info(old, fd)) return;
   const std::vector<LockRecord> records = locks.records();

@@ -1,3 +1,4 @@
+// Moves open files and their locks from one graph to the next. See docs/internals/clients.md.
 #pragma once
 
 #include "core/graph.h"
@@ -5,24 +6,24 @@
 
 namespace ashlar::front {
 
-/// How long what is under way on a graph may hold up the switch to the next one.
+/// How long a graph switch waits for the requests in flight on the old graph.
 inline constexpr Nanos switch_timeout = std::chrono::seconds(5);
 
-/// Opens what was open elsewhere: `flags` as then. Suspends.
-/// errors  as open or opendir; that it has no name any more is none
+/// Opens on `graph` an object that was open with `flags` on another graph. Suspends.
+/// errors  those of OPEN or OPENDIR; an unlinked file is not an error if the bricks still have it
 Result<FdPtr> open_by_gfid(Graph& graph, Call& call, const InodePtr& inode, std::int32_t flags,
                            bool is_dir);
 
-/// Takes what is open on one graph to the next one.
+/// Transfers open files from one graph to the next.
 class Handover {
  public:
   Handover(Graph& from, Graph& next, const Log& log) : from_(from), next_(next), log_(log) {}
 
-  /// The file, open on the next graph too; what was written through `old` is synced first. Suspends.
-  /// errors  as open or opendir, logged
+  /// Syncs what was written through `old`, and opens the file on the next graph. Suspends.
+  /// errors  those of OPEN or OPENDIR, which are also logged
   Result<FdPtr> file(const FdPtr& old, bool is_dir);
-  /// Takes the locks over that were granted through `old`, which `handle` stands for in `locks`. One that
-  /// somebody else takes first is lost: it leaves `locks`, and the log says so. Suspends.
+  /// Transfers to `fd` the locks that were granted through `old`; `handle` identifies them in
+  /// `locks`. A lock that another client takes first is logged and removed from `locks`. Suspends.
   void locks(const FdPtr& old, const FdPtr& fd, std::uint64_t handle, LockRecords& locks);
 
  private:

@@ -1,3 +1,4 @@
+// Splits and replaces recorded lock ranges by the rules of POSIX.
 #include "xlators/mount/front/lock_records.h"
 
 #include <algorithm>

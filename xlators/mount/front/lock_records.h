@@ -1,3 +1,4 @@
+// A client's record of the POSIX locks that it has been granted.
 #pragma once
 
 #include <cstdint>
@@ -10,22 +11,23 @@ namespace ashlar::front {
 /// A lock on bytes [start, end], both inclusive, held by an owner through an open file.
 struct LockRecord {
   LkOwner owner;
-  std::uint64_t handle = 0;          ///< Of the open file, as who stands above the graph counts.
+  std::uint64_t handle = 0;  ///< Identifies the open file to the mount or to libgfapi.
   std::uint32_t type = Flock::read;  ///< Flock::read or Flock::write.
   std::int64_t start = 0;
   std::int64_t end = 0;
   std::uint32_t pid = 0;
   friend bool operator==(const LockRecord&, const LockRecord&) = default;
 
-  /// What `lock` grants through this open file.
+  /// Returns the record for `lock`, granted through the open file `handle`.
   static LockRecord of(const Flock& lock, std::uint64_t handle);
 };
 
-/// The locks of one inode that were granted above this graph, kept so that a graph switch can take
-/// them again. Ranges of one owner never overlap (POSIX: the last call decides).
+/// The locks that this client holds on one inode, kept so that a graph switch can acquire them
+/// again. The ranges of one owner never overlap: as in POSIX, the last request replaces earlier
+/// ones.
 class LockRecords {
  public:
-  /// Notes a grant; Flock::unlock takes the range away.
+  /// Records a granted lock. Flock::unlock removes the range.
   void set(const LockRecord& lock);
   void drop_owner(const LkOwner& owner);
   bool has_owner(const LkOwner& owner) const;

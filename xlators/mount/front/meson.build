@@ -1,4 +1,4 @@
-# No module: what stands above graphs, whoever shows them: the mount, or libgfapi.
+# A library, not a translator: the code that the FUSE bridge and libgfapi share.
 front_lib = static_library('ashlar-front',
   files('handover.cc', 'lock_records.cc', 'posix_forms.cc', 'setid.cc', 'statedump.cc', 'xattr_names.cc'),
   include_directories: root_inc, override_options: jumbo, dependencies: core_dep)

@@ -1,3 +1,4 @@
+// Conversions between the protocol's structures and those of POSIX.
 #include "xlators/mount/front/posix_forms.h"
 
 namespace ashlar::front {

@@ -1,3 +1,4 @@
+// Converts attributes, times and locks between the protocol's types and those of POSIX.
 #pragma once
 
 #include <fcntl.h>
@@ -8,7 +9,6 @@
 
 namespace ashlar::front {
 
-/// What programs know by other structures than the protocol.
 struct stat to_stat(const Iatt& iatt);
 struct statvfs to_statvfs(const Statvfs& from);
 FileTime to_file_time(const timespec& time);

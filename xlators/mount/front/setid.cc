@@ -1,3 +1,4 @@
+// Clears the set-ID bits of a file before an unprivileged user changes its data.
 #include "xlators/mount/front/setid.h"
 
 #include <fcntl.h>

@@ -1,3 +1,4 @@
+// Writes the sections of a statedump that all processes with a graph have in common.
 #include "xlators/mount/front/statedump.h"
 
 #include <fmt/format.h>

@@ -1,3 +1,4 @@
+// The statedump of a process that runs a graph.
 #pragma once
 
 #include <functional>
@@ -7,8 +8,9 @@
 
 namespace ashlar::front {
 
-/// Writes the state of this process and its graph to DIRECTORY/PREFIX.PID.dump.SECONDS; `more` adds what stands above
-/// the graph (`spec/observable.md` §4). Suspends. errors  as open(2), with the path
+/// Writes the state of this process and its graph to DIRECTORY/PREFIX.PID.dump.SECONDS. `more` adds
+/// the sections of the layer above the graph. Suspends.
+/// errors  as open(2), with the path
 Result<Void> write_statedump(const std::string& directory, const std::string& prefix, Graph& graph,
                              const std::function<void(StateDump&)>& more);
 

@@ -1,3 +1,4 @@
+// The list of internal xattr prefixes, and the conversion of xattr values for applications.
 #include "xlators/mount/front/xattr_names.h"
 
 #include <algorithm>
@@ -22,7 +23,7 @@ bool is_internal_name(std::string_view name) {
 std::string shown_value(std::string_view name, const DictValue& value) {
   std::string bytes = on_disk(value);
   if (const auto* text = std::get_if<DictText>(&value)) bytes = text->text;
-  // Samba takes this one for a string in C, zero included (`spec/gfapi.md` §4).
+  // Samba reads this value as a C string, so it must include the NUL.
   if (name.starts_with("glusterfs.get_real_filename:") && !bytes.ends_with('\0')) bytes += '\0';
   return bytes;
 }

@@ -1,3 +1,4 @@
+// Decides which xattrs applications see, and in which form.
 #pragma once
 
 #include <string>
@@ -7,14 +8,14 @@
 
 namespace ashlar::front {
 
-/// A POSIX ACL in the kernel's form.
+/// True for the two xattrs that hold a POSIX ACL in the kernel's format.
 bool is_acl_name(std::string_view name);
 
-/// True for what bricks and cluster xlators keep for themselves: bricks list it, applications do
-/// not see it (`spec/wire.md` §5.7).
+/// True for the internal xattrs of bricks and cluster translators. Bricks list them, and clients
+/// remove them from the list.
 bool is_internal_name(std::string_view name);
 
-/// The value of an xattr as applications get it.
+/// Returns the value of an xattr in the form that applications expect.
 std::string shown_value(std::string_view name, const DictValue& value);
 
 }  // namespace ashlar::front

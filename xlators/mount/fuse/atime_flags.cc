@@ -1,3 +1,4 @@
+// Parses the access-time mount options and applies them with mount_setattr(2).
 #include "xlators/mount/fuse/atime_flags.h"
 
 #include <fcntl.h>
@@ -15,7 +16,8 @@ struct Word {
   std::uint64_t set = 0, clear = 0;
 };
 
-// What is switched off leaves the kernel's own way, relatime. lazytime is the business of brick file systems.
+// A negated option selects the kernel's default, relatime. lazytime has no effect here, because it
+// concerns the bricks' file systems.
 constexpr std::array words = {
     Word{"atime", MOUNT_ATTR_RELATIME, MOUNT_ATTR__ATIME},
     Word{"noatime", MOUNT_ATTR_NOATIME, MOUNT_ATTR__ATIME},

@@ -1,3 +1,4 @@
+// The mount options that control access times.
 #pragma once
 
 #include <cstdint>
@@ -7,11 +8,11 @@
 
 namespace ashlar::fuse {
 
-/// What mount(8) may say of access times. libfuse knows little of it, so the kernel is told after the mount.
+/// libfuse supports few of these options, so they are applied after the mount.
 struct AtimeFlags {
   std::uint64_t set = 0, clear = 0;  ///< MOUNT_ATTR_…, see mount_setattr(2).
 
-  /// Takes these words out of a comma-separated list of mount options; the last one of two wins.
+  /// Removes these options from a comma-separated list. Of two that conflict, the last one wins.
   static AtimeFlags take_from(std::string& options);
   /// Blocks. errors  those of mount_setattr(2)
   Errno apply(const std::string& mount_point) const;

@@ -1,3 +1,4 @@
+// The state of one FUSE mount, shared by all its operations. See docs/internals/clients.md.
 #pragma once
 
 #include <sys/uio.h>
@@ -34,20 +35,20 @@ struct Handle {
   FdPtr fd;
   bool is_dir = false;
   bool was_flushed = false;          ///< A process has closed it; a mapping may still write.
-  std::shared_ptr<Listing> listing;  ///< Null: nobody has listed it.
-  /// Why it could not be opened on a new graph; ok: it could.
+  std::shared_ptr<Listing> listing;  ///< Null until the directory is read.
+  /// The error that prevented a reopen after a graph switch; ok if there was none.
   Errno broken = Errno::ok;
 };
 
 using front::GraphUse;
 
-/// A blocking lock request that waits; a graph switch sends it to the new graph.
+/// A blocked lock request. A graph switch repeats it on the new graph.
 struct WaitingLock {
   Fiber* fiber = nullptr;
   bool moved = false;
 };
 
-/// What stands behind FuseBridge; the operations (entry.cc, attr.cc, file.cc …) work on it.
+/// The implementation of FuseBridge. The operations in ops/ work on it.
 class Bridge {
  public:
   Bridge(RealLane& lane, MountOptions options);
@@ -67,45 +68,47 @@ class Bridge {
   Result<Void> use(Graph& graph);
   Result<Void> switch_to(Graph& next);
 
-  // invalidate.cc
+  // cache/invalidate.cc
   void notify(const Event& event);
-  /// The kernel asks for all attributes anew: other bricks, or other options, may tell others.
+  /// Invalidates all attributes in the kernel, because new bricks or options may change them.
   void forget_attributes();
   /// Asks the kernel to drop inodes while it knows more than lru_limit.
   void trim_nodes();
   void dump(StateDump& out) const;
 
-  /// Null when the kernel was never given this number.
+  /// Returns null for an unknown handle number.
   Handle* find_handle(std::uint64_t id) const {
     return id == 0 || id > handles_.size() ? nullptr : handles_[id - 1].get();
   }
-  /// Some handle of the node that can do what an open with `flags` could, or any if there are no
-  /// flags; null: there is none. cost  looks through all handles
+  /// Returns a handle of the node that can serve an open with `flags`, or any of its handles if
+  /// there are no flags; null if there is none.
+  /// cost  linear in the number of handles
   const Handle* find_handle_of(std::uint64_t node, std::optional<int> flags) const;
-  /// `graph` is where fd was opened. Suspends when that is not the graph of inodes_.
+  /// Registers an fd that was opened on `graph`. Suspends to move it if a graph switch has begun.
   Handle& add_handle(std::uint64_t node, FdPtr fd, bool is_dir, Graph& graph);
   void drop_handle(std::uint64_t id);
 
-  // coherence.cc
-  /// A lock was granted, and its previous holder may have changed anything through another mount.
-  /// Returns when the kernel has given up all names, negative entries and attributes. Suspends.
+  // cache/coherence.cc
+  //
+  // A lock was granted, and its previous holder may have changed anything through another mount.
+  // Returns when the kernel has given up all names, negative entries and attributes. Suspends.
   void lock_granted(std::uint64_t node);
   void drop_pages(std::uint64_t node);
-  /// The kernel will believe names and attributes for a second or longer, and no lock was granted lately: who gets one
-  /// is to see what is there then.
+  /// Whether a lookup may be answered from a cache. That requires kernel timeouts of at least a
+  /// second and no recent lock, because the holder of a lock must see the current state.
   bool allows_cached_lookup() const;
   /// A regular file was just verified and is being opened: invalidates what the kernel has of
   /// older versions. Returns whether the kernel may keep its pages. Suspends.
   bool prepare_caches_for_open(std::uint64_t node);
 
-  /// Attributes of the object that were asked for until now are not the last word.
+  /// Marks the attributes of the object as outdated in all replies that were requested until now.
   void outdate(const Gfid& gfid);
-  /// Nothing that went through this mount, and no upcall, has changed the object since.
+  /// True if neither this mount nor an upcall has changed the object since `asked`.
   bool is_unchanged_since(const Gfid& gfid, Nanos asked) const;
 
   struct stat to_stat(const Iatt& iatt, bool is_root = false) const;
-  /// For a new object. Bricks keep objects by the first two bytes of their gfids, in folders that they make when they
-  /// are needed: a hundred new objects share one.
+  /// Returns the gfid for a new object. Bricks create a directory on demand for the first two bytes
+  /// of each gfid, so a hundred consecutive gfids share those bytes.
   Gfid new_gfid();
 
   RealLane& lane_;
@@ -117,11 +120,11 @@ class Bridge {
   RecentParents parents_;
   CredentialCache credentials_;
   Invalidator invalidator_;
-  /// The request that fuse_session_process_buf is called with; for the operation's first steps.
+  /// The buffer passed to fuse_session_process_buf. Valid until the operation first suspends.
   const IoBuf* current_request_ = nullptr;
-  std::unique_ptr<GraphUse> graph_;  ///< In force.
-  /// Where the nodes' inodes and the handles' fds live: of the graph in force, and from the first
-  /// step of a switch on, of the next one.
+  std::unique_ptr<GraphUse> graph_;  ///< The current graph.
+  /// The table of the nodes' inodes and the handles' fds. It belongs to the current graph, or to
+  /// the next one once a switch has begun to move them.
   InodeTable* inodes_ = nullptr;
   bool switching_ = false;
   Condition switched_;
@@ -140,7 +143,7 @@ class Bridge {
   std::vector<std::unique_ptr<Handle>> handles_;
   std::vector<std::uint64_t> free_handles_;
   fuse_session* session_ = nullptr;
-  Graph* next_graph_ = nullptr;  ///< Whose inodes_ are.
+  Graph* next_graph_ = nullptr;  ///< The graph that owns inodes_.
   std::string mount_point_;
   int attached_fd_ = -1;
   bool is_initialised_ = false;
@@ -150,11 +153,11 @@ class Bridge {
   bool drops_changed_pages_ = false;
   bool is_over_ = true;
   Gfid last_gfid_;
-  unsigned gfids_left_ = 0;  ///< That begin like the last one.
+  unsigned gfids_left_ = 0;  ///< How many more gfids get the prefix of last_gfid_.
   Mutex revoking_;           ///< Held while a lock revokes the kernel's caches.
   Nanos awaited_others_at_{
-      0};              ///< When the lane last had nothing to do while a request was under way.
-  Condition changed_;  ///< is_initialised_ or is_over_.
+      0};  ///< When the lane was last idle with a request in flight.
+  Condition changed_;  ///< Signals a change of is_initialised_ or is_over_.
   Nursery reader_;
 };
 

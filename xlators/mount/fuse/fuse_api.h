@@ -1,5 +1,6 @@
+// Includes libfuse's low-level API.
 #pragma once
 
-// The one place that names the version of libfuse's API we are written for.
+// The only place that selects the version of the API.
 #define FUSE_USE_VERSION 314
 #include <fuse3/fuse_lowlevel.h>

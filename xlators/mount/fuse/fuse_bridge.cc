@@ -1,3 +1,4 @@
+// Forwards the FuseBridge interface to fuse::Bridge.
 #include "xlators/mount/fuse/fuse_bridge.h"
 
 #include "xlators/mount/fuse/bridge.h"

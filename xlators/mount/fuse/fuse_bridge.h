@@ -1,3 +1,4 @@
+// The interface through which the glusterfs program mounts a graph.
 #pragma once
 
 #include <memory>
@@ -14,44 +15,44 @@ namespace fuse {
 class Bridge;
 }
 
-/// Shows a graph to the kernel as a mounted file system. It stands above the graph's top, reads
-/// /dev/fuse on the lane, and can be pointed to another graph while mounted.
+/// Presents a graph to the kernel as a mounted file system. It sits above the graph's top
+/// translator, reads /dev/fuse on the lane, and can switch to another graph while mounted.
 ///
-/// Each request runs on a fiber of its own. Per request: one read, one writev, no copy of the data
-/// of reads and writes; data that the kernel wrote lies page-aligned in an IoBuf.
+/// Each request runs on its own fiber and costs one read and one writev. The data of reads and
+/// writes is not copied, and written data arrives page-aligned in an IoBuf.
 class FuseBridge {
  public:
   FuseBridge(RealLane& lane, MountOptions options);
-  /// close() comes first.
+  /// close() must have been called.
   ~FuseBridge();
   FuseBridge(const FuseBridge&) = delete;
   FuseBridge& operator=(const FuseBridge&) = delete;
 
-  /// The first graph; it is started. Resolves the root, `subdir` included. Suspends.
-  /// errors  whatever lookup gives; noent: no such subdir · notdir
+  /// Sets the first graph, which must be started, and resolves the root or `subdir`. Suspends.
+  /// errors  those of LOOKUP · noent: no such subdirectory · notdir
   Result<Void> use(Graph& graph);
-  /// Mounts and begins to serve. Returns when the kernel has shaken hands. Suspends.
+  /// Mounts and begins to serve. Returns after the kernel's INIT request. Suspends.
   /// errors  io, naming mount point and remedy
   Result<Void> mount(const std::string& mount_point);
   /// Serves a connected descriptor instead of /dev/fuse; takes ownership. For tests.
   Result<Void> attach(int fd);
-  /// Points the mount to another, started graph: opens every open file there, takes the posix
-  /// locks over, then lets new requests go on; requests under way end on the old graph. Returns
-  /// when nothing refers to the old graph any more: it may be stopped. Suspends.
-  /// errors  as use(); then the old graph stays in force
+  /// Switches the mount to another started graph. Reopens every open file there, transfers the
+  /// POSIX locks and then admits new requests; requests in flight complete on the old graph. When
+  /// this returns, nothing refers to the old graph, and it may be stopped. Suspends.
+  /// errors  as use(); the old graph then stays in use
   Result<Void> switch_to(Graph& next);
-  /// An event that no xlator of the graph kept: tells the kernel what its caches must drop.
+  /// Handles an event from the top of the graph by invalidating the kernel's caches.
   void notify(const Event& event);
-  /// The graph has other options: the kernel asks for all attributes anew.
+  /// Invalidates all attributes in the kernel. Called when the graph's options have changed.
   void forget_attributes();
-  /// Suspends until the kernel has ended the session: somebody unmounted.
+  /// Suspends until the file system is unmounted.
   void wait_unmounted();
   /// Unmounts; files that are still open stay usable for `grace` at most. Suspends.
   void unmount(Nanos grace);
   /// Ends every request and closes the session. Suspends.
   void close();
 
-  /// Sections xlator.mount.fuse.itable and .priv (`spec/observable.md` §4).
+  /// Writes the statedump sections xlator.mount.fuse.itable and xlator.mount.fuse.priv.
   void dump(StateDump& out) const;
 
  private:

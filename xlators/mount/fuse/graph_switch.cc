@@ -1,4 +1,4 @@
-// Which graph the mount shows: the first one, and the change to another while files are open.
+// Attaches the mount to its first graph, and switches it to another while files are open.
 #include <span>
 
 #include "core/sync.h"
@@ -43,15 +43,15 @@ Result<Void> Bridge::use(Graph& graph) {
 
 Result<Void> Bridge::switch_to(Graph& next) {
   TRY(InodePtr root, find_root(next));
-  Shield shield;  // half a switch is worse than a late one
+  Shield shield;  // a switch must not stop halfway
   switching_ = true;
   for (WaitingLock& waiting : waiting_locks_) {
     waiting.moved = true;
     waiting.fiber->request_cancel();
   }
   Graph& from = *graph_->graph;
-  // What is under way, or was answered early, must not come after what goes to the new graph. A
-  // brick that does not answer must not hold the mount up for long, though.
+  // Requests in flight and acknowledged writes must not be reordered after requests on the new
+  // graph. The wait is bounded, so that an unresponsive brick does not stall the mount.
   graph_->wait_unused(lane_.now() + front::switch_timeout);
   from.catch_up();
   move_nodes(next, root);

@@ -1,4 +1,4 @@
-# No module: it stands above the graphs of the glusterfs program, which links it.
+# A library, not a translator: the glusterfs program links it and runs it above the graph.
 fuse3_dep = dependency('fuse3', version: '>=3.13')
 fuse_bridge_lib = static_library('ashlar-fuse-bridge',
   files('atime_flags.cc', 'fuse_bridge.cc', 'graph_switch.cc', 'node_table.cc', 'request.cc', 'session.cc',

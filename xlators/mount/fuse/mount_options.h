@@ -1,3 +1,4 @@
+// The options of a FUSE mount. See docs/guide/mounting.md.
 #pragma once
 
 #include <cstdint>
@@ -6,8 +7,7 @@
 
 namespace ashlar {
 
-/// How a volume is shown to the kernel; the defaults are GlusterFS's (`spec/glusterd.md` §24) but
-/// for max_read_bytes, which is larger, and fopen_keep_cache.
+/// The defaults are GlusterFS's, except for max_read_bytes, which is larger, and fopen_keep_cache.
 struct MountOptions {
   enum class DirectIo : std::uint8_t { automatic, on, off };
   enum class KeepCache : std::uint8_t { automatic, on, off };
@@ -36,14 +36,16 @@ struct MountOptions {
   bool resolve_gids = false;  ///< Groups from the user database instead of the process.
   /// An interrupted close(2) ends with EINTR instead of waiting for the bricks.
   bool flush_handle_interrupt = false;
-  std::optional<std::int32_t> client_pid;  ///< Stands in every call; negative: an internal caller.
+  /// Replaces the pid in every call; negative for an internal client.
+  std::optional<std::int32_t> client_pid;
   std::int64_t gid_timeout_s = 300;        ///< How long groups of a process are remembered.
   std::uint32_t background_qlen = 64;
   std::uint32_t congestion_threshold = 48;
   std::uint32_t max_read_bytes = 1 << 20;
   std::uint32_t attr_times_granularity_ns = 1;
   std::size_t lru_limit = 65536;     ///< Inodes that the kernel may keep unused; 0: no limit.
-  std::size_t invalidate_limit = 0;  ///< Pause when so many invalidations are due; 0: no limit.
+  /// Eviction pauses at this many pending invalidations; 0: no limit.
+  std::size_t invalidate_limit = 0;
 };
 
 }  // namespace ashlar

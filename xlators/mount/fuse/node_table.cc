@@ -1,3 +1,4 @@
+// Allocates nodeids, counts the kernel's lookups and keeps the nodes in LRU order.
 #include "xlators/mount/fuse/node_table.h"
 
 #include "core/check.h"
@@ -15,7 +16,7 @@ Node& NodeTable::add(InodePtr inode) {
   }
   auto& place = nodes_[id - 1] = std::make_unique<Node>();
   place->id = id;
-  // Numbers are used again; the pair of number and generation never is.
+  // Nodeids are reused, but a pair of nodeid and generation never is.
   place->generation = ++generation_;
   place->inode = std::move(inode);
   ++count_;

@@ -1,3 +1,4 @@
+// The inodes that the kernel knows, by nodeid.
 #pragma once
 
 #include <cstdint>
@@ -28,9 +29,9 @@ struct Node {
 
   std::uint64_t id = 0;
   std::uint64_t generation = 0;
-  InodePtr inode;             ///< In the graph in force; null for aux_gfid_dir.
+  InodePtr inode;  ///< In the current graph; null for aux_gfid_dir.
   std::uint64_t nlookup = 0;  ///< References that the kernel holds.
-  std::uint64_t parent = 0;   ///< Where it was last seen: nodeid and name; 0 when nowhere.
+  std::uint64_t parent = 0;  ///< With `name`, where the node was last seen; 0 if unknown.
   std::string name;
   std::unique_ptr<front::LockRecords> locks;  ///< Granted to processes of this mount; null: none.
   PageVersion pages;                          ///< Of a regular file.
@@ -41,7 +42,7 @@ struct Node {
   std::uint32_t pins = 0;  ///< System calls that are about to open it, see PathRetries.
   std::uint32_t open_handles = 0;
   Kind kind = Kind::ordinary;
-  bool has_setid = false;       ///< The kernel was told of a set-user-id or set-group-id bit.
+  bool has_setid = false;  ///< The kernel was given a mode with a set-ID bit.
   bool may_have_pages = false;  ///< It was read or written through this mount.
   bool was_locked = false;      ///< A process of this mount has requested a lock on it.
   bool has_new_size = false;    ///< The kernel may not have applied it yet, see KernelCache.
@@ -52,32 +53,32 @@ struct Node {
   bool is_dir() const { return !inode || inode->is_dir(); }
 };
 
-/// The kernel's view of inodes: nodeid ↔ Node ↔ gfid. Number 1 is the root, which is never
-/// forgotten. Nodeids are checked, so a wrong one is an error, not a crash.
+/// Maps between nodeid, Node and gfid. Nodeid 1 is the root, which is never forgotten. Nodeids are
+/// checked, so a wrong one is an error, not a crash.
 class NodeTable {
  public:
   static constexpr std::uint64_t root_id = 1;
 
-  /// The node of this inode, made when it is new, counting one more lookup by the kernel.
+  /// Returns the inode's node, creating it if necessary, and counts one lookup by the kernel.
   Node& enter(InodePtr inode);
-  /// Makes the root, or gives it another inode.
+  /// Creates the root node, or replaces its inode.
   Node& set_root(InodePtr inode);
   /// The virtual directory of --aux-gfid-mount, counting one more lookup.
   Node& enter_aux_dir();
-  /// Null when the kernel was never told this number.
+  /// Returns null for an unknown nodeid.
   Node* find(std::uint64_t id) const {
     return id == 0 || id > nodes_.size() ? nullptr : nodes_[id - 1].get();
   }
   Node* find(const Gfid& gfid) const;
-  /// Notes where the kernel has it.
+  /// Records the parent and the name under which the kernel knows the node.
   void place(Node& node, std::uint64_t parent, std::string_view name);
-  /// The directory that the kernel has there; null where it knows none.
+  /// Returns the directory that the kernel knows under this name, or null.
   Node* find_directory(std::uint64_t parent, std::string_view name) const;
-  /// The kernel drops `count` references; the node goes with the last one.
+  /// Drops `count` of the kernel's references, and removes the node with the last one.
   void forget(std::uint64_t id, std::uint64_t count);
   void clear();
 
-  /// Least recently entered first.
+  /// Returns the least recently used node.
   Node* oldest() const { return lru_first_; }
   void touch(Node& node);
   std::size_t size() const { return count_; }

@@ -1,3 +1,4 @@
+// The buffers into which requests are read from /dev/fuse.
 #pragma once
 
 #include <cstddef>
@@ -7,20 +8,19 @@
 
 namespace ashlar::fuse {
 
-/// Memory that requests are read into. Each request is placed so that the data of a WRITE begins
-/// on a page: the header ends the page before. Small requests share a block, one after the other,
-/// and when nobody refers to the block any more it is used again from its start, while its first
-/// pages are still in the processor's cache.
+/// Places each request so that the data of a WRITE is page-aligned, with the header at the end of
+/// the preceding page. Small requests share a block. Once no request refers to the block, it is
+/// reused from its start, while its first pages are still in the CPU cache.
 class ReceiveBuffers {
  public:
-  /// fuse_in_header and fuse_write_in: what stands before the data of a WRITE.
+  /// The size of fuse_in_header and fuse_write_in, which precede the data of a WRITE.
   static constexpr std::size_t write_header_bytes = 80;
   static constexpr std::size_t page = 4096;
 
-  /// `request_bytes_max`: what the kernel may deliver at once.
+  /// `request_bytes_max` is the size of the largest request that the kernel may send.
   explicit ReceiveBuffers(std::size_t request_bytes_max) : request_bytes_max_(request_bytes_max) {}
 
-  /// Where the next request goes; request_bytes_max are free there.
+  /// Returns the address for the next request, with request_bytes_max bytes of room.
   std::byte* space() {
     if (!block_.empty() && block_.is_only_reference()) used_ = 0;
     if (block_.empty() || used_ + page + request_bytes_max_ > block_.size()) {
@@ -29,7 +29,7 @@ class ReceiveBuffers {
     }
     return block_.data() + used_ + page - write_header_bytes;
   }
-  /// The request of `size` bytes that was read into space(); keeps its memory until dropped.
+  /// Returns the request of `size` bytes that was read into space(). The IoBuf keeps it alive.
   IoBuf take(std::size_t size) {
     IoBuf request = block_.slice(used_ + page - write_header_bytes, size);
     const std::size_t end = used_ + page - write_header_bytes + size;

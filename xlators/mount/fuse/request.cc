@@ -1,3 +1,4 @@
+// Resolves a request's nodeids and handles, sends its reply, and maintains the handle table.
 #include "xlators/mount/fuse/request.h"
 
 #include <fcntl.h>
@@ -14,7 +15,7 @@ namespace {
 
 constexpr std::size_t name_bytes_max = 255;
 
-// The kernel drops replies with an errno that it does not know, and the caller would wait for ever.
+// The kernel drops a reply with an errno that it does not know, and the caller would hang.
 int kernel_errno(Errno code) {
   const int value = static_cast<int>(code);
   return value >= 0 && value < 512 ? value : EIO;
@@ -44,7 +45,7 @@ Request::~Request() {
 }
 
 void Request::join_graph() {
-  Shield shield;  // a switch always ends, and the kernel's caller waits
+  Shield shield;  // a switch always completes, and the process is waiting
   bridge_.switched_.wait_until([this] { return !bridge_.switching_; });
   use_ = bridge_.graph_.get();
   ++use_->in_flight;
@@ -56,7 +57,7 @@ Fiber& Request::spawn_background(Task work) {
   ++use_->in_flight;
   return bridge_.requests_.spawn([use = use_, work = std::move(work)]() mutable {
     work();
-    work = {};  // what it holds of the graph goes before the graph may
+    work = {};  // drop its references before the graph can be stopped
     use->left();
   });
 }
@@ -71,7 +72,7 @@ Result<InodePtr> Request::inode(fuse_ino_t id) {
   if (!node) return ashlar::fail(Errno::stale, "fuse", fmt::format("no inode has number {}", id));
   if (node->kind == Node::Kind::aux_gfid_dir) return ashlar::fail(Errno::perm);
   InodePtr inode = node->inode;
-  // A switch began while this request was under way: it ends on its own graph.
+  // A graph switch began while this request was in flight. The request completes on the old graph.
   if (&inode->table() != &graph().inodes())
     return graph().inodes().intern(inode->gfid(), inode->type());
   if (node->is_resolved) return inode;
@@ -263,7 +264,7 @@ void Request::bytes(std::string_view text) {
   fuse_reply_buf(request_, text.data(), text.size());
 }
 
-// --- Bridge: what requests share ----------------------------------------------------------------
+// --- Bridge: state that requests share ----------------------------------------------------------
 
 Gfid Bridge::new_gfid() {
   constexpr unsigned alike = 100;
@@ -285,7 +286,7 @@ bool can_serve(int has, int wanted) {
   return (wanted & O_ACCMODE) == O_RDONLY || (has & O_APPEND) == 0 || (wanted & O_APPEND) != 0;
 }
 
-/// False also when nobody knows.
+/// False also if the type is unknown.
 bool is_file(const Node* node) { return node && node->inode && !node->inode->is_dir(); }
 
 }  // namespace
@@ -315,7 +316,7 @@ Handle& Bridge::add_handle(std::uint64_t node, FdPtr fd, bool is_dir, Graph& gra
       Handle{.id = id, .node = node, .fd = std::move(fd), .is_dir = is_dir});
   if (Node* opened = nodes_.find(node)) ++opened->open_handles;
   Handle& handle = *handles_[id - 1];
-  // Opened while a switch went on: it follows at once.
+  // A file that was opened during a graph switch moves to the new graph at once.
   if (&handle.fd->inode()->table() != inodes_) move_handle(graph, handle);
   return handle;
 }
@@ -333,14 +334,14 @@ void Bridge::drop_handle(std::uint64_t id) {
   Handle* handle = find_handle(id);
   if (!handle) return;
   if (Node* opened = nodes_.find(handle->node)) --opened->open_handles;
-  // Out of the table first: the fd's slots may do much when they go.
+  // Remove it from the table first, because destroying the fd's slots runs translator code.
   std::unique_ptr<Handle> gone = std::move(handles_[id - 1]);
   free_handles_.push_back(id);
 }
 
 struct stat Bridge::to_stat(const Iatt& iatt, bool is_root) const {
   struct stat out = front::to_stat(iatt);
-  if (is_root) out.st_ino = 1;  // a subdirectory, perhaps
+  if (is_root) out.st_ino = 1;  // the root may be a subdirectory of the volume
   if (options_.enable_ino32) out.st_ino = (out.st_ino ^ out.st_ino >> 32) & 0xffffffff;
   return out;
 }

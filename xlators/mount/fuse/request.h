@@ -1,3 +1,4 @@
+// One FUSE request, and the adapter that turns a handler into a libfuse callback.
 #pragma once
 
 #include <fcntl.h>
@@ -18,7 +19,7 @@ using front::is_gone;
 /// One request of the kernel, from its arrival to its reply. Lives on the request's fiber.
 class Request {
  public:
-  /// Waits while a graph switch is on, then counts as under way on the graph in force. Suspends.
+  /// Waits for a graph switch to end, then counts as in flight on the current graph. Suspends.
   explicit Request(fuse_req_t request);
   ~Request();
   Request(const Request&) = delete;
@@ -33,19 +34,19 @@ class Request {
   /// The thread that made the system call.
   pid_t thread() const { return thread_; }
   fuse_req_t raw() const { return request_; }
-  /// When it arrived, lane time.
+  /// The time of arrival, in lane time.
   Nanos began() const { return began_; }
-  /// The attributes that it will tell were asked for before it came.
+  /// Declares that the reply's attributes were requested at `asked`, before this request arrived.
   void set_asked_at(Nanos asked) { asked_ = asked; }
 
-  /// Locks and data operations of an open file belong to the kernel's owner, not to the process.
+  /// Locks and data operations use the kernel's lock owner instead of the process id.
   void set_lock_owner(std::uint64_t owner) { call_.lk_owner = LkOwner::from_number(owner); }
-  /// Runs `work` on a fiber that may outlive this request; it counts as under way on its graph.
+  /// Runs `work` on a fiber that may outlive this request. It counts as in flight on the graph.
   Fiber& spawn_background(Task work);
-  /// Goes on on the graph in force, when it is another than the one that it began with. Suspends.
+  /// Moves the request to the current graph after a graph switch. Suspends.
   void change_graph();
 
-  /// The inode that the kernel means. Suspends when the graph in force does not know it yet.
+  /// Returns the inode of a nodeid. Suspends if the current graph has not looked it up yet.
   /// errors  stale: no such node · perm: a virtual directory
   Result<InodePtr> inode(fuse_ino_t id);
   /// errors  badf
@@ -54,11 +55,11 @@ class Request {
   FdPtr open_fd(fuse_ino_t id, std::optional<int> flags) const;
   /// A name in a directory. errors  as inode(); nametoolong
   Result<Loc> loc(fuse_ino_t parent, std::string_view name);
-  /// The directory that the kernel has there, null where it knows none.
+  /// Returns the directory that the kernel knows under this name, or null.
   InodePtr directory_at(fuse_ino_t parent, std::string_view name) const;
 
-  /// Sends the fop to the top of the graph; on ESTALE looks the inode up anew and tries once more,
-  /// but for fops with data. It also retries after a refusal when Caller::reconsider says so. Suspends.
+  /// Sends the fop to the top of the graph. A fop without a payload is retried once after ESTALE,
+  /// following a new lookup, and once after a refusal if Caller::reconsider allows it. Suspends.
   template <class F>
   Result<typename F::Reply> send(F& op) {
     caller_.prepare(graph().top(), op);
@@ -72,8 +73,8 @@ class Request {
     }
     return reply;
   }
-  /// As send(op). When the object has lost its last name, but is open, sends what `by_fd` makes of
-  /// one of its fds: the kernel asks without a handle also for fstat(2) and fchmod(2). Suspends.
+  /// As send(op), but if the object is unlinked and still open, sends `by_fd(fd)` for one of its
+  /// fds instead. The kernel passes no handle even for fstat(2) and fchmod(2). Suspends.
   template <class F, class ByFd>
   Result<typename F::Reply> send(fuse_ino_t id, F& op, ByFd by_fd) {
     Result<typename F::Reply> reply = send(op);
@@ -83,19 +84,20 @@ class Request {
     auto other = by_fd(std::move(fd));
     return send(other);
   }
-  /// What the kernel is to be told when the node's object no longer exists: ESTALE, so that it
-  /// looks the path up again. If that led to the same directory, as "." does, `error` stands.
+  /// Returns the error for a node whose object no longer exists. That is ESTALE, which makes the
+  /// kernel look up the path again, or `error` if that retry led to the same directory, as "."
+  /// does.
   Error gone_error(fuse_ino_t id, Error error) const;
-  /// xdata with a fresh gfid for an object that may be made.
+  /// Returns xdata with a new gfid, for an object that the fop may create.
   Dict new_gfid_xdata() const;
 
-  /// Before data of the file changes: set-user-id and set-group-id end with that, unless the caller has CAP_FSETID.
-  /// The kernel leaves it to us, see Bridge::complete_init_reply. Suspends.
+  /// Clears set-user-ID and set-group-ID before the file's data changes, unless the caller has
+  /// CAP_FSETID. The kernel leaves this to the mount; see Bridge::complete_init_reply. Suspends.
   /// cost  nothing for files without these bits
   Result<Void> drop_setid(fuse_ino_t id);
 
-  // Replies; exactly one for a request. Those that hand out references take them back when the
-  // kernel does not want the reply any more.
+  // Replies. Each request gets exactly one. A reply that hands out references drops them again if
+  // the kernel has abandoned the request.
   void fail(Errno code);
   void done() { fail(Errno::ok); }
   Result<Void> entry(const Iatt& stat, fuse_ino_t parent, std::string_view name);
@@ -106,7 +108,7 @@ class Request {
   void attributes_of_removed(const Node& node);
   /// With a negative entry, or with ENOENT if the kernel is not to cache it.
   void no_entry(fuse_ino_t parent, std::string_view name);
-  /// With a directory's attributes as the last change of a name in it told. False: not known.
+  /// With a directory's attributes from RecentParents. Returns false, without a reply, on a miss.
   bool reply_from_recent_parents(fuse_ino_t id);
   /// With the handle `info.fh`.
   void opened(const fuse_file_info& info);
@@ -131,7 +133,7 @@ class Request {
     if (!reply && reply.error() == Errno::io) name_fop(op, reply.error());
     return reply;
   }
-  /// For the log: what it was that failed, and on what.
+  /// Adds the fop and its object to the error's text, for the log.
   template <class F>
   static void name_fop(const F& op, Error& error) {
     std::string what(F::name);
@@ -173,7 +175,7 @@ class Request {
   Bridge& bridge_;
   const pid_t thread_;
   const Nanos began_;
-  Nanos asked_;  ///< When the graph was asked for attributes, at the earliest.
+  Nanos asked_;  ///< The earliest time at which the reply's attributes were requested.
   GraphUse* use_ = nullptr;
   Call call_;
   Caller caller_{bridge_.credentials_, bridge_.options_, call_};
@@ -211,7 +213,7 @@ int flags_for_bricks(const MountOptions& options, int flags);
 /// Whether the reads and writes of a file that is opened with `flags` bypass the page cache.
 bool bypasses_page_cache(const MountOptions& options, int flags);
 
-/// The table of all operations, by part.
+/// These functions fill the table of operations, one for each file in ops/.
 void add_open_operation(fuse_lowlevel_ops& ops);
 void add_entry_operations(fuse_lowlevel_ops& ops);
 void add_attr_operations(fuse_lowlevel_ops& ops);

@@ -53,7 +53,7 @@ fuse_lowlevel_ops operations_of(const MountOptions& options) {
 }
 
 std::string mount_arguments(const MountOptions& options) {
-  // Devices and set-user-id programs are allowed, as GlusterFS mounts; nodev and nosuid say no.
+  // Devices and set-user-ID programs are allowed, as in GlusterFS, unless nodev or nosuid is given.
   std::string text =
       fmt::format("allow_other,dev,suid,subtype=glusterfs,max_read={}", options.max_read_bytes);
   std::string source = options.source;  // commas and backslashes have a meaning in the list
@@ -68,7 +68,7 @@ std::string mount_arguments(const MountOptions& options) {
   return text;
 }
 
-/// The kernel would hide a file behind a mount as well as a directory.
+/// Requires a directory, because the kernel would also mount over a regular file.
 Result<Void> check_mount_point(const std::string& path) {
   struct stat found{};
   const Errno code =
@@ -121,7 +121,7 @@ Result<Void> Bridge::mount(const std::string& mount_point) {
   TRY_VOID(begin());
   std::string options = options_.mount_flags;
   const AtimeFlags flags = AtimeFlags::take_from(options);
-  // The mount works without them: access times are the volume's affair (ctime.noatime).
+  // A failure is not fatal, because the volume option ctime.noatime governs access times.
   if (const Errno code = offload([&] { return flags.apply(mount_point); }); code != Errno::ok)
     log_.warning("the kernel does not take the options about access times of {}: {}",
                  options_.mount_flags, describe(code));
@@ -134,10 +134,11 @@ Result<Void> Bridge::attach(int fd) {
   return begin();
 }
 
-/// What libfuse before 3.17 keeps to itself. Without FUSE_PARALLEL_DIROPS the kernel sends one
-/// lookup of a directory at a time; without FUSE_HANDLE_KILLPRIV_V2 it asks for security.capability
-/// before every write, which is as many requests again. Bricks drop capabilities with a write, and
-/// all bits with a chown, as their file systems do; for the rest there is Request::drop_setid.
+/// Sets two flags that libfuse does not expose before 3.17. Without FUSE_PARALLEL_DIROPS the kernel
+/// sends one lookup per directory at a time. Without FUSE_HANDLE_KILLPRIV_V2 it reads
+/// security.capability before every write, which doubles the number of requests. With that flag,
+/// the bricks' file systems drop capabilities on a write and set-ID bits on a chown, and
+/// Request::drop_setid does the rest.
 void Bridge::complete_init_reply(std::span<iovec> segments) {
   if (segments.size() < 2 || segments[1].iov_len < sizeof(fuse_init_out)) return;
   has_init_reply_ = true;
@@ -169,8 +170,9 @@ Result<Void> Bridge::begin() {
   is_initialised_ = has_init_reply_ = false;
   invalidator_.start(session_);
   reader_.spawn([this] { read_requests(); });
-  // An answer from a brick is near. So is the next request of a program whose last ones were answered here; otherwise
-  // the program and the brick, which lingers too, need the processors.
+  // Busy-poll while a brick's reply is due, or when recent requests were answered without a brick,
+  // since the program's next request then follows quickly. Otherwise the program and the brick,
+  // which also busy-polls, need the CPUs.
   lane_.busy_poll_while([this] {
     if (requests_.size() > 0) {
       awaited_others_at_ = lane_.now();
@@ -178,7 +180,7 @@ Result<Void> Bridge::begin() {
     }
     return lane_.now() - awaited_others_at_ > RealLane::busy_poll_time;
   });
-  Shield shield;  // whoever asked for the mount must hear how it went
+  Shield shield;  // the caller must learn whether the mount succeeded
   changed_.wait_until([this] { return is_initialised_ || is_over_; });
   if (!is_initialised_)
     return fail(Errno::io, "fuse", "the kernel ended the session before its first request");
@@ -198,13 +200,13 @@ void Bridge::on_init(fuse_conn_info& connection) {
   want(FUSE_CAP_AUTO_INVAL_DATA, options_.auto_invalidation);
   want(FUSE_CAP_EXPLICIT_INVAL_DATA, !options_.auto_invalidation);
   want(FUSE_CAP_WRITEBACK_CACHE, options_.kernel_writeback_cache);
-  // A truncating open goes as open and truncate, the order that cluster xlators expect. Splicing
-  // through pipes costs more than the copy at our sizes. Nodeids do not outlive the mount, so NFS
-  // cannot re-export by them.
+  // A truncating open is sent as an open and a truncate, the order that cluster translators expect.
+  // Splicing through pipes costs more than a copy at these sizes. Nodeids do not outlive the mount,
+  // so NFS cannot use them as file handles.
   want(FUSE_CAP_ATOMIC_O_TRUNC | FUSE_CAP_SPLICE_READ | FUSE_CAP_SPLICE_WRITE |
            FUSE_CAP_SPLICE_MOVE | FUSE_CAP_EXPORT_SUPPORT | FUSE_CAP_IOCTL_DIR,
        false);
-  // With its write-back cache on, the kernel believes its own times and sizes.
+  // With its write-back cache on, the kernel trusts its own times and sizes.
   drops_changed_pages_ =
       (connection.want & FUSE_CAP_AUTO_INVAL_DATA) && !(connection.want & FUSE_CAP_WRITEBACK_CACHE);
   if (options_.max_read_bytes > 0 && attached_fd_ < 0)
@@ -220,11 +222,12 @@ void Bridge::on_init(fuse_conn_info& connection) {
   changed_.notify_all();
 }
 
-// Each request is processed by libfuse on a fiber of its own, so that an operation may suspend
-// where it stands, with its arguments in the receive buffer.
+// libfuse processes each request on its own fiber, so an operation can suspend anywhere while its
+// arguments stay in the receive buffer.
 //
-// One program at a time waits for its answer before it asks again, so looking for a second request is
-// a system call in vain. It is done now and then, and again and again while it finds some.
+// A single program waits for each reply before it sends the next request, so an immediate second
+// read usually finds nothing. It is tried after every eighth request, and repeated while it
+// succeeds.
 void Bridge::read_requests() {
   constexpr unsigned extra_read_interval = 8;
   FdWatch watch(lane_, fuse_session_fd(session_), FdWatch::Trigger::level);

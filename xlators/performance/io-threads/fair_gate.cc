@@ -1,3 +1,4 @@
+// The per-client queues and the round-robin admission of FairGate.
 #include "fair_gate.h"
 
 #include <algorithm>

@@ -1,3 +1,4 @@
+// A semaphore that is fair between clients.
 #pragma once
 
 #include <deque>
@@ -8,26 +9,26 @@
 
 namespace ashlar {
 
-/// Bounds how many callers are inside at once. Those that wait go in round-robin over their
-/// clients, in arrival order for each, so that a busy client does not starve the others.
+/// Limits the number of concurrent callers. Waiting callers are admitted round-robin by client, and
+/// in arrival order within a client, so a busy client cannot starve the others.
 class FairGate {
  public:
   explicit FairGate(std::size_t permits) : permits_(static_cast<std::ptrdiff_t>(permits)) {}
 
-  /// Enters, waiting its turn until `deadline` (lane time). Anything but Wake::signaled means that
-  /// the caller is not inside. Suspends when full. `client` is null for the brick's own calls.
-  /// cost  no allocation while there is room
+  /// Takes a permit, and suspends until `deadline` (lane time) if none is free. The caller has a
+  /// permit only if the result is Wake::signaled. `client` is null for the brick's own calls.
+  /// cost  no allocation while a permit is free
   Wake enter(const Client* client, Nanos deadline);
-  /// One that entered is done.
+  /// Returns a permit.
   void leave();
-  /// Changes the bound; those inside stay.
+  /// Changes the number of permits. Callers that have one keep it.
   void resize(std::ptrdiff_t difference);
-  /// Turns the waiting callers of this client away: their enter gives Wake::canceled.
+  /// Makes enter() return Wake::canceled for all waiting callers of this client.
   void cancel_client(const Client* client);
   std::size_t waiting() const;
 
  private:
-  /// One that waits, on its own stack.
+  /// A waiting caller. It lives on that caller's stack.
   struct Ticket {
     WaitQueue turn;
     bool admitted = false;

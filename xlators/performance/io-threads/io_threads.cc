@@ -1,15 +1,11 @@
-// performance/io-threads: gives each fop its urgency and bounds how many of one urgency run at
-// once.
+// performance/io-threads: assigns each fop a priority, and limits how many fops run at once.
 //
 // Place     brick graph and client graph, one child.
-// Promise   Call::priority is set from the class of the fop, for the pool of threads that the
-// storage
-//           layer uses. Where storage is below, at most thread-count fops run at once, and of each
-//           priority no more than its option says; the rest waits, clients taking turns.
-//           Nobody waits for ever: those inside may be waiting for the one outside (a mandatory
-//           lock, say), so after stall_max, or watchdog-secs if set, a waiting fop goes in anyway.
-//           On a client, where what is below is a network, nothing is bounded.
-// source    `spec/brick.md` §18.10
+// Promise   Call::priority is set from the class of the fop, for the storage layer's thread pool.
+//           On a brick, at most thread-count fops run at once, and each priority has its own limit.
+//           Other fops wait, and clients take turns. A running fop may be waiting for a queued one,
+//           for example over a mandatory lock, so a queued fop is admitted anyway after stall_max,
+//           or watchdog-secs if set. On a client nothing is limited.
 #include <array>
 
 #include "core/xlator.h"
@@ -130,7 +126,7 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
     return fop_priority<F>();
   }
 
-  /// Runs the fop when it is its turn. Suspends.
+  /// Runs the fop once both gates admit it. Suspends.
   template <class F>
   Result<typename F::Reply> next_in_turn(Call& call, F& op) {
     const Nanos timeout =

@@ -1,3 +1,4 @@
+// Classifies fops for performance/io-threads.
 #pragma once
 
 #include "core/call.h"
@@ -5,13 +6,13 @@
 
 namespace ashlar {
 
-/// Fops that wait for other callers by their nature: for locks, or until locks on what they remove
-/// are given back. They take no place among those that run, as the one they wait for needs it.
+/// Fops that can wait for another caller: for a lock, or for the release of locks on the object
+/// that they remove. They take no permit, because that other caller may need it.
 template <class F>
 concept WaitsForOthers =
     AnyOf<F, Lk, Inodelk, Finodelk, Entrylk, Fentrylk, Lease, Unlink, Rmdir, Rename>;
 
-/// source  `spec/brick.md` §18.10
+/// The priority of a fop from an ordinary client.
 template <class F>
 constexpr Priority fop_priority() {
   if constexpr (AnyOf<F, Open, Stat, Fstat, Lookup, Access, Readlink, Opendir, Statfs, Readdir,

@@ -1,3 +1,4 @@
+// The bookkeeping for deferred opens, and waiting for one to complete.
 #include "late_open.h"
 
 namespace ashlar {
@@ -16,7 +17,7 @@ Unopened::Place Unopened::add(Fd& fd) {
 }
 
 void Unopened::remove(Place place) {
-  // Without it the graph has dropped all that its inodes carried.
+  // The slot is missing once the graph has dropped the slots of all its inodes.
   if (auto* counts = (*place)->inode()->slots().get<Counts>(inode_slot_)) --counts->fds;
   fds_.erase(place);
 }

@@ -1,3 +1,4 @@
+// The state of the opens that performance/open-behind has deferred.
 #pragma once
 
 #include <list>
@@ -10,10 +11,10 @@ namespace ashlar {
 
 class LateOpen;
 
-/// The fds whose open is put off, and which inodes must not have any.
+/// The fds whose open is deferred, and the inodes for which deferral is currently banned.
 class Unopened {
  public:
-  /// `inode_slot` is where the counts of an inode are kept.
+  /// `inode_slot` is the index of the slot that holds an inode's counts.
   explicit Unopened(std::size_t inode_slot) : inode_slot_(inode_slot) {}
 
   bool empty() const { return fds_.empty(); }
@@ -22,15 +23,15 @@ class Unopened {
     const auto* counts = inode->slots().get<Counts>(inode_slot_);
     return counts ? counts->fds : 0;
   }
-  /// False while a Ban concerns the inode.
+  /// False while a Ban covers the inode.
   bool may_add(const InodePtr& inode) const {
     const auto* counts = inode->slots().get<Counts>(inode_slot_);
     return bans_ == 0 && !(counts && counts->bans > 0);
   }
-  /// Those of one inode, or of all when it is null.
+  /// Returns the deferred fds of one inode, or of all inodes if it is null.
   std::vector<FdPtr> of(const InodePtr& inode) const;
 
-  /// While it lives, opens of this inode, or of all when it is null, are not to be put off.
+  /// Prevents deferred opens of this inode, or of all inodes if it is null, while it exists.
   class Ban {
    public:
     Ban(Unopened& unopened, InodePtr inode);
@@ -56,10 +57,10 @@ class Unopened {
 
   const std::size_t inode_slot_;
   std::list<Fd*> fds_;
-  std::uint32_t bans_ = 0;  ///< Of all inodes.
+  std::uint32_t bans_ = 0;  ///< Bans that cover all inodes.
 };
 
-/// Slot of an fd that was promised to its opener before the xlators below know of it.
+/// The slot of an fd that was returned to the caller before the child has opened the file.
 class LateOpen final : public Slot {
  public:
   LateOpen(Unopened& unopened, Fd& fd, const Call& caller, const Open& op)
@@ -70,15 +71,16 @@ class LateOpen final : public Slot {
     if (!real_) unopened_.remove(place_);
   }
 
-  /// The fd of the xlators below; null until it is open.
+  /// The child's fd; null until the file is open.
   const FdPtr& real() const { return real_; }
   bool is_opening() const { return is_opening_; }
-  /// The one who opens begins; what it sends down on behalf of the first opener.
+  /// Begins the real open, which sends op() with the credentials of the original caller().
   void begin() { is_opening_ = true; }
   const Call& caller() const { return caller_; }
   const Open& op() const { return op_; }
   void end(Result<Open::Reply> outcome);
-  /// Waits for the end of an open that has begun. Suspends. errors  canceled · why it failed
+  /// Waits for an open that has begun. Suspends.
+  /// errors  canceled · those of the open
   Result<FdPtr> wait();
 
  private:

@@ -2,19 +2,21 @@
 // cache above has, is opened at the bricks only when an operation needs it. The option is off by
 // default, because the bricks then do not keep the file when another client removes it.
 //
-// Place     client graph, one child; above what keeps state of open fds, below quick-read.
-// Promise   an open that is put off succeeds at once; the kernel, or whoever serves the caller,
-//           has checked the permissions. The first fop that needs the fd open opens it, as the
-//           opener; when that fails, the fop fails so, and the next one tries again.
-//           Who has a file open keeps it through removals and changes of rights by this mount:
-//           those wait until every such open that they may concern is done.
-// Skips     opens of files whose content nobody has: their first read would wait for the open all the
-//           same, and could fail, when another mount has removed the file meanwhile; opens for writing, whose first use would wait for the open all the same, and which
-//           must report a read-only brick; O_TRUNC; O_DIRECT, which a brick may not have; opens
-//           while another fd of the file is open at the bricks, since that one may be all that an
-//           unlinked file lives by.
-// Memory    about 400 bytes for each fd that was opened late.
-// source    `spec/cluster.md` §7.6
+// Place     client graph, one child; below quick-read, above translators that keep state per fd.
+// Promise   a deferred open succeeds at once; the kernel or libgfapi has checked permissions. The
+//           first fop that needs the fd opens it with the original caller's credentials. If that
+//           fails, the fop fails, and the next one tries again. An open file stays usable after
+//           this client removes it or changes its permissions, because those fops first complete
+//           every deferred open that they may affect.
+// Memory    about 400 bytes for each deferred open.
+//
+// These opens are never deferred:
+// * Opens of files whose content is not cached. The first read would wait for the open anyway, and
+//   would fail if another client had removed the file meanwhile.
+// * Opens for writing. The first write would wait anyway, and a read-only brick must be reported.
+// * Opens with O_TRUNC, or with O_DIRECT, which a brick may not support.
+// * Opens while another fd of the file is open at the bricks, because that fd may be all that keeps
+//   an unlinked file alive.
 #include <fcntl.h>
 
 #include "core/xlator.h"
@@ -24,10 +26,10 @@
 namespace ashlar {
 namespace {
 
-/// After these the opener may not be let in any more.
+/// Fops after which a deferred open might be refused.
 template <class F>
 concept ChangesRights = AnyOf<F, Setattr, Fsetattr, Setxattr, Fsetxattr, Removexattr, Fremovexattr>;
-/// After these the file may be gone.
+/// Fops after which the file may no longer exist.
 template <class F>
 concept Removes = AnyOf<F, Unlink, Rename>;
 
@@ -65,13 +67,13 @@ class OpenBehind final : public EveryFopXlator<OpenBehind> {
     return Open::Reply{.fd = std::move(fd)};
   }
 
-  /// Nothing was written through an fd that is not open, and no lock taken.
+  /// An unopened fd has no writes and no locks to flush.
   Result<Flush::Reply> fop(Call& call, Flush& op) override {
     if (is_unopened(op.fd)) return Flush::Reply{};
     return every(call, op);
   }
 
-  /// The file itself can be asked; if somebody else has removed it, the open decides.
+  /// Tries a stat by inode first, and opens the file only if that fails.
   Result<Fstat::Reply> fop(Call& call, Fstat& op) override {
     if (!is_unopened(op.fd)) return every(call, op);
     Stat stat{.loc = Loc::of(op.fd->inode()), .xdata = op.xdata};
@@ -99,7 +101,7 @@ class OpenBehind final : public EveryFopXlator<OpenBehind> {
     if constexpr (ChangesRights<F>) {
       return after_opening(call, op, inode_of(op));
     } else if constexpr (AnyOf<F, Unlink, Lease>) {
-      // Bricks give leases back when their owner has no file open.
+      // Bricks release a lease when its owner has no file open.
       return after_opening(call, op, op.loc.inode);
     } else if constexpr (std::same_as<F, Rename>) {
       return after_opening(call, op, op.to.inode);
@@ -137,7 +139,7 @@ class OpenBehind final : public EveryFopXlator<OpenBehind> {
     return late && !late->real();
   }
 
-  /// In a fiber of its own: several may wait, and any of them may be canceled.
+  /// Opens on a separate fiber, because several fops may wait and any of them may be canceled.
   void start_opening(const FdPtr& fd) {
     late_open(fd)->begin();
     ++real_opens_;
@@ -149,7 +151,7 @@ class OpenBehind final : public EveryFopXlator<OpenBehind> {
     });
   }
 
-  /// The fd that the xlators below know. Suspends when it is not open yet; cost 1 round trip.
+  /// Returns the child's fd. Suspends if the file is not open yet; cost 1 round trip.
   Result<FdPtr> real_fd(const FdPtr& fd) {
     LateOpen* late = late_open(fd);
     if (!late) return fd;
@@ -162,7 +164,7 @@ class OpenBehind final : public EveryFopXlator<OpenBehind> {
   Result<typename F::Reply> on_real_fd(Call& call, F& op) {
     if constexpr (FdFop<F>) {
       if (late_open(op.fd)) {
-        // The caller may send the fop again: to it, its fd stays what it was.
+        // The caller may resend the fop, so its fd is restored afterwards.
         TRY(FdPtr real, real_fd(op.fd));
         const FdPtr given = std::exchange(op.fd, std::move(real));
         Result<typename F::Reply> reply = next(call, op);
@@ -190,7 +192,7 @@ class OpenBehind final : public EveryFopXlator<OpenBehind> {
       return op.loc.inode;
   }
 
-  /// Opens what is not open of the inode (null: of any), then passes the fop on. Suspends.
+  /// Completes the deferred opens of the inode (null: of all), then passes the fop on. Suspends.
   template <class F>
   Result<typename F::Reply> after_opening(Call& call, F& op, const InodePtr& inode) {
     const Unopened::Ban ban(unopened_, inode);
@@ -200,9 +202,9 @@ class OpenBehind final : public EveryFopXlator<OpenBehind> {
 
   void open_all(const std::vector<FdPtr>& fds) {
     if (fds.empty()) return;
-    Shield shield;  // an opener must not lose its file because somebody else gave up
+    Shield shield;  // canceling this fop must not cost another caller its file
     parallel(fds, [this](const FdPtr& fd) {
-      // Who opened it hears of a failure when it uses the fd.
+      // A failure is reported when the fd is next used.
       return real_fd(fd).has_value();
     });
   }

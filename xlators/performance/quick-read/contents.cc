@@ -1,9 +1,10 @@
+// Admission, validation and LRU eviction of cached file contents.
 #include "contents.h"
 
 namespace ashlar {
 namespace {
 
-/// What a content takes of the memory limit: its pages, and about what is kept beside them.
+/// The memory charged for a content: its pages, plus an estimate of the bookkeeping.
 std::uint64_t cost_of(const Content& content) {
   constexpr std::uint64_t page = 4096, beside = 512;
   return (content.bytes.size() + page - 1) / page * page + beside;
@@ -17,7 +18,7 @@ bool is_same_version(const Iatt& a, const Iatt& b) {
 
 KnownFile::~KnownFile() {
   owner_.drop(*this);
-  // What is under way for this file must not be kept as if there had been no change.
+  // Remember the file's last change, so that a reply still in flight is not cached.
   if (is_changed_here_)
     owner_.changed(nullptr);
   else

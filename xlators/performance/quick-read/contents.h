@@ -1,3 +1,4 @@
+// The cache of small files in performance/quick-read.
 #pragma once
 
 #include <cstdint>
@@ -17,29 +18,29 @@ class KnownFile;
 struct Content {
   IoBuf bytes;
   Iatt stat;
-  Nanos confirmed{0};       ///< It was the file's content then.
-  bool is_stable = false;  ///< So old when it was read that any later write shows in the times.
+  Nanos confirmed{0};  ///< When the content was last known to be current.
+  bool is_stable = false;  ///< It was old enough when read that any later write changes the times.
   std::list<KnownFile*>::iterator place;  ///< In Contents' list.
 };
 
-/// What is known of one file.
+/// The cached state of one file.
 class KnownFile final : public Slot {
  public:
   explicit KnownFile(Contents& owner) : owner_(owner) {}
   ~KnownFile() override;
 
-  /// Null: not here.
+  /// Null if the content is not cached.
   const Content* content() const { return content_.get(); }
   /// Last seen size in bytes.
   std::optional<std::uint64_t> size() const { return size_; }
   /// The latest change time that the bricks have reported.
   const FileTime& newest_ctime() const { return newest_ctime_; }
-  /// Since the last content came, this mount has changed the file, and a lookup by name may have
-  /// overtaken the change in an xlator below: only one that names the inode is ordered after it.
+  /// True if this client has changed the file since its content was last cached. A lookup by name
+  /// may pass that change in a translator below; only one that has the inode is ordered after it.
   bool is_changed_here() const { return is_changed_here_; }
 
-  bool is_fetching = false;  ///< A read looks for the content; others do not wait for it.
-  bool is_withheld = false;  ///< The bricks do not give it, small as it is; reads do not ask.
+  bool is_fetching = false;  ///< A read is fetching the content; other reads do not wait for it.
+  bool is_withheld = false;  ///< The bricks returned no content, so reads do not ask again.
 
  private:
   friend class Contents;
@@ -53,7 +54,7 @@ class KnownFile final : public Slot {
   bool is_changed_here_ = false;
 };
 
-/// A request for content or attributes, as of its start.
+/// The state of the cache at the start of a request for content or attributes.
 struct Query {
   Nanos asked{0};            ///< Lane time.
   FileTime wall;             ///< Wall-clock time.
@@ -61,18 +62,18 @@ struct Query {
   bool names_inode = false;  ///< See KnownFile::is_changed_here.
 };
 
-/// The contents of all files, least recently read dropped first. Changes are numbered, so that an
-/// answer that was under way while the file changed is told from a later one.
+/// The contents of all files; the least recently read is evicted first. Changes are numbered, so
+/// that a reply that was in flight during a change can be recognized and discarded.
 class Contents {
  public:
-  /// A write this much later than the change that a file shows carries another time stamp,
-  /// whatever the difference of two clients' clocks, or the tick of a brick's clock.
+  /// A write that follows a file's last change by this much gets a different timestamp, despite
+  /// clock differences between clients and the granularity of a brick's clock.
   static constexpr std::int64_t stable_after_s = 2;
 
   struct Limits {
-    std::uint64_t bytes = 0;       ///< Of all contents, in whole pages.
+    std::uint64_t bytes = 0;  ///< The total of all contents, in whole pages.
     std::uint64_t file_bytes = 0;  ///< Larger files are not kept.
-    Nanos timeout{0};              ///< For which a content is believed without asking.
+    Nanos timeout{0};  ///< How long a content is used without revalidation.
   };
   explicit Contents(const Limits& limits) : limits_(limits) {}
 
@@ -85,25 +86,25 @@ class Contents {
   bool may_be_kept(std::uint64_t size) const { return size <= limits_.file_bytes; }
   /// The content may be given to a reader.
   bool is_fresh(const KnownFile& file, Nanos now) const;
-  /// The content, now old, becomes fresh when the attributes are still the same.
+  /// Whether unchanged attributes are enough to revalidate the content.
   bool can_be_confirmed(const KnownFile& file) const {
     return file.content_ && file.content_->is_stable;
   }
-  /// A reader gets the content.
+  /// Moves the content to the most recently used end of the list.
   void record_read(const Content& content) { recent_.splice(recent_.end(), recent_, content.place); }
 
-  /// Attributes came: confirms the content, or drops it.
+  /// Confirms or drops the content according to the attributes in a reply.
   void observe(KnownFile& file, const Iatt& stat, const Query& query);
-  /// Content came with its attributes: keeps it, unless it is not whole or may be overtaken.
+  /// Caches the content in a reply, unless it is incomplete or may be outdated.
   void keep(KnownFile& file, const Iatt& stat, std::string_view bytes, const Query& query);
   void drop(KnownFile& file);
 
-  /// A change by this mount begins or ends; content that is asked for before it ends is not kept.
+  /// Bracket a change by this client. Content that is requested before the end is not cached.
   void change_began(KnownFile& file);
   void change_ended(KnownFile& file);
-  /// Somebody has changed the file, or any file that is not known here.
+  /// Records a change to the file, or to an unknown file if `file` is null.
   void changed(KnownFile* file);
-  /// Nothing that was confirmed until now is believed any more.
+  /// Requires every content to be revalidated before its next use.
   void expire_all(Nanos now) { valid_since_ = now; }
 
  private:
@@ -112,7 +113,7 @@ class Contents {
   void trim();
 
   Limits limits_;
-  std::list<KnownFile*> recent_;  ///< Those with content.
+  std::list<KnownFile*> recent_;  ///< The files that have a content, in LRU order.
   std::uint64_t bytes_ = 0;
   std::uint64_t changes_ = 0;
   /// Last change of a file whose KnownFile is gone.

@@ -1,3 +1,4 @@
+// A guess at which inode a name refers to.
 #pragma once
 
 #include <string_view>
@@ -8,8 +9,8 @@
 
 namespace ashlar {
 
-/// Which inode a name led to when it was last looked up, for guesses only: an entry is lost when
-/// another name comes to its place, and may be out of date. Its size is fixed.
+/// Maps a name to the gfid that its last lookup returned. The table is direct-mapped and has a
+/// fixed size, so an entry may be missing or out of date.
 class NameHints {
  public:
   void record(const Loc& loc, const Gfid& gfid) {
@@ -18,7 +19,7 @@ class NameHints {
     const std::uint64_t hash = hash_of(loc);
     hints_[hash % places] = {.hash = hash, .gfid = gfid};
   }
-  /// Null when nothing is known.
+  /// Returns the null gfid on a miss.
   Gfid find(const Loc& loc) const {
     if (hints_.empty() || !loc.is_named() || !loc.parent) return Gfid::null();
     const std::uint64_t hash = hash_of(loc);

@@ -1,16 +1,14 @@
-// performance/quick-read: small files come whole with their lookup, and are read from memory.
+// performance/quick-read: fetches small files with their lookup, and serves reads from memory.
 //
 // Place     client graph, one child; above open-behind, so that such a file need not be opened.
 // Promise   a reader gets what the file held at most cache-timeout ago, and every change that this
-//           mount made to it. After a lock, or a lookup without may-be-old (one accompanies every
-//           open), it gets what the file held at that moment. A content is believed for
-//           cache-timeout; after that, attributes that show the same mtime, ctime and size make
-//           it fresh again. Read permission is the kernel's to check: a brick gives the content to
-//           whoever may look the file up.
-// Cost      a read of a cached file: none, and no copy. Of one that is small but not cached, from
-//           its start and through an fd for reading: one round trip, which brings it all.
+//           client made to it. After a lock, or a lookup without may-be-old (one accompanies every
+//           open), it gets what the file held at that moment. After cache-timeout, the same mtime,
+//           ctime and size revalidate a content. The kernel has to check read permission, because a
+//           brick returns the content to any caller that may look up the file.
+// Cost      a read of a cached file: no round trip and no copy. A read from the start of a small,
+//           uncached file through a read-only fd: one round trip, which fetches the whole file.
 // Memory    cache-size for the contents, 100 bytes for each regular file, 768 KiB for names.
-// source    `spec/cluster.md` §7.7
 #include <fcntl.h>
 
 #include "contents.h"
@@ -22,8 +20,8 @@
 namespace ashlar {
 namespace {
 
-/// Flags of a cache invalidation that may mean other data (`spec/wire.md` §7.2): size, times,
-/// forget, explicit lookup, all attributes.
+/// The flags of a cache invalidation that may mean changed data: size, times, forget, explicit
+/// lookup and all attributes.
 constexpr std::uint32_t data_flags = 0x8 | 0x10 | 0x100 | 0x1000 | 0x2000;
 
 template <class F>
@@ -33,7 +31,7 @@ template <class F>
 concept SetsAttributes = AnyOf<F, Setattr, Fsetattr>;
 template <class F>
 concept ShowsAttributes = SetsAttributes<F> || requires(typename F::Reply reply) { reply.stat; };
-/// May replace what was there under the name.
+/// Fops that may replace an existing file.
 template <class F>
 concept MakesFile = AnyOf<F, Create, Put>;
 
@@ -92,7 +90,7 @@ class QuickRead final : public EveryFopXlator<QuickRead> {
   Result<Read::Reply> fop(Call& call, Read& op) override;
   Result<Fstat::Reply> fop(Call& call, Fstat& op) override;
   Result<Readdirp::Reply> fop(Call& call, Readdirp& op) override;
-  /// Whoever had the lock before may have changed any file, through another mount.
+  /// The previous holder of the lock may have changed any file through another client.
   Result<Lk::Reply> fop(Call& call, Lk& op) override {
     Result<Lk::Reply> reply = next(call, op);
     if (op.flock.type != Flock::unlock) contents_.expire_all(lane().now());
@@ -131,20 +129,20 @@ class QuickRead final : public EveryFopXlator<QuickRead> {
   void dump(StateDump& out) const override;
 
  private:
-  /// What an fd was opened with.
+  /// The content that was cached when an fd was opened.
   struct Kept final : Slot {
     explicit Kept(const Content& content) : bytes(content.bytes), stat(content.stat) {}
     IoBuf bytes;
     Iatt stat;
   };
-  /// While it lives, this mount changes the file.
+  /// Marks a file as being changed by this client while the object exists.
   class Change {
    public:
     Change(QuickRead& owner, InodePtr inode) : owner_(owner), inode_(std::move(inode)) {
       owner_.contents_.change_began(owner_.known_or_new(*inode_));
     }
     ~Change() {
-      // Without it the graph has dropped all that its inodes carried.
+      // The slot is missing once the graph has dropped the slots of all its inodes.
       if (KnownFile* file = owner_.known(*inode_)) owner_.contents_.change_ended(*file);
     }
     Change(const Change&) = delete;
@@ -196,7 +194,7 @@ class QuickRead final : public EveryFopXlator<QuickRead> {
   bool may_fetch(const KnownFile& file, bool from_start) const;
   void fetch(Call& call, const InodePtr& inode);
   static Read::Reply serve(const IoBuf& bytes, const Iatt& stat, const Read& op);
-  /// What the fd can be served from when the file is gone; null: the fop has another outcome, or it has none.
+  /// If the fop failed because the file is gone, returns the content that the fd kept; else null.
   template <class Reply>
   const Kept* kept_for(const Result<Reply>& outcome, const FdPtr& fd) const {
     const bool is_gone =
@@ -229,13 +227,13 @@ bool QuickRead::wants_content(const InodePtr& inode, bool may_be_old) const {
 }
 
 Result<Lookup::Reply> QuickRead::fop(Call& call, Lookup& op) {
-  // Whoever asks for it above gets it as if nobody were here.
+  // A translator above wants the content for itself, so pass the lookup through.
   if (op.xdata.contains(keys::content)) return next(call, op);
   const InodePtr inode = op.loc.inode ? op.loc.inode : find_inode(hints_.find(op.loc));
   const bool wants = wants_content(inode, op.xdata.contains(lookup_keys::may_be_old));
   const KnownFile* file = inode ? known(*inode) : nullptr;
   if (!wants || op.loc.inode || !file || !file->is_changed_here()) return look(call, op, wants);
-  // Named, the lookup comes after our writes. That the name leads to that file is a guess.
+  // Adding the guessed inode makes write-behind order the lookup after this client's writes.
   Lookup guess = op;
   guess.loc.inode = inode;
   Result<Lookup::Reply> reply = look(call, guess, wants);
@@ -274,7 +272,7 @@ Result<Readdirp::Reply> QuickRead::fop(Call& call, Readdirp& op) {
   Result<Readdirp::Reply> reply = next(call, op);
   if (!reply || options_.pass_through) return reply;
   for (const DirEntry& entry : reply->entries) {
-    // That a file is small is worth knowing: the kernel will not look it up before it reads it.
+    // Record which files are small, because the kernel will read them without another lookup.
     if (!entry.stat.is_valid() || !entry.stat.is_regular()) continue;
     if (contents_.may_be_kept(entry.stat.size))
       contents_.observe(known_or_new(*inodes().intern(entry.stat)), entry.stat, query);
@@ -302,8 +300,8 @@ Result<Read::Reply> QuickRead::fop(Call& call, Read& op) {
   return reply;
 }
 
-/// With the content here, open-behind need not open the file at the bricks. Somebody elsewhere may remove it then,
-/// as for them nobody has it open: the fd keeps the content.
+/// If the content is cached, open-behind need not open the file at the bricks. Another client can
+/// then remove the file for good, so the fd keeps its own reference to the content.
 Result<Open::Reply> QuickRead::fop(Call& call, Open& op) {
   const bool only_reads = (op.flags & (O_ACCMODE | O_TRUNC | O_DIRECT)) == O_RDONLY;
   if (options_.pass_through || !only_reads || !op.loc.inode) return every(call, op);
@@ -326,10 +324,11 @@ Result<Fstat::Reply> QuickRead::fop(Call& call, Fstat& op) {
   return last;
 }
 
-/// A file with a fresh content, which it may have to ask for. Null: the file must be read. Suspends then.
+/// Returns the file if its content is fresh, and may suspend to fetch it. Returns null if the read
+/// has to go to the child.
 KnownFile* QuickRead::fresh_file(Call& call, const InodePtr& inode, bool may_ask, bool from_start) {
   KnownFile* file = known(*inode);
-  // One trip for attributes that may confirm an old content; another one when they do not.
+  // The first lookup may confirm an old content. If it does not, the second fetches a new one.
   for (int trips = 0; file; ++trips) {
     if (contents_.is_fresh(*file, lane().now())) return file;
     if (trips == 2 || !may_ask || !may_fetch(*file, from_start)) break;
@@ -339,7 +338,7 @@ KnownFile* QuickRead::fresh_file(Call& call, const InodePtr& inode, bool may_ask
   return nullptr;
 }
 
-/// To open and read a file costs two round trips, to look it up one.
+/// A lookup costs one round trip, where an open and a read cost two.
 bool QuickRead::may_fetch(const KnownFile& file, bool from_start) const {
   if (options_.timeout_s == 0 || file.is_fetching || file.is_withheld) return false;
   if (contents_.can_be_confirmed(file)) return true;
@@ -354,7 +353,7 @@ void QuickRead::fetch(Call& call, const InodePtr& inode) {
   KnownFile* file = known(*inode);
   if (!file) return;
   file->is_fetching = false;
-  // It lost its last name. The fd may still be good, and the next reads need not ask again.
+  // The file is unlinked. The fd may still work, and later reads need not repeat the lookup.
   if (!found && (found.error() == Errno::noent || found.error() == Errno::stale))
     file->is_withheld = true;
 }
@@ -367,7 +366,7 @@ Read::Reply QuickRead::serve(const IoBuf& bytes, const Iatt& stat, const Read& o
   return reply;
 }
 
-// --- Life ---------------------------------------------------------------------------------------
+// --- Events and statedump -----------------------------------------------------------------------
 
 void QuickRead::notify(Xlator& from, const Event& event) {
   if (std::holds_alternative<ChildDown>(event)) contents_.expire_all(lane().now());

@@ -1,15 +1,15 @@
-// performance/write-behind: writes are answered before the bricks have them.
+// performance/write-behind: acknowledges writes before they reach the bricks.
 //
 // Place     client graph, above features/utime; one child.
-// Promise   what the mount's programs see is as if every write were done when it returns: a fop
-//           on a file with unwritten data waits for it, a read for what it meets. A flush (close)
-//           and an fsync wait for the file's writes. A write that the bricks refuse fails a later
-//           write, fsync or flush of the descriptor that made it. O_SYNC and O_DSYNC writes are
-//           not answered early. With flush-behind, a flush is answered early too, unless a failure
-//           is already known or the file was locked, because closing it releases the locks.
-// Cost      a write: none of its round trip is waited for, one fiber, one copy up to 32 KiB.
-//           A fop on a file without unwritten data: one look into a slot.
-// source    `spec/cluster.md` §7.2
+// Promise   this client's programs see every write as complete when it returns: a fop on a file
+//           waits for its unwritten data, and a read waits for the data that it overlaps. A flush
+//           (close) and an fsync wait for the file's writes. A write that the bricks refuse fails a
+//           later write, fsync or flush of the descriptor that made it. O_SYNC and O_DSYNC writes
+//           are not acknowledged early. With flush-behind, a flush is acknowledged early too,
+//           unless a failure is already known or the file was locked, because closing it releases
+//           the locks.
+// Cost      a write: no wait for the round trip, one fiber, and one copy if it is at most 32 KiB. A
+//           fop on a file without unwritten data: one slot lookup.
 #include <fcntl.h>
 
 #include <unordered_set>
@@ -20,12 +20,13 @@
 namespace ashlar::write_behind {
 namespace {
 
-/// What removes or replaces data would be undone by a late write, so it fails with that write.
+/// Fops that remove or replace data. A retried write would undo them, so they fail while one is
+/// pending.
 template <class F>
 concept ChangesData = AnyOf<F, Truncate, Ftruncate, Fallocate, Discard, Zerofill, CopyFileRange>;
 
-/// What neither shows nor depends on data or attributes. The kernel asks for an xattr at each
-/// write.
+/// Fops that neither return nor depend on file data or attributes. Getxattr matters most, because
+/// the kernel may send one before each write.
 template <class F>
 concept PassesBy = AnyOf<F, Getxattr, Fgetxattr, Open, Opendir, Readdir, Statfs, Access, Ipc>;
 
@@ -68,7 +69,7 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   Result<Lookup::Reply> fop(Call& call, Lookup& op) override;
   Result<Readdirp::Reply> fop(Call& call, Readdirp& op) override;
 
-  /// All the others.
+  /// Every other fop waits for the unwritten data of the files that it concerns.
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
     if constexpr (!PassesBy<F>) {
@@ -126,10 +127,10 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   struct Loss final : Slot {
     Loss(Error cause, std::int32_t writer) : error(std::move(cause)), pid(writer) {}
     Error error;
-    std::int32_t pid;  ///< Of the writer.
+    std::int32_t pid;  ///< The writer's.
   };
 
-  /// Somebody looks at files while it lives.
+  /// Counts a lookup or listing in flight while the object exists.
   class AttributeReader {
    public:
     explicit AttributeReader(std::size_t& count) : count_(count) { ++count_; }
@@ -144,8 +145,8 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   Options options_;
   Policy policy_;
   std::size_t attribute_readers_ = 0;
-  std::size_t active_fibers_ = 0;  // fibers
-  std::uint64_t ended_ = 0;  // writes
+  std::size_t active_fibers_ = 0;  // fibers started by spawn()
+  std::uint64_t ended_ = 0;  // writes that have completed
   std::unordered_set<WriteQueue*> queues_;
   Condition idle_;
 };
@@ -178,10 +179,10 @@ Result<Void> WriteBehind::wait_written(const InodePtr& inode) {
   if (!queue || queue->empty()) return Void{};
   Result<Void> waited = queue->wait_written();
   if (waited || waited.error() == Errno::canceled || ChangesData<F>) return waited;
-  return Void{};  // fsync and close are who reports it
+  return Void{};  // fsync and close report the failure
 }
 
-/// Waits for what has been acknowledged until now, of whatever file. Suspends.
+/// Waits for the writes to all files that were acknowledged until now. Suspends.
 Result<Void> WriteBehind::wait_all_written() {
   std::vector<InodePtr> pending;
   for (const WriteQueue* queue : queues_)
@@ -269,8 +270,8 @@ Result<Flush::Reply> WriteBehind::fop(Call& call, Flush& op) {
 Result<Flush::Reply> WriteBehind::flush(Call& call, Flush& op, WriteQueue& queue) {
   const Result<Void> drained = queue.drain();
   if (queue.was_locked)
-    (void)wait_all_written();  // see Lk; another file's loss is its own close's to tell
-  // The locks of the owner end with the close, whatever became of the data.
+    (void)wait_all_written();  // see Lk; each file's own close reports its errors
+  // The flush is passed on even after a failed write, because it releases the owner's locks.
   Result<Flush::Reply> flushed = next(call, op);
   if (!drained) return std::unexpected(drained.error());
   return flushed;
@@ -291,13 +292,13 @@ void WriteBehind::flush_later(const Call& call, const Flush& op) {
 /// May destroy the queue: most files are not written again.
 void WriteBehind::end_flush(WriteQueue& queue) {
   queue.flush_ended();
-  // A lookup that is under way still needs to know when the last write ended.
+  // A lookup in flight still needs to know when the last write ended.
   if (queue.is_idle() && attribute_readers_ == 0) queue.inode().slots().drop(index());
 }
 
-/// A flush on its way ends locks of the same owner, so a new one waits for it, and for a lock that is being given
-/// back: its owner may be the same. Whoever gets the lock next, elsewhere, is to see what was written before, and
-/// often that is another file than the one that is locked.
+/// A lock request waits for flushes and unlocks in flight, because they may release locks of the
+/// same owner. An unlock waits for the writes to all files: the next holder of the lock, on any
+/// client, must see them, and a lock often protects other files than the locked one.
 Result<Lk::Reply> WriteBehind::fop(Call& call, Lk& op) {
   const FdPtr fd = op.fd;
   WriteQueue& queue = queue_of(fd->inode());
@@ -314,7 +315,7 @@ Result<Lk::Reply> WriteBehind::fop(Call& call, Lk& op) {
   return reply;
 }
 
-// --- Looking ------------------------------------------------------------------------------------
+// --- Lookup and listing -------------------------------------------------------------------------
 
 Result<Lookup::Reply> WriteBehind::fop(Call& call, Lookup& op) {
   TRY_VOID(wait_written<Lookup>(op.loc.inode));
@@ -322,7 +323,7 @@ Result<Lookup::Reply> WriteBehind::fop(Call& call, Lookup& op) {
   const std::uint64_t ended = ended_;
   Result<Lookup::Reply> reply = next(call, op);
   if (!reply || (active_fibers_ == 0 && ended == ended_)) return reply;
-  // A name may lead to a file that the caller did not expect there, with writes on their way.
+  // The name may have led to a file that the caller did not know, and that has writes in flight.
   const InodePtr inode = inodes().find(reply->stat.gfid);
   const WriteQueue* queue = find_queue(inode);
   if (!queue || !queue->may_outdate(ended)) return reply;
@@ -343,7 +344,7 @@ Result<Readdirp::Reply> WriteBehind::fop(Call& call, Readdirp& op) {
   return reply;
 }
 
-// --- Life ---------------------------------------------------------------------------------------
+// --- Draining and statedump ---------------------------------------------------------------------
 
 void WriteBehind::catch_up() {
   constexpr Nanos timeout = std::chrono::seconds(30);

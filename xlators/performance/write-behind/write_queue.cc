@@ -1,3 +1,4 @@
+// Merges, orders, sends and retries the acknowledged writes of one file.
 #include "xlators/performance/write-behind/write_queue.h"
 
 #include <fcntl.h>
@@ -9,7 +10,7 @@ namespace {
 
 constexpr Nanos retry_after = std::chrono::seconds(1);
 
-/// Small data would keep the large buffer in which it arrived.
+/// Copies a small payload, which would otherwise pin the large buffer in which it arrived.
 Payload compact(const Payload& data) {
   constexpr std::size_t copied_max = 32 << 10;
   if (data.size() > copied_max) return data;
@@ -43,7 +44,7 @@ void WriteQueue::add(const Call& call, const Write& op) {
   if (!merge_into_last(call, op)) {
     waiting_.push_back(Chunk{
         .number = next_number_++,
-        // Bricks take set-user-id bits away when another user than root writes.
+        // Bricks clear set-ID bits when a user other than root writes.
         .call = {.uid = call.uid, .gid = call.gid, .pid = call.pid, .lk_owner = call.lk_owner},
         .op = {.fd = op.fd, .offset = op.offset, .flag = op.flag, .data = compact(op.data)},
         .range = order_range(op)});
@@ -66,7 +67,7 @@ bool WriteQueue::merge_into_last(const Call& call, const Write& op) {
   return true;
 }
 
-/// One of those numbered below `before` that meets the range, one that failed first.
+/// Returns a chunk numbered below `before` that overlaps the range, preferably one that has failed.
 const WriteQueue::Chunk* WriteQueue::conflict(const Range& range, std::uint64_t before) const {
   const Chunk* found = nullptr;
   for (const Chunks* chunks : {&in_flight_, &waiting_}) {
@@ -128,16 +129,16 @@ bool WriteQueue::must_wait(Chunks::const_iterator chunk) const {
   return std::ranges::any_of(in_flight_, is_met) || std::any_of(waiting_.begin(), chunk, is_met);
 }
 
-/// The last one may grow as long as nobody waits for it.
+/// The last chunk is held back, so that it can grow, as long as no fop waits for it.
 bool WriteQueue::is_held_back(Chunks::const_iterator chunk) const {
   if (urgent_waiters_ > 0 || std::next(chunk) != waiting_.end()) return false;
   if (in_flight_.empty() && policy_.trickles) return false;
   return chunk->op.data.size() < policy_.aggregate_size && unwritten_ < policy_.window;
 }
 
-/// While older writes fly, small ones are collected and leave together: one system call, and one
-/// wake-up of the brick, for all of them. The return of an older one ends it, or somebody who
-/// waits.
+/// While older writes are in flight, small ones are collected and sent together, with one system
+/// call and one wake-up of the brick. Collection ends when the batch is full, no write is in flight
+/// any more, or a fop waits.
 bool WriteQueue::is_collecting() const {
   constexpr std::size_t batch = 8, small_bytes = 16 << 10;
   return urgent_waiters_ == 0 && !in_flight_.empty() && waiting_.size() < batch && !waiting_.empty() &&

@@ -1,3 +1,4 @@
+// The per-file queue of performance/write-behind.
 #pragma once
 
 #include <cstdint>
@@ -19,24 +20,24 @@ struct Range {
   bool overlaps(const Range& other) const { return start < other.end && other.start < end; }
 };
 
-/// What a queue may do, the same for all queues of a graph.
+/// The settings that all queues of a graph share.
 struct Policy {
-  std::uint64_t window = 1 << 20;            ///< Bytes a file may owe before writers wait.
-  std::uint64_t aggregate_size = 128 << 10;  ///< Adjacent writes are joined up to this.
-  bool trickles = true;      ///< Small writes do not wait to be joined while nothing flies.
+  std::uint64_t window = 1 << 20;  ///< Unwritten bytes per file at which writers wait.
+  std::uint64_t aggregate_size = 128 << 10;  ///< Adjacent writes are merged up to this size.
+  bool trickles = true;  ///< A small write is sent at once if no write is in flight.
   bool keeps_order = false;  ///< No write passes another one.
 };
 
 class WriteQueue;
 
-/// How a queue reaches the world below.
+/// The interface through which a queue uses its translator.
 class Outlet {
  public:
   /// Sends a write to the bricks. Suspends.
   virtual Result<Write::Reply> write_through(Call& call, Write& op) = 0;
   /// Runs `task` on a fiber of its own.
   virtual void spawn(Task task) = 0;
-  /// A write has ended. Gives how many have, in all queues.
+  /// Counts a completed write, and returns the total over all queues.
   virtual std::uint64_t count_ended() = 0;
   /// Acknowledged data that process `pid` wrote through `fd` is discarded because of `error`.
   virtual void data_lost(Fd& fd, std::int32_t pid, const Error& error) = 0;
@@ -51,10 +52,10 @@ class Outlet {
 
 /// The writes of one file that were acknowledged and are not on the bricks yet.
 ///
-/// A write is sent when it overlaps no older one. One that failed stays, is tried again every
-/// second, and fails whatever asks for the outcome, until drain() gives it up.
-/// cost  a fiber, and no copy of more than 32 KiB, for each write that is sent; waits are linear
-///       in the number of writes of the file
+/// A write is sent when it overlaps no older one. A failed write stays in the queue and is retried
+/// every second. It fails every wait that includes it, until drain() discards it.
+/// cost  one fiber, and a copy of at most 32 KiB, for each write that is sent; waits are linear in
+///       the number of queued writes
 class WriteQueue final : public Slot {
  public:
   WriteQueue(Outlet& outlet, const Policy& policy, Inode& inode)
@@ -67,11 +68,11 @@ class WriteQueue final : public Slot {
   Inode& inode() const { return inode_; }
 
   bool empty() const { return waiting_.empty() && in_flight_.empty(); }
-  /// Nothing is under way, and nobody waits: it may go.
+  /// True if nothing is in flight and nothing waits, so that the queue may be destroyed.
   bool is_idle() const {
     return empty() && flushes_ == 0 && urgent_waiters_ == 0 && waiters_ == 0 && !was_locked;
   }
-  /// What a fop that began when `ended` writes had ended tells of the file may be old.
+  /// Whether the attributes from a fop that began at write count `ended` may be outdated.
   bool may_outdate(std::uint64_t ended) const { return !empty() || last_end_ > ended; }
   /// Bytes acknowledged and not written.
   std::uint64_t unwritten() const { return unwritten_; }
@@ -81,24 +82,24 @@ class WriteQueue final : public Slot {
   Result<Void> wait_for_room();
   /// Takes over the write, which the caller acknowledges.
   void add(const Call& call, const Write& op);
-  /// Waits until what was acknowledged so far is written where it meets `range`; a write that makes
-  /// the file longer meets everything behind the old end. Suspends.
+  /// Waits for the acknowledged writes that overlap `range`. A write that extends the file counts
+  /// from the old end of the file. Suspends.
   /// errors  that of a write in the range · canceled
   Result<Void> wait_written(const Range& range = {});
-  /// Waits until all is written, and gives up what cannot be. Suspends.
-  /// errors  that of the first write that is given up · canceled
+  /// Waits until everything is written, and discards the writes that have failed. Suspends.
+  /// errors  that of the first discarded write · canceled
   Result<Void> drain();
   bool has_failed() const { return failures_ > 0; }
-  /// The file may be shorter now.
+  /// Called after a truncation, which may have made the file shorter.
   void forget_size() { known_size_ = 0; }
 
-  /// Flushes that are on their way. The queue is not idle while there is one.
+  /// Bracket a flush or an unlock in flight. The queue is not idle while there is one.
   void flush_began() { ++flushes_; }
   void flush_ended();
-  /// Suspends until there is none.
+  /// Suspends until no flush is in flight.
   Wake wait_for_flushes();
 
-  /// Somebody took a lock on the file: closing it may give it back.
+  /// A lock was requested on the file, so closing it may release a lock.
   bool was_locked = false;
 
  private:
@@ -134,7 +135,7 @@ class WriteQueue final : public Slot {
   std::uint64_t last_end_ = 0;  // Outlet::count_ended at the end of the latest write
   std::uint64_t next_number_ = 0;
   std::uint64_t known_size_ = 0;  // the file has at least this size
-  int urgent_waiters_ = 0;            // fibers that wait for writes: nothing is held back for them
+  int urgent_waiters_ = 0;  // fibers in wait_written(); nothing is held back while there are any
   int failures_ = 0;              // chunks that has_failed()
   int flushes_ = 0;
   int waiters_ = 0;  // fibers in wait_for_room() and wait_for_flushes()

@@ -1,4 +1,4 @@
-// What an open and a granted lock make the kernel forget (docs/reference/consistency.md).
+// The invalidations that an open and a granted lock cause (docs/reference/consistency.md).
 #include <mutex>
 
 #include "xlators/mount/fuse/bridge.h"

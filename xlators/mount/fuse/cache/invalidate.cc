@@ -1,10 +1,10 @@
-// What upcalls and the limit of inodes make the kernel forget; the state dump.
+// The invalidations that upcalls and the inode limit cause, and the mount's statedump.
 #include "xlators/mount/fuse/bridge.h"
 
 namespace ashlar::fuse {
 namespace {
 
-/// Flags of a cache invalidation (`spec/wire.md` §7.2).
+/// The flags of a cache invalidation upcall, as GlusterFS defines them on the wire.
 namespace upcall {
 constexpr std::uint32_t nlink = 0x1, size = 0x8, rename = 0x80, forget = 0x100,
                         explicit_lookup = 0x1000;
@@ -34,13 +34,13 @@ void Bridge::forget_attributes() {
 
 void Bridge::trim_nodes() {
   if (options_.lru_limit == 0 || nodes_.size() <= options_.lru_limit) return;
-  // Two for each newcomer: the number goes down, and no request pays for many.
+  // Up to two evictions for each new node: the table shrinks, and no single request pays for many.
   for (int tries = 0; tries < 2; ++tries) {
     if (options_.invalidate_limit > 0 && invalidator_.pending() >= options_.invalidate_limit)
       return;
     Node* node = nodes_.oldest();
     nodes_.touch(*node);
-    // Directories stay: dropping the name of somebody's working directory breaks getcwd(2).
+    // Directories stay: dropping the name of a process's working directory breaks getcwd(2).
     const bool may_go = node->parent != 0 && node->open_handles == 0 && node->inode &&
                         !node->inode->is_dir() && !node->locks;
     if (may_go) invalidator_.entry(node->parent, node->name);

@@ -1,3 +1,4 @@
+// Sends FUSE invalidation notifications to the kernel, in batches.
 #include "xlators/mount/fuse/cache/invalidator.h"
 
 #include <linux/fuse.h>

@@ -1,3 +1,4 @@
+// Invalidation of the kernel's cached names, attributes and pages.
 #pragma once
 
 #include <cstdint>
@@ -9,8 +10,8 @@
 
 namespace ashlar::fuse {
 
-/// Tells the kernel, in the background, what its caches must drop. The kernel may wait for locks
-/// that requests to us hold, so calls that can wait are made on threads of the pool.
+/// Sends invalidations to the kernel in the background. The kernel may wait for a lock that a
+/// pending request to this mount holds, so notifications that can block run on the thread pool.
 class Invalidator {
  public:
   enum class What : std::uint8_t {
@@ -29,7 +30,7 @@ class Invalidator {
   Invalidator() = default;
 
   void start(fuse_session* session);
-  /// Drops what is due and ends. Suspends.
+  /// Discards the pending invalidations and stops. Suspends.
   void stop();
   /// Whether the kernel can end the timeout of a name without dropping it (Linux 6.2). Otherwise
   /// names of files are dropped instead, and names of directories keep their timeout.
@@ -50,7 +51,7 @@ class Invalidator {
   void entry_timeout(std::uint64_t parent, std::string name) {
     add({.node = parent, .what = What::entry_timeout, .name = std::move(name)});
   }
-  /// Invalidations that the kernel has not taken yet.
+  /// The number of invalidations that the kernel has not processed yet.
   std::size_t pending() const { return due_.size() + under_way_; }
 
  private:

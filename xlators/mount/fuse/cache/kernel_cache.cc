@@ -1,3 +1,4 @@
+// Grants, records and revokes the timeouts of the kernel's cached names and attributes.
 #include "xlators/mount/fuse/cache/kernel_cache.h"
 
 #include <algorithm>

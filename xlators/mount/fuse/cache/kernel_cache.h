@@ -1,3 +1,4 @@
+// Tracks which names and attributes the kernel may have cached.
 #pragma once
 
 #include <map>

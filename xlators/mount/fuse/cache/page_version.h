@@ -1,3 +1,4 @@
+// Decides whether the kernel may keep its cached pages of a file.
 #pragma once
 
 #include "core/fiber.h"
@@ -51,7 +52,7 @@ class PageVersion {
   bool are_pages_current() const { return are_pages_current_; }
   /// Any write after `wall_now` will change the file's times.
   bool is_stable(FileTime wall_now) const { return version_.ctime.sec + stable_after_s < wall_now.sec; }
-  /// The kernel has dropped all pages, beginning when version `number` was known and settled.
+  /// The kernel has dropped all pages, beginning when version `number` was known and stable.
   void pages_dropped(std::uint64_t number) { are_pages_current_ = number == number_; }
 
  private:

@@ -1,3 +1,4 @@
+// Pins the file or symbolic link that a thread looks up after it has received ESTALE.
 #include "xlators/mount/fuse/cache/path_retries.h"
 
 #include "xlators/mount/fuse/request.h"

@@ -1,3 +1,4 @@
+// Support for the kernel's single retry of a system call after ESTALE.
 #pragma once
 
 #include <fcntl.h>

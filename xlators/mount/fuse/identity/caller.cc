@@ -1,3 +1,4 @@
+// Sets the permission flags of a request from the credentials of its process.
 #include "xlators/mount/fuse/identity/caller.h"
 
 #include <fcntl.h>

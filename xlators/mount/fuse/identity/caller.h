@@ -1,4 +1,4 @@
-// What a mount tells the bricks about the process behind a request.
+// The credentials and permission flags that a mount sends to the bricks with a request.
 //
 // The kernel checks every request against its cached attributes, and the bricks check it again
 // against the current ones. For an ordinary process the bricks have all they need: uid, gid and

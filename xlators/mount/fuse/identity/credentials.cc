@@ -1,3 +1,4 @@
+// Reads a process's groups, capabilities and user namespace from /proc, and caches them.
 #include "xlators/mount/fuse/identity/credentials.h"
 
 #include <fcntl.h>

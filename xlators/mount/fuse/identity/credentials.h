@@ -1,3 +1,4 @@
+// The credentials of the processes that use a mount.
 #pragma once
 
 #include <cstdint>
@@ -32,7 +33,7 @@ struct Credentials {
   };
 
   /// False when /proc does not show the identity of the request: the process is gone or in another
-  /// pid namespace, or the kernel acts for somebody else, as nfsd does.
+  /// pid namespace, or the kernel acts for another user, as nfsd does.
   bool is_known = false;
   std::vector<std::uint32_t> groups;
   std::uint64_t capabilities = 0;  ///< The effective set.

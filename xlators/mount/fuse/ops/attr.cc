@@ -46,7 +46,7 @@ Result<Void> getattr(Request& request, fuse_ino_t id, fuse_file_info* info) {
   } else {
     TRY(InodePtr inode, request.inode(id));
     Stat op{.loc = Loc::of(std::move(inode))};
-    // A directory's descriptor tells no more than its inode does.
+    // A directory's descriptor would return nothing that its inode does not.
     reply = op.loc.inode->is_dir()
                 ? request.send(op)
                 : request.send(id, op, [](FdPtr fd) { return Fstat{.fd = std::move(fd)}; });
@@ -60,7 +60,8 @@ Result<Void> getattr(Request& request, fuse_ino_t id, fuse_file_info* info) {
 
 Result<Iatt> truncate(Request& request, fuse_ino_t id, std::uint64_t size, fuse_file_info* info) {
   if (!info) {
-    // Translators that split files truncate the parts through descriptors, which bricks do not check.
+    // Translators that split files truncate the parts through descriptors, for which bricks do not
+    // check permissions.
     TRY(InodePtr inode, request.inode(id));
     Access may_write{.loc = Loc::of(std::move(inode)), .mask = W_OK};
     const Result<Access::Reply> allowed = request.send(may_write);
@@ -85,7 +86,7 @@ Result<Iatt> truncate(Request& request, fuse_ino_t id, std::uint64_t size, fuse_
   return reply->poststat;
 }
 
-/// What the kernel wants set, in the protocol's terms (`spec/wire.md` §6.4).
+/// Converts the kernel's setattr request: fills `stbuf` and returns the setattr_valid bits.
 std::uint32_t wanted_of(const struct stat& attributes, int to_set, FileTime now, Iatt& stbuf) {
   std::uint32_t valid = 0;
   if (to_set & FUSE_SET_ATTR_MODE) {
@@ -130,8 +131,8 @@ Result<Void> setattr(Request& request, fuse_ino_t id, struct stat* attributes, i
   if (to_set & FUSE_SET_ATTR_SIZE) {
     TRY(result, truncate(request, id, static_cast<std::uint64_t>(attributes->st_size), info));
   }
-  // With nothing to set it is chown(-1, -1), which changes the time of the last change all the same. Or a write to a
-  // file with set-id bits, which takes these away by itself, see Request::drop_setid.
+  // An empty request is either chown(-1, -1), which must still update the ctime, or precedes a
+  // write to a file with set-ID bits, which Request::drop_setid handles.
   const Node* node = request.bridge().nodes_.find(id);
   const bool is_void_chown = to_set == 0 && node && !node->has_setid;
   if (valid != 0 || is_void_chown) {
@@ -150,7 +151,7 @@ Result<Void> setattr(Request& request, fuse_ino_t id, struct stat* attributes, i
     if (!reply) return std::unexpected(std::move(reply).error());
     result = reply->poststat;
   }
-  // Nothing that the protocol can set was asked for, or a brick that does not tell what came out.
+  // The request had nothing that the protocol can set, or the brick returned no attributes.
   if (!result.is_valid()) return getattr(request, id, info);
   request.attributes(result, id);
   return Void{};

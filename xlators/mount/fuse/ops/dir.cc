@@ -31,7 +31,7 @@ mode_t mode_of(const DirEntry& entry) {
   return entry.d_type != 0 ? static_cast<mode_t>(entry.d_type) << 12 : entry.stat.mode & S_IFMT;
 }
 
-/// Always with attributes: without them a brick reports the inode numbers of its own file system.
+/// Always uses READDIRP: with READDIR a brick reports the inode numbers of its own file system.
 Result<Listing::Batch> read_batch(Graph& graph, Call& call, const FdPtr& fd, std::uint64_t offset,
                                   std::size_t size) {
   const Nanos asked = graph.lane().now();
@@ -44,7 +44,7 @@ Result<Listing::Batch> read_batch(Graph& graph, Call& call, const FdPtr& fd, std
                         .graph = &graph};
 }
 
-/// Whether the kernel may have the rest of what was read.
+/// Whether the rest of a buffered batch is still valid for a request at `offset`.
 bool serves(const Request& request, const Listing::Batch& batch, std::uint64_t offset,
             const Gfid& directory) {
   return batch.offset == offset && (!batch.is_used_up() || batch.at_end) &&
@@ -53,7 +53,7 @@ bool serves(const Request& request, const Listing::Batch& batch, std::uint64_t o
          request.bridge().is_unchanged_since(directory, batch.asked);
 }
 
-/// Entries from `offset` on, read ahead or read now. Suspends.
+/// Returns the listing with the entries from `offset`, buffered or newly read. Suspends.
 Result<std::shared_ptr<Listing>> entries_from(Request& request, fuse_file_info* info,
                                               std::uint64_t offset, std::size_t size) {
   TRY(const FdPtr fd, request.fd(info));
@@ -66,7 +66,7 @@ Result<std::shared_ptr<Listing>> entries_from(Request& request, fuse_file_info* 
   listing->was_read.wait_until([&] { return !listing->is_reading; });
   if (listing->batch && listing->reads_ahead && offset != 0) {
     if (serves(request, *listing->batch, offset, fd->gfid())) return listing;
-    // What was read ahead was of no use, unless the kernel went elsewhere.
+    // Stop reading ahead if the batch became outdated, but not if the kernel only seeked.
     listing->reads_ahead = listing->batch->offset != offset;
   }
   if (listing->reads_ahead) size = std::max(size, Listing::bytes_min);
@@ -75,7 +75,7 @@ Result<std::shared_ptr<Listing>> entries_from(Request& request, fuse_file_info* 
   return listing;
 }
 
-/// Reads what the kernel will ask for next, while it deals with what it has.
+/// Reads the next batch in the background while the kernel processes the current one.
 void read_ahead(Request& request, const FdPtr& fd, const std::shared_ptr<Listing>& listing,
                 std::size_t size) {
   if (!listing->reads_ahead || !listing->batch->is_used_up() || listing->batch->at_end) return;
@@ -86,14 +86,14 @@ void read_ahead(Request& request, const FdPtr& fd, const std::shared_ptr<Listing
     Result<Listing::Batch> read = read_batch(*graph, call, fd, offset, size);
     listing->batch.reset();
     if (read)
-      listing->batch = std::move(*read);  // otherwise the kernel's own question finds out why
+      listing->batch = std::move(*read);  // on failure, the kernel's own request reports the error
     listing->is_reading = false;
     listing->was_read.notify_all();
   });
 }
 
-/// Gives the kernel as many entries as fit; `add` writes one into the room that is left, if it has enough, and
-/// returns what it takes.
+/// Fills a reply with as many entries as fit. `add` writes one entry if there is room, and returns
+/// the size that it needs.
 template <class Add>
 std::string take_entries(Listing::Batch& batch, std::size_t size, Add add) {
   std::string space(size, '\0');
@@ -127,7 +127,7 @@ Result<Void> readdir(Request& request, fuse_ino_t, std::size_t size, off_t offse
   return Void{};
 }
 
-/// What the kernel learns of one entry with READDIRPLUS. Nodeid 0: the name only.
+/// Returns the READDIRPLUS data of one entry. A nodeid of 0 gives the kernel only the name.
 fuse_entry_param plus_of(Request& request, fuse_ino_t directory, const DirEntry& entry,
                          Nanos asked) {
   if (!is_dot(entry.name) && entry.stat.is_valid() &&

@@ -11,7 +11,7 @@ namespace ashlar::fuse {
 namespace {
 
 constexpr std::string_view aux_dir_name = ".gfid";
-/// Of the directory in which --aux-gfid-mount shows objects by gfid (`spec/wire.md` §5.1).
+/// The gfid of the virtual directory in which --aux-gfid-mount shows objects by gfid.
 constexpr Gfid aux_dir_gfid = Gfid::reserved(0x0d);
 
 Result<Void> lookup_aux_dir(Request& request) {
@@ -57,7 +57,7 @@ Result<Void> lookup(Request& request, fuse_ino_t parent, const char* name) {
   return Void{};
 }
 
-// Forgets come without a reply and in great numbers; they need no graph.
+// Forget requests are frequent, have no reply and need no graph, so they bypass Request.
 void forget(fuse_req_t raw, fuse_ino_t id, std::uint64_t nlookup) {
   static_cast<Bridge*>(fuse_req_userdata(raw))->nodes_.forget(id, nlookup);
   fuse_reply_none(raw);
@@ -157,13 +157,13 @@ Result<Void> rmdir(Request& request, fuse_ino_t parent, const char* name) {
   return Void{};
 }
 
-/// Keeps the place of a node that moved, for later invalidations by name.
+/// Records the new name of a renamed node, for later invalidations by name.
 void record_rename(Bridge& bridge, const Iatt& stat, fuse_ino_t parent, std::string_view name) {
   if (Node* node = stat.gfid.is_null() ? nullptr : bridge.nodes_.find(stat.gfid))
     bridge.nodes_.place(*node, parent, name);
 }
 
-/// What has the name, or nothing.
+/// Returns the attributes of the object with this name, or nothing if the name does not exist.
 Result<std::optional<Iatt>> object_at(Request& request, const Loc& loc) {
   Lookup op{.loc = loc};
   Result<Lookup::Reply> found = request.send(op);
@@ -172,9 +172,11 @@ Result<std::optional<Iatt>> object_at(Request& request, const Loc& loc) {
   return std::unexpected(std::move(found).error());
 }
 
-/// The protocol's RENAME replaces what has the new name. A link does not, whoever else wants the name at
-/// the same time; the old name goes after it. What cannot have links is a directory: it replaces at most
-/// an empty one that was made after we looked. Costs 3 calls; few programs ask for it.
+/// Implements RENAME_NOREPLACE. The protocol's RENAME always replaces the target, but LINK fails
+/// atomically if the name exists, so this links the new name and then unlinks the old one. A
+/// directory cannot be linked: it is renamed after a check, and can replace only an empty directory
+/// that was created since.
+/// cost  3 fops; few programs use the flag
 Result<Iatt> rename_to_free_name(Request& request, Loc from, Loc to) {
   TRY(const std::optional<Iatt> source, object_at(request, from));
   if (!source) return fail(Errno::noent);
@@ -192,7 +194,7 @@ Result<Iatt> rename_to_free_name(Request& request, Loc from, Loc to) {
   TRY(Link::Reply linked, request.send(link));
   Unlink op{.loc = std::move(from)};
   Result<Unlink::Reply> unlinked = request.send(op);
-  // Somebody else may have taken the old name away meanwhile: it is gone, as it should be.
+  // If another client has removed the old name meanwhile, the result is the same.
   if (unlinked || unlinked.error() == Errno::noent) return linked.stat;
   Unlink undo{.loc = std::move(to)};
   if (Result<Unlink::Reply> undone = request.send(undo); !undone)
@@ -201,7 +203,7 @@ Result<Iatt> rename_to_free_name(Request& request, Loc from, Loc to) {
   return std::unexpected(std::move(unlinked).error());
 }
 
-// EXCHANGE and WHITEOUT cannot be had: the protocol's RENAME has no flags.
+// RENAME_EXCHANGE and RENAME_WHITEOUT are refused, because the protocol's RENAME has no flags.
 Result<Void> rename(Request& request, fuse_ino_t parent, const char* name, fuse_ino_t new_parent,
                     const char* new_name, unsigned flags) {
   if ((flags & ~RENAME_NOREPLACE) != 0) return fail(Errno::inval);

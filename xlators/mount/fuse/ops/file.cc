@@ -33,7 +33,7 @@ Result<Void> flush_if_closed(Request& request, const fuse_file_info& info) {
   return Void{};
 }
 
-/// The data is the part of the request that was read from the kernel; nothing is copied.
+/// The payload refers to the buffer into which the request was read, so the data is not copied.
 Result<Void> write(Request& request, fuse_ino_t id, const IoBuf& received, const char* data,
                    std::size_t size, off_t offset, fuse_file_info* info) {
   if (info->lock_owner != 0) request.set_lock_owner(info->lock_owner);
@@ -69,7 +69,7 @@ Result<Void> flush(Request& request, fuse_ino_t id, fuse_file_info* info) {
   request.bridge().find_handle(info->fh)->was_flushed = true;
   Node* node = request.bridge().nodes_.find(id);
   const bool has_locks = node && node->locks && node->locks->has_owner(request.call().lk_owner);
-  // Flush reports late write errors and gives locks back; a file that was only read has neither.
+  // A flush reports write errors and releases locks. An unlocked read-only file has neither.
   if ((fd->flags() & O_ACCMODE) == O_RDONLY && !has_locks) {
     request.done();
     return Void{};
@@ -107,7 +107,7 @@ Result<Void> release(Request& request, fuse_ino_t id, fuse_file_info* info) {
     if (auto fd = request.fd(info)) {
       Lk op{.fd = *std::move(fd), .cmd = LockCmd::setlk};
       op.flock = {.type = Flock::unlock, .lk_owner = owner};
-      // Nobody is there to hear of a failure; the brick drops the lock with the fd at the latest.
+      // The kernel ignores the result, and the brick drops the lock with the fd in any case.
       (void)request.send(op);
     }
   }

@@ -1,3 +1,4 @@
+// The read-ahead buffer of an open directory.
 #pragma once
 
 #include <memory>
@@ -8,20 +9,20 @@
 
 namespace ashlar::fuse {
 
-/// What the kernel will ask next of an open directory, read before it asks.
+/// Entries that were read before the kernel asked for them.
 ///
-/// It asks one time after the other, kernels before 6.17 for a page each, and once more to hear that there is no more.
-/// Readers that are slow, or change what they list, get only what they ask for.
+/// The kernel sends its requests one at a time, for one page each before Linux 6.17, and a last one
+/// to find the end. Read-ahead is switched off for a reader that is slow or changes the directory.
 struct Listing {
-  /// How old entries may get here. The kernel believes them for attribute-timeout from then on.
+  /// The longest time that entries are buffered. The kernel's attribute-timeout adds to it.
   static constexpr Nanos age_max = std::chrono::milliseconds(100);
   static constexpr std::size_t bytes_min = 32 << 10;
 
   struct Batch {
     std::vector<DirEntry> entries;
-    std::size_t next = 0;      ///< The first that the kernel does not have.
-    std::uint64_t offset = 0;  ///< Where the kernel is then.
-    bool at_end = false;       ///< Nothing follows the last one.
+    std::size_t next = 0;  ///< The first entry that the kernel has not received.
+    std::uint64_t offset = 0;  ///< The directory offset at which the kernel continues.
+    bool at_end = false;  ///< The batch ends the directory.
     Nanos asked{0};
     const Graph* graph = nullptr;
 

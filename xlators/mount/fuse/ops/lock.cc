@@ -1,4 +1,4 @@
-// Posix locks and flock(2), both as LK on the brick.
+// POSIX locks and flock(2). Both are sent to the bricks as LK.
 #include <fcntl.h>
 #include <sys/file.h>
 
@@ -8,8 +8,8 @@
 namespace ashlar::fuse {
 namespace {
 
-/// A blocking LK that is under way on a fiber of its own. When its request gives up waiting, it
-/// stays, and gives the lock back should it still be granted.
+/// A blocking LK in flight on its own fiber. If the FUSE request stops waiting, the fiber
+/// continues, and releases the lock if it is granted later.
 struct BlockedLock {
   Graph& graph;
   Call call;
@@ -36,7 +36,7 @@ void record_lock(Request& request, fuse_ino_t id, const fuse_file_info& info, co
 void release_lock(BlockedLock& blocked) {
   Lk op{.fd = blocked.fd, .cmd = LockCmd::setlk, .flock = blocked.flock};
   op.flock.type = Flock::unlock;
-  // There is nobody to tell; a brick that cannot be reached drops the lock with the connection.
+  // No caller is waiting for the result. An unreachable brick drops the lock with the connection.
   (void)blocked.graph.top().fop(blocked.call, op);
 }
 
@@ -48,8 +48,8 @@ void run_blocked(BlockedLock& blocked) {
   blocked.changed.notify_all();
 }
 
-/// Asks the brick to end the blocked request with EINTR (`spec/brick.md`, locks); where no brick
-/// understands, the caller goes without it. Suspends.
+/// Asks the brick, through a virtual xattr, to fail the blocked LK with EINTR. If no brick supports
+/// that, the LK is abandoned. Suspends.
 void withdraw(const std::shared_ptr<BlockedLock>& blocked) {
   Fgetxattr op{.fd = blocked->fd,
                .name_ = fmt::format("glusterfs.intrlk.tposix.kblocked.{},{}-{}", SEEK_SET,
@@ -72,7 +72,7 @@ void on_interrupt(fuse_req_t, void* data) {
   interrupt.request.spawn_background([blocked = interrupt.blocked] { withdraw(blocked); });
 }
 
-/// Waits for the lock, over graph switches. Suspends, for as long as it takes.
+/// Waits for the lock without a time limit, and repeats the request after a graph switch. Suspends.
 Result<Void> wait_for_lock(Request& request, const fuse_file_info& info, const Flock& lock) {
   for (;;) {
     TRY(FdPtr fd, request.fd(&info));

@@ -8,7 +8,7 @@
 namespace ashlar::fuse {
 namespace {
 
-// ZEROFILL has no flag for it: the range is cut at the end of the file.
+// ZEROFILL has no KEEP_SIZE flag, so the range is clipped to the end of the file.
 Result<std::uint64_t> clip_to_file(Request& request, const FdPtr& fd, std::uint64_t offset,
                                    std::uint64_t size) {
   Fstat op{.fd = fd};
@@ -55,7 +55,7 @@ Result<Void> fallocate(Request& request, fuse_ino_t id, int mode, off_t offset, 
 
 Result<Void> lseek(Request& request, fuse_ino_t, off_t offset, int whence, fuse_file_info* info) {
   if (whence != SEEK_DATA && whence != SEEK_HOLE) return fail(Errno::inval);
-  if (offset < 0) return fail(Errno::nxio);  // as local file systems say
+  if (offset < 0) return fail(Errno::nxio);  // as on local file systems
   TRY(FdPtr fd, request.fd(info));
   Seek op{.fd = std::move(fd),
           .offset = static_cast<std::uint64_t>(offset),
@@ -68,8 +68,9 @@ Result<Void> lseek(Request& request, fuse_ino_t, off_t offset, int whence, fuse_
 Result<Void> copy_file_range(Request& request, fuse_ino_t, off_t off_in, fuse_file_info* info_in,
                              fuse_ino_t id_out, off_t off_out, fuse_file_info* info_out,
                              std::size_t size, int flags) {
+  // The protocol's size has 32 bits, and a short copy is legal.
   constexpr std::size_t size_max = 1
-                                   << 30;  // the protocol's size has 32 bits; a short copy is fine
+                                   << 30;
   TRY(FdPtr from, request.fd(info_in));
   TRY(FdPtr to, request.fd(info_out));
   TRY_VOID(request.drop_setid(id_out));
@@ -81,7 +82,7 @@ Result<Void> copy_file_range(Request& request, fuse_ino_t, off_t off_in, fuse_fi
                    .flag = static_cast<std::uint32_t>(flags)};
   auto reply = request.send(op);
   if (!reply) {
-    // With EOPNOTSUPP the kernel copies by itself, and asks again for the next file.
+    // After EOPNOTSUPP the kernel copies the data itself, but still asks again for the next file.
     return fail(reply.error() == Errno::nosys ? Errno::opnotsupp : reply.error().code);
   }
   request.with([&](fuse_req_t raw) { fuse_reply_write(raw, reply->copied); });

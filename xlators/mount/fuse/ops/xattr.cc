@@ -9,7 +9,7 @@ namespace {
 
 constexpr std::size_t value_bytes_max = 64 * 1024;
 
-/// The size of a value or list when the caller asks for it (`size` 0), else the bytes.
+/// Replies with the size of a value or list if `size` is 0, and otherwise with its bytes.
 Result<Void> reply_sized(Request& request, std::string_view bytes, std::size_t size) {
   if (size == 0) {
     request.with([&](fuse_req_t raw) { fuse_reply_xattr(raw, bytes.size()); });
@@ -20,7 +20,7 @@ Result<Void> reply_sized(Request& request, std::string_view bytes, std::size_t s
   return Void{};
 }
 
-/// An Error when the mount does not serve attributes of this name.
+/// Fails if the mount's options exclude xattrs of this name.
 Result<Void> allowed(const MountOptions& options, std::string_view name, Errno refusal) {
   if (name.starts_with("system.") && (!options.acl || !front::is_acl_name(name)))
     return fail(Errno::opnotsupp);
@@ -53,7 +53,7 @@ Result<Getxattr::Reply> read_xattrs(Request& request, fuse_ino_t id, InodePtr in
 
 Result<Void> getxattr(Request& request, fuse_ino_t id, const char* raw_name, std::size_t size) {
   const std::string_view name = raw_name;
-  // The kernel asks for security.capability before the first write after it has learned attributes.
+  // The kernel asks for security.capability before the first write after it has fetched attributes.
   TRY_VOID(allowed(request.options(), name, Errno::nodata));
   TRY(InodePtr inode, request.inode(id));
   if (name == "glusterfs.gfid") {

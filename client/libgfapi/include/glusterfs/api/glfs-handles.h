@@ -1,4 +1,4 @@
-/* libgfapi: files by handle, for file servers that do not work with paths, and news of changes by others. */
+/* libgfapi: access by handle, for file servers that do not use paths, and upcalls. */
 #ifndef ASHLAR_GLFS_HANDLES_H
 #define ASHLAR_GLFS_HANDLES_H
 
@@ -19,12 +19,13 @@ __BEGIN_DECLS
 #define GFAPI_SET_ATTR_ATIME 0x10
 #define GFAPI_SET_ATTR_MTIME 0x20
 
-/* A file system object, whatever its names are. Each one that a function returns is given back with glfs_h_close. */
+/* A handle of a file system object, independent of its names. Release each handle that a
+ * function returns with glfs_h_close. */
 typedef struct glfs_object glfs_object_t;
 
-/* --- Objects -------------------------------------------------------------------------------------------- */
+/* --- Objects --------------------------------------------------------------------------------- */
 
-/* `parent` NULL: the path begins at the root. `stat` may be NULL in all of these. */
+/* If `parent` is NULL, the path begins at the root. `stat` may be NULL in all of these. */
 glfs_object_t* glfs_h_lookupat(glfs_t* fs, glfs_object_t* parent, const char* path,
                                struct stat* stat, int follow) __THROW;
 glfs_object_t* glfs_h_creat(glfs_t* fs, glfs_object_t* parent, const char* path, int flags,
@@ -37,7 +38,7 @@ glfs_object_t* glfs_h_mknod(glfs_t* fs, glfs_object_t* parent, const char* path,
                             dev_t dev, struct stat* sb) __THROW;
 glfs_object_t* glfs_h_symlink(glfs_t* fs, glfs_object_t* parent, const char* name, const char* data,
                               struct stat* stat) __THROW;
-/* A file, or an empty directory. */
+/* Removes a file or an empty directory. */
 int glfs_h_unlink(glfs_t* fs, glfs_object_t* parent, const char* path) __THROW;
 int glfs_h_link(glfs_t* fs, glfs_object_t* linktgt, glfs_object_t* parent,
                 const char* name) __THROW;
@@ -46,7 +47,7 @@ int glfs_h_rename(glfs_t* fs, glfs_object_t* olddir, const char* oldname, glfs_o
 int glfs_h_close(glfs_object_t* object) __THROW;
 glfs_object_t* glfs_object_copy(glfs_object_t* src) __THROW;
 
-/* The 16 bytes that are the object's for ever, on all clients. */
+/* Copies the object's gfid: 16 bytes that never change and are the same on all clients. */
 ssize_t glfs_h_extract_handle(glfs_object_t* object, unsigned char* handle, int len) __THROW;
 glfs_object_t* glfs_h_create_from_handle(glfs_t* fs, unsigned char* handle, int len,
                                          struct stat* stat) __THROW;
@@ -58,7 +59,7 @@ int glfs_h_truncate(glfs_t* fs, glfs_object_t* object, off_t offset) __THROW;
 int glfs_h_access(glfs_t* fs, glfs_object_t* object, int mask) __THROW;
 int glfs_h_statfs(glfs_t* fs, glfs_object_t* object, struct statvfs* stat) __THROW;
 int glfs_h_readlink(glfs_t* fs, glfs_object_t* object, char* buf, size_t bufsiz) __THROW;
-/* `name` NULL: the names. */
+/* If `name` is NULL, lists the names of the xattrs. */
 int glfs_h_getxattrs(glfs_t* fs, glfs_object_t* object, const char* name, void* value,
                      size_t size) __THROW;
 int glfs_h_setxattrs(glfs_t* fs, glfs_object_t* object, const char* name, const void* value,
@@ -70,30 +71,31 @@ int glfs_h_acl_set(glfs_t* fs, glfs_object_t* object, const acl_type_t type,
 
 glfs_fd_t* glfs_h_open(glfs_t* fs, glfs_object_t* object, int flags) __THROW;
 glfs_fd_t* glfs_h_opendir(glfs_t* fs, glfs_object_t* object) __THROW;
-/* Without opening. */
+/* Read and write without opening the file. */
 ssize_t glfs_h_anonymous_read(glfs_t* fs, glfs_object_t* object, const void* buf, size_t count,
                               off_t offset) __THROW;
 size_t glfs_h_anonymous_write(glfs_t* fs, glfs_object_t* object, const void* buf, size_t count,
                               off_t offset) __THROW;
 int glfs_h_lease(glfs_t* fs, glfs_object_t* object, glfs_lease_t* lease) __THROW;
 
-/* --- Directories with attributes and objects ------------------------------------------------------------ */
+/* --- Directories with attributes and objects ------------------------------------------------- */
 
 #define GFAPI_XREADDIRP_NULL 0x0
 #define GFAPI_XREADDIRP_STAT 0x1
 #define GFAPI_XREADDIRP_HANDLE 0x2
 
-/* What came with an entry, for glfs_free. */
+/* The attributes and the handle of an entry. Release it with glfs_free. */
 typedef struct glfs_xreaddirp_stat glfs_xreaddirp_stat_t;
 
-/* The flags (GFAPI_XREADDIRP_...) that were satisfied; at the end of the directory 0, and *res is NULL. */
+/* Returns the flags (GFAPI_XREADDIRP_...) that were satisfied. At the end of the directory,
+ * returns 0 and sets *res to NULL. */
 int glfs_xreaddirplus_r(glfs_fd_t* fd, uint32_t flags, glfs_xreaddirp_stat_t** xstat,
                         struct dirent* ext, struct dirent** res) __THROW;
-/* These live as long as `xstat`; glfs_object_copy keeps an object. */
+/* The results are valid as long as `xstat`. Use glfs_object_copy to keep a handle. */
 struct stat* glfs_xreaddirplus_get_stat(glfs_xreaddirp_stat_t* xstat) __THROW;
 glfs_object_t* glfs_xreaddirplus_get_object(glfs_xreaddirp_stat_t* xstat) __THROW;
 
-/* --- News of changes by others -------------------------------------------------------------------------- */
+/* --- Upcalls: changes by other clients ------------------------------------------------------- */
 
 typedef struct glfs_upcall glfs_upcall_t;
 typedef struct glfs_upcall_inode glfs_upcall_inode_t;
@@ -105,7 +107,7 @@ typedef enum glfs_upcall_reason {
   GLFS_UPCALL_RECALL_LEASE = 2
 } glfs_upcall_reason_t;
 
-/* What changed of an inode. */
+/* The flags that say what has changed in an inode. */
 #define GFAPI_UP_NLINK 0x1
 #define GFAPI_UP_MODE 0x2
 #define GFAPI_UP_OWN 0x4
@@ -117,24 +119,24 @@ typedef enum glfs_upcall_reason {
 #define GFAPI_UP_FORGET 0x100
 #define GFAPI_UP_PARENT_TIMES 0x200
 
-/* What to register for. */
+/* The events for glfs_upcall_register. */
 #define GLFS_EVENT_INODE_INVALIDATE 0x1u
 #define GLFS_EVENT_RECALL_LEASE 0x2u
 #define GLFS_EVENT_ANY 0xffffffffu
 
-/* Takes the upcall over: glfs_free it. */
+/* The callback owns the upcall and must release it with glfs_free. */
 typedef void (*glfs_upcall_cbk)(glfs_upcall_t* up_arg, void* data);
 
-/* The events that are heard from now on. One callback for each instance: the last one. */
+/* Add or remove events. An instance has one callback: the one registered last. */
 int glfs_upcall_register(glfs_t* fs, uint32_t event_list, glfs_upcall_cbk cbk, void* data) __THROW;
 int glfs_upcall_unregister(glfs_t* fs, uint32_t event_list) __THROW;
-/* For those without a callback: *up_arg is NULL when there is no news. */
+/* For programs without a callback. Sets *up_arg to NULL if no upcall is queued. */
 int glfs_h_poll_upcall(glfs_t* fs, glfs_upcall_t** up_arg) __THROW;
 
 glfs_t* glfs_upcall_get_fs(glfs_upcall_t* arg) __THROW;
 glfs_upcall_reason_t glfs_upcall_get_reason(glfs_upcall_t* arg) __THROW;
-/* A glfs_upcall_inode_t or a glfs_upcall_lease_t, by the reason; lives as long as `arg`, and so does what the
- * following functions return. */
+/* Returns a glfs_upcall_inode_t or a glfs_upcall_lease_t, depending on the reason. It is valid
+ * as long as `arg`, and so are the results of the following functions. */
 void* glfs_upcall_get_event(glfs_upcall_t* arg) __THROW;
 
 glfs_object_t* glfs_upcall_inode_get_object(glfs_upcall_inode_t* arg) __THROW;

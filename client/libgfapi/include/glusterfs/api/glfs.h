@@ -1,8 +1,8 @@
-/* libgfapi: a volume as a library, without a mount.
+/* libgfapi: access to a volume from a program, without a mount.
  *
- * Link with -lgfapi (pkg-config glusterfs-api). Paths are those of the volume; a relative one begins at the
- * instance's working directory. Functions that fail return -1 or NULL and set errno. All functions may be
- * called from any thread, also from callbacks.
+ * Link with -lgfapi (pkg-config glusterfs-api). Paths are those of the volume; a relative path
+ * begins at the instance's working directory. Functions that fail return -1 or NULL and set errno.
+ * All functions may be called from any thread, and all but glfs_fini from callbacks.
  */
 #ifndef ASHLAR_GLFS_H
 #define ASHLAR_GLFS_H
@@ -23,7 +23,7 @@
 
 __BEGIN_DECLS
 
-/* --- Types ---------------------------------------------------------------------------------------------- */
+/* --- Types ----------------------------------------------------------------------------------- */
 
 typedef struct glfs glfs_t;       /* a volume */
 typedef struct glfs_fd glfs_fd_t; /* an open file or directory */
@@ -67,8 +67,9 @@ struct glfs_stat {
   mode_t glfs_st_mode;
 };
 
-/* Ends an asynchronous call: `ret` as the synchronous form returns it, errno set when it is -1. Attributes from
- * before and after are NULL when they are not known, and live until the callback returns. */
+/* Completes an asynchronous call. `ret` is what the synchronous form returns, and errno is set
+ * if it is -1. `prestat` and `poststat` are NULL if unknown, and are valid until the callback
+ * returns. */
 typedef void (*glfs_io_cbk)(glfs_fd_t* fd, ssize_t ret, struct glfs_stat* prestat,
                             struct glfs_stat* poststat, void* data);
 
@@ -96,18 +97,18 @@ typedef struct glfs_lease {
   unsigned int lease_flags;
 } glfs_lease_t;
 
-/* The volume wants a lease back. */
+/* The type of glfs_lease's callback, which is never called: recalls arrive as upcalls. */
 typedef void (*glfs_recall_cbk)(glfs_lease_t lease, void* data);
 
 #define GLFS_SYSRQ_HELP 'h'
 #define GLFS_SYSRQ_STATEDUMP 's'
 
-/* --- A volume ------------------------------------------------------------------------------------------- */
+/* --- A volume -------------------------------------------------------------------------------- */
 
-/* Makes an instance for the volume; nothing is connected yet. */
+/* Creates an instance for the volume. It does not connect yet. */
 glfs_t* glfs_new(const char* volname) __THROW;
-/* Where its description comes from: a file, or one of these servers, tried in turn. `transport` is "tcp" or "unix"
- * (then `host` is a socket's path); port 0 is 24007. */
+/* Set the source of the volfile: a file, or servers that are tried in turn. `transport` is "tcp"
+ * or "unix" (then `host` is the path of a socket); port 0 means 24007. */
 int glfs_set_volfile(glfs_t* fs, const char* volfile) __THROW;
 int glfs_set_volfile_server(glfs_t* fs, const char* transport, const char* host, int port) __THROW;
 int glfs_unset_volfile_server(glfs_t* fs, const char* transport, const char* host,
@@ -115,29 +116,29 @@ int glfs_unset_volfile_server(glfs_t* fs, const char* transport, const char* hos
 /* Sets an option of all translators whose name matches the shell pattern. */
 int glfs_set_xlator_option(glfs_t* fs, const char* xlator, const char* key,
                            const char* value) __THROW;
-/* The process's log: a file, "-" for standard error, NULL for the usual place; level 0 (nothing) to 9 (trace), -1
- * leaves it. */
+/* Sets the log of the whole process: a file, "-" for standard error, or NULL for the default
+ * file. Levels range from 0 (nothing) to 9 (trace); -1 keeps the current level. */
 int glfs_set_logging(glfs_t* fs, const char* logfile, int loglevel) __THROW;
 /* Connects; the volume is usable when this returns 0. */
 int glfs_init(glfs_t* fs) __THROW;
-/* Ends everything that is open on the instance, and the instance. */
+/* Closes all files of the instance, and destroys it. */
 int glfs_fini(glfs_t* fs) __THROW;
 
 ssize_t glfs_get_volfile(glfs_t* fs, void* buf, size_t len) __THROW;
 int glfs_get_volumeid(glfs_t* fs, char* volid, size_t size) __THROW;
 glfs_t* glfs_from_glfd(glfs_fd_t* fd) __THROW;
-/* Releases what functions of this library have allocated. */
+/* Releases memory that a function of this library has allocated. */
 void glfs_free(void* ptr) __THROW;
 int glfs_sysrq(glfs_t* fs, char sysrq) __THROW;
 int glfs_set_statedump_path(glfs_t* fs, const char* path) __THROW;
 
-/* Who the calling thread is to the volume, instead of the process. */
+/* Override the credentials, and set the lease id, for later calls of the calling thread. */
 int glfs_setfsuid(uid_t fsuid) __THROW;
 int glfs_setfsgid(gid_t fsgid) __THROW;
 int glfs_setfsgroups(size_t size, const gid_t* list) __THROW;
 int glfs_setfsleaseid(glfs_leaseid_t leaseid) __THROW;
 
-/* --- Open files ----------------------------------------------------------------------------------------- */
+/* --- Open files ------------------------------------------------------------------------------ */
 
 glfs_fd_t* glfs_open(glfs_t* fs, const char* path, int flags) __THROW;
 glfs_fd_t* glfs_creat(glfs_t* fs, const char* path, int flags, mode_t mode) __THROW;
@@ -169,8 +170,9 @@ int glfs_fallocate(glfs_fd_t* fd, int keep_size, off_t offset, size_t len) __THR
 int glfs_discard(glfs_fd_t* fd, off_t offset, size_t len) __THROW;
 int glfs_zerofill(glfs_fd_t* fd, off_t offset, off_t len) __THROW;
 
-/* Asynchronous forms: 0 means that exactly one callback follows, on a thread of the library. What is written is
- * copied before they return; what is read must have its place until the callback. */
+/* Asynchronous forms. If one returns 0, exactly one callback follows, on a thread of the library
+ * or inside the call. Data to write is copied before the call returns. A read's buffers must
+ * stay valid until the callback. */
 int glfs_read_async(glfs_fd_t* fd, void* buf, size_t count, int flags, glfs_io_cbk fn,
                     void* data) __THROW;
 int glfs_write_async(glfs_fd_t* fd, const void* buf, size_t count, int flags, glfs_io_cbk fn,
@@ -193,7 +195,7 @@ int glfs_ftruncate_async(glfs_fd_t* fd, off_t length, glfs_io_cbk fn, void* data
 int glfs_discard_async(glfs_fd_t* fd, off_t length, size_t len, glfs_io_cbk fn, void* data) __THROW;
 int glfs_zerofill_async(glfs_fd_t* fd, off_t length, off_t len, glfs_io_cbk fn, void* data) __THROW;
 
-/* --- Names and attributes ------------------------------------------------------------------------------- */
+/* --- Names and attributes -------------------------------------------------------------------- */
 
 int glfs_stat(glfs_t* fs, const char* path, struct stat* buf) __THROW;
 int glfs_lstat(glfs_t* fs, const char* path, struct stat* buf) __THROW;
@@ -208,14 +210,14 @@ int glfs_fchown(glfs_fd_t* fd, uid_t uid, gid_t gid) __THROW;
 int glfs_utimens(glfs_t* fs, const char* path, const struct timespec times[2]) __THROW;
 int glfs_lutimens(glfs_t* fs, const char* path, const struct timespec times[2]) __THROW;
 int glfs_futimens(glfs_fd_t* fd, const struct timespec times[2]) __THROW;
-/* Sets what the mask names: mode, uid, gid, size, atime, mtime. */
+/* Set the attributes that the mask selects: mode, uid, gid, size, atime and mtime. */
 int glfs_setattr(glfs_t* fs, const char* path, struct glfs_stat* stat, int follow) __THROW;
 int glfs_fsetattr(glfs_fd_t* fd, struct glfs_stat* stat) __THROW;
 
 int glfs_symlink(glfs_t* fs, const char* oldpath, const char* newpath) __THROW;
-/* The text without a terminating zero; its length. */
+/* Returns the length of the link's target, which is copied without a terminating NUL. */
 ssize_t glfs_readlink(glfs_t* fs, const char* path, char* buf, size_t bufsiz) __THROW;
-/* No umask is applied by these two, nor by glfs_creat. */
+/* These two functions and glfs_creat do not apply the umask. */
 int glfs_mknod(glfs_t* fs, const char* path, mode_t mode, dev_t dev) __THROW;
 int glfs_mkdir(glfs_t* fs, const char* path, mode_t mode) __THROW;
 int glfs_unlink(glfs_t* fs, const char* path) __THROW;
@@ -226,7 +228,8 @@ int glfs_link(glfs_t* fs, const char* oldpath, const char* newpath) __THROW;
 char* glfs_getcwd(glfs_t* fs, char* buf, size_t size) __THROW;
 int glfs_chdir(glfs_t* fs, const char* path) __THROW;
 int glfs_fchdir(glfs_fd_t* fd) __THROW;
-/* `resolved_path` has PATH_MAX + 1 bytes, or is NULL: then the result is for glfs_free. */
+/* `resolved_path` must have PATH_MAX + 1 bytes. If it is NULL, release the result with
+ * glfs_free. */
 char* glfs_realpath(glfs_t* fs, const char* path, char* resolved_path) __THROW;
 
 ssize_t glfs_getxattr(glfs_t* fs, const char* path, const char* name, void* value,
@@ -247,11 +250,11 @@ int glfs_removexattr(glfs_t* fs, const char* path, const char* name) __THROW;
 int glfs_lremovexattr(glfs_t* fs, const char* path, const char* name) __THROW;
 int glfs_fremovexattr(glfs_fd_t* fd, const char* name) __THROW;
 
-/* --- Directories ---------------------------------------------------------------------------------------- */
+/* --- Directories ----------------------------------------------------------------------------- */
 
 glfs_fd_t* glfs_opendir(glfs_t* fs, const char* path) __THROW;
 int glfs_closedir(glfs_fd_t* fd) __THROW;
-/* The entry lives until the next call with this fd. */
+/* The entry is valid until the next call with this fd. */
 struct dirent* glfs_readdir(glfs_fd_t* fd) __THROW;
 struct dirent* glfs_readdirplus(glfs_fd_t* fd, struct stat* stat) __THROW;
 int glfs_readdir_r(glfs_fd_t* fd, struct dirent* dirent, struct dirent** result) __THROW;
@@ -260,10 +263,10 @@ int glfs_readdirplus_r(glfs_fd_t* fd, struct stat* stat, struct dirent* dirent,
 long glfs_telldir(glfs_fd_t* fd) __THROW;
 void glfs_seekdir(glfs_fd_t* fd, long offset) __THROW;
 
-/* --- Locks and leases ----------------------------------------------------------------------------------- */
+/* --- Locks and leases ------------------------------------------------------------------------ */
 
-/* As fcntl(2): F_GETLK, F_SETLK, F_SETLKW. All files of an instance have one owner, but those that have been given
- * one of their own (1 to GFAPI_MAX_LOCK_OWNER_LEN bytes). */
+/* As fcntl(2) with F_GETLK, F_SETLK and F_SETLKW. All files of an instance share one lock owner,
+ * unless glfs_fd_set_lkowner gives a file its own (1 to GFAPI_MAX_LOCK_OWNER_LEN bytes). */
 int glfs_posix_lock(glfs_fd_t* fd, int cmd, struct flock* flock) __THROW;
 int glfs_file_lock(glfs_fd_t* fd, int cmd, struct flock* flock, glfs_lock_mode_t lk_mode) __THROW;
 int glfs_fd_set_lkowner(glfs_fd_t* fd, void* data, int len) __THROW;
