@@ -88,7 +88,8 @@ class VolfileSource::Callbacks final : public Program {
       ConnectionPtr connection = source_.client_->connection();
       if (!connection) return;
       if (Result<Void> got = source_.fetch(*connection); !got)
-        source_.log_.warning("the changed volfile did not come: {}", describe(got.error()));
+        source_.log_.warning("cannot fetch the changed volfile of {}: {}",
+                             source_.arguments_.volfile_id, describe(got.error()));
     });
   }
 
@@ -98,7 +99,7 @@ class VolfileSource::Callbacks final : public Program {
     XdrReader in(call.arguments());
     const auto asked = xdr::read<msg::StatedumpBody>(in);
     if (!asked)
-      return source_.log_.warning("a request for a statedump is not understood: {}",
+      return source_.log_.warning("cannot decode a statedump request from glusterd: {}",
                                   describe(asked.error()));
     if (asked->pid != static_cast<std::uint32_t>(::getpid()) || !source_.dump_wanted_) return;
     source_.nursery_.spawn([this] { source_.dump_wanted_(); });
@@ -198,8 +199,10 @@ Result<Void> VolfileSource::check_volume_id(Connection& connection) {
     else if (!connection.is_open() || id.error() == Errno::timedout)
       return std::unexpected(id.error());
     else
-      log_.warning("a new volume of the same name will not be told from this one: {}",
-                   describe(id.error()));
+      log_.warning(
+          "cannot get the id of volume {}, so a new volume of the same name will not be detected: "
+          "{}",
+          arguments_.volfile_id, describe(id.error()));
     return Void{};
   }
   TRY(const Gfid id, ask_volume_id(connection));
@@ -232,8 +235,9 @@ Result<Gfid> VolfileSource::ask_volume_id(Connection& connection) {
   const std::optional<Gfid> id = Gfid::parse(reply.dict.dict.get_text("volume_id").value_or(""));
   if (reply.op_ret < 0 || !id) {
     const bool has_reason = reply.op_ret < 0 && reply.op_errno > 0;
-    return fail(has_reason ? static_cast<Errno>(reply.op_errno) : Errno::noent, "glusterd",
-                fmt::format("told no id of volume {}: {}", arguments_.volfile_id, reply.op_errstr));
+    return fail(
+        has_reason ? static_cast<Errno>(reply.op_errno) : Errno::noent, "glusterd",
+        fmt::format("returned no id for volume {}: {}", arguments_.volfile_id, reply.op_errstr));
   }
   return *id;
 }
@@ -252,7 +256,7 @@ Result<Void> VolfileSource::register_ports(Connection& connection) {
                                                          request, lane_.now() + answer_wait));
     if (reply.op_ret < 0)
       return fail(static_cast<Errno>(reply.op_errno), "glusterd",
-                  fmt::format("did not take port {} of {}", port, name));
+                  fmt::format("refused to register port {} of brick {}", port, name));
   }
   return Void{};
 }
@@ -263,7 +267,8 @@ void VolfileSource::sign_in(std::uint16_t port, std::uint16_t rdma_port) {
   if (!client_ || !client_->connection()) return;
   const ConnectionPtr connection = client_->connection();
   if (Result<Void> registered = register_ports(*connection); !registered)
-    log_.error("clients will not find this brick: {}", describe(registered.error()));
+    log_.error("cannot register brick {} with glusterd, so clients will not find it: {}",
+               arguments_.brick_name, describe(registered.error()));
 }
 
 void VolfileSource::sign_out() {

@@ -5,7 +5,7 @@
 namespace ashlar::gfapi {
 
 int not_built(const char* function) {
-  Log("gfapi").warning("{} is not there", function);
+  Log("gfapi").warning("{} is not implemented", function);
   return failed(ENOSYS);
 }
 

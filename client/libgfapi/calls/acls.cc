@@ -92,7 +92,8 @@ Result<Iatt> owner_of_acl(Request& request, const Iatt& object) {
   if (!object.is_link()) return object;
   TRY(const std::string text, link_text(request, object));
   if (!text.starts_with('/') && !is_in_root(request, object)) return fail(Errno::noent);
-  const Result<ResolvedPath> place = request.find_from(Gfid::root(), text.c_str(), Request::Last::follow);
+  const Result<ResolvedPath> place =
+      request.find_from(Gfid::root(), text.c_str(), Request::Last::follow);
   if (place && place->object) return *place->object;
   if (!place && (place.error() == Errno::notconn || place.error() == Errno::io))
     return std::unexpected(place.error());

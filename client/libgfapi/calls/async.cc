@@ -14,9 +14,9 @@ namespace {
 struct Completion {
   std::int64_t bytes = 0;
   Iatt prestat, poststat;
-  Payload data;  ///< To be copied to `into`.
+  Payload data;             ///< To be copied to `into`.
   std::vector<iovec> into;  ///< The program's buffers.
-  bool fills_up = false;  ///< The part of `into` beyond the end of the file is zeroed.
+  bool fills_up = false;    ///< The part of `into` beyond the end of the file is zeroed.
 };
 
 Completion completion_of(const PrePostReply& reply) {
@@ -35,7 +35,8 @@ std::int64_t fill_up(std::span<const iovec> into, std::size_t got) {
 }
 
 /// Copies the data out and invokes the program's callback. Must not run on a fiber.
-void call_back(glfs_fd_t* file, const Result<Completion>& outcome, glfs_io_cbk callback, void* data) {
+void call_back(glfs_fd_t* file, const Result<Completion>& outcome, glfs_io_cbk callback,
+               void* data) {
   if (!outcome) {
     errno = static_cast<int>(outcome.error().code);
     return callback(file, -1, nullptr, nullptr, data);
@@ -140,9 +141,9 @@ int start_read(glfs_fd_t* file, std::vector<iovec> into, std::int64_t offset, gl
                  if (offset == here)
                    open.offset = from + static_cast<std::int64_t>(reply.data.size());
                  return Completion{.poststat = reply.stat,
-                              .data = std::move(reply.data),
-                              .into = std::move(into),
-                              .fills_up = fills_up};
+                                   .data = std::move(reply.data),
+                                   .into = std::move(into),
+                                   .fills_up = fills_up};
                });
 }
 
@@ -156,8 +157,8 @@ int start_write(glfs_fd_t* file, std::span<const iovec> from, std::int64_t offse
                      write_range(request, fd, static_cast<std::uint64_t>(at), payload));
                  if (offset == here) open.offset = static_cast<std::int64_t>(written.end);
                  return Completion{.bytes = static_cast<std::int64_t>(written.bytes),
-                              .prestat = written.prestat,
-                              .poststat = written.poststat};
+                                   .prestat = written.prestat,
+                                   .poststat = written.poststat};
                });
 }
 
@@ -219,36 +220,41 @@ int glfs_pwritev_async(glfs_fd_t* fd, const struct iovec* iov, int count, off_t 
 }
 
 int glfs_fsync_async(glfs_fd_t* fd, glfs_io_cbk fn, void* data) noexcept {
-  return start(fd, fn, data, [](Request& request, const FdPtr& open, glfs_fd&) -> Result<Completion> {
-    TRY(const PrePostReply reply, sync(request, open, false));
-    return completion_of(reply);
-  });
+  return start(fd, fn, data,
+               [](Request& request, const FdPtr& open, glfs_fd&) -> Result<Completion> {
+                 TRY(const PrePostReply reply, sync(request, open, false));
+                 return completion_of(reply);
+               });
 }
 int glfs_fdatasync_async(glfs_fd_t* fd, glfs_io_cbk fn, void* data) noexcept {
-  return start(fd, fn, data, [](Request& request, const FdPtr& open, glfs_fd&) -> Result<Completion> {
-    TRY(const PrePostReply reply, sync(request, open, true));
-    return completion_of(reply);
-  });
+  return start(fd, fn, data,
+               [](Request& request, const FdPtr& open, glfs_fd&) -> Result<Completion> {
+                 TRY(const PrePostReply reply, sync(request, open, true));
+                 return completion_of(reply);
+               });
 }
 int glfs_ftruncate_async(glfs_fd_t* fd, off_t length, glfs_io_cbk fn, void* data) noexcept {
-  return start(fd, fn, data, [=](Request& request, const FdPtr& open, glfs_fd&) -> Result<Completion> {
-    TRY(const PrePostReply reply, truncate_file(request, open, length));
-    return completion_of(reply);
-  });
+  return start(fd, fn, data,
+               [=](Request& request, const FdPtr& open, glfs_fd&) -> Result<Completion> {
+                 TRY(const PrePostReply reply, truncate_file(request, open, length));
+                 return completion_of(reply);
+               });
 }
 int glfs_discard_async(glfs_fd_t* fd, off_t offset, size_t len, glfs_io_cbk fn,
                        void* data) noexcept {
-  return start(fd, fn, data, [=](Request& request, const FdPtr& open, glfs_fd&) -> Result<Completion> {
-    TRY(const PrePostReply reply, punch(request, open, offset, static_cast<std::int64_t>(len)));
-    return completion_of(reply);
-  });
+  return start(
+      fd, fn, data, [=](Request& request, const FdPtr& open, glfs_fd&) -> Result<Completion> {
+        TRY(const PrePostReply reply, punch(request, open, offset, static_cast<std::int64_t>(len)));
+        return completion_of(reply);
+      });
 }
 int glfs_zerofill_async(glfs_fd_t* fd, off_t offset, off_t len, glfs_io_cbk fn,
                         void* data) noexcept {
-  return start(fd, fn, data, [=](Request& request, const FdPtr& open, glfs_fd&) -> Result<Completion> {
-    TRY(const PrePostReply reply, zero(request, open, offset, len));
-    return completion_of(reply);
-  });
+  return start(fd, fn, data,
+               [=](Request& request, const FdPtr& open, glfs_fd&) -> Result<Completion> {
+                 TRY(const PrePostReply reply, zero(request, open, offset, len));
+                 return completion_of(reply);
+               });
 }
 
 }  // extern "C"

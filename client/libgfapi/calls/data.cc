@@ -172,8 +172,9 @@ int glfs_fdatasync(glfs_fd_t* fd, struct glfs_stat* prestat, struct glfs_stat* p
 }
 int glfs_ftruncate(glfs_fd_t* fd, off_t length, struct glfs_stat* prestat,
                    struct glfs_stat* poststat) noexcept {
-  return change(fd, prestat, poststat,
-                [=](Request& request, const FdPtr& open) { return truncate_file(request, open, length); });
+  return change(fd, prestat, poststat, [=](Request& request, const FdPtr& open) {
+    return truncate_file(request, open, length);
+  });
 }
 
 int glfs_fallocate(glfs_fd_t* fd, int keep_size, off_t offset, size_t len) noexcept {
@@ -201,8 +202,7 @@ ssize_t glfs_copy_file_range(glfs_fd_t* fd_in, off_t* off_in, glfs_fd_t* fd_out,
                              size_t len, unsigned int flags, struct glfs_stat* statbuf,
                              struct glfs_stat* prestat, struct glfs_stat* poststat) noexcept {
   // The protocol's size has 32 bits, and a short copy is legal.
-  constexpr std::size_t copy_max = 1
-                                   << 30;
+  constexpr std::size_t copy_max = 1 << 30;
   const FileUse from(fd_in), to(fd_out);
   if (!from || !to) return failed(EBADF);
   if (from->instance != to->instance) return failed(EXDEV);

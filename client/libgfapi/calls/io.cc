@@ -92,7 +92,8 @@ Result<Read::Reply> read_range(Request& request, const FdPtr& fd, std::uint64_t 
       segments.push_back({.offset = at, .size = std::min<std::size_t>(segment_bytes, end - at)});
     auto replies = parallel(segments, [&](const Segment& segment) {
       Call own = request.call();
-      Read read{.fd = fd, .offset = segment.offset, .size = static_cast<std::uint32_t>(segment.size)};
+      Read read{
+          .fd = fd, .offset = segment.offset, .size = static_cast<std::uint32_t>(segment.size)};
       return request.send_as(own, read);
     });
     for (std::size_t i = 0; i < replies.size(); ++i) {

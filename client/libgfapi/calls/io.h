@@ -14,8 +14,7 @@ Result<Read::Reply> read_range(Request& request, const FdPtr& fd, std::uint64_t 
 struct Written {
   std::size_t bytes = 0;
   /// The file offset after the written data, also for a file opened with O_APPEND.
-  std::uint64_t end =
-      0;
+  std::uint64_t end = 0;
   Iatt prestat, poststat;
 };
 Result<Written> write_range(Request& request, const FdPtr& fd, std::uint64_t offset,

@@ -157,7 +157,7 @@ ssize_t glfs_readlink(glfs_t* fs, const char* path, char* buf, size_t bufsiz) no
     TRY(const Iatt object, request.object_at(path, false));
     return link_text(request, object);
   }),
-                   buf, bufsiz);
+                       buf, bufsiz);
 }
 
 int glfs_chdir(glfs_t* fs, const char* path) noexcept {

@@ -3,10 +3,10 @@
 
 #include <cstring>
 
+#include "client/libgfapi/abi/memory.h"
 #include "client/libgfapi/calls/attributes.h"
 #include "client/libgfapi/calls/directories.h"
 #include "client/libgfapi/calls/io.h"
-#include "client/libgfapi/abi/memory.h"
 #include "client/libgfapi/calls/names.h"
 #include "client/libgfapi/calls/opening.h"
 #include "client/libgfapi/calls/xattrs.h"
@@ -43,10 +43,11 @@ auto at_place(glfs_t* fs, const glfs_object* parent, const char* path, Last last
   const bool is_itself = std::string_view(path).find_first_not_of("./") == std::string_view::npos;
   if (parent && parent->type != 0 && parent->type != S_IFDIR && !is_itself)
     return fail(Errno::notdir);
-  return fs->serve_name([&](Request& request) -> std::invoke_result_t<F&, Request&, const ResolvedPath&> {
-    TRY(const ResolvedPath place, request.find_from(directory_of(parent), path, last));
-    return body(request, place);
-  });
+  return fs->serve_name(
+      [&](Request& request) -> std::invoke_result_t<F&, Request&, const ResolvedPath&> {
+        TRY(const ResolvedPath place, request.find_from(directory_of(parent), path, last));
+        return body(request, place);
+      });
 }
 
 /// Creates an object under a new name with `make(Request&, Loc)`.
@@ -54,12 +55,12 @@ template <class F>
 glfs_object* make_at(glfs_t* fs, const glfs_object* parent, const char* path, struct stat* stat,
                      F&& make) {
   return return_object(fs,
-                     at_place(fs, parent, path, Last::leave,
-                              [&](Request& request, const ResolvedPath& place) -> Result<Iatt> {
-                                if (place.name.empty()) return fail(Errno::exist);
-                                return make(request, request.loc_of(place));
-                              }),
-                     stat);
+                       at_place(fs, parent, path, Last::leave,
+                                [&](Request& request, const ResolvedPath& place) -> Result<Iatt> {
+                                  if (place.name.empty()) return fail(Errno::exist);
+                                  return make(request, request.loc_of(place));
+                                }),
+                       stat);
 }
 
 /// Looks the object up and returns its current attributes.
@@ -119,12 +120,12 @@ glfs_object_t* glfs_h_lookupat(glfs_t* fs, glfs_object_t* parent, const char* pa
                                struct stat* stat, int follow) noexcept {
   const Last last = follow ? Last::follow : Last::look;
   return return_object(fs,
-                     at_place(fs, parent, path, last,
-                              [](Request&, const ResolvedPath& place) -> Result<Iatt> {
-                                if (!place.object) return fail(Errno::noent);
-                                return *place.object;
-                              }),
-                     stat);
+                       at_place(fs, parent, path, last,
+                                [](Request&, const ResolvedPath& place) -> Result<Iatt> {
+                                  if (!place.object) return fail(Errno::noent);
+                                  return *place.object;
+                                }),
+                       stat);
 }
 
 glfs_object_t* glfs_h_creat_open(glfs_t* fs, glfs_object_t* parent, const char* path, int flags,
@@ -172,13 +173,14 @@ glfs_object_t* glfs_h_symlink(glfs_t* fs, glfs_object_t* parent, const char* nam
 }
 
 int glfs_h_unlink(glfs_t* fs, glfs_object_t* parent, const char* path) noexcept {
-  return status_of(at_place(
-      fs, parent, path, Last::look, [](Request& request, const ResolvedPath& place) -> Result<Void> {
-        if (place.name.empty()) return fail(Errno::inval);
-        if (!place.object) return fail(Errno::noent);
-        const Loc loc = request.loc_of(place);
-        return place.object->is_dir() ? remove_directory(request, loc) : remove_file(request, loc);
-      }));
+  return status_of(at_place(fs, parent, path, Last::look,
+                            [](Request& request, const ResolvedPath& place) -> Result<Void> {
+                              if (place.name.empty()) return fail(Errno::inval);
+                              if (!place.object) return fail(Errno::noent);
+                              const Loc loc = request.loc_of(place);
+                              return place.object->is_dir() ? remove_directory(request, loc)
+                                                            : remove_file(request, loc);
+                            }));
 }
 
 int glfs_h_link(glfs_t* fs, glfs_object_t* linksrc, glfs_object_t* parent,
@@ -194,7 +196,8 @@ int glfs_h_link(glfs_t* fs, glfs_object_t* linksrc, glfs_object_t* parent,
 int glfs_h_rename(glfs_t* fs, glfs_object_t* olddir, const char* oldname, glfs_object_t* newdir,
                   const char* newname) noexcept {
   return status_of(at_place(
-      fs, olddir, oldname, Last::leave, [&](Request& request, const ResolvedPath& from) -> Result<Void> {
+      fs, olddir, oldname, Last::leave,
+      [&](Request& request, const ResolvedPath& from) -> Result<Void> {
         TRY(const ResolvedPath to, request.find_from(directory_of(newdir), newname, Last::leave));
         if (from.name.empty() || to.name.empty()) return fail(Errno::inval);
         return gfapi::rename(request, request.loc_of(from), request.loc_of(to));
@@ -276,11 +279,11 @@ int glfs_h_readlink(glfs_t* fs, glfs_object_t* object, char* buf, size_t bufsiz)
 int glfs_h_getxattrs(glfs_t* fs, glfs_object_t* object, const char* name, void* value,
                      size_t size) noexcept {
   return static_cast<int>(copy_out(serve_object(fs, object,
-                                            [&](Request& request, const Iatt& target) {
-                                              return name ? xattr(request, target, name)
-                                                          : xattr_names(request, target);
-                                            }),
-                               value, size));
+                                                [&](Request& request, const Iatt& target) {
+                                                  return name ? xattr(request, target, name)
+                                                              : xattr_names(request, target);
+                                                }),
+                                   value, size));
 }
 int glfs_h_setxattrs(glfs_t* fs, glfs_object_t* object, const char* name, const void* value,
                      size_t size, int flags) noexcept {

@@ -1,8 +1,8 @@
 // Runs a call that takes a handle.
 #pragma once
 
-#include "client/libgfapi/instance/instance.h"
 #include "client/libgfapi/calls/object.h"
+#include "client/libgfapi/instance/instance.h"
 
 namespace ashlar::gfapi {
 

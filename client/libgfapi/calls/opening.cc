@@ -86,8 +86,8 @@ Result<glfs_fd*> open_object(Instance& instance, Request& request, const Iatt& o
   return hold(instance, request, std::move(reply.fd), false);
 }
 
-Result<Created> create_at(Instance& instance, Request& request, const ResolvedPath& place, int flags,
-                          mode_t mode) {
+Result<Created> create_at(Instance& instance, Request& request, const ResolvedPath& place,
+                          int flags, mode_t mode) {
   if (place.object) {
     if (flags & O_EXCL) return fail(Errno::exist);
     // A create always fails on a directory, even with read-only flags.

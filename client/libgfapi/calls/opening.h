@@ -17,8 +17,8 @@ struct Created {
 };
 /// Opens the object at `place`, and creates it if it does not exist. Suspends.
 /// errors  exist: with O_EXCL · those of open_object and of the CREATE fop
-Result<Created> create_at(Instance& instance, Request& request, const ResolvedPath& place, int flags,
-                          mode_t mode);
+Result<Created> create_at(Instance& instance, Request& request, const ResolvedPath& place,
+                          int flags, mode_t mode);
 
 /// Closes a file. Fails with the error of an acknowledged write that the bricks refused.
 int close_file(glfs_fd* given);

@@ -152,13 +152,13 @@ ssize_t glfs_lgetxattr(glfs_t* fs, const char* path, const char* name, void* val
 }
 ssize_t glfs_fgetxattr(glfs_fd_t* fd, const char* name, void* value, size_t size) noexcept {
   return copy_out(serve_file(fd,
-                         [&](Request& request, const FdPtr& open) -> Result<std::string> {
-                           TRY_VOID(check_name(name));
-                           return value_in(send_to(request, open, Fgetxattr{.name_ = name},
-                                                   Getxattr{.name_ = name}),
-                                           name);
-                         }),
-              value, size);
+                             [&](Request& request, const FdPtr& open) -> Result<std::string> {
+                               TRY_VOID(check_name(name));
+                               return value_in(send_to(request, open, Fgetxattr{.name_ = name},
+                                                       Getxattr{.name_ = name}),
+                                               name);
+                             }),
+                  value, size);
 }
 
 ssize_t glfs_listxattr(glfs_t* fs, const char* path, void* value, size_t size) noexcept {
@@ -169,10 +169,10 @@ ssize_t glfs_llistxattr(glfs_t* fs, const char* path, void* value, size_t size) 
 }
 ssize_t glfs_flistxattr(glfs_fd_t* fd, void* value, size_t size) noexcept {
   return copy_out(serve_file(fd,
-                         [&](Request& request, const FdPtr& open) -> Result<std::string> {
-                           return names_in(send_to(request, open, Fgetxattr{}, Getxattr{}));
-                         }),
-              value, size);
+                             [&](Request& request, const FdPtr& open) -> Result<std::string> {
+                               return names_in(send_to(request, open, Fgetxattr{}, Getxattr{}));
+                             }),
+                  value, size);
 }
 
 int glfs_setxattr(glfs_t* fs, const char* path, const char* name, const void* value, size_t size,

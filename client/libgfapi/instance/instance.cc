@@ -34,8 +34,7 @@ struct Registry {
   }
   static Registry& get() {
     // Never destroyed: threads may call the library during exit.
-    static auto* registry =
-        new Registry;
+    static auto* registry = new Registry;
     return *registry;
   }
   void before_fork() {
@@ -177,7 +176,9 @@ Result<Void> Instance::init() {
   std::lock_guard lock(mutex_);
   if (session_) return Void{};
   if (arguments_.volfile.empty() && servers_.empty())
-    return fail(Errno::inval, "gfapi", "neither a server nor a volfile was named");
+    return fail(
+        Errno::inval, "gfapi",
+        "no volfile source; call glfs_set_volfile_server or glfs_set_volfile before glfs_init");
   TRY(session_, begin_session());
   usable_ = session_.get();
   return Void{};

@@ -6,9 +6,9 @@
 #include <mutex>
 #include <string>
 
+#include "client/libgfapi/abi/outcome.h"
 #include "client/libgfapi/instance/callback_thread.h"
 #include "client/libgfapi/instance/lane_thread.h"
-#include "client/libgfapi/abi/outcome.h"
 #include "client/libgfapi/request/request.h"
 
 namespace ashlar::gfapi {

@@ -18,7 +18,7 @@ struct Listing {
   std::vector<DirEntry> entries;
   std::size_t next = 0;
   std::uint64_t position = 0;  ///< The offset after the last entry that was returned.
-  dirent last{};  ///< The entry that glfs_readdir returns.
+  dirent last{};               ///< The entry that glfs_readdir returns.
 };
 
 }  // namespace ashlar::gfapi

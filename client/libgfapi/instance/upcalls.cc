@@ -3,8 +3,8 @@
 
 #include <cerrno>
 
-#include "client/libgfapi/instance/instance.h"
 #include "client/libgfapi/abi/memory.h"
+#include "client/libgfapi/instance/instance.h"
 #include "xlators/mount/front/posix_forms.h"
 
 struct glfs_upcall_inode {
@@ -38,7 +38,9 @@ std::uint32_t kind_of(const Event& event) {
 constexpr std::uint32_t all_kinds = GLFS_EVENT_INODE_INVALIDATE | GLFS_EVENT_RECALL_LEASE;
 
 /// Returns null if the upcall does not include this object.
-glfs_object_t* object_or_null(glfs_object& object) { return object.gfid.is_null() ? nullptr : &object; }
+glfs_object_t* object_or_null(glfs_object& object) {
+  return object.gfid.is_null() ? nullptr : &object;
+}
 
 }  // namespace
 

@@ -4,8 +4,8 @@
 #include <deque>
 #include <mutex>
 
-#include "client/libgfapi/instance/callback_thread.h"
 #include "client/libgfapi/calls/object.h"
+#include "client/libgfapi/instance/callback_thread.h"
 #include "core/event.h"
 
 namespace ashlar::gfapi {

@@ -142,7 +142,7 @@ void Volume::set_option(XlatorOverride option) {
   arguments_.overrides.push_back(std::move(option));
   if (!changing_.try_lock()) return;  // the graph being built will have it
   if (const Result<Void> changed = use_volfile(volfile_); !changed)
-    log_.error("the option is not in force: {}", describe(changed.error()));
+    log_.error("cannot apply the translator option: {}", describe(changed.error()));
   changing_.unlock();
 }
 
@@ -160,7 +160,7 @@ void Volume::take_volfile(const std::string& text) {
       volfile_ = text;
       break;
     }
-    log_.warning("the new volfile is not in force, the old one stays: {}",
+    log_.warning("cannot apply the new volfile, keeping the old one: {}",
                  describe(changed.error()));
     if (changed.error() != Errno::io || this_fiber::sleep_for(pause) == Wake::canceled) break;
   }
@@ -251,8 +251,7 @@ void Volume::adopt(const std::vector<glfs_fd*>& files) {
                            ? Fd::anonymous(inode, O_PATH)
                            : front::open_by_gfid(*graph_, call, inode, file->flags, file->is_dir);
     if (!fd) {
-      log_.error("{}, open before the fork, cannot be opened again: {}", gfid.text(),
-                 describe(fd.error()));
+      log_.error("cannot reopen <gfid:{}> after fork: {}", gfid.text(), describe(fd.error()));
       file->broken = fd.error().code;
       fd = FdPtr(new Fd(inode, file->flags));
     }
@@ -303,7 +302,8 @@ void Volume::release_locks() {
     Call call{.pid = client_pid_, .lk_owner = owner};
     Flush flush{.fd = file->fd};
     if (const auto flushed = graph_->top().fop(call, flush); !flushed)
-      log_.debug("locks of {}: {}", file->fd->gfid().text(), describe(flushed.error()));
+      log_.debug("cannot release the locks on <gfid:{}>: {}", file->fd->gfid().text(),
+                 describe(flushed.error()));
     drop_locks(file->fd->gfid(), owner);
   }
 }

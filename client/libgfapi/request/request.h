@@ -4,9 +4,9 @@
 #include <optional>
 #include <string_view>
 
-#include "client/libgfapi/request/caller.h"
 #include "client/libgfapi/instance/open_file.h"
 #include "client/libgfapi/instance/volume.h"
+#include "client/libgfapi/request/caller.h"
 #include "core/lease.h"
 #include "xlators/mount/front/gone.h"
 

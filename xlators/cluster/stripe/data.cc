@@ -64,7 +64,7 @@ Result<typename F::Reply> Stripe::open(Call& call, F& op, std::int32_t flags) {
 }
 
 Result<Opendir::Reply> Stripe::fop(Call& call, Opendir& op) {
-  if (!op.loc.inode) return raise(Errno::inval, "the request names no object");
+  if (!op.loc.inode) return raise(Errno::inval, "the request has no inode");
   return open(call, op, O_DIRECTORY);
 }
 
@@ -87,7 +87,7 @@ Result<Open::Reply> Stripe::fop(Call& call, Open& op) {
 
 /// Reads the extents that are not read yet. Suspends; cost 1 round trip
 Result<Void> Stripe::read_extents(const Call& caller, const Read& op, const Plan& plan,
-                                 std::vector<Piece>& pieces) {
+                                  std::vector<Piece>& pieces) {
   std::vector<std::size_t> wanted;
   for (std::size_t i = 0; i < pieces.size(); ++i)
     if (!pieces[i].is_read) wanted.push_back(i);
@@ -177,7 +177,7 @@ Result<Write::Reply> Stripe::write_at(const Call& caller, const Write& op, FileS
   for (std::size_t i = 0; i < answers.size(); ++i) {
     if (!answers[i]) return std::unexpected(answers[i].error());
     if (answers[i]->written < requests.extents[i].size)
-      return raise(Errno::nospc, "a subvolume takes only a part of its share");
+      return raise(Errno::nospc, "short write on a subvolume of the stripe; check its free space");
     modes.push_back(answers[i]->poststat.mode);
     state.stat.mtime = std::max(state.stat.mtime, answers[i]->poststat.mtime);
     state.stat.ctime = std::max(state.stat.ctime, answers[i]->poststat.ctime);

@@ -41,7 +41,8 @@ Plan plan(const Layout& layout, std::uint64_t offset, std::uint64_t size) {
     const auto index = static_cast<std::size_t>(extent - result.extents.begin());
     if (extent == result.extents.end()) result.extents.push_back({.child = child, .offset = place});
     Extent& request = result.extents[index];
-    result.parts.push_back({.start = offset, .size = taken, .extent = index, .place = request.size});
+    result.parts.push_back(
+        {.start = offset, .size = taken, .extent = index, .place = request.size});
     request.size += taken;
     offset += taken;
   }

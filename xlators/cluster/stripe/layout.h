@@ -11,7 +11,7 @@ namespace ashlar::stripe {
 /// form one file on its brick, called a piece. See docs/internals/striping.md.
 struct Layout {
   std::uint64_t chunk_size = 0;  ///< In bytes.
-  std::uint64_t count = 0;  ///< The number of children.
+  std::uint64_t count = 0;       ///< The number of children.
   /// If true, a piece holds its chunks contiguously. Otherwise each chunk keeps its file offset.
   bool coalesces = false;
 
@@ -39,8 +39,8 @@ struct Extent {
 /// The part of a range that lies within one chunk.
 struct Part {
   std::uint64_t start = 0, size = 0;  ///< In the file.
-  std::size_t extent = 0;  ///< Index into Plan::extents.
-  std::uint64_t place = 0;  ///< Offset in the extent's data.
+  std::size_t extent = 0;             ///< Index into Plan::extents.
+  std::uint64_t place = 0;            ///< Offset in the extent's data.
 };
 struct Plan {
   std::vector<Extent> extents;

@@ -88,7 +88,9 @@ Result<Lookup::Reply> Stripe::fop(Call& call, Lookup& op) {
     // A lookup by gfid finds a piece under any name, so a missing piece has no data to recover.
     if (differs && op.loc.is_named()) {
       if (attempt == attempts_max)
-        return raise(Errno::io, describe(op.loc) + ": subvolumes differ, and cannot be mended");
+        return raise(Errno::io,
+                     fmt::format("{}: the subvolumes of the stripe still differ after {} repairs",
+                                 describe(op.loc), attempt - 1));
       NameLock lock(*this, call);
       TRY_VOID(lock.take({op.loc}));
       TRY_VOID(repair(call, op.loc));
@@ -287,7 +289,7 @@ Result<typename F::Reply> Stripe::change_names(
   parallel(others(), [&](std::size_t child) {
     const Result<Void> done = synced ? follow(child, *reply) : synced;
     if (!done && !is_absent(done.error().code))
-      log_.info("{}: {} failed on {}: {}; who wants the name next mends it",
+      log_.info("{}: {} failed on {}: {}; the next use of the name repairs it",
                 describe(names.front()), F::name, group_[child].xlator->name(),
                 describe(done.error()));
     return Void{};

@@ -51,12 +51,12 @@ Result<Stripe::RepairResult> Stripe::repair(const Call& caller, const Loc& loc) 
 /// Gives the object on `child` the name that it has on the first child. If `child` lacks the
 /// object, creates an empty piece or directory. Suspends
 Result<Void> Stripe::restore_name(Call& call, const Loc& loc, const Lookup::Reply& first,
-                           std::size_t child) {
+                                  std::size_t child) {
   const Iatt& stat = first.stat;
   const InodePtr inode = inodes().intern(stat);
   const Result<Lookup::Reply> elsewhere = group_.wind(child, call, Lookup{.loc = Loc::of(inode)});
   if (!elsewhere && !is_absent(elsewhere.error().code)) return std::unexpected(elsewhere.error());
-  log_.info("{}: mended on {}", describe(loc), group_[child].xlator->name());
+  log_.info("{}: repairing the entry on {}", describe(loc), group_[child].xlator->name());
   if (elsewhere && stat.is_dir()) {
     TRY(const Loc old, cluster::place_of_directory(group_, call, child, inode));
     TRY_VOID(group_.wind(child, call, Rename{.from = old, .to = loc}));
@@ -81,8 +81,8 @@ Result<Void> Stripe::restore_name(Call& call, const Loc& loc, const Lookup::Repl
     TRY_VOID(group_.wind(child, owner, make));
   }
   Setattr set_permissions{.loc = Loc::of(inode),
-                .stbuf = stat,
-                .valid = setattr_valid::mode | setattr_valid::uid | setattr_valid::gid};
+                          .stbuf = stat,
+                          .valid = setattr_valid::mode | setattr_valid::uid | setattr_valid::gid};
   TRY_VOID(group_.wind(child, call, set_permissions));
   return Void{};
 }
@@ -96,15 +96,16 @@ Result<Void> Stripe::remove_stray(const Call& caller, const Loc& loc, const Iatt
   const Result<Lookup::Reply> first = group_.wind(0, call, Lookup{.loc = object});
   if (!first && !is_absent(first.error().code)) return std::unexpected(first.error());
   const bool lives = first && first->stat.type() == stat.type();
-  log_.info("{}: what is left of <gfid:{}> on {} is {}", describe(loc), stat.gfid.text(),
-            group_[child].xlator->name(), lives ? "set aside" : "removed");
+  log_.info("{}: stray entry <gfid:{}> on {} is {}", describe(loc), stat.gfid.text(),
+            group_[child].xlator->name(), lives ? "parked in the root" : "removed");
   if (stat.is_dir() && !lives) return remove_directory(call, loc, child);
   if (stat.is_dir()) {
     TRY_VOID(group_.wind(child, call, Rename{.from = loc, .to = parking_name(stat.gfid)}));
     return Void{};
   }
   if (lives)
-    if (const auto kept = group_.wind(child, call, Link{.from = object, .to = parking_name(stat.gfid)});
+    if (const auto kept =
+            group_.wind(child, call, Link{.from = object, .to = parking_name(stat.gfid)});
         !kept && kept.error() != Errno::exist)
       return std::unexpected(kept.error());
   if (!lives && stat.size > 0) TRY_VOID(sync_first(call));
@@ -127,7 +128,8 @@ Result<Void> Stripe::remove_directory(const Call& caller, const Loc& loc, std::s
     const Loc inner = Loc::of(directory, entry);
     TRY(const Lookup::Reply stray, group_.wind(child, call, Lookup{.loc = inner}));
     if (stray.stat.is_dir())
-      TRY_VOID(group_.wind(child, call, Rename{.from = inner, .to = parking_name(stray.stat.gfid)}));
+      TRY_VOID(
+          group_.wind(child, call, Rename{.from = inner, .to = parking_name(stray.stat.gfid)}));
     else
       TRY_VOID(remove_stray(call, inner, stray.stat, child));
   }

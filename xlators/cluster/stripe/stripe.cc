@@ -47,7 +47,7 @@ Result<std::vector<Stripe::SizeRule>> Stripe::parse_sizes(const std::string& tex
     const Result<Size> bytes = option_text::parse_size(size);
     if (!bytes || bytes->bytes < size_min || bytes->bytes % size_unit != 0)
       return raise(Errno::inval,
-                   fmt::format("{}: option block-size {}: \"{}\" is no size from 16KB that is a "
+                   fmt::format("{}: option block-size {}: \"{}\" must be at least 16KB and a "
                                "multiple of 512 bytes",
                                name(), text, size));
     rules.push_back({.pattern = colon == std::string::npos ? "*" : part.substr(0, colon),
@@ -99,7 +99,7 @@ void Stripe::notify(Xlator& from, const Event& event) {
     has_reported_ = true;
     is_reported_up_ = is_whole;
     if (is_whole) return notify_parents(ChildUp{});
-    log_.warning("{} is away: files of this group cannot be used until it is back",
+    log_.warning("{} is down: the files of this stripe are unavailable until it is up",
                  is_up ? "a subvolume" : from.name());
     return notify_parents(ChildDown{});
   }
@@ -129,7 +129,8 @@ Call Stripe::as_root(const Call& call) { return caller_flags::for_housekeeping(c
 /// errors  io: the xattrs are damaged or belong to another volume
 /// Suspends; cost 0, or 1 round trip for the first file that was created under a former name of
 /// this stripe
-Result<Stripe::FileState*> Stripe::update_state(const Call& caller, const Iatt& stat, const Dict& xattrs) {
+Result<Stripe::FileState*> Stripe::update_state(const Call& caller, const Iatt& stat,
+                                                const Dict& xattrs) {
   if (!stat.is_valid() || !stat.is_regular()) return nullptr;
   const InodePtr inode = inodes().intern(stat);
   std::optional<Layout> layout = xattrs_.read(xattrs);
@@ -150,15 +151,14 @@ Result<Stripe::FileState*> Stripe::update_state(const Call& caller, const Iatt& 
 }
 
 Result<Stripe::FileState*> Stripe::state_of(const Call& caller, const InodePtr& inode) {
-  if (!inode) return raise(Errno::inval, "the request names no object");
+  if (!inode) return raise(Errno::inval, "the request has no inode");
   FileState* const known = inode->slots().get<FileState>(index());
   if (known && !known->may_be_new) return known;
   if (inode->type() != 0 && inode->type() != S_IFREG) return nullptr;
   Call call = as_root(caller);
   Lookup look{.loc = Loc::of(inode)};
   const Result<Lookup::Reply> found = fop(call, look);
-  if (!found && known && is_absent(found.error().code))
-    return known;  // unlinked, but still open
+  if (!found && known && is_absent(found.error().code)) return known;  // unlinked, but still open
   if (!found) return std::unexpected(found.error());
   inode->set_type(found->stat.mode);
   // A symbolic link may have replaced its linkto file.
@@ -294,8 +294,9 @@ void Stripe::repair_permissions(const Call& caller, const std::vector<const Iatt
         return Void{};
       });
   if (!repaired)
-    log_.info("<gfid:{}>: not all its pieces have its owner and mode: {}; the next lookup mends it",
-              first.gfid.text(), describe(repaired.error()));
+    log_.info(
+        "<gfid:{}>: cannot copy the owner and mode to all pieces: {}; the next lookup retries",
+        first.gfid.text(), describe(repaired.error()));
 }
 
 /// Handles the remaining fops. Changes to an object go to every child that has it. The rest, such

@@ -35,9 +35,9 @@ class Stripe final : public EveryFopXlator<Stripe> {
     bool uses_xattr = true;
     static constexpr auto keys = std::tuple{
         key("block-size", &Options::block_size,
-            "Bytes of a file that lie on one child, then the next; or pattern:size, …"),
-        key("coalesce", &Options::coalesces, "Pieces of new files have no holes for the others"),
-        key("use-xattr", &Options::uses_xattr, "Files carry their layout; they always do"),
+            "Chunk size of new files: a size, or a list of pattern:size"),
+        key("coalesce", &Options::coalesces, "Store the chunks of new files contiguously"),
+        key("use-xattr", &Options::uses_xattr, "Ignored: the layout is always stored in xattrs"),
     };
   };
   Stripe(Setup setup, Options options);
@@ -119,7 +119,7 @@ class Stripe final : public EveryFopXlator<Stripe> {
   void repair_permissions(const Call& call, const std::vector<const Iatt*>& pieces);
   template <class Work>
   std::invoke_result_t<Work> with_file_lock(const Call& call, const FdPtr& fd, const char* purpose,
-                                     Work work);
+                                            Work work);
 
   // repair.cc
   Loc parking_name(const Gfid& gfid) const;
@@ -129,7 +129,8 @@ class Stripe final : public EveryFopXlator<Stripe> {
   };
   Result<RepairResult> repair(const Call& call, const Loc& loc);
   Result<Void> sync_first(const Call& call);
-  Result<Void> restore_name(Call& call, const Loc& loc, const Lookup::Reply& first, std::size_t child);
+  Result<Void> restore_name(Call& call, const Loc& loc, const Lookup::Reply& first,
+                            std::size_t child);
   Result<Void> remove_stray(const Call& call, const Loc& loc, const Iatt& stat, std::size_t child);
   Result<Void> remove_directory(const Call& call, const Loc& loc, std::size_t child);
 
@@ -154,7 +155,7 @@ class Stripe final : public EveryFopXlator<Stripe> {
   template <class F>
   Result<typename F::Reply> open(Call& call, F& op, std::int32_t flags);
   Result<Void> read_extents(const Call& call, const Read& op, const Plan& plan,
-                           std::vector<Piece>& pieces);
+                            std::vector<Piece>& pieces);
   Result<Write::Reply> write_at(const Call& call, const Write& op, FileState& state,
                                 std::uint64_t offset);
   Result<Void> sync_pieces_once(const Call& call, const Write& op, FileState& state);
@@ -178,8 +179,8 @@ class Stripe final : public EveryFopXlator<Stripe> {
 /// Runs `work` under a lock on the file, which excludes other clients with the same `purpose`.
 /// Suspends; cost 2 round trips
 template <class Work>
-std::invoke_result_t<Work> Stripe::with_file_lock(const Call& caller, const FdPtr& fd, const char* purpose,
-                                           Work work) {
+std::invoke_result_t<Work> Stripe::with_file_lock(const Call& caller, const FdPtr& fd,
+                                                  const char* purpose, Work work) {
   Call call = as_root(caller);
   call.lk_owner = LkOwner::from_number(lane().random());
   Finodelk lock{.fd = fd,

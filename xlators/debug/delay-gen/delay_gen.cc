@@ -15,7 +15,7 @@ class DelayGen final : public EveryFopXlator<DelayGen> {
     std::int64_t duration_us = 100000;
     std::string fops;
     static constexpr auto keys = std::tuple{
-        key("delay-percentage", &Options::percentage, "Share of fops that are delayed"),
+        key("delay-percentage", &Options::percentage, "Percentage of fops that are delayed"),
         key("delay-duration", &Options::duration_us, "Microseconds of delay").range(0, 1e12),
         key("enable", &Options::fops, "Names of the fops that may be delayed; none means all"),
     };

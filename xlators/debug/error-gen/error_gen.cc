@@ -17,7 +17,7 @@ class ErrorGen final : public EveryFopXlator<ErrorGen> {
     std::string error, fops;
     bool is_random = false;
     static constexpr auto keys = std::tuple{
-        key("failure", &Options::failure, "Share of fops that fail"),
+        key("failure", &Options::failure, "Percentage of fops that fail"),
         key("error-no", &Options::error, "Name of the error; none means one that fits the fop"),
         key("random-failure", &Options::is_random, "Draw the fops instead of failing every n-th"),
         key("enable", &Options::fops, "Names of the fops that may fail; none means all"),

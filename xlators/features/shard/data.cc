@@ -28,7 +28,7 @@ std::uint64_t within(const Part& part, std::uint64_t file_size) {
 // --- read ---------------------------------------------------------------------------------------
 
 Result<Payload> Shard::read_segment(const Call& caller, const File& file, const Read& op,
-                                  const Part& part) {
+                                    const Part& part) {
   Call call = caller;
   Read read{.fd = file.fd,
             .offset = part.offset,
@@ -46,7 +46,7 @@ Result<Payload> Shard::read_segment(const Call& caller, const File& file, const 
 
 /// Reads the segments that are not read yet, and with `asks_size` the size in parallel. Suspends
 Result<Void> Shard::read_segments(const Call& call, const File& file, const Read& op,
-                                std::vector<Segment>& segments, bool asks_size) {
+                                  std::vector<Segment>& segments, bool asks_size) {
   Result<Void> asked = Void{};
   Nursery asking;
   if (asks_size) asking.spawn([&] { asked = sizes_.refresh(call, file); });
@@ -79,7 +79,8 @@ Result<Read::Reply> Shard::handle(Call& call, Read& op) {
     segments.push_back({.part = part});
   TRY_VOID(read_segments(call, file, op, segments, asks_size));
   const auto has_gaps = [&](std::uint64_t size) {
-    for (Segment& segment : segments) segment.is_read = segment.data.size() >= within(segment.part, size);
+    for (Segment& segment : segments)
+      segment.is_read = segment.data.size() >= within(segment.part, size);
     return !std::ranges::all_of(segments, &Segment::is_read);
   };
   std::uint64_t size = state.stat.size;
@@ -205,8 +206,9 @@ void Shard::renew_marker(const Call& call, const FdPtr& fd) {
   const Result<Void> marked =
       removals_.add_marker(call, fd->gfid(), state->block_size, *state->marker_size);
   if (!marked)
-    log_.warning("<gfid:{}>: shards of a failed write may be left, as they cannot be marked: {}",
-                 fd->gfid().text(), describe(marked.error()));
+    log_.warning(
+        "<gfid:{}>: cannot write the removal marker; shards of a failed write may leak: {}",
+        fd->gfid().text(), describe(marked.error()));
 }
 
 /// cost  1 round trip; 1 more if the write allocates space or extends the file; 1 more for the lock

@@ -48,7 +48,7 @@ class SharedMutex {
 struct SizeLock {
   bool is_held = false;
   bool is_size_known = false;  ///< FileState::stat has the size, which no other client can change.
-  bool is_due = false;  ///< To be released as soon as it has no users.
+  bool is_due = false;         ///< To be released as soon as it has no users.
   std::uint32_t users = 0;
   /// The number of lock requests sent. One that failed with a lost connection may still have been
   /// granted by other bricks, so each request needs its own unlock.
@@ -119,7 +119,9 @@ struct FileState {
     ++losses;
     last_loss = code;
   }
-  Sizes sizes() const { return {.size = stat.size, .blocks = stat.blocks, .truncations = truncations}; }
+  Sizes sizes() const {
+    return {.size = stat.size, .blocks = stat.blocks, .truncations = truncations};
+  }
   void set_sizes(const Sizes& sizes) {
     if (sizes.size != stat.size) ++size_changes;
     stat.size = sizes.size;
@@ -150,7 +152,7 @@ struct KnownFile final : Slot {
 /// The file that a request operates on.
 struct File {
   InodePtr inode;
-  FdPtr fd;  ///< The fd of block 0; anonymous if the request has none.
+  FdPtr fd;            ///< The fd of block 0; anonymous if the request has none.
   FileStatePtr state;  ///< Null if the file is not sharded.
   bool appends = false;
 

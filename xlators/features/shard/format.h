@@ -24,14 +24,14 @@ inline constexpr std::string_view markers_name = ".remove_me";
 inline constexpr Gfid directory_gfid{.bytes = {0xbe, 0x31, 0x86, 0x38, 0xe8, 0xa0, 0x4c, 0x6d, 0x97,
                                                0x7d, 0x7a, 0x93, 0x7a, 0xa8, 0x48, 0x06}};
 inline constexpr Gfid markers_gfid{.bytes = {0x77, 0xdd, 0x5a, 0x45, 0xdb, 0xf5, 0x45, 0x92, 0xb3,
-                                           0x1b, 0xb4, 0x40, 0x38, 0x23, 0x02, 0xe9}};
+                                             0x1b, 0xb4, 0x40, 0x38, 0x23, 0x02, 0xe9}};
 
 /// Name of the shard that is block `index` of the file; block 0 is the file itself.
 std::string shard_name(const Gfid& file, std::uint64_t index);
 
 /// The value of sizes_key: the size and allocation of the whole file.
 struct Sizes {
-  std::uint64_t size = 0;  ///< In bytes.
+  std::uint64_t size = 0;    ///< In bytes.
   std::uint64_t blocks = 0;  ///< In units of 512 bytes, over all shards.
   /// Counts how often the file has shrunk, which may have removed shards. An Ashlar extension that
   /// GlusterFS leaves unchanged.

@@ -74,7 +74,8 @@ Result<Readdirp::Reply> Shard::handle(Call& call, Readdirp& op) {
   if (!reply) return reply;
   for (DirEntry& entry : reply->entries) {
     if (entry.dict.contains(block_size_key)) {
-      if (const Result<FileStatePtr> state = update_state(entry.stat, entry.dict, asked); state && *state)
+      if (const Result<FileStatePtr> state = update_state(entry.stat, entry.dict, asked);
+          state && *state)
         entry.stat = (*state)->stat;
       else
         entry.stat = {};  // a lookup of the entry reports the error

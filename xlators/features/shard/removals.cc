@@ -86,14 +86,16 @@ Result<Removals::Name> Removals::begin(const Call& caller, const Loc& loc,
     end(caller, name);
     if (!marked && !is_absent(marked.error().code)) return std::unexpected(marked.error());
   }
-  return fail(Errno::busy, owner_.name(), "other clients change the same name all the time");
+  return fail(Errno::busy, owner_.name(),
+              fmt::format("cannot remove {}: other clients replaced it during each of {} attempts",
+                          describe(loc), attempts_max));
 }
 
 /// Locks the file, checks its link count again and writes the marker if needed. The lock orders two
 /// clients that each remove one of the last two names. Returns false if the name now belongs to
 /// another file.
-Result<bool> Removals::lock_and_add_marker(const Call& caller, const Loc& loc, const HoldSize& hold_size,
-                                     Name& name) {
+Result<bool> Removals::lock_and_add_marker(const Call& caller, const Loc& loc,
+                                           const HoldSize& hold_size, Name& name) {
   name.owner = LkOwner::from_number(owner_.lane().random());
   // Both locks are on the same subvolume. While that is down, no client can extend the file. At
   // worst, two of its names are removed concurrently and its shards leak.
@@ -102,7 +104,7 @@ Result<bool> Removals::lock_and_add_marker(const Call& caller, const Loc& loc, c
   if (Result<SizeKeeper::Hold> held = hold_size(name.inode); locked_file && held)
     name.size = *std::move(held);
   else
-    log_.debug("<gfid:{}> goes without a lock: {}", name.inode->gfid().text(),
+    log_.debug("removing <gfid:{}> without a lock: {}", name.inode->gfid().text(),
                describe(locked_file ? held.error() : locked_file.error()));
   TRY(const std::optional<Seen> seen, look(caller, Loc::of(loc.parent, loc.name)));
   if (!seen || seen->stat.gfid != name.inode->gfid()) return false;
@@ -160,14 +162,14 @@ Result<Void> Removals::make_directories(const Call& caller) {
 }
 
 Result<Void> Removals::add_marker(const Call& caller, const Gfid& file, std::uint64_t block_size,
-                            std::uint64_t size) {
+                                  std::uint64_t size) {
   Result<Void> written = write_marker(caller, file, block_size, size);
   wake();  // even after a failure, some brick may have the marker
   return written;
 }
 
 Result<Void> Removals::write_marker(const Call& caller, const Gfid& file, std::uint64_t block_size,
-                                  std::uint64_t size) {
+                                    std::uint64_t size) {
   const Loc loc = Loc::of(markers(), file.text());
   for (bool is_again = false;; is_again = true) {
     Call call = as_root(caller);
@@ -223,7 +225,7 @@ void Removals::work() {
       const Result<bool> removed = remove_shards_of((*files)[i]);
       if (removed && *removed) --left;
       if (!removed)
-        log_.info("the shards of <gfid:{}>, which was removed, are left for later: {}",
+        log_.info("cannot delete the shards of the removed file <gfid:{}>, will retry: {}",
                   (*files)[i].text(), describe(removed.error()));
     }
     pause = std::min(pause, left == 0 ? idle_pause_max : pause_max);
@@ -256,7 +258,8 @@ Result<bool> Removals::remove_shards_of(const Gfid& file) {
   Result<bool> removed = remove_locked(file);
   Shield shield;
   if (const auto unlocked = lock_marker(file, owner, EntrylkCmd::unlock); !unlocked)
-    log_.debug("cannot unlock the mark of <gfid:{}>: {}", file.text(), describe(unlocked.error()));
+    log_.debug("cannot unlock the removal marker of <gfid:{}>: {}", file.text(),
+               describe(unlocked.error()));
   return removed;
 }
 

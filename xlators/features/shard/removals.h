@@ -41,7 +41,7 @@ class Removals {
   /// Writes a marker that covers at least `size` bytes. The caller holds the size lock.
   /// Suspends; cost 2 round trips, 3 to change an existing marker
   Result<Void> add_marker(const Call& caller, const Gfid& file, std::uint64_t block_size,
-                    std::uint64_t size);
+                          std::uint64_t size);
 
   /// Starts the background removal of shards. Called when the child is up.
   void start();
@@ -65,12 +65,12 @@ class Removals {
   };
   Result<std::optional<Seen>> look(const Call& caller, const Loc& loc);
   Result<bool> lock_and_add_marker(const Call& caller, const Loc& loc, const HoldSize& hold_size,
-                             Name& name);
+                                   Name& name);
   Result<Void> lock_file(const Name& name, EntrylkCmd cmd);
   Result<Void> lock_marker(const Gfid& file, const LkOwner& owner, EntrylkCmd cmd);
   Result<Void> make_directories(const Call& caller);
   Result<Void> write_marker(const Call& caller, const Gfid& file, std::uint64_t block_size,
-                          std::uint64_t size);
+                            std::uint64_t size);
   InodePtr markers() const { return owner_.inodes().intern(markers_gfid, S_IFDIR); }
 
   void wake();

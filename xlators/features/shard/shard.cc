@@ -65,7 +65,9 @@ void Shard::dump(StateDump& out) const {
 
 /// errors  perm: the fop addresses /.shard or something in it
 Result<Void> Shard::refuse_own(const Loc& loc) const {
-  const auto is_own = [](const Gfid& gfid) { return gfid == directory_gfid || gfid == markers_gfid; };
+  const auto is_own = [](const Gfid& gfid) {
+    return gfid == directory_gfid || gfid == markers_gfid;
+  };
   const bool is_top = loc.parent && loc.parent->is_root() && loc.name == directory_name;
   if (is_top || is_own(loc.gfid()) || is_own(loc.pargfid())) return raise(Errno::perm);
   return Void{};
@@ -106,7 +108,8 @@ FileStatePtr Shard::known(const Gfid& gfid) const {
 /// Updates the cache from a reply that has the xattrs of ask_for_own. Returns null if the file is
 /// not sharded.
 /// errors  io: the xattrs on the brick are damaged
-Result<FileStatePtr> Shard::update_state(const Iatt& stat, const Dict& xattrs, std::uint64_t asked) {
+Result<FileStatePtr> Shard::update_state(const Iatt& stat, const Dict& xattrs,
+                                         std::uint64_t asked) {
   if (!stat.is_valid() || !stat.is_regular()) return FileStatePtr();
   const InodePtr inode = inodes().intern(stat);
   KnownFile& file = inode->slots().get_or_make<KnownFile>(index());
@@ -159,7 +162,7 @@ Result<File> Shard::file_of(const Call& call, const FdPtr& fd) {
 }
 
 Result<File> Shard::file_of(const Call& call, const InodePtr& inode) {
-  if (!inode) return raise(Errno::inval, "the request names no object");
+  if (!inode) return raise(Errno::inval, "the request has no inode");
   FdPtr fd = Fd::anonymous(inode, O_RDWR);
   TRY(FileStatePtr state, state_of(call, inode, fd));
   return File{.inode = inode, .fd = std::move(fd), .state = std::move(state)};

@@ -28,7 +28,7 @@ class Shard final : public EveryFopXlator<Shard> {
     static constexpr auto keys = std::tuple{
         key("shard-block-size", &Options::block_size, "Size of the blocks of new files")
             .range(4096, 4398046511104.0),
-        key("shard-lru-limit", &Options::lru_limit, "Shards that are remembered")
+        key("shard-lru-limit", &Options::lru_limit, "Number of cached shard inodes")
             .range(20, 2147483647),
         key("shard-deletion-rate", &Options::deletion_rate, "Shards removed at a time")
             .range(1, 2147483647),
@@ -132,8 +132,9 @@ class Shard final : public EveryFopXlator<Shard> {
     bool is_read = false;
   };
   Result<Void> read_segments(const Call& call, const File& file, const Read& op,
-                           std::vector<Segment>& segments, bool asks_size);
-  Result<Payload> read_segment(const Call& call, const File& file, const Read& op, const Part& part);
+                             std::vector<Segment>& segments, bool asks_size);
+  Result<Payload> read_segment(const Call& call, const File& file, const Read& op,
+                               const Part& part);
   Result<std::uint32_t> admit_shard(const Call& call, const File& file, std::uint64_t block,
                                     const SizeKeeper::Hold* held);
   Result<Write::Reply> write_part(const Call& call, const File& file, const Write& op,
@@ -164,7 +165,7 @@ class Shard final : public EveryFopXlator<Shard> {
   template <class F>
   Result<PrePostReply> truncate_file(Call& call, F& op, const File& file);
   Result<std::int64_t> truncate_shards(const Call& call, const File& file, std::uint64_t size,
-                                  std::uint64_t last);
+                                       std::uint64_t last);
   template <class F>
   Result<PrePostReply> change_range(Call& call, F& op, bool keeps_size);
   template <class F>

@@ -59,7 +59,8 @@ Result<Void> SizeKeeper::take(const Call&, const File& file) {
   state.size_lock.is_held = true;
   state.size_lock.is_size_known = state.size_lock.is_due = false;
   state.size_lock.since = owner_.lane().now();
-  nursery_.spawn([this, inode = file.inode, shared = file.state] { release_when_idle(inode, shared); });
+  nursery_.spawn(
+      [this, inode = file.inode, shared = file.state] { release_when_idle(inode, shared); });
   return Void{};
 }
 
@@ -81,7 +82,7 @@ void SizeKeeper::release_when_idle(const InodePtr& inode, const FileStatePtr& st
 void SizeKeeper::unlock(const InodePtr& inode, FileState& state) {
   for (; state.size_lock.requests > 0; --state.size_lock.requests)
     if (auto done = lock(inode, state, EntrylkCmd::unlock); !done)
-      log_.debug("<gfid:{}>: cannot unlock its size: {}; the brick does when the connection ends",
+      log_.debug("<gfid:{}>: cannot release the size lock: {}; the brick drops it at disconnect",
                  inode->gfid().text(), describe(done.error()));
 }
 
@@ -184,7 +185,10 @@ Result<Void> SizeKeeper::add(const Call& caller, const File& file, std::int64_t 
       return std::unexpected(reply.error());
     }
     const auto sizes = Sizes::parse(reply->dict.get_bytes(sizes_key).value_or(""));
-    if (!sizes) return fail(Errno::io, owner_.name(), "a brick does not tell a file's new size");
+    if (!sizes)
+      return fail(
+          Errno::io, owner_.name(),
+          "<gfid:" + file.gfid().text() + ">: the brick returned no valid size after an update");
     adopt_sizes(state, *sizes, change.truncations);
     if (!state.size_lock.is_held || bytes == 0 || sizes->size == expected) break;
     // Distribute repeats an xattrop that raced with the end of a migration, and the migrated xattr

@@ -29,7 +29,7 @@ bool is_range(std::uint64_t offset, std::uint64_t size) {
 /// allocation in units of 512 bytes. The removal is synced, or a power loss could bring back old
 /// data beyond the new end. Suspends
 Result<std::int64_t> Shard::truncate_shards(const Call& call, const File& file, std::uint64_t size,
-                                       std::uint64_t last) {
+                                            std::uint64_t last) {
   const std::uint64_t first = last_block(size, file.block_size());
   std::erase_if(file.state->unsynced, [&](const auto& one) { return one.second.index > first; });
   TRY(const std::uint64_t freed, store_.remove(call, file.gfid(), first + 1, last,

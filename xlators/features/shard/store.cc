@@ -14,6 +14,11 @@ namespace ashlar::shard {
 
 Call as_root(const Call& call) { return caller_flags::for_housekeeping(call); }
 
+std::string Store::removed_concurrently(const Gfid& file, std::uint64_t index, int attempts) {
+  return fmt::format("{}/{}: other clients removed the shard during each of {} attempts",
+                     directory_name, shard_name(file, index), attempts);
+}
+
 void Store::set_limit(std::size_t shards_max) {
   limit_ = shards_max;
   trim();
@@ -73,7 +78,7 @@ Result<InodePtr> Store::find(const Call& caller, const Gfid& file, std::uint64_t
   if (!found) return std::unexpected(std::move(found).error());
   if (!found->stat.is_regular())
     return fail(Errno::io, owner_.name(),
-                fmt::format("{}/{} is no file; remove it on its brick", directory_name,
+                fmt::format("{}/{} is not a regular file; remove it on its brick", directory_name,
                             shard_name(file, index)));
   InodePtr shard = owner_.inodes().intern(found->stat);
   if (forgotten_ == forgotten_before) remember({file, index}, shard);
@@ -103,7 +108,7 @@ Result<InodePtr> Store::make(const Call& caller, const Gfid& file, std::uint64_t
       return std::unexpected(std::move(made).error());
     }
   }
-  return fail(Errno::stale, owner_.name(), "other clients remove shards as fast as they are made");
+  return fail(Errno::stale, owner_.name(), removed_concurrently(file, index, attempts_max));
 }
 
 Result<std::uint64_t> Store::remove(const Call& caller, const Gfid& file, std::uint64_t first,

@@ -80,8 +80,7 @@ class Store {
       if (!is_absent(reply.error().code)) return std::unexpected(std::move(reply).error());
       forget(file, index);  // another client truncated the file; it may have grown again
     }
-    return fail(Errno::stale, owner_.name(),
-                "other clients remove shards as fast as they are made");
+    return fail(Errno::stale, owner_.name(), removed_concurrently(file, index, attempts_max));
   }
 
   /// Creates an internal directory unless it exists, and syncs it. Suspends; cost 2 round trips
@@ -99,6 +98,8 @@ class Store {
     InodePtr shard;
   };
 
+  /// The error text for a shard that kept disappearing.
+  static std::string removed_concurrently(const Gfid& file, std::uint64_t index, int attempts);
   void remember(const Key& key, InodePtr shard);
   void forget(const Gfid& file, std::uint64_t index);
   void trim();

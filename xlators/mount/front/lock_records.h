@@ -11,7 +11,7 @@ namespace ashlar::front {
 /// A lock on bytes [start, end], both inclusive, held by an owner through an open file.
 struct LockRecord {
   LkOwner owner;
-  std::uint64_t handle = 0;  ///< Identifies the open file to the mount or to libgfapi.
+  std::uint64_t handle = 0;          ///< Identifies the open file to the mount or to libgfapi.
   std::uint32_t type = Flock::read;  ///< Flock::read or Flock::write.
   std::int64_t start = 0;
   std::int64_t end = 0;

@@ -13,16 +13,16 @@
 #include "core/graph.h"
 #include "core/real_lane.h"
 #include "xlators/mount/front/graph_use.h"
-#include "xlators/mount/fuse/identity/credentials.h"
-#include "xlators/mount/fuse/fuse_api.h"
 #include "xlators/mount/fuse/cache/invalidator.h"
 #include "xlators/mount/fuse/cache/kernel_cache.h"
-#include "xlators/mount/fuse/ops/listing.h"
+#include "xlators/mount/fuse/cache/path_retries.h"
+#include "xlators/mount/fuse/cache/recent_parents.h"
+#include "xlators/mount/fuse/fuse_api.h"
+#include "xlators/mount/fuse/identity/credentials.h"
 #include "xlators/mount/fuse/mount_options.h"
 #include "xlators/mount/fuse/node_table.h"
-#include "xlators/mount/fuse/cache/path_retries.h"
+#include "xlators/mount/fuse/ops/listing.h"
 #include "xlators/mount/fuse/receive_buffers.h"
-#include "xlators/mount/fuse/cache/recent_parents.h"
 
 namespace ashlar::fuse {
 
@@ -153,11 +153,10 @@ class Bridge {
   bool drops_changed_pages_ = false;
   bool is_over_ = true;
   Gfid last_gfid_;
-  unsigned gfids_left_ = 0;  ///< How many more gfids get the prefix of last_gfid_.
-  Mutex revoking_;           ///< Held while a lock revokes the kernel's caches.
-  Nanos awaited_others_at_{
-      0};  ///< When the lane was last idle with a request in flight.
-  Condition changed_;  ///< Signals a change of is_initialised_ or is_over_.
+  unsigned gfids_left_ = 0;     ///< How many more gfids get the prefix of last_gfid_.
+  Mutex revoking_;              ///< Held while a lock revokes the kernel's caches.
+  Nanos awaited_others_at_{0};  ///< When the lane was last idle with a request in flight.
+  Condition changed_;           ///< Signals a change of is_initialised_ or is_over_.
   Nursery reader_;
 };
 

@@ -38,12 +38,12 @@ struct MountOptions {
   bool flush_handle_interrupt = false;
   /// Replaces the pid in every call; negative for an internal client.
   std::optional<std::int32_t> client_pid;
-  std::int64_t gid_timeout_s = 300;        ///< How long groups of a process are remembered.
+  std::int64_t gid_timeout_s = 300;  ///< How long groups of a process are remembered.
   std::uint32_t background_qlen = 64;
   std::uint32_t congestion_threshold = 48;
   std::uint32_t max_read_bytes = 1 << 20;
   std::uint32_t attr_times_granularity_ns = 1;
-  std::size_t lru_limit = 65536;     ///< Inodes that the kernel may keep unused; 0: no limit.
+  std::size_t lru_limit = 65536;  ///< Inodes that the kernel may keep unused; 0: no limit.
   /// Eviction pauses at this many pending invalidations; 0: no limit.
   std::size_t invalidate_limit = 0;
 };

@@ -29,9 +29,9 @@ struct Node {
 
   std::uint64_t id = 0;
   std::uint64_t generation = 0;
-  InodePtr inode;  ///< In the current graph; null for aux_gfid_dir.
+  InodePtr inode;             ///< In the current graph; null for aux_gfid_dir.
   std::uint64_t nlookup = 0;  ///< References that the kernel holds.
-  std::uint64_t parent = 0;  ///< With `name`, where the node was last seen; 0 if unknown.
+  std::uint64_t parent = 0;   ///< With `name`, where the node was last seen; 0 if unknown.
   std::string name;
   std::unique_ptr<front::LockRecords> locks;  ///< Granted to processes of this mount; null: none.
   PageVersion pages;                          ///< Of a regular file.
@@ -42,7 +42,7 @@ struct Node {
   std::uint32_t pins = 0;  ///< System calls that are about to open it, see PathRetries.
   std::uint32_t open_handles = 0;
   Kind kind = Kind::ordinary;
-  bool has_setid = false;  ///< The kernel was given a mode with a set-ID bit.
+  bool has_setid = false;       ///< The kernel was given a mode with a set-ID bit.
   bool may_have_pages = false;  ///< It was read or written through this mount.
   bool was_locked = false;      ///< A process of this mount has requested a lock on it.
   bool has_new_size = false;    ///< The kernel may not have applied it yet, see KernelCache.

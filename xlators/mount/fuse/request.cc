@@ -69,7 +69,7 @@ void Request::change_graph() {
 
 Result<InodePtr> Request::inode(fuse_ino_t id) {
   Node* node = bridge_.nodes_.find(id);
-  if (!node) return ashlar::fail(Errno::stale, "fuse", fmt::format("no inode has number {}", id));
+  if (!node) return ashlar::fail(Errno::stale, "fuse", fmt::format("unknown nodeid {}", id));
   if (node->kind == Node::Kind::aux_gfid_dir) return ashlar::fail(Errno::perm);
   InodePtr inode = node->inode;
   // A graph switch began while this request was in flight. The request completes on the old graph.

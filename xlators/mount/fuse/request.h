@@ -193,7 +193,8 @@ struct Operation<handler, Result<Void> (*)(Request&, Args...)> {
     Request request(raw);
     if (Result<Void> outcome = handler(request, args...); !outcome) {
       if (outcome.error() == Errno::io)
-        request.bridge().log_.warning("a program gets: {}", describe(outcome.error()));
+        request.bridge().log_.warning("returning an error to the application: {}",
+                                      describe(outcome.error()));
       else if (!outcome.error().detail.empty())
         request.bridge().log_.debug("{}", describe(outcome.error()));
       request.fail(outcome.error().code);

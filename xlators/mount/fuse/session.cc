@@ -123,8 +123,8 @@ Result<Void> Bridge::mount(const std::string& mount_point) {
   const AtimeFlags flags = AtimeFlags::take_from(options);
   // A failure is not fatal, because the volume option ctime.noatime governs access times.
   if (const Errno code = offload([&] { return flags.apply(mount_point); }); code != Errno::ok)
-    log_.warning("the kernel does not take the options about access times of {}: {}",
-                 options_.mount_flags, describe(code));
+    log_.warning("the kernel refused the access-time options in {}: {}", options_.mount_flags,
+                 describe(code));
   return Void{};
 }
 
@@ -217,7 +217,7 @@ void Bridge::on_init(fuse_conn_info& connection) {
   connection.time_gran = std::max(options_.attr_times_granularity_ns, 1u);
   invalidator_.set_can_expire(connection.proto_minor >= 38);
   has_parallel_dirops_ = (connection.want & FUSE_CAP_PARALLEL_DIROPS) != 0;
-  log_.info("the kernel speaks FUSE {}.{}", connection.proto_major, connection.proto_minor);
+  log_.info("the kernel uses FUSE protocol {}.{}", connection.proto_major, connection.proto_minor);
   is_initialised_ = true;
   changed_.notify_all();
 }

@@ -147,9 +147,10 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
   }
 
   std::unexpected<Error> gone(const Call& call) const {
-    return this_fiber::stopping() ? raise(Errno::canceled)
-                                  : raise(Errno::notconn, "the client " + uid_of(call) +
-                                                              " left while its request waited");
+    return this_fiber::stopping()
+               ? raise(Errno::canceled)
+               : raise(Errno::notconn,
+                       "the client " + uid_of(call) + " disconnected while its request was queued");
   }
   static std::string uid_of(const Call& call) {
     return call.client ? call.client->uid() : std::string("-");

@@ -36,8 +36,7 @@ void Contents::set_limits(const Limits& limits) {
 
 bool Contents::is_fresh(const KnownFile& file, Nanos now) const {
   const Content* content = file.content();
-  return content && now - content->confirmed < limits_.timeout &&
-         content->confirmed > valid_since_;
+  return content && now - content->confirmed < limits_.timeout && content->confirmed > valid_since_;
 }
 
 void Contents::observe(KnownFile& file, const Iatt& stat, const Query& query) {
@@ -52,25 +51,23 @@ void Contents::observe(KnownFile& file, const Iatt& stat, const Query& query) {
     content->confirmed = std::max(content->confirmed, query.asked);
 }
 
-bool Contents::may_be_outdated(const KnownFile& file, const Iatt& stat,
-                                const Query& query) const {
+bool Contents::may_be_outdated(const KnownFile& file, const Iatt& stat, const Query& query) const {
   return file.changing_ > 0 || file.changed_ > query.change || lost_change_ > query.change ||
          (file.is_changed_here_ && !query.names_inode) || stat.ctime < file.newest_ctime_;
 }
 
-void Contents::keep(KnownFile& file, const Iatt& stat, std::string_view bytes,
-                    const Query& query) {
+void Contents::keep(KnownFile& file, const Iatt& stat, std::string_view bytes, const Query& query) {
   if (bytes.size() != stat.size || !stat.is_regular() || !may_be_kept(stat.size)) return;
   if (may_be_outdated(file, stat, query)) return;
   drop(file);
   file.is_changed_here_ = false;
   file.is_withheld = false;
-  file.content_ =
-      std::make_unique<Content>(Content{.bytes = IoBuf::copy_of(bytes),
-                                        .stat = stat,
-                                        .confirmed = query.asked,
-                                        .is_stable = stat.ctime.sec + stable_after_s < query.wall.sec,
-                                        .place = recent_.insert(recent_.end(), &file)});
+  file.content_ = std::make_unique<Content>(
+      Content{.bytes = IoBuf::copy_of(bytes),
+              .stat = stat,
+              .confirmed = query.asked,
+              .is_stable = stat.ctime.sec + stable_after_s < query.wall.sec,
+              .place = recent_.insert(recent_.end(), &file)});
   bytes_ += cost_of(*file.content_);
   trim();
 }

@@ -18,7 +18,7 @@ class KnownFile;
 struct Content {
   IoBuf bytes;
   Iatt stat;
-  Nanos confirmed{0};  ///< When the content was last known to be current.
+  Nanos confirmed{0};      ///< When the content was last known to be current.
   bool is_stable = false;  ///< It was old enough when read that any later write changes the times.
   std::list<KnownFile*>::iterator place;  ///< In Contents' list.
 };
@@ -71,9 +71,9 @@ class Contents {
   static constexpr std::int64_t stable_after_s = 2;
 
   struct Limits {
-    std::uint64_t bytes = 0;  ///< The total of all contents, in whole pages.
+    std::uint64_t bytes = 0;       ///< The total of all contents, in whole pages.
     std::uint64_t file_bytes = 0;  ///< Larger files are not kept.
-    Nanos timeout{0};  ///< How long a content is used without revalidation.
+    Nanos timeout{0};              ///< How long a content is used without revalidation.
   };
   explicit Contents(const Limits& limits) : limits_(limits) {}
 
@@ -91,7 +91,9 @@ class Contents {
     return file.content_ && file.content_->is_stable;
   }
   /// Moves the content to the most recently used end of the list.
-  void record_read(const Content& content) { recent_.splice(recent_.end(), recent_, content.place); }
+  void record_read(const Content& content) {
+    recent_.splice(recent_.end(), recent_, content.place);
+  }
 
   /// Confirms or drops the content according to the attributes in a reply.
   void observe(KnownFile& file, const Iatt& stat, const Query& query);

@@ -69,12 +69,12 @@ class QuickRead final : public EveryFopXlator<QuickRead> {
         key("cache-size", &Options::cache_size, "Memory for contents"),
         key("max-file-size", &Options::file_size_max, "Larger files are not kept")
             .range(0, 1000 << 10),
-        key("cache-timeout", &Options::timeout_s, "Seconds for which a content is believed")
+        key("cache-timeout", &Options::timeout_s, "Seconds before cached content is revalidated")
             .range(0, 1e9),
         key("quick-read-cache-invalidation", &Options::hears_upcalls,
-            "Upcalls drop contents; they do so anyway"),
+            "Ignored: upcalls always drop cached content"),
         key("ctime-invalidation", &Options::compares_ctime,
-            "A new ctime drops a content; it does so anyway"),
+            "Ignored: a new ctime always drops cached content"),
         key("pass-through", &Options::pass_through, "Do nothing"),
     };
   };
@@ -370,7 +370,8 @@ Read::Reply QuickRead::serve(const IoBuf& bytes, const Iatt& stat, const Read& o
 
 void QuickRead::notify(Xlator& from, const Event& event) {
   if (std::holds_alternative<ChildDown>(event)) contents_.expire_all(lane().now());
-  if (const auto* invalidation = std::get_if<CacheInvalidation>(&event); invalidation && invalidation->flags & data_flags) {
+  if (const auto* invalidation = std::get_if<CacheInvalidation>(&event);
+      invalidation && invalidation->flags & data_flags) {
     const InodePtr inode = find_inode(invalidation->gfid);
     contents_.changed(inode ? known(*inode) : nullptr);
   }

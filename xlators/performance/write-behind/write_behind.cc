@@ -48,8 +48,9 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
         key("cache-size", &Options::window, "Unwritten bytes a file may have")
             .range(512 << 10, 1 << 30)
             .also("window-size"),
-        key("aggregate-size", &Options::aggregate, "Adjacent writes are joined up to this size"),
-        key("trickling-writes", &Options::trickling, "Small writes leave while nothing else does"),
+        key("aggregate-size", &Options::aggregate, "Adjacent writes are merged up to this size"),
+        key("trickling-writes", &Options::trickling,
+            "Send small writes at once if none is in flight"),
         key("strict-O_DIRECT", &Options::strict_direct, "O_DIRECT writes wait for the bricks"),
         key("strict-write-ordering", &Options::strict_order, "No write passes another one"),
         key("resync-failed-syncs-after-fsync", &Options::resync_after_fsync,
@@ -146,7 +147,7 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   Policy policy_;
   std::size_t attribute_readers_ = 0;
   std::size_t active_fibers_ = 0;  // fibers started by spawn()
-  std::uint64_t ended_ = 0;  // writes that have completed
+  std::uint64_t ended_ = 0;        // writes that have completed
   std::unordered_set<WriteQueue*> queues_;
   Condition idle_;
 };
@@ -283,7 +284,7 @@ void WriteBehind::flush_later(const Call& call, const Flush& op) {
   spawn([this, &queue, own = call, late = op]() mutable {
     const FdPtr fd = late.fd;
     if (Result<Flush::Reply> flushed = flush(own, late, queue); !flushed)
-      log_.warning("<gfid:{}>: flush after close: {}", fd->gfid().text(),
+      log_.warning("<gfid:{}>: the flush after close failed: {}", fd->gfid().text(),
                    describe(flushed.error()));
     end_flush(queue);
   });
@@ -350,8 +351,8 @@ void WriteBehind::catch_up() {
   constexpr Nanos timeout = std::chrono::seconds(30);
   const auto is_idle = [this] { return active_fibers_ == 0; };
   if (idle_.wait_until(is_idle, lane().now() + timeout) != Wake::signaled)
-    log_.error("{} writes or flushes that were answered are not done after {} s", active_fibers_,
-               timeout / std::chrono::seconds(1));
+    log_.error("{} acknowledged writes or flushes have not reached the bricks after {} s",
+               active_fibers_, timeout / std::chrono::seconds(1));
 }
 
 void WriteBehind::dump(StateDump& out) const {

@@ -141,8 +141,9 @@ bool WriteQueue::is_held_back(Chunks::const_iterator chunk) const {
 /// any more, or a fop waits.
 bool WriteQueue::is_collecting() const {
   constexpr std::size_t batch = 8, small_bytes = 16 << 10;
-  return urgent_waiters_ == 0 && !in_flight_.empty() && waiting_.size() < batch && !waiting_.empty() &&
-         waiting_.back().op.data.size() <= small_bytes && unwritten_ < policy_.window;
+  return urgent_waiters_ == 0 && !in_flight_.empty() && waiting_.size() < batch &&
+         !waiting_.empty() && waiting_.back().op.data.size() <= small_bytes &&
+         unwritten_ < policy_.window;
 }
 
 void WriteQueue::dispatch() {
@@ -183,7 +184,7 @@ Result<Void> WriteQueue::write_out(Chunk& chunk) {
       op.data = op.data.slice(chunk.written, op.data.size() - chunk.written);
     }
     TRY(const Write::Reply reply, outlet_.write_through(chunk.call, op));
-    if (reply.written == 0) return fail(Errno::io, {}, "a brick wrote nothing, and gave no reason");
+    if (reply.written == 0) return fail(Errno::io, {}, "a brick wrote 0 bytes without an error");
     chunk.written += reply.written;
     if (reply.poststat.is_valid()) known_size_ = std::max(known_size_, reply.poststat.size);
   }
@@ -195,7 +196,7 @@ void WriteQueue::finish(Chunks::iterator chunk) {
     outlet_.log().error("<gfid:{}>: {} acknowledged bytes at offset {} could not be written: {}",
                         chunk->op.fd->gfid().text(), chunk->op.data.size() - chunk->written,
                         chunk->op.offset + chunk->written,
-                        chunk->failure ? describe(*chunk->failure) : "the graph ends");
+                        chunk->failure ? describe(*chunk->failure) : "the graph is stopping");
   if (chunk->has_failed()) --failures_;
   unwritten_ -= chunk->op.data.size();
   last_end_ = outlet_.count_ended();

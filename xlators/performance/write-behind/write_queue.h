@@ -22,9 +22,9 @@ struct Range {
 
 /// The settings that all queues of a graph share.
 struct Policy {
-  std::uint64_t window = 1 << 20;  ///< Unwritten bytes per file at which writers wait.
+  std::uint64_t window = 1 << 20;            ///< Unwritten bytes per file at which writers wait.
   std::uint64_t aggregate_size = 128 << 10;  ///< Adjacent writes are merged up to this size.
-  bool trickles = true;  ///< A small write is sent at once if no write is in flight.
+  bool trickles = true;      ///< A small write is sent at once if no write is in flight.
   bool keeps_order = false;  ///< No write passes another one.
 };
 
@@ -136,7 +136,7 @@ class WriteQueue final : public Slot {
   std::uint64_t next_number_ = 0;
   std::uint64_t known_size_ = 0;  // the file has at least this size
   int urgent_waiters_ = 0;  // fibers in wait_written(); nothing is held back while there are any
-  int failures_ = 0;              // chunks that has_failed()
+  int failures_ = 0;        // chunks that has_failed()
   int flushes_ = 0;
   int waiters_ = 0;  // fibers in wait_for_room() and wait_for_flushes()
   Condition changed_;

@@ -22,8 +22,8 @@ int notify_expire_entry(fuse_session* session, std::uint64_t parent, const std::
   header.len = static_cast<std::uint32_t>(sizeof header + sizeof body + name.size() + 1);
   header.error = FUSE_NOTIFY_INVAL_ENTRY;
   const std::array<iovec, 3> segments = {{{&header, sizeof header},
-                                        {&body, sizeof body},
-                                        {const_cast<char*>(name.c_str()), name.size() + 1}}};
+                                          {&body, sizeof body},
+                                          {const_cast<char*>(name.c_str()), name.size() + 1}}};
   return ::writev(fuse_session_fd(session), segments.data(), segments.size()) < 0 ? -errno : 0;
 }
 
@@ -73,7 +73,7 @@ void Invalidator::run() {
 // ENOENT means that the kernel does not have it cached any more; the other errors mean that the
 // session is over. Neither leaves stale data behind.
 void Invalidator::notify_kernel(fuse_session* session, bool can_expire,
-                              const std::deque<Item>& items) {
+                                const std::deque<Item>& items) {
   for (const Item& item : items) {
     switch (item.what) {
       case What::attributes:

@@ -51,7 +51,9 @@ class PageVersion {
   /// All cached pages belong to the version that was reported last.
   bool are_pages_current() const { return are_pages_current_; }
   /// Any write after `wall_now` will change the file's times.
-  bool is_stable(FileTime wall_now) const { return version_.ctime.sec + stable_after_s < wall_now.sec; }
+  bool is_stable(FileTime wall_now) const {
+    return version_.ctime.sec + stable_after_s < wall_now.sec;
+  }
   /// The kernel has dropped all pages, beginning when version `number` was known and stable.
   void pages_dropped(std::uint64_t number) { are_pages_current_ = number == number_; }
 

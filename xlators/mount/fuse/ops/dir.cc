@@ -81,8 +81,8 @@ void read_ahead(Request& request, const FdPtr& fd, const std::shared_ptr<Listing
   if (!listing->reads_ahead || !listing->batch->is_used_up() || listing->batch->at_end) return;
   listing->is_reading = true;
   request.spawn_background([listing, fd, size = std::max(size, Listing::bytes_min),
-                        offset = listing->batch->offset, call = request.call(),
-                        graph = &request.graph()]() mutable {
+                            offset = listing->batch->offset, call = request.call(),
+                            graph = &request.graph()]() mutable {
     Result<Listing::Batch> read = read_batch(*graph, call, fd, offset, size);
     listing->batch.reset();
     if (read)

@@ -20,9 +20,9 @@ struct Listing {
 
   struct Batch {
     std::vector<DirEntry> entries;
-    std::size_t next = 0;  ///< The first entry that the kernel has not received.
+    std::size_t next = 0;      ///< The first entry that the kernel has not received.
     std::uint64_t offset = 0;  ///< The directory offset at which the kernel continues.
-    bool at_end = false;  ///< The batch ends the directory.
+    bool at_end = false;       ///< The batch ends the directory.
     Nanos asked{0};
     const Graph* graph = nullptr;
 

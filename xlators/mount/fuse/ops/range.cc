@@ -69,8 +69,7 @@ Result<Void> copy_file_range(Request& request, fuse_ino_t, off_t off_in, fuse_fi
                              fuse_ino_t id_out, off_t off_out, fuse_file_info* info_out,
                              std::size_t size, int flags) {
   // The protocol's size has 32 bits, and a short copy is legal.
-  constexpr std::size_t size_max = 1
-                                   << 30;
+  constexpr std::size_t size_max = 1 << 30;
   TRY(FdPtr from, request.fd(info_in));
   TRY(FdPtr to, request.fd(info_out));
   TRY_VOID(request.drop_setid(id_out));
