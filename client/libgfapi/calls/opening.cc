@@ -36,8 +36,9 @@ Result<Void> truncate_to_zero(Request& request, const FdPtr& fd) {
   return Void{};
 }
 
-/// O_PATH: the descriptor names the object, whatever its type and mode, and gives no access to its data. Samba opens
-/// every entry of a listing in this way. A directory that the caller may list is opened for listing.
+/// O_PATH: the descriptor names the object, whatever its type and mode, and gives no access to its
+/// data. Samba opens every entry of a listing in this way. A directory that the caller may list is
+/// opened for listing.
 Result<glfs_fd*> open_path(Instance& instance, Request& request, const Iatt& object, int flags) {
   if (object.is_dir()) {
     Result<glfs_fd*> directory = open_directory(instance, request, object);

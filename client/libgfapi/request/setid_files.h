@@ -10,11 +10,12 @@
 
 namespace ashlar::gfapi {
 
-/// The files that had set-user-ID or set-group-ID when this instance last saw their attributes. Only
-/// a write to one of these needs additional requests to clear the bits.
+/// The files that had set-user-ID or set-group-ID when this instance last saw their attributes.
+/// Only a write to one of these needs additional requests to clear the bits.
 class SetidFiles {
  public:
-  /// Clears the bits if `op` changes the data of such a file for a user other than root. May suspend.
+  /// Clears the bits if `op` changes the data of such a file for a user other than root. May
+  /// suspend.
   template <class F>
   Result<Void> before(Xlator& top, const Call& call, const F& op) {
     if constexpr (AnyOf<F, Write, Truncate, Ftruncate, Fallocate, Discard, Zerofill,

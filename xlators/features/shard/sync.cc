@@ -30,8 +30,8 @@ Result<Void> sync_each(const std::vector<Item>& items, Sync sync) {
 
 }  // namespace
 
-/// Syncs a shard, or block 0, through an anonymous fd. A brick reports a failed write-back only once
-/// to such an fd, so the file remembers it for all its open fds. Suspends; cost 1 round trip
+/// Syncs a shard, or block 0, through an anonymous fd. A brick reports a failed write-back only
+/// once to such an fd, so the file remembers it for all its open fds. Suspends; cost 1 round trip
 Result<Void> Shard::sync_block(const Call& caller, const File& file, const InodePtr& block,
                                bool is_data_only) {
   Call call = as_root(caller);

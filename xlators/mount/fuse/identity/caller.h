@@ -2,10 +2,10 @@
 //
 // The kernel checks every request against its cached attributes, and the bricks check it again
 // against the current ones. For an ordinary process the bricks have all they need: uid, gid and
-// groups. For a process with capabilities, in a user namespace, or not visible in /proc they do not,
-// so the mount tells them which checks the kernel has made (protocol/caller_flags.h). Without the mount
-// option `acl` the kernel knows no ACLs; the bricks then enforce them for every process, and the
-// mount repeats a refused request if the process has the capability to override them.
+// groups. For a process with capabilities, in a user namespace, or not visible in /proc they do
+// not, so the mount tells them which checks the kernel has made (protocol/caller_flags.h). Without
+// the mount option `acl` the kernel knows no ACLs; the bricks then enforce them for every process,
+// and the mount repeats a refused request if the process has the capability to override them.
 #pragma once
 
 #include <linux/capability.h>
