@@ -1,5 +1,5 @@
-// The group of children, what is known of a file, and attributes: of names and metadata the first
-// child's count, of sizes and times those of all.
+// Options, child status, cached file state and attributes. Names and metadata come from the first
+// child; sizes and times are merged from all children.
 #include "xlators/cluster/stripe/stripe.h"
 
 #include <fmt/format.h>
@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::uint64_t size_min = 16 << 10, size_unit = 512;
 
-/// What changes an object wherever it is.
+/// The fops that go to every child that has the object.
 template <class F>
 concept ConcernsAll = AnyOf<F, Setattr, Fsetattr, Setxattr, Fsetxattr, Removexattr, Fremovexattr,
                             Xattrop, Fxattrop, Flush, Fsync, Fsyncdir, Ipc>;
@@ -34,7 +34,7 @@ Stripe::~Stripe() = default;
 
 // --- Options ------------------------------------------------------------------------------------
 
-/// "128KB", or "*.img:1MB,*:128KB": the first pattern that fits a new file's name.
+/// Parses "128KB" or "*.img:1MB,*:128KB". The first pattern that matches a new file's name applies.
 /// errors  inval, naming the part that is wrong
 Result<std::vector<Stripe::SizeRule>> Stripe::parse_sizes(const std::string& text) const {
   std::vector<SizeRule> rules;
@@ -47,7 +47,7 @@ Result<std::vector<Stripe::SizeRule>> Stripe::parse_sizes(const std::string& tex
     const Result<Size> bytes = option_text::parse_size(size);
     if (!bytes || bytes->bytes < size_min || bytes->bytes % size_unit != 0)
       return raise(Errno::inval,
-                   fmt::format("{}: option block-size {}: \"{}\" is no size from 16KB that is a "
+                   fmt::format("{}: option block-size {}: \"{}\" must be at least 16KB and a "
                                "multiple of 512 bytes",
                                name(), text, size));
     rules.push_back({.pattern = colon == std::string::npos ? "*" : part.substr(0, colon),
@@ -84,7 +84,7 @@ Layout Stripe::layout_for(std::string_view file_name) const {
 
 // --- Children -----------------------------------------------------------------------------------
 
-/// Up when all children are: there is no part of a file that could be done without.
+/// The stripe is up only while all children are up, because every file needs all of them.
 void Stripe::notify(Xlator& from, const Event& event) {
   const std::optional<std::size_t> child = group_.find(from);
   if (!child) return;
@@ -94,19 +94,19 @@ void Stripe::notify(Xlator& from, const Event& event) {
   if (is_up || is_down || tries_again) {
     group_.note(*child, is_up);
     const bool is_whole = group_.up() == group_.all();
-    if (!is_whole && !group_.have_all_reported() && !has_told_) return;
-    if (has_told_ && is_whole == is_told_up_) return;
-    has_told_ = true;
-    is_told_up_ = is_whole;
+    if (!is_whole && !group_.have_all_reported() && !has_reported_) return;
+    if (has_reported_ && is_whole == is_reported_up_) return;
+    has_reported_ = true;
+    is_reported_up_ = is_whole;
     if (is_whole) return notify_parents(ChildUp{});
-    log_.warning("{} is away: files of this group cannot be used until it is back",
+    log_.warning("{} is down: the files of this stripe are unavailable until it is up",
                  is_up ? "a subvolume" : from.name());
     return notify_parents(ChildDown{});
   }
   if (std::holds_alternative<ChildConnecting>(event)) return;
-  if (const auto* told = std::get_if<CacheInvalidation>(&event)) {
-    CacheInvalidation whole = *told;
-    whole.stat = {};  // it is one piece's
+  if (const auto* invalidation = std::get_if<CacheInvalidation>(&event)) {
+    CacheInvalidation whole = *invalidation;
+    whole.stat = {};  // these describe only one piece
     return notify_parents(whole);
   }
   notify_parents(event);
@@ -123,12 +123,14 @@ void Stripe::dump(StateDump& out) const {
 
 Call Stripe::as_root(const Call& call) { return caller_flags::for_housekeeping(call); }
 
-// --- What is known of a file --------------------------------------------------------------------
+// --- Cached file state --------------------------------------------------------------------------
 
-/// Null: no regular file. `xattrs`: of the first piece.
-/// errors  io: its xattrs are damaged, or of another volume. Suspends; cost 0, or 1 round trip for the first file that was made under
-///         a former name of this stripe
-Result<Stripe::FileState*> Stripe::note(const Call& caller, const Iatt& stat, const Dict& xattrs) {
+/// Caches a file's layout from the xattrs of its first piece. Returns null for other types.
+/// errors  io: the xattrs are damaged or belong to another volume
+/// Suspends; cost 0, or 1 round trip for the first file that was created under a former name of
+/// this stripe
+Result<Stripe::FileState*> Stripe::update_state(const Call& caller, const Iatt& stat,
+                                                const Dict& xattrs) {
   if (!stat.is_valid() || !stat.is_regular()) return nullptr;
   const InodePtr inode = inodes().intern(stat);
   std::optional<Layout> layout = xattrs_.read(xattrs);
@@ -149,18 +151,17 @@ Result<Stripe::FileState*> Stripe::note(const Call& caller, const Iatt& stat, co
 }
 
 Result<Stripe::FileState*> Stripe::state_of(const Call& caller, const InodePtr& inode) {
-  if (!inode) return raise(Errno::inval, "the request names no object");
+  if (!inode) return raise(Errno::inval, "the request has no inode");
   FileState* const known = inode->slots().get<FileState>(index());
   if (known && !known->may_be_new) return known;
   if (inode->type() != 0 && inode->type() != S_IFREG) return nullptr;
   Call call = as_root(caller);
   Lookup look{.loc = Loc::of(inode)};
   const Result<Lookup::Reply> found = fop(call, look);
-  if (!found && known && is_absent(found.error().code))
-    return known;  // it is open, and has no name
+  if (!found && known && is_absent(found.error().code)) return known;  // unlinked, but still open
   if (!found) return std::unexpected(found.error());
   inode->set_type(found->stat.mode);
-  // A symbolic link may have taken the place of its linkto file.
+  // A symbolic link may have replaced its linkto file.
   return found->stat.is_regular() ? inode->slots().get<FileState>(index()) : nullptr;
 }
 
@@ -191,7 +192,7 @@ Result<StatReply> Stripe::merged_stat(Call& call, F& op) {
   std::vector<const Iatt*> pieces;
   for (std::size_t child = 0; child < group_.size(); ++child) {
     const Result<StatReply>& answer = *answers[child];
-    // A piece that is not there yet is an empty one; the next lookup makes it.
+    // A missing piece counts as empty. The next lookup creates it.
     if (!answer && (child == 0 || !is_absent(answer.error().code)))
       return std::unexpected(answer.error());
     pieces.push_back(answer ? &answer->stat : nullptr);
@@ -204,7 +205,8 @@ Result<StatReply> Stripe::merged_stat(Call& call, F& op) {
 Result<Stat::Reply> Stripe::fop(Call& call, Stat& op) { return merged_stat(call, op); }
 Result<Fstat::Reply> Stripe::fop(Call& call, Fstat& op) { return merged_stat(call, op); }
 
-/// As much room as the fullest child has for its share. cost  1 round trip
+/// Reports the space of the fullest child, multiplied by the number of children.
+/// cost  1 round trip
 Result<Statfs::Reply> Stripe::fop(Call& call, Statfs& op) {
   Answers<Statfs> answers = group_.wind_all(group_.all(), call, op);
   if (const ChildSet lost = failed(answers); !lost.empty())
@@ -237,7 +239,8 @@ Result<Fgetxattr::Reply> Stripe::fop(Call& call, Fgetxattr& op) { return get_xat
 constexpr std::uint32_t owner_and_mode =
     setattr_valid::uid | setattr_valid::gid | setattr_valid::mode;
 
-/// The others get `op` with the owner and mode of the first piece. Suspends; cost 1 round trip
+/// Sends `op` to the other children, with the first piece's owner and mode.
+/// Suspends; cost 1 round trip
 template <class F>
 Answers<F> Stripe::follow_first(const Call& caller, F op, const Iatt& first) {
   op.stbuf.mode = first.mode;
@@ -248,8 +251,9 @@ Answers<F> Stripe::follow_first(const Call& caller, F op, const Iatt& first) {
   return group_.wind_all(others(), call, op);
 }
 
-/// Distribute tells by the mode that a file moves, and a write hears only that of its own pieces. So the first piece decides, with one
-/// client at a time, and the others get the mode and owner that it has then. Suspends; cost 4 round trips
+/// Changes the owner or mode. Distribute detects a migration by the mode, and a write sees only the
+/// mode of the pieces that it touches. So the first piece is changed under a lock, and the others
+/// then get its resulting owner and mode. Suspends; cost 4 round trips
 template <class F>
 Result<Answers<F>> Stripe::change_mode(Call& call, const F& op) {
   FdPtr fd;
@@ -257,7 +261,7 @@ Result<Answers<F>> Stripe::change_mode(Call& call, const F& op) {
     fd = op.fd;
   else
     fd = Fd::anonymous(op.loc.inode, O_RDWR);
-  return holding(call, fd, "mode", [&]() -> Result<Answers<F>> {
+  return with_file_lock(call, fd, "mode", [&]() -> Result<Answers<F>> {
     TRY(typename F::Reply first, group_.wind(0, call, op));
     F rest = op;
     setattr_keys::drop_conditions(rest.xdata);
@@ -268,10 +272,11 @@ Result<Answers<F>> Stripe::change_mode(Call& call, const F& op) {
   });
 }
 
-/// Each brick checks rights by its own piece, which a change that was cut short may not have reached. Suspends; cost 0, or 4 round trips
-void Stripe::mend_rights(const Call& caller, const std::vector<const Iatt*>& pieces) {
+/// Copies the first piece's owner and mode to pieces that an interrupted change did not reach. Each
+/// brick checks permissions against its own piece. Suspends; cost 0, or 4 round trips
+void Stripe::repair_permissions(const Call& caller, const std::vector<const Iatt*>& pieces) {
   const Iatt& first = *pieces.front();
-  // A file loses set-user-id and set-group-id where it is written.
+  // A write clears set-user-ID and set-group-ID only on the pieces that it touches.
   const std::uint32_t bits = first.is_dir() ? 07777 : 0777;
   const auto differs = [&](const Iatt* piece) {
     return piece && (piece->uid != first.uid || piece->gid != first.gid ||
@@ -280,21 +285,23 @@ void Stripe::mend_rights(const Call& caller, const std::vector<const Iatt*>& pie
   if (std::ranges::none_of(pieces, differs)) return;
   Call call = as_root(caller);
   const Loc loc = Loc::of(inodes().intern(first));
-  const Result<Void> mended =
-      holding(call, Fd::anonymous(loc.inode, O_RDWR), "mode", [&]() -> Result<Void> {
+  const Result<Void> repaired =
+      with_file_lock(call, Fd::anonymous(loc.inode, O_RDWR), "mode", [&]() -> Result<Void> {
         TRY(const Stat::Reply now, group_.wind(0, call, Stat{.loc = loc}));
         const Answers<Setattr> answers = follow_first(call, Setattr{.loc = loc}, now.stat);
         if (const ChildSet lost = failed(answers); !lost.empty())
           return std::unexpected(answers[lost.front()]->error());
         return Void{};
       });
-  if (!mended)
-    log_.info("<gfid:{}>: not all its pieces have its owner and mode: {}; the next lookup mends it",
-              first.gfid.text(), describe(mended.error()));
+  if (!repaired)
+    log_.info(
+        "<gfid:{}>: cannot copy the owner and mode to all pieces: {}; the next lookup retries",
+        first.gfid.text(), describe(repaired.error()));
 }
 
-/// What has no code of its own: changes of an object, at all children that have it; the rest, such as
-/// locks, at the first child. cost  1 round trip; a mode or owner 4
+/// Handles the remaining fops. Changes to an object go to every child that has it. The rest, such
+/// as locks, go to the first child.
+/// cost  1 round trip; 4 to change the mode or owner
 template <class F>
 Result<typename F::Reply> Stripe::every(Call& call, F& op) {
   if constexpr (AnyOf<F, Put, Icreate, Namelink>) {
@@ -334,11 +341,11 @@ Result<typename F::Reply> Stripe::every(Call& call, F& op) {
       const Iatt merged_before = merge(state->layout, before);
       reply.poststat = state->stat = merge(state->layout, after);
       reply.prestat = merged_before;
-    } else if (Iatt* const told = attributes_in(reply); told && state) {
-      std::vector<const Iatt*> pieces = {told};
+    } else if (Iatt* const attributes = attributes_in(reply); attributes && state) {
+      std::vector<const Iatt*> pieces = {attributes};
       for (const std::size_t child : others())
         pieces.push_back(*answers[child] ? attributes_in(**answers[child]) : nullptr);
-      *told = merge(state->layout, pieces);
+      *attributes = merge(state->layout, pieces);
     }
     return reply;
   }

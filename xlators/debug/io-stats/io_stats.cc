@@ -1,11 +1,11 @@
 // debug/io-stats: counts and times fops, for `volume profile`, `volume top` and dumps.
 //
 // Place     top of every client graph, and of every brick graph below protocol/server.
-// Promise   changes no fop, except that setxattr of trusted.io-stats-dump ends here: on a client it
-//           writes the counters to a file below the run directory, on a brick it is dropped.
-// Cost      one branch a fop while count-fop-hits and latency-measurement are off; open and create
-//           always allocate a slot, since `volume top` knows the open fds at any time.
-// source    `spec/brick.md` §18.2, `spec/cli.md` §16
+// Promise   changes no fop, except that a setxattr of trusted.io-stats-dump ends here: on a client
+//           it writes the counters to a file in the run directory, on a brick it is dropped.
+// Cost      one branch per fop while count-fop-hits and latency-measurement are off. Open and
+//           create always allocate a slot, because `volume top` can report the open fds at any
+//           time.
 #include "core/private_file.h"
 #include "core/xlator.h"
 #include "protocol/local_file.h"
@@ -17,7 +17,7 @@ namespace {
 constexpr Nanos unmeasured{-1};
 constexpr KeyName dump_key{"trusted.io-stats-dump"};
 
-/// What this xlator knows of a file.
+/// The counters of one file.
 struct FileStats final : Slot {
   explicit FileStats(Tally* cumulative_, Tally* interval_)
       : cumulative(cumulative_), interval(interval_) {}
@@ -76,7 +76,7 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource {
     count<F>(took);
     if (reply) {
       track_fd<F>(*reply);
-      note_file(op, *reply, took);
+      record_file(op, *reply, took);
     }
     return reply;
   }
@@ -95,7 +95,7 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource {
   void clear_top() override;
 
  private:
-  /// What this xlator knows of an open file or directory; its end is the release.
+  /// The counters of one open file or directory. Its destruction counts as the release.
   struct FdStats final : Slot {
     FdStats(IoStats& owner_, Gfid gfid_, bool is_dir_)
         : owner(owner_), gfid(gfid_), is_dir(is_dir_), opened(owner_.lane().now()) {}
@@ -128,7 +128,7 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource {
     if constexpr (AnyOf<F, Open, Create, Opendir>) opened(reply.fd, AnyOf<F, Opendir>);
   }
   template <class F>
-  void note_file(const F& op, const typename F::Reply& reply, Nanos took) {
+  void record_file(const F& op, const typename F::Reply& reply, Nanos took) {
     if constexpr (AnyOf<F, Read>)
       transferred(op.fd, TopKind::read, reply.data.size(), took);
     else if constexpr (AnyOf<F, Write>)
@@ -253,7 +253,7 @@ void IoStats::bump(Inode& inode, TopKind kind) {
   if (!file)
     file = &inode.slots().put(index(), std::make_unique<FileStats>(&cumulative_, &interval_));
   const auto place = static_cast<std::size_t>(kind);
-  top_[place].note(inode.gfid(), static_cast<double>(++file->calls[place]), FileTime{});
+  top_[place].record(inode.gfid(), static_cast<double>(++file->calls[place]), FileTime{});
 }
 
 void IoStats::transferred(const FdPtr& fd, TopKind kind, std::size_t bytes, Nanos took) {
@@ -269,7 +269,7 @@ void IoStats::transferred(const FdPtr& fd, TopKind kind, std::size_t bytes, Nano
   if (took <= Nanos{0} || bytes == 0) return;
   const double mb_per_s = static_cast<double>(bytes) * 1e3 / static_cast<double>(took.count());
   const TopKind perf = is_read ? TopKind::read_perf : TopKind::write_perf;
-  top_[static_cast<std::size_t>(perf)].note(fd->gfid(), mb_per_s, lane().wall_time());
+  top_[static_cast<std::size_t>(perf)].record(fd->gfid(), mb_per_s, lane().wall_time());
 }
 
 Result<Setxattr::Reply> IoStats::fop(Call& call, Setxattr& op) {

@@ -1,3 +1,4 @@
+// Accumulates the counters of debug/io-stats, and formats them as text and as JSON.
 #include "tally.h"
 
 #include <fmt/format.h>
@@ -38,7 +39,7 @@ IoProfile Tally::profile() const {
   return profile;
 }
 
-void TopList::note(const Gfid& gfid, double value, FileTime time) {
+void TopList::record(const Gfid& gfid, double value, FileTime time) {
   if (entries_.size() == entries_max && value <= smallest_) return;
   auto entry = std::ranges::find(entries_, gfid, &TopEntry::gfid);
   if (entry == entries_.end()) {

@@ -1,4 +1,4 @@
-// Reads and writes. A range is split where the blocks begin; the shares are served at once.
+// Reads and writes. A range is split at block boundaries, and the parts are served in parallel.
 #include <algorithm>
 #include <cstring>
 #include <mutex>
@@ -18,7 +18,7 @@ IoBuf zeros(std::size_t size) {
   return buffer;
 }
 
-/// How much of a part lies within the file.
+/// The number of bytes of a part that lie within the file.
 std::uint64_t within(const Part& part, std::uint64_t file_size) {
   return part.start >= file_size ? 0 : std::min(part.size, file_size - part.start);
 }
@@ -27,8 +27,8 @@ std::uint64_t within(const Part& part, std::uint64_t file_size) {
 
 // --- read ---------------------------------------------------------------------------------------
 
-Result<Payload> Shard::read_piece(const Call& caller, const File& file, const Read& op,
-                                  const Part& part) {
+Result<Payload> Shard::read_segment(const Call& caller, const File& file, const Read& op,
+                                    const Part& part) {
   Call call = caller;
   Read read{.fd = file.fd,
             .offset = part.offset,
@@ -44,18 +44,18 @@ Result<Payload> Shard::read_piece(const Call& caller, const File& file, const Re
   return std::move(reply.data);
 }
 
-/// Those that are not read yet; at the same time the file's size. Suspends
-Result<Void> Shard::read_pieces(const Call& call, const File& file, const Read& op,
-                                std::vector<Piece>& pieces, bool asks_size) {
+/// Reads the segments that are not read yet, and with `asks_size` the size in parallel. Suspends
+Result<Void> Shard::read_segments(const Call& call, const File& file, const Read& op,
+                                  std::vector<Segment>& segments, bool asks_size) {
   Result<Void> asked = Void{};
   Nursery asking;
   if (asks_size) asking.spawn([&] { asked = sizes_.refresh(call, file); });
-  std::vector<Piece*> wanted;
-  for (Piece& piece : pieces)
-    if (!piece.is_read) wanted.push_back(&piece);
-  const auto outcomes = parallel(wanted, [&](Piece* piece) -> Result<Void> {
-    TRY(piece->data, read_piece(call, file, op, piece->part));
-    piece->is_read = true;
+  std::vector<Segment*> wanted;
+  for (Segment& segment : segments)
+    if (!segment.is_read) wanted.push_back(&segment);
+  const auto outcomes = parallel(wanted, [&](Segment* segment) -> Result<Void> {
+    TRY(segment->data, read_segment(call, file, op, segment->part));
+    segment->is_read = true;
     return Void{};
   });
   asking.join();
@@ -63,9 +63,9 @@ Result<Void> Shard::read_pieces(const Call& call, const File& file, const Read& 
   return asked;
 }
 
-/// A short piece is a hole or the end of the file; which one, the size tells. One that was read
-/// before the size may also lack what another client has just written, and is read again.
-/// cost  1 round trip; 2 where there are holes; 3 when another client made the file longer meanwhile
+/// A short segment is a hole or the end of the file, and the size decides which. If the size has
+/// changed, short segments are read again, because they may predate another client's write.
+/// cost  1 round trip; 2 where there are holes; 3 if another client has extended the file
 Result<Read::Reply> Shard::handle(Call& call, Read& op) {
   TRY(const File file, file_of(call, op.fd));
   if (!file.state) return pass(call, op);
@@ -74,25 +74,26 @@ Result<Read::Reply> Shard::handle(Call& call, Read& op) {
   const std::uint64_t end = op.offset + op.size;
   const Sizes before = state.sizes();
   const bool asks_size = end > before.size;
-  std::vector<Piece> pieces;
+  std::vector<Segment> segments;
   for (const Part& part : split(op.offset, op.size, file.block_size()))
-    pieces.push_back({.part = part});
-  TRY_VOID(read_pieces(call, file, op, pieces, asks_size));
+    segments.push_back({.part = part});
+  TRY_VOID(read_segments(call, file, op, segments, asks_size));
   const auto has_gaps = [&](std::uint64_t size) {
-    for (Piece& piece : pieces) piece.is_read = piece.data.size() >= within(piece.part, size);
-    return !std::ranges::all_of(pieces, &Piece::is_read);
+    for (Segment& segment : segments)
+      segment.is_read = segment.data.size() >= within(segment.part, size);
+    return !std::ranges::all_of(segments, &Segment::is_read);
   };
   std::uint64_t size = state.stat.size;
   if (has_gaps(size)) {
     if (!asks_size) TRY_VOID(sizes_.refresh(call, file));
     size = state.stat.size;
     if (state.sizes() != before && has_gaps(size))
-      TRY_VOID(read_pieces(call, file, op, pieces, false));
+      TRY_VOID(read_segments(call, file, op, segments, false));
   }
   Read::Reply reply{.stat = state.stat, .at_end = end >= size};
-  for (const Piece& piece : pieces) {
-    const std::uint64_t wanted = within(piece.part, size);
-    const Payload data = piece.data.slice(0, wanted);
+  for (const Segment& segment : segments) {
+    const std::uint64_t wanted = within(segment.part, size);
+    const Payload data = segment.data.slice(0, wanted);
     reply.data.append(data);
     if (data.size() < wanted) reply.data.append(zeros(wanted - data.size()));
   }
@@ -101,20 +102,22 @@ Result<Read::Reply> Shard::handle(Call& call, Read& op) {
 
 // --- write --------------------------------------------------------------------------------------
 
-/// The file has no name any more, but grows: the mark for its shards must cover the new ones.
-/// Suspends; cost 0 but for such files
+/// When an unlinked file grows, extends its removal marker to cover the new shards.
+/// Suspends; cost 0 for other files
 Result<Void> Shard::cover_growth(const Call& call, const File& file, std::uint64_t end) {
-  std::optional<std::uint64_t>& marked = file.state->marked_size;
+  std::optional<std::uint64_t>& marked = file.state->marker_size;
   if (!marked || end <= *marked) return Void{};
   const std::uint64_t covered = (last_block(end, file.block_size()) + 1) * file.block_size();
-  TRY_VOID(removals_.mark(call, file.gfid(), file.block_size(), covered));
+  TRY_VOID(removals_.add_marker(call, file.gfid(), file.block_size(), covered));
   marked = covered;
   return Void{};
 }
 
-/// Before a shard is made; its mode. Another client may have cut the file, also under a lock that this one has lost with its
-/// connection, and nobody would find a shard behind the end if the request fails, or after a power loss.
-/// Suspends; cost 1 round trip, 2 if the file has grown since the last sync, up to 3 more after such a cut
+/// Prepares the creation of a shard and returns its mode. Another client may have truncated the
+/// file, even under a lock that this client lost with its connection. A shard beyond the recorded
+/// end would be orphaned by a failed request or a power loss.
+/// Suspends; cost 1 round trip, 2 if the file has grown since the last sync, and up to 3 more after
+/// such a truncation
 Result<std::uint32_t> Shard::admit_shard(const Call& call, const File& file, std::uint64_t block,
                                          const SizeKeeper::Hold* held) {
   const FileState& state = *file.state;
@@ -148,12 +151,12 @@ Result<Write::Reply> Shard::write_part(const Call& caller, const File& file, con
       store_.send(
           call, file.gfid(), part.block, write,
           [&] { return admit_shard(caller, file, part.block, held); }, &shard));
-  // Only now: an fsync that began before need not have seen it.
-  file.state->note_unsynced(shard, part.block);
+  // Recorded after the write: an fsync that began earlier need not have covered it.
+  file.state->record_unsynced(shard, part.block);
   return *std::move(reply);
 }
 
-/// `held`: needed when the file gets longer. Suspends
+/// `held` must be set if the write extends the file. Suspends
 Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const Write& op,
                                      std::uint64_t offset, const SizeKeeper::Hold* held) {
   FileState& state = *file.state;
@@ -164,7 +167,7 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
   TRY_VOID(cover_growth(caller, file, end));
   Result<Void> asked = Void{};
   Nursery asking;
-  if (extends) asking.spawn([&] { asked = sizes_.learn(caller, file); });
+  if (extends) asking.spawn([&] { asked = sizes_.ensure_size_known(caller, file); });
   const std::vector<Part> parts = split(offset, op.data.size(), file.block_size());
   const auto answers = parallel(
       parts, [&](const Part& part) { return write_part(caller, file, op, part, offset, held); });
@@ -181,36 +184,38 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
     if (is_whole) written += reply.written;
     is_whole = is_whole && reply.written == parts[i].size;
   }
-  // A shard that gets longer, or takes more of the disk, may be one that another client has cut.
+  // If a shard grew or allocated space, another client may have truncated the file.
   if (has_grown || blocks != 0)
     TRY_VOID(sizes_.count(caller, file, offset + written, blocks, held));
-  TRY_VOID(cover_growth(caller, file, offset + written));  // the last name may have gone meanwhile
+  TRY_VOID(cover_growth(caller, file, offset + written));  // it may have been unlinked meanwhile
   if (parts.front().block == 0)
-    state.see(answers.front()->poststat);
+    state.observe(answers.front()->poststat);
   else
-    note_written(caller, file);
+    record_write_time(caller, file);
   const std::int32_t flags = file.fd->flags() | static_cast<std::int32_t>(op.flag);
   if (flags & sync_flags) TRY_VOID(sync_size(caller, file));
   return Write::Reply{.written = written, .prestat = before, .poststat = state.stat};
 }
 
-/// What has failed may have made shards. Those of a file without a name may all have been removed before: its mark has them
-/// looked for again. Suspends; cost 0, or 1 to 3 round trips
-void Shard::mark_again(const Call& call, const FdPtr& fd) {
+/// A failed request may have created shards. If the file is unlinked, its shards and marker may
+/// already have been removed, so the marker is written again. Suspends; cost 0, or 1 to 3 round
+/// trips
+void Shard::renew_marker(const Call& call, const FdPtr& fd) {
   const FileStatePtr state = fd ? known(fd->gfid()) : nullptr;
-  if (!state || state->marked_size.value_or(0) == 0) return;
+  if (!state || state->marker_size.value_or(0) == 0) return;
   const Result<Void> marked =
-      removals_.mark(call, fd->gfid(), state->block_size, *state->marked_size);
+      removals_.add_marker(call, fd->gfid(), state->block_size, *state->marker_size);
   if (!marked)
-    log_.warning("<gfid:{}>: shards of a failed write may be left, as they cannot be marked: {}",
-                 fd->gfid().text(), describe(marked.error()));
+    log_.warning(
+        "<gfid:{}>: cannot write the removal marker; shards of a failed write may leak: {}",
+        fd->gfid().text(), describe(marked.error()));
 }
 
-/// cost  1 round trip; 1 more when it takes more of the disk or makes the file longer, and the first
-///       of several that make it longer 1 more for the lock; a new block 3 more
+/// cost  1 round trip; 1 more if the write allocates space or extends the file; 1 more for the lock
+///       on the first of several extending writes; 3 more for a new block
 Result<Write::Reply> Shard::handle(Call& call, Write& op) {
   Result<Write::Reply> reply = write(call, op);
-  if (!reply) mark_again(call, op.fd);
+  if (!reply) renew_marker(call, op.fd);
   return reply;
 }
 
@@ -222,7 +227,7 @@ Result<Write::Reply> Shard::write(Call& call, Write& op) {
   if (file.appends) {
     std::lock_guard alone(state.data);
     TRY(const SizeKeeper::Hold held, sizes_.hold(call, file));
-    TRY_VOID(sizes_.learn(call, file));
+    TRY_VOID(sizes_.ensure_size_known(call, file));
     return write_at(call, file, op, state.stat.size, &held);
   }
   if (op.offset > static_cast<std::uint64_t>(INT64_MAX) - op.data.size()) return raise(Errno::fbig);
@@ -239,13 +244,14 @@ Result<Write::Reply> Shard::write(Call& call, Write& op) {
 Result<Flush::Reply> Shard::handle(Call& call, Flush& op) {
   TRY(const File file, file_of(call, op.fd));
   if (file.state) {
-    (void)store_times(file.inode, file.state);  // it is logged, and no data depends on it
-    SizeKeeper::let_go(*file.state);
+    (void)store_times(file.inode, file.state);  // logged; no data depends on it
+    SizeKeeper::request_release(*file.state);
   }
   return pass(call, op);
 }
 
-/// errors  xdev: the caller copies sharded files himself. cost  1 round trip
+/// errors  xdev: a file is sharded, so the caller has to copy the data itself
+/// cost    1 round trip
 Result<CopyFileRange::Reply> Shard::handle(Call& call, CopyFileRange& op) {
   TRY(const File from, file_of(call, op.from));
   TRY(const File to, file_of(call, op.to));

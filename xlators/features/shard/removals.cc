@@ -1,3 +1,4 @@
+// Writes removal markers, and deletes the shards of marked files in the background.
 #include "xlators/features/shard/removals.h"
 
 #include <algorithm>
@@ -8,28 +9,30 @@
 namespace ashlar::shard {
 namespace {
 
-/// Marks are looked for again after so long; longer each time, up to this while there are any.
+/// The interval between scans for markers. It doubles, up to pause_max while markers remain.
 constexpr Nanos pause_min = std::chrono::seconds(2), pause_max = std::chrono::seconds(60);
-/// And up to this without any: another client may die, and bricks that were away may come back with one.
+/// The limit when there are no markers. Scans continue because another client may die, and a brick
+/// that was down may return with a marker.
 constexpr Nanos idle_pause_max = std::chrono::minutes(4);
-/// A mark for a file that has its name still, after so long, was left by a client that died. Longer than a brick takes to remove
-/// a file that others have locked, and to notice that the client is dead.
-constexpr Nanos mark_age = std::chrono::seconds(150);
+/// If a marked file still has a name after this time, the client that wrote the marker has died.
+/// This exceeds the time that a brick needs to remove a locked file and to detect a dead client.
+constexpr Nanos marker_age_max = std::chrono::seconds(150);
 
-Dict marks_xattrs(std::uint64_t block_size, std::uint64_t size) {
+Dict marker_xattrs(std::uint64_t block_size, std::uint64_t size) {
   Dict xattrs;
   xattrs.set_bytes(block_size_key, encode_block_size(block_size));
   xattrs.set_bytes(sizes_key, Sizes{.size = size}.encode());
   return xattrs;
 }
 
-/// Once more when a connection was lost. Other bricks may have given the lock: it would be held twice.
+/// Retries once after a lost connection. It unlocks first, because other bricks may have granted
+/// the first request, and the lock would then be held twice.
 Result<Void> send_lock(Xlator& owner, Call& call, Entrylk& op) {
   Result<XdataReply> reply = owner.next(call, op);
   if (!reply && reply.error() == Errno::notconn) {
     Entrylk undo = op;
     undo.cmd = EntrylkCmd::unlock;
-    (void)owner.next(call, undo);  // who has nothing of it refuses
+    (void)owner.next(call, undo);  // bricks without the lock refuse this
     reply = owner.next(call, op);
   }
   TRY_VOID(reply);
@@ -38,9 +41,9 @@ Result<Void> send_lock(Xlator& owner, Call& call, Entrylk& op) {
 
 }  // namespace
 
-// --- Names that go ------------------------------------------------------------------------------
+// --- Removing a name ----------------------------------------------------------------------------
 
-/// Nothing: no sharded file has the name.
+/// Returns nothing unless the name belongs to a sharded file.
 Result<std::optional<Removals::Seen>> Removals::look(const Call& caller, const Loc& loc) {
   Call call = as_root(caller);
   Lookup op{.loc = loc};
@@ -74,62 +77,65 @@ Result<Removals::Name> Removals::begin(const Call& caller, const Loc& loc,
     if (!seen) return name;
     name.inode = owner_.inodes().intern(seen->stat);
     name.is_last = seen->links <= 1;
-    name.marked_size = seen->block_size;
-    // Block 0 is all of it, and nobody can add more.
+    name.marker_size = seen->block_size;
+    // The file has only block 0, and cannot grow once it is unlinked.
     if (seen->covered() <= seen->block_size && !(name.is_last && seen->is_open)) return name;
-    const Result<bool> marked = lock_and_mark(caller, loc, hold_size, name);
+    const Result<bool> marked = lock_and_add_marker(caller, loc, hold_size, name);
     if (marked && *marked) return name;
     name.size.reset();
     end(caller, name);
     if (!marked && !is_absent(marked.error().code)) return std::unexpected(marked.error());
   }
-  return fail(Errno::busy, owner_.name(), "other clients change the same name all the time");
+  return fail(Errno::busy, owner_.name(),
+              fmt::format("cannot remove {}: other clients replaced it during each of {} attempts",
+                          describe(loc), attempts_max));
 }
 
-/// Two clients may take away one of two last names each: each one looks under the file's lock.
-/// False: the name leads to another file by now.
-Result<bool> Removals::lock_and_mark(const Call& caller, const Loc& loc, const HoldSize& hold_size,
-                                     Name& name) {
+/// Locks the file, checks its link count again and writes the marker if needed. The lock orders two
+/// clients that each remove one of the last two names. Returns false if the name now belongs to
+/// another file.
+Result<bool> Removals::lock_and_add_marker(const Call& caller, const Loc& loc,
+                                           const HoldSize& hold_size, Name& name) {
   name.owner = LkOwner::from_number(owner_.lane().random());
-  // Both locks lie on one subvolume. While that is away nobody can make the file longer; at worst, when two of its
-  // names go at once, its shards stay.
+  // Both locks are on the same subvolume. While that is down, no client can extend the file. At
+  // worst, two of its names are removed concurrently and its shards leak.
   const Result<Void> locked_file = lock_file(name, EntrylkCmd::lock);
   name.is_locked = locked_file.has_value();
   if (Result<SizeKeeper::Hold> held = hold_size(name.inode); locked_file && held)
     name.size = *std::move(held);
   else
-    log_.debug("<gfid:{}> goes without a lock: {}", name.inode->gfid().text(),
+    log_.debug("removing <gfid:{}> without a lock: {}", name.inode->gfid().text(),
                describe(locked_file ? held.error() : locked_file.error()));
   TRY(const std::optional<Seen> seen, look(caller, Loc::of(loc.parent, loc.name)));
   if (!seen || seen->stat.gfid != name.inode->gfid()) return false;
   name.is_last = seen->links <= 1;
   if (!name.is_last || seen->covered() <= seen->block_size) return true;
-  Result<Void> locked = lock_mark(name.inode->gfid(), name.owner, EntrylkCmd::lock);
+  Result<Void> locked = lock_marker(name.inode->gfid(), name.owner, EntrylkCmd::lock);
   if (!locked && is_absent(locked.error().code)) {
     TRY_VOID(make_directories(caller));
-    locked = lock_mark(name.inode->gfid(), name.owner, EntrylkCmd::lock);
+    locked = lock_marker(name.inode->gfid(), name.owner, EntrylkCmd::lock);
   }
   TRY_VOID(locked);
-  name.is_mark_locked = true;
-  name.marked_size = seen->covered();
-  TRY_VOID(mark(caller, name.inode->gfid(), seen->block_size, seen->covered()));
+  name.is_marker_locked = true;
+  name.marker_size = seen->covered();
+  TRY_VOID(add_marker(caller, name.inode->gfid(), seen->block_size, seen->covered()));
   return true;
 }
 
 void Removals::end(const Call&, const Name& name) {
-  if (!name.is_locked && !name.is_mark_locked) return;
+  if (!name.is_locked && !name.is_marker_locked) return;
   Shield shield;
   const auto check = [&](const Result<Void>& unlocked) {
     if (!unlocked && !is_absent(unlocked.error().code))
       log_.debug("<gfid:{}>: cannot unlock: {}", name.inode->gfid().text(),
                  describe(unlocked.error()));
   };
-  if (name.is_mark_locked) check(lock_mark(name.inode->gfid(), name.owner, EntrylkCmd::unlock));
+  if (name.is_marker_locked) check(lock_marker(name.inode->gfid(), name.owner, EntrylkCmd::unlock));
   if (name.is_locked) check(lock_file(name, EntrylkCmd::unlock));
   wake();
 }
 
-/// A name in the root, as SizeKeeper::lock has it: the file may move meanwhile.
+/// Locks the gfid as a name in the root, as SizeKeeper::lock does, because the file may migrate.
 Result<Void> Removals::lock_file(const Name& name, EntrylkCmd cmd) {
   Call call{.lk_owner = name.owner};
   Entrylk op{.loc = Loc::of(owner_.inodes().root()),
@@ -140,9 +146,9 @@ Result<Void> Removals::lock_file(const Name& name, EntrylkCmd cmd) {
   return send_lock(owner_, call, op);
 }
 
-Result<Void> Removals::lock_mark(const Gfid& file, const LkOwner& owner, EntrylkCmd cmd) {
+Result<Void> Removals::lock_marker(const Gfid& file, const LkOwner& owner, EntrylkCmd cmd) {
   Call call{.lk_owner = owner};
-  Entrylk op{.loc = Loc::of(marks()),
+  Entrylk op{.loc = Loc::of(markers()),
              .volume = owner_.name(),
              .basename = file.text(),
              .cmd = cmd,
@@ -152,27 +158,27 @@ Result<Void> Removals::lock_mark(const Gfid& file, const LkOwner& owner, Entrylk
 
 Result<Void> Removals::make_directories(const Call& caller) {
   TRY_VOID(store_.make_directory(caller, owner_.inodes().root(), directory_name, directory_gfid));
-  return store_.make_directory(caller, store_.directory(), marks_name, marks_gfid);
+  return store_.make_directory(caller, store_.directory(), markers_name, markers_gfid);
 }
 
-Result<Void> Removals::mark(const Call& caller, const Gfid& file, std::uint64_t block_size,
-                            std::uint64_t size) {
-  Result<Void> written = write_mark(caller, file, block_size, size);
-  wake();  // after a failure some brick may have it, too
+Result<Void> Removals::add_marker(const Call& caller, const Gfid& file, std::uint64_t block_size,
+                                  std::uint64_t size) {
+  Result<Void> written = write_marker(caller, file, block_size, size);
+  wake();  // even after a failure, some brick may have the marker
   return written;
 }
 
-Result<Void> Removals::write_mark(const Call& caller, const Gfid& file, std::uint64_t block_size,
-                                  std::uint64_t size) {
-  const Loc loc = Loc::of(marks(), file.text());
+Result<Void> Removals::write_marker(const Call& caller, const Gfid& file, std::uint64_t block_size,
+                                    std::uint64_t size) {
+  const Loc loc = Loc::of(markers(), file.text());
   for (bool is_again = false;; is_again = true) {
     Call call = as_root(caller);
-    Mknod op{.loc = loc, .mode = S_IFREG, .umask = 0644, .xdata = marks_xattrs(block_size, size)};
+    Mknod op{.loc = loc, .mode = S_IFREG, .umask = 0644, .xdata = marker_xattrs(block_size, size)};
     op.xdata.set_gfid(keys::gfid_req, owner_.lane().new_gfid());
     op.xdata.set_int(keys::internal_fop, 1);
     const Result<Mknod::Reply> made = owner_.next(call, op);
     if (made) {
-      // Without the mark, a power loss would leave shards that nobody ever removes.
+      // Without a durable marker, a power loss would orphan the shards.
       Fsync sync{.fd = Fd::anonymous(owner_.inodes().intern(made->stat), O_RDWR)};
       const Result<Fsync::Reply> synced = owner_.next(call, sync);
       if (!synced && !is_absent(synced.error().code)) return std::unexpected(synced.error());
@@ -190,12 +196,12 @@ Result<Void> Removals::write_mark(const Call& caller, const Gfid& file, std::uin
   if (marked && marked->size >= size) return Void{};
   Xattrop change{.loc = Loc::of(owner_.inodes().intern(found.stat)),
                  .flags = XattropFlags::get_and_set,
-                 .dict = marks_xattrs(block_size, size)};
+                 .dict = marker_xattrs(block_size, size)};
   TRY_VOID(owner_.next(call, change));
   return Void{};
 }
 
-// --- Shards that go -----------------------------------------------------------------------------
+// --- Removing shards ----------------------------------------------------------------------------
 
 void Removals::wake() {
   is_wanted_ = true;
@@ -214,12 +220,12 @@ void Removals::work() {
     const Result<std::vector<Gfid>> files = list();
     std::size_t left = files ? files->size() : 1;
     if (!files)
-      log_.debug("cannot list {}/{}: {}", directory_name, marks_name, describe(files.error()));
+      log_.debug("cannot list {}/{}: {}", directory_name, markers_name, describe(files.error()));
     for (std::size_t i = 0; files && i < files->size() && !this_fiber::stopping(); ++i) {
       const Result<bool> removed = remove_shards_of((*files)[i]);
       if (removed && *removed) --left;
       if (!removed)
-        log_.info("the shards of <gfid:{}>, which was removed, are left for later: {}",
+        log_.info("cannot delete the shards of the removed file <gfid:{}>, will retry: {}",
                   (*files)[i].text(), describe(removed.error()));
     }
     pause = std::min(pause, left == 0 ? idle_pause_max : pause_max);
@@ -227,46 +233,48 @@ void Removals::work() {
   }
 }
 
-/// Files whose shards must go. cost  1 round trip when there never were any, else 3
+/// Returns the files that have a marker.
+/// cost  1 round trip if the marker directory does not exist, else 3
 Result<std::vector<Gfid>> Removals::list() {
   std::vector<Gfid> files;
   Call call = caller_flags::for_housekeeping();
-  // By its name, which heals it on bricks that lack it.
-  Lookup look{.loc = Loc::of(store_.directory(), marks_name)};
+  // A lookup by name heals the directory on bricks that lack it.
+  Lookup look{.loc = Loc::of(store_.directory(), markers_name)};
   const Result<Lookup::Reply> found = owner_.next(call, look);
   if (!found && is_absent(found.error().code)) return files;
   if (!found) return std::unexpected(found.error());
-  TRY_VOID(store_.for_each_name(call, marks(), [&](std::string_view name) {
+  TRY_VOID(store_.for_each_name(call, markers(), [&](std::string_view name) {
     if (const auto gfid = Gfid::parse(name)) files.push_back(*gfid);
   }));
   return files;
 }
 
-/// False: it must wait. Suspends
+/// Returns false if the removal has to be retried later. Suspends
 Result<bool> Removals::remove_shards_of(const Gfid& file) {
   const LkOwner owner = LkOwner::from_number(owner_.lane().random());
-  const Result<Void> locked = lock_mark(file, owner, EntrylkCmd::lock_nb);
-  if (!locked && locked.error() == Errno::again) return false;  // another client is at it
+  const Result<Void> locked = lock_marker(file, owner, EntrylkCmd::lock_nb);
+  if (!locked && locked.error() == Errno::again) return false;  // another client has it
   TRY_VOID(locked);
   Result<bool> removed = remove_locked(file);
   Shield shield;
-  if (const auto unlocked = lock_mark(file, owner, EntrylkCmd::unlock); !unlocked)
-    log_.debug("cannot unlock the mark of <gfid:{}>: {}", file.text(), describe(unlocked.error()));
+  if (const auto unlocked = lock_marker(file, owner, EntrylkCmd::unlock); !unlocked)
+    log_.debug("cannot unlock the removal marker of <gfid:{}>: {}", file.text(),
+               describe(unlocked.error()));
   return removed;
 }
 
 Result<bool> Removals::remove_locked(const Gfid& file) {
   Call call = caller_flags::for_housekeeping();
-  const Loc loc = Loc::of(marks(), file.text());
-  TRY(const std::optional<Seen> mark, look(call, loc));
-  if (!mark) return true;
+  const Loc loc = Loc::of(markers(), file.text());
+  TRY(const std::optional<Seen> marker, look(call, loc));
+  if (!marker) return true;
   TRY(const std::optional<Iatt> base, base_of(file));
   if (base) {
     const Nanos now = owner_.lane().now();
     const Nanos since = kept_since_.try_emplace(file, now).first->second;
-    if (base->nlink == 0 || now - since < mark_age) return false;
+    if (base->nlink == 0 || now - since < marker_age_max) return false;
   } else {
-    const std::uint64_t last = last_block(mark->sizes.size, mark->block_size);
+    const std::uint64_t last = last_block(marker->sizes.size, marker->block_size);
     if (last > 0) TRY_VOID(store_.remove(call, file, 1, last, at_once_));
     ++removed_files_;
   }
@@ -278,9 +286,10 @@ Result<bool> Removals::remove_locked(const Gfid& file) {
   return true;
 }
 
-/// The file itself, also when it is only open; nothing when it is gone: that must be sure, or a file in
-/// use would lose its shards, so it is asked twice. In between its removal is synced, as a power loss
-/// could bring it back. cost  3 round trips
+/// Returns the attributes of block 0, even if the file is unlinked but open, or nothing if it is
+/// gone. A wrong "gone" would delete the shards of a file in use, so the lookup is made twice. In
+/// between, the removal is synced, because a power loss could undo it.
+/// cost  3 round trips
 Result<std::optional<Iatt>> Removals::base_of(const Gfid& file) {
   for (int attempt = 0; attempt < 2; ++attempt) {
     Call call = caller_flags::for_housekeeping();

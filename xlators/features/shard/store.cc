@@ -1,3 +1,4 @@
+// Looks up, creates and removes the files in /.shard, and caches their inodes.
 #include "xlators/features/shard/store.h"
 
 #include <fmt/format.h>
@@ -12,6 +13,11 @@
 namespace ashlar::shard {
 
 Call as_root(const Call& call) { return caller_flags::for_housekeeping(call); }
+
+std::string Store::removed_concurrently(const Gfid& file, std::uint64_t index, int attempts) {
+  return fmt::format("{}/{}: other clients removed the shard during each of {} attempts",
+                     directory_name, shard_name(file, index), attempts);
+}
 
 void Store::set_limit(std::size_t shards_max) {
   limit_ = shards_max;
@@ -58,7 +64,7 @@ Result<InodePtr> Store::find(const Call& caller, const Gfid& file, std::uint64_t
   }
   Call call = as_root(caller);
   if (!is_directory_seen_) {
-    // By its name once, which heals it on bricks that came since.
+    // One lookup by name heals the directory on bricks that were added since its creation.
     Lookup look{.loc = Loc::of(owner_.inodes().root(), directory_name)};
     const Result<Lookup::Reply> seen = owner_.next(call, look);
     if (!seen && is_absent(seen.error().code)) return InodePtr();
@@ -72,7 +78,7 @@ Result<InodePtr> Store::find(const Call& caller, const Gfid& file, std::uint64_t
   if (!found) return std::unexpected(std::move(found).error());
   if (!found->stat.is_regular())
     return fail(Errno::io, owner_.name(),
-                fmt::format("{}/{} is no file; remove it on its brick", directory_name,
+                fmt::format("{}/{} is not a regular file; remove it on its brick", directory_name,
                             shard_name(file, index)));
   InodePtr shard = owner_.inodes().intern(found->stat);
   if (forgotten_ == forgotten_before) remember({file, index}, shard);
@@ -102,7 +108,7 @@ Result<InodePtr> Store::make(const Call& caller, const Gfid& file, std::uint64_t
       return std::unexpected(std::move(made).error());
     }
   }
-  return fail(Errno::stale, owner_.name(), "other clients remove shards as fast as they are made");
+  return fail(Errno::stale, owner_.name(), removed_concurrently(file, index, attempts_max));
 }
 
 Result<std::uint64_t> Store::remove(const Call& caller, const Gfid& file, std::uint64_t first,
@@ -142,12 +148,12 @@ Result<Void> Store::make_directory(const Call& caller, const InodePtr& parent,
   op.xdata.set_int(keys::internal_fop, 1);
   const Result<Mkdir::Reply> made = owner_.next(call, op);
   if (!made && made.error() != Errno::exist) return std::unexpected(made.error());
-  // A subvolume that is down has not got the directory either.
+  // A subvolume that is down has not created the directory, so it has nothing to sync.
   const Result<Void> synced = sync_names(caller);
   return synced || synced.error() == Errno::notconn ? Void{} : synced;
 }
 
-/// A brick commits all its metadata with any directory, and every subvolume has the root.
+/// An fsync of any directory commits all of a brick's metadata, and every subvolume has the root.
 Result<Void> Store::sync_names(const Call& caller) {
   Call call = as_root(caller);
   Fsyncdir sync{.fd = Fd::anonymous(owner_.inodes().root(), O_RDONLY)};

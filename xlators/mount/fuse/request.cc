@@ -1,3 +1,4 @@
+// Resolves a request's nodeids and handles, sends its reply, and maintains the handle table.
 #include "xlators/mount/fuse/request.h"
 
 #include <fcntl.h>
@@ -14,7 +15,7 @@ namespace {
 
 constexpr std::size_t name_bytes_max = 255;
 
-// The kernel drops replies with an errno that it does not know, and the caller would wait for ever.
+// The kernel drops a reply with an errno that it does not know, and the caller would hang.
 int kernel_errno(Errno code) {
   const int value = static_cast<int>(code);
   return value >= 0 && value < 512 ? value : EIO;
@@ -44,7 +45,7 @@ Request::~Request() {
 }
 
 void Request::join_graph() {
-  Shield shield;  // a switch always ends, and the kernel's caller waits
+  Shield shield;  // a switch always completes, and the process is waiting
   bridge_.switched_.wait_until([this] { return !bridge_.switching_; });
   use_ = bridge_.graph_.get();
   ++use_->in_flight;
@@ -52,11 +53,11 @@ void Request::join_graph() {
 
 void Request::leave_graph() { use_->left(); }
 
-Fiber& Request::start_beside(Task work) {
+Fiber& Request::spawn_background(Task work) {
   ++use_->in_flight;
   return bridge_.requests_.spawn([use = use_, work = std::move(work)]() mutable {
     work();
-    work = {};  // what it holds of the graph goes before the graph may
+    work = {};  // drop its references before the graph can be stopped
     use->left();
   });
 }
@@ -68,10 +69,10 @@ void Request::change_graph() {
 
 Result<InodePtr> Request::inode(fuse_ino_t id) {
   Node* node = bridge_.nodes_.find(id);
-  if (!node) return ashlar::fail(Errno::stale, "fuse", fmt::format("no inode has number {}", id));
+  if (!node) return ashlar::fail(Errno::stale, "fuse", fmt::format("unknown nodeid {}", id));
   if (node->kind == Node::Kind::aux_gfid_dir) return ashlar::fail(Errno::perm);
   InodePtr inode = node->inode;
-  // A switch began while this request was under way: it ends on its own graph.
+  // A graph switch began while this request was in flight. The request completes on the old graph.
   if (&inode->table() != &graph().inodes())
     return graph().inodes().intern(inode->gfid(), inode->type());
   if (node->is_resolved) return inode;
@@ -139,9 +140,9 @@ void Request::fail(Errno code) {
 }
 
 /// The kernel is about to learn these attributes. Returns how long it may cache them, in seconds.
-double Request::told(Node& node, const Iatt& stat) const {
+double Request::record_attributes(Node& node, const Iatt& stat) const {
   const double timeout_s = bridge_.cache_.grant_attributes(node, stat, asked_);
-  node.pages.told(stat);
+  node.pages.observe(stat);
   node.stat = stat;
   node.has_setid = stat.is_regular() && (stat.mode & (S_ISUID | S_ISGID)) != 0;
   return timeout_s;
@@ -168,7 +169,7 @@ Result<fuse_entry_param> Request::enter(const Iatt& stat, fuse_ino_t parent,
   entry.ino = node.id;
   entry.generation = node.generation;
   entry.attr = bridge_.to_stat(stat, node.id == NodeTable::root_id);
-  entry.attr_timeout = told(node, stat);
+  entry.attr_timeout = record_attributes(node, stat);
   entry.entry_timeout = bridge_.cache_.grant_name(node, {parent, std::string(name)}, asked_);
   return entry;
 }
@@ -202,15 +203,15 @@ Result<Void> Request::created(const Iatt& stat, fuse_ino_t parent, std::string_v
   return Void{};
 }
 
-void Request::note_parent(const Gfid& parent, const Iatt* told) {
+void Request::record_parent(const Gfid& parent, const Iatt* stat) {
   const Nanos now = bridge_.lane_.now();
-  if (told && told->gfid == parent)
-    bridge_.parents_.changed(*told, began_, now);
+  if (stat && stat->gfid == parent)
+    bridge_.parents_.changed(*stat, began_, now);
   else
-    bridge_.parents_.overtaken(parent, now);
+    bridge_.parents_.outdated(parent, now);
 }
 
-bool Request::answer_from_names(fuse_ino_t id) {
+bool Request::reply_from_recent_parents(fuse_ino_t id) {
   Node* node = bridge_.nodes_.find(id);
   if (!node || !node->inode || !node->inode->is_dir()) return false;
   using Seconds = std::chrono::duration<double>;
@@ -220,7 +221,7 @@ bool Request::answer_from_names(fuse_ino_t id) {
   if (!stat) return false;
   replied_ = true;
   const struct stat attributes = bridge_.to_stat(*stat, id == NodeTable::root_id);
-  const double left_s = told(*node, *stat) - Seconds(began_ - asked_).count();
+  const double left_s = record_attributes(*node, *stat) - Seconds(began_ - asked_).count();
   fuse_reply_attr(request_, &attributes, std::max(0.0, left_s));
   return true;
 }
@@ -229,7 +230,7 @@ void Request::attributes(const Iatt& stat, fuse_ino_t id) {
   replied_ = true;
   Node* node = bridge_.nodes_.find(id);
   const struct stat attributes = bridge_.to_stat(stat, id == NodeTable::root_id);
-  fuse_reply_attr(request_, &attributes, node ? told(*node, stat) : 0);
+  fuse_reply_attr(request_, &attributes, node ? record_attributes(*node, stat) : 0);
 }
 
 void Request::attributes_of_removed(const Node& node) {
@@ -253,9 +254,9 @@ void Request::data(const Payload& payload) {
                    payload.size());
     return;
   }
-  std::vector<iovec> pieces;
-  payload.append_iovecs(pieces);
-  fuse_reply_iov(request_, pieces.data(), static_cast<int>(pieces.size()));
+  std::vector<iovec> segments;
+  payload.append_iovecs(segments);
+  fuse_reply_iov(request_, segments.data(), static_cast<int>(segments.size()));
 }
 
 void Request::bytes(std::string_view text) {
@@ -263,7 +264,7 @@ void Request::bytes(std::string_view text) {
   fuse_reply_buf(request_, text.data(), text.size());
 }
 
-// --- Bridge: what requests share ----------------------------------------------------------------
+// --- Bridge: state that requests share ----------------------------------------------------------
 
 Gfid Bridge::new_gfid() {
   constexpr unsigned alike = 100;
@@ -285,21 +286,21 @@ bool can_serve(int has, int wanted) {
   return (wanted & O_ACCMODE) == O_RDONLY || (has & O_APPEND) == 0 || (wanted & O_APPEND) != 0;
 }
 
-/// False also when nobody knows.
+/// False also if the type is unknown.
 bool is_file(const Node* node) { return node && node->inode && !node->inode->is_dir(); }
 
 }  // namespace
 
-void Bridge::overtake(const Gfid& gfid) {
+void Bridge::outdate(const Gfid& gfid) {
   Node* node = nodes_.find(gfid);
-  if (node) node->pages.overtaken(lane_.now());
-  if (!is_file(node)) parents_.overtaken(gfid, lane_.now());
+  if (node) node->pages.outdated(lane_.now());
+  if (!is_file(node)) parents_.outdated(gfid, lane_.now());
 }
 
 bool Bridge::is_unchanged_since(const Gfid& gfid, Nanos asked) const {
   const Node* node = nodes_.find(gfid);
-  if (node && node->pages.is_overtaken_since(asked)) return false;
-  return is_file(node) || !parents_.is_overtaken_since(gfid, asked);
+  if (node && node->pages.is_outdated_since(asked)) return false;
+  return is_file(node) || !parents_.is_outdated_since(gfid, asked);
 }
 
 Handle& Bridge::add_handle(std::uint64_t node, FdPtr fd, bool is_dir, Graph& graph) {
@@ -315,7 +316,7 @@ Handle& Bridge::add_handle(std::uint64_t node, FdPtr fd, bool is_dir, Graph& gra
       Handle{.id = id, .node = node, .fd = std::move(fd), .is_dir = is_dir});
   if (Node* opened = nodes_.find(node)) ++opened->open_handles;
   Handle& handle = *handles_[id - 1];
-  // Opened while a switch went on: it follows at once.
+  // A file that was opened during a graph switch moves to the new graph at once.
   if (&handle.fd->inode()->table() != inodes_) move_handle(graph, handle);
   return handle;
 }
@@ -333,14 +334,14 @@ void Bridge::drop_handle(std::uint64_t id) {
   Handle* handle = find_handle(id);
   if (!handle) return;
   if (Node* opened = nodes_.find(handle->node)) --opened->open_handles;
-  // Out of the table first: the fd's slots may do much when they go.
+  // Remove it from the table first, because destroying the fd's slots runs translator code.
   std::unique_ptr<Handle> gone = std::move(handles_[id - 1]);
   free_handles_.push_back(id);
 }
 
 struct stat Bridge::to_stat(const Iatt& iatt, bool is_root) const {
   struct stat out = front::to_stat(iatt);
-  if (is_root) out.st_ino = 1;  // a subdirectory, perhaps
+  if (is_root) out.st_ino = 1;  // the root may be a subdirectory of the volume
   if (options_.enable_ino32) out.st_ino = (out.st_ino ^ out.st_ino >> 32) & 0xffffffff;
   return out;
 }

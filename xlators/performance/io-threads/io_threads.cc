@@ -1,15 +1,11 @@
-// performance/io-threads: gives each fop its urgency and bounds how many of one urgency run at
-// once.
+// performance/io-threads: assigns each fop a priority, and limits how many fops run at once.
 //
 // Place     brick graph and client graph, one child.
-// Promise   Call::priority is set from the class of the fop, for the pool of threads that the
-// storage
-//           layer uses. Where storage is below, at most thread-count fops run at once, and of each
-//           priority no more than its option says; the rest waits, clients taking turns.
-//           Nobody waits for ever: those inside may be waiting for the one outside (a mandatory
-//           lock, say), so after stall_max, or watchdog-secs if set, a waiting fop goes in anyway.
-//           On a client, where what is below is a network, nothing is bounded.
-// source    `spec/brick.md` §18.10
+// Promise   Call::priority is set from the class of the fop, for the storage layer's thread pool.
+//           On a brick, at most thread-count fops run at once, and each priority has its own limit.
+//           Other fops wait, and clients take turns. A running fop may be waiting for a queued one,
+//           for example over a mandatory lock, so a queued fop is admitted anyway after stall_max,
+//           or watchdog-secs if set. On a client nothing is limited.
 #include <array>
 
 #include "core/xlator.h"
@@ -99,8 +95,8 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
 
   void client_gone(Client& client) override {
     if (!options_.cleanup_disconnected) return;
-    all_.turn_away(&client);
-    for (FairGate& gate : gates_) gate.turn_away(&client);
+    all_.cancel_client(&client);
+    for (FairGate& gate : gates_) gate.cancel_client(&client);
   }
 
   void dump(StateDump& out) const override {
@@ -130,12 +126,12 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
     return fop_priority<F>();
   }
 
-  /// Runs the fop when it is its turn. Suspends.
+  /// Runs the fop once both gates admit it. Suspends.
   template <class F>
   Result<typename F::Reply> next_in_turn(Call& call, F& op) {
-    const Nanos patience =
+    const Nanos timeout =
         options_.watchdog_s > 0 ? std::chrono::seconds(options_.watchdog_s) : stall_max;
-    const Nanos deadline = lane().now() + patience;
+    const Nanos deadline = lane().now() + timeout;
     FairGate& gate = gates_[static_cast<std::size_t>(call.priority)];
     const Wake first = gate.enter(call.client.get(), deadline);
     if (first == Wake::canceled) return gone(call);
@@ -151,9 +147,10 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
   }
 
   std::unexpected<Error> gone(const Call& call) const {
-    return this_fiber::stopping() ? raise(Errno::canceled)
-                                  : raise(Errno::notconn, "the client " + uid_of(call) +
-                                                              " left while its request waited");
+    return this_fiber::stopping()
+               ? raise(Errno::canceled)
+               : raise(Errno::notconn,
+                       "the client " + uid_of(call) + " disconnected while its request was queued");
   }
   static std::string uid_of(const Call& call) {
     return call.client ? call.client->uid() : std::string("-");

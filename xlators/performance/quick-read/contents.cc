@@ -1,9 +1,10 @@
+// Admission, validation and LRU eviction of cached file contents.
 #include "contents.h"
 
 namespace ashlar {
 namespace {
 
-/// What a content takes of the memory limit: its pages, and about what is kept beside them.
+/// The memory charged for a content: its pages, plus an estimate of the bookkeeping.
 std::uint64_t cost_of(const Content& content) {
   constexpr std::uint64_t page = 4096, beside = 512;
   return (content.bytes.size() + page - 1) / page * page + beside;
@@ -17,7 +18,7 @@ bool is_same_version(const Iatt& a, const Iatt& b) {
 
 KnownFile::~KnownFile() {
   owner_.drop(*this);
-  // What is under way for this file must not be kept as if there had been no change.
+  // Remember the file's last change, so that a reply still in flight is not cached.
   if (is_changed_here_)
     owner_.changed(nullptr);
   else
@@ -35,11 +36,10 @@ void Contents::set_limits(const Limits& limits) {
 
 bool Contents::is_fresh(const KnownFile& file, Nanos now) const {
   const Content* content = file.content();
-  return content && now - content->confirmed < limits_.timeout &&
-         content->confirmed > believed_since_;
+  return content && now - content->confirmed < limits_.timeout && content->confirmed > valid_since_;
 }
 
-void Contents::see(KnownFile& file, const Iatt& stat, const Question& question) {
+void Contents::observe(KnownFile& file, const Iatt& stat, const Query& query) {
   if (!stat.is_valid()) return;
   file.size_ = stat.size;
   file.newest_ctime_ = std::max(file.newest_ctime_, stat.ctime);
@@ -47,29 +47,27 @@ void Contents::see(KnownFile& file, const Iatt& stat, const Question& question) 
   if (!content) return;
   if (!is_same_version(stat, content->stat))
     drop(file);
-  else if (content->is_settled)
-    content->confirmed = std::max(content->confirmed, question.asked);
+  else if (content->is_stable)
+    content->confirmed = std::max(content->confirmed, query.asked);
 }
 
-bool Contents::may_be_overtaken(const KnownFile& file, const Iatt& stat,
-                                const Question& question) const {
-  return file.changing_ > 0 || file.changed_ > question.change || lost_change_ > question.change ||
-         (file.is_changed_here_ && !question.names_inode) || stat.ctime < file.newest_ctime_;
+bool Contents::may_be_outdated(const KnownFile& file, const Iatt& stat, const Query& query) const {
+  return file.changing_ > 0 || file.changed_ > query.change || lost_change_ > query.change ||
+         (file.is_changed_here_ && !query.names_inode) || stat.ctime < file.newest_ctime_;
 }
 
-void Contents::keep(KnownFile& file, const Iatt& stat, std::string_view bytes,
-                    const Question& question) {
+void Contents::keep(KnownFile& file, const Iatt& stat, std::string_view bytes, const Query& query) {
   if (bytes.size() != stat.size || !stat.is_regular() || !may_be_kept(stat.size)) return;
-  if (may_be_overtaken(file, stat, question)) return;
+  if (may_be_outdated(file, stat, query)) return;
   drop(file);
   file.is_changed_here_ = false;
   file.is_withheld = false;
-  file.content_ =
-      std::make_unique<Content>(Content{.bytes = IoBuf::copy_of(bytes),
-                                        .stat = stat,
-                                        .confirmed = question.asked,
-                                        .is_settled = stat.ctime.sec + settle_s < question.wall.sec,
-                                        .place = recent_.insert(recent_.end(), &file)});
+  file.content_ = std::make_unique<Content>(
+      Content{.bytes = IoBuf::copy_of(bytes),
+              .stat = stat,
+              .confirmed = query.asked,
+              .is_stable = stat.ctime.sec + stable_after_s < query.wall.sec,
+              .place = recent_.insert(recent_.end(), &file)});
   bytes_ += cost_of(*file.content_);
   trim();
 }

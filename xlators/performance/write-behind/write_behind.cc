@@ -1,15 +1,15 @@
-// performance/write-behind: writes are answered before the bricks have them.
+// performance/write-behind: acknowledges writes before they reach the bricks.
 //
 // Place     client graph, above features/utime; one child.
-// Promise   what the mount's programs see is as if every write were done when it returns: a fop
-//           on a file with unwritten data waits for it, a read for what it meets. A flush (close)
-//           and an fsync wait for the file's writes. A write that the bricks refuse fails a later
-//           write, fsync or flush of the descriptor that made it. O_SYNC and O_DSYNC writes are
-//           not answered early. With flush-behind, a flush is answered early too, unless a failure
-//           is already known or the file was locked, because closing it releases the locks.
-// Cost      a write: none of its round trip is waited for, one fiber, one copy up to 32 KiB.
-//           A fop on a file without unwritten data: one look into a slot.
-// source    `spec/cluster.md` §7.2
+// Promise   this client's programs see every write as complete when it returns: a fop on a file
+//           waits for its unwritten data, and a read waits for the data that it overlaps. A flush
+//           (close) and an fsync wait for the file's writes. A write that the bricks refuse fails a
+//           later write, fsync or flush of the descriptor that made it. O_SYNC and O_DSYNC writes
+//           are not acknowledged early. With flush-behind, a flush is acknowledged early too,
+//           unless a failure is already known or the file was locked, because closing it releases
+//           the locks.
+// Cost      a write: no wait for the round trip, one fiber, and one copy if it is at most 32 KiB. A
+//           fop on a file without unwritten data: one slot lookup.
 #include <fcntl.h>
 
 #include <unordered_set>
@@ -20,12 +20,13 @@
 namespace ashlar::write_behind {
 namespace {
 
-/// What removes or replaces data would be undone by a late write, so it fails with that write.
+/// Fops that remove or replace data. A retried write would undo them, so they fail while one is
+/// pending.
 template <class F>
 concept ChangesData = AnyOf<F, Truncate, Ftruncate, Fallocate, Discard, Zerofill, CopyFileRange>;
 
-/// What neither shows nor depends on data or attributes. The kernel asks for an xattr at each
-/// write.
+/// Fops that neither return nor depend on file data or attributes. Getxattr matters most, because
+/// the kernel may send one before each write.
 template <class F>
 concept PassesBy = AnyOf<F, Getxattr, Fgetxattr, Open, Opendir, Readdir, Statfs, Access, Ipc>;
 
@@ -47,8 +48,9 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
         key("cache-size", &Options::window, "Unwritten bytes a file may have")
             .range(512 << 10, 1 << 30)
             .also("window-size"),
-        key("aggregate-size", &Options::aggregate, "Adjacent writes are joined up to this size"),
-        key("trickling-writes", &Options::trickling, "Small writes leave while nothing else does"),
+        key("aggregate-size", &Options::aggregate, "Adjacent writes are merged up to this size"),
+        key("trickling-writes", &Options::trickling,
+            "Send small writes at once if none is in flight"),
         key("strict-O_DIRECT", &Options::strict_direct, "O_DIRECT writes wait for the bricks"),
         key("strict-write-ordering", &Options::strict_order, "No write passes another one"),
         key("resync-failed-syncs-after-fsync", &Options::resync_after_fsync,
@@ -68,16 +70,16 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   Result<Lookup::Reply> fop(Call& call, Lookup& op) override;
   Result<Readdirp::Reply> fop(Call& call, Readdirp& op) override;
 
-  /// All the others.
+  /// Every other fop waits for the unwritten data of the files that it concerns.
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
     if constexpr (!PassesBy<F>) {
-      if constexpr (requires { op.fd; }) TRY_VOID(settle<F>(op.fd->inode()));
-      if constexpr (requires { op.loc; }) TRY_VOID(settle<F>(op.loc.inode));
-      if constexpr (AnyOf<F, Rename, Link>) TRY_VOID(settle<F>(op.from.inode));
+      if constexpr (requires { op.fd; }) TRY_VOID(wait_written<F>(op.fd->inode()));
+      if constexpr (requires { op.loc; }) TRY_VOID(wait_written<F>(op.loc.inode));
+      if constexpr (AnyOf<F, Rename, Link>) TRY_VOID(wait_written<F>(op.from.inode));
       if constexpr (std::same_as<F, CopyFileRange>) {
-        TRY_VOID(settle<F>(op.from->inode()));
-        TRY_VOID(settle<F>(op.to->inode()));
+        TRY_VOID(wait_written<F>(op.from->inode()));
+        TRY_VOID(wait_written<F>(op.to->inode()));
       }
     }
     Result<typename F::Reply> reply = next(call, op);
@@ -99,8 +101,8 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   Result<Write::Reply> write_through(Call& call, Write& op) override { return next(call, op); }
   void spawn(Task task) override;
   std::uint64_t count_ended() override { return ++ended_; }
-  void queue_came(WriteQueue& queue) override { queues_.insert(&queue); }
-  void queue_goes(WriteQueue& queue) override { queues_.erase(&queue); }
+  void register_queue(WriteQueue& queue) override { queues_.insert(&queue); }
+  void unregister_queue(WriteQueue& queue) override { queues_.erase(&queue); }
   Lane& queue_lane() const override { return lane(); }
   const Log& log() const override { return log_; }
 
@@ -113,8 +115,8 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   }
   WriteQueue& queue_of(const InodePtr& inode);
   template <class F>
-  Result<Void> settle(const InodePtr& inode);
-  Result<Void> settle_all();
+  Result<Void> wait_written(const InodePtr& inode);
+  Result<Void> wait_all_written();
   Result<Flush::Reply> flush(Call& call, Flush& op, WriteQueue& queue);
   void flush_later(const Call& call, const Flush& op);
   void end_flush(WriteQueue& queue);
@@ -126,16 +128,16 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   struct Loss final : Slot {
     Loss(Error cause, std::int32_t writer) : error(std::move(cause)), pid(writer) {}
     Error error;
-    std::int32_t pid;  ///< Of the writer.
+    std::int32_t pid;  ///< The writer's.
   };
 
-  /// Somebody looks at files while it lives.
-  class Look {
+  /// Counts a lookup or listing in flight while the object exists.
+  class AttributeReader {
    public:
-    explicit Look(std::size_t& count) : count_(count) { ++count_; }
-    ~Look() { --count_; }
-    Look(const Look&) = delete;
-    Look& operator=(const Look&) = delete;
+    explicit AttributeReader(std::size_t& count) : count_(count) { ++count_; }
+    ~AttributeReader() { --count_; }
+    AttributeReader(const AttributeReader&) = delete;
+    AttributeReader& operator=(const AttributeReader&) = delete;
 
    private:
     std::size_t& count_;
@@ -143,9 +145,9 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
 
   Options options_;
   Policy policy_;
-  std::size_t looks_ = 0;
-  std::size_t at_work_ = 0;  // fibers
-  std::uint64_t ended_ = 0;  // writes
+  std::size_t attribute_readers_ = 0;
+  std::size_t active_fibers_ = 0;  // fibers started by spawn()
+  std::uint64_t ended_ = 0;        // writes that have completed
   std::unordered_set<WriteQueue*> queues_;
   Condition idle_;
 };
@@ -164,29 +166,29 @@ WriteQueue& WriteBehind::queue_of(const InodePtr& inode) {
 }
 
 void WriteBehind::spawn(Task task) {
-  ++at_work_;
+  ++active_fibers_;
   nursery_.spawn([this, task = std::move(task)]() mutable {
     task();
-    if (--at_work_ == 0) idle_.notify_all();
+    if (--active_fibers_ == 0) idle_.notify_all();
   });
 }
 
 /// Waits for the unwritten data of a file, if it has any. Suspends.
 template <class F>
-Result<Void> WriteBehind::settle(const InodePtr& inode) {
+Result<Void> WriteBehind::wait_written(const InodePtr& inode) {
   WriteQueue* queue = find_queue(inode);
   if (!queue || queue->empty()) return Void{};
-  Result<Void> settled = queue->settle();
-  if (settled || settled.error() == Errno::canceled || ChangesData<F>) return settled;
-  return Void{};  // fsync and close are who reports it
+  Result<Void> waited = queue->wait_written();
+  if (waited || waited.error() == Errno::canceled || ChangesData<F>) return waited;
+  return Void{};  // fsync and close report the failure
 }
 
-/// Waits for what has been acknowledged until now, of whatever file. Suspends.
-Result<Void> WriteBehind::settle_all() {
-  std::vector<InodePtr> owing;
+/// Waits for the writes to all files that were acknowledged until now. Suspends.
+Result<Void> WriteBehind::wait_all_written() {
+  std::vector<InodePtr> pending;
   for (const WriteQueue* queue : queues_)
-    if (!queue->empty()) owing.emplace_back(&queue->inode());
-  for (const InodePtr& inode : owing) TRY_VOID(settle<Lk>(inode));
+    if (!queue->empty()) pending.emplace_back(&queue->inode());
+  for (const InodePtr& inode : pending) TRY_VOID(wait_written<Lk>(inode));
   return Void{};
 }
 
@@ -216,7 +218,7 @@ bool WriteBehind::may_answer_early(const Write& op) const {
 Result<Write::Reply> WriteBehind::fop(Call& call, Write& op) {
   TRY_VOID(take_loss(*op.fd));
   if (!may_answer_early(op) || call.is_internal()) {
-    TRY_VOID(settle<Ftruncate>(op.fd->inode()));
+    TRY_VOID(wait_written<Ftruncate>(op.fd->inode()));
     return next(call, op);
   }
   const FdPtr fd = op.fd;
@@ -228,7 +230,7 @@ Result<Write::Reply> WriteBehind::fop(Call& call, Write& op) {
 
 Result<Read::Reply> WriteBehind::fop(Call& call, Read& op) {
   if (WriteQueue* queue = find_queue(op.fd->inode()); queue && !queue->empty())
-    TRY_VOID(queue->settle({.start = op.offset, .end = op.offset + op.size}));
+    TRY_VOID(queue->wait_written({.start = op.offset, .end = op.offset + op.size}));
   return next(call, op);
 }
 
@@ -236,7 +238,7 @@ Result<Fsync::Reply> WriteBehind::fop(Call& call, Fsync& op) {
   const FdPtr fd = op.fd;
   Result<Void> written;
   if (WriteQueue* queue = find_queue(fd->inode()); queue && !queue->empty())
-    written = options_.resync_after_fsync ? queue->settle() : queue->drain();
+    written = options_.resync_after_fsync ? queue->wait_written() : queue->drain();
   TRY_VOID(take_loss(*fd));
   TRY_VOID(written);
   return next(call, op);
@@ -269,8 +271,8 @@ Result<Flush::Reply> WriteBehind::fop(Call& call, Flush& op) {
 Result<Flush::Reply> WriteBehind::flush(Call& call, Flush& op, WriteQueue& queue) {
   const Result<Void> drained = queue.drain();
   if (queue.was_locked)
-    (void)settle_all();  // see Lk; another file's loss is its own close's to tell
-  // The locks of the owner end with the close, whatever became of the data.
+    (void)wait_all_written();  // see Lk; each file's own close reports its errors
+  // The flush is passed on even after a failed write, because it releases the owner's locks.
   Result<Flush::Reply> flushed = next(call, op);
   if (!drained) return std::unexpected(drained.error());
   return flushed;
@@ -282,7 +284,7 @@ void WriteBehind::flush_later(const Call& call, const Flush& op) {
   spawn([this, &queue, own = call, late = op]() mutable {
     const FdPtr fd = late.fd;
     if (Result<Flush::Reply> flushed = flush(own, late, queue); !flushed)
-      log_.warning("<gfid:{}>: flush after close: {}", fd->gfid().text(),
+      log_.warning("<gfid:{}>: the flush after close failed: {}", fd->gfid().text(),
                    describe(flushed.error()));
     end_flush(queue);
   });
@@ -291,50 +293,50 @@ void WriteBehind::flush_later(const Call& call, const Flush& op) {
 /// May destroy the queue: most files are not written again.
 void WriteBehind::end_flush(WriteQueue& queue) {
   queue.flush_ended();
-  // A lookup that is under way still needs to know when the last write ended.
-  if (queue.is_idle() && looks_ == 0) queue.inode().slots().drop(index());
+  // A lookup in flight still needs to know when the last write ended.
+  if (queue.is_idle() && attribute_readers_ == 0) queue.inode().slots().drop(index());
 }
 
-/// A flush on its way ends locks of the same owner, so a new one waits for it, and for a lock that is being given
-/// back: its owner may be the same. Whoever gets the lock next, elsewhere, is to see what was written before, and
-/// often that is another file than the one that is locked.
+/// A lock request waits for flushes and unlocks in flight, because they may release locks of the
+/// same owner. An unlock waits for the writes to all files: the next holder of the lock, on any
+/// client, must see them, and a lock often protects other files than the locked one.
 Result<Lk::Reply> WriteBehind::fop(Call& call, Lk& op) {
   const FdPtr fd = op.fd;
   WriteQueue& queue = queue_of(fd->inode());
   if (queue.wait_for_flushes() == Wake::canceled) return raise(Errno::canceled);
   if (op.flock.type != Flock::unlock) {
     queue.was_locked |= op.cmd != LockCmd::getlk;
-    TRY_VOID(settle<Lk>(fd->inode()));
+    TRY_VOID(wait_written<Lk>(fd->inode()));
     return next(call, op);
   }
   queue.flush_began();
-  Result<Void> settled = settle_all();
-  Result<Lk::Reply> reply = settled ? next(call, op) : std::unexpected(settled.error());
+  Result<Void> waited = wait_all_written();
+  Result<Lk::Reply> reply = waited ? next(call, op) : std::unexpected(waited.error());
   queue.flush_ended();
   return reply;
 }
 
-// --- Looking ------------------------------------------------------------------------------------
+// --- Lookup and listing -------------------------------------------------------------------------
 
 Result<Lookup::Reply> WriteBehind::fop(Call& call, Lookup& op) {
-  TRY_VOID(settle<Lookup>(op.loc.inode));
-  const Look look(looks_);
+  TRY_VOID(wait_written<Lookup>(op.loc.inode));
+  const AttributeReader reader(attribute_readers_);
   const std::uint64_t ended = ended_;
   Result<Lookup::Reply> reply = next(call, op);
-  if (!reply || (at_work_ == 0 && ended == ended_)) return reply;
-  // A name may lead to a file that the caller did not expect there, with writes on their way.
+  if (!reply || (active_fibers_ == 0 && ended == ended_)) return reply;
+  // The name may have led to a file that the caller did not know, and that has writes in flight.
   const InodePtr inode = inodes().find(reply->stat.gfid);
   const WriteQueue* queue = find_queue(inode);
   if (!queue || !queue->may_outdate(ended)) return reply;
-  TRY_VOID(settle<Lookup>(inode));
+  TRY_VOID(wait_written<Lookup>(inode));
   return next(call, op);
 }
 
 Result<Readdirp::Reply> WriteBehind::fop(Call& call, Readdirp& op) {
-  const Look look(looks_);
+  const AttributeReader reader(attribute_readers_);
   const std::uint64_t ended = ended_;
   Result<Readdirp::Reply> reply = next(call, op);
-  if (!reply || (at_work_ == 0 && ended == ended_)) return reply;
+  if (!reply || (active_fibers_ == 0 && ended == ended_)) return reply;
   for (DirEntry& entry : reply->entries) {
     if (!entry.stat.is_valid()) continue;
     const WriteQueue* queue = find_queue(inodes().find(entry.stat.gfid));
@@ -343,21 +345,21 @@ Result<Readdirp::Reply> WriteBehind::fop(Call& call, Readdirp& op) {
   return reply;
 }
 
-// --- Life ---------------------------------------------------------------------------------------
+// --- Draining and statedump ---------------------------------------------------------------------
 
 void WriteBehind::catch_up() {
-  constexpr Nanos patience = std::chrono::seconds(30);
-  const auto is_idle = [this] { return at_work_ == 0; };
-  if (idle_.wait_until(is_idle, lane().now() + patience) != Wake::signaled)
-    log_.error("{} writes or flushes that were answered are not done after {} s", at_work_,
-               patience / std::chrono::seconds(1));
+  constexpr Nanos timeout = std::chrono::seconds(30);
+  const auto is_idle = [this] { return active_fibers_ == 0; };
+  if (idle_.wait_until(is_idle, lane().now() + timeout) != Wake::signaled)
+    log_.error("{} acknowledged writes or flushes have not reached the bricks after {} s",
+               active_fibers_, timeout / std::chrono::seconds(1));
 }
 
 void WriteBehind::dump(StateDump& out) const {
   out.section("xlator.performance.write-behind." + name() + ".priv");
   out.value("aggregate_size", policy_.aggregate_size);
   out.value("window_size", policy_.window);
-  out.value("in_flight", at_work_);
+  out.value("in_flight", active_fibers_);
 }
 
 }  // namespace ashlar::write_behind

@@ -1,0 +1,139 @@
+// The state that a libgfapi instance keeps on its lane: the graph, open files and granted locks.
+#pragma once
+
+#include <functional>
+#include <list>
+#include <memory>
+#include <set>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "client/libgfapi/request/setid_files.h"
+#include "client/volfile_source.h"
+#include "core/graph.h"
+#include "core/real_lane.h"
+#include "xlators/mount/front/graph_use.h"
+#include "xlators/mount/front/lock_records.h"
+
+struct glfs_fd;
+
+namespace ashlar::gfapi {
+
+/// One directory on a resolved path.
+struct Step {
+  Gfid gfid;
+  std::string name;
+};
+/// The directories of a path, without the root. An empty trail is the root.
+using Trail = std::vector<Step>;
+
+/// A blocked lock request. A graph switch repeats it on the new graph.
+struct WaitingLock {
+  Fiber* fiber = nullptr;
+  bool moved = false;
+};
+
+/// A volume as one instance uses it: a graph that follows the volfile, and the files that are open
+/// on it. It belongs to the lane, and requests (request/request.h) operate on it.
+class Volume {
+ public:
+  Volume(RealLane& lane, Arguments arguments, std::vector<Endpoint> servers,
+         std::optional<std::int32_t> client_pid);
+  ~Volume();
+  Volume(const Volume&) = delete;
+  Volume& operator=(const Volume&) = delete;
+
+  /// Fetches the volfile, connects to the bricks and looks up the root. Suspends.
+  /// errors  noent: no such volume · notconn: no server reachable · io: no brick reachable · inval:
+  ///         a bad volfile
+  Result<Void> bring_up();
+  /// Waits for the calls in flight, and cancels those that take too long. Suspends.
+  void end_calls();
+  /// Ends all calls, closes all files and stops the graph, which sends acknowledged writes to the
+  /// bricks. Suspends.
+  void take_down();
+  /// Waits until acknowledged writes have reached the bricks. Suspends.
+  void catch_up();
+
+  /// Reopens on this volume the files that the parent process had open at a fork. Suspends.
+  void adopt(const std::vector<glfs_fd*>& files);
+  /// Registers a file that was opened on `graph`. Suspends if that is no longer the current graph.
+  void opened(glfs_fd& file, Graph& graph);
+  void closed(glfs_fd& file) { files_.erase(&file); }
+  const std::set<glfs_fd*>& files() const { return files_; }
+
+  /// The locks granted through this instance on a file; null if there are none.
+  front::LockRecords* locks_of(const Gfid& gfid);
+  void record_lock(const Flock& lock, const glfs_fd& file, const Gfid& gfid);
+  void drop_locks(const Gfid& gfid, const LkOwner& owner);
+
+  /// Sets an option in the current graph and in all later ones. Suspends.
+  void set_option(XlatorOverride option);
+
+  /// Sets the function that receives the events of the current graph, such as upcalls.
+  void on_upcall(std::function<void(const Event&)> listener) { listener_ = std::move(listener); }
+
+  RealLane& lane() const { return lane_; }
+  /// Returns the current graph and counts one more request on it. Suspends during a graph switch.
+  front::GraphUse& join();
+  /// Registers the fiber of a request, so that end_calls() can cancel it.
+  void began(Fiber& fiber) { request_fibers_.insert(&fiber); }
+  void ended(Fiber& fiber) { request_fibers_.erase(&fiber); }
+  Graph& graph() const { return *graph_; }
+  const std::string& name() const { return arguments_.volfile_id; }
+  const std::string& volfile() const { return volfile_; }
+  /// The pid that the bricks see, and the lock owner of files that have none of their own.
+  std::int32_t client_pid() const { return client_pid_; }
+  const LkOwner& lock_owner() const { return lock_owner_; }
+  /// Returns the volume's id. May suspend on the first call.
+  /// errors  those of glusterd
+  Result<Gfid> id();
+  /// See VolfileSource::pinned_id.
+  const Gfid& pinned_id() const { return source_.pinned_id(); }
+
+  Trail working_directory;
+  /// Set once the program has taken a lease; from then on every fop carries the caller's lease id.
+  /// Until then fops carry none, which lets write-behind aggregate the writes.
+  bool has_leases = false;
+  SetidFiles setid_files;
+  std::list<WaitingLock> waiting_locks;
+
+ private:
+  enum class Bricks : std::uint8_t { unknown, up, down };
+  Result<std::unique_ptr<Graph>> make_graph(const GraphSpec& spec);
+  void handle_event(const Graph& graph, const Event& event);
+  Result<Void> wait_for_bricks();
+  Result<Void> look_up_root(Graph& graph);
+  void take_volfile(const std::string& text);
+  Result<Void> use_volfile(const std::string& text);
+  Result<Void> switch_graph(const GraphSpec& spec);
+  void release_locks();
+  void move_files(Graph& from, Graph& next);
+  void move_file(Graph& from, Graph& next, glfs_fd& file);
+
+  RealLane& lane_;
+  Arguments arguments_;
+  const Log log_{"gfapi"};
+  XlatorLoader loader_;
+  VolfileSource source_;
+  std::string volfile_, newest_volfile_;
+  Gfid id_;
+  std::unique_ptr<Graph> graph_;
+  std::unique_ptr<front::GraphUse> use_;
+  std::uint32_t graphs_made_ = 0;
+  bool is_switching_ = false;
+  Condition switched_;
+  Mutex changing_;
+
+  Bricks bricks_ = Bricks::unknown;
+  Condition bricks_changed_;
+  const std::int32_t client_pid_;
+  const LkOwner lock_owner_;
+  std::set<Fiber*> request_fibers_;
+  std::set<glfs_fd*> files_;
+  std::unordered_map<Gfid, front::LockRecords, GfidHash> locks_;
+  std::function<void(const Event&)> listener_;
+};
+
+}  // namespace ashlar::gfapi

@@ -1,0 +1,76 @@
+// The invalidations that upcalls and the inode limit cause, and the mount's statedump.
+#include "xlators/mount/fuse/bridge.h"
+
+namespace ashlar::fuse {
+namespace {
+
+/// The flags of a cache invalidation upcall, as GlusterFS defines them on the wire.
+namespace upcall {
+constexpr std::uint32_t nlink = 0x1, size = 0x8, rename = 0x80, forget = 0x100,
+                        explicit_lookup = 0x1000;
+}
+
+}  // namespace
+
+void Bridge::notify(const Event& event) {
+  const auto* changed = std::get_if<CacheInvalidation>(&event);
+  if (!changed || changed->flags == 0) return;
+  const Node* node = nodes_.find(changed->gfid);
+  if (!node) return;
+  outdate(changed->gfid);
+  constexpr std::uint32_t name_flags = upcall::nlink | upcall::rename | upcall::forget;
+  constexpr std::uint32_t data_flags = upcall::size | upcall::forget | upcall::explicit_lookup;
+  if ((changed->flags & name_flags) && node->parent != 0)
+    invalidator_.entry(node->parent, node->name);
+  if (changed->flags & data_flags)
+    invalidator_.data(node->id);
+  else
+    invalidator_.attributes(node->id);
+}
+
+void Bridge::forget_attributes() {
+  nodes_.for_each([this](const Node& node) { invalidator_.attributes(node.id); });
+}
+
+void Bridge::trim_nodes() {
+  if (options_.lru_limit == 0 || nodes_.size() <= options_.lru_limit) return;
+  // Up to two evictions for each new node: the table shrinks, and no single request pays for many.
+  for (int tries = 0; tries < 2; ++tries) {
+    if (options_.invalidate_limit > 0 && invalidator_.pending() >= options_.invalidate_limit)
+      return;
+    Node* node = nodes_.oldest();
+    nodes_.touch(*node);
+    // Directories stay: dropping the name of a process's working directory breaks getcwd(2).
+    const bool may_go = node->parent != 0 && node->open_handles == 0 && node->inode &&
+                        !node->inode->is_dir() && !node->locks;
+    if (may_go) invalidator_.entry(node->parent, node->name);
+  }
+}
+
+void Bridge::dump(StateDump& out) const {
+  out.section("xlator.mount.fuse.itable");
+  if (graph_) {
+    InodeTable& inodes = graph_->graph->inodes();
+    out.value("lru_limit", inodes.lru_max());
+    out.value("active_size", inodes.size() - inodes.lru_size());
+    out.value("lru_size", inodes.lru_size());
+  }
+  out.section("xlator.mount.fuse.priv");
+  out.value("mount_point", mount_point_);
+  out.value("volfile_source", options_.source);
+  out.value("nodes", nodes_.size());
+  out.value("open_handles", handles_.size() - free_handles_.size());
+  out.value("requests", requests_.size());
+  out.value("waiting_locks", waiting_locks_.size());
+  out.value("invalidations_pending", invalidator_.pending());
+  out.value("use_readdirp", options_.use_readdirp ? 1 : 0);
+  out.value("attribute_timeout", options_.attribute_timeout_s);
+  out.value("entry_timeout", options_.entry_timeout_s);
+  out.value("negative_timeout", options_.negative_timeout_s);
+  out.value("lru-limit", options_.lru_limit);
+  out.value("invalidate-limit", options_.invalidate_limit);
+  out.value("acl", options_.acl ? 1 : 0);
+  out.value("read_only", options_.read_only ? 1 : 0);
+}
+
+}  // namespace ashlar::fuse

@@ -1,0 +1,254 @@
+// Operations on names: lookup, create, remove, rename, link.
+#include <sys/stat.h>
+
+#include <algorithm>
+
+#include "protocol/entry_keys.h"
+#include "protocol/lookup_keys.h"
+#include "xlators/mount/fuse/request.h"
+
+namespace ashlar::fuse {
+namespace {
+
+constexpr std::string_view aux_dir_name = ".gfid";
+/// The gfid of the virtual directory in which --aux-gfid-mount shows objects by gfid.
+constexpr Gfid aux_dir_gfid = Gfid::reserved(0x0d);
+
+Result<Void> lookup_aux_dir(Request& request) {
+  Node& node = request.bridge().nodes_.enter_aux_dir();
+  fuse_entry_param entry{};
+  entry.ino = node.id;
+  entry.generation = node.generation;
+  entry.attr.st_ino = aux_dir_gfid.ino();
+  entry.attr.st_mode = S_IFDIR | 0555;
+  entry.attr.st_nlink = 2;
+  entry.attr_timeout = entry.entry_timeout = request.options().entry_timeout_s;
+  request.with([&](fuse_req_t raw) {
+    if (fuse_reply_entry(raw, &entry) != 0) request.bridge().nodes_.forget(entry.ino, 1);
+  });
+  return Void{};
+}
+
+Result<Void> lookup_by_gfid(Request& request, fuse_ino_t parent, std::string_view name) {
+  const std::optional<Gfid> gfid = Gfid::parse(name);
+  if (!gfid || gfid->is_null()) return fail(Errno::noent);
+  Lookup op{.loc = Loc::of(request.graph().inodes().intern(*gfid))};
+  auto found = request.send(op);
+  if (!found) return fail(found.error() == Errno::stale ? Errno::noent : found.error().code);
+  return request.entry(found->stat, parent, name);
+}
+
+Result<Void> lookup(Request& request, fuse_ino_t parent, const char* name) {
+  if (request.options().aux_gfid_mount) {
+    const Node* directory = request.bridge().nodes_.find(parent);
+    if (directory && directory->kind == Node::Kind::aux_gfid_dir)
+      return lookup_by_gfid(request, parent, name);
+    if (parent == NodeTable::root_id && name == aux_dir_name) return lookup_aux_dir(request);
+  }
+  TRY(Loc loc, request.loc(parent, name));
+  Lookup op{.loc = std::move(loc), .xdata = request.new_gfid_xdata()};
+  Bridge& bridge = request.bridge();
+  const bool is_retry = bridge.retries_.has(request.thread());
+  if (!is_retry && bridge.allows_cached_lookup()) op.xdata.set_int(lookup_keys::may_be_old, 1);
+  auto found = is_retry ? bridge.retries_.look_up(request, {parent, name}, op) : request.send(op);
+  if (found) return request.entry(found->stat, parent, name);
+  if (found.error() != Errno::noent) return std::unexpected(std::move(found).error());
+  request.no_entry(parent, name);
+  return Void{};
+}
+
+// Forget requests are frequent, have no reply and need no graph, so they bypass Request.
+void forget(fuse_req_t raw, fuse_ino_t id, std::uint64_t nlookup) {
+  static_cast<Bridge*>(fuse_req_userdata(raw))->nodes_.forget(id, nlookup);
+  fuse_reply_none(raw);
+}
+
+void forget_multi(fuse_req_t raw, std::size_t count, fuse_forget_data* forgets) {
+  NodeTable& nodes = static_cast<Bridge*>(fuse_req_userdata(raw))->nodes_;
+  for (std::size_t i = 0; i < count; ++i) nodes.forget(forgets[i].ino, forgets[i].nlookup);
+  fuse_reply_none(raw);
+}
+
+Result<Void> mknod(Request& request, fuse_ino_t parent, const char* name, mode_t mode, dev_t dev) {
+  TRY(Loc loc, request.loc(parent, name));
+  Mknod op{.loc = std::move(loc),
+           .dev = dev,
+           .mode = mode,
+           .umask = request.umask(),
+           .xdata = request.new_gfid_xdata()};
+  TRY(Mknod::Reply reply, request.send(op));
+  return request.entry(reply.stat, parent, name);
+}
+
+Result<Void> mkdir(Request& request, fuse_ino_t parent, const char* name, mode_t mode) {
+  TRY(Loc loc, request.loc(parent, name));
+  Mkdir op{.loc = std::move(loc),
+           .mode = mode,
+           .umask = request.umask(),
+           .xdata = request.new_gfid_xdata()};
+  TRY(Mkdir::Reply reply, request.send(op));
+  return request.entry(reply.stat, parent, name);
+}
+
+Result<Void> symlink(Request& request, const char* target, fuse_ino_t parent, const char* name) {
+  TRY(Loc loc, request.loc(parent, name));
+  Symlink op{.loc = std::move(loc),
+             .umask = request.umask(),
+             .linkname = target,
+             .xdata = request.new_gfid_xdata()};
+  TRY(Symlink::Reply reply, request.send(op));
+  return request.entry(reply.stat, parent, name);
+}
+
+/// The kernel sends a create when it has found no file, so it has checked the directory only. If
+/// another client has created the file since, the bricks must check that file for every process.
+Result<Create::Reply> create_or_open(Request& request, Create& op) {
+  if (request.call().uid == 0 || (op.flags & O_EXCL) != 0) return request.send(op);
+  Create exclusive = op;
+  exclusive.flags |= O_EXCL;
+  Result<Create::Reply> reply = request.send(exclusive);
+  if (reply || reply.error() != Errno::exist) return reply;
+  request.caller().rely_on_bricks();
+  reply = request.send(op);
+  // After ESTALE the kernel looks the name up again, and then checks the file with all it knows.
+  if (!reply && reply.error() == Errno::acces) return fail(Errno::stale);
+  return reply;
+}
+
+Result<Void> create(Request& request, fuse_ino_t parent, const char* name, mode_t mode,
+                    fuse_file_info* info) {
+  TRY(Loc loc, request.loc(parent, name));
+  request.bridge().retries_.end(request.thread());
+  Create op{.loc = std::move(loc),
+            .flags = flags_for_bricks(request.options(), info->flags),
+            .mode = mode,
+            .umask = request.umask(),
+            .xdata = request.new_gfid_xdata()};
+  TRY(Create::Reply reply, create_or_open(request, op));
+  info->direct_io = bypasses_page_cache(request.options(), info->flags);
+  info->keep_cache = request.options().fopen_keep_cache == MountOptions::KeepCache::on;
+  return request.created(reply.stat, parent, name, std::move(reply.fd), *info);
+}
+
+Result<Void> unlink(Request& request, fuse_ino_t parent, const char* name) {
+  TRY(Loc loc, request.loc(parent, name));
+  Unlink op{.loc = std::move(loc)};
+  TRY_VOID(request.send(op));
+  request.bridge().cache_.removed({parent, name});
+  request.done();
+  return Void{};
+}
+
+/// The directory with this name was renamed, replaced or removed. The attributes that the last
+/// change of a name in it returned (RecentParents) no longer describe it.
+void outdate_directory(Bridge& bridge, fuse_ino_t parent, std::string_view name) {
+  if (const Node* node = bridge.nodes_.find_directory(parent, name))
+    bridge.outdate(node->inode->gfid());
+}
+
+Result<Void> rmdir(Request& request, fuse_ino_t parent, const char* name) {
+  TRY(Loc loc, request.loc(parent, name));
+  loc.inode = request.directory_at(parent, name);
+  Rmdir op{.loc = std::move(loc)};
+  TRY_VOID(request.send(op));
+  outdate_directory(request.bridge(), parent, name);
+  request.bridge().cache_.removed({parent, name});
+  request.done();
+  return Void{};
+}
+
+/// Records the new name of a renamed node, for later invalidations by name.
+void record_rename(Bridge& bridge, const Iatt& stat, fuse_ino_t parent, std::string_view name) {
+  if (Node* node = stat.gfid.is_null() ? nullptr : bridge.nodes_.find(stat.gfid))
+    bridge.nodes_.place(*node, parent, name);
+}
+
+/// Returns the attributes of the object with this name, or nothing if the name does not exist.
+Result<std::optional<Iatt>> object_at(Request& request, const Loc& loc) {
+  Lookup op{.loc = loc};
+  Result<Lookup::Reply> found = request.send(op);
+  if (found) return found->stat;
+  if (found.error() == Errno::noent) return std::nullopt;
+  return std::unexpected(std::move(found).error());
+}
+
+/// Implements RENAME_NOREPLACE. The protocol's RENAME always replaces the target, but LINK fails
+/// atomically if the name exists, so this links the new name and then unlinks the old one. A
+/// directory cannot be linked: it is renamed after a check, and can replace only an empty directory
+/// that was created since.
+/// cost  3 fops; few programs use the flag
+Result<Iatt> rename_to_free_name(Request& request, Loc from, Loc to) {
+  TRY(const std::optional<Iatt> source, object_at(request, from));
+  if (!source) return fail(Errno::noent);
+  if (source->is_dir()) {
+    TRY(const std::optional<Iatt> taken, object_at(request, to));
+    if (taken) return fail(Errno::exist);
+    Rename op{.from = std::move(from), .to = std::move(to)};
+    TRY(Rename::Reply reply, request.send(op));
+    return reply.stat;
+  }
+  const InodePtr inode = request.graph().inodes().intern(source->gfid, source->type());
+  Link link{.from = Loc::of(inode), .to = to};
+  link.to.inode = inode;
+  link.xdata.set_gfid(rename_keys::old_parent, from.pargfid());
+  TRY(Link::Reply linked, request.send(link));
+  Unlink op{.loc = std::move(from)};
+  Result<Unlink::Reply> unlinked = request.send(op);
+  // If another client has removed the old name meanwhile, the result is the same.
+  if (unlinked || unlinked.error() == Errno::noent) return linked.stat;
+  Unlink undo{.loc = std::move(to)};
+  if (Result<Unlink::Reply> undone = request.send(undo); !undone)
+    request.bridge().log_.warning("<gfid:{}> keeps two names after a failed rename: {}",
+                                  source->gfid.text(), describe(undone.error()));
+  return std::unexpected(std::move(unlinked).error());
+}
+
+// RENAME_EXCHANGE and RENAME_WHITEOUT are refused, because the protocol's RENAME has no flags.
+Result<Void> rename(Request& request, fuse_ino_t parent, const char* name, fuse_ino_t new_parent,
+                    const char* new_name, unsigned flags) {
+  if ((flags & ~RENAME_NOREPLACE) != 0) return fail(Errno::inval);
+  TRY(Loc from, request.loc(parent, name));
+  TRY(Loc to, request.loc(new_parent, new_name));
+  Iatt stat;
+  if (flags == RENAME_NOREPLACE) {
+    TRY(stat, rename_to_free_name(request, std::move(from), std::move(to)));
+  } else {
+    if (request.directory_at(parent, name)) to.inode = request.directory_at(new_parent, new_name);
+    Rename op{.from = std::move(from), .to = std::move(to)};
+    TRY(Rename::Reply reply, request.send(op));
+    stat = reply.stat;
+  }
+  outdate_directory(request.bridge(), parent, name);
+  outdate_directory(request.bridge(), new_parent, new_name);
+  record_rename(request.bridge(), stat, new_parent, new_name);
+  request.bridge().cache_.renamed(request.bridge().nodes_, {parent, name}, {new_parent, new_name});
+  request.done();
+  return Void{};
+}
+
+Result<Void> link(Request& request, fuse_ino_t id, fuse_ino_t new_parent, const char* new_name) {
+  TRY(InodePtr inode, request.inode(id));
+  TRY(Loc to, request.loc(new_parent, new_name));
+  to.inode = inode;
+  Link op{.from = Loc::of(inode), .to = std::move(to)};
+  TRY(Link::Reply reply, request.send(op));
+  return request.entry(reply.stat, new_parent, new_name);
+}
+
+}  // namespace
+
+void add_entry_operations(fuse_lowlevel_ops& ops) {
+  ops.lookup = operation<&lookup>;
+  ops.forget = &forget;
+  ops.forget_multi = &forget_multi;
+  ops.mknod = operation<&mknod>;
+  ops.mkdir = operation<&mkdir>;
+  ops.symlink = operation<&symlink>;
+  ops.create = operation<&create>;
+  ops.unlink = operation<&unlink>;
+  ops.rmdir = operation<&rmdir>;
+  ops.rename = operation<&rename>;
+  ops.link = operation<&link>;
+}
+
+}  // namespace ashlar::fuse

@@ -1,0 +1,138 @@
+// Operations on open files: read, write, flush, release, fsync.
+#include <fcntl.h>
+
+#include "xlators/mount/fuse/request.h"
+
+namespace ashlar::fuse {
+namespace {
+
+Result<Void> read(Request& request, fuse_ino_t id, std::size_t size, off_t offset,
+                  fuse_file_info* info) {
+  if (Node* node = request.bridge().nodes_.find(id)) node->may_have_pages = true;
+  if (info->lock_owner != 0) request.set_lock_owner(info->lock_owner);
+  TRY(FdPtr fd, request.fd(info));
+  Read op{.fd = std::move(fd),
+          .offset = static_cast<std::uint64_t>(offset),
+          .size = static_cast<std::uint32_t>(size),
+          .flag = static_cast<std::uint32_t>(info->flags)};
+  TRY(Read::Reply reply, request.send(op));
+  request.data(reply.data.size() > size ? reply.data.slice(0, size) : reply.data);
+  return Void{};
+}
+
+/// A mapping can outlive the descriptor that it was made with. No close follows its writes then,
+/// so each of them is flushed. Suspends.
+Result<Void> flush_if_closed(Request& request, const fuse_file_info& info) {
+  const Handle* handle = request.bridge().find_handle(info.fh);
+  if (!handle || !handle->was_flushed || request.options().kernel_writeback_cache) return Void{};
+  // A flush releases the locks of its owner, so the owner is one that has none.
+  request.set_lock_owner(request.bridge().lane_.random());
+  TRY(FdPtr fd, request.fd(&info));
+  Flush op{.fd = std::move(fd)};
+  TRY_VOID(request.send(op));
+  return Void{};
+}
+
+/// The payload refers to the buffer into which the request was read, so the data is not copied.
+Result<Void> write(Request& request, fuse_ino_t id, const IoBuf& received, const char* data,
+                   std::size_t size, off_t offset, fuse_file_info* info) {
+  if (info->lock_owner != 0) request.set_lock_owner(info->lock_owner);
+  TRY(FdPtr fd, request.fd(info));
+  TRY_VOID(request.drop_setid(id));
+  const auto start =
+      static_cast<std::size_t>(reinterpret_cast<const std::byte*>(data) - received.data());
+  Write op{.fd = std::move(fd),
+           .offset = static_cast<std::uint64_t>(offset),
+           .flag = static_cast<std::uint32_t>(info->flags),
+           .data = Payload(received.slice(start, size))};
+  if (Node* node = request.bridge().nodes_.find(id)) node->may_have_pages = true;
+  TRY(Write::Reply reply, request.send(op));
+  if (info->writepage) TRY_VOID(flush_if_closed(request, *info));
+  if (Node* node = request.bridge().nodes_.find(id))
+    node->stat.size = std::max(node->stat.size, static_cast<std::uint64_t>(offset) + reply.written);
+  request.with([&](fuse_req_t raw) { fuse_reply_write(raw, reply.written); });
+  return Void{};
+}
+
+void write_received(fuse_req_t raw, fuse_ino_t id, const char* data, std::size_t size, off_t offset,
+                    fuse_file_info* info) {
+  // Taken before the first suspension: the next request overwrites it.
+  const IoBuf received = *static_cast<Bridge*>(fuse_req_userdata(raw))->current_request_;
+  Request request(raw);
+  if (Result<Void> outcome = write(request, id, received, data, size, offset, info); !outcome)
+    request.fail(outcome.error().code);
+}
+
+Result<Void> flush(Request& request, fuse_ino_t id, fuse_file_info* info) {
+  request.set_lock_owner(info->lock_owner);
+  TRY(FdPtr fd, request.fd(info));
+  request.bridge().find_handle(info->fh)->was_flushed = true;
+  Node* node = request.bridge().nodes_.find(id);
+  const bool has_locks = node && node->locks && node->locks->has_owner(request.call().lk_owner);
+  // A flush reports write errors and releases locks. An unlocked read-only file has neither.
+  if ((fd->flags() & O_ACCMODE) == O_RDONLY && !has_locks) {
+    request.done();
+    return Void{};
+  }
+  struct Interrupt {
+    Fiber& fiber;
+    bool came = false;
+  } interrupt{.fiber = this_fiber::get()};
+  if (request.options().flush_handle_interrupt)
+    fuse_req_interrupt_func(
+        request.raw(),
+        [](fuse_req_t, void* data) {
+          auto* self = static_cast<Interrupt*>(data);
+          self->came = true;
+          self->fiber.request_cancel();
+        },
+        &interrupt);
+  Flush op{.fd = std::move(fd)};
+  auto outcome = request.send(op);
+  fuse_req_interrupt_func(request.raw(), nullptr, nullptr);
+  if (has_locks)
+    if (node = request.bridge().nodes_.find(id); node && node->locks)
+      node->locks->drop_owner(request.call().lk_owner);
+  if (!outcome) return fail(interrupt.came ? Errno::intr : outcome.error().code);
+  request.done();
+  return Void{};
+}
+
+Result<Void> release(Request& request, fuse_ino_t id, fuse_file_info* info) {
+  Node* node = request.bridge().nodes_.find(id);
+  request.set_lock_owner(info->lock_owner);
+  const LkOwner& owner = request.call().lk_owner;
+  if (info->flock_release && node && node->locks && node->locks->has_owner(owner)) {
+    node->locks->drop_owner(owner);
+    if (auto fd = request.fd(info)) {
+      Lk op{.fd = *std::move(fd), .cmd = LockCmd::setlk};
+      op.flock = {.type = Flock::unlock, .lk_owner = owner};
+      // The kernel ignores the result, and the brick drops the lock with the fd in any case.
+      (void)request.send(op);
+    }
+  }
+  request.bridge().drop_handle(info->fh);
+  request.done();
+  return Void{};
+}
+
+Result<Void> fsync(Request& request, fuse_ino_t, int datasync, fuse_file_info* info) {
+  TRY(FdPtr fd, request.fd(info));
+  Fsync op{.fd = std::move(fd), .datasync = datasync != 0};
+  TRY_VOID(request.send(op));
+  request.done();
+  return Void{};
+}
+
+}  // namespace
+
+void add_file_operations(fuse_lowlevel_ops& ops) {
+  add_open_operation(ops);
+  ops.read = operation<&read>;
+  ops.write = &write_received;
+  ops.flush = operation<&flush>;
+  ops.release = operation<&release>;
+  ops.fsync = operation<&fsync>;
+}
+
+}  // namespace ashlar::fuse

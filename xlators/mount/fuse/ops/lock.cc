@@ -1,0 +1,187 @@
+// POSIX locks and flock(2). Both are sent to the bricks as LK.
+#include <fcntl.h>
+#include <sys/file.h>
+
+#include "xlators/mount/front/posix_forms.h"
+#include "xlators/mount/fuse/request.h"
+
+namespace ashlar::fuse {
+namespace {
+
+/// A blocking LK in flight on its own fiber. If the FUSE request stops waiting, the fiber
+/// continues, and releases the lock if it is granted later.
+struct BlockedLock {
+  Graph& graph;
+  Call call;
+  FdPtr fd;
+  Flock flock;
+  Result<Lk::Reply> reply = fail(Errno::intr);
+  bool is_done = false;
+  bool is_abandoned = false;
+  Condition changed;
+};
+
+Result<Flock> to_protocol(const struct flock& lock, const Request& request) {
+  return front::to_flock(lock, static_cast<std::uint32_t>(fuse_req_ctx(request.raw())->pid));
+}
+
+void record_lock(Request& request, fuse_ino_t id, const fuse_file_info& info, const Flock& lock) {
+  Node* node = request.bridge().nodes_.find(id);
+  if (!node) return;
+  if (!node->locks) node->locks = std::make_unique<front::LockRecords>();
+  node->locks->set(front::LockRecord::of(lock, info.fh));
+  if (node->locks->empty()) node->locks.reset();
+}
+
+void release_lock(BlockedLock& blocked) {
+  Lk op{.fd = blocked.fd, .cmd = LockCmd::setlk, .flock = blocked.flock};
+  op.flock.type = Flock::unlock;
+  // No caller is waiting for the result. An unreachable brick drops the lock with the connection.
+  (void)blocked.graph.top().fop(blocked.call, op);
+}
+
+void run_blocked(BlockedLock& blocked) {
+  Lk op{.fd = blocked.fd, .cmd = LockCmd::setlkw, .flock = blocked.flock};
+  blocked.reply = blocked.graph.top().fop(blocked.call, op);
+  blocked.is_done = true;
+  if (blocked.is_abandoned && blocked.reply) release_lock(blocked);
+  blocked.changed.notify_all();
+}
+
+/// Asks the brick, through a virtual xattr, to fail the blocked LK with EINTR. If no brick supports
+/// that, the LK is abandoned. Suspends.
+void withdraw(const std::shared_ptr<BlockedLock>& blocked) {
+  Fgetxattr op{.fd = blocked->fd,
+               .name_ = fmt::format("glusterfs.intrlk.tposix.kblocked.{},{}-{}", SEEK_SET,
+                                    blocked->flock.start, blocked->flock.len)};
+  Call call = blocked->call;
+  const bool understood = blocked->graph.top().fop(call, op).has_value();
+  if (understood || blocked->is_done) return;
+  blocked->is_abandoned = true;
+  blocked->changed.notify_all();
+}
+
+struct Interrupt {
+  Request& request;
+  std::shared_ptr<BlockedLock> blocked;
+};
+
+// libfuse holds a mutex of the request here: nothing may suspend.
+void on_interrupt(fuse_req_t, void* data) {
+  auto& interrupt = *static_cast<Interrupt*>(data);
+  interrupt.request.spawn_background([blocked = interrupt.blocked] { withdraw(blocked); });
+}
+
+/// Waits for the lock without a time limit, and repeats the request after a graph switch. Suspends.
+Result<Void> wait_for_lock(Request& request, const fuse_file_info& info, const Flock& lock) {
+  for (;;) {
+    TRY(FdPtr fd, request.fd(&info));
+    std::shared_ptr<BlockedLock> blocked(new BlockedLock{
+        .graph = request.graph(), .call = request.call(), .fd = std::move(fd), .flock = lock});
+    std::list<WaitingLock>& waiting = request.bridge().waiting_locks_;
+    const auto place = waiting.emplace(waiting.end());
+    place->fiber = &request.spawn_background([blocked] { run_blocked(*blocked); });
+    Interrupt interrupt{.request = request, .blocked = blocked};
+    fuse_req_interrupt_func(request.raw(), &on_interrupt, &interrupt);
+    {
+      Shield shield;
+      blocked->changed.wait_until([&] { return blocked->is_done || blocked->is_abandoned; });
+    }
+    fuse_req_interrupt_func(request.raw(), nullptr, nullptr);
+    const bool moved = place->moved;
+    waiting.erase(place);
+    if (blocked->is_abandoned) return fail(Errno::intr);
+    if (!moved) {
+      if (!blocked->reply) return std::unexpected(std::move(blocked->reply).error());
+      return Void{};
+    }
+    if (blocked->reply) release_lock(*blocked);
+    request.change_graph();
+  }
+}
+
+/// Drops the kernel's pages of a file that was just locked, unless the file is provably unchanged.
+/// Suspends; cost 1 round trip if its pages were current until now.
+void revalidate_pages(Request& request, fuse_ino_t id, const fuse_file_info& info) {
+  Bridge& bridge = request.bridge();
+  Node* node = bridge.nodes_.find(id);
+  if (!node || !node->may_have_pages) return;
+  if (Result<FdPtr> fd = request.fd(&info); fd && node->pages.are_pages_current()) {
+    Fstat op{.fd = *std::move(fd)};
+    // The lock is held by now, so a failure only means that the pages are not kept.
+    const Result<Fstat::Reply> now = request.send(op);
+    if (node = bridge.nodes_.find(id); node && now) {
+      node->pages.observe(now->stat);
+      if (node->pages.are_pages_current()) return;
+    }
+  }
+  bridge.drop_pages(id);
+}
+
+Result<Void> set_lock(Request& request, fuse_ino_t id, const fuse_file_info& info, Flock lock,
+                      bool wait) {
+  request.set_lock_owner(info.lock_owner);
+  lock.lk_owner = request.call().lk_owner;
+  if (Node* node = request.bridge().nodes_.find(id)) node->was_locked = true;
+  if (wait && lock.type != Flock::unlock) {
+    TRY_VOID(wait_for_lock(request, info, lock));
+  } else {
+    TRY(FdPtr fd, request.fd(&info));
+    Lk op{.fd = std::move(fd), .cmd = LockCmd::setlk, .flock = lock};
+    TRY_VOID(request.send(op));
+  }
+  record_lock(request, id, info, lock);
+  if (lock.type != Flock::unlock) {
+    request.bridge().lock_granted(id);
+    revalidate_pages(request, id, info);
+  }
+  request.done();
+  return Void{};
+}
+
+Result<Void> getlk(Request& request, fuse_ino_t, fuse_file_info* info, struct flock* wanted) {
+  request.set_lock_owner(info->lock_owner);
+  TRY(FdPtr fd, request.fd(info));
+  TRY(Flock lock, to_protocol(*wanted, request));
+  lock.lk_owner = request.call().lk_owner;
+  Lk op{.fd = std::move(fd), .cmd = LockCmd::getlk, .flock = lock};
+  TRY(Lk::Reply reply, request.send(op));
+  const struct flock found = front::to_posix(reply.flock);
+  request.with([&](fuse_req_t raw) { fuse_reply_lock(raw, &found); });
+  return Void{};
+}
+
+Result<Void> setlk(Request& request, fuse_ino_t id, fuse_file_info* info, struct flock* wanted,
+                   int sleep) {
+  TRY(const Flock lock, to_protocol(*wanted, request));
+  return set_lock(request, id, *info, lock, sleep != 0);
+}
+
+Result<Void> flock(Request& request, fuse_ino_t id, fuse_file_info* info, int operation_bits) {
+  struct flock whole{};
+  switch (operation_bits & ~LOCK_NB) {
+    case LOCK_SH:
+      whole.l_type = F_RDLCK;
+      break;
+    case LOCK_EX:
+      whole.l_type = F_WRLCK;
+      break;
+    case LOCK_UN:
+      whole.l_type = F_UNLCK;
+      break;
+    default:
+      return fail(Errno::inval);
+  }
+  TRY(const Flock lock, to_protocol(whole, request));
+  return set_lock(request, id, *info, lock, (operation_bits & LOCK_NB) == 0);
+}
+
+}  // namespace
+
+void add_lock_operations(fuse_lowlevel_ops& ops) {
+  ops.getlk = operation<&getlk>;
+  ops.setlk = operation<&setlk>;
+  ops.flock = operation<&flock>;
+}
+
+}  // namespace ashlar::fuse
