@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "core/iobuf.h"
-#include "xlators/cluster/disperse/codec.h"
+#include "xlators/cluster/disperse/coding/codec.h"
 
 using ashlar::IoBuf;
 using ashlar::cluster::ChildSet;

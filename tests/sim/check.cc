@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "tests/sim/copies.h"
-#include "xlators/cluster/disperse/codec.h"
+#include "xlators/cluster/disperse/coding/codec.h"
 #include "xlators/cluster/distribute/layout.h"
 #include "xlators/cluster/distribute/name_rules.h"
 

@@ -1,9 +1,9 @@
 #pragma once
 
-#include "xlators/cluster/common/background_heals.h"
+#include "xlators/cluster/common/heal/background_heals.h"
 #include "xlators/cluster/common/directory_reader.h"
-#include "xlators/cluster/common/victim.h"
-#include "xlators/cluster/disperse/heal.h"
+#include "xlators/cluster/common/directory_removal.h"
+#include "xlators/cluster/disperse/heal/healer.h"
 
 namespace ashlar::disperse {
 

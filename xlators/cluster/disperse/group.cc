@@ -1,7 +1,7 @@
 #include "xlators/cluster/disperse/group.h"
 
-#include "xlators/cluster/disperse/marks.h"
-#include "xlators/cluster/disperse/tenures.h"
+#include "xlators/cluster/disperse/ec_xattrs.h"
+#include "xlators/cluster/disperse/transaction/lock_policy.h"
 
 namespace ashlar::disperse {
 

@@ -2,7 +2,7 @@
 
 #include "protocol/recovery_keys.h"
 #include "xlators/cluster/common/child_group.h"
-#include "xlators/cluster/disperse/codec.h"
+#include "xlators/cluster/disperse/coding/codec.h"
 #include "xlators/cluster/disperse/options.h"
 
 namespace ashlar::disperse {

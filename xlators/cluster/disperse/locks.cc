@@ -1,5 +1,5 @@
 // Locks that those above ask for: taken on all bricks.
-#include "xlators/cluster/common/passed_locks.h"
+#include "xlators/cluster/common/lock/caller_locks.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {

@@ -5,8 +5,8 @@
 #include "protocol/lookup_keys.h"
 #include "xlators/cluster/common/group_keys.h"
 #include "xlators/cluster/common/identity.h"
-#include "xlators/cluster/common/name_notes.h"
-#include "xlators/cluster/common/whom_to_ask.h"
+#include "xlators/cluster/common/gfid2path.h"
+#include "xlators/cluster/common/read_key.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {

@@ -7,8 +7,8 @@
 #include "protocol/caller_flags.h"
 #include "protocol/rename_keys.h"
 #include "protocol/victim_keys.h"
-#include "xlators/cluster/common/effects.h"
-#include "xlators/cluster/common/last_names.h"
+#include "xlators/cluster/common/change_outcome.h"
+#include "xlators/cluster/common/last_link.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "xlators/cluster/disperse/tenure.h"
+#include "xlators/cluster/disperse/transaction/held_lock.h"
 
 namespace ashlar::disperse {
 

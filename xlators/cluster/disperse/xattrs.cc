@@ -1,5 +1,5 @@
 // Xattrs: disperse's own are nobody else's business; some names ask all bricks.
-#include "xlators/cluster/common/places.h"
+#include "xlators/cluster/common/location_xattrs.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {

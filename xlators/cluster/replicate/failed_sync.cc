@@ -1,7 +1,7 @@
 // What is recorded when bricks fail to sync.
 #include "xlators/cluster/replicate/failed_sync.h"
 
-#include "xlators/cluster/replicate/entry.h"
+#include "xlators/cluster/replicate/transaction/new_entry.h"
 
 namespace ashlar::replicate {
 namespace {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "xlators/cluster/replicate/good_copies.h"
+#include "xlators/cluster/replicate/good_replicas.h"
 
 // A brick's kernel reports a write-back error only once to each descriptor, and then regards the data
 // as written. A second sync therefore succeeds and proves nothing: the first failure must be recorded.

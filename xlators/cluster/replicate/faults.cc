@@ -1,7 +1,7 @@
 // Fault marks on the bricks.
 #include "xlators/cluster/replicate/faults.h"
 
-#include "xlators/cluster/replicate/entry.h"
+#include "xlators/cluster/replicate/transaction/new_entry.h"
 
 namespace ashlar::replicate {
 namespace {

@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "core/slots.h"
-#include "xlators/cluster/replicate/tenure.h"
+#include "xlators/cluster/replicate/transaction/held_lock.h"
 
 namespace ashlar::replicate {
 

@@ -1,5 +1,5 @@
 // Locks that those above ask for: taken on all children.
-#include "xlators/cluster/common/passed_locks.h"
+#include "xlators/cluster/common/lock/caller_locks.h"
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {

@@ -1,5 +1,5 @@
 // Lookup: what all children say of a name, made one answer.
-#include "xlators/cluster/common/name_notes.h"
+#include "xlators/cluster/common/gfid2path.h"
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {

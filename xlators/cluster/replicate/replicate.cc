@@ -1,7 +1,7 @@
 // cluster/replicate: life, options, children coming and going, what bricks tell.
 #include "xlators/cluster/replicate/replicate.h"
 
-#include "xlators/cluster/common/places.h"
+#include "xlators/cluster/common/location_xattrs.h"
 
 namespace ashlar::replicate {
 namespace {

@@ -2,10 +2,10 @@
 
 #include <memory>
 
-#include "xlators/cluster/common/background_heals.h"
+#include "xlators/cluster/common/heal/background_heals.h"
 #include "xlators/cluster/common/directory_reader.h"
-#include "xlators/cluster/common/victim.h"
-#include "xlators/cluster/replicate/heal.h"
+#include "xlators/cluster/common/directory_removal.h"
+#include "xlators/cluster/replicate/heal/healer.h"
 
 namespace ashlar::replicate {
 

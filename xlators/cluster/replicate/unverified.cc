@@ -1,7 +1,7 @@
 #include "xlators/cluster/replicate/unverified.h"
 
 #include "protocol/recovery_keys.h"
-#include "xlators/cluster/replicate/entry.h"
+#include "xlators/cluster/replicate/transaction/new_entry.h"
 
 namespace ashlar::replicate {
 namespace {

@@ -4,7 +4,7 @@
 // transactions and heal need no rules of their own for it.
 #pragma once
 
-#include "xlators/cluster/replicate/good_copies.h"
+#include "xlators/cluster/replicate/good_replicas.h"
 
 namespace ashlar::replicate {
 

@@ -1,5 +1,5 @@
 // Xattrs: replicate's own are nobody else's business; some names ask all children.
-#include "xlators/cluster/common/places.h"
+#include "xlators/cluster/common/location_xattrs.h"
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {

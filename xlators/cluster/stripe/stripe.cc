@@ -10,7 +10,7 @@
 #include "core/reply_attributes.h"
 #include "protocol/caller_flags.h"
 #include "protocol/setattr_keys.h"
-#include "xlators/cluster/common/places.h"
+#include "xlators/cluster/common/location_xattrs.h"
 
 namespace ashlar::stripe {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/common/sim_heal.h"
-#include "xlators/cluster/disperse/codec.h"
+#include "xlators/cluster/disperse/coding/codec.h"
 
 namespace ashlar {
 namespace {

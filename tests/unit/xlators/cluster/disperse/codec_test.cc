@@ -1,5 +1,5 @@
 // The code, against fragments that GlusterFS 10.3 wrote (spec/cluster.md §8.3).
-#include "xlators/cluster/disperse/codec.h"
+#include "xlators/cluster/disperse/coding/codec.h"
 
 #include <gtest/gtest.h>
 #include <openssl/evp.h>

@@ -5,9 +5,9 @@
 
 #include <string>
 
-#include "xlators/cluster/replicate/good_copies.h"
+#include "xlators/cluster/replicate/good_replicas.h"
 #include "xlators/cluster/replicate/quorum.h"
-#include "xlators/cluster/replicate/split_brain.h"
+#include "xlators/cluster/replicate/heal/split_brain.h"
 
 namespace ashlar::replicate {
 namespace {

@@ -1,0 +1,299 @@
+// What heal takes away on a brick, but does not remove yet.
+#include "xlators/cluster/common/heal/anonymous_inodes.h"
+
+#include <algorithm>
+
+#include "core/keys.h"
+#include "xlators/cluster/common/lock/brick_lock.h"
+
+namespace ashlar::cluster {
+namespace {
+
+bool is_gone(const Error& error) { return error == Errno::noent || error == Errno::stale; }
+
+}  // namespace
+
+std::optional<Gfid> anonymous_directory_gfid(const ChildGroup& group) {
+  std::optional<Gfid> gfid = Gfid::parse(group.anonymous_id());
+  if (gfid) gfid->bytes[0] ^= 1;
+  return gfid;
+}
+
+Result<InodePtr> AnonymousInodes::find(Call& call, std::size_t child) {
+  const auto found =
+      group_.wind(child, call, Lookup{.loc = Loc::of(group_.inodes().root(), name())});
+  if (found) return group_.inodes().intern(found->stat);
+  if (is_gone(found.error())) return InodePtr();
+  return std::unexpected(found.error());
+}
+
+/// Made on all children, which so stay alike.
+Result<InodePtr> AnonymousInodes::find_or_make(Call& call, std::size_t child) {
+  TRY(InodePtr home, find(call, child));
+  if (home) return home;
+  const std::optional<Gfid> gfid = anonymous_directory_gfid(group_);
+  if (!gfid)
+    return group_.raise(Errno::inval, fmt::format("\"{}\" is no UUID", group_.anonymous_id()));
+  Mkdir make{.loc = Loc::of(group_.inodes().root(), name()), .mode = 0755};
+  make.xdata.set_gfid(keys::gfid_req, *gfid);
+  // Some may have it, or another healer was quicker.
+  const Answers<Mkdir> made = group_.wind_all(group_.all(), call, make);
+  if (made[child] && !*made[child] && made[child]->error() != Errno::exist)
+    return std::unexpected(made[child]->error());
+  TRY(home, find(call, child));
+  if (!home) return group_.raise(Errno::again, "the directory for anonymous inodes cannot be made");
+  return home;
+}
+
+/// A child may have two directories of one gfid, where one was made anew.
+Result<bool> AnonymousInodes::is_its_place(Call& call, std::size_t child, const InodePtr& directory,
+                                           const Loc& place) {
+  TRY(const Loc real, place_of_directory(group_, call, child, directory));
+  return real.pargfid() == place.pargfid() && real.name == place.name;
+}
+
+Result<Answers<Lookup>> AnonymousInodes::ask_others(Call& call, std::size_t child, const Loc& loc) {
+  const ChildSet others = group_.all() - ChildSet::of(child);
+  Answers<Lookup> answers = group_.wind_all(others, call, Lookup{.loc = loc});
+  const ChildSet sure = succeeded(answers) | without_object(answers);
+  if (sure != others) return std::unexpected(telling_error(answers));
+  return answers;
+}
+
+Result<Void> AnonymousInodes::remove(Call& call, std::size_t child, const Loc& place,
+                                     const Iatt& stat) {
+  const bool may_stay = are_used() && !stat.gfid.is_null();
+  if (stat.is_dir()) {
+    if (may_stay) {
+      TRY(const bool is_kept, keep_directory(call, child, place, stat));
+      if (is_kept) return Void{};
+      // Who is away may have what is in it elsewhere.
+      if (group_.up() != group_.all()) return group_.raise(Errno::notconn);
+    }
+    TRY_VOID(group_.wind(child, call, Rmdir{.loc = place, .xflags = 1}));
+    return Void{};
+  }
+  if (may_stay)
+    return alone_with(call, ChildSet::of(child), group_.inodes().intern(stat),
+                      [&] { return remove_file(call, child, place); });
+  TRY_VOID(group_.wind(child, call, Unlink{.loc = place}));
+  return Void{};
+}
+
+/// Two healers that each took away one of a file's two names would otherwise each rely on the other
+/// name. cost  2 round trips. Suspends. errors  the child's, those of `work`
+template <class Work>
+auto AnonymousInodes::alone_with(Call& call, ChildSet children, const InodePtr& object, Work work)
+    -> decltype(work()) {
+  BrickLock lock = BrickLock::make(group_, object, Extent::whole(ChangeType::metadata), call);
+  lock.domain += ":names";
+  const LockOutcome outcome = wait_lock(group_, lock, children);
+  if (outcome.granted.empty()) return std::unexpected(outcome.error);
+  auto result = work();
+  unlock(group_, lock, outcome.granted);
+  return result;
+}
+
+/// cost  2 round trips, 4 to 6 for its only name. Suspends. errors  the children's
+Result<Void> AnonymousInodes::remove_file(Call& call, std::size_t child, const Loc& place) {
+  const auto here = group_.wind(child, call, Lookup{.loc = place});
+  if (!here && is_gone(here.error())) return Void{};
+  if (!here) return std::unexpected(here.error());
+  if (here->stat.nlink <= 1) {
+    // Those that are away may have it too.
+    const ChildSet others = group_.all() - ChildSet::of(child);
+    const Loc file = Loc::of(group_.inodes().intern(here->stat));
+    if (without_object(group_.wind_all(others, call, Lookup{.loc = file})) != others)
+      return set_aside(call, child, place, here->stat.gfid);
+  }
+  TRY_VOID(group_.wind(child, call, Unlink{.loc = place}));
+  return Void{};
+}
+
+Result<Void> AnonymousInodes::set_aside(Call& call, std::size_t child, const Loc& place,
+                                        const Gfid& gfid) {
+  TRY(const InodePtr home, find_or_make(call, child));
+  TRY_VOID(group_.wind(child, call, Rename{.from = place, .to = Loc::of(home, gfid.text())}));
+  return Void{};
+}
+
+Result<Void> AnonymousInodes::keep_during(ChildSet children, const InodePtr& file,
+                                          const std::function<void()>& remove) {
+  Call call{.pid = pids::self_heal};
+  // Cleaning would take the new name for one too many.
+  return alone_with(call, children, file, [&]() -> Result<Void> {
+    for (const std::size_t child : children) {
+      TRY(const InodePtr home, find_or_make(call, child));
+      const auto linked = group_.wind(
+          child, call, Link{.from = Loc::of(file), .to = Loc::of(home, file->gfid().text())});
+      if (!linked && linked.error() != Errno::exist) return std::unexpected(linked.error());
+    }
+    remove();
+    return Void{};
+  });
+}
+
+/// False: it must be removed, as another directory of the child has its gfid.
+/// cost  3 round trips. Suspends. errors  the children's
+Result<bool> AnonymousInodes::keep_directory(Call& call, std::size_t child, const Loc& place,
+                                             const Iatt& stat) {
+  // It may have been removed elsewhere, but what is in it only moved.
+  const InodePtr directory = group_.inodes().intern(stat);
+  if (!is_its_place(call, child, directory, place).value_or(false)) return false;
+  const Result<Void> moved = set_aside(call, child, place, stat.gfid);
+  if (moved) return true;
+  // A directory that was there before had the same gfid, and things in it.
+  if (moved.error() == Errno::notempty || moved.error() == Errno::exist) return false;
+  return std::unexpected(moved.error());
+}
+
+Result<bool> AnonymousInodes::bring_back(Call& call, std::size_t child, const InodePtr& object,
+                                         const Loc& place) {
+  if (object->is_dir())
+    return alone_with(call, group_.up(), object,
+                      [&] { return move_directory(call, child, object, place); });
+  TRY(const InodePtr home, find(call, child));
+  if (!home) return false;
+  const auto moved = group_.wind(child, call,
+                                 Rename{.from = Loc::of(home, object->gfid().text()),
+                                        .to = Loc::of(place.parent, place.name)});
+  if (!moved && !is_gone(moved.error())) return std::unexpected(moved.error());
+  return moved.has_value();
+}
+
+/// After half a rename, bricks have a directory under two names. Two healers that each spread one of them would move it to and
+/// fro: who comes second finds that nobody has the name any more, and leaves it.
+Result<bool> AnonymousInodes::move_directory(Call& call, std::size_t child,
+                                             const InodePtr& directory, const Loc& place) {
+  const Answers<Lookup> others =
+      group_.wind_all(group_.up() - ChildSet::of(child), call, Lookup{.loc = place});
+  const bool is_wanted = std::ranges::any_of(others, [&](const auto& one) {
+    return one && *one && (*one)->stat.gfid == directory->gfid();
+  });
+  const ChildSet known = succeeded(others) | without_object(others);
+  if (!is_wanted && known != group_.all() - ChildSet::of(child))
+    return group_.raise(Errno::notconn);
+  if (!is_wanted) return true;
+  const Result<Loc> there = place_of_directory(group_, call, child, directory);
+  if (!there) return false;  // a brick that cannot tell gets a new one
+  TRY_VOID(
+      group_.wind(child, call, Rename{.from = *there, .to = Loc::of(place.parent, place.name)}));
+  return true;
+}
+
+Result<std::size_t> AnonymousInodes::count_names(Call& call, std::size_t child,
+                                                 const InodePtr& object) {
+  TRY(const Lookup::Reply there, group_.wind(child, call, Lookup{.loc = Loc::of(object)}));
+  const std::size_t names = there.stat.is_dir() ? 1 : there.stat.nlink;
+  TRY(const InodePtr home, find(call, child));
+  if (!home || names == 0) return names;
+  const auto anonymous =
+      group_.wind(child, call, Lookup{.loc = Loc::of(home, object->gfid().text())});
+  if (anonymous) return names - 1;
+  if (!is_gone(anonymous.error())) return std::unexpected(anonymous.error());
+  return names;
+}
+
+Result<Void> AnonymousInodes::drop(Call& call, std::size_t child, const Gfid& gfid) {
+  TRY(const InodePtr home, find(call, child));
+  if (!home) return Void{};
+  const auto removed = group_.wind(child, call, Unlink{.loc = Loc::of(home, gfid.text())});
+  if (!removed && !is_gone(removed.error())) return std::unexpected(removed.error());
+  return Void{};
+}
+
+// --- Cleaning -----------------------------------------------------------------------------------
+
+Result<std::size_t> AnonymousInodes::clean(Call& call) {
+  std::size_t removed = 0;
+  if (!are_used() || group_.up() != group_.all()) return removed;
+  std::vector<InodePtr> homes(group_.size());
+  for (const std::size_t child : group_.all()) {
+    TRY(homes[child], find(call, child));
+  }
+  if (std::ranges::none_of(homes, &InodePtr::operator bool)) return removed;
+  for (const std::size_t child : group_.all()) {
+    // A child may have been away when the others got theirs.
+    if (!homes[child]) {
+      TRY(homes[child], find_or_make(call, child));
+    }
+    const InodePtr& home = homes[child];
+    TRY(const std::vector<std::string> entries, names_on(group_, call, home, child));
+    for (const std::string& entry : entries) {
+      if (this_fiber::stopping()) return group_.raise(Errno::canceled);
+      const Result<bool> cleaned = clean_one(call, child, Loc::of(home, entry));
+      if (!cleaned && !is_gone(cleaned.error()))
+        group_.log().info("{} keeps anonymous inode {} until the next sweep: {}",
+                          group_[child].xlator->name(), entry, describe(cleaned.error()));
+      removed += cleaned.value_or(false);
+    }
+  }
+  return removed;
+}
+
+/// Whether another child has the object by a name that is not that of an anonymous inode.
+Result<bool> AnonymousInodes::is_named_elsewhere(Call& call, std::size_t child, const Loc& place,
+                                                 const Iatt& stat) {
+  TRY(const Answers<Lookup> others, ask_others(call, child, Loc::of(group_.inodes().intern(stat))));
+  ChildSet having = succeeded(others);
+  // A brick that was killed may have kept a file's handle and no name.
+  for (const std::size_t other : succeeded(others))
+    if (!stat.is_dir() && (*others[other])->stat.nlink == 0) having.remove(other);
+  if (having.empty()) return false;
+  TRY(const Answers<Lookup> anonymous, ask_others(call, child, place));
+  for (const std::size_t other : having& succeeded(anonymous))
+    if (stat.is_dir() || (*others[other])->stat.nlink <= 1) having.remove(other);
+  return !having.empty();
+}
+
+/// errors  noent: it has gone by itself · the children's
+Result<bool> AnonymousInodes::clean_one(Call& call, std::size_t child, const Loc& place) {
+  TRY(const Lookup::Reply here, group_.wind(child, call, Lookup{.loc = place}));
+  if (here.stat.is_dir()) return clean_directory(call, child, place, here.stat);
+  return alone_with(call, ChildSet::of(child), group_.inodes().intern(here.stat),
+                    [&] { return clean_file(call, child, place); });
+}
+
+Result<bool> AnonymousInodes::clean_file(Call& call, std::size_t child, const Loc& place) {
+  TRY(const Lookup::Reply here, group_.wind(child, call, Lookup{.loc = place}));
+  if (here.stat.nlink <= 1) {
+    TRY(const bool is_alive, is_named_elsewhere(call, child, place, here.stat));
+    if (is_alive) return false;  // heal is about to give it a name
+  }
+  TRY_VOID(group_.wind(child, call, Unlink{.loc = place}));
+  return true;
+}
+
+Result<bool> AnonymousInodes::clean_directory(Call& call, std::size_t child, const Loc& place,
+                                              const Iatt& stat) {
+  const InodePtr directory = group_.inodes().intern(stat);
+  TRY(const bool is_it, is_its_place(call, child, directory, place));
+  if (!is_it) {
+    // It was made anew meanwhile: by its gfid, one gets to that one.
+    TRY_VOID(group_.wind(child, call, Rmdir{.loc = place, .xflags = 1}));
+    return true;
+  }
+  TRY(const bool is_alive, is_named_elsewhere(call, child, place, stat));
+  if (is_alive) return false;
+  TRY_VOID(dismantle(call, child, directory));
+  TRY_VOID(group_.wind(child, call, Rmdir{.loc = place}));
+  return true;
+}
+
+/// What is in a directory that is gone elsewhere may only have been moved out of it there.
+Result<Void> AnonymousInodes::dismantle(Call& call, std::size_t child, const InodePtr& directory) {
+  TRY(const std::vector<std::string> entries, names_on(group_, call, directory, child));
+  for (const std::string& entry : entries) {
+    if (this_fiber::stopping()) return group_.raise(Errno::canceled);
+    // A creation that was cut short has no gfid.
+    Lookup look{.loc = Loc::of(directory, entry)};
+    look.xdata.set_int(keys::gfidless_lookup, 1);
+    const auto found = group_.wind(child, call, look);
+    if (!found && is_gone(found.error())) continue;
+    if (!found) return std::unexpected(found.error());
+    TRY_VOID(remove(call, child, look.loc, found->stat));
+  }
+  return Void{};
+}
+
+}  // namespace ashlar::cluster

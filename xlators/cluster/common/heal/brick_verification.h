@@ -1,0 +1,45 @@
+#pragma once
+
+#include <set>
+
+#include "xlators/cluster/common/heal/heal_daemon.h"
+
+namespace ashlar::cluster {
+
+/// One attempt of the self-heal daemon to end the unverified state of a group's bricks
+/// (protocol/recovery_keys.h). Every brick lists the objects that changed since the oldest checkpoint,
+/// HealWork::verify_object() turns the suspicion into ordinary heal work for each of them, and the
+/// bricks sync those records before they are declared verified.
+class BrickVerification {
+ public:
+  BrickVerification(ChildGroup& group, HealWork& work) : group_(group), work_(work) {}
+
+  /// Returns the children that are up and unverified. cost  1 round trip. Suspends.
+  /// errors  a child's
+  Result<ChildSet> find_unverified();
+  /// Verifies the children that find_unverified() returned, and gives the number of objects that it
+  /// compared. Suspends.
+  /// errors  notconn: a child was down at some point · again: an object could not be compared, or a
+  ///         brick lost more · canceled · a child's
+  Result<std::size_t> run();
+
+ private:
+  Result<Void> compare_changes_of(std::size_t child);
+  void compare(const std::vector<Gfid>& gfids);
+  Result<Void> check_undisturbed() const;
+  Result<Void> declare_verified();
+
+  ChildGroup& group_;
+  HealWork& work_;
+  Call call_{.pid = pids::self_heal, .priority = Priority::least};
+  std::uint32_t generation_ = 0;
+  ChildSet unverified_;
+  std::array<std::int64_t, children_max> tokens_{};
+  std::int64_t since_s_ = std::numeric_limits<std::int64_t>::max();
+  std::int64_t age_s_ = 0;  ///< Of the oldest checkpoint, at the time `asked_at_`.
+  Nanos asked_at_{0};
+  std::set<Gfid> compared_;
+  std::size_t failures_ = 0;
+};
+
+}  // namespace ashlar::cluster

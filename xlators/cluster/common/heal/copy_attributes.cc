@@ -1,0 +1,159 @@
+// Owner, mode, xattrs and times of an object: compared, and copied from one child to others.
+#include "xlators/cluster/common/heal/copy_attributes.h"
+
+#include <map>
+
+#include "xlators/cluster/common/group_keys.h"
+
+namespace ashlar::cluster {
+namespace {
+
+constexpr std::uint32_t access = setattr_valid::mode | setattr_valid::uid | setattr_valid::gid;
+
+/// What each brick has of its own, or heals by itself.
+bool is_copied(std::string_view name) {
+  const bool is_xattr = name.starts_with("user.") || name.starts_with("trusted.") ||
+                        name.starts_with("security.") || name.starts_with("system.");
+  return is_xattr && !name.starts_with("trusted.afr") && !name.starts_with("trusted.ec.") &&
+         name != "security.selinux" && name != "trusted.glusterfs.quota.size" &&
+         name != keys::mdata.text && name != keys::trusted_gfid.text &&
+         name != keys::volume_id.text;
+}
+
+std::map<std::string, std::string> xattrs_of(const Dict& dict) {
+  std::map<std::string, std::string> xattrs;
+  for (const auto& [name, value] : dict)
+    if (is_copied(name.text())) xattrs.emplace(name.text(), on_disk(value));
+  return xattrs;
+}
+
+/// `more`: what is set beside those that differ.
+Result<Void> copy_xattrs(ChildGroup& group, Call& call, const Loc& loc, const Lookup::Reply& right,
+                         std::size_t sink, const Lookup::Reply& there, Dict more) {
+  const auto wanted = xattrs_of(right.xdata), present = xattrs_of(there.xdata);
+  Removexattr remove{.loc = loc};
+  for (const auto& [name, value] : present)
+    if (!wanted.contains(name)) remove.xdata.set_bytes(DictKey(name), "");
+  if (!remove.xdata.empty()) TRY_VOID(group.wind(sink, call, remove));
+  Setxattr set{.loc = loc, .dict = std::move(more)};
+  for (const auto& [name, value] : wanted)
+    if (const auto had = present.find(name); had == present.end() || had->second != value)
+      set.dict.set_bytes(DictKey(name), value);
+  if (!set.dict.empty()) TRY_VOID(group.wind(sink, call, set));
+  return Void{};
+}
+
+/// After the owner: the kernel takes them from a file that gets one, even the same. cost  0, or 1 round trip
+Result<Void> copy_capabilities(ChildGroup& group, Call& call, const Loc& loc,
+                               const Lookup::Reply& right, std::size_t sink) {
+  const auto value = right.xdata.get_bytes(keys::capability);
+  if (!value) return Void{};
+  Setxattr set{.loc = loc};
+  set.dict.set_bytes(keys::capability, std::string(*value));
+  TRY_VOID(group.wind(sink, call, set));
+  return Void{};
+}
+
+/// Returns the children that have the times now.
+ChildSet set_times(ChildGroup& group, Call& call, const Loc& loc, const Lookup::Reply& right,
+                   ChildSet on) {
+  if (const auto times = right.xdata.get_bytes(keys::mdata)) {
+    // Bricks keep the later ones here, and make the xattr where there is none.
+    Setxattr merge{.loc = loc};
+    merge.dict.set_bytes(keys::mdata, std::string(*times));
+    on = succeeded(group.wind_all(on, call, merge));
+  }
+  const Setattr exactly{
+      .loc = loc, .stbuf = right.stat, .valid = setattr_valid::atime | setattr_valid::mtime};
+  return succeeded(group.wind_all(on, call, exactly));
+}
+
+}  // namespace
+
+Dict request_attributes() {
+  Dict xdata;
+  xdata.set_int(keys::list_xattr, 1);
+  return xdata;
+}
+
+bool have_same_attributes(const Lookup::Reply& a, const Lookup::Reply& b) {
+  return a.stat.mode == b.stat.mode && a.stat.uid == b.stat.uid && a.stat.gid == b.stat.gid &&
+         xattrs_of(a.xdata) == xattrs_of(b.xdata);
+}
+
+Result<Void> copy_attributes(ChildGroup& group, Call& call, const InodePtr& inode,
+                             const Lookup::Reply& right, std::size_t sink,
+                             const Lookup::Reply& there) {
+  const Loc loc = Loc::of(inode);
+  TRY_VOID(group.wind(sink, call, Setattr{.loc = loc, .stbuf = right.stat, .valid = access}));
+  TRY_VOID(copy_xattrs(group, call, loc, right, sink, there, {}));
+  return copy_capabilities(group, call, loc, right, sink);
+}
+
+Result<Void> copy_all_attributes(ChildGroup& group, Call& call, const InodePtr& inode,
+                                 const Lookup::Reply& right, std::size_t sink,
+                                 const Lookup::Reply& there) {
+  const Loc loc = Loc::of(inode);
+  // Bricks keep the later times here, and make the xattr where there is none.
+  Dict times;
+  const auto latest = right.xdata.get_bytes(keys::mdata);
+  if (latest && latest != there.xdata.get_bytes(keys::mdata))
+    times.set_bytes(keys::mdata, std::string(*latest));
+  TRY_VOID(copy_xattrs(group, call, loc, right, sink, there, std::move(times)));
+  // The times last: what was set above may have changed them.
+  TRY_VOID(group.wind(sink, call,
+                      Setattr{.loc = loc,
+                              .stbuf = right.stat,
+                              .valid = access | setattr_valid::atime | setattr_valid::mtime}));
+  return copy_capabilities(group, call, loc, right, sink);
+}
+
+ChildSet copy_times(ChildGroup& group, Call& call, const InodePtr& inode, std::size_t source,
+                    ChildSet on) {
+  if (on.empty()) return {};
+  Lookup look{.loc = Loc::of(inode)};
+  look.xdata.set_int(keys::mdata, 1);
+  const auto right = group.wind(source, call, look);
+  return right ? set_times(group, call, look.loc, *right, on) : ChildSet();
+}
+
+Dict request_lost_by_writes() {
+  Dict xdata;
+  for (const KeyName key : {keys::mdata, keys::capability}) xdata.set_int(key, 1);
+  return xdata;
+}
+
+ChildSet restore_after_writes(ChildGroup& group, Call& call, const InodePtr& inode,
+                              const Lookup::Reply& right, ChildSet written) {
+  const Loc loc = Loc::of(inode);
+  ChildSet done;
+  for (const std::size_t sink : written) {
+    const Result<Void> copied = copy_capabilities(group, call, loc, right, sink);
+    if (copied)
+      done.add(sink);
+    else
+      group.log().info("<gfid:{}>: its heal on {} begins anew later: {}", inode->gfid().text(),
+                       group[sink].xlator->name(), describe(copied.error()));
+  }
+  return set_times(group, call, loc, right, done);
+}
+
+ChildSet finish_data(ChildGroup& group, Call& call, const InodePtr& inode, std::size_t source,
+                     ChildSet written) {
+  if (written.empty()) return {};
+  const auto right =
+      group.wind(source, call, Lookup{.loc = Loc::of(inode), .xdata = request_lost_by_writes()});
+  return right ? restore_after_writes(group, call, inode, *right, written) : ChildSet();
+}
+
+Result<Void> add_linkto(ChildGroup& group, Call& call, std::size_t source, const Iatt& stat,
+                        Dict& xdata) {
+  if ((stat.mode & 07777) != S_ISVTX) return Void{};
+  TRY(const Getxattr::Reply found,
+      group.wind(source, call, Getxattr{.loc = Loc::of(group.inodes().intern(stat))}));
+  for (const auto& [key, value] : found.dict)
+    if (key.text().ends_with(".linkto")) xdata.set(key, value);
+  return Void{};
+}
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,239 @@
+// The heal daemon: when it crawls, what it tells, and its walk through everything.
+#include "xlators/cluster/common/heal/heal_daemon.h"
+
+#include "protocol/index_keys.h"
+#include "xlators/cluster/common/heal/brick_verification.h"
+#include "xlators/cluster/common/group_keys.h"
+#include "xlators/cluster/common/listing.h"
+#include "xlators/cluster/common/location_xattrs.h"
+
+namespace ashlar::cluster {
+namespace {
+
+constexpr Nanos pause_between_sweeps = std::chrono::seconds(1);
+
+}  // namespace
+
+Call HealDaemon::daemon_call() { return {.pid = pids::self_heal, .priority = Priority::least}; }
+
+// --- When ---------------------------------------------------------------------------------------
+
+void HealDaemon::start() {
+  for (std::size_t child = 0; child < group_.size(); ++child)
+    for (const auto loop : {&HealDaemon::look_after, &HealDaemon::crawl_when_asked})
+      nursery_.spawn([this, child, loop] { (this->*loop)(child); });
+  nursery_.spawn([this] { verify_when_woken(); });
+}
+
+void HealDaemon::wake() {
+  ++wakes_;
+  woken_.notify_all();
+}
+
+void HealDaemon::wake_fully() {
+  ++full_wakes_;
+  woken_.notify_all();
+}
+
+bool HealDaemon::may_run(std::size_t child) const {
+  const HealWork::Policy policy = work_.heal_policy();
+  return policy.is_enabled && group_.up().contains(child) &&
+         group_.up().size() >= policy.children_min;
+}
+
+void HealDaemon::look_after(std::size_t child) {
+  std::uint64_t seen_wakes = 0;
+  while (!this_fiber::stopping()) {
+    const Nanos due = group_.lane().now() + std::chrono::seconds(work_.heal_policy().timeout_s);
+    const Wake wake = woken_.wait_until([&] { return wakes_ != seen_wakes; }, due);
+    if (wake == Wake::canceled) return;
+    seen_wakes = wakes_;
+    if (!may_run(child) || !is_local(child)) continue;
+    for (std::size_t healed = 1; healed > 0 && may_run(child) && !this_fiber::stopping();) {
+      const Result<std::size_t> swept = sweep(child);
+      if (!swept)
+        group_.log().warning("the index of {} cannot be read: {}", group_[child].xlator->name(),
+                             describe(swept.error()));
+      healed = swept.value_or(0);
+      if (swept && healed == 0) healed = clean_up();
+      if (this_fiber::sleep_for(pause_between_sweeps) == Wake::canceled) return;
+    }
+  }
+}
+
+void HealDaemon::verify_when_woken() {
+  std::uint64_t seen_wakes = 0;
+  Nanos retry_delay = never;
+  while (!this_fiber::stopping()) {
+    const Nanos timeout = std::chrono::seconds(work_.heal_policy().timeout_s);
+    const Nanos due = group_.lane().now() + std::min(retry_delay, timeout);
+    if (woken_.wait_until([&] { return wakes_ != seen_wakes; }, due) == Wake::canceled) return;
+    seen_wakes = wakes_;
+    const Result<Void> verified = verify_bricks();
+    if (verified || this_fiber::stopping()) {
+      retry_delay = never;
+      continue;
+    }
+    retry_delay = retry_delay == never ? pause_between_sweeps : std::min(retry_delay * 2, timeout);
+    group_.log().warning("the comparison after an unclean stop failed and will be retried: {}",
+                         describe(verified.error()));
+  }
+}
+
+/// The daemon on the node of the first unverified brick does the work for the whole group.
+Result<Void> HealDaemon::verify_bricks() {
+  if (!work_.heal_policy().is_enabled || group_.up() != group_.all()) return Void{};
+  BrickVerification verification(group_, work_);
+  TRY(const ChildSet unverified, verification.find_unverified());
+  if (unverified.empty() || !is_local(unverified.front())) return Void{};
+  group_.log().info("{} of {} bricks may have lost changes: comparing their recent changes",
+                    unverified.size(), group_.size());
+  const Result<std::size_t> compared = verification.run();
+  if (!compared) return std::unexpected(compared.error());
+  group_.log().info("the bricks are verified; {} objects had changed recently", *compared);
+  wake();
+  return Void{};
+}
+
+void HealDaemon::crawl_when_asked(std::size_t child) {
+  std::uint64_t seen_wakes = 0;
+  while (woken_.wait_until([&] { return full_wakes_ != seen_wakes; }) == Wake::signaled) {
+    seen_wakes = full_wakes_;
+    if (!may_run(child) || !is_local(child)) continue;
+    const Result<std::size_t> crawled = crawl_everything(child);
+    if (!crawled)
+      group_.log().warning("the full crawl through {} was cut short: {}",
+                           group_[child].xlator->name(), describe(crawled.error()));
+  }
+}
+
+/// On this node. cost  1 round trip
+bool HealDaemon::is_local(std::size_t child) {
+  Call call = daemon_call();
+  const std::string node = work_.heal_policy().node_uuid;
+  if (node.empty()) return is_on_this_host(group_, call, child);
+  const auto reply = group_.wind(child, call,
+                                 Getxattr{.loc = Loc::of(group_.inodes().root()),
+                                          .name_ = std::string(group_keys::node_uuid.text)});
+  return reply && reply->dict.get_text(group_keys::node_uuid) == node;
+}
+
+Result<DictReply> HealDaemon::answer(std::string_view wanted) {
+  DictReply reply;
+  if (wanted == heal_names::launch_index) {
+    wake();
+  } else if (wanted == heal_names::launch_full) {
+    wake_fully();
+  } else if (wanted == heal_names::crawls) {
+    for (std::size_t child = 0; child < group_.size(); ++child)
+      reply.dict.set_text(DictKey(group_[child].xlator->name()), encode(crawls(child)));
+  } else {
+    return group_.raise(Errno::opnotsupp, fmt::format("{} is no question", wanted));
+  }
+  return reply;
+}
+
+// --- Crawls -------------------------------------------------------------------------------------
+
+HealCrawl& HealDaemon::begin(std::size_t child, bool is_full) {
+  return crawls_[child].emplace_back(
+      HealCrawl{.is_full = is_full, .start_s = group_.lane().wall_time().sec});
+}
+
+void HealDaemon::finish(std::size_t child, HealCrawl& crawl) {
+  crawl.is_running = false;
+  crawl.end_s = group_.lane().wall_time().sec;
+  ++counts_.crawls;
+  counts_.healed += crawl.healed;
+  counts_.failed += crawl.failed;
+  counts_.split_brain += crawl.split_brain;
+  std::list<HealCrawl>& crawls = crawls_[child];
+  if (crawls.size() > crawls_kept)
+    crawls.erase(std::ranges::find(crawls, false, &HealCrawl::is_running));
+}
+
+Result<std::size_t> HealDaemon::sweep(std::size_t child) {
+  // Bricks of one node name mostly the same objects: the next one finds most of them healed.
+  std::lock_guard turn(sweeping_);
+  HealCrawl& crawl = begin(child, false);
+  const Result<Void> done = heal_index(child, crawl);
+  const std::size_t healed = crawl.healed;
+  finish(child, crawl);
+  if (!done) return std::unexpected(done.error());
+  return healed;
+}
+
+/// Gives how much was removed: the indices may still name it. Suspends.
+std::size_t HealDaemon::clean_up() {
+  if (std::exchange(is_cleaning_, true)) return 0;
+  Call call = daemon_call();
+  const Result<std::size_t> cleaned = work_.clean_up(call);
+  if (!cleaned)
+    group_.log().info("what heal has set aside stays until the next sweep: {}",
+                      describe(cleaned.error()));
+  is_cleaning_ = false;
+  return cleaned.value_or(0);
+}
+
+void HealDaemon::note(const Gfid& gfid, const Result<Healed>& outcome, HealCrawl& crawl) {
+  if (!outcome) {
+    ++crawl.failed;
+    group_.log().warning("<gfid:{}> is not healed: {}", gfid.text(), describe(outcome.error()));
+    return;
+  }
+  switch (*outcome) {
+    case Healed::clean:
+      return;
+    case Healed::healed:
+      ++crawl.healed;
+      group_.log().info("<gfid:{}> is healed", gfid.text());
+      return;
+    case Healed::split_brain:
+      ++crawl.split_brain;
+      group_.log().warning(
+          "<gfid:{}> is in split brain: choose the copy that is right (gluster volume heal VOLNAME "
+          "split-brain)",
+          gfid.text());
+      return;
+    case Healed::undone:
+      ++crawl.failed;
+      return;
+  }
+}
+
+// --- Everything ---------------------------------------------------------------------------------
+
+Result<std::size_t> HealDaemon::crawl_everything(std::size_t child) {
+  std::lock_guard turn(walking_);
+  HealCrawl& crawl = begin(child, true);
+  const Result<Void> done = heal_tree(child, crawl);
+  const std::size_t healed = crawl.healed;
+  finish(child, crawl);
+  if (!done) return std::unexpected(done.error());
+  return healed;
+}
+
+Result<Void> HealDaemon::heal_tree(std::size_t child, HealCrawl& crawl) {
+  std::vector<InodePtr> directories = {group_.inodes().root()};
+  Call call = daemon_call();
+  note(Gfid::root(), work_.heal_object(call, directories.back()), crawl);
+  while (!directories.empty()) {
+    const InodePtr directory = directories.back();
+    directories.pop_back();
+    TRY(const std::vector<std::string> names, names_on(group_, call, directory, child));
+    some_at_a_time(child, names, [&](const std::string& entry) {
+      if (is_private(*directory, entry)) return;
+      Call own = daemon_call();
+      note(directory->gfid(), work_.heal_entry_of(own, directory, entry), crawl);
+      const auto found = group_.wind(child, own, Lookup{.loc = Loc::of(directory, entry)});
+      if (!found) return;  // healed away
+      const InodePtr inode = group_.inodes().intern(found->stat);
+      note(inode->gfid(), work_.heal_object(own, inode), crawl);
+      if (inode->is_dir()) directories.push_back(inode);
+    });
+    if (this_fiber::stopping()) return group_.raise(Errno::canceled);
+  }
+  return Void{};
+}
+
+}  // namespace ashlar::cluster

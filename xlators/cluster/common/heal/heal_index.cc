@@ -1,0 +1,154 @@
+// What the indices of the bricks name, healed: directories first, as files get their names with them.
+#include <dirent.h>
+
+#include <map>
+
+#include "protocol/index_keys.h"
+#include "xlators/cluster/common/heal/heal_daemon.h"
+#include "xlators/cluster/common/listing.h"
+
+namespace ashlar::cluster {
+namespace {
+
+bool is_gone(Errno code) { return code == Errno::noent || code == Errno::stale; }
+
+}  // namespace
+
+/// An object, and which of the child's lists name it.
+struct HealDaemon::Listed {
+  Gfid gfid;
+  std::array<bool, index_keys::lists.size()> lists{};
+  std::uint32_t type = 0;  ///< 0: the child does not tell.
+  Result<Healed> outcome = Healed::undone;
+};
+
+struct HealDaemon::Index {
+  std::array<InodePtr, index_keys::lists.size()> lists;  ///< Null: the brick keeps no such list.
+  std::vector<Listed> objects;
+};
+
+/// Null when the brick keeps no such index.
+Result<InodePtr> HealDaemon::index_directory(std::size_t child, std::string_view name) {
+  Call call = daemon_call();
+  const auto found = group_.wind(
+      child, call, Getxattr{.loc = Loc::of(group_.inodes().root()), .name_ = std::string(name)});
+  if (!found && found.error() == Errno::nodata) return InodePtr();
+  if (!found) return std::unexpected(found.error());
+  const auto gfid = found->dict.get_gfid(name);
+  if (!gfid || gfid->is_null()) return InodePtr();
+  Lookup look{.loc = Loc::of(group_.inodes().intern(*gfid, S_IFDIR))};
+  look.xdata.set_int(index_keys::type_request, 1);
+  const auto there = group_.wind(child, call, look);
+  if (there) return look.loc.inode;
+  if (is_gone(there.error().code)) return InodePtr();
+  return std::unexpected(there.error());
+}
+
+/// Each object once. Daemons of several nodes heal the same ones: each begins at another place, or all would wait for
+/// the same lock.
+Result<HealDaemon::Index> HealDaemon::read_index(std::size_t child) {
+  Index index;
+  Call call = daemon_call();
+  std::map<Gfid, std::size_t> places;
+  Dict with_types;
+  with_types.set_int(keys::get_gfid_type, 1);
+  for (std::size_t list = 0; list < index_keys::lists.size(); ++list) {
+    TRY(index.lists[list], index_directory(child, index_keys::lists[list].text));
+    if (!index.lists[list]) continue;
+    TRY(const std::vector<DirEntry> entries,
+        entries_on(group_, call, index.lists[list], child, with_types));
+    for (const DirEntry& entry : entries) {
+      const auto gfid = Gfid::parse(entry.name);
+      if (!gfid || gfid->is_null()) continue;
+      const auto place = places.emplace(*gfid, index.objects.size());
+      if (place.second) index.objects.push_back({.gfid = *gfid});
+      Listed& listed = index.objects[place.first->second];
+      listed.lists[list] = true;
+      if (entry.d_type != DT_UNKNOWN) listed.type = DTTOIF(entry.d_type);
+    }
+  }
+  if (!index.objects.empty())
+    std::ranges::rotate(index.objects,
+                        index.objects.begin() + static_cast<std::ptrdiff_t>(group_.lane().random() %
+                                                                            index.objects.size()));
+  return index;
+}
+
+Result<Void> HealDaemon::heal_index(std::size_t child, HealCrawl& crawl) {
+  if (work_.heal_policy().begins_at_root)
+    note(Gfid::root(), work_.heal_object(daemon_call(), group_.inodes().root()), crawl);
+  TRY(Index index, read_index(child));
+  std::vector<Listed*> unknown, directories, others;
+  for (Listed& one : index.objects)
+    if (one.type == 0) unknown.push_back(&one);
+  some_at_a_time(child, unknown, [&](Listed* one) { look_at(child, index, *one); });
+  for (Listed& one : index.objects)
+    if (one.type != 0) (one.type == S_IFDIR ? directories : others).push_back(&one);
+  // A directory that some brick lacks comes with its parent's names.
+  while (!directories.empty()) {
+    some_at_a_time(child, directories,
+                   [&](Listed* one) { heal_listed(child, index, *one, crawl); });
+    const std::size_t before = directories.size();
+    std::erase_if(directories, [](const Listed* one) { return one->outcome != Healed::undone; });
+    if (directories.size() == before || !may_run(child)) break;
+  }
+  for (const Listed* one : directories) note(one->gfid, Healed::undone, crawl);
+  some_at_a_time(child, others, [&](Listed* one) {
+    heal_listed(child, index, *one, crawl);
+    if (one->outcome == Healed::undone) note(one->gfid, one->outcome, crawl);
+  });
+  if (this_fiber::stopping()) return group_.raise(Errno::canceled);
+  return Void{};
+}
+
+/// cost  1 round trip. Suspends.
+void HealDaemon::look_at(std::size_t child, const Index& index, Listed& listed) {
+  Call call = daemon_call();
+  const Loc loc = Loc::of(group_.inodes().intern(listed.gfid));
+  const auto there = group_.wind(child, call, Lookup{.loc = loc});
+  if (there)
+    listed.type = there->stat.type();
+  else if (is_gone(there.error().code))
+    drop_from_index(child, index, listed);
+}
+
+/// What is undone may be met again: the caller notes it. Suspends.
+void HealDaemon::heal_listed(std::size_t child, const Index& index, Listed& listed,
+                             HealCrawl& crawl) {
+  const InodePtr inode = group_.inodes().intern(listed.gfid, listed.type);
+  listed.outcome = work_.heal_object(daemon_call(), inode);
+  if (listed.outcome == Healed::clean && is_still_listed(child, index, listed))
+    tell_that_clean(inode);
+  if (listed.outcome != Healed::undone) note(listed.gfid, listed.outcome, crawl);
+}
+
+/// Unless another daemon has healed it. cost  1 round trip. Suspends.
+bool HealDaemon::is_still_listed(std::size_t child, const Index& index, const Listed& listed) {
+  Call call = daemon_call();
+  for (std::size_t list = 0; list < index.lists.size(); ++list)
+    if (listed.lists[list] &&
+        group_.wind(child, call, Lookup{.loc = Loc::of(index.lists[list], listed.gfid.text())}))
+      return true;
+  return false;
+}
+
+/// What cannot be dropped now is met again by the next sweep. Suspends.
+void HealDaemon::drop_from_index(std::size_t child, const Index& index, const Listed& listed) {
+  Call call = daemon_call();
+  for (std::size_t list = 0; list < index.lists.size(); ++list) {
+    if (!listed.lists[list]) continue;
+    const Loc place = Loc::of(index.lists[list], listed.gfid.text());
+    if (index_keys::lists[list].text == index_keys::changes_list.text)
+      (void)group_.wind(child, call, Rmdir{.loc = place, .xflags = 1});
+    else
+      (void)group_.wind(child, call, Unlink{.loc = place});
+  }
+}
+
+/// An xattrop of zeros: bricks see that nothing is counted, and drop the object from the index.
+void HealDaemon::tell_that_clean(const InodePtr& inode) {
+  Call call = daemon_call();
+  (void)group_.wind_all(group_.up(), call, work_.zeros(inode));
+}
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,96 @@
+#include "xlators/cluster/common/location_xattrs.h"
+
+#include <limits.h>
+#include <unistd.h>
+
+#include "protocol/inventory_keys.h"
+#include "rpc/codec/xdr.h"
+#include "xlators/cluster/common/group_keys.h"
+
+namespace ashlar::cluster {
+namespace {
+
+constexpr std::string_view list_node_uuids = "trusted.glusterfs.list-node-uuids",
+                           short_pathinfo = "glusterfs.pathinfo",
+                           clear_locks_prefix = "glusterfs.clrlk",
+                           lock_info = "trusted.glusterfs.lockinfo";
+constexpr std::string_view null_uuid = "00000000-0000-0000-0000-000000000000";
+
+bool is_pathinfo(std::string_view name) {
+  return name == group_keys::pathinfo.text || name == short_pathinfo;
+}
+
+/// The locks of a descriptor on all children: each brick finds its own part when they move to another descriptor
+/// (`spec/wire.md` §3.4 has the form). Without any lock the reply is empty.
+template <class F>
+DictReply joined_lock_info(const Answers<F>& answers) {
+  Dict all;
+  for (const auto& answer : answers) {
+    const auto part = answer && *answer ? (*answer)->dict.get_bytes(lock_info) : std::nullopt;
+    if (!part) continue;
+    XdrWriter packed;
+    packed.bytes(*part);
+    XdrReader in(packed.view());
+    Dict dict;
+    xdr::read_dict_blob(in, dict);
+    if (in.ok()) all.merge(std::move(dict));
+  }
+  DictReply reply;
+  if (all.empty()) return reply;
+  XdrWriter out;
+  xdr::write_dict_blob(out, all);
+  XdrReader in(out.view());
+  reply.dict.set_bytes(DictKey(lock_info), std::string(in.bytes()));
+  return reply;
+}
+
+}  // namespace
+
+bool asks_for_places(std::string_view name) {
+  return is_pathinfo(name) || name == list_node_uuids || name == group_keys::node_uuid.text ||
+         name == lock_info || name.starts_with(clear_locks_prefix) ||
+         name.starts_with(census_keys::prefix);
+}
+
+template <class F>
+Result<DictReply> gather_places(ChildGroup& group, Call& call, const F& op,
+                                std::string_view label) {
+  const std::string& wanted = op.name_;
+  F question = op;
+  if (wanted == list_node_uuids) question.name_ = group_keys::node_uuid.text;
+  Answers<F> answers = group.wind_all(group.up(), call, question);
+  const ChildSet known = succeeded(answers);
+  if (known.empty()) return std::unexpected(telling_error(answers));
+  if (wanted == group_keys::node_uuid.text) return std::move(**answers[known.front()]);
+  if (wanted == lock_info) return joined_lock_info<F>(answers);
+  std::string all;
+  for (std::size_t child = 0; child < group.size(); ++child) {
+    std::string text(wanted == list_node_uuids ? null_uuid : "");
+    if (known.contains(child))
+      text = std::string((*answers[child])->dict.get_text(question.name_).value_or(text));
+    if (text.empty()) continue;
+    if (!all.empty()) all += wanted.starts_with(clear_locks_prefix) ? '\n' : ' ';
+    all += text;
+  }
+  DictReply reply;
+  reply.dict.set_text(DictKey(wanted), is_pathinfo(wanted)
+                                           ? fmt::format("(<{}:{}> {})", label, group.domain(), all)
+                                           : all);
+  return reply;
+}
+
+bool is_on_this_host(ChildGroup& group, Call& call, std::size_t child) {
+  const auto reply = group.wind(child, call,
+                                Getxattr{.loc = Loc::of(group.inodes().root()),
+                                         .name_ = std::string(group_keys::pathinfo.text)});
+  if (!reply) return false;
+  char host[HOST_NAME_MAX + 1] = {};
+  ::gethostname(host, sizeof host - 1);
+  const auto info = reply->dict.get_text(group_keys::pathinfo);
+  return info && info->find(fmt::format(":{}:", host)) != std::string_view::npos;
+}
+
+template Result<DictReply> gather_places(ChildGroup&, Call&, const Getxattr&, std::string_view);
+template Result<DictReply> gather_places(ChildGroup&, Call&, const Fgetxattr&, std::string_view);
+
+}  // namespace ashlar::cluster

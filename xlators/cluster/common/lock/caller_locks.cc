@@ -1,0 +1,139 @@
+// Locks that those above ask for: taken on all children.
+#include "xlators/cluster/common/lock/caller_locks.h"
+
+#include "core/keys.h"
+#include "core/lease.h"
+
+namespace ashlar::cluster {
+namespace {
+
+template <class F>
+constexpr bool is_entry_lock = AnyOf<F, Entrylk, Fentrylk>;
+
+template <class F>
+bool is_unlock(const F& op) {
+  if constexpr (is_entry_lock<F>)
+    return op.cmd == EntrylkCmd::unlock;
+  else
+    return op.flock.type == Flock::unlock;
+}
+
+template <class F>
+F unlocking(F op) {
+  if constexpr (is_entry_lock<F>) {
+    op.cmd = EntrylkCmd::unlock;
+  } else {
+    op.cmd = LockCmd::setlk;
+    op.flock.type = Flock::unlock;
+  }
+  return op;
+}
+
+template <class F>
+F not_waiting(F op) {
+  if constexpr (is_entry_lock<F>)
+    op.cmd = EntrylkCmd::lock_nb;
+  else
+    op.cmd = LockCmd::setlk;
+  return op;
+}
+
+/// Failures of the lock, as opposed to those of a child.
+bool is_refusal(Errno code) {
+  return code == Errno::again || code == Errno::deadlk || code == Errno::intr ||
+         code == Errno::canceled || code == Errno::acces;
+}
+
+}  // namespace
+
+template <class F>
+Result<XdataReply> pass_lock(ChildGroup& group, Call& call, F& op, const IsEnough& is_enough) {
+  const ChildSet up = group.up();
+  if (is_unlock(op)) {
+    Answers<F> answers = group.wind_all(up, call, op);
+    const ChildSet done = succeeded(answers);
+    if (done.empty()) return std::unexpected(telling_error(answers));
+    return std::move(**answers[done.front()]);
+  }
+  if (up.empty() || !is_enough(up)) return group.raise(Errno::notconn);
+  Answers<F> answers = group.wind_all(up, call, not_waiting(op));
+  const auto give_back = [&](ChildSet children) {
+    Shield shield;
+    (void)group.wind_all(children, call, unlocking(op));  // what fails is gone with its connection
+  };
+  if (!failed_with(answers, Errno::again).empty()) {
+    give_back(succeeded(answers));
+    answers = Answers<F>(group.size());
+    for (const std::size_t child : up) {
+      answers[child].emplace(group.wind(child, call, op));
+      if (*answers[child] || !is_refusal(answers[child]->error().code)) continue;
+      give_back(succeeded(answers));
+      return std::move(*answers[child]);
+    }
+  }
+  const ChildSet granted = succeeded(answers);
+  if (!granted.empty() && is_enough(granted)) return std::move(**answers[granted.front()]);
+  give_back(granted);
+  return std::unexpected(telling_error(answers));
+}
+
+template Result<XdataReply> pass_lock(ChildGroup&, Call&, Inodelk&, const IsEnough&);
+template Result<XdataReply> pass_lock(ChildGroup&, Call&, Finodelk&, const IsEnough&);
+template Result<XdataReply> pass_lock(ChildGroup&, Call&, Entrylk&, const IsEnough&);
+template Result<XdataReply> pass_lock(ChildGroup&, Call&, Fentrylk&, const IsEnough&);
+
+Result<Lk::Reply> pass_lock(ChildGroup& group, Call& call, Lk& op, const IsEnough& is_enough) {
+  if (!op.fd) return group.raise(Errno::badf);
+  if (op.xdata.get_int(keys::lock_mode).value_or(0) != 0)
+    return group.raise(Errno::opnotsupp,
+                       "mandatory locks are not built for volumes with redundancy; switch off "
+                       "locks.mandatory-locking");
+  const FdPtr keep = op.fd;
+  const ChildSet up = group.up();
+  if (up.empty() || !is_enough(up)) return group.raise(Errno::notconn);
+  if (op.cmd == LockCmd::getlk) {
+    Result<Lk::Reply> reply = group.raise(Errno::notconn);
+    for (const std::size_t child : up)
+      if (reply = group.wind(child, call, op); reply) break;
+    return reply;
+  }
+  Answers<Lk> answers(group.size());
+  if (is_unlock(op)) {
+    answers = group.wind_all(up, call, op);
+  } else {
+    for (const std::size_t child : up) {
+      answers[child].emplace(group.wind(child, call, op));
+      if (*answers[child] || !is_refusal(answers[child]->error().code)) continue;
+      Shield shield;
+      (void)group.wind_all(succeeded(answers), call, unlocking(op));
+      return std::move(*answers[child]);
+    }
+  }
+  const ChildSet granted = succeeded(answers);
+  if (!granted.empty() && is_enough(granted)) return std::move(**answers[granted.front()]);
+  if (!is_unlock(op)) {
+    Shield shield;
+    (void)group.wind_all(granted, call, unlocking(op));
+  }
+  return std::unexpected(telling_error(answers));
+}
+
+Result<Lease::Reply> pass_lock(ChildGroup& group, Call& call, Lease& op,
+                               const IsEnough& is_enough) {
+  const ChildSet up = group.up();
+  if (up.empty() || !is_enough(up)) return group.raise(Errno::notconn);
+  Answers<Lease> answers = group.wind_all(up, call, op);
+  const ChildSet done = succeeded(answers);
+  const bool takes = op.lease.cmd == lease_cmd::set;
+  const bool is_refused = takes && !failed_with(answers, Errno::perm).empty();
+  if (!done.empty() && is_enough(done) && !is_refused) return std::move(**answers[done.front()]);
+  if (takes) {
+    Shield shield;
+    Lease returning = op;
+    returning.lease.cmd = lease_cmd::unlock;
+    (void)group.wind_all(done, call, returning);  // what fails is gone with its connection
+  }
+  return std::unexpected(telling_error(answers));
+}
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,103 @@
+#include "xlators/cluster/disperse/ec_xattrs.h"
+
+#include "core/keys.h"
+#include "protocol/recovery_keys.h"
+
+namespace ashlar::disperse {
+namespace {
+
+constexpr std::string_view own_prefix = "trusted.ec.";
+
+/// The number that begins at `at`, 0 where there are no 8 bytes.
+std::uint64_t number_at(std::string_view bytes, std::size_t at) {
+  if (bytes.size() < at + 8) return 0;
+  std::uint64_t number = 0;
+  for (const unsigned char byte : bytes.substr(at, 8)) number = number << 8 | byte;
+  return number;
+}
+
+Counters read_counters(const Dict& xattrs, KeyName key) {
+  const std::string_view bytes = xattrs.get_bytes(key).value_or("");
+  // Before release 3.6 one number stood for both.
+  return {.data = number_at(bytes, 0), .metadata = number_at(bytes, bytes.size() == 8 ? 0 : 8)};
+}
+
+}  // namespace
+
+std::string encode(std::uint64_t number) {
+  std::string bytes(8, '\0');
+  for (std::size_t i = 8; i > 0; --i, number >>= 8) bytes[i - 1] = static_cast<char>(number);
+  return bytes;
+}
+
+std::string encode(const Counters& counters) {
+  return encode(counters.data) + encode(counters.metadata);
+}
+
+Marks Marks::read(const Dict& xattrs) {
+  return {.version = read_counters(xattrs, keys::version),
+          .dirty = read_counters(xattrs, keys::dirty),
+          .size = number_at(xattrs.get_bytes(keys::size).value_or(""), 0)};
+}
+
+void Marks::request(Dict& xdata) {
+  for (const KeyName key : {keys::version, keys::size, keys::dirty}) xdata.set_uint(key, 0);
+}
+
+cluster::ChildSet most_that_fit(cluster::ChildSet having, const std::vector<Marks>& marks) {
+  cluster::ChildSet whole, versioned;
+  for (const std::size_t child : having) {
+    if (marks[child].is_healing()) continue;
+    whole.add(child);
+    if (!marks[child].version.is_zero()) versioned.add(child);
+  }
+  const cluster::ChildSet candidates = versioned.empty() ? whole : versioned;
+  cluster::ChildSet best;
+  for (const std::size_t child : candidates) {
+    cluster::ChildSet alike;
+    for (const std::size_t other : candidates)
+      if (marks[other].fits(marks[child])) alike.add(other);
+    if (alike.size() > best.size()) best = alike;
+  }
+  return best;
+}
+
+bool have_same_status(const Lookup::Reply& a, const Lookup::Reply& b) {
+  const bool has_times =
+      a.xdata.contains(ashlar::keys::mdata) && b.xdata.contains(ashlar::keys::mdata);
+  return a.stat.mode == b.stat.mode && a.stat.uid == b.stat.uid && a.stat.gid == b.stat.gid &&
+         (!has_times || (a.stat.mtime == b.stat.mtime && a.stat.ctime == b.stat.ctime));
+}
+
+cluster::ChildSet with_latest_times(const cluster::Answers<Lookup>& answers,
+                                    cluster::ChildSet children) {
+  FileTime latest;
+  cluster::ChildSet best;
+  for (const std::size_t child : children) {
+    const Lookup::Reply& reply = **answers[child];
+    if (!reply.xdata.contains(ashlar::keys::mdata)) continue;
+    if (reply.stat.ctime > latest) best = {};
+    latest = std::max(latest, reply.stat.ctime);
+    if (reply.stat.ctime == latest) best.add(child);
+  }
+  return best.empty() ? children : best;
+}
+
+bool is_own_xattr(std::string_view name) { return name.starts_with(own_prefix); }
+
+void drop_own_xattrs(Dict& dict) {
+  std::vector<std::string> own;
+  for (const auto& [key, value] : dict)
+    if (is_own_xattr(key.text())) own.emplace_back(key.text());
+  for (const std::string& name : own) dict.erase(name);
+}
+
+void drop_answers(Dict& dict) {
+  drop_own_xattrs(dict);
+  for (const KeyName key :
+       {ashlar::keys::content, ashlar::keys::inodelk_count, ashlar::keys::link_count,
+        recovery_keys::unverified_since, recovery_keys::token})
+    dict.erase(key);
+}
+
+}  // namespace ashlar::disperse

@@ -1,0 +1,149 @@
+// Healing the fragments of a file. source  spec/cluster.md §4.8
+#include <fcntl.h>
+
+#include "xlators/cluster/disperse/heal/healer.h"
+
+namespace ashlar::disperse {
+
+/// Who gets what. Sinks are marked, and are sent from then on what clients write.
+struct Healer::DataPlan {
+  ChildSet sinks;
+  Sessions sessions{};                  ///< A sink that comes back may have lost what it was sent.
+  std::uint64_t version = 0;            ///< Of the sources, when it began.
+  std::vector<std::uint64_t> versions;  ///< Of the sinks.
+  std::vector<std::uint64_t> lengths;   ///< Of the sinks' fragments; behind it there is a hole.
+};
+
+/// So much is locked and mended at a time.
+std::uint64_t Healer::window() const {
+  constexpr std::uint64_t unit = 128 << 10;
+  return std::max(group_.align_down(unit * group_.options().heal_window), group_.stripe_bytes());
+}
+
+/// In pieces, each under the lock, so that clients get their turn. What they write meanwhile goes to
+/// the sinks too, and counts there as everywhere: a sink that missed some of it has another count.
+Result<Healed> Healer::heal_data(Call& call, const InodePtr& inode) {
+  return alone_with(call, inode, [&]() -> Result<Healed> {
+    const FdPtr fd = Fd::anonymous(inode, O_RDWR);
+    DataPlan plan;
+    bool is_planned = false;
+    for (std::uint64_t offset = 0;;) {
+      if (this_fiber::stopping()) return group_.raise(Errno::canceled);
+      Tenure tenure(group_, inode, {}, call);
+      TRY_VOID(tenure.begin(false));
+      Result<Void> done = Void{};
+      if (!std::exchange(is_planned, true)) {
+        done = plan_data(call, tenure, fd, plan);
+        if (done && !plan.sinks.empty()) {
+          tenure.end();  // the marks count from the next lock on
+          continue;
+        }
+      }
+      const std::uint64_t end = plan.sinks.empty() ? 0 : group_.align_up(tenure.size());
+      if (done && offset >= end) {
+        const Result<Healed> outcome = finish_data(call, tenure, fd, plan);
+        tenure.end();
+        return outcome;
+      }
+      const std::uint64_t stop = std::min(end, offset + window());
+      if (done) done = mend(call, tenure, fd, plan, offset, stop);
+      tenure.end();
+      TRY_VOID(done);
+      offset = stop;
+    }
+  });
+}
+
+/// A fragment that is shorter than it should be is damaged, whatever its version says.
+Result<Void> Healer::plan_data(Call& call, Tenure& tenure, const FdPtr& fd, DataPlan& plan) {
+  const std::uint64_t due = group_.in_fragment(group_.align_up(tenure.size()));
+  const Answers<Fstat> stats = group_.wind_all(tenure.locked(), call, Fstat{.fd = fd});
+  plan.versions.resize(group_.size());
+  plan.lengths.resize(group_.size());
+  ChildSet sources, too_long;
+  for (const std::size_t child : succeeded(stats)) {
+    plan.lengths[child] = (*stats[child])->stat.size;
+    if (with_data(tenure).contains(child) && plan.lengths[child] >= due) sources.add(child);
+    if (plan.lengths[child] > due) too_long.add(child);
+  }
+  if (!group_.is_enough(sources))
+    return group_.raise(
+        Errno::io, fmt::format("<gfid:{}>: only {} whole fragments are there, and "
+                               "{} are needed",
+                               tenure.inode()->gfid().text(), sources.size(), group_.needed()));
+  plan.sinks = (succeeded(stats) & tenure.told()) - sources;
+  plan.sessions = group_.sessions();
+  plan.version = tenure.version().data;
+  const Answers<Xattrop> marked =
+      group_.ask_all<Xattrop>(plan.sinks, [&](std::size_t sink) -> Result<DictReply> {
+        const Marks& had = tenure.marks_of(sink);
+        const std::uint64_t step = had.is_healing() ? 0 : healing_mark;
+        plan.versions[sink] = had.version.data + step;
+        Xattrop op{.loc = Loc::of(tenure.inode()), .flags = XattropFlags::add64};
+        op.dict.set_bytes(keys::version, encode(Counters{.data = step}));
+        return group_.wind(sink, call, op);
+      });
+  plan.sinks = succeeded(marked);
+  // The old content of a damaged fragment is dropped, because a bad sector cannot be overwritten in
+  // part. Its mark must be on the disk before that.
+  const ChildSet damaged = plan.sinks & (tenure.damaged() | tenure.unreadable());
+  plan.sinks -= failed(group_.wind_all(damaged, call, Fsync{.fd = fd}));
+  plan.sinks -= failed(group_.wind_all(damaged & plan.sinks, call, Ftruncate{.fd = fd}));
+  for (const std::size_t sink : damaged) plan.lengths[sink] = 0;
+  const ChildSet cut = too_long | plan.sinks;
+  const Ftruncate op{.fd = fd, .offset = due};
+  plan.sinks -= failed(group_.wind_all(cut, call, op));
+  for (const std::size_t sink : plan.sinks) plan.lengths[sink] = std::min(plan.lengths[sink], due);
+  return Void{};
+}
+
+/// cost  2 round trips. Suspends. errors  again: no sink is left
+Result<Void> Healer::mend(Call& call, Tenure& tenure, const FdPtr& fd, DataPlan& plan,
+                          std::uint64_t begin, std::uint64_t end) {
+  plan.sinks &= group_.same_session(tenure.healing(), plan.sessions);
+  if (plan.sinks.empty()) return group_.raise(Errno::again, "the bricks that are healed went away");
+  TRY(const StripeIo::Got got, io_.read(call, tenure, fd, begin, end));
+  const std::uint64_t bytes = group_.in_fragment(end - begin);
+  const std::uint64_t offset = group_.in_fragment(begin);
+  const bool is_hole = is_all_zeros(got.data);
+  std::vector<IoBuf> fragments(group_.size());
+  std::vector<std::byte*> out(group_.size());
+  ChildSet targets;
+  for (const std::size_t sink : plan.sinks) {
+    if (is_hole && offset >= plan.lengths[sink]) continue;
+    targets.add(sink);
+    fragments[sink] = IoBuf::allocate(bytes);
+    out[sink] = fragments[sink].data();
+  }
+  group_.codec().encode(got.data.data(), bytes / chunk_bytes, targets, out);
+  const Answers<Write> answers = group_.ask_all<Write>(targets, [&](std::size_t sink) {
+    return group_.wind(sink, call,
+                       Write{.fd = fd, .offset = offset, .data = Payload(fragments[sink])});
+  });
+  group_.log_disk_errors("heal", tenure.inode()->gfid(), answers);
+  for (const std::size_t sink : targets)
+    if (!*answers[sink] || (*answers[sink])->written != bytes) plan.sinks.remove(sink);
+  return Void{};
+}
+
+/// Who missed some of what was written meanwhile stays behind.
+Result<Healed> Healer::finish_data(Call& call, Tenure& tenure, const FdPtr& fd, DataPlan& plan) {
+  plan.sinks = group_.same_session(plan.sinks, plan.sessions);
+  const ChildSet all = plan.sinks;
+  const std::uint64_t written = tenure.version().data - plan.version;
+  for (const std::size_t sink : all)
+    if (!tenure.healing().contains(sink) ||
+        tenure.marks_of(sink).version.data - plan.versions[sink] != written)
+      plan.sinks.remove(sink);
+  if (!plan.sinks.empty()) {
+    const Ftruncate cut{.fd = fd, .offset = group_.in_fragment(group_.align_up(tenure.size()))};
+    plan.sinks &= succeeded(group_.wind_all(plan.sinks, call, cut));
+    const Answers<Fsync> synced = group_.wind_all(plan.sinks, call, Fsync{.fd = fd});
+    group_.log_disk_errors("heal", tenure.inode()->gfid(), synced);
+    plan.sinks &= succeeded(synced);
+  }
+  return finish(call, tenure, ask_attributes(call, tenure),
+                {.right = with_data(tenure) | plan.sinks, .filled = plan.sinks});
+}
+
+}  // namespace ashlar::disperse

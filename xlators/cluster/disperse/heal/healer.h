@@ -1,0 +1,140 @@
+#pragma once
+
+#include <functional>
+
+#include "xlators/cluster/common/heal/anonymous_inodes.h"
+#include "xlators/cluster/common/heal/heal_daemon.h"
+#include "xlators/cluster/disperse/stripe_io.h"
+#include "xlators/cluster/disperse/transaction/lock_policy.h"
+
+namespace ashlar::disperse {
+
+/// Of a file's data: then it may be a hole.
+inline bool is_all_zeros(const IoBuf& data) {
+  return data.text().find_first_not_of('\0') == std::string_view::npos;
+}
+
+/// Gives bricks that are behind what they lack: one more brick than a file needs must be there. Used
+/// by clients and by the heal daemon. source  `spec/cluster.md` §4.8
+class Healer final : public HealWork {
+ public:
+  Healer(Group& group, Tenures& tenures, StripeIo& io)
+      : group_(group), tenures_(tenures), io_(io), anonymous_(group) {}
+
+  /// Everything that the object needs. cost  1 round trip when that is nothing. Suspends.
+  /// errors  io: too few bricks have parts that fit together · what bricks say of the object
+  Result<Healed> heal(const Call& caller, const InodePtr& inode);
+  /// One name: made, removed or replaced where it is not what it should be. Suspends.
+  Result<Healed> heal_name(const Call& caller, const InodePtr& parent, const std::string& entry);
+  /// For heal info: "no-heal" or "heal", by looking only. cost  1 round trip. Suspends.
+  Result<std::string> describe_state(const Call& caller, const InodePtr& inode);
+
+  // For the heal daemon.
+  Policy heal_policy() const override;
+  Result<Healed> heal_object(const Call& call, const InodePtr& inode) override {
+    return heal(call, inode);
+  }
+  Result<Healed> heal_entry_of(const Call& call, const InodePtr& directory,
+                               const std::string& entry) override {
+    return heal_name(call, directory, entry);
+  }
+  Result<Void> verify_object(const Call& caller, const InodePtr& inode) override;
+  Xattrop zeros(const InodePtr& inode) const override;
+  Result<std::size_t> clean_up(Call& call) override { return anonymous_.clean(call); }
+
+ private:
+  /// What all bricks that are up say of an object, without a lock.
+  struct Inspection {
+    Answers<Lookup> answers;
+    std::vector<Marks> marks;
+    ChildSet having, lacking;
+    std::uint64_t dirty_max = 0;
+    bool is_busy = false;            ///< Somebody has it locked.
+    bool differs_in_access = false;  ///< In owner, mode or time of modification.
+    ChildSet damaged;                ///< Have a short fragment, or one that is marked as failed.
+    ChildSet unreadable;             ///< Have a fragment on which a read has failed.
+    ChildSet alike;  ///< Most of those that have it, with the same version and size.
+    std::uint32_t type = 0;
+  };
+  /// Who has the data of a file, or the names of a directory.
+  struct Content {
+    ChildSet right;
+    ChildSet filled = {};  ///< Of these, those that got it just now.
+  };
+  struct DataPlan;
+  struct Holders;
+  struct Newcomers;
+  struct OddNames;
+
+  // heal.cc
+  Call own_call(const Call& caller) const;
+  Inspection inspect(Call& call, const InodePtr& inode);
+  static ChildSet keeping_up(const Inspection& before, const Inspection& now);
+  bool needs_heal(const Inspection& found) const;
+  static bool was_healed(const Tenure& tenure, const Inspection& found);
+  Result<Healed> alone_with(Call& call, const InodePtr& inode,
+                            const std::function<Result<Healed>()>& work);
+  ChildSet with_data(const Tenure& tenure) const;
+  Answers<Lookup> ask_attributes(Call& call, const Tenure& tenure);
+  Result<Healed> finish(Call& call, Tenure& tenure, const Answers<Lookup>& answers,
+                        const Content& content);
+  Result<Answers<Setattr>> mend_attributes(Call& call, const Tenure& tenure,
+                                           const Answers<Lookup>& answers, ChildSet filled);
+  Result<ChildSet> count_up(Call& call, const Tenure& tenure, ChildSet having,
+                            const Content& content);
+  Result<Healed> heal_all(Call& call, const InodePtr& inode);
+  Result<Healed> heal_attributes(Call& call, const InodePtr& inode);
+
+  // heal_small.cc
+  struct Fragments;
+  Result<std::optional<Healed>> heal_small(Call& call, const InodePtr& inode,
+                                           const Inspection& found);
+  Result<std::optional<Fragments>> look_at_fragments(Call& call, Tenure& tenure);
+  ChildSet fill(Call& call, const InodePtr& inode, const Fragments& there, ChildSet sinks);
+
+  // heal_data.cc
+  std::uint64_t window() const;
+  Result<Healed> heal_data(Call& call, const InodePtr& inode);
+  Result<Void> plan_data(Call& call, Tenure& tenure, const FdPtr& fd, DataPlan& plan);
+  Result<Void> mend(Call& call, Tenure& tenure, const FdPtr& fd, DataPlan& plan,
+                    std::uint64_t begin, std::uint64_t end);
+  Result<Healed> finish_data(Call& call, Tenure& tenure, const FdPtr& fd, DataPlan& plan);
+
+  // heal_names.cc
+  Result<Healed> heal_names(Call& call, const InodePtr& directory, const Inspection& found);
+  Result<OddNames> odd_names(Call& call, const InodePtr& directory, ChildSet bricks);
+  Result<bool> has_odd_names(Call& call, const InodePtr& directory, ChildSet bricks);
+  Result<Healed> for_each(const OddNames& names,
+                          const std::function<Result<Healed>(const std::string&)>& work);
+  Result<Healed> settle_name(Call& call, const Tenure& tenure, const Loc& place);
+  Result<std::optional<Healed>> settle_names(Call& call, const InodePtr& directory,
+                                             const Inspection& found, std::size_t most);
+  Holders find_holders(Call& call, const Tenure& tenure, const InodePtr& object,
+                       const Answers<Lookup>& answers, ChildSet same);
+  std::optional<bool> is_whole(const Call& call, const InodePtr& file, const Holders& holders);
+  Result<bool> drop_stand_in(Call& call, std::size_t child, const Iatt& right);
+  Result<Void> remove_unmade(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
+  Result<Void> make(Call& call, std::size_t child, const Loc& place, std::size_t source,
+                    const Lookup::Reply& right, ChildSet having);
+
+  // heal_verify.cc
+  Result<Void> note_for_heal(Call& call, const InodePtr& inode, const Inspection& found);
+  Result<Void> mark_differences(Call& call, Tenure& tenure);
+  Result<Void> verify_file(Call& call, const InodePtr& inode);
+  Result<Void> scrub(Call& call, const InodePtr& inode);
+  Result<Void> scrub_range(Call& call, Tenure& tenure, std::uint64_t offset, std::uint64_t bytes);
+  Result<Void> rewrite(Call& call, const Tenure& tenure, std::size_t child, std::uint64_t offset,
+                       const IoBuf& data);
+  Result<Void> clear_unreadable(Call& call, Tenure& tenure, ChildSet repaired);
+
+  // heal_new.cc
+  Result<bool> is_empty(Call& call, const InodePtr& inode, const Newcomers& found);
+  Result<Void> let_new_ones_count(Call& call, const InodePtr& inode);
+
+  Group& group_;
+  Tenures& tenures_;
+  StripeIo& io_;
+  AnonymousInodes anonymous_;
+};
+
+}  // namespace ashlar::disperse

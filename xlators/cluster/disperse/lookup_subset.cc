@@ -1,0 +1,99 @@
+// Lookups that some children answer for all, while no brick has anything to heal: one that has the attributes, or as
+// many as a small file needs that comes with them.
+//
+// Another client that does not reach these may have changed the object meanwhile. So only two kinds of callers get such
+// an answer: who believes it for a second anyway, as the kernel does, and who asks for a name that is absent while this
+// client has all names of the directory for itself.
+#include "protocol/lookup_keys.h"
+#include "xlators/cluster/common/read_key.h"
+#include "xlators/cluster/disperse/disperse.h"
+
+namespace ashlar::disperse {
+
+/// Nobody changes the name just now: other clients cannot, and no fop of this one does.
+TenurePtr Disperse::tenure_of_name(const Loc& loc) {
+  if (!loc.is_named()) return {};
+  TenurePtr tenure = tenures_.present(*loc.parent);
+  if (!tenure || !tenure->is_complete() || tenure->has_doubt()) return {};
+  const LocalOrder& names = tenures_.state(*loc.parent).names;
+  return names.has_rival(Extent::of_names({loc.name})) ? TenurePtr() : tenure;
+}
+
+/// Names are mostly there, or mostly not, as the last one was.
+bool Disperse::may_ask_few(const Call& call, const Lookup& op) {
+  if (group_.up() != group_.all() || !group_.unverified().empty() || call.is_internal())
+    return false;
+  if (op.loc.is_named() && !finds_names_) return tenure_of_name(op.loc) != nullptr;
+  return is_calm() && op.xdata.contains(lookup_keys::may_be_old);
+}
+
+/// Empty when their word is not enough. cost  1 round trip. Suspends.
+std::optional<Result<Lookup::Reply>> Disperse::ask_few(Call& call, const Lookup& op) {
+  const bool expects_name = finds_names_ || !op.loc.is_named();
+  const bool wants_content = expects_name && content_limit(op) > 0;
+  const std::size_t count = wants_content ? group_.needed() : 1;
+  const std::uint64_t asked_at = tenures_.epoch();
+  const TenurePtr tenure = tenure_of_name(op.loc);
+  const ChildSet asked = group_.choose(group_.all(), count, key_of(op.loc));
+  const Answers<Lookup> answers = ask(call, op, asked, wants_content ? asked : ChildSet());
+  const ChildSet having = succeeded(answers);
+  if (op.loc.is_named()) finds_names_ = !having.empty();
+  if (asked_at != tenures_.epoch()) return {};
+  const Result<Lookup::Reply>& first = *answers[asked.front()];
+  if (having.empty()) {
+    const bool is_absent = failed_with(answers, Errno::noent) == asked && tenure;
+    if (is_absent && tenure_of_name(op.loc) == tenure) return first;
+    return {};
+  }
+  if (having != asked || !is_calm() || !op.xdata.contains(lookup_keys::may_be_old)) return {};
+  return agree(op, answers, asked);
+}
+
+/// The bricks that were not asked may have lost the name or a part of the fragment without knowing
+/// it. A sample of these lookups is therefore repeated on all bricks, which starts heal if necessary.
+void Disperse::check_later(const Loc& loc, const InodePtr& inode) {
+  constexpr std::size_t checks_per_second_max = 32;
+  InodeState& state = tenures_.state(*inode);
+  if (unchecked_.size() >= checks_per_second_max || lane().now() < state.checked_after) return;
+  state.checked_after = lane().now() + std::chrono::seconds(10);
+  unchecked_.emplace_back(loc).inode = inode;
+  if (unchecked_.size() > 1) return;
+  nursery_.spawn([this] {
+    this_fiber::sleep_for(std::chrono::seconds(1));
+    for (const Loc& place : std::exchange(unchecked_, {})) {
+      if (this_fiber::stopping()) return;
+      Call own{.priority = Priority::least};
+      Lookup look{.loc = place};
+      (void)fop(own, look);  // the object may be gone by now
+    }
+  });
+}
+
+/// Empty where these differ, wait for heal, or somebody works on the file.
+std::optional<Result<Lookup::Reply>> Disperse::agree(const Lookup& op,
+                                                     const Answers<Lookup>& answers,
+                                                     ChildSet asked) {
+  Lookup::Reply reply = **answers[asked.front()];
+  const Marks marks = Marks::read(reply.xdata);
+  for (const std::size_t child : asked) {
+    const Lookup::Reply& other = **answers[child];
+    const auto counts = [&](KeyName key) { return other.xdata.get_int(key).value_or(0) != 0; };
+    if (other.stat.gfid != reply.stat.gfid || !Marks::read(other.xdata).fits(marks)) return {};
+    if (other.stat.is_regular() && other.stat.size < group_.fragment_bytes(marks.size)) return {};
+    if (counts(ashlar::keys::link_count) || counts(ashlar::keys::inodelk_count)) return {};
+  }
+  if (marks.is_healing() || (op.loc.inode && op.loc.gfid() != reply.stat.gfid)) return {};
+  const InodePtr inode = inodes().intern(reply.stat);
+  InodeState& state = tenures_.state(*inode);
+  if (state.tenure || (tenures_.is_known(state) && state.whole != group_.all())) return {};
+  if (!tenures_.is_known(state)) tenures_.learn(state, group_.all(), calm_epoch_, calm_at_);
+  check_later(op.loc, inode);
+  drop_answers(reply.xdata);
+  if (reply.stat.is_regular()) {
+    group_.show_size(reply.stat, marks.size);
+    put_together(op, answers, asked, marks.size, reply.xdata);
+  }
+  return reply;
+}
+
+}  // namespace ashlar::disperse

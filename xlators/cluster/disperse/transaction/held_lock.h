@@ -1,0 +1,230 @@
+#pragma once
+
+#include <list>
+#include <memory>
+
+#include "xlators/cluster/common/lock/brick_lock.h"
+#include "xlators/cluster/disperse/fragment.h"
+#include "xlators/cluster/disperse/group.h"
+#include "xlators/cluster/disperse/ec_xattrs.h"
+
+namespace ashlar::disperse {
+
+/// The time for which this client has an inode for itself: locks it, learns which bricks have every
+/// change of it, lets changes through, and unlocks.
+///
+/// Promise  before a change is answered that some brick lacks, the version is higher on all that have
+///          it: whoever looks next knows who is behind. Before the first write, and before any change
+///          that some brick will lack, the bricks note the object for heal; the note goes when every
+///          brick has everything. Members' fragments are what their version says, also after a power
+///          loss, and can return to the state of the last sync.
+class Tenure {
+ public:
+  Tenure(Group& group, const InodePtr& inode, const FdPtr& fd, const Call& caller);
+
+  // --- In this order ----------------------------------------------------------------------------
+
+  /// Locks, and asks what the bricks have. `writes`: data is about to be written. Bricks that lack the
+  /// object hold no lock.
+  /// cost  1 round trip, with contention or bricks of GlusterFS more. Suspends.
+  /// errors  notconn: too few bricks are up · io: too few fit together · noent, stale: it is gone
+  Result<Void> begin(bool writes);
+  /// As begin(), to write, for a file that `op` makes: asks for lock and mark there. The bricks must know how, see
+  /// Group::whole_writers(). cost  none
+  void begin_with(Create& op);
+  /// What came of it. False when some child does not take part: then nothing is locked or marked any more.
+  /// cost  none; 1 round trip when some child does not take part. Suspends.
+  bool take(const Answers<Create>& answers, const Create& op);
+  /// Before data is written, if begin() did not know of it. cost  0, or 1 round trip. Suspends.
+  Result<Void> prepare_writes();
+  /// Before names or attributes change.
+  /// cost  0, or 1 round trip while a brick is away, or for the first change ever. Suspends.
+  /// errors  notconn: too few bricks are left
+  Result<Void> prepare(ChangeType type);
+  /// These, and no others, have a change that was made: sees to it that all others are behind.
+  /// cost  0, or 1 round trip when a brick was lost since prepare(). Suspends.
+  /// errors  notconn: too few have it; then nothing is sure
+  Result<Void> confirm(ChildSet done, ChangeType type);
+  /// These take no part any more.
+  void exclude(ChildSet children);
+  /// Nobody knows who has the change: heal must look. cost  0 or 1 round trip. Suspends.
+  void leave_in_doubt(ChangeType type);
+  /// Tells bricks that have no whole writes the size. cost  0 or 1 round trip. Suspends.
+  /// errors  notconn: too few know it
+  Result<Void> settle();
+  /// Takes the note for heal away, if it may go, and unlocks.
+  /// cost  1 round trip, with bricks of GlusterFS 2. Suspends.
+  void end();
+  /// As end(), when heal is done with it: takes the marks of both kinds away that were there when it began, where `kinds` is
+  /// not 0. cost  1 round trip, with bricks of GlusterFS 2. Suspends. errors  notconn: a brick did not hear it
+  Result<Void> end_healed(const Counters& kinds);
+  /// It was there for data that was written, or for a change that bricks remember.
+  bool has_changes() const { return leaves_records_; }
+
+  // --- What is known ----------------------------------------------------------------------------
+
+  const InodePtr& inode() const { return lock_.inode; }
+  /// Those that hold the lock and have every change.
+  ChildSet members() const { return group_.same_session(members_ - failed_, sessions_); }
+  /// Those that heal fills just now: they get data, and do not count.
+  ChildSet healing() const { return group_.same_session(healing_ - failed_, sessions_); }
+  bool is_complete() const { return members() == group_.all(); }
+  /// A change of names was cut short, now or before: members may differ though their versions do not.
+  bool has_doubt() const {
+    return is_in_doubt_ ||
+           std::ranges::any_of(seen_, [](const Marks& one) { return one.dirty.data != 0; });
+  }
+  /// A change may have been cut short before this began: members may differ in attributes.
+  bool has_found_marks() const { return has_found_marks_; }
+  /// Some missed a change.
+  bool has_lost_members() const { return members() != members_; }
+  /// Those that hold the lock, whatever they have, and what each of them had when it began.
+  ChildSet locked() const { return group_.same_session(locked_, sessions_); }
+  const Marks& marks_of(std::size_t child) const { return seen_[child]; }
+  /// Those that can take their last change back.
+  ChildSet remembering() const { return remembering_; }
+  /// Those that said what they have, also when too few of them fit together for it to begin.
+  ChildSet told() const { return told_; }
+  const Counters& version() const { return version_; }
+  std::uint32_t generation() const { return generation_; }
+  std::uint64_t size() const { return size_; }
+  /// Members do whole writes.
+  bool has_whole_writes() const { return has_whole_writes_; }
+  /// A writer went before it had cut what a file no longer has off the fragments.
+  bool has_loose_ends() const { return has_loose_ends_; }
+
+  // --- Writing ----------------------------------------------------------------------------------
+
+  /// What the next whole write adds to the data version. Others that began at the same version, and
+  /// never got to an end, must not arrive at the same one.
+  std::uint64_t next_step();
+  /// `done` have a write that made the file this long.
+  void wrote(ChildSet done, std::uint64_t size, std::uint64_t step);
+  /// Data changed without a write of its own: the size is told by settle() where nobody else does.
+  void resized(std::uint64_t size) { size_ = size; }
+  void cut_loose_ends() { has_loose_ends_ = false; }
+  /// A whole write that only `done` have, too few, never was.
+  /// cost  1 round trip. Suspends. errors  io: it could not be taken back everywhere
+  Result<Void> take_back(ChildSet done, std::uint64_t step);
+  /// The stripes that were written in part last, whole; the latest first.
+  struct Stripe {
+    std::uint64_t offset;
+    IoBuf data;
+  };
+  std::list<Stripe> stripes;
+  /// Held while data is written: one write after the other, so that a brick that misses one is behind.
+  Mutex writing;
+
+  // --- Durability (tenure_sync.cc); the caller holds `writing` ----------------------------------
+
+  /// Makes the file durable on the members, with its version and size. A member that fails is behind
+  /// from then on. cost  2 round trips, 1 if nothing was written since the last sync. Suspends.
+  /// errors  the bricks', when fewer than are needed succeed; unsynced writes are then rolled back
+  Result<Fsync::Reply> sync(Call& call, const FdPtr& fd);
+  /// Before a write at `offset` of the fragments: the state to which bricks must be able to roll back.
+  /// cost  0, or that of sync() when there is no such state or it is old. Suspends.
+  Result<std::optional<SyncPoint>> base_for_write(std::uint64_t offset, std::uint64_t bytes,
+                                                  std::uint64_t new_size);
+  /// Before fragments are cut to `length`. cost  0, or that of sync() if synced bytes go. Suspends.
+  Result<Void> prepare_cut(std::uint64_t length);
+  /// Returns, once, the error of a sync that no application asked for.
+  std::optional<Error> take_sync_error() { return std::exchange(sync_error_, std::nullopt); }
+
+  // --- Damage -----------------------------------------------------------------------------------
+
+  /// Bricks whose fragment is short, or may not be what its version says. They are no members.
+  ChildSet damaged() const { return damaged_; }
+  /// Bricks on which a read has failed. They stay members, because other parts may be needed.
+  ChildSet unreadable() const { return unreadable_; }
+  /// Marks the fragment for heal. cost  1 or 2 round trips, once. Suspends.
+  void note_unreadable(std::size_t child);
+  /// Lists the object for heal, unless it is listed. cost  0 or 1 round trip. Suspends.
+  void request_heal(ChangeType type);
+  /// Fragments that are suspect after a power loss stay out of use until heal or a rollback has repaired
+  /// them, even when their brick is verified. cost  0 or 1 round trip. Suspends. errors  the bricks'
+  Result<Void> mark_suspects();
+  /// As mark_suspects(), for fragments that no rollback can repair.
+  Result<Void> condemn(ChildSet children);
+
+  // --- Whoever shares it ------------------------------------------------------------------------
+
+  void remember_fd(const FdPtr& fd);
+  std::size_t users = 0;
+  bool is_ready = false;               ///< begin() succeeded.
+  bool is_closing = false;             ///< Nobody joins any more.
+  bool is_awaited = false;             ///< Somebody waits for its end.
+  bool has_compared_counters = false;  ///< See check_counters() in attributes.cc.
+  Nanos last_use{0};
+  Condition changed;
+  /// No one may join, and it ends as soon as it is not used.
+  void close() {
+    is_closing = true;
+    changed.notify_all();
+  }
+
+ private:
+  struct Seen;
+  bool is_dir() const { return lock_.inode->is_dir(); }
+  Answers<Xattrop> count(ChildSet targets, const Dict& counters, const Dict& xdata,
+                         bool is_last = false);
+  Dict questions(const Counters& dirty) const;
+  Result<Void> look(const Counters& dirty, Answers<Xattrop> answers);
+  Seen read_answers(const Answers<Xattrop>& answers);
+  void admit(ChildSet members, const Seen& seen);
+  bool take_back_last_change(const Seen& seen);
+  ChildSet ask_to_take_back(ChildSet targets, const Counters& version);
+  bool must_stamp(ChangeType type) const;
+  Result<Void> stamp(ChangeType type);
+
+  // tenure_sync.cc
+  SyncPoint current_point() const { return point_of(version_.data, size_); }
+  SyncPoint point_of(std::uint64_t version, std::uint64_t size) const;
+  FdPtr own_fd() const;
+  Answers<Fxattrop> request(ChildSet targets, const Dict& xdata, const Counters& dirty = {});
+  void find_base();
+  Result<Void> sync_internally();
+  Result<Void> record_sync(Call& call, const FdPtr& fd);
+  Result<Void> mark_failed(ChildSet children);
+  void note_failed_sync(const Answers<Fsync>& answers);
+
+  // tenure_recovery.cc
+  ChildSet sound() const;
+  ChildSet unknown() const;
+  std::uint64_t highest_data_version() const;
+  bool roll_forward();
+  std::optional<SyncPoint> choose_rollback() const;
+  ChildSet able_to_reach(const SyncPoint& point) const;
+  bool roll_back();
+  bool align_versions();
+
+  Group& group_;
+  BrickLock lock_;
+  Sessions sessions_{};
+  ChildSet locked_, told_, members_, healing_, failed_, remembering_;
+  ChildSet lacking_, damaged_, unreadable_;
+  std::vector<Marks> seen_;
+  std::vector<Fragment> fragments_;
+  std::uint32_t generation_ = 0;
+
+  Mutex marking_;                           // one xattrop that others must wait for at a time
+  Counters version_;                        // of members
+  Counters marks_;                          // what we added to the bricks' dirty counters
+  ChildSet behind_data_, behind_metadata_;  // members have a higher version than these
+  std::uint64_t size_ = 0, stored_size_ = 0;
+  bool has_whole_writes_ = false;
+  bool has_loose_ends_ = false;
+  bool has_found_marks_ = false;
+  bool has_written_ = false;     // data, by whole writes
+  bool leaves_records_ = false;  // bricks remember how to take the last change back
+  bool is_in_doubt_ = false;
+
+  std::optional<SyncPoint> base_;        // durable on all members
+  std::optional<Nanos> unsynced_since_;  // the first write after base_
+  bool is_synced_ = false;               // members are marked as synced in the current state
+  bool has_undo_log_ = false;            // a write since base_ has replaced synced bytes
+  std::optional<Error> sync_error_;
+};
+
+using TenurePtr = std::shared_ptr<Tenure>;
+
+}  // namespace ashlar::disperse

@@ -1,0 +1,188 @@
+// Objects of which too few bricks fit together after a power loss or a failed sync. Each repair returns
+// true if it has asked bricks for a change, so that they must be looked at again.
+#include <set>
+
+#include "xlators/cluster/disperse/compare.h"
+#include "xlators/cluster/disperse/transaction/held_lock.h"
+
+namespace ashlar::disperse {
+
+/// Those whose content is what their version says. What heal has just made is empty, and never
+/// outvotes a damaged fragment.
+ChildSet Tenure::sound() const {
+  ChildSet children = told_ - damaged_;
+  if (damaged_.empty()) return children;
+  for (const std::size_t child : children)
+    if (seen_[child].version.is_zero()) children.remove(child);
+  return children;
+}
+
+/// Bricks that may have had any state: they are away, or have lost what they had.
+ChildSet Tenure::unknown() const {
+  ChildSet children = (group_.all() - told_) | healing_;
+  for (const std::size_t child : told_)
+    if (seen_[child].version.is_zero()) children.add(child);
+  return children;
+}
+
+std::uint64_t Tenure::highest_data_version() const {
+  std::uint64_t highest = 0;
+  for (const std::size_t child : told_ - healing_)
+    highest = std::max(highest, seen_[child].version.data);
+  return highest;
+}
+
+// --- Forward ------------------------------------------------------------------------------------
+
+/// Unsynced writes are kept if more fragments than are needed have them and fit together by the code.
+/// cost  reads all fragments behind the last synced state. Suspends.
+bool Tenure::roll_forward() {
+  ChildSet candidates;
+  for (const std::size_t child : told_ - unknown())
+    if (!fragments_[child].is_short && !fragments_[child].has_failed) candidates.add(child);
+  candidates = most_alike(candidates, [&](std::size_t child) {
+    return point_of(seen_[child].version.data, seen_[child].size);
+  });
+  if (candidates.size() <= group_.needed() || (candidates & damaged_).empty()) return false;
+  const Marks& marks = seen_[candidates.front()];
+  const SyncPoint point = point_of(marks.version.data, marks.size);
+  std::uint64_t offset = point.length;
+  for (const std::size_t child : candidates& damaged_) {
+    const Fragment& one = fragments_[child];
+    offset = std::min(offset, one.base && !one.has_overwrites ? one.base->length : 0);
+  }
+  const FdPtr fd = own_fd();
+  for (; offset < point.length; offset += compare_bytes_max) {
+    const std::uint64_t bytes = std::min(compare_bytes_max, point.length - offset);
+    const auto compared = compare_fragments(group_, lock_.call, fd, candidates, offset, bytes);
+    if (!compared || compared->right.size() <= group_.needed()) return false;
+    candidates = compared->right;
+  }
+  Dict xdata;
+  xdata.set_bytes(keys::mark_synced, point.encode());
+  const Answers<Fsync> answers = group_.wind_all(candidates, lock_.call, Fsync{.fd = fd});
+  // A brick reports the loss of this client's writes only once.
+  if (!group_.is_enough(succeeded(answers)) && !with_disk_error(answers).empty())
+    sync_error_ = group_.telling(answers);
+  const ChildSet synced = succeeded(answers) | with_earlier_loss(answers);
+  if (group_.is_enough(synced)) request(synced, xdata);
+  return true;
+}
+
+// --- Back ---------------------------------------------------------------------------------------
+
+ChildSet Tenure::able_to_reach(const SyncPoint& point) const {
+  ChildSet children;
+  for (const std::size_t child : told_ - unknown()) {
+    const Fragment& one = fragments_[child];
+    const bool is_there =
+        one.is_sound() && point == point_of(seen_[child].version.data, seen_[child].size);
+    if (point.size == 0 || is_there || one.durable == point || one.base == point)
+      children.add(child);
+  }
+  return children;
+}
+
+/// The newest state that enough bricks can reach. Empty if that could undo an acknowledged sync, or
+/// writes that bricks which are away may still complete.
+std::optional<SyncPoint> Tenure::choose_rollback() const {
+  const ChildSet known = told_ - unknown(), away = group_.all() - told_ - lacking_;
+  const auto claim = [&](std::size_t child) {
+    return point_of(seen_[child].version.data, seen_[child].size);
+  };
+  std::set<SyncPoint, std::greater<>> points;
+  ChildSet unharmed, complete, ahead = unknown();
+  for (const std::size_t child : known) {
+    const Fragment& one = fragments_[child];
+    for (const std::optional<SyncPoint>& point : {one.durable, one.base})
+      if (point) points.insert(*point);
+    if (one.is_sound() && !one.durable) points.insert(claim(child));
+    if (one.is_sound() && !one.is_unverified) unharmed.add(child);
+    if (!one.is_short && !one.has_failed) complete.add(child);
+    // Damage that no lost write explains may hide any state.
+    const bool has_way_back = one.base && (one.is_suspect || one.has_failed);
+    if (!one.is_sound() && !has_way_back) ahead.add(child);
+  }
+  if (!away.empty() && group_.is_enough(most_alike(unharmed, claim) | away)) return std::nullopt;
+  if (group_.is_enough(ahead)) return std::nullopt;
+  for (const SyncPoint& point : points) {
+    if (group_.is_enough(able_to_reach(point))) {
+      // Nothing would be left, while one more brick might show that these fragments are right.
+      const bool may_wait =
+          !away.empty() && point.size == 0 && group_.is_enough(most_alike(complete, claim));
+      return may_wait ? std::nullopt : std::optional(point);
+    }
+    bool was_synced = false;
+    for (const std::size_t child : known) {
+      if (fragments_[child].durable != point && fragments_[child].base != point) continue;
+      ahead.add(child);
+      was_synced = true;
+    }
+    if (was_synced && group_.is_enough(ahead)) break;
+  }
+  return std::nullopt;
+}
+
+/// cost  1 round trip, in which each brick syncs three times. Suspends.
+bool Tenure::roll_back() {
+  if (lock_.inode->type() != S_IFREG) return false;
+  bool has_lost_writes = false;
+  for (const std::size_t child : told_)
+    has_lost_writes |= fragments_[child].is_unverified || fragments_[child].has_failed;
+  const auto data = [&](std::size_t child) {
+    return std::pair(seen_[child].version.data, seen_[child].size);
+  };
+  if (!has_lost_writes || group_.is_enough(most_alike(sound() - unknown(), data))) return false;
+  const std::optional<SyncPoint> target = choose_rollback();
+  if (!target) return false;
+  group_.log().warning(
+      "<gfid:{}>: too many bricks have lost unsynced writes; the file is rolled back to its last "
+      "synced state, of {} bytes",
+      lock_.inode->gfid().text(), target->size);
+  Dict xdata;
+  xdata.set_bytes(keys::roll_back, target->encode());
+  xdata.set_uint(keys::new_version, highest_data_version() + group_.random_step());
+  group_.log_disk_errors("the rollback", lock_.inode->gfid(),
+                         request(able_to_reach(*target), xdata, {.data = 1}));
+  return true;
+}
+
+// --- Versions of attributes and names -----------------------------------------------------------
+
+/// Some bricks have lost an unsynced rise of the version. The newest ones, as many as are needed, get
+/// a common version, and heal settles their names and attributes. cost  1 round trip. Suspends.
+bool Tenure::align_versions() {
+  ChildSet pool = sound() - unknown();
+  if (lock_.inode->type() == S_IFREG)
+    pool = most_alike(pool, [&](std::size_t child) {
+      return std::pair(seen_[child].version.data, seen_[child].size);
+    });
+  if (!group_.is_enough(pool) || (pool & group_.unverified()).empty()) return false;
+  const auto rank = [&](std::size_t child) {
+    return std::pair(seen_[child].version.metadata, seen_[child].version.data);
+  };
+  ChildSet chosen, ahead;
+  Counters common;
+  while (!group_.is_enough(chosen)) {
+    ahead = chosen;
+    std::pair<std::uint64_t, std::uint64_t> highest;
+    for (const std::size_t child : pool - ahead) highest = std::max(highest, rank(child));
+    for (const std::size_t child : pool - ahead)
+      if (rank(child) == highest) chosen.add(child);
+    common.metadata = std::max(common.metadata, highest.first);
+    common.data = std::max(common.data, highest.second);
+  }
+  // The higher version may have been synced, and then the others are truly behind.
+  if (group_.is_enough(ahead | unknown())) return false;
+  common.metadata += group_.random_step();
+  if (is_dir()) common.data += group_.random_step();
+  parallel(chosen, [&](std::size_t child) {
+    Dict counters;
+    counters.set_bytes(keys::version, encode(common.minus(seen_[child].version)));
+    counters.set_bytes(keys::dirty, encode(Counters{.data = is_dir() ? 1u : 0u, .metadata = 1}));
+    return count(ChildSet::of(child), counters, {}).size();
+  });
+  return true;
+}
+
+}  // namespace ashlar::disperse

@@ -1,0 +1,180 @@
+// Syncs under a lock, the state to which bricks can roll back, and marks of damaged fragments.
+#include <fcntl.h>
+
+#include "xlators/cluster/disperse/transaction/held_lock.h"
+
+namespace ashlar::disperse {
+namespace {
+
+/// A write syncs the file first if it has older unsynced writes. A rollback loses no more than this.
+constexpr std::chrono::seconds unsynced_age_max(30);
+/// The kernel has written back older writes, so a sync that fails now says nothing about them.
+constexpr std::uint64_t written_back_age_s = 300;
+
+}  // namespace
+
+SyncPoint Tenure::point_of(std::uint64_t version, std::uint64_t size) const {
+  return {.version = version, .size = size, .length = group_.fragment_bytes(size)};
+}
+
+/// A write-back error is reported once to each descriptor, so the application's is not used.
+FdPtr Tenure::own_fd() const { return Fd::anonymous(lock_.inode, O_RDWR); }
+
+/// One of the requests about a fragment's durability. cost  1 round trip. Suspends.
+Answers<Fxattrop> Tenure::request(ChildSet targets, const Dict& xdata, const Counters& dirty) {
+  Fxattrop op{.fd = own_fd(), .flags = XattropFlags::add64, .xdata = xdata};
+  op.dict.set_bytes(keys::dirty, encode(dirty));
+  return group_.wind_all(targets, lock_.call, op);
+}
+
+/// Finds the last state that is durable on all members, if they agree on one.
+void Tenure::find_base() {
+  const Fragment& first = fragments_[members_.front()];
+  bool has_recent_base = first.base.has_value();
+  std::uint64_t age_s = 0;
+  is_synced_ = true;
+  for (const std::size_t child : members_) {
+    const Fragment& one = fragments_[child];
+    is_synced_ &= one.durable == current_point() && !one.has_undo_log;
+    has_recent_base &= one.base == first.base && !one.durable && !one.is_unverified;
+    has_undo_log_ |= one.has_undo_log;
+    age_s = std::max(age_s, one.first_write_age_s);
+  }
+  if (is_synced_ || size_ == 0) {
+    base_ = current_point();
+  } else if (has_recent_base && std::cmp_less(age_s, unsynced_age_max.count())) {
+    base_ = first.base;
+    unsynced_since_ = group_.lane().now() - std::chrono::seconds(age_s);
+  }
+}
+
+Result<std::optional<SyncPoint>> Tenure::base_for_write(std::uint64_t offset, std::uint64_t bytes,
+                                                        std::uint64_t new_size) {
+  if (!has_whole_writes_) return std::nullopt;
+  const bool is_old = unsynced_since_ && group_.lane().now() - *unsynced_since_ > unsynced_age_max;
+  // A file that is emptied needs no way back.
+  if (new_size > 0 && (!base_ || is_old || base_->size > size_)) TRY_VOID(sync_internally());
+  if (!unsynced_since_) unsynced_since_ = group_.lane().now();
+  is_synced_ = false;
+  has_undo_log_ |= base_ && bytes > 0 && offset < base_->length;
+  return base_;
+}
+
+Result<Void> Tenure::prepare_cut(std::uint64_t length) {
+  if (!has_whole_writes_ || (base_ && length >= base_->length)) return Void{};
+  return sync_internally();
+}
+
+Result<Void> Tenure::sync_internally() {
+  const Result<Fsync::Reply> synced = sync(lock_.call, own_fd());
+  if (synced) return Void{};
+  // Without the bricks, or without the file, no write is known to be lost.
+  if (is_disk_error(synced.error().code)) sync_error_ = synced.error();
+  return std::unexpected(synced.error());
+}
+
+Result<Fsync::Reply> Tenure::sync(Call& call, const FdPtr& fd) {
+  TRY_VOID(settle());
+  const ChildSet targets = members();
+  Answers<Fsync> answers = group_.wind_all(targets, call, Fsync{.fd = fd});
+  note_failed_sync(answers);
+  const ChildSet done = succeeded(answers);
+  if (!group_.is_enough(done)) {
+    if (const ChildSet broken = with_disk_error(answers); !broken.empty()) {
+      leave_in_doubt(ChangeType::data);
+      exclude(broken);
+    }
+    return std::unexpected(group_.telling(answers));
+  }
+  if (done != targets && !confirm(done, ChangeType::data))
+    return std::unexpected(group_.telling(answers));
+  if (has_whole_writes_ ? !is_synced_ : done != targets) TRY_VOID(record_sync(call, fd));
+  base_ = current_point();
+  unsynced_since_.reset();
+  leaves_records_ |= std::exchange(has_undo_log_, false);
+  return std::move(**answers[done.front()]);
+}
+
+/// The kernel forgets a failed write-back, and the next sync would succeed. The mark remembers it.
+void Tenure::note_failed_sync(const Answers<Fsync>& answers) {
+  group_.log_disk_errors("a sync", lock_.inode->gfid(), answers);
+  if (!has_whole_writes_ || is_synced_) return;
+  ChildSet at_risk;
+  for (const std::size_t child : with_disk_error(answers) - with_earlier_loss(answers)) {
+    const Fragment& one = fragments_[child];
+    if (unsynced_since_ || (!base_ && !one.durable && one.last_write_age_s < written_back_age_s))
+      at_risk.add(child);
+  }
+  // A brick that cannot store the mark becomes unverified at its next checkpoint.
+  (void)mark_failed(at_risk);
+}
+
+/// After the data is durable: makes the mark that says so durable, and the versions with it.
+Result<Void> Tenure::record_sync(Call& call, const FdPtr& fd) {
+  for (;;) {
+    const ChildSet targets = members();
+    Dict xdata;
+    xdata.set_bytes(keys::mark_synced, current_point().encode());
+    const auto outcome = [&](const auto& answers) {
+      group_.log_disk_errors("a sync", lock_.inode->gfid(), answers);
+      return std::pair(succeeded(answers), group_.telling(answers));
+    };
+    const auto [done, error] = has_whole_writes_
+                                   ? outcome(request(targets, xdata))
+                                   : outcome(group_.wind_all(targets, call, Fsync{.fd = fd}));
+    if (!group_.is_enough(done)) return std::unexpected(error);
+    if (done == targets) break;
+    if (!confirm(done, ChangeType::data)) return std::unexpected(error);
+  }
+  is_synced_ = true;
+  return Void{};
+}
+
+// --- Damage -------------------------------------------------------------------------------------
+
+Result<Void> Tenure::mark_failed(ChildSet children) {
+  const auto answers = group_.ask_all<Fxattrop>(children, [&](std::size_t child) {
+    const Fragment& one = fragments_[child];
+    const std::optional<SyncPoint>& base = members_.contains(child) && base_ ? base_ : one.base;
+    Dict xdata;
+    xdata.set_bytes(keys::mark_failed, base ? base->encode() : "");
+    return *std::move(request(ChildSet::of(child), xdata, {.data = 1})[child]);
+  });
+  if (!failed(answers).empty()) return std::unexpected(group_.telling(answers));
+  return Void{};
+}
+
+Result<Void> Tenure::mark_suspects() {
+  ChildSet suspects;
+  for (const std::size_t child : damaged_)
+    if (fragments_[child].is_suspect) suspects.add(child);
+  return mark_failed(suspects);
+}
+
+Result<Void> Tenure::condemn(ChildSet children) {
+  Dict xdata;
+  xdata.set_bytes(keys::mark_failed, "");
+  const Answers<Fxattrop> answers = request(children, xdata, {.data = 1});
+  if (!failed(answers).empty()) return std::unexpected(group_.telling(answers));
+  return Void{};
+}
+
+void Tenure::note_unreadable(std::size_t child) {
+  if (unreadable_.contains(child)) return;
+  unreadable_.add(child);
+  group_.log().warning("<gfid:{}>: the fragment on {} cannot be read, and is marked for heal",
+                       lock_.inode->gfid().text(), group_[child].xlator->name());
+  Dict xdata;
+  xdata.set_bytes(keys::mark_unreadable, current_point().encode());
+  // If the brick cannot store the mark, the next read that fails there tries again.
+  (void)request(ChildSet::of(child), xdata, {.data = 1});
+}
+
+void Tenure::request_heal(ChangeType type) {
+  if (is_in_doubt_) return;
+  for (const std::size_t child : members())
+    if (seen_[child].dirty.data > marks_.data) return;
+  leave_in_doubt(type);
+}
+
+}  // namespace ashlar::disperse

@@ -1,0 +1,301 @@
+// Which children have good copies, and whom to read from.
+#include "xlators/cluster/replicate/good_replicas.h"
+
+#include <algorithm>
+
+#include "core/process.h"
+#include "protocol/recovery_keys.h"
+#include "xlators/cluster/replicate/keys.h"
+#include "xlators/cluster/replicate/unverified.h"
+
+namespace ashlar::replicate {
+
+Witnesses witnesses_of(const SeenByAll& seen) {
+  Witnesses witnesses(seen.size());
+  for (std::size_t child = 0; child < seen.size(); ++child)
+    if (seen[child]) witnesses[child] = seen[child]->witness;
+  return witnesses;
+}
+
+std::optional<Direction> direction_of(const Group& group, const Witnesses& witnesses,
+                                      ChangeType type) {
+  return find_direction(witnesses, type, group.all(), group.quorum(), group.arbiters());
+}
+
+ChildSet answered(const SeenByAll& seen) {
+  ChildSet children;
+  for (std::size_t child = 0; child < seen.size(); ++child)
+    if (seen[child]) children.add(child);
+  return children;
+}
+
+namespace {
+
+/// Those whose file has another count of names than most: a name is not healed there yet, and no
+/// counter of the file tells of it.
+ChildSet with_odd_names(const SeenByAll& seen, ChildSet copies) {
+  for (const std::size_t child : copies) {
+    ChildSet odd;
+    for (const std::size_t other : copies)
+      if (seen[other]->stat.nlink != seen[child]->stat.nlink) odd.add(other);
+    if (odd.size() * 2 < copies.size()) return odd;
+  }
+  return {};
+}
+
+}  // namespace
+
+Readable assess(const SeenByAll& seen, ChildSet arbiters) {
+  ChildSet candidates;
+  bool is_dir = false;
+  for (std::size_t child = 0; child < seen.size(); ++child) {
+    const auto& one = seen[child];
+    if (!one) continue;
+    if (one->is_bad || arbiters.contains(child)) continue;
+    candidates.add(child);
+    is_dir = is_dir || one->stat.is_dir();
+  }
+  const Witnesses witnesses = witnesses_of(seen);
+  const ChangeType data = is_dir ? ChangeType::entry : ChangeType::data;
+  Readable readable{.data = candidates - accused(witnesses, data),
+                    .metadata = candidates - accused(witnesses, ChangeType::metadata)};
+  if (has_unverified(seen)) {
+    readable.has_unverified = true;
+    readable.data -= judge_unverified(seen, readable.data, arbiters, data).distrusted;
+    readable.metadata -=
+        judge_unverified(seen, readable.metadata, arbiters, ChangeType::metadata).distrusted;
+  }
+  if (!is_dir) readable.metadata -= with_odd_names(seen, answered(seen));
+  // The shorter ones lack what is written just now, or were made a moment ago by heal.
+  std::uint64_t size_max = 0;
+  for (const std::size_t child : readable.data)
+    size_max = std::max(size_max, seen[child]->stat.size);
+  for (const std::size_t child : readable.data)
+    if (seen[child]->stat.is_regular() && seen[child]->stat.size != size_max)
+      readable.data.remove(child);
+  return readable;
+}
+
+// --- Learning -----------------------------------------------------------------------------------
+
+void GoodCopies::request(Dict& xdata) const {
+  group_.names().request(xdata);
+  recovery_keys::request(xdata);
+}
+
+Seen GoodCopies::read(const Lookup::Reply& reply) const {
+  return {.stat = reply.stat,
+          .witness = Witness::read(group_.names(), reply.xdata),
+          .is_bad = reply.xdata.contains(keys::bad_inode),
+          .unverified_since = recovery_keys::unverified_in(reply.xdata),
+          .down = group_.all() - group_.up()};
+}
+
+void GoodCopies::learn(Inode& inode, const SeenByAll& seen, std::uint64_t asked_at) {
+  learn(inode, assess(seen, group_.arbiters()), asked_at);
+}
+
+void GoodCopies::learn(Inode& inode, const Readable& readable, std::uint64_t asked_at) {
+  if (asked_at != epoch()) return doubt(inode, readable);
+  InodeState& known = state(inode);
+  if (!readable.data.empty()) known.merged_in = 0;
+  known.readable = readable;
+  known.generation = group_.generation();
+  known.known_until = never;
+}
+
+void GoodCopies::doubt(Inode& inode, const Readable& readable) {
+  InodeState* known = find_state(inode);
+  if (known && !(readable.data.contains(known->readable.data) &&
+                 readable.metadata.contains(known->readable.metadata)))
+    known->generation = 0;
+}
+
+bool GoodCopies::believe_all(Inode& inode, Nanos end) {
+  const ChildSet copies = group_.all() - group_.arbiters();
+  const Readable all{.data = copies, .metadata = copies};
+  InodeState& known = state(inode);
+  if (is_known(known) && known.readable != all) return false;
+  if (is_known(known) && known.known_until == never) return true;
+  known.readable = all;
+  known.generation = group_.generation();
+  known.known_until = end;
+  return true;
+}
+
+void GoodCopies::forget(Inode& inode) {
+  ++forgotten_;
+  if (InodeState* known = find_state(inode)) known->generation = 0;
+}
+
+Result<SeenByAll> GoodCopies::look(const Call& caller, const InodePtr& inode, const Dict& more) {
+  const InodePtr keep = inode;
+  const std::uint64_t asked_at = epoch();
+  Call call{.pid = caller.pid};
+  Lookup op{.loc = Loc::of(inode), .xdata = more};
+  request(op.xdata);
+  // A file that has no name any more may still be open.
+  op.xdata.set_int(keys::unlinked_lookup, 1);
+  const auto answers = group_.wind_all(group_.up(), call, op);
+  if (succeeded(answers).empty()) {
+    const ChildSet lacking = without_object(answers);
+    // One may have been away when it was made.
+    if (!lacking.empty() && !group_.quorum().is_met(lacking)) return group_.raise(Errno::notconn);
+    return std::unexpected(telling_error(answers));
+  }
+  SeenByAll seen(group_.size());
+  for (const std::size_t child : succeeded(answers)) seen[child] = read(**answers[child]);
+  learn(*keep, seen, asked_at);
+  return seen;
+}
+
+Result<ChildSet> GoodCopies::distrust_unverified(ChangeType type, const Call& caller,
+                                                 const InodePtr& inode) {
+  const InodePtr keep = inode;
+  if (const InodeState& known = state(*keep); is_known(known) && !known.readable.has_unverified)
+    return ChildSet();
+  const std::uint64_t asked_at = epoch();
+  const Result<SeenByAll> seen = look(caller, keep);
+  // The change itself finds out whether the object is gone or too few children are left.
+  if (!seen || !has_unverified(*seen)) return ChildSet();
+  Readable readable = assess(*seen, group_.arbiters());
+  const bool is_missing = is_blame_missing(group_, *seen);
+  if (is_missing) TRY_VOID(blame_unverified(group_, keep, *seen, BlameSync::at_once));
+  readable.has_unverified = false;
+  learn(*keep, readable, asked_at);
+  return is_missing ? answered(*seen) - readable.of(type) - group_.arbiters() : ChildSet();
+}
+
+bool GoodCopies::is_gone(const Call& caller, const InodePtr& inode) {
+  constexpr int looks_max = 10;
+  constexpr Nanos pause = std::chrono::milliseconds(20);
+  const InodePtr keep = inode;
+  Call call{.pid = caller.pid};
+  Lookup op{.loc = Loc::of(inode)};
+  op.xdata.set_int(keys::unlinked_lookup, 1);
+  for (int look = 0; look < looks_max; ++look) {
+    if (look > 0) this_fiber::sleep_for(pause);
+    const ChildSet lacking = without_object(group_.wind_all(group_.up(), call, op));
+    if (lacking.empty()) return false;
+    if (group_.quorum().is_met(lacking)) return true;
+  }
+  return false;
+}
+
+Result<SeenByAll> GoodCopies::look_at_quorum(const Call& caller, const InodePtr& inode) {
+  constexpr int looks_max = 2;
+  const InodePtr keep = inode;
+  for (int i = 0; i < looks_max; ++i) {
+    TRY(SeenByAll seen, look(caller, keep));
+    if (group_.quorum().is_met(answered(seen))) return seen;
+    if (is_gone(caller, keep)) return group_.raise(Errno::stale);
+    if (group_.up() != group_.all()) break;
+  }
+  return group_.raise(Errno::notconn);
+}
+
+Result<Readable> GoodCopies::readable(const Call& caller, const InodePtr& inode) {
+  if (!group_.quorum().is_met(group_.up())) return group_.raise(Errno::notconn);
+  const InodeState& known = state(*inode);
+  if (is_known(known)) return known.readable;
+  TRY(const SeenByAll seen, look_at_quorum(caller, inode));
+  if (group_.arbiters().contains(answered(seen)))
+    return group_.raise(Errno::notconn, "only the arbiter is there, which has no data");
+  return assess(seen, group_.arbiters());
+}
+
+Result<ChildSet> GoodCopies::good_for(ChangeType type, const Call& caller, const InodePtr& inode) {
+  Result<ChildSet> good = good_now(type, caller, inode);
+  const bool may_get_one = !good && good.error() == Errno::io && heal_first;
+  return may_get_one && heal_first(type, caller, inode) ? good_now(type, caller, inode) : good;
+}
+
+Result<ChildSet> GoodCopies::good_now(ChangeType type, const Call& caller, const InodePtr& inode) {
+  const bool is_old = is_known(state(*inode));
+  TRY(Readable readable, this->readable(caller, inode));
+  if (is_old && (readable.of(type) & group_.up()).empty()) {
+    // Somebody may have healed it.
+    forget(*inode);
+    TRY(readable, this->readable(caller, inode));
+  }
+  const ChildSet good = readable.of(type) & group_.up();
+  if (!good.empty()) return good;
+  if (type == ChangeType::entry && is_merged(*inode)) return group_.all() - group_.arbiters();
+  const InodeState& known = state(*inode);
+  if (known.choice && group_.lane().now() < known.choice_ends &&
+      group_.up().contains(*known.choice))
+    return ChildSet::of(*known.choice);
+  return group_.raise(readable.of(type).empty() ? Errno::io : Errno::notconn);
+}
+
+// --- Choosing -----------------------------------------------------------------------------------
+
+std::uint32_t read_hash(const Gfid& gfid) {
+  std::uint32_t hash = 16;
+  for (std::size_t at = 0; at < gfid.bytes.size(); at += 4) {
+    auto half = [&](std::size_t i) {
+      return static_cast<std::uint32_t>(gfid.bytes[i] | gfid.bytes[i + 1] << 8);
+    };
+    hash += half(at);
+    const std::uint32_t mixed = half(at + 2) << 11 ^ hash;
+    hash = hash << 16 ^ mixed;
+    hash += hash >> 11;
+  }
+  hash ^= hash << 3;
+  hash += hash >> 5;
+  hash ^= hash << 4;
+  hash += hash >> 17;
+  hash ^= hash << 25;
+  hash += hash >> 6;
+  return hash;
+}
+
+namespace {
+
+Gfid mixed_with_pid(const Lane& lane, Gfid gfid, bool is_dir) {
+  if (is_dir) return Gfid::null();
+  std::uint32_t word = 0;
+  std::memcpy(&word, gfid.bytes.data(), sizeof word);
+  word ^= static_cast<std::uint32_t>(process_number(lane));
+  std::memcpy(gfid.bytes.data(), &word, sizeof word);
+  return gfid;
+}
+
+}  // namespace
+
+std::size_t GoodCopies::choose(ChildSet good, const Gfid& gfid, bool is_dir) const {
+  const Options& options = group_.options();
+  if (!(good - group_.arbiters()).empty()) good -= group_.arbiters();
+  std::optional<std::size_t> wanted = group_.find(options.read_subvolume);
+  if (options.read_subvolume_index >= 0)
+    wanted = static_cast<std::size_t>(options.read_subvolume_index);
+  if (wanted && good.contains(*wanted)) return *wanted;
+  if (options.choose_local && !(good & group_.local()).empty())
+    return (good & group_.local()).front();
+  if (options.read_hash_mode == 1 || options.read_hash_mode == 2) {
+    const Gfid key =
+        options.read_hash_mode == 1 ? gfid : mixed_with_pid(group_.lane(), gfid, is_dir);
+    const std::size_t hashed = read_hash(key) % group_.size();
+    return good.contains(hashed) ? hashed : good.front();
+  }
+  auto burden = [&](std::size_t child) -> std::uint64_t {
+    const auto reading = std::uint64_t{group_[child].reading};
+    const auto latency = static_cast<std::uint64_t>(group_[child].latency.count());
+    switch (options.read_hash_mode) {
+      case 3:
+        return reading;
+      case 4:
+        return latency;
+      case 5:
+        return (reading + 1) * latency;
+      default:
+        return 0;
+    }
+  };
+  std::size_t best = good.front();
+  for (const std::size_t child : good)
+    if (burden(child) < burden(best)) best = child;
+  return best;
+}
+
+}  // namespace ashlar::replicate

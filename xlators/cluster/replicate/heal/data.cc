@@ -1,0 +1,381 @@
+// Healing the content of a file. source  spec/cluster.md §3.8
+#include <fcntl.h>
+
+#include "protocol/checksum_keys.h"
+#include "xlators/cluster/common/heal/copy_attributes.h"
+#include "xlators/cluster/replicate/heal/healer.h"
+
+namespace ashlar::replicate {
+namespace {
+
+constexpr std::uint64_t unit = 128 << 10;
+constexpr std::size_t blocks_at_once = 4;
+
+std::string encode_number(std::uint64_t number) {
+  return std::string(reinterpret_cast<const char*>(&number), sizeof number);
+}
+
+bool is_zero(const Payload& data) {
+  for (const IoBuf& buffer : data.buffers())
+    if (buffer.text().find_first_not_of('\0') != std::string_view::npos) return false;
+  return true;
+}
+
+}  // namespace
+
+struct Healer::DataPlan : Plan {
+  SeenByAll seen;
+  Witnesses before;
+  /// Unblamed copies of the full size when the heal began. They supply what the source cannot read.
+  ChildSet spares;
+  std::optional<Error> unreadable;  ///< None of them could read some part.
+  std::uint64_t size = 0;
+  bool is_full = false;      ///< All is copied, checksums would not help.
+  bool is_sparse = false;    ///< The source has holes: so shall the others.
+  bool fills_holes = false;  ///< The source has none, and some other does.
+  std::string key;           ///< For the checksums of pieces; empty: some brick does not know them.
+
+  std::uint64_t size_of(std::size_t child) const { return seen[child]->stat.size; }
+  bool all_empty() const {
+    return std::ranges::none_of(seen, [](const auto& one) { return one && one->stat.size > 0; });
+  }
+};
+
+Result<Healed> Healer::heal_data(const Call& caller, const InodePtr& inode,
+                                 const HealRequest& request) {
+  const InodePtr keep = inode;
+  const ChildSet present = this->present(request);
+  if (present.empty()) return Healed::undone;
+  locks_.close(*inode, ChangeType::data);
+  Call call = own_call(caller);
+  BrickLock turn = BrickLock::of_healers(group_, inode, Extent::whole(ChangeType::data), call);
+  if (!lock_all(turn, present, true)) return Healed::undone;
+  const Open open{.loc = Loc::of(inode), .flags = O_RDWR | O_LARGEFILE};
+  Answers<Open> opened = group_.wind_all(present, call, open);
+  Result<Healed> outcome = Healed::undone;
+  if (succeeded(opened) == present) {
+    std::array<FdPtr, children_max> fds;
+    for (const std::size_t child : present) fds[child] = (*opened[child])->fd;
+    opened.clear();
+    const FdPtr fd = group_.make_fd(inode, O_RDWR, call.pid, std::move(fds));
+    // Copies that can complete each other do so before one of them becomes the only source.
+    Result<Healed> repaired = repair_unreadable(call, fd, present);
+    outcome = heal_data_of(call, fd, present, request);
+    // The heal may have found bad blocks on its source, which the new copies can supply now.
+    if (outcome == Healed::healed) repaired = repair_unreadable(call, fd, present);
+    if (outcome && outcome != Healed::split_brain)
+      outcome = repaired ? worse(*outcome, *repaired) : repaired;
+  }
+  unlock_all(turn, present);
+  copies_.forget(*inode);
+  return outcome;
+}
+
+/// Nobody else heals it.
+Result<Healed> Healer::heal_data_of(Call& call, const FdPtr& fd, ChildSet present,
+                                    const HealRequest& request) {
+  const InodePtr& inode = fd->inode();
+  BrickLock lock = BrickLock::make(group_, inode, Extent::whole(ChangeType::data), call);
+  if (!lock_all(lock, present, false)) return Healed::undone;
+  Healed outcome = Healed::undone;
+  std::optional<DataPlan> plan = plan_data(call, inode, present, request, outcome);
+  Result<Void> cut = Void{};
+  if (plan) cut = blame_absent(call, inode, ChangeType::data, plan->before, plan->sinks);
+  if (plan && cut) cut = cut_sinks(call, fd, *plan);
+  unlock_all(lock, present);
+  if (!cut) return std::unexpected(cut.error());
+  if (!plan) return outcome;
+  const Result<Void> copied = copy_data(call, fd, *plan);
+  if (!copied) {
+    // What is counted stays, and is looked at anew.
+    group_.log().info("<gfid:{}>: its heal begins anew later: {}", inode->gfid().text(),
+                      describe(copied.error()));
+    return Healed::undone;
+  }
+  if (plan->unreadable) return std::unexpected(*plan->unreadable);
+  // The data is synced before the lock is taken, as that may take long.
+  if (group_.options().ensure_durability)
+    plan->healed &= succeeded(group_.wind_all(plan->healed, call, Fsync{.fd = fd}));
+  if (!lock_all(lock, present, false)) return Healed::undone;
+  plan->healed = finish_data(group_, call, inode, plan->source, plan->healed);
+  plan->healed = make_durable(call, inode, S_IFREG, plan->healed);
+  const ChildSet unhealed = plan->sinks - plan->healed;
+  const auto undone = undo(call, inode, {ChangeType::data}, plan->before, unhealed);
+  unlock_all(lock, present);
+  if (!undone) return std::unexpected(undone.error());
+  return unhealed.empty() ? Healed::healed : Healed::undone;
+}
+
+/// Under the lock of the whole file. Empty: nothing to copy, and why.
+std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& inode,
+                                                  ChildSet present, const HealRequest& request,
+                                                  Healed& outcome) {
+  const Inspection found = look(call, Loc::of(inode), {}, present);
+  const auto direction = this->direction(found, ChangeType::data);
+  if (!direction) return std::nullopt;
+  DataPlan plan;
+  plan.present = present;
+  plan.seen = found.seen;
+  plan.before = found.witnesses;
+  plan.sources = direction->sources;
+  if (plan.sources.empty()) {
+    const auto winner = plan.all_empty() ? std::optional<std::size_t>(0)
+                                         : pick_winner(group_.options().favorite_child, request,
+                                                       plan.seen, group_.all() - group_.arbiters(),
+                                                       self_accused(plan.before, ChangeType::data));
+    outcome = Healed::split_brain;
+    if (!winner) return std::nullopt;
+    if (!decide_for(call, inode, *winner, plan)) return std::nullopt;
+  } else {
+    const ChildSet counting = plan.sources - group_.arbiters();
+    bool sizes_differ = false;
+    for (const std::size_t child : counting)
+      sizes_differ = sizes_differ || plan.size_of(child) != plan.size_of(counting.front());
+    if (sizes_differ || direction->has_witness(plan.sources)) {
+      ChildSet best;
+      const auto rank = [&](std::size_t child) {
+        return std::tuple(plan.size_of(child), direction->witness[child],
+                          plan.seen[child]->stat.ctime.sec);
+      };
+      for (const std::size_t child : counting.empty() ? plan.sources : counting)
+        if (best.empty() || rank(child) >= rank(best.front())) best = ChildSet::of(child);
+      // Else a copy that was cut short could be taken for the source next time.
+      if (best != plan.sources && !decide_for(call, inode, best.front(), plan)) {
+        outcome = Healed::undone;
+        return std::nullopt;
+      }
+    }
+  }
+  plan.sinks = plan.healed = present - plan.sources;
+  choose_data_source(plan);
+  for (const std::size_t child : direction->sources - group_.arbiters())
+    if (plan.size_of(child) == plan.size &&
+        !accused(found.witnesses, ChangeType::data).contains(child))
+      plan.spares.add(child);
+  const bool is_needed =
+      is_due(plan.before, ChangeType::data, present) || !(plan.sinks - group_.arbiters()).empty();
+  if (!is_needed) {
+    outcome = Healed::clean;
+    return std::nullopt;
+  }
+  if (group_.arbiters().contains(plan.source) && !plan.all_empty()) {
+    outcome = Healed::undone;
+    return std::nullopt;
+  }
+  return plan;
+}
+
+/// Of several that could be the source, or of none: makes the bricks say so before anything is
+/// copied. cost  2 round trips. Suspends.
+bool Healer::decide_for(Call& call, const InodePtr& inode, std::size_t winner, DataPlan& plan) {
+  plan.sources = ChildSet::of(winner);
+  if (!absolve(call, inode, ChangeType::data, winner, plan.before)) return false;
+  // What is undone at the end is what is there now.
+  const Inspection found = look(call, Loc::of(inode), {}, plan.present);
+  plan.before = found.witnesses;
+  return found.is_complete();
+}
+
+void Healer::choose_data_source(DataPlan& plan) const {
+  ChildSet candidates = plan.sources - group_.arbiters();
+  if (candidates.empty()) candidates = plan.sources;
+  const ChildSet near = candidates & group_.local();
+  plan.source = near.empty() ? candidates.front() : near.front();
+  const Iatt& stat = plan.seen[plan.source]->stat;
+  plan.size = stat.size;
+  plan.is_sparse = stat.blocks * 512 < stat.size;
+  for (const std::size_t sink : plan.sinks) {
+    const Iatt& there = plan.seen[sink]->stat;
+    const bool has_holes = there.size < stat.size || there.blocks * 512 < there.size;
+    plan.fills_holes = plan.fills_holes || (has_holes && !plan.is_sparse);
+  }
+  while (plan.key.size() < checksum_keys::key_bytes)
+    plan.key += encode_number(group_.lane().random());
+  bool all_empty = plan.size == 0;
+  for (const std::size_t sink : plan.sinks) all_empty = all_empty && plan.size_of(sink) == 0;
+  plan.is_full = group_.options().data_heal_algorithm == "full" ||
+                 (group_.options().data_heal_algorithm.empty() && all_empty);
+}
+
+/// A file system reads a page before it changes a part of it. If the page in which the sink ends, or is
+/// to end, cannot be read, it is therefore cut off first. cost  1 to 3 round trips. Suspends.
+Result<Ftruncate::Reply> Healer::cut_sink(Call& call, const FdPtr& fd, DataPlan& plan,
+                                          std::size_t sink) {
+  constexpr std::uint64_t page_bytes_max = 64 << 10;
+  const std::uint64_t end = std::min(plan.size_of(sink), plan.size);
+  if (const std::uint64_t tail = end % page_bytes_max; tail > 0) {
+    const auto read = read_from_any(call, fd, ChildSet::of(sink), {.offset = end - 1, .size = 1});
+    if (!read && is_damage(read.error().code)) {
+      plan.spares.remove(sink);
+      TRY_VOID(group_.wind(sink, call, Ftruncate{.fd = fd, .offset = end - tail}));
+    }
+  }
+  return group_.wind(sink, call, Ftruncate{.fd = fd, .offset = plan.size});
+}
+
+/// cost  as cut_sink. Suspends.
+Result<Void> Healer::cut_sinks(Call& call, const FdPtr& fd, DataPlan& plan) {
+  const auto answers = group_.ask_all<Ftruncate>(
+      plan.sinks, [&](std::size_t sink) { return cut_sink(call, fd, plan, sink); });
+  plan.healed &= succeeded(answers);
+  if (plan.sinks.empty() || !plan.healed.empty()) return Void{};
+  return std::unexpected(telling_error(answers));
+}
+
+/// Some blocks at a time, each under a lock of its own, so that clients go on beside it.
+/// cost  3 round trips for each block that is the same, 3 more where it differs. Suspends.
+/// errors  the source's, or it is blamed now: nothing can be copied any more
+Result<Void> Healer::copy_data(Call& call, const FdPtr& fd, DataPlan& plan) {
+  const std::uint64_t block = plan.is_sparse ? unit : unit * group_.options().data_heal_window;
+  Semaphore slots(blocks_at_once);
+  Nursery copies;
+  Result<Void> outcome = Void{};
+  for (std::uint64_t offset = 0; offset < plan.size; offset += block) {
+    if (slots.acquire() == Wake::canceled) outcome = group_.raise(Errno::canceled);
+    if (!outcome || (plan.healed - group_.arbiters()).empty()) break;
+    copies.spawn([&, offset] {
+      const auto size = static_cast<std::uint32_t>(std::min(block, plan.size - offset));
+      const Result<Void> copied = copy_block(call, fd, plan, {.offset = offset, .size = size});
+      if (!copied) outcome = copied;
+      slots.release();
+    });
+  }
+  copies.join();
+  return outcome;
+}
+
+/// errors  as copy_data
+Result<Void> Healer::copy_block(Call& call, const FdPtr& fd, DataPlan& plan, Part block) {
+  BrickLock lock =
+      BrickLock::make(group_, fd->inode(), Extent::bytes(block.offset, block.size), call);
+  if (this_fiber::stopping() || !lock_all(lock, plan.present, false))
+    return group_.raise(Errno::canceled);
+  const std::vector<Part> parts =
+      plan.is_full ? std::vector{block} : parts_that_differ(call, fd, plan, block);
+  Result<Void> copied = Void{};
+  if (!parts.empty() && !still_right(call, fd, plan).contains(plan.source))
+    copied = group_.raise(Errno::again, "the source is blamed now");
+  for (std::size_t i = 0; i < parts.size() && copied; ++i)
+    copied = copy_part(call, fd, plan, parts[i]);
+  unlock_all(lock, plan.present);
+  return copied;
+}
+
+/// A client that does not reach the source may have written to the others since: it has blamed the
+/// source then, and what it wrote must not be overwritten. Returns the children whose blame has not
+/// changed since the heal began. cost  1 round trip. Suspends.
+ChildSet Healer::still_right(Call& call, const FdPtr& fd, const DataPlan& plan) {
+  const Inspection now = look(call, Loc::of(fd->inode()), {}, plan.present);
+  if (!now.is_complete()) return {};
+  ChildSet right = plan.present;
+  for (const std::size_t child : plan.present)
+    for (const std::size_t other : plan.present)
+      if (now.witnesses[child]->pending[other][ChangeType::data] !=
+          plan.before[child]->pending[other][ChangeType::data])
+        right.remove(other);
+  return right;
+}
+
+/// Reads from the source; what that cannot read comes from the spares, and the file is marked for repair.
+/// Suspends. errors  as read_from_any
+Result<Payload> Healer::read_right(Call& call, const FdPtr& fd, const DataPlan& plan, Part part) {
+  const ChildSet source = ChildSet::of(plan.source);
+  Result<Payload> data = read_from_any(call, fd, source, part);
+  if (data || !is_damage(data.error().code)) return data;
+  mark_fault(group_, fd->inode(), ChangeType::data,
+             look(call, Loc::of(fd->inode()), {}, plan.present).witnesses);
+  const ChildSet spares = (plan.spares - source) & still_right(call, fd, plan);
+  return spares.empty() ? data : read_from_any(call, fd, spares | source, part);
+}
+
+/// Bricks of GlusterFS have checksums of the whole block only. cost  1 round trip. Suspends.
+std::vector<Healer::Part> Healer::parts_that_differ(Call& call, const FdPtr& fd, DataPlan& plan,
+                                                    Part block) {
+  Rchecksum op{.fd = fd, .offset = block.offset, .len = block.size};
+  op.xdata.set_int(keys::check_zero_filled, 1);
+  // Another block may find out meanwhile that some brick does not know them.
+  const bool asks_for_pieces = !plan.key.empty();
+  if (asks_for_pieces) op.xdata.set_bytes(checksum_keys::pieces, plan.key);
+  const ChildSet asked = (plan.healed - group_.arbiters()) | ChildSet::of(plan.source);
+  const auto answers = group_.wind_all(asked, call, op);
+  if (succeeded(answers) != asked) return {block};
+  const Rchecksum::Reply& right = **answers[plan.source];
+  if (asks_for_pieces) {
+    std::vector<std::string_view> sums;
+    for (const std::size_t child : asked)
+      if (const auto told = (*answers[child])->xdata.get_bytes(checksum_keys::pieces))
+        sums.push_back(*told);
+    if (sums.size() == asked.size())
+      return pieces_that_differ(
+          right.xdata.get_bytes(checksum_keys::pieces).value_or(std::string_view()), sums, plan,
+          block);
+    plan.key.clear();
+    return parts_that_differ(call, fd, plan, block);
+  }
+  if (plan.fills_holes && right.xdata.get_int(keys::is_zero_filled).value_or(0) != 0)
+    return {block};
+  for (const std::size_t child : asked)
+    if ((*answers[child])->strong_checksum != right.strong_checksum ||
+        (*answers[child])->weak_checksum != right.weak_checksum)
+      return {block};
+  return {};
+}
+
+/// By the checksums of their pieces. Parts that lie close together are one: a message costs more than what is between them.
+std::vector<Healer::Part> Healer::pieces_that_differ(std::string_view right,
+                                                     std::span<const std::string_view> sums,
+                                                     const DataPlan& plan, Part block) {
+  constexpr std::uint64_t gap_max = 64 << 10;
+  const std::string_view of_zeros("\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0", checksum_keys::sum_bytes);
+  for (const std::string_view told : sums)
+    if (told.size() != right.size()) return {block};
+  std::vector<Part> parts;
+  const std::uint64_t block_end = block.offset + block.size;
+  for (std::size_t at = 0; at < right.size(); at += checksum_keys::sum_bytes) {
+    const std::string_view sum = right.substr(at, checksum_keys::sum_bytes);
+    // Zeros are written where the source has them on disk, so that both need the same space.
+    const bool differs =
+        (plan.fills_holes && sum == of_zeros) || std::ranges::any_of(sums, [&](auto told) {
+          return told.substr(at, checksum_keys::sum_bytes) != sum;
+        });
+    if (!differs) continue;
+    const std::uint64_t begin =
+        block.offset + at / checksum_keys::sum_bytes * checksum_keys::piece_bytes;
+    const std::uint64_t end = std::min(begin + checksum_keys::piece_bytes, block_end);
+    if (parts.empty() || begin > parts.back().offset + parts.back().size + gap_max)
+      parts.push_back({.offset = begin, .size = 0});
+    parts.back().size = static_cast<std::uint32_t>(end - parts.back().offset);
+  }
+  return parts;
+}
+
+/// Under the lock of its block. errors  as copy_data
+Result<Void> Healer::copy_part(Call& call, const FdPtr& fd, DataPlan& plan, Part part) {
+  const auto [offset, size] = part;
+  const Result<Payload> read = read_right(call, fd, plan, part);
+  if (!read && !is_damage(read.error().code)) return std::unexpected(read.error());
+  // The sinks stay blamed, but get the rest of the file: the source's disk may fail further.
+  if (!read) plan.unreadable = read.error();
+  if (!read || read->empty()) return Void{};
+  const Payload& data = *read;
+  const bool is_hole = plan.is_sparse && is_zero(data);
+  const std::uint64_t end = offset + data.size();
+  const auto answers = group_.ask_all<Write>(
+      plan.healed - group_.arbiters(), [&](std::size_t sink) -> Result<Write::Reply> {
+        const Write write{.fd = fd, .offset = offset, .data = data};
+        Write::Reply skipped{.written = static_cast<std::uint32_t>(data.size())};
+        // A hole stays one where the sink had nothing before.
+        if (is_hole && offset >= plan.size_of(sink) && end < plan.size) return skipped;
+        if (is_hole && plan.is_full && offset < plan.size_of(sink)) {
+          const auto there =
+              group_.wind(sink, call, Read{.fd = fd, .offset = offset, .size = size});
+          if (there && there->data.size() == data.size() && is_zero(there->data)) return skipped;
+        }
+        return group_.wind(sink, call, write);
+      });
+  for (const std::size_t sink : plan.healed - group_.arbiters())
+    if (!*answers[sink] || (*answers[sink])->written != data.size()) plan.healed.remove(sink);
+  return Void{};
+}
+
+}  // namespace ashlar::replicate

@@ -1,0 +1,241 @@
+// Healing the names of a directory, all of them or those that the bricks noted as changed.
+// source  spec/cluster.md §3.9
+#include <map>
+#include <set>
+#include <span>
+#include <unordered_set>
+
+#include "xlators/cluster/common/heal/copy_attributes.h"
+#include "xlators/cluster/common/listing.h"
+#include "xlators/cluster/replicate/heal/healer.h"
+
+namespace ashlar::replicate {
+namespace {
+
+/// So long clients wait for a directory that is healed.
+constexpr std::size_t names_at_once = 16;
+
+/// For the names of one directory, `split_brain` promises that every other name is healed.
+Healed worse_for_names(Healed a, Healed b) {
+  return a == Healed::undone || b == Healed::undone ? Healed::undone : worse(a, b);
+}
+
+}  // namespace
+
+struct Healer::EntryPlan {
+  ChildSet present;
+  Witnesses before;
+  std::vector<std::size_t> order;  ///< Whose names are looked at: those behind first.
+  std::size_t newest = 0;          ///< Who of those that are right changed last.
+  bool is_full = true;
+  std::unordered_set<std::string>
+      seen;  ///< Names that were healed already, where all are looked at.
+};
+
+Result<Healed> Healer::heal_entries(const Call& caller, const InodePtr& directory) {
+  const InodePtr keep = directory;
+  const ChildSet present = this->present({});
+  if (present.empty()) return Healed::undone;
+  locks_.close(*directory, ChangeType::entry);
+  Call call = own_call(caller);
+  const std::uint32_t generation = group_.generation();
+  const Extent whole = Extent::whole(ChangeType::entry);
+  BrickLock turn = BrickLock::of_healers(group_, directory, whole, call);
+  if (!lock_all(turn, present, true)) return Healed::undone;
+  Healed outcome = Healed::undone;
+  BrickLock lock = BrickLock::make(group_, directory, whole, call);
+  std::optional<EntryPlan> plan;
+  if (lock_all(lock, present, false)) {
+    plan = plan_entries(call, directory, present, outcome);
+    if (plan && !blame_absent(call, directory, ChangeType::entry, plan->before, {})) plan.reset();
+    unlock_all(lock, present);
+  }
+  Result<Void> crawled = Void{};
+  if (plan) {
+    outcome = Healed::healed;
+    for (std::size_t i = 0; i < plan->order.size() && crawled; ++i)
+      crawled = crawl(call, directory, *plan, plan->order[i], outcome);
+    if (crawled && outcome == Healed::healed && lock_all(lock, present, false)) {
+      const ChildSet newest = ChildSet::of(plan->newest);
+      const ChildSet done =
+          newest | copy_times(group_, call, directory, plan->newest, present - newest);
+      if (make_durable(call, directory, S_IFDIR, done) != present ||
+          !undo(call, directory, {ChangeType::entry, ChangeType::data}, plan->before, {}))
+        outcome = Healed::undone;
+      // The other object of a name in split brain may be on a child that is down.
+      if (outcome == Healed::healed && has_fault(plan->before, ChangeType::entry) &&
+          (present != group_.all() ||
+           !clear_fault(group_, directory, ChangeType::entry, plan->before)))
+        outcome = Healed::undone;
+      unlock_all(lock, present);
+    } else if (outcome == Healed::healed) {
+      outcome = Healed::undone;
+    }
+  }
+  unlock_all(turn, present);
+  copies_.forget(*directory);
+  if (!crawled) return std::unexpected(crawled.error());
+  if (outcome == Healed::split_brain && present == group_.all())
+    copies_.state(*directory).merged_in = generation;
+  return outcome;
+}
+
+/// Under the lock of the directory. Empty: nothing to do, and why.
+std::optional<Healer::EntryPlan> Healer::plan_entries(Call& call, const InodePtr& directory,
+                                                      ChildSet present, Healed& outcome) {
+  const Inspection found = look(call, Loc::of(directory), {}, present);
+  const auto direction = this->direction(found, ChangeType::entry);
+  if (!direction) return std::nullopt;
+  EntryPlan plan;
+  plan.present = present;
+  plan.before = found.witnesses;
+  // Where nobody is right, all names are kept. Else those who are blamed have no say, even where a
+  // mark tells that something was under way: the others are merged then.
+  const bool merges = direction->sources.empty() || direction->sinks.empty() ||
+                      direction->has_witness(direction->sources);
+  const ChildSet behind = merges ? present : present - direction->sources;
+  for (const std::size_t child : behind) plan.order.push_back(child);
+  if (!merges) plan.order.push_back(direction->sources.front());
+  const ChildSet right = merges ? present : direction->sources;
+  plan.newest = right.front();
+  for (const std::size_t child : right)
+    if (found.seen[child]->stat.mtime > found.seen[plan.newest]->stat.mtime) plan.newest = child;
+  // Where copies blame each other, the notes of changed names may be as incomplete as the copies.
+  const bool asks_for_all = is_due(plan.before, ChangeType::data, present) ||
+                            has_fault(plan.before, ChangeType::entry) ||
+                            accused(plan.before, ChangeType::entry).contains(direction->sources) ||
+                            !contesting(plan.before, direction->sources).empty();
+  if (!asks_for_all && !is_due(plan.before, ChangeType::entry, present)) {
+    outcome = Healed::clean;
+    return std::nullopt;
+  }
+  plan.is_full = !group_.options().granular_entry_heal || asks_for_all;
+  return plan;
+}
+
+/// Heals each name that the child has, or that its brick noted.
+/// errors  a child's; names in split brain are left, and told in `outcome`
+Result<Void> Healer::crawl(Call& call, const InodePtr& directory, EntryPlan& plan,
+                           std::size_t child, Healed& outcome) {
+  InodePtr listed = directory;
+  if (!plan.is_full) {
+    Result<InodePtr> changed = changed_names(call, directory, child);
+    if (!changed) return std::unexpected(changed.error());
+    if (!*changed) return Void{};
+    listed = *changed;
+  }
+  TRY(std::vector<std::string> names, names_on(group_, call, listed, child));
+  std::erase_if(names, [&](const std::string& entry) {
+    return is_private(*directory, entry) || (plan.is_full && !plan.seen.insert(entry).second);
+  });
+  for (std::size_t begin = 0; begin < names.size(); begin += names_at_once) {
+    if (this_fiber::stopping()) return group_.raise(Errno::canceled);
+    const std::size_t count = std::min(names_at_once, names.size() - begin);
+    // The index need not keep a healed name, unless for a child that is away.
+    std::function<void(const std::string&)> drop_note;
+    if (!plan.is_full && plan.present == group_.all())
+      drop_note = [&](const std::string& entry) {
+        (void)group_.wind(child, call, Unlink{.loc = Loc::of(listed, entry)});
+      };
+    TRY(const Healed healed, heal_some(call, directory, std::span(names).subspan(begin, count),
+                                       plan.present, drop_note));
+    outcome = worse_for_names(outcome, healed);
+  }
+  return Void{};
+}
+
+/// Names of one directory under one lock, at the same time; but names that share an object one after the other, as healing one
+/// changes what is found of the others. `when_healed`, if given, runs under the lock for each name that is durably as it should be.
+/// cost  5 round trips and more. Suspends. errors  a child's, but for io, which leaves only that name undone
+Result<Healed> Healer::heal_some(Call& call, const InodePtr& directory,
+                                 std::span<const std::string> names, ChildSet present,
+                                 const std::function<void(const std::string&)>& when_healed) {
+  BrickLock lock = BrickLock::make(group_, directory, Extent::whole(ChangeType::entry), call);
+  if (!lock_all(lock, present, false)) return Healed::undone;
+  const Inspection parent = look(call, Loc::of(directory), {}, present);
+  std::vector<Inspection> found = parallel(names, [&](const std::string& entry) {
+    return look_at_name(call, Loc::of(directory, entry), present);
+  });
+  std::map<Gfid, std::size_t> uses;
+  const auto objects = [&](std::size_t i) {
+    std::set<Gfid> gfids;
+    for (const auto& seen : found[i].seen)
+      if (seen) gfids.insert(seen->stat.gfid);
+    return gfids;
+  };
+  for (std::size_t i = 0; i < names.size(); ++i)
+    for (const Gfid& gfid : objects(i)) ++uses[gfid];
+  std::vector<std::string> healed;
+  const auto settle = [&](std::size_t i) {
+    const auto outcome = settle_name(call, Loc::of(directory, names[i]), found[i], parent, {});
+    if (outcome && *outcome <= Healed::healed) healed.push_back(names[i]);
+    return outcome;
+  };
+  std::vector<std::size_t> alone, together;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    const bool is_alone =
+        std::ranges::all_of(objects(i), [&](const Gfid& gfid) { return uses[gfid] == 1; });
+    (is_alone ? alone : together).push_back(i);
+  }
+  std::vector<Result<Healed>> outcomes = parallel(alone, settle);
+  for (const std::size_t i : together) {
+    found[i] = look_at_name(call, Loc::of(directory, names[i]), present);
+    outcomes.push_back(settle(i));
+  }
+  if (when_healed && !healed.empty()) {
+    if (make_durable(call, directory, S_IFDIR, present) == present)
+      parallel(healed, [&](const std::string& entry) {
+        when_healed(entry);
+        return Void{};
+      });
+    else
+      outcomes.emplace_back(Healed::undone);
+  }
+  unlock_all(lock, present);
+  Healed worst = Healed::clean;
+  for (const Result<Healed>& outcome : outcomes) {
+    if (!outcome && outcome.error() != Errno::io) return std::unexpected(outcome.error());
+    if (!outcome) group_.log().warning("not healed: {}", describe(outcome.error()));
+    worst = worse_for_names(worst, outcome.value_or(Healed::undone));
+  }
+  return worst;
+}
+
+/// Names that the bricks noted in a directory where nobody lacks any. Under its lock: a client notes a name before it blames
+/// who lacks the change. What cannot be dropped now is met again by the next sweep. cost  4 round trips. Suspends.
+void Healer::drop_notes(const Call& caller, const InodePtr& directory) {
+  const ChildSet present = this->present({});
+  if (present.empty()) return;
+  Call call = own_call(caller);
+  BrickLock lock = BrickLock::make(group_, directory, Extent::whole(ChangeType::entry), call);
+  if (!lock_all(lock, present, false)) return;
+  const Inspection found = look(call, Loc::of(directory), {}, present);
+  if (found.is_complete() && !is_due(found.witnesses, ChangeType::entry, group_.all()))
+    purge_notes(call, directory, present);
+  unlock_all(lock, present);
+}
+
+/// Under the lock of the directory. cost  1 round trip. Suspends.
+void Healer::purge_notes(Call& call, const InodePtr& directory, ChildSet present) {
+  Xattrop purge = zeros(directory);
+  purge.xdata.set_int(index_keys::purge, 1);
+  (void)group_.wind_all(present, call, purge);
+}
+
+/// The brick's list of changed names, as a directory of the child; null when there is none.
+Result<InodePtr> Healer::changed_names(Call& call, const InodePtr& directory, std::size_t child) {
+  TRY(const Getxattr::Reply found,
+      group_.wind(child, call,
+                  Getxattr{.loc = Loc::of(group_.inodes().root()),
+                           .name_ = std::string(index_keys::changes_list.text)}));
+  const auto gfid = found.dict.get_gfid(index_keys::changes_list);
+  if (!gfid || gfid->is_null()) return group_.raise(Errno::io, "the brick has no index of names");
+  const InodePtr index = group_.inodes().intern(*gfid, S_IFDIR);
+  const auto list =
+      group_.wind(child, call, Lookup{.loc = Loc::of(index, directory->gfid().text())});
+  if (list) return group_.inodes().intern(list->stat);
+  if (list.error() == Errno::noent || list.error() == Errno::stale) return InodePtr();
+  return std::unexpected(list.error());
+}
+
+}  // namespace ashlar::replicate

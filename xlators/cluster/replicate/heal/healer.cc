@@ -1,0 +1,325 @@
+// Healing: what its kinds have in common, and which kinds an object needs.
+#include "xlators/cluster/replicate/heal/healer.h"
+
+#include <fcntl.h>
+
+#include <set>
+
+#include "xlators/cluster/replicate/unverified.h"
+
+namespace ashlar::replicate {
+
+// --- Locks --------------------------------------------------------------------------------------
+
+Call Healer::own_call(const Call& caller) const {
+  Call call;
+  call.pid = caller.pid == pids::heal_info ? caller.pid : pids::self_heal;  // which only looks
+  call.priority = Priority::least;
+  return call;
+}
+
+/// Children that a heal works with from now on, to its end; empty: too few are there. What an
+/// operator asks for is done on all or not at all.
+ChildSet Healer::present(const HealRequest& request) const {
+  const ChildSet up = group_.up();
+  const bool is_enough =
+      request.op == HealOp::none ? group_.quorum().may_heal(up) : up == group_.all();
+  return is_enough ? up : ChildSet();
+}
+
+/// True when all of `present` have granted it. `breaks_ties`: who has less than half gives up, and
+/// of two halves the one without the first child.
+/// cost  as wait_lock. Suspends.
+bool Healer::lock_all(BrickLock& lock, ChildSet present, bool breaks_ties) {
+  Shield shield;
+  LockOutcome outcome = try_lock(group_, lock, present);
+  const std::size_t twice = outcome.granted.size() * 2;
+  const bool is_winner = twice > present.size() ||
+                         (twice == present.size() && outcome.granted.contains(present.front()));
+  if (!outcome.refused.empty() && (is_winner || !breaks_ties) && group_.up().contains(present)) {
+    unlock(group_, lock, outcome.granted);
+    outcome = wait_lock(group_, lock, present);
+  }
+  if (outcome.granted == present) return true;
+  unlock(group_, lock, outcome.granted);
+  return false;
+}
+
+void Healer::unlock_all(BrickLock& lock, ChildSet present) {
+  Shield shield;
+  unlock(group_, lock, present);
+}
+
+// --- Looking ------------------------------------------------------------------------------------
+
+/// Heal decides by blame alone, so replicas on unverified bricks are blamed first. Where that fails,
+/// the result is incomplete and heal waits. cost  1 round trip; 3 more to blame. Suspends.
+Healer::Inspection Healer::look(Call& call, const Loc& loc, const Dict& more, ChildSet present) {
+  Inspection found = look_once(call, loc, more, present);
+  if (loc.is_named() || call.pid == pids::heal_info || !is_blame_missing(group_, found.seen))
+    return found;
+  const Result<Void> blamed = blame_unverified(group_, loc.inode, found.seen, BlameSync::at_once);
+  if (blamed) return look_once(call, loc, more, present);
+  for (const std::size_t child : answered(found.seen)) {
+    if (!found.seen[child]->unverified_since) continue;
+    found.answers[child].emplace(std::unexpected(blamed.error()));
+    found.seen[child].reset();
+    found.witnesses[child].reset();
+  }
+  return found;
+}
+
+/// cost  1 round trip. Suspends.
+Healer::Inspection Healer::look_once(Call& call, const Loc& loc, const Dict& more,
+                                     ChildSet present) {
+  Lookup op{.loc = loc, .xdata = more};
+  copies_.request(op.xdata);
+  Inspection found{.present = present,
+                   .answers = group_.wind_all(present, call, op),
+                   .seen = SeenByAll(group_.size()),
+                   .witnesses = {}};
+  for (const std::size_t child : succeeded(found.answers))
+    found.seen[child] = copies_.read(**found.answers[child]);
+  found.witnesses = witnesses_of(found.seen);
+  return found;
+}
+
+/// Empty: nobody knows who is right, or not before others are there.
+std::optional<Direction> Healer::direction(const Inspection& found, ChangeType type) const {
+  if (found.present == group_.all()) return direction_of(group_, found.witnesses, type);
+  return find_direction_among(found.present, found.witnesses, type, group_.arbiters());
+}
+
+Needs Healer::needs(const SeenByAll& seen, ChildSet whom) const {
+  const Witnesses witnesses = witnesses_of(seen);
+  const auto is_counted = [&](ChangeType type) {
+    return is_due(witnesses, type, whom) || has_fault(witnesses, type);
+  };
+  Needs needs{.data = is_counted(ChangeType::data),
+              .metadata = is_counted(ChangeType::metadata),
+              .entry = is_counted(ChangeType::entry)};
+  const Seen* first = nullptr;
+  std::optional<std::uint64_t> size;
+  for (std::size_t child = 0; child < seen.size(); ++child) {
+    if (!seen[child]) continue;
+    const Iatt& stat = seen[child]->stat;
+    if (!first) first = &*seen[child];
+    needs.metadata = needs.metadata || stat.uid != first->stat.uid || stat.gid != first->stat.gid ||
+                     stat.mode != first->stat.mode;
+    if (!stat.is_regular() || group_.arbiters().contains(child)) continue;
+    needs.data = needs.data || (size && *size != stat.size);
+    size = stat.size;
+  }
+  if (first && !first->stat.is_dir()) needs.entry = false;
+  if (first && !first->stat.is_regular()) needs.data = false;
+  return needs;
+}
+
+Result<Needs> Healer::inspect(const Call& caller, const InodePtr& inode) {
+  TRY(const SeenByAll seen, copies_.look(own_call(caller), inode));
+  return needs(seen, group_.all());
+}
+
+Result<Healed> Healer::heal(const Call& caller, const InodePtr& inode, const HealRequest& request) {
+  const InodePtr keep = inode;
+  const ChildSet present = this->present(request);
+  TRY(const SeenByAll seen, copies_.look(own_call(caller), inode));
+  if (present.empty()) return Healed::undone;
+  const Needs needs = this->needs(seen, present);
+  std::set<std::uint32_t> types;
+  for (const auto& one : seen)
+    if (one) types.insert(one->stat.type());
+  const bool is_dir = types.contains(S_IFDIR);
+  if (types.size() > 1 && is_dir)
+    return group_.raise(Errno::io, "the bricks have objects of different types");
+  // Heal of its name replaces the linkto file that one of them has still.
+  if (types.size() > 1) return Healed::undone;
+  if (!answered(seen).contains(present)) return Healed::undone;  // it comes with its name
+  Healed outcome = Healed::clean;
+  std::optional<Healed> at_once;
+  if (request.op == HealOp::none && needs.data && group_.options().heals_at_once)
+    at_once = heal_at_once(caller, inode, present);
+  if (at_once) outcome = *at_once;
+  if (!at_once && needs.metadata) {
+    TRY(const Healed healed, heal_metadata(caller, inode, request));
+    outcome = worse(outcome, healed);
+  }
+  if (!at_once && needs.data) {
+    TRY(const Healed healed, heal_data(caller, inode, request));
+    outcome = worse(outcome, healed);
+  }
+  const Witnesses witnesses = witnesses_of(seen);
+  if (needs.entry || (is_dir && !(accused(witnesses, ChangeType::data) & present).empty())) {
+    TRY(const Healed healed, heal_entries(caller, inode));
+    outcome = worse(outcome, healed);
+  }
+  copies_.forget(*inode);
+  if (outcome != Healed::clean) return outcome;
+  // Those that are away get it when they are back.
+  for (const ChangeType type : all_types)
+    if (!present.contains(accused(witnesses, type))) return Healed::undone;
+  return outcome;
+}
+
+HealWork::Policy Healer::heal_policy() const {
+  const Options& options = group_.options();
+  return {.is_enabled = options.heal_daemon_enabled,
+          .timeout_s = options.heal_timeout.count,
+          .threads = options.heal_threads,
+          .node_uuid = options.node_uuid};
+}
+
+Xattrop Healer::zeros(const InodePtr& inode) const {
+  return {.loc = Loc::of(inode), .dict = group_.names().zeros(), .xdata = keeping_notes(*inode)};
+}
+
+Result<Healed> Healer::heal_object(const Call& call, const InodePtr& inode) {
+  TRY(Healed outcome, heal(call, inode));
+  if (outcome == Healed::undone && !inode->is_dir() && group_.up() == group_.all()) {
+    // A brick may lack the file though its directory counts as healed: nobody else would ever give it the name.
+    Call own = own_call(call);
+    const auto answers = group_.wind_all(group_.all(), own, Lookup{.loc = Loc::of(inode)});
+    if (!succeeded(answers).empty() && !without_object(answers).empty()) {
+      heal_way(call, inode, succeeded(answers).front());
+      TRY(outcome, heal(call, inode));
+    }
+  }
+  if (outcome == Healed::clean && inode->is_dir()) drop_notes(call, inode);
+  return outcome;
+}
+
+// --- Counters -----------------------------------------------------------------------------------
+
+/// Syncs an object of the file type `type` on `children`, with its attributes and, for a directory, its
+/// names. This precedes undo(): otherwise a power loss could take the repair, and leave no blame.
+/// Returns the children that succeeded. cost  1 round trip. Suspends.
+ChildSet Healer::make_durable(Call& call, const InodePtr& inode, std::uint32_t type,
+                              ChildSet children) {
+  if (!group_.options().ensure_durability) return children;
+  if (type == S_IFREG)
+    return succeeded(group_.wind_all(children, call, Fsync{.fd = Fd::anonymous(inode, O_RDWR)}));
+  // Other types cannot be opened. The sync of any directory commits all earlier metadata of its brick.
+  const InodePtr directory = type == S_IFDIR ? inode : group_.inodes().root();
+  const Fsyncdir op{.fd = Fd::anonymous(directory, O_RDONLY | O_DIRECTORY)};
+  return succeeded(group_.wind_all(children, call, op));
+}
+
+/// Of `torn`, those that a client would believe that reaches only a quorum of which nobody blames them.
+ChildSet Healer::believable(ChildSet torn, const Witnesses& witnesses, ChangeType type) const {
+  ChildSet believable;
+  for (const std::size_t child : torn) {
+    ChildSet silent;
+    for (const std::size_t other : group_.all())
+      if (!witnesses[other] || witnesses[other]->pending[child][type] == 0) silent.add(other);
+    if (group_.quorum().is_met(silent)) believable.add(child);
+  }
+  return believable;
+}
+
+/// Before anything is healed while children are away, see Healer. Those that are away are blamed by
+/// all that are there as soon as by one of them, and where a mark tells of a change that may have
+/// reached only them. `torn`, whose copies are whole again only at the end, blame themselves; while
+/// all are there only where somebody could believe them should the source go.
+/// before  counters as they were read; afterwards, as the bricks have them now
+/// cost    none when all are blamed that are to be; else 1 round trip. Suspends.
+/// errors  a child's: nothing may be healed then
+Result<Void> Healer::blame_absent(Call& call, const InodePtr& inode, ChangeType type,
+                                  Witnesses& before, ChildSet torn) {
+  const ChildSet present = present_in(before), absent = group_.all() - present;
+  if (absent.empty()) torn = believable(torn, before, type);
+  if (absent.empty() && torn.empty()) return Void{};
+  std::vector<ChangeType> words = {type};
+  if (type == ChangeType::entry) words.push_back(ChangeType::data);  // asks for a full crawl
+  Witnesses after = before;
+  const auto blame = [&](std::size_t child, std::size_t other, ChangeType word) {
+    std::uint32_t& count = after[child]->pending[other][word];
+    count = std::max(count, 1u);
+  };
+  for (const std::size_t child : torn) blame(child, child, type);
+  for (const ChangeType word : words)
+    for (const std::size_t other : has_dirty(before, word) ? absent : absent& accused(before, word))
+      for (const std::size_t child : present) blame(child, other, word);
+  Shield shield;
+  const auto answers = group_.ask_all<Xattrop>(present, [&](std::size_t child) {
+    Dict counters;
+    for (std::size_t other = 0; other < group_.size(); ++other) {
+      Counter more;
+      for (const ChangeType word : words)
+        more[word] = after[child]->pending[other][word] - before[child]->pending[other][word];
+      if (!more.is_zero()) group_.names().set_pending(counters, other, more);
+    }
+    if (counters.empty()) return Result<DictReply>(DictReply{});
+    return group_.wind(child, call, Xattrop{.loc = Loc::of(inode), .dict = counters});
+  });
+  if (succeeded(answers) != present) return std::unexpected(telling_error(answers));
+  before = std::move(after);
+  return Void{};
+}
+
+/// What was counted before in these `words`, by everybody who is there, of those among them who are well now. `last`: a lock
+/// of them all, which goes with it where the brick can do that; gives who has unlocked.
+/// cost  1 round trip, for names 2. Suspends. source  `spec/cluster.md` §3.10
+Result<ChildSet> Healer::undo(Call& call, const InodePtr& inode, Words words,
+                              const Witnesses& before, ChildSet unhealed, BrickLock* last) {
+  Shield shield;
+  const ChildSet present = present_in(before), healed = present - unhealed;
+  const auto negated = [&](const Counter& counter) {
+    Counter out;
+    for (const ChangeType word : words) out[word] = counter[word];
+    return out.negated();
+  };
+  ChildSet unlocked, self_accused;
+  for (const std::size_t child : present)
+    if (!before[child]->pending[child].is_zero()) self_accused.add(child);
+  const auto take_back = [&](std::size_t child) {
+    Dict counters = group_.names().zeros();
+    for (const std::size_t other : healed)
+      group_.names().set_pending(counters, other, negated(before[child]->pending[other]));
+    if (healed.contains(child)) group_.names().set_dirty(counters, negated(before[child]->dirty));
+    if (!last)
+      return group_.wind(
+          child, call,
+          Xattrop{.loc = Loc::of(inode), .dict = counters, .xdata = keeping_notes(*inode)});
+    Result<DictReply> counted = count(group_, child, *last, counters, {}, true);
+    if (is_unlocked(counted)) unlocked.add(child);
+    return counted;
+  };
+  // Who blames itself hears it first: should it go before that, no index may name the object but those of the others.
+  Answers<Xattrop> answers = group_.ask_all<Xattrop>(self_accused, take_back);
+  if (succeeded(answers) != self_accused) return std::unexpected(telling_error(answers));
+  Answers<Xattrop> others = group_.ask_all<Xattrop>(present - self_accused, take_back);
+  for (const std::size_t child : present - self_accused) answers[child] = std::move(others[child]);
+  if (succeeded(answers) != present) return std::unexpected(telling_error(answers));
+  const bool has_names = std::ranges::find(words, ChangeType::entry) != words.end();
+  if (has_names && group_.options().granular_entry_heal) {
+    // Changes that went on beside the heal, blamed or in doubt, need the names that were noted for them.
+    Witnesses after(group_.size());
+    for (const std::size_t child : present)
+      after[child] = Witness::read(group_.names(), (*answers[child])->dict);
+    if (!is_due(after, ChangeType::entry, group_.all())) purge_notes(call, inode, present);
+  }
+  return unlocked;
+}
+
+/// The source was chosen although others blame it: their blame of it is taken back before anything
+/// is copied, so that it stays the source whatever happens. cost  1 round trip. Suspends.
+Result<Void> Healer::absolve(Call& call, const InodePtr& inode, ChangeType type, std::size_t source,
+                             const Witnesses& before) {
+  Shield shield;
+  const ChildSet present = present_in(before);
+  const auto answers = group_.ask_all<Xattrop>(present, [&](std::size_t child) {
+    Dict counters = group_.names().zeros();
+    group_.names().set_pending(counters, source,
+                               Counter::of(type, before[child]->pending[source][type]).negated());
+    // The others are behind from now on, if they were not before. All say so: were it the source
+    // alone, clients that do not reach it would take a copy that is cut short for a good one.
+    for (const std::size_t other : group_.all())
+      if (other != source && other != child && before[child]->pending[other][type] == 0)
+        group_.names().set_pending(counters, other, Counter::of(type, 1));
+    return group_.wind(child, call, Xattrop{.loc = Loc::of(inode), .dict = counters});
+  });
+  if (succeeded(answers) != present) return std::unexpected(telling_error(answers));
+  return Void{};
+}
+
+}  // namespace ashlar::replicate

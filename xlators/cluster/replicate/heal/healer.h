@@ -1,0 +1,232 @@
+#pragma once
+
+#include <functional>
+#include <span>
+
+#include "xlators/cluster/common/heal/anonymous_inodes.h"
+#include "xlators/cluster/common/heal/heal_daemon.h"
+#include "xlators/cluster/replicate/faults.h"
+#include "xlators/cluster/replicate/heal/split_brain.h"
+#include "xlators/cluster/replicate/transaction/transaction.h"
+
+namespace ashlar::replicate {
+
+/// What an object needs, by what its children say.
+struct Needs {
+  bool data = false, metadata = false, entry = false;
+  bool any() const { return data || metadata || entry; }
+};
+
+/// Makes copies equal that are not, by the counters on the bricks. Used by clients and by the heal
+/// daemon. source  `spec/cluster.md` §3.8 to §3.11
+///
+/// While children are away, the others are healed if Quorum::may_heal() permits; GlusterFS waits for
+/// all. What could go wrong then, and what prevents it:
+/// - A child that is away has an answered change that nobody else has: no, every such change is on a
+///   quorum. Whoever lacks it is blamed by somebody who is there, and is no source
+///   (find_direction_among); where all are blamed, heal waits.
+/// - It lacks changes of which only the source knows: all that are there blame it before heal takes
+///   back any blame (blame_absent). The same where a mark tells that it may have more than the others.
+/// - It comes back while the source is gone, and meets a copy that is half written: such a copy
+///   blames itself until it is whole.
+/// - A file that heal takes away here is the last one present with what it counts against others: it
+///   is set aside, never removed, until all are there (AnonymousInodes).
+/// - A minority decides a split brain: that, names of different objects and requests of operators wait.
+/// - Its own blame of a child that was healed without it is a leftover: heal finds equal copies when
+///   it is back.
+class Healer final : public HealWork {
+ public:
+  explicit Healer(Engine& engine)
+      : group_(engine.group),
+        locks_(engine.locks),
+        copies_(engine.copies),
+        anonymous_(engine.group) {}
+
+  /// Enough children are there for healing what is not left to all of them.
+  bool can_begin() const { return !present({}).empty(); }
+  /// Everything that the object needs. cost  1 round trip when that is nothing. Suspends.
+  /// errors  what children say of the object
+  Result<Healed> heal(const Call& caller, const InodePtr& inode, const HealRequest& request = {});
+  Result<Healed> heal_data(const Call& caller, const InodePtr& inode,
+                           const HealRequest& request = {});
+  Result<Healed> heal_metadata(const Call& caller, const InodePtr& inode,
+                               const HealRequest& request = {});
+  Result<Healed> heal_entries(const Call& caller, const InodePtr& directory);
+  /// One name: made, removed or replaced where it is not what it should be. Suspends.
+  /// errors  a child's
+  Result<Healed> heal_name(const Call& caller, const InodePtr& parent, const std::string& entry,
+                           const HealRequest& request = {});
+  /// An object that is known by its gfid only, and that some children lack: heals the names that lead to it,
+  /// as told by a child that has it. So a volume that gets more copies goes on serving what was in use.
+  /// cost  2 round trips, and for each directory on the way 1 or those of a name heal. Suspends.
+  /// Returns how many of its names the others may have missed, and cannot be given yet.
+  std::uint32_t heal_way(const Call& caller, const InodePtr& object, std::size_t having);
+  /// By looking only. cost  1 round trip. Suspends.
+  Result<Needs> inspect(const Call& caller, const InodePtr& inode);
+  /// `whom`: blame of others does not count.
+  Needs needs(const SeenByAll& seen, ChildSet whom) const;
+  /// For heal info: "no-heal", "heal", "possibly-healing", "split-brain", with "-pending" or not.
+  /// cost  1 round trip. Suspends.
+  Result<std::string> describe_state(const Call& caller, const InodePtr& inode);
+
+  // For the heal daemon.
+  Policy heal_policy() const override;
+  Result<Healed> heal_object(const Call& call, const InodePtr& inode) override;
+  Result<Healed> heal_entry_of(const Call& call, const InodePtr& directory,
+                               const std::string& entry) override {
+    return heal_name(call, directory, entry);
+  }
+  Result<Void> verify_object(const Call& caller, const InodePtr& inode) override;
+  Xattrop zeros(const InodePtr& inode) const override;
+  Result<std::size_t> clean_up(Call& call) override { return anonymous_.clean(call); }
+
+ private:
+  /// What children say, seen under a lock.
+  struct Inspection {
+    ChildSet present;  ///< Those that take part in the heal, and were asked.
+    Answers<Lookup> answers;
+    SeenByAll seen;
+    Witnesses witnesses;
+    bool is_complete() const { return answered(seen) == present; }
+  };
+  /// Who gets what from whom.
+  struct Plan {
+    ChildSet present;
+    std::size_t source = 0;
+    ChildSet sources, sinks;
+    ChildSet healed;  ///< Sinks that went well so far.
+  };
+
+  /// Bytes of a file.
+  struct Part {
+    std::uint64_t offset = 0;
+    std::uint32_t size = 0;
+  };
+
+  // heal.cc
+  Call own_call(const Call& caller) const;
+  ChildSet present(const HealRequest& request) const;
+  bool lock_all(BrickLock& lock, ChildSet present, bool breaks_ties);
+  void unlock_all(BrickLock& lock, ChildSet present);
+  Inspection look_once(Call& call, const Loc& loc, const Dict& more, ChildSet present);
+  Inspection look(Call& call, const Loc& loc, const Dict& more, ChildSet present);
+  std::optional<Direction> direction(const Inspection& found, ChangeType type) const;
+  ChildSet believable(ChildSet torn, const Witnesses& witnesses, ChangeType type) const;
+  Result<Void> blame_absent(Call& call, const InodePtr& inode, ChangeType type, Witnesses& before,
+                            ChildSet torn);
+  ChildSet make_durable(Call& call, const InodePtr& inode, std::uint32_t type, ChildSet children);
+  using Words = std::initializer_list<ChangeType>;
+  Result<ChildSet> undo(Call& call, const InodePtr& inode, Words words, const Witnesses& before,
+                        ChildSet unhealed, BrickLock* last = nullptr);
+  Result<Void> absolve(Call& call, const InodePtr& inode, ChangeType type, std::size_t source,
+                       const Witnesses& before);
+
+  // heal_at_once.cc
+  struct PlanAtOnce;
+  std::optional<Healed> heal_at_once(const Call& caller, const InodePtr& inode, ChildSet present);
+  std::optional<PlanAtOnce> plan_at_once(const Inspection& found) const;
+  ChildSet copy_at_once(Call& call, const InodePtr& inode, const Inspection& found,
+                        const PlanAtOnce& plan);
+
+  // heal_data.cc
+  struct DataPlan;
+  std::optional<DataPlan> plan_data(Call& call, const InodePtr& inode, ChildSet present,
+                                    const HealRequest& request, Healed& outcome);
+  bool decide_for(Call& call, const InodePtr& inode, std::size_t winner, DataPlan& plan);
+  void choose_data_source(DataPlan& plan) const;
+  Result<Ftruncate::Reply> cut_sink(Call& call, const FdPtr& fd, DataPlan& plan, std::size_t sink);
+  Result<Void> cut_sinks(Call& call, const FdPtr& fd, DataPlan& plan);
+  Result<Void> copy_data(Call& call, const FdPtr& fd, DataPlan& plan);
+  ChildSet still_right(Call& call, const FdPtr& fd, const DataPlan& plan);
+  Result<Payload> read_right(Call& call, const FdPtr& fd, const DataPlan& plan, Part part);
+  Result<Void> copy_block(Call& call, const FdPtr& fd, DataPlan& plan, Part block);
+  std::vector<Part> parts_that_differ(Call& call, const FdPtr& fd, DataPlan& plan, Part block);
+  static std::vector<Part> pieces_that_differ(std::string_view right,
+                                              std::span<const std::string_view> sums,
+                                              const DataPlan& plan, Part block);
+  Result<Void> copy_part(Call& call, const FdPtr& fd, DataPlan& plan, Part part);
+  Result<Healed> heal_data_of(Call& call, const FdPtr& fd, ChildSet present,
+                              const HealRequest& request);
+
+  // heal_unreadable.cc
+  struct Repair;
+  Result<Healed> repair_unreadable(Call& call, const FdPtr& fd, ChildSet present);
+  ChildSet suspects(Call& call, const FdPtr& fd, ChildSet copies, Part block);
+  Result<Void> repair_block(Call& call, const FdPtr& fd, Repair& repair, ChildSet suspects,
+                            Part block);
+  Result<Void> find_unreadable(Call& call, const FdPtr& fd, std::size_t child, Part part,
+                               std::vector<Part>& found);
+  Result<Payload> read_from_any(Call& call, const FdPtr& fd, ChildSet copies, Part part);
+  static std::pair<Part, Part> halves_of(Part part);
+
+  // heal_metadata.cc
+  std::optional<Plan> plan_metadata(Call& call, const InodePtr& inode, Inspection& inspection,
+                                    const HealRequest& request, Healed& outcome);
+  ChildSet outdated(const SeenByAll& seen, const Plan& plan) const;
+
+  // heal_entry.cc
+  struct EntryPlan;
+  std::optional<EntryPlan> plan_entries(Call& call, const InodePtr& directory, ChildSet present,
+                                        Healed& outcome);
+  Result<Void> crawl(Call& call, const InodePtr& directory, EntryPlan& plan, std::size_t child,
+                     Healed& outcome);
+  Result<InodePtr> changed_names(Call& call, const InodePtr& directory, std::size_t child);
+  Result<Healed> heal_some(Call& call, const InodePtr& directory,
+                           std::span<const std::string> names, ChildSet present,
+                           const std::function<void(const std::string&)>& when_healed);
+  void drop_notes(const Call& caller, const InodePtr& directory);
+  void purge_notes(Call& call, const InodePtr& directory, ChildSet present);
+
+  // heal_way.cc
+  Result<bool> heal_path(const Call& caller, std::size_t having, std::string_view path);
+
+  // heal_doubt.cc
+  static ChildSet in_doubt(const Inspection& found, const Inspection& directory);
+  ChildSet carried_out_by_most(Call& call, const Inspection& found, const Inspection& directory,
+                               ChildSet sources);
+  ChildSet keep_directory(Call& call, const Inspection& found, const Inspection& directory,
+                          ChildSet authorities);
+  ChildSet removed_last_word(Call& call, const Inspection& found, const Inspection& directory,
+                             ChildSet sources);
+  ChildSet decisive(const Inspection& found, const Inspection& directory) const;
+  ChildSet first_present(Call& call, const Inspection& found, const Inspection& directory);
+  bool may_be_carried_out(Call& call, const Loc& place, const Inspection& found,
+                          const Inspection& directory, ChildSet right);
+  bool has_noted(Call& call, std::size_t child, const Loc& place);
+  std::optional<std::size_t> end_doubt(const Inspection& found, ChildSet sources) const;
+  ChildSet failed_directories(Call& call, const Inspection& found, const Inspection& directory);
+  std::optional<std::size_t> end_rename(const Inspection& found, ChildSet sources) const;
+
+  // heal_name.cc
+  Inspection look_at_name(Call& call, const Loc& place, ChildSet present);
+  Result<Healed> settle_name(Call& call, const Loc& place, const Inspection& found,
+                             const Inspection& directory, const HealRequest& request);
+  ChildSet with_unique_object(Call& call, const Loc& place, const Inspection& found,
+                              const Inspection& directory, ChildSet authorities);
+  Result<bool> remove_if_empty(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
+  void report_conflict(const Loc& place, const Inspection& directory, std::string_view what);
+  Result<Void> note_name(Call& call, const Loc& place, const Inspection& directory);
+  Result<Void> give_gfid(Call& call, const Loc& place, const Inspection& found,
+                         const HealRequest& request);
+  Result<Void> remove_stand_in(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
+  bool may_settle(const Inspection& found, ChildSet right) const;
+  bool has_lost_copy(Call& call, const Inspection& found, const Inspection& directory,
+                     ChildSet right);
+  bool awaits_other_name(Call& call, const Inspection& found, ChildSet authorities, ChildSet right);
+  std::optional<std::size_t> choose_object(const Inspection& found, ChildSet having,
+                                           const HealRequest& request) const;
+  Result<Void> recreate(Call& call, std::size_t child, const Loc& place, std::size_t source,
+                        const Inspection& found, ChildSet having);
+  Result<Void> remove_name(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
+  Result<Void> advance_ctime(Call& call, std::size_t child, const Lookup::Reply& right);
+  Dict first_counters(std::size_t child, const Inspection& found, ChildSet having) const;
+  Result<Void> make(Call& call, std::size_t child, const Loc& place, std::size_t source,
+                    const Iatt& stat, bool is_there, Dict xdata);
+
+  Group& group_;
+  EagerLocks& locks_;
+  GoodCopies& copies_;
+  AnonymousInodes anonymous_;
+};
+
+}  // namespace ashlar::replicate

@@ -1,0 +1,131 @@
+// Healing owner, mode and xattrs of an object. source  spec/cluster.md §3.9
+#include "xlators/cluster/common/heal/copy_attributes.h"
+#include "xlators/cluster/replicate/heal/healer.h"
+
+namespace ashlar::replicate {
+namespace {
+
+/// Where all copies are empty and have the mode of distribute's linkto files, nothing can be lost: any that leads somewhere will
+/// do, as distribute checks where it leads.
+std::optional<std::size_t> pick_linkto(const Answers<Lookup>& answers, ChildSet rivals) {
+  std::optional<std::size_t> leading;
+  for (const std::size_t child : rivals) {
+    const Lookup::Reply& copy = **answers[child];
+    if (copy.stat.mode != (S_IFREG | S_ISVTX) || copy.stat.size > 0) return std::nullopt;
+    for (const auto& [key, value] : copy.xdata)
+      if (!leading && key.text().ends_with(".linkto")) leading = child;
+  }
+  return leading;
+}
+
+}  // namespace
+Result<Healed> Healer::heal_metadata(const Call& caller, const InodePtr& inode,
+                                     const HealRequest& request) {
+  const InodePtr keep = inode;
+  const ChildSet present = this->present(request);
+  if (present.empty()) return Healed::undone;
+  locks_.close(*inode, ChangeType::metadata);
+  Call call = own_call(caller);
+  BrickLock lock = BrickLock::make(group_, inode, Extent::whole(ChangeType::metadata), call);
+  if (!lock_all(lock, present, true)) return Healed::undone;
+  Healed outcome = Healed::undone;
+  Inspection found = look(call, Loc::of(inode), request_attributes(), present);
+  std::optional<Plan> plan = plan_metadata(call, inode, found, request, outcome);
+  if (plan && blame_absent(call, inode, ChangeType::metadata, found.witnesses, {})) {
+    parallel(plan->sinks, [&](std::size_t sink) {
+      const Result<Void> copied = copy_attributes(
+          group_, call, inode, **found.answers[plan->source], sink, **found.answers[sink]);
+      if (!copied) {
+        group_.log().warning("<gfid:{}>: attributes of brick {} are not healed: {}",
+                             inode->gfid().text(), group_[sink].xlator->name(),
+                             describe(copied.error()));
+        plan->healed.remove(sink);
+      }
+      return Void{};
+    });
+    const ChildSet old = outdated(found.seen, *plan);
+    plan->healed -= old - copy_times(group_, call, inode, plan->source, old);
+    plan->healed = make_durable(call, inode, found.seen[plan->source]->stat.type(), plan->healed);
+    const ChildSet unhealed = plan->sinks - plan->healed;
+    const auto undone = undo(call, inode, {ChangeType::metadata}, found.witnesses, unhealed);
+    outcome = undone && unhealed.empty() ? Healed::healed : Healed::undone;
+  }
+  unlock_all(lock, present);
+  copies_.forget(*inode);
+  return outcome;
+}
+
+/// Those whose times are to be the source's. Clients may write meanwhile: times that are equal are
+/// left alone. An arbiter knows nothing of writes.
+ChildSet Healer::outdated(const SeenByAll& seen, const Plan& plan) const {
+  const Iatt& right = seen[plan.source]->stat;
+  ChildSet outdated;
+  if (right.is_regular() && group_.arbiters().contains(plan.source)) return outdated;
+  for (const std::size_t sink : plan.healed)
+    if (seen[sink]->stat.mtime != right.mtime || seen[sink]->stat.ctime < right.ctime)
+      outdated.add(sink);
+  return outdated;
+}
+
+/// Under the lock. Empty: nothing to copy, and why.
+std::optional<Healer::Plan> Healer::plan_metadata(Call& call, const InodePtr& inode,
+                                                  Inspection& found, const HealRequest& request,
+                                                  Healed& outcome) {
+  const auto direction = this->direction(found, ChangeType::metadata);
+  if (!direction) return std::nullopt;
+  const auto reply = [&](std::size_t child) -> const Lookup::Reply& {
+    return **found.answers[child];
+  };
+  Plan plan{.present = found.present,
+            .source = 0,
+            .sources = direction->sources,
+            .sinks = {},
+            .healed = {}};
+  if (plan.sources.empty()) {
+    const ChildSet unfinished = self_accused(found.witnesses, ChangeType::metadata);
+    const ChildSet rivals = unfinished == group_.all() ? unfinished : group_.all() - unfinished;
+    bool all_alike = true;
+    for (const std::size_t child : rivals)
+      all_alike = all_alike && have_same_attributes(reply(rivals.front()), reply(child));
+    std::optional<std::size_t> winner;
+    if (all_alike || group_.options().forced_metadata_heal) winner = rivals.front();
+    if (!winner) winner = pick_linkto(found.answers, rivals);
+    // Sizes and times of data say nothing of attributes.
+    const bool may_ask = request.op == HealOp::none || request.op == HealOp::source_brick;
+    if (!winner && may_ask)
+      winner = pick_winner(group_.options().favorite_child, request, found.seen, group_.all(),
+                           unfinished, ChangeType::metadata);
+    outcome = Healed::split_brain;
+    if (!winner) return std::nullopt;
+    if (!absolve(call, inode, ChangeType::metadata, *winner, found.witnesses)) return std::nullopt;
+    found = look(call, Loc::of(inode), request_attributes(), plan.present);
+    if (!found.is_complete()) return std::nullopt;
+    plan.sources = ChildSet::of(*winner);
+  } else if (direction->has_witness(plan.sources)) {
+    for (const std::size_t child : direction->sources)
+      if (direction->witness[child] != 0) {
+        plan.sources = ChildSet::of(child);
+        break;
+      }
+  }
+  plan.source = plan.sources.front();
+  for (const std::size_t child : plan.present)
+    if (child != plan.source &&
+        (!plan.sources.contains(child) || !have_same_attributes(reply(plan.source), reply(child))))
+      plan.sinks.add(child);
+  const bool has_counts = is_due(found.witnesses, ChangeType::metadata, plan.present);
+  if (plan.sinks.empty() && !has_counts) {
+    outcome = Healed::clean;
+    return std::nullopt;
+  }
+  plan.healed = plan.sinks;
+  if (has_counts) return plan;
+  // Nobody is blamed, and yet they differ: a mark first, in case that healing is cut short.
+  if (!absolve(call, inode, ChangeType::metadata, plan.source, found.witnesses))
+    return std::nullopt;
+  found = look(call, Loc::of(inode), request_attributes(), plan.present);
+  if (!found.is_complete()) return std::nullopt;
+  return plan;
+}
+
+}  // namespace ashlar::replicate

@@ -1,0 +1,148 @@
+// Repairing blocks that a good copy cannot read. They are rewritten in place from the other good copies.
+// No copy is blamed for that, so copies with different bad blocks complete each other.
+#include "xlators/cluster/common/heal/copy_attributes.h"
+#include "xlators/cluster/replicate/heal/healer.h"
+
+namespace ashlar::replicate {
+namespace {
+
+constexpr std::uint32_t sector_bytes = 4096;
+constexpr std::uint64_t scanned_bytes = 1 << 20;
+
+}  // namespace
+
+struct Healer::Repair {
+  ChildSet present;
+  ChildSet unwritable;        ///< Good copies that could not be repaired in place.
+  std::optional<Error> lost;  ///< No good copy could read some part.
+};
+
+/// If the file has the fault mark, checks every block of every good copy. The caller holds the healers' lock.
+/// cost  1 round trip without the mark; else 1 more for each MiB, and as repair_block. Suspends.
+/// errors  io: some part cannot be read on any good copy, and the mark stays · a child's
+Result<Healed> Healer::repair_unreadable(Call& call, const FdPtr& fd, ChildSet present) {
+  const InodePtr& inode = fd->inode();
+  const Inspection found = look(call, Loc::of(inode), {}, present);
+  if (!has_fault(found.witnesses, ChangeType::data)) return Healed::clean;
+  const ChildSet good = assess(found.seen, group_.arbiters()).data;
+  if (!found.is_complete() || good.empty()) return Healed::undone;
+  Repair repair{.present = present, .unwritable = {}, .lost = {}};
+  const std::uint64_t size = found.seen[good.front()]->stat.size;
+  for (std::uint64_t offset = 0; offset < size; offset += scanned_bytes) {
+    if (this_fiber::stopping()) return group_.raise(Errno::canceled);
+    const Part block{.offset = offset,
+                     .size = static_cast<std::uint32_t>(std::min(scanned_bytes, size - offset))};
+    if (const ChildSet bad = suspects(call, fd, good, block); !bad.empty())
+      TRY_VOID(repair_block(call, fd, repair, bad, block));
+  }
+  if (repair.lost) return std::unexpected(*repair.lost);
+  // The ordinary heal takes these over. Under the lock, no writer blames the remaining copies meanwhile.
+  if (!repair.unwritable.empty()) {
+    BrickLock lock = BrickLock::make(group_, inode, Extent::whole(ChangeType::data), call);
+    if (!lock_all(lock, present, false)) return Healed::undone;
+    const ChildSet told = blame_unless_last(group_, copies_, inode, repair.unwritable);
+    unlock_all(lock, present);
+    if (told.empty()) return Healed::undone;
+  }
+  // The bad copy may be on a child that is down.
+  if (present != group_.all()) return Healed::undone;
+  TRY_VOID(clear_fault(group_, inode, ChangeType::data, found.witnesses));
+  return repair.unwritable.empty() ? Healed::healed : Healed::undone;
+}
+
+/// The copies that may be unable to read the block. A brick of GlusterFS sums up what it could read and
+/// reports no error, so all are suspect where the checksums differ. cost  1 round trip. Suspends.
+ChildSet Healer::suspects(Call& call, const FdPtr& fd, ChildSet copies, Part block) {
+  const auto answers =
+      group_.wind_all(copies, call, Rchecksum{.fd = fd, .offset = block.offset, .len = block.size});
+  const ChildSet summed = succeeded(answers);
+  const ChildSet alike =
+      most_alike(summed, [&](std::size_t child) { return (*answers[child])->strong_checksum; });
+  return alike == summed ? copies - summed : copies;
+}
+
+/// Locks the whole file, because it restores the file's times. cost  about 25 round trips for one bad
+/// sector. Suspends. errors  a child's, other than damage
+Result<Void> Healer::repair_block(Call& call, const FdPtr& fd, Repair& repair, ChildSet suspects,
+                                  Part block) {
+  const InodePtr& inode = fd->inode();
+  BrickLock lock = BrickLock::make(group_, inode, Extent::whole(ChangeType::data), call);
+  if (!lock_all(lock, repair.present, false)) return group_.raise(Errno::notconn);
+  const Inspection found = look(call, Loc::of(inode), request_lost_by_writes(), repair.present);
+  const ChildSet good = assess(found.seen, group_.arbiters()).data;
+  const auto repair_copy = [&](std::size_t child) -> Result<Void> {
+    std::vector<Part> parts;
+    TRY_VOID(find_unreadable(call, fd, child, block, parts));
+    const ChildSet copy = ChildSet::of(child);
+    ChildSet written;
+    for (const Part part : parts) {
+      const Result<Payload> data = read_from_any(call, fd, good, part);
+      if (!data) repair.lost = data.error();
+      if (!data || data->empty()) continue;
+      const auto put =
+          group_.wind(child, call, Write{.fd = fd, .offset = part.offset, .data = *data});
+      if (!put || put->written != data->size()) repair.unwritable.add(child);
+      written = copy;
+    }
+    const ChildSet whole =
+        restore_after_writes(group_, call, inode, **found.answers[child], written);
+    repair.unwritable |= written - succeeded(group_.wind_all(whole, call, Fsync{.fd = fd}));
+    return Void{};
+  };
+  Result<Void> outcome = Void{};
+  if (!found.is_complete()) outcome = std::unexpected(telling_error(found.answers));
+  for (const std::size_t child : good& suspects)
+    if (outcome) outcome = repair_copy(child);
+  unlock_all(lock, repair.present);
+  return outcome;
+}
+
+/// Splits a part of more than one sector at a sector boundary.
+std::pair<Healer::Part, Healer::Part> Healer::halves_of(Part part) {
+  const std::uint32_t first = std::max(part.size / sector_bytes / 2, 1u) * sector_bytes;
+  return {{.offset = part.offset, .size = first},
+          {.offset = part.offset + first, .size = part.size - first}};
+}
+
+/// Appends the runs of sectors in `part` that the child cannot read, by bisection.
+/// Suspends. errors  the child's, other than damage
+Result<Void> Healer::find_unreadable(Call& call, const FdPtr& fd, std::size_t child, Part part,
+                                     std::vector<Part>& found) {
+  const Result<Payload> data = read_from_any(call, fd, ChildSet::of(child), part);
+  if (data) return Void{};
+  if (!is_damage(data.error().code)) return std::unexpected(data.error());
+  if (part.size > sector_bytes) {
+    const auto [first, second] = halves_of(part);
+    TRY_VOID(find_unreadable(call, fd, child, first, found));
+    return find_unreadable(call, fd, child, second, found);
+  }
+  if (!found.empty() && found.back().offset + found.back().size == part.offset)
+    found.back().size += part.size;
+  else
+    found.push_back(part);
+  return Void{};
+}
+
+/// Reads all of `part`, or up to the end of the file, piecing it together from `copies` if necessary.
+/// The caller holds a lock on it. Suspends. errors  io: some sector cannot be read on any copy · a child's
+Result<Payload> Healer::read_from_any(Call& call, const FdPtr& fd, ChildSet copies, Part part) {
+  for (const std::size_t child : copies) {
+    Result<Read::Reply> read =
+        group_.read(child, call, Read{.fd = fd, .offset = part.offset, .size = part.size});
+    if (!read && !is_damage(read.error().code)) return std::unexpected(read.error());
+    if (read) return std::move(read->data);
+  }
+  if (copies.size() < 2 || part.size <= sector_bytes)
+    return group_.raise(Errno::io,
+                        fmt::format("no good copy can read the {} bytes at offset {}: overwrite "
+                                    "them, or restore the file from a backup",
+                                    part.size, part.offset));
+  const auto [first, second] = halves_of(part);
+  TRY(Payload data, read_from_any(call, fd, copies, first));
+  if (data.size() < first.size) return data;
+  TRY(const Payload rest, read_from_any(call, fd, copies, second));
+  data.append(rest);
+  return data;
+}
+
+}  // namespace ashlar::replicate

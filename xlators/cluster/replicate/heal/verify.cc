@@ -1,0 +1,36 @@
+// The self-heal daemon's comparison of one object after a brick stopped uncleanly.
+#include "protocol/recovery_keys.h"
+#include "xlators/cluster/replicate/heal/healer.h"
+#include "xlators/cluster/replicate/unverified.h"
+
+namespace ashlar::replicate {
+
+/// Heal does the actual comparison later, by checksums. cost  up to 4 round trips. Suspends.
+Result<Void> Healer::verify_object(const Call& caller, const InodePtr& inode) {
+  Call call = own_call(caller);
+  Lookup op{.loc = Loc::of(inode)};
+  copies_.request(op.xdata);
+  const Answers<Lookup> answers = group_.wind_all(group_.all(), call, op);
+  if (!failed_with(answers, Errno::notconn).empty()) return group_.raise(Errno::notconn);
+  ChildSet lost;  // unverified bricks that lack the object, or cannot read it
+  for (const std::size_t child : failed(answers))
+    if (recovery_keys::unverified_in(answers[child]->error().xdata))
+      lost.add(child);
+    else if (!without_object(answers).contains(child))
+      return std::unexpected(answers[child]->error());
+  const ChildSet having = succeeded(answers);
+  if (having.empty()) return Void{};
+  SeenByAll seen(group_.size());
+  for (const std::size_t child : having) seen[child] = copies_.read(**answers[child]);
+  const Iatt& stat = seen[having.front()]->stat;
+  TRY_VOID(blame_unverified(group_, group_.inodes().intern(stat), seen,
+                            BlameSync::with_next_checkpoint));
+  // Such a brick may have lost only the gfid handle. The next lookup by name restores the handle,
+  // and the old content would then pass for good.
+  if (!lost.empty() && blame_for_new(group_, stat, having, lost) != having)
+    return group_.raise(Errno::again, "a brick did not record the blame");
+  copies_.forget(*inode);
+  return Void{};
+}
+
+}  // namespace ashlar::replicate

@@ -1,0 +1,35 @@
+// What changes of names need beside the transaction.
+#include "xlators/cluster/replicate/transaction/new_entry.h"
+
+#include "protocol/index_keys.h"
+#include "protocol/recovery_keys.h"
+
+namespace ashlar::replicate {
+
+Counter counter_for_new(const Group& group, std::uint32_t type) {
+  Counter counter = Counter::of(ChangeType::metadata, 1);
+  if (type == S_IFREG) counter[ChangeType::data] = 1;
+  if (type == S_IFDIR) {
+    counter[ChangeType::entry] = 1;
+    // To heal, this means that all names are to be looked at.
+    if (group.options().granular_entry_heal) counter[ChangeType::data] = 1;
+  }
+  return counter;
+}
+
+Dict keeping_notes(const Inode& object, Dict xdata) {
+  if (object.is_dir() && xdata.empty()) xdata.set_int(index_keys::purge, 0);
+  return xdata;
+}
+
+ChildSet blame_for_new(Group& group, const Iatt& made, ChildSet having, ChildSet lacking) {
+  const Counter counter = counter_for_new(group, made.type());
+  Xattrop op{.loc = Loc::of(group.inodes().intern(made)), .dict = group.names().zeros()};
+  for (const std::size_t child : lacking) group.names().set_pending(op.dict, child, counter);
+  // The blame on the parent directory is durable, and heal blames again when it creates the object.
+  op.xdata.set_int(recovery_keys::skip_sync, 1);
+  Call own;
+  return succeeded(group.wind_all(having, own, op));
+}
+
+}  // namespace ashlar::replicate
