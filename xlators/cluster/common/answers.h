@@ -68,7 +68,7 @@ inline ChildSet without_gfid(const Answers<Lookup>& answers) {
 }
 /// The error that says most: a lost connection says least.
 template <class A>
-Error telling_error(const A& answers) {
+Error most_relevant_error(const A& answers) {
   Error error(Errno::notconn);
   for (const std::size_t child : failed(answers)) {
     if (error == Errno::notconn) error = answers[child]->error();
@@ -92,10 +92,10 @@ ChildSet most_alike(ChildSet children, Value value) {
 /// The error of a lookup that no child found. A child that lacks the directory knows nothing of its
 /// names. One that says that the directory is not what the caller expects is heard before others (see
 /// distribute's lookups).
-Error telling_absence(const Answers<Lookup>& answers);
+Error lookup_error(const Answers<Lookup>& answers);
 
 /// Errors that say something of the child rather than of the object.
-bool is_childs_own(Errno code);
+bool is_child_failure(Errno code);
 /// Errors with which a file system reports that it cannot read or write what it has stored.
 bool is_damage(Errno code);
 /// These, and the errors of a file system that is full or read-only.

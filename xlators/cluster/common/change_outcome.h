@@ -48,7 +48,7 @@ ChildSet full_successes(const Answers<F>& answers) {
 /// Some children refused a new name, as its directory had another layout there already: who chose the place is told, though
 /// the others made it.
 template <class F>
-void tell_of_refusals(const Answers<F>& answers, typename F::Reply& reply) {
+void report_layout_refusals(const Answers<F>& answers, typename F::Reply& reply) {
   for (const std::size_t child : failed(answers))
     if (answers[child]->error().xdata.contains(keys::preop_check_failed))
       reply.xdata.set_int(keys::preop_check_failed, static_cast<std::int64_t>(1));

@@ -30,14 +30,14 @@ std::optional<std::size_t> ChildGroup::find(std::string_view name) const {
   return std::nullopt;
 }
 
-void ChildGroup::note(std::size_t child, bool is_up) {
-  Child& noted = children_[child];
-  noted.has_reported = true;
+void ChildGroup::set_child_up(std::size_t child, bool is_up) {
+  Child& state = children_[child];
+  state.has_reported = true;
   // Told to be up again, it has a new connection: nothing of the old one holds.
-  if (!noted.is_up && !is_up) return;
-  noted.is_up = is_up;
-  noted.joins = false;
-  ++noted.session;
+  if (!state.is_up && !is_up) return;
+  state.is_up = is_up;
+  state.supports_compound = false;
+  ++state.session;
   ++generation_;
   if (is_up)
     up_.add(child);
@@ -100,17 +100,17 @@ FdPtr ChildGroup::make_fd(const InodePtr& inode, std::int32_t flags, std::int32_
   return fd;
 }
 
-Error telling_absence(const Answers<Lookup>& answers) {
+Error lookup_error(const Answers<Lookup>& answers) {
   const ChildSet absent = failed_with(answers, Errno::noent);
-  if (absent.empty()) return telling_error(answers);
-  Error telling = answers[absent.front()]->error();
+  if (absent.empty()) return most_relevant_error(answers);
+  Error error = answers[absent.front()]->error();
   for (const std::size_t child : absent)
     if (answers[child]->error().xdata.get_int(keys::preop_check_failed).value_or(0) != 0)
-      telling = answers[child]->error();
-  return telling;
+      error = answers[child]->error();
+  return error;
 }
 
-bool is_childs_own(Errno code) {
+bool is_child_failure(Errno code) {
   switch (code) {
     case Errno::notconn:
     case Errno::noent:

@@ -20,12 +20,12 @@ struct OpenFd final : Slot {
   /// How many of the inode's failed syncs this fd has reported, or need not report.
   std::uint32_t sync_errors_seen = 0;
   /// An entry of a directory that is being listed, in case its child is lost.
-  struct Told {
+  struct ListedEntry {
     std::uint64_t offset;  ///< Behind it; positions differ between children.
     std::size_t name;      ///< Its hash.
     std::uint32_t child;
   };
-  std::vector<Told> told;  ///< From the first to where the reader is.
+  std::vector<ListedEntry> listed;  ///< From the first to where the reader is.
 };
 
 /// The children of a translator that keeps each object on several of them: who is up, and how they
@@ -36,7 +36,7 @@ class ChildGroup {
     Xlator* xlator = nullptr;
     bool is_up = false;
     bool has_reported = false;
-    bool joins =
+    bool supports_compound =
         false;  ///< Its brick has done what protocol/compound_keys.h offers, since it came.
     std::uint32_t session = 0;  ///< Grows when it comes and when it goes.
     std::uint32_t reading = 0;  ///< Reads under way.
@@ -75,7 +75,7 @@ class ChildGroup {
   }
 
   /// The child came or went.
-  void note(std::size_t child, bool is_up);
+  void set_child_up(std::size_t child, bool is_up);
   bool have_all_reported() const;
   Sessions sessions() const;
   /// Those of `set` whose connection is still that of `sessions`.

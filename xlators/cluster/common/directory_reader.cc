@@ -10,74 +10,74 @@ Result<Readdir::Reply> DirectoryReader::list(Call& call, F& op) {
   if (!op.fd) return group_.raise(Errno::badf);
   const FdPtr keep = op.fd;
   OpenFd* open = group_.open_fd(*op.fd);
-  if (op.offset == 0 || !open || open->told.empty()) return list_anew(call, op, {});
+  if (op.offset == 0 || !open || open->listed.empty()) return restart_listing(call, op, {});
   if (!may_list()) return group_.raise(Errno::notconn);
   // Xlators above take entries out, and the kernel those that did not fit: the reader may go on
   // from before the last one.
-  const auto is_here = [&](const OpenFd::Told& one) { return one.offset == op.offset; };
-  const auto last = std::find_if(open->told.rbegin(), open->told.rend(), is_here);
-  const bool can_go_on = last != open->told.rend();
-  if (can_go_on) open->told.erase(last.base(), open->told.end());
-  const std::size_t child = open->told.back().child;
+  const auto is_here = [&](const OpenFd::ListedEntry& one) { return one.offset == op.offset; };
+  const auto last = std::find_if(open->listed.rbegin(), open->listed.rend(), is_here);
+  const bool can_resume = last != open->listed.rend();
+  if (can_resume) open->listed.erase(last.base(), open->listed.end());
+  const std::size_t child = open->listed.back().child;
   Result<Readdir::Reply> reply = group_.wind(child, call, op);
   if (reply) {
-    take_over(*op.fd, call, child, reply->entries);
+    record_entries(*op.fd, call, child, reply->entries);
     return reply;
   }
-  if (!is_childs_own(reply.error().code) || !can_go_on) return reply;
-  doubt_listings(*op.fd->inode());
-  return list_anew(call, op, ChildSet::of(child));
+  if (!is_child_failure(reply.error().code) || !can_resume) return reply;
+  invalidate_listings(*op.fd->inode());
+  return restart_listing(call, op, ChildSet::of(child));
 }
 
 /// From the start, without what was told already when the listing goes on. cost  1 round trip for
 /// each part that holds nothing new, and 1. Suspends.
 template <class F>
-Result<Readdir::Reply> DirectoryReader::list_anew(Call& call, const F& op, ChildSet tried) {
+Result<Readdir::Reply> DirectoryReader::restart_listing(Call& call, const F& op, ChildSet tried) {
   const InodePtr directory = op.fd->inode();
-  const bool goes_on = !tried.empty();
-  if (OpenFd* open = group_.open_fd(*op.fd); open && !goes_on) open->told.clear();
+  const bool resumes = !tried.empty();
+  if (OpenFd* open = group_.open_fd(*op.fd); open && !resumes) open->listed.clear();
   Error last(Errno::notconn);
   for (;;) {
-    TRY(ChildSet whole, whole_listings(call, directory));
-    whole -= tried;
-    if (whole.empty()) return std::unexpected(std::move(last));
-    const std::size_t child = choose_listing(whole, *directory);
+    TRY(ChildSet good, good_listings(call, directory));
+    good -= tried;
+    if (good.empty()) return std::unexpected(std::move(last));
+    const std::size_t child = choose_listing(good, *directory);
     F part = op;
-    part.offset = goes_on ? 0 : op.offset;
+    part.offset = resumes ? 0 : op.offset;
     Result<Readdir::Reply> reply = group_.wind(child, call, part);
-    while (reply && goes_on && !reply->entries.empty()) {
+    while (reply && resumes && !reply->entries.empty()) {
       part.offset = reply->entries.back().d_off;
-      drop_told(*op.fd, reply->entries);
+      drop_listed(*op.fd, reply->entries);
       if (!reply->entries.empty() || reply->at_end) break;
       reply = group_.wind(child, call, part);
     }
     if (reply) {
-      take_over(*op.fd, call, child, reply->entries);
+      record_entries(*op.fd, call, child, reply->entries);
       return reply;
     }
-    if (!goes_on && op.offset != 0) return reply;
+    if (!resumes && op.offset != 0) return reply;
     last = std::move(reply.error());
     tried.add(child);
-    doubt_listings(*directory);
+    invalidate_listings(*directory);
   }
 }
 
-void DirectoryReader::drop_told(Fd& fd, std::vector<DirEntry>& entries) const {
+void DirectoryReader::drop_listed(Fd& fd, std::vector<DirEntry>& entries) const {
   std::unordered_set<std::size_t> names;
-  for (const OpenFd::Told& one : group_.open_fd(fd)->told) names.insert(one.name);
+  for (const OpenFd::ListedEntry& one : group_.open_fd(fd)->listed) names.insert(one.name);
   std::erase_if(entries, [&](const DirEntry& entry) {
     return names.contains(std::hash<std::string>()(entry.name));
   });
 }
 
 /// Notes what is told, and makes it fit to be seen.
-void DirectoryReader::take_over(Fd& fd, const Call& call, std::size_t child,
-                                std::vector<DirEntry>& entries) {
+void DirectoryReader::record_entries(Fd& fd, const Call& call, std::size_t child,
+                                     std::vector<DirEntry>& entries) {
   if (OpenFd* open = group_.open_fd(fd))
     for (const DirEntry& entry : entries)
-      open->told.push_back({.offset = entry.d_off,
-                            .name = std::hash<std::string>()(entry.name),
-                            .child = static_cast<std::uint32_t>(child)});
+      open->listed.push_back({.offset = entry.d_off,
+                              .name = std::hash<std::string>()(entry.name),
+                              .child = static_cast<std::uint32_t>(child)});
   check_listing(*fd.inode(), call, child, entries);
 }
 

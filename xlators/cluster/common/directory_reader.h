@@ -20,20 +20,20 @@ class DirectoryReader {
   /// Enough children are up to tell anything.
   virtual bool may_list() const = 0;
   /// Children that have all names; never empty. May suspend. errors  notconn, io
-  virtual Result<ChildSet> whole_listings(const Call& call, const InodePtr& directory) = 0;
+  virtual Result<ChildSet> good_listings(const Call& call, const InodePtr& directory) = 0;
   /// One of them.
-  virtual std::size_t choose_listing(ChildSet whole, const Inode& directory) const = 0;
-  /// A child failed: what whole_listings() knows may be old.
-  virtual void doubt_listings(Inode& directory) = 0;
+  virtual std::size_t choose_listing(ChildSet good, const Inode& directory) const = 0;
+  /// A child failed: what good_listings() knows may be old.
+  virtual void invalidate_listings(Inode& directory) = 0;
   /// Takes away what is not to be seen, and attributes that may be wrong on this child.
   virtual void check_listing(const Inode& directory, const Call& call, std::size_t child,
                              std::vector<DirEntry>& entries) = 0;
 
  private:
   template <class F>
-  Result<Readdir::Reply> list_anew(Call& call, const F& op, ChildSet tried);
-  void drop_told(Fd& fd, std::vector<DirEntry>& entries) const;
-  void take_over(Fd& fd, const Call& call, std::size_t child, std::vector<DirEntry>& entries);
+  Result<Readdir::Reply> restart_listing(Call& call, const F& op, ChildSet tried);
+  void drop_listed(Fd& fd, std::vector<DirEntry>& entries) const;
+  void record_entries(Fd& fd, const Call& call, std::size_t child, std::vector<DirEntry>& entries);
 
   ChildGroup& group_;
 };

@@ -6,7 +6,7 @@ namespace ashlar::cluster {
 
 /// A directory is locked before it goes, lest somebody makes something in it meanwhile, on some children. Who knows only the
 /// name has it looked up. cost  0 or 1 round trip. Suspends. errors  those of the lookup · notdir
-inline Result<Void> find_victim(Xlator& group, Call& call, Rmdir& op) {
+inline Result<Void> resolve_directory(Xlator& group, Call& call, Rmdir& op) {
   if (op.loc.inode || !op.loc.parent) return Void{};
   Lookup look{.loc = Loc::of(op.loc.parent, op.loc.name)};
   TRY(const Lookup::Reply found, group.fop(call, look));

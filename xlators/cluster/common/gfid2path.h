@@ -6,7 +6,7 @@
 namespace ashlar::cluster {
 
 /// A file notes its names, but a copy that missed one does not. Who asks for all gets those of any copy.
-inline void add_noted_names(const Lookup& op, const Answers<Lookup>& answers, ChildSet same,
+inline void merge_gfid2path(const Lookup& op, const Answers<Lookup>& answers, ChildSet same,
                             Dict& xdata) {
   if (!op.xdata.contains(lookup_keys::all_name_notes)) return;
   for (const std::size_t child : same)

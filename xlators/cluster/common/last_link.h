@@ -7,7 +7,7 @@ namespace ashlar::cluster {
 
 /// Who would lose a file with a name that was looked up, because its others are missing there: the copy may be one of few that
 /// have all changes, or the one that tells who has not. Asked only while somebody may be behind with names.
-inline ChildSet with_no_other_name(const Answers<Lookup>& found) {
+inline ChildSet with_last_link(const Answers<Lookup>& found) {
   ChildSet several, one;
   for (const std::size_t child : succeeded(found)) {
     const Iatt& stat = (*found[child])->stat;
@@ -17,22 +17,22 @@ inline ChildSet with_no_other_name(const Answers<Lookup>& found) {
   return several.size() >= one.size() ? one : ChildSet();
 }
 
-/// Takes a name away. `poor` refuse where it is their only one, and heal moves the file to the name that the others have.
+/// Takes a name away. `last_holders` refuse where it is their only one, and heal moves the file to the name that the others have.
 /// Suspends; cost 1 round trip
-inline Answers<Unlink> unlink_one_of_several(ChildGroup& group, ChildSet targets, ChildSet poor,
-                                             Call& call, const Unlink& op) {
+inline Answers<Unlink> unlink_one_of_several(ChildGroup& group, ChildSet targets,
+                                             ChildSet last_holders, Call& call, const Unlink& op) {
   return group.ask_all<Unlink>(targets, [&](std::size_t child) {
     Unlink own = op;
-    if (poor.contains(child)) own.xdata.set_int(unlink_keys::keeps_last, 1);
+    if (last_holders.contains(child)) own.xdata.set_int(unlink_keys::keeps_last, 1);
     return group.wind(child, call, own);
   });
 }
 
 /// For the name under which a file goes.
-inline Lookup lookup_of_victim(const Unlink& op) {
+inline Lookup lookup_of_removed(const Unlink& op) {
   return {.loc = Loc::of(op.loc.parent, op.loc.name)};
 }
-inline Lookup lookup_of_victim(const Rename& op) {
+inline Lookup lookup_of_removed(const Rename& op) {
   return {.loc = Loc::of(op.to.parent, op.to.name)};
 }
 
@@ -43,12 +43,12 @@ template <class F, class Send>
 Answers<F> send_keeping_file(ChildGroup& group, ChildSet targets, const Answers<Lookup>& found,
                              Send send) {
   const auto stat = [&](std::size_t child) -> const Iatt& { return (*found[child])->stat; };
-  const ChildSet poor = with_no_other_name(found);
+  const ChildSet last_holders = with_last_link(found);
   AnonymousInodes anonymous(group);
-  if (poor.empty() || !anonymous.are_used()) return send();
-  const Iatt& file = stat((succeeded(found) - poor).front());
+  if (last_holders.empty() || !anonymous.are_used()) return send();
+  const Iatt& file = stat((succeeded(found) - last_holders).front());
   ChildSet keepers;
-  for (const std::size_t child : poor& targets)
+  for (const std::size_t child : last_holders& targets)
     if (stat(child).gfid == file.gfid && file.is_regular() && (stat(child).mode & 07777) != S_ISVTX)
       keepers.add(child);
   if (keepers.empty()) return send();

@@ -37,8 +37,8 @@ Result<std::vector<std::string>> names_on(ChildGroup& group, Call& call, const I
   return names;
 }
 
-Result<Loc> place_of_directory(ChildGroup& group, Call& call, std::size_t child,
-                               const InodePtr& directory) {
+Result<Loc> location_of_directory(ChildGroup& group, Call& call, std::size_t child,
+                                  const InodePtr& directory) {
   constexpr KeyName ancestry{"glusterfs.ancestry.dentry"};
   Readdirp ask{.fd = Fd::anonymous(directory, O_RDONLY | O_DIRECTORY), .size = 65536};
   ask.xdata.set_int(ancestry, 1);

@@ -15,8 +15,8 @@ Result<std::vector<DirEntry>> entries_on(ChildGroup& group, Call& call, const In
 Result<std::vector<std::string>> names_on(ChildGroup& group, Call& call, const InodePtr& directory,
                                           std::size_t child);
 /// Where a child has the directory. cost  1 round trip. Suspends. errors  the child's
-Result<Loc> place_of_directory(ChildGroup& group, Call& call, std::size_t child,
-                               const InodePtr& directory);
+Result<Loc> location_of_directory(ChildGroup& group, Call& call, std::size_t child,
+                                  const InodePtr& directory);
 /// The brick's own, not the volume's.
 bool is_private(const Inode& directory, std::string_view entry);
 

@@ -23,7 +23,7 @@ bool is_pathinfo(std::string_view name) {
 /// The locks of a descriptor on all children: each brick finds its own part when they move to another descriptor
 /// (`spec/wire.md` §3.4 has the form). Without any lock the reply is empty.
 template <class F>
-DictReply joined_lock_info(const Answers<F>& answers) {
+DictReply merged_lock_info(const Answers<F>& answers) {
   Dict all;
   for (const auto& answer : answers) {
     const auto part = answer && *answer ? (*answer)->dict.get_bytes(lock_info) : std::nullopt;
@@ -46,23 +46,23 @@ DictReply joined_lock_info(const Answers<F>& answers) {
 
 }  // namespace
 
-bool asks_for_places(std::string_view name) {
+bool is_location_xattr(std::string_view name) {
   return is_pathinfo(name) || name == list_node_uuids || name == group_keys::node_uuid.text ||
          name == lock_info || name.starts_with(clear_locks_prefix) ||
          name.starts_with(census_keys::prefix);
 }
 
 template <class F>
-Result<DictReply> gather_places(ChildGroup& group, Call& call, const F& op,
-                                std::string_view label) {
+Result<DictReply> gather_locations(ChildGroup& group, Call& call, const F& op,
+                                   std::string_view label) {
   const std::string& wanted = op.name_;
   F question = op;
   if (wanted == list_node_uuids) question.name_ = group_keys::node_uuid.text;
   Answers<F> answers = group.wind_all(group.up(), call, question);
   const ChildSet known = succeeded(answers);
-  if (known.empty()) return std::unexpected(telling_error(answers));
+  if (known.empty()) return std::unexpected(most_relevant_error(answers));
   if (wanted == group_keys::node_uuid.text) return std::move(**answers[known.front()]);
-  if (wanted == lock_info) return joined_lock_info<F>(answers);
+  if (wanted == lock_info) return merged_lock_info<F>(answers);
   std::string all;
   for (std::size_t child = 0; child < group.size(); ++child) {
     std::string text(wanted == list_node_uuids ? null_uuid : "");
@@ -90,7 +90,7 @@ bool is_on_this_host(ChildGroup& group, Call& call, std::size_t child) {
   return info && info->find(fmt::format(":{}:", host)) != std::string_view::npos;
 }
 
-template Result<DictReply> gather_places(ChildGroup&, Call&, const Getxattr&, std::string_view);
-template Result<DictReply> gather_places(ChildGroup&, Call&, const Fgetxattr&, std::string_view);
+template Result<DictReply> gather_locations(ChildGroup&, Call&, const Getxattr&, std::string_view);
+template Result<DictReply> gather_locations(ChildGroup&, Call&, const Fgetxattr&, std::string_view);
 
 }  // namespace ashlar::cluster

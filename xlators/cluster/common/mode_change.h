@@ -9,8 +9,8 @@ namespace ashlar::cluster {
 /// say; the others, which missed a part of an earlier change, are made like them. The lock on the attributes is held.
 /// Suspends; cost 1 round trip, 2 where copies differ
 template <class F>
-Answers<F> wind_to_all_alike(ChildGroup& group, ChildSet targets, ChildSet good, Call& call,
-                             F& op) {
+Answers<F> wind_attribute_change(ChildGroup& group, ChildSet targets, ChildSet good, Call& call,
+                                 F& op) {
   Answers<F> answers = group.wind_all(targets, call, op);
   if constexpr (AnyOf<F, Setattr, Fsetattr>) {
     if (!setattr_keys::has_conditions(op.xdata)) return answers;

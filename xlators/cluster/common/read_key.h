@@ -8,7 +8,7 @@
 namespace ashlar::cluster {
 
 /// By this, a child is chosen that answers for all: the same one for the same object or name, another one for the next.
-inline Gfid key_of(const Loc& loc) {
+inline Gfid read_key(const Loc& loc) {
   if (loc.inode) return loc.gfid();
   Gfid key = loc.pargfid();
   const std::size_t hash = std::hash<std::string_view>()(loc.name);

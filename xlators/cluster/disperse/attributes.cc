@@ -32,24 +32,24 @@ void show_file(const Group& group, Reply& reply, std::uint64_t size) {
 /// cost  none, or 1 round trip for a tenure that found marks, 2 where counters differ. Suspends.
 /// errors  again: they differed, and the caller may have read others · notconn
 template <class F>
-Result<Void> check_counters(Group& group, Tenure& tenure, Call& call, const F& op) {
+Result<Void> check_counters(Group& group, HeldLock& held, Call& call, const F& op) {
   if (!op.xdata.contains(counter_keys::was_read)) return Void{};
-  if (!tenure.has_found_marks() || tenure.has_compared_counters) return Void{};
+  if (!held.has_found_dirty() || held.has_compared_counters) return Void{};
   F ask = op;
   ask.xdata = {};
   for (const auto& [key, value] : op.dict)
     ask.dict.set_bytes(key, std::string(op.dict.get_bytes(key.text()).value_or("").size(), '\0'));
-  const ChildSet members = tenure.members();
-  const Answers<F> told = group.wind_all(members, call, ask);
+  const ChildSet members = held.members();
+  const Answers<F> values = group.wind_all(members, call, ask);
   const ChildSet right = most_alike(
-      succeeded(told), [&](std::size_t child) -> const Dict& { return (*told[child])->dict; });
-  if (right.empty()) return std::unexpected(group.telling(told));
-  const ChildSet wrong = succeeded(told) - right;
+      succeeded(values), [&](std::size_t child) -> const Dict& { return (*values[child])->dict; });
+  if (right.empty()) return std::unexpected(group.relevant_error(values));
+  const ChildSet wrong = succeeded(values) - right;
   ask.flags = XattropFlags::get_and_set;
-  ask.dict = (*told[right.front()])->dict;
+  ask.dict = (*values[right.front()])->dict;
   const ChildSet equal = right | succeeded(group.wind_all(wrong, call, ask));
-  TRY_VOID(tenure.confirm(equal, ChangeType::metadata));
-  tenure.has_compared_counters = true;
+  TRY_VOID(held.confirm(equal, ChangeType::metadata));
+  held.has_compared_counters = true;
   if (right == members) return Void{};
   return group.raise(Errno::again, "an addition was cut short here; read the counter again");
 }
@@ -64,24 +64,24 @@ Result<typename F::Reply> Disperse::change_attributes(Call& call, F& op) {
   FdPtr fd;
   if constexpr (FdFop<F>) fd = op.fd;
   Shield shield;
-  TRY(TenurePtr joined, tenures_.join(inode, fd, call, false));
-  const Share tenure(tenures_, std::move(joined));
-  const Turn turn(tenures_.state(*inode).attributes, Extent::whole(ChangeType::metadata));
-  TRY_VOID(tenure->prepare(ChangeType::metadata));
-  if constexpr (AnyOf<F, Xattrop, Fxattrop>) TRY_VOID(check_counters(group_, *tenure, call, op));
-  const ChildSet targets = tenure->members();
-  Answers<F> answers = cluster::wind_to_all_alike(group_, targets, targets, call, op);
+  TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, call, false));
+  const LockRef held(locks_, std::move(acquired));
+  const Turn turn(locks_.state(*inode).attributes, Extent::whole(ChangeType::metadata));
+  TRY_VOID(held->prepare(ChangeType::metadata));
+  if constexpr (AnyOf<F, Xattrop, Fxattrop>) TRY_VOID(check_counters(group_, *held, call, op));
+  const ChildSet targets = held->members();
+  Answers<F> answers = cluster::wind_attribute_change(group_, targets, targets, call, op);
   const ChildSet done = succeeded(answers);
   if (!group_.is_quorum(done)) {
-    const Error error = group_.telling(answers);
+    const Error error = group_.relevant_error(answers);
     const bool is_refused = failed_with(answers, error.code) == targets && error != Errno::notconn;
-    if (!is_refused) tenure->leave_in_doubt(ChangeType::metadata);
+    if (!is_refused) held->leave_in_doubt(ChangeType::metadata);
     return std::unexpected(error);
   }
-  TRY_VOID(tenure->confirm(done, ChangeType::metadata));
+  TRY_VOID(held->confirm(done, ChangeType::metadata));
   // Not by who is a member now: all connections may have been lost since they answered.
   typename F::Reply reply = std::move(**answers[group_.choose_one(done, inode->gfid())]);
-  show_file(group_, reply, tenure->size());
+  show_file(group_, reply, held->size());
   return reply;
 }
 
@@ -104,14 +104,14 @@ Result<typename F::Reply> Disperse::ask_one(Call& call, F& op) {
   ChildSet tried;
   Error last(Errno::notconn);
   for (;;) {
-    TRY(const ChildSet known, whole(call, inode, fd));
+    TRY(const ChildSet known, good_children(call, inode, fd));
     const ChildSet left = known - tried;
     if (left.empty()) return std::unexpected(std::move(last));
     const std::size_t child = group_.choose_one(left, inode->gfid());
     Result<typename F::Reply> reply = group_.wind(child, call, op);
-    if (reply || !is_childs_own(reply.error().code)) return reply;
+    if (reply || !is_child_failure(reply.error().code)) return reply;
     last = std::move(reply.error());
-    if (tried.empty()) tenures_.forget(*inode);
+    if (tried.empty()) locks_.forget(*inode);
     tried.add(child);
   }
 }

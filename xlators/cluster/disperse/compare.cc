@@ -36,7 +36,7 @@ Result<Comparison> compare_fragments(Group& group, Call& call, const FdPtr& fd, 
   const Answers<Read> answers = group.wind_all(
       children, call, Read{.fd = fd, .offset = offset, .size = static_cast<std::uint32_t>(bytes)});
   if (failed(answers) != failed_with(answers, Errno::io))
-    return std::unexpected(group.telling(answers));
+    return std::unexpected(group.relevant_error(answers));
   std::vector<std::string> there(group.size());
   ChildSet readable;
   for (const std::size_t child : succeeded(answers)) {

@@ -10,25 +10,25 @@ Result<Read::Reply> Disperse::fop(Call& call, Read& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr fd = op.fd;
   const InodePtr inode = fd->inode();
-  TRY(TenurePtr joined, tenures_.join(inode, fd, call, false));
-  const Share tenure(tenures_, std::move(joined));
+  TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, call, false));
+  const LockRef held(locks_, std::move(acquired));
   const std::uint64_t wanted_end = op.offset + op.size;
   Extent extent = Extent::bytes(group_.align_down(op.offset), op.size + group_.stripe_bytes());
   extent.is_shared = true;
-  const Turn turn(tenures_.state(*inode).bytes, std::move(extent));
-  const std::uint64_t size = tenure->size();
+  const Turn turn(locks_.state(*inode).bytes, std::move(extent));
+  const std::uint64_t size = held->size();
   Read::Reply reply;
   if (op.offset >= size || op.size == 0) {
-    TRY(const StatReply now, attributes_under(*tenure, fd));
+    TRY(const StatReply now, attributes_locked(*held, fd));
     reply.stat = now.stat;
     reply.at_end = true;
     return reply;
   }
   const std::uint64_t begin = group_.align_down(op.offset);
   const std::uint64_t end = std::min(wanted_end, size);
-  TRY(const StripeIo::Got got, io_.read(call, *tenure, fd, begin, group_.align_up(end)));
-  if (!(tenure->damaged() | tenure->unreadable()).empty()) {
-    tenure->request_heal(ChangeType::data);
+  TRY(const StripeIo::ReadResult got, io_.read(call, *held, fd, begin, group_.align_up(end)));
+  if (!(held->damaged() | held->unreadable()).empty()) {
+    held->request_heal(ChangeType::data);
     heal_in_background(inode);
   }
   reply.data = Payload(got.data.slice(op.offset - begin, end - op.offset));
@@ -39,31 +39,31 @@ Result<Read::Reply> Disperse::fop(Call& call, Read& op) {
 }
 
 /// The writes of a file go one after the other.
-/// cost  see StripeIo::write; with O_SYNC or O_DSYNC also Tenure::sync. Suspends.
+/// cost  see StripeIo::write; with O_SYNC or O_DSYNC also HeldLock::sync. Suspends.
 Result<Write::Reply> Disperse::fop(Call& call, Write& op) {
   if (!op.fd) return raise(Errno::badf);
   if (op.data.empty()) return raise(Errno::inval, "a write of nothing");
   const FdPtr fd = op.fd;
   const InodePtr inode = fd->inode();
   Shield shield;
-  TRY(TenurePtr joined, tenures_.join(inode, fd, call, true));
-  const Share tenure(tenures_, std::move(joined));
+  TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, call, true));
+  const LockRef held(locks_, std::move(acquired));
   const bool appends = (fd->flags() & O_APPEND) != 0;
   const std::uint64_t first = group_.align_down(op.offset);
-  const Turn turn(tenures_.state(*inode).bytes,
+  const Turn turn(locks_.state(*inode).bytes,
                   appends
                       ? Extent::whole(ChangeType::data)
                       : Extent::bytes(first, group_.align_up(op.offset + op.data.size()) - first));
-  std::lock_guard one_at_a_time(tenure->writing);
-  const std::uint64_t before = tenure->size();
+  std::lock_guard one_at_a_time(held->writing);
+  const std::uint64_t before = held->size();
   const std::uint64_t offset = appends ? before : op.offset;
   const std::uint64_t after = std::max(before, offset + op.data.size());
   const auto flags = op.flag & ~static_cast<std::uint32_t>(O_SYNC);
   TRY(PrePostReply done,
-      io_.write(call, *tenure, fd,
+      io_.write(call, *held, fd,
                 {.offset = offset, .data = op.data, .size = after, .flags = flags}));
   if (((static_cast<std::uint32_t>(fd->flags()) | op.flag) & O_DSYNC) != 0)
-    TRY_VOID(sync_under(*tenure, call, fd));
+    TRY_VOID(sync_locked(*held, call, fd));
   group_.show_size(done.prestat, before);
   group_.show_size(done.poststat, after);
   return Write::Reply{.written = static_cast<std::uint32_t>(op.data.size()),
@@ -78,11 +78,11 @@ Result<PrePostReply> Disperse::resize(Call& call, const FdPtr& fd, std::uint64_t
   if (size > Extent::infinity - group_.stripe_bytes()) return raise(Errno::fbig);
   const InodePtr inode = fd->inode();
   Shield shield;
-  TRY(TenurePtr joined, tenures_.join(inode, fd, call, true));
-  const Share tenure(tenures_, std::move(joined));
-  const Turn turn(tenures_.state(*inode).bytes, Extent::whole(ChangeType::data));
-  std::lock_guard one_at_a_time(tenure->writing);
-  const std::uint64_t before = tenure->size();
+  TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, call, true));
+  const LockRef held(locks_, std::move(acquired));
+  const Turn turn(locks_.state(*inode).bytes, Extent::whole(ChangeType::data));
+  std::lock_guard one_at_a_time(held->writing);
+  const std::uint64_t before = held->size();
   StripeIo::Change change{.offset = size, .data = {}, .size = size};
   if (size < before) {
     const std::uint64_t rest = group_.align_up(size) - size;
@@ -91,13 +91,13 @@ Result<PrePostReply> Disperse::resize(Call& call, const FdPtr& fd, std::uint64_t
       std::fill_n(zeros.data(), rest, std::byte{0});
       change.data = Payload(zeros);
     }
-    TRY_VOID(io_.write(call, *tenure, fd, change));
-    std::erase_if(tenure->stripes, [&](const auto& stripe) { return stripe.offset >= size; });
+    TRY_VOID(io_.write(call, *held, fd, change));
+    std::erase_if(held->stripes, [&](const auto& stripe) { return stripe.offset >= size; });
   } else if (size > before) {
-    TRY_VOID(io_.cut_loose_ends(call, *tenure, fd));
+    TRY_VOID(io_.truncate_stale_tail(call, *held, fd));
   }
-  TRY(PrePostReply reply, io_.cut(call, *tenure, fd, size));
-  if (size > before) TRY_VOID(io_.write(call, *tenure, fd, change));
+  TRY(PrePostReply reply, io_.cut(call, *held, fd, size));
+  if (size > before) TRY_VOID(io_.write(call, *held, fd, change));
   group_.show_size(reply.prestat, before);
   group_.show_size(reply.poststat, size);
   return reply;

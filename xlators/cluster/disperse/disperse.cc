@@ -4,7 +4,7 @@
 namespace ashlar::disperse {
 namespace {
 
-constexpr Nanos patience_at_start = std::chrono::seconds(10);
+constexpr Nanos startup_timeout = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -13,9 +13,9 @@ Disperse::Disperse(Setup setup, Options options)
       DirectoryReader(group_),
       options_(std::move(options)),
       group_(*this, children()),
-      tenures_(group_, nursery_),
+      locks_(group_, nursery_),
       io_(group_),
-      healer_(group_, tenures_, io_),
+      healer_(group_, locks_, io_),
       daemon_(group_, healer_, nursery_),
       heals_(nursery_) {}
 
@@ -29,8 +29,8 @@ Result<Void> Disperse::init() {
 }
 
 void Disperse::catch_up() {
-  tenures_.close_all();
-  tenures_.await_end();
+  locks_.close_all();
+  locks_.await_released();
 }
 
 void Disperse::fini() { catch_up(); }
@@ -55,20 +55,20 @@ void Disperse::notify(Xlator& from, const Event& event) {
     return;
   }
   if (const auto* waits = std::get_if<InodelkContention>(&event))
-    if (waits->domain == name()) return tenures_.contended(waits->gfid);
+    if (waits->domain == name()) return locks_.on_contention(waits->gfid);
   notify_parents(event);
 }
 
 void Disperse::child_changed(std::size_t child, bool is_up) {
-  group_.note(child, is_up);
-  tenures_.close_all();
+  group_.set_child_up(child, is_up);
+  locks_.close_all();
   if (group_.have_all_reported()) waits_for_all_ = false;
   if (is_up && !waits_for_all_) daemon_.wake();
   tell_parents();
 }
 
 void Disperse::wait_for_children() {
-  if (this_fiber::sleep_for(patience_at_start) == Wake::canceled) return;
+  if (this_fiber::sleep_for(startup_timeout) == Wake::canceled) return;
   waits_for_all_ = false;
   daemon_.wake();
   tell_parents();
@@ -94,7 +94,7 @@ void Disperse::dump(StateDump& out) const {
   out.value("stripe_size", group_.stripe_bytes());
   out.value("childs_up", group_.up().size());
   out.value("coded_with", group_.codec().variant());
-  out.value("locks_kept", tenures_.size());
+  out.value("locks_kept", locks_.size());
 }
 
 }  // namespace ashlar::disperse

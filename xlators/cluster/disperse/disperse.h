@@ -1,8 +1,8 @@
 #pragma once
 
-#include "xlators/cluster/common/heal/background_heals.h"
 #include "xlators/cluster/common/directory_reader.h"
 #include "xlators/cluster/common/directory_removal.h"
+#include "xlators/cluster/common/heal/background_heals.h"
 #include "xlators/cluster/disperse/heal/healer.h"
 
 namespace ashlar::disperse {
@@ -38,7 +38,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   using EveryFopXlator<Disperse>::fop;
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    if constexpr (std::same_as<F, Rmdir>) TRY_VOID(find_victim(*this, call, op));
+    if constexpr (std::same_as<F, Rmdir>) TRY_VOID(resolve_directory(*this, call, op));
     if constexpr (EntryWrite<F>)
       return change_names(call, op);
     else if constexpr (AttributeChange<F>)
@@ -97,7 +97,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   Result<typename F::Reply> lock_and_change(Call& call, F& op, bool& is_sent);
   template <EntryWrite F>
   Answers<F> send(ChildSet targets, Call& call, F& op);
-  void note_return(const Call& call, const InodePtr& inode);
+  void index_recreated(const Call& call, const InodePtr& inode);
   // attributes.cc
   template <AttributeChange F>
   Result<typename F::Reply> change_attributes(Call& call, F& op);
@@ -106,48 +106,50 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
 
   // lookup.cc
   /// Children that have every change of the inode, as far as is known; never empty.
-  /// cost  0 when it was seen lately; else 1 to 3 round trips. Suspends. errors  as Tenure::begin
-  Result<ChildSet> whole(const Call& caller, const InodePtr& inode, const FdPtr& fd = {});
+  /// cost  0 when it was seen lately; else 1 to 3 round trips. Suspends. errors  as HeldLock::begin
+  Result<ChildSet> good_children(const Call& caller, const InodePtr& inode, const FdPtr& fd = {});
   /// Attributes as they are in the volume, and the xattrs that `xdata` asks for. cost  1 to 3 round trips. Suspends.
-  /// errors  as Tenure::begin
+  /// errors  as HeldLock::begin
   Result<StatReply> attributes(const Call& caller, const InodePtr& inode, const FdPtr& fd = {},
                                const Dict& xdata = {});
   /// For who has joined it: a second time, it might wait for itself.
-  Result<StatReply> attributes_under(const Tenure& tenure, const FdPtr& fd, const Dict& xdata = {});
+  Result<StatReply> attributes_locked(const HeldLock& held, const FdPtr& fd,
+                                      const Dict& xdata = {});
   struct Known {
-    ChildSet whole;                     ///< Have every change; empty: too few fit together.
+    ChildSet up_to_date;                ///< Have every change; empty: too few fit together.
     std::optional<std::uint64_t> size;  ///< Nothing when it cannot be told without a lock.
   };
   Lookup request_of(const Lookup& op) const;
-  Answers<Lookup> ask(Call& call, const Lookup& op, ChildSet children, ChildSet tellers);
-  Answers<Lookup> look_up(Call& call, const Lookup& op);
+  Answers<Lookup> ask(Call& call, const Lookup& op, ChildSet children, ChildSet senders);
+  Answers<Lookup> send_lookup(Call& call, const Lookup& op);
   std::uint64_t content_limit(const Lookup& op) const;
-  ChildSet tellers_of_content(const Lookup& op);
-  void put_together(const Lookup& op, const Answers<Lookup>& answers, ChildSet whole,
-                    std::uint64_t size, Dict& reply) const;
+  ChildSet content_senders(const Lookup& op);
+  void add_content(const Lookup& op, const Answers<Lookup>& answers, ChildSet up_to_date,
+                   std::uint64_t size, Dict& reply) const;
   bool has_undecided_attributes(const Answers<Lookup>& answers, ChildSet having) const;
   std::uint32_t count_links(const Call& call, const Loc& loc, const Answers<Lookup>& answers,
                             ChildSet having);
   ChildSet with_common_attributes(const Answers<Lookup>& answers, ChildSet having) const;
-  bool has_stray_copy(const Answers<Lookup>& answers, ChildSet whole, std::uint64_t size) const;
+  bool has_divergent_brick(const Answers<Lookup>& answers, ChildSet up_to_date,
+                           std::uint64_t size) const;
   Result<Void> complete_size(Call& call, const Lookup& op, const Known& known,
                              std::uint64_t asked_at, Lookup::Reply& reply);
   Result<Lookup::Reply> ask_all(Call& call, const Lookup& op);
-  Result<ChildSet> believe(Call& call, const Lookup& op, Answers<Lookup>& answers);
-  Result<Lookup::Reply> unify(Call& call, const Lookup& op, Answers<Lookup>& answers,
-                              std::uint64_t asked_at);
+  Result<ChildSet> choose_trusted(Call& call, const Lookup& op, Answers<Lookup>& answers);
+  Result<Lookup::Reply> merge_replies(Call& call, const Lookup& op, Answers<Lookup>& answers,
+                                      std::uint64_t asked_at);
   Known learn(Inode& inode, const Answers<Lookup>& answers, ChildSet having,
               std::uint64_t asked_at);
-  void note_index(const Answers<Lookup>& answers, std::uint64_t asked_at, Nanos began);
+  void record_index_state(const Answers<Lookup>& answers, std::uint64_t asked_at, Nanos began);
   /// Nothing waited for heal just now: what any brick says of any object is right.
-  bool is_calm() const;
+  bool is_clean() const;
 
   // lookup_few.cc
-  TenurePtr tenure_of_name(const Loc& loc);
-  bool may_ask_few(const Call& call, const Lookup& op);
-  std::optional<Result<Lookup::Reply>> ask_few(Call& call, const Lookup& op);
-  std::optional<Result<Lookup::Reply>> agree(const Lookup& op, const Answers<Lookup>& answers,
-                                             ChildSet asked);
+  HeldLockPtr directory_lock(const Loc& loc);
+  bool may_use_subset(const Call& call, const Lookup& op);
+  std::optional<Result<Lookup::Reply>> lookup_on_subset(Call& call, const Lookup& op);
+  std::optional<Result<Lookup::Reply>> merge_subset(const Lookup& op,
+                                                    const Answers<Lookup>& answers, ChildSet asked);
   void check_later(const Loc& loc, const InodePtr& inode);
 
   // files.cc
@@ -155,18 +157,18 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   Result<typename F::Reply> open(Call& call, F& op, std::int32_t flags, std::int32_t brick_flags);
   template <class F>
   Result<typename F::Reply> on_open_children(Call& call, F& op);
-  Result<Fsync::Reply> sync_under(Tenure& tenure, Call& call, const FdPtr& fd);
+  Result<Fsync::Reply> sync_locked(HeldLock& held, Call& call, const FdPtr& fd);
   bool may_list() const override { return group_.is_enough(group_.up()); }
-  Result<ChildSet> whole_listings(const Call& call, const InodePtr& directory) override;
-  std::size_t choose_listing(ChildSet whole, const Inode& directory) const override;
-  void doubt_listings(Inode& directory) override { tenures_.forget(directory); }
+  Result<ChildSet> good_listings(const Call& call, const InodePtr& directory) override;
+  std::size_t choose_listing(ChildSet up_to_date, const Inode& directory) const override;
+  void invalidate_listings(Inode& directory) override { locks_.forget(directory); }
   void check_listing(const Inode& directory, const Call& call, std::size_t child,
                      std::vector<DirEntry>& entries) override;
 
   // data.cc
   Result<PrePostReply> resize(Call& call, const FdPtr& fd, std::uint64_t size);
   // space.cc
-  Result<PrePostReply> write_zeros(Call& call, Tenure& tenure, const FdPtr& fd, std::uint64_t begin,
+  Result<PrePostReply> write_zeros(Call& call, HeldLock& held, const FdPtr& fd, std::uint64_t begin,
                                    std::uint64_t end);
   // locks.cc
   template <class F>
@@ -190,7 +192,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
 
   Options options_;
   Group group_;
-  Tenures tenures_;
+  EagerLocks locks_;
   StripeIo io_;
   Healer healer_;
   HealDaemon daemon_;
@@ -198,8 +200,8 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   bool is_up_ = false;  ///< As the parents know.
   bool has_told_ = false;
   bool waits_for_all_ = true;  ///< Children that have not reported yet.
-  std::uint64_t calm_epoch_ = 0;
-  Nanos calm_at_{0};  ///< When all bricks were last asked, and said that their indices are empty.
+  std::uint64_t clean_epoch_ = 0;
+  Nanos clean_at_{0};  ///< When all bricks were last asked, and said that their indices are empty.
   std::vector<Loc> unchecked_;  ///< See check_later().
   bool finds_names_ = false;    ///< The last lookup by name found something.
 };

@@ -34,29 +34,29 @@ std::string encode(const Counters& counters) {
   return encode(counters.data) + encode(counters.metadata);
 }
 
-Marks Marks::read(const Dict& xattrs) {
+EcXattrs EcXattrs::read(const Dict& xattrs) {
   return {.version = read_counters(xattrs, keys::version),
           .dirty = read_counters(xattrs, keys::dirty),
           .size = number_at(xattrs.get_bytes(keys::size).value_or(""), 0)};
 }
 
-void Marks::request(Dict& xdata) {
+void EcXattrs::request(Dict& xdata) {
   for (const KeyName key : {keys::version, keys::size, keys::dirty}) xdata.set_uint(key, 0);
 }
 
-cluster::ChildSet most_that_fit(cluster::ChildSet having, const std::vector<Marks>& marks) {
-  cluster::ChildSet whole, versioned;
+cluster::ChildSet most_that_fit(cluster::ChildSet having, const std::vector<EcXattrs>& xattrs) {
+  cluster::ChildSet up_to_date, versioned;
   for (const std::size_t child : having) {
-    if (marks[child].is_healing()) continue;
-    whole.add(child);
-    if (!marks[child].version.is_zero()) versioned.add(child);
+    if (xattrs[child].is_healing()) continue;
+    up_to_date.add(child);
+    if (!xattrs[child].version.is_zero()) versioned.add(child);
   }
-  const cluster::ChildSet candidates = versioned.empty() ? whole : versioned;
+  const cluster::ChildSet candidates = versioned.empty() ? up_to_date : versioned;
   cluster::ChildSet best;
   for (const std::size_t child : candidates) {
     cluster::ChildSet alike;
     for (const std::size_t other : candidates)
-      if (marks[other].fits(marks[child])) alike.add(other);
+      if (xattrs[other].fits(xattrs[child])) alike.add(other);
     if (alike.size() > best.size()) best = alike;
   }
   return best;
@@ -92,7 +92,7 @@ void drop_own_xattrs(Dict& dict) {
   for (const std::string& name : own) dict.erase(name);
 }
 
-void drop_answers(Dict& dict) {
+void drop_internal_keys(Dict& dict) {
   drop_own_xattrs(dict);
   for (const KeyName key :
        {ashlar::keys::content, ashlar::keys::inodelk_count, ashlar::keys::link_count,

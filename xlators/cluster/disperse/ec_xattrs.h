@@ -34,25 +34,25 @@ std::string encode(const Counters& counters);
 
 /// In the data version of a brick that is being healed: nothing is read from it, but it is sent what
 /// others write.
-inline constexpr std::uint64_t healing_mark = std::uint64_t{1} << 62;
+inline constexpr std::uint64_t healing_bit = std::uint64_t{1} << 62;
 
 /// What the xattrs of one brick say of an object. Bricks whose version and size are equal have equal
 /// parts of it. source  `spec/cluster.md` §4.3
-struct Marks {
+struct EcXattrs {
   Counters version, dirty;
   std::uint64_t size = 0;
 
   /// What is absent counts as zero.
-  static Marks read(const Dict& xattrs);
+  static EcXattrs read(const Dict& xattrs);
   /// Asks a brick's lookup for all of them.
   static void request(Dict& xdata);
-  bool is_healing() const { return (version.data & healing_mark) != 0; }
-  bool fits(const Marks& other) const { return version == other.version && size == other.size; }
+  bool is_healing() const { return (version.data & healing_bit) != 0; }
+  bool fits(const EcXattrs& other) const { return version == other.version && size == other.size; }
 };
 
-/// Of `having`, most that have equal parts of an object; `marks`: by child. What heal has just made has no version, nor has
+/// Of `having`, most that have equal parts of an object; `xattrs`: by child. What heal has just made has no version, nor has
 /// what was never changed: both are empty, and do not count beside others that have one. Nor do those that are being healed.
-cluster::ChildSet most_that_fit(cluster::ChildSet having, const std::vector<Marks>& marks);
+cluster::ChildSet most_that_fit(cluster::ChildSet having, const std::vector<EcXattrs>& xattrs);
 
 /// Owner and mode, and the times of modification and change where both replies have those that clients set.
 bool have_same_status(const Lookup::Reply& a, const Lookup::Reply& b);
@@ -65,6 +65,6 @@ cluster::ChildSet with_latest_times(const cluster::Answers<Lookup>& answers,
 bool is_own_xattr(std::string_view name);
 void drop_own_xattrs(Dict& dict);
 /// All that a brick's lookup was asked for on behalf of this translator.
-void drop_answers(Dict& dict);
+void drop_internal_keys(Dict& dict);
 
 }  // namespace ashlar::disperse

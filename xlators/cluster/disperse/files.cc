@@ -27,7 +27,7 @@ Result<typename F::Reply> Disperse::open(Call& call, F& op, std::int32_t flags,
   if (!inode) return raise(Errno::inval, "the request names no object");
   Answers<F> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet opened = succeeded(answers);
-  if (!group_.is_enough(opened)) return std::unexpected(group_.telling(answers));
+  if (!group_.is_enough(opened)) return std::unexpected(group_.relevant_error(answers));
   typename F::Reply reply = std::move(**answers[opened.front()]);
   std::array<FdPtr, children_max> fds;
   fds[opened.front()] = std::move(reply.fd);
@@ -84,7 +84,7 @@ Result<typename F::Reply> Disperse::on_open_children(Call& call, F& op) {
       if (!open->fds[child]) targets.remove(child);
   Answers<F> answers = group_.wind_all(targets, call, op);
   const ChildSet done = succeeded(answers);
-  if (!group_.is_enough(done)) return std::unexpected(group_.telling(answers));
+  if (!group_.is_enough(done)) return std::unexpected(group_.relevant_error(answers));
   return std::move(**answers[done.front()]);
 }
 
@@ -92,36 +92,36 @@ Result<typename F::Reply> Disperse::on_open_children(Call& call, F& op) {
 Result<Flush::Reply> Disperse::fop(Call& call, Flush& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr fd = op.fd;
-  if (const TenurePtr current = tenures_.current(*fd->inode())) {
-    TRY_VOID(current->settle());
+  if (const HeldLockPtr current = locks_.current(*fd->inode())) {
+    TRY_VOID(current->store_size());
     current->close();
   }
   return on_open_children(call, op);
 }
 
-/// The caller holds `tenure.writing`. cost  see Tenure::sync. Suspends.
-Result<Fsync::Reply> Disperse::sync_under(Tenure& tenure, Call& call, const FdPtr& fd) {
-  TRY(Fsync::Reply reply, tenure.sync(call, fd));
-  if (!group_.is_quorum(tenure.members())) return raise(Errno::notconn);
+/// The caller holds `held.writing`. cost  see HeldLock::sync. Suspends.
+Result<Fsync::Reply> Disperse::sync_locked(HeldLock& held, Call& call, const FdPtr& fd) {
+  TRY(Fsync::Reply reply, held.sync(call, fd));
+  if (!group_.is_quorum(held.members())) return raise(Errno::notconn);
   return reply;
 }
 
 /// Fragments are useless without their version and size, so fdatasync is a full fsync too.
-/// cost  see Tenure::sync. Suspends.
+/// cost  see HeldLock::sync. Suspends.
 Result<Fsync::Reply> Disperse::fop(Call& call, Fsync& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr fd = op.fd;
   Shield shield;
-  TRY(TenurePtr joined, tenures_.join(fd->inode(), fd, call, false));
-  const Share tenure(tenures_, std::move(joined));
-  std::lock_guard no_writes(tenure->writing);
-  Result<Fsync::Reply> reply = sync_under(*tenure, call, fd);
-  if (auto earlier = std::exchange(tenures_.state(*fd->inode()).sync_error, std::nullopt))
+  TRY(HeldLockPtr acquired, locks_.acquire(fd->inode(), fd, call, false));
+  const LockRef held(locks_, std::move(acquired));
+  std::lock_guard no_writes(held->writing);
+  Result<Fsync::Reply> reply = sync_locked(*held, call, fd);
+  if (auto earlier = std::exchange(locks_.state(*fd->inode()).sync_error, std::nullopt))
     return std::unexpected(*std::move(earlier));
   if (!reply) return reply;
-  if (auto earlier = tenure->take_sync_error()) return std::unexpected(*std::move(earlier));
-  group_.show_size(reply->prestat, tenure->size());
-  group_.show_size(reply->poststat, tenure->size());
+  if (auto earlier = held->take_sync_error()) return std::unexpected(*std::move(earlier));
+  group_.show_size(reply->prestat, held->size());
+  group_.show_size(reply->poststat, held->size());
   return reply;
 }
 
@@ -134,22 +134,22 @@ Result<Fsyncdir::Reply> Disperse::fop(Call& call, Fsyncdir& op) {
   if (succeeded(answers) == group_.all()) return Fsyncdir::Reply{};
   const InodePtr directory = full.fd->inode();
   group_.log_disk_errors("a sync", directory->gfid(), answers);
-  Result<TenurePtr> joined = tenures_.join(directory, {}, call, false);
-  if (!joined) {
-    const bool is_removed = joined.error() == Errno::noent || joined.error() == Errno::stale;
+  Result<HeldLockPtr> acquired = locks_.acquire(directory, {}, call, false);
+  if (!acquired) {
+    const bool is_removed = acquired.error() == Errno::noent || acquired.error() == Errno::stale;
     if (is_removed && group_.is_enough(succeeded(answers))) return Fsyncdir::Reply{};
-    return std::unexpected(std::move(joined.error()));
+    return std::unexpected(std::move(acquired.error()));
   }
-  const Share tenure(tenures_, *std::move(joined));
+  const LockRef held(locks_, *std::move(acquired));
   for (;;) {
-    const ChildSet members = tenure->members(), done = succeeded(answers) & members;
+    const ChildSet members = held->members(), done = succeeded(answers) & members;
     if (!group_.is_quorum(done)) {
-      if (!with_disk_error(answers).empty()) tenure->leave_in_doubt(ChangeType::entry);
-      return std::unexpected(group_.telling(answers));
+      if (!with_disk_error(answers).empty()) held->leave_in_doubt(ChangeType::entry);
+      return std::unexpected(group_.relevant_error(answers));
     }
     if (done == members) return Fsyncdir::Reply{};
-    TRY_VOID(tenure->confirm(done, ChangeType::entry));
-    answers = group_.wind_all(tenure->members(), call, full);  // for the new version
+    TRY_VOID(held->confirm(done, ChangeType::entry));
+    answers = group_.wind_all(held->members(), call, full);  // for the new version
   }
 }
 
@@ -159,7 +159,7 @@ Result<Fsyncdir::Reply> Disperse::fop(Call& call, Fsyncdir& op) {
 Result<Statfs::Reply> Disperse::fop(Call& call, Statfs& op) {
   Answers<Statfs> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet known = succeeded(answers);
-  if (!group_.is_enough(known)) return std::unexpected(group_.telling(answers));
+  if (!group_.is_enough(known)) return std::unexpected(group_.relevant_error(answers));
   Statfs::Reply reply = std::move(**answers[known.front()]);
   Statvfs& least = reply.statfs;
   for (const std::size_t child : known - ChildSet::of(known.front())) {
@@ -185,21 +185,21 @@ Result<Statfs::Reply> Disperse::fop(Call& call, Statfs& op) {
 Result<Ipc::Reply> Disperse::fop(Call& call, Ipc& op) {
   Answers<Ipc> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet done = succeeded(answers);
-  if (done.empty()) return std::unexpected(group_.telling(answers));
+  if (done.empty()) return std::unexpected(group_.relevant_error(answers));
   return std::move(**answers[done.front()]);
 }
 
 // --- Listing ------------------------------------------------------------------------------------
 
-Result<ChildSet> Disperse::whole_listings(const Call& call, const InodePtr& directory) {
-  return whole(call, directory);
+Result<ChildSet> Disperse::good_listings(const Call& call, const InodePtr& directory) {
+  return good_children(call, directory);
 }
 
-std::size_t Disperse::choose_listing(ChildSet whole, const Inode& directory) const {
-  if (!(whole - group_.unverified()).empty()) whole -= group_.unverified();
-  return whole.contains(GfidHash()(directory.gfid()) % group_.size())
+std::size_t Disperse::choose_listing(ChildSet up_to_date, const Inode& directory) const {
+  if (!(up_to_date - group_.unverified()).empty()) up_to_date -= group_.unverified();
+  return up_to_date.contains(GfidHash()(directory.gfid()) % group_.size())
              ? GfidHash()(directory.gfid()) % group_.size()
-             : whole.front();
+             : up_to_date.front();
 }
 
 /// Attributes that this brick may not have right are looked up when somebody asks.
@@ -209,14 +209,14 @@ void Disperse::check_listing(const Inode& directory, const Call&, std::size_t ch
   for (DirEntry& entry : entries) {
     if (!entry.stat.is_valid()) continue;
     const bool has_size = entry.dict.contains(keys::size);
-    const std::uint64_t size = Marks::read(entry.dict).size;
+    const std::uint64_t size = EcXattrs::read(entry.dict).size;
     drop_own_xattrs(entry.dict);
     const InodePtr inode = inodes().find(entry.stat.gfid);
     const auto* state = inode ? inode->slots().get<InodeState>(group_.index()) : nullptr;
-    const bool is_known = state && tenures_.is_known(*state);
+    const bool is_known = state && locks_.is_known(*state);
     const bool is_right = !group_.unverified().contains(child) &&
-                          (is_known ? state->whole.contains(child) : is_calm());
-    if (!is_right || (entry.stat.is_regular() && (!has_size || (state && state->tenure))))
+                          (is_known ? state->up_to_date.contains(child) : is_clean());
+    if (!is_right || (entry.stat.is_regular() && (!has_size || (state && state->held))))
       entry.stat = {};
     else if (entry.stat.is_regular())
       group_.show_size(entry.stat, size);

@@ -48,10 +48,10 @@ ChildSet Group::choose(ChildSet children, std::size_t wanted, const Gfid& gfid) 
   return chosen;
 }
 
-void Group::note_whole_writers(ChildSet seen, const Sessions& sessions) {
+void Group::record_atomic_writers(ChildSet seen, const Sessions& sessions) {
   for (const std::size_t child : seen) {
-    if (!(*this)[child].joins) continue;
-    whole_writers_.add(child);
+    if (!(*this)[child].supports_compound) continue;
+    atomic_writers_.add(child);
     writer_sessions_[child] = sessions[child];
   }
 }
@@ -71,7 +71,7 @@ ChildSet* Group::missed_changes(Inode& inode) const {
   return &inode.slots().get_or_make<InodeState>(index()).missed_changes;
 }
 
-Error Group::telling(Error error, ChildSet lacking) const {
+Error Group::relevant_error(Error error, ChildSet lacking) const {
   const bool says_absent = error == Errno::noent || error == Errno::stale;
   if (!says_absent || !is_enough(all() - lacking)) return error;
   Error undecided =

@@ -48,14 +48,14 @@ class Group : public ChildGroup {
   /// What failed answers say of the object. That it is not there counts only where so many lack it that
   /// it cannot be: others may be out of reach.
   template <class A>
-  Error telling(const A& answers) const {
-    return telling(telling_error(answers), without_object(answers));
+  Error relevant_error(const A& answers) const {
+    return relevant_error(most_relevant_error(answers), without_object(answers));
   }
   /// A child that lacks the directory knows nothing of its names.
-  Error telling(const Answers<Lookup>& answers) const {
-    return telling(telling_absence(answers), without_object(answers));
+  Error relevant_error(const Answers<Lookup>& answers) const {
+    return relevant_error(lookup_error(answers), without_object(answers));
   }
-  Error telling(Error error, ChildSet lacking) const;
+  Error relevant_error(Error error, ChildSet lacking) const;
   /// Repeats `attempt` a few times while too few bricks have its object and too few lack it. With a brick
   /// down, that is how an object looks while another client is removing it. Suspends.
   template <class Attempt>
@@ -91,14 +91,14 @@ class Group : public ChildGroup {
 
   /// Bricks that were seen to do whole writes, and to change counters with a lock, since they came: a new file can be made
   /// there with what its first write needs.
-  ChildSet whole_writers() const { return same_session(whole_writers_, writer_sessions_); }
-  void note_whole_writers(ChildSet seen, const Sessions& sessions);
+  ChildSet atomic_writers() const { return same_session(atomic_writers_, writer_sessions_); }
+  void record_atomic_writers(ChildSet seen, const Sessions& sessions);
 
   /// Bricks that may have lost recent changes, according to their last answers.
   ChildSet unverified() const { return unverified_; }
   /// Reads that from the answers to requests that had recovery_keys::request().
   template <class A>
-  void note_unverified(const A& answers) {
+  void record_unverified(const A& answers) {
     for (const std::size_t child : succeeded(answers)) unverified_.remove(child);
     for (const std::size_t child : succeeded(answers) | failed(answers))
       if (recovery_keys::unverified_in(xdata_of(*answers[child]))) unverified_.add(child);
@@ -118,13 +118,13 @@ class Group : public ChildGroup {
   void show_size(Iatt& stat, std::uint64_t size) const;
 
  private:
-  /// In the xdata of an error of telling(), see retry_while_undecided().
+  /// In the xdata of an error of relevant_error(), see retry_while_undecided().
   static constexpr KeyName undecided_key{"ashlar.undecided"};
 
   Options options_;
   Codec codec_{2};
   std::size_t turn_ = 0;  ///< For read-policy round-robin.
-  ChildSet whole_writers_, unverified_;
+  ChildSet atomic_writers_, unverified_;
   Sessions writer_sessions_{};
 };
 

@@ -3,9 +3,9 @@
 #include <map>
 
 #include "protocol/lookup_keys.h"
+#include "xlators/cluster/common/gfid2path.h"
 #include "xlators/cluster/common/group_keys.h"
 #include "xlators/cluster/common/identity.h"
-#include "xlators/cluster/common/gfid2path.h"
 #include "xlators/cluster/common/read_key.h"
 #include "xlators/cluster/disperse/disperse.h"
 
@@ -23,7 +23,7 @@ ChildSet with_latest_attributes(const Answers<Lookup>& answers, ChildSet having)
   std::uint64_t latest = 0;
   ChildSet best;
   for (const std::size_t child : having) {
-    const std::uint64_t version = Marks::read((*answers[child])->xdata).version.metadata;
+    const std::uint64_t version = EcXattrs::read((*answers[child])->xdata).version.metadata;
     if (version > latest) best = {};
     latest = std::max(latest, version);
     if (version == latest) best.add(child);
@@ -39,7 +39,7 @@ bool is_busy(const Answers<Lookup>& answers) {
 }
 
 /// Bricks have found the name, and then its object no more.
-bool is_outrun(const Lookup& op, const Answers<Lookup>& answers,
+bool lost_race(const Lookup& op, const Answers<Lookup>& answers,
                const Result<Lookup::Reply>& reply) {
   return !reply && reply.error() == Errno::stale && op.loc.is_named() &&
          !succeeded(answers).empty() && !reply.error().xdata.contains(group_keys::gfid_changed);
@@ -54,23 +54,24 @@ std::uint64_t Disperse::content_limit(const Lookup& op) const {
 }
 
 /// As many as a file needs.
-ChildSet Disperse::tellers_of_content(const Lookup& op) {
+ChildSet Disperse::content_senders(const Lookup& op) {
   if (content_limit(op) == 0 || !group_.is_enough(group_.up())) return {};
-  return group_.choose(group_.up(), group_.needed(), key_of(op.loc));
+  return group_.choose(group_.up(), group_.needed(), read_key(op.loc));
 }
 
 /// Makes the fragments that came with a lookup the file's content, if they are all of one version and nobody writes.
 /// Otherwise the reply has none, and the file is read.
-void Disperse::put_together(const Lookup& op, const Answers<Lookup>& answers, ChildSet whole,
-                            std::uint64_t size, Dict& reply) const {
+void Disperse::add_content(const Lookup& op, const Answers<Lookup>& answers, ChildSet up_to_date,
+                           std::uint64_t size, Dict& reply) const {
   if (size > content_limit(op)) return;
   // Only the answers to a lock tell whether the fragments of these are sound.
-  whole -= group_.unverified();
-  for (const std::size_t child : whole)
-    if (Marks::read((*answers[child])->xdata).dirty.data != 0) return;
+  up_to_date -= group_.unverified();
+  for (const std::size_t child : up_to_date)
+    if (EcXattrs::read((*answers[child])->xdata).dirty.data != 0) return;
   const std::uint64_t bytes = group_.fragment_bytes(size);
   std::string data(bytes * group_.needed(), '\0');
-  if (!io_.join(answers, whole, bytes, reinterpret_cast<std::byte*>(data.data()))) return;
+  if (!io_.decode_inline(answers, up_to_date, bytes, reinterpret_cast<std::byte*>(data.data())))
+    return;
   data.resize(size);
   reply.set_bytes(ashlar::keys::content, std::move(data));
 }
@@ -88,108 +89,109 @@ Lookup Disperse::request_of(const Lookup& op) const {
   request.xdata.set_text(ashlar::keys::inodelk_dom_count, name());
   request.xdata.set_text(ashlar::keys::link_count,
                          std::string(ashlar::keys::xattrop_index_count.text));
-  Marks::request(request.xdata);
+  EcXattrs::request(request.xdata);
   recovery_keys::request(request.xdata);
   request.xdata.set_int(ashlar::keys::mdata, 1);
   return request;
 }
 
-/// `tellers` send their fragment, should it be small. cost  1 round trip. Suspends.
-Answers<Lookup> Disperse::ask(Call& call, const Lookup& op, ChildSet children, ChildSet tellers) {
+/// `senders` send their fragment, should it be small. cost  1 round trip. Suspends.
+Answers<Lookup> Disperse::ask(Call& call, const Lookup& op, ChildSet children, ChildSet senders) {
   const Lookup request = request_of(op);
   const std::uint64_t limit = content_limit(op);
   Answers<Lookup> answers = group_.ask_all<Lookup>(children, [&](std::size_t child) {
     Lookup part = request;
-    if (tellers.contains(child))
+    if (senders.contains(child))
       part.xdata.set_uint(ashlar::keys::content, group_.in_fragment(group_.align_up(limit)));
     return group_.wind(child, call, std::move(part));
   });
-  group_.note_unverified(answers);
+  group_.record_unverified(answers);
   return answers;
 }
 
 /// cost  1 round trip. Suspends.
-Answers<Lookup> Disperse::look_up(Call& call, const Lookup& op) {
-  const std::uint64_t asked_at = tenures_.epoch();
+Answers<Lookup> Disperse::send_lookup(Call& call, const Lookup& op) {
+  const std::uint64_t asked_at = locks_.epoch();
   const Nanos began = lane().now();
-  Answers<Lookup> answers = ask(call, op, group_.up(), tellers_of_content(op));
-  note_index(answers, asked_at, began);
+  Answers<Lookup> answers = ask(call, op, group_.up(), content_senders(op));
+  record_index_state(answers, asked_at, began);
   if (op.loc.is_named()) finds_names_ = !succeeded(answers).empty();
   return answers;
 }
 
-/// Notes who has every change of the inode. `asked_at`: Tenures::epoch() before the bricks were asked.
+/// Notes who has every change of the inode. `asked_at`: EagerLocks::epoch() before the bricks were asked.
 Disperse::Known Disperse::learn(Inode& inode, const Answers<Lookup>& answers, ChildSet having,
                                 std::uint64_t asked_at) {
-  std::vector<Marks> marks(group_.size());
-  for (const std::size_t child : having) marks[child] = Marks::read((*answers[child])->xdata);
-  Known known{.whole = most_that_fit(having, marks), .size = {}};
-  InodeState& state = tenures_.state(inode);
-  if (!group_.is_enough(known.whole)) {
+  std::vector<EcXattrs> xattrs(group_.size());
+  for (const std::size_t child : having) xattrs[child] = EcXattrs::read((*answers[child])->xdata);
+  Known known{.up_to_date = most_that_fit(having, xattrs), .size = {}};
+  InodeState& state = locks_.state(inode);
+  if (!group_.is_enough(known.up_to_date)) {
     state.epoch = 0;  // another client has changed it on bricks that are not all in reach
     return {};
   }
-  tenures_.learn(state, known.whole, asked_at);
-  if (const TenurePtr tenure = tenures_.present(inode)) known.size = tenure->size();
+  locks_.learn(state, known.up_to_date, asked_at);
+  if (const HeldLockPtr held = locks_.present(inode)) known.size = held->size();
   // Without enough verified bricks the file may have to be rolled back, which takes the lock.
   else if (inode.type() != S_IFREG ||
-           (!is_busy(answers) && group_.is_enough(known.whole - group_.unverified())))
-    known.size = marks[known.whole.front()].size;
+           (!is_busy(answers) && group_.is_enough(known.up_to_date - group_.unverified())))
+    known.size = xattrs[known.up_to_date.front()].size;
   return known;
 }
 
-void Disperse::note_index(const Answers<Lookup>& answers, std::uint64_t asked_at, Nanos began) {
-  if (asked_at != tenures_.epoch()) return;
-  ChildSet calm;
+void Disperse::record_index_state(const Answers<Lookup>& answers, std::uint64_t asked_at,
+                                  Nanos began) {
+  if (asked_at != locks_.epoch()) return;
+  ChildSet clean;
   for (const std::size_t child : group_.all())
     if (answers[child] && xdata_of(*answers[child]).get_int(ashlar::keys::link_count) == 0)
-      calm.add(child);
-  calm_epoch_ = calm == group_.all() ? asked_at : 0;
-  calm_at_ = began;
+      clean.add(child);
+  clean_epoch_ = clean == group_.all() ? asked_at : 0;
+  clean_at_ = began;
 }
 
-bool Disperse::is_calm() const {
-  return calm_epoch_ == tenures_.epoch() && lane().now() - calm_at_ < std::chrono::seconds(1);
+bool Disperse::is_clean() const {
+  return clean_epoch_ == locks_.epoch() && lane().now() - clean_at_ < std::chrono::seconds(1);
 }
 
-Result<ChildSet> Disperse::whole(const Call& caller, const InodePtr& inode, const FdPtr& fd) {
-  if (const TenurePtr tenure = tenures_.present(*inode);
-      tenure && group_.is_enough(tenure->members()))
-    return tenure->members();
-  if (const InodeState& state = tenures_.state(*inode); tenures_.is_known(state))
-    return state.whole;
-  const std::uint64_t asked_at = tenures_.epoch();
+Result<ChildSet> Disperse::good_children(const Call& caller, const InodePtr& inode,
+                                         const FdPtr& fd) {
+  if (const HeldLockPtr held = locks_.present(*inode); held && group_.is_enough(held->members()))
+    return held->members();
+  if (const InodeState& state = locks_.state(*inode); locks_.is_known(state))
+    return state.up_to_date;
+  const std::uint64_t asked_at = locks_.epoch();
   Call own{.pid = caller.pid};
-  const Answers<Lookup> answers = look_up(own, Lookup{.loc = Loc::of(inode)});
+  const Answers<Lookup> answers = send_lookup(own, Lookup{.loc = Loc::of(inode)});
   const Known known = learn(*inode, answers, succeeded(answers), asked_at);
-  if (!known.whole.empty() && asked_at == tenures_.epoch()) return known.whole;
+  if (!known.up_to_date.empty() && asked_at == locks_.epoch()) return known.up_to_date;
   // Another client is changing it, or it has no name and only the descriptor reaches it.
-  TRY(TenurePtr joined, tenures_.join(inode, fd, own, false));
-  const Share tenure(tenures_, std::move(joined));
-  return tenure->members();
+  TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, own, false));
+  const LockRef held(locks_, std::move(acquired));
+  return held->members();
 }
 
 Result<StatReply> Disperse::attributes(const Call& caller, const InodePtr& inode, const FdPtr& fd,
                                        const Dict& xdata) {
-  TRY(TenurePtr joined, tenures_.join(inode, fd, caller, false));
-  const Share tenure(tenures_, std::move(joined));
-  return attributes_under(*tenure, fd, xdata);
+  TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, caller, false));
+  const LockRef held(locks_, std::move(acquired));
+  return attributes_locked(*held, fd, xdata);
 }
 
-Result<StatReply> Disperse::attributes_under(const Tenure& tenure, const FdPtr& fd,
-                                             const Dict& xdata) {
+Result<StatReply> Disperse::attributes_locked(const HeldLock& held, const FdPtr& fd,
+                                              const Dict& xdata) {
   Call own;
   Result<StatReply> reply = raise(Errno::notconn);
-  for (ChildSet left = tenure.members(); !left.empty();) {
-    const std::size_t child = group_.choose_one(left, tenure.inode()->gfid());
+  for (ChildSet left = held.members(); !left.empty();) {
+    const std::size_t child = group_.choose_one(left, held.inode()->gfid());
     left.remove(child);
     reply = fd ? group_.wind(child, own, Fstat{.fd = fd, .xdata = xdata})
-               : group_.wind(child, own, Stat{.loc = Loc::of(tenure.inode()), .xdata = xdata});
-    if (reply || !is_childs_own(reply.error().code)) break;
+               : group_.wind(child, own, Stat{.loc = Loc::of(held.inode()), .xdata = xdata});
+    if (reply || !is_child_failure(reply.error().code)) break;
   }
   if (!reply) return reply;
-  if (reply->stat.is_regular()) group_.show_size(reply->stat, tenure.size());
-  drop_answers(reply->xdata);
+  if (reply->stat.is_regular()) group_.show_size(reply->stat, held.size());
+  drop_internal_keys(reply->xdata);
   return reply;
 }
 
@@ -199,16 +201,16 @@ Result<StatReply> Disperse::attributes_under(const Tenure& tenure, const FdPtr& 
 /// change of the directory are believed. Gives those of them that have it.
 /// cost  where somebody is just changing the name 3 round trips. Suspends.
 /// errors  noent · io: the name waits for heal
-Result<ChildSet> Disperse::believe(Call& call, const Lookup& op, Answers<Lookup>& answers) {
+Result<ChildSet> Disperse::choose_trusted(Call& call, const Lookup& op, Answers<Lookup>& answers) {
   for (const bool is_last : {false, true}) {
-    TRY(ChildSet right, whole(call, op.loc.parent));
-    std::optional<Share> tenure;
+    TRY(ChildSet right, good_children(call, op.loc.parent));
+    std::optional<LockRef> held;
     if (is_last) {
       // A change of the name may have been under way.
-      TRY(TenurePtr joined, tenures_.join(op.loc.parent, {}, call, false));
-      tenure.emplace(tenures_, std::move(joined));
-      right = (*tenure)->members();
-      answers = look_up(call, op);
+      TRY(HeldLockPtr acquired, locks_.acquire(op.loc.parent, {}, call, false));
+      held.emplace(locks_, std::move(acquired));
+      right = (*held)->members();
+      answers = send_lookup(call, op);
     }
     right = group_.prefer_verified(right);
     const ChildSet having = succeeded(answers) & right;
@@ -220,41 +222,41 @@ Result<ChildSet> Disperse::believe(Call& call, const Lookup& op, Answers<Lookup>
     }
     // Without the lock a few may have answered before heal made it there, and have every change since.
     if (having.empty() && (is_last ? !lacking.empty() : group_.is_enough(lacking)))
-      return std::unexpected(telling_absence(answers));
+      return std::unexpected(lookup_error(answers));
     if (!is_last) continue;
     // A change was cut short, or a brick has lost the name: what is on enough bricks counts.
     if (group_.is_enough(same)) {
-      (*tenure)->request_heal(ChangeType::entry);
+      (*held)->request_heal(ChangeType::entry);
       heal_name_in_background(op.loc);
       return same;
     }
-    if (group_.is_enough(lacking)) return std::unexpected(telling_absence(answers));
+    if (group_.is_enough(lacking)) return std::unexpected(lookup_error(answers));
   }
   // It is on too few bricks to stay, and on too many to be gone.
   TRY_VOID(healer_.heal_name(call, op.loc.parent, op.loc.name));
-  answers = look_up(call, op);
+  answers = send_lookup(call, op);
   if (const ChildSet made = alike(answers, succeeded(answers)); group_.is_enough(made)) {
     // What is new there is to count at once.
     (void)healer_.heal(call, inodes().intern((*answers[made.front()])->stat));
-    answers = look_up(call, op);
+    answers = send_lookup(call, op);
   }
   const ChildSet having = alike(answers, succeeded(answers));
   if (group_.is_enough(having)) return having;
-  if (having.empty()) return std::unexpected(group_.telling(answers));
+  if (having.empty()) return std::unexpected(group_.relevant_error(answers));
   return raise(Errno::io, fmt::format("{}: the bricks differ, and too few are there to settle it",
                                       describe(op.loc)));
 }
 
 /// Where the bricks differ, some are behind with names: they count one that is gone, or lack a new one. Most are right
 /// of those that have every change of the directory; of as many, those without an old name.
-/// cost  0, or where they differ that of whole(). Suspends.
+/// cost  0, or where they differ that of good_children(). Suspends.
 std::uint32_t Disperse::count_links(const Call& call, const Loc& loc,
                                     const Answers<Lookup>& answers, ChildSet having) {
   const auto links = [&](std::size_t child) { return (*answers[child])->stat.nlink; };
   having = group_.prefer_verified(having);
   if (most_alike(having, links) == having) return links(having.front());
   if (loc.parent)
-    if (const auto right = whole(call, loc.parent); right && !(having & *right).empty())
+    if (const auto right = good_children(call, loc.parent); right && !(having & *right).empty())
       having &= *right;
   std::map<std::uint32_t, std::size_t> votes;
   for (const std::size_t child : having) ++votes[links(child)];
@@ -265,26 +267,26 @@ Result<Lookup::Reply> Disperse::fop(Call& call, Lookup& op) {
   if (!group_.is_enough(group_.up())) return raise(Errno::notconn);
   if (op.loc.is_named() && op.loc.parent && is_private(*op.loc.parent, op.loc.name))
     return raise(Errno::noent);
-  if (may_ask_few(call, op))
-    if (auto answered = ask_few(call, op)) return *std::move(answered);
+  if (may_use_subset(call, op))
+    if (auto answered = lookup_on_subset(call, op)) return *std::move(answered);
   return group_.retry_while_undecided([&] { return ask_all(call, op); });
 }
 
 Result<Lookup::Reply> Disperse::ask_all(Call& call, const Lookup& op) {
-  std::uint64_t asked_at = tenures_.epoch();
-  Answers<Lookup> answers = look_up(call, op);
+  std::uint64_t asked_at = locks_.epoch();
+  Answers<Lookup> answers = send_lookup(call, op);
   if (op.loc.is_named() && op.loc.parent && !without_gfid(answers).empty()) {
     if (const auto healed = healer_.heal_name(call, op.loc.parent, op.loc.name); !healed)
       log_.info("a name is not healed: {}", describe(healed.error()));
-    answers = look_up(call, op);
+    answers = send_lookup(call, op);
   }
-  Result<Lookup::Reply> reply = unify(call, op, answers, asked_at);
+  Result<Lookup::Reply> reply = merge_replies(call, op, answers, asked_at);
   // Its file went while it waited for the lock. That says nothing of the directory, nor of what has the name now.
   constexpr int looks_max = 3;
-  for (int look = 1; look < looks_max && is_outrun(op, answers, reply); ++look) {
-    asked_at = tenures_.epoch();
-    answers = look_up(call, op);
-    reply = unify(call, op, answers, asked_at);
+  for (int look = 1; look < looks_max && lost_race(op, answers, reply); ++look) {
+    asked_at = locks_.epoch();
+    answers = send_lookup(call, op);
+    reply = merge_replies(call, op, answers, asked_at);
   }
   return reply;
 }
@@ -293,7 +295,7 @@ Result<Lookup::Reply> Disperse::ask_all(Call& call, const Lookup& op) {
 bool Disperse::has_undecided_attributes(const Answers<Lookup>& answers, ChildSet having) const {
   if ((*answers[having.front()])->stat.is_regular()) return false;
   const auto version = [&](std::size_t child) {
-    return Marks::read((*answers[child])->xdata).version;
+    return EcXattrs::read((*answers[child])->xdata).version;
   };
   // What heal has just made lacks everything, and there is nothing to decide.
   ChildSet versioned;
@@ -315,12 +317,12 @@ ChildSet Disperse::with_common_attributes(const Answers<Lookup>& answers, ChildS
 }
 
 /// Bricks with the same version differ all the same. Nothing changes the object meanwhile.
-bool Disperse::has_stray_copy(const Answers<Lookup>& answers, ChildSet whole,
-                              std::uint64_t size) const {
-  for (const std::size_t child : whole) {
+bool Disperse::has_divergent_brick(const Answers<Lookup>& answers, ChildSet up_to_date,
+                                   std::uint64_t size) const {
+  for (const std::size_t child : up_to_date) {
     const Lookup::Reply& reply = **answers[child];
     if (reply.stat.is_regular() && reply.stat.size < group_.fragment_bytes(size)) return true;
-    if (!have_same_status(reply, **answers[whole.front()])) return true;
+    if (!have_same_status(reply, **answers[up_to_date.front()])) return true;
   }
   return false;
 }
@@ -338,27 +340,27 @@ Result<Void> Disperse::complete_size(Call& call, const Lookup& op, const Known& 
     return Void{};
   }
   // A brick that was away, or has just come, may have more of the file.
-  const bool may_change = group_.up() != group_.all() || tenures_.epoch() != asked_at;
-  const bool has_agreed_size = !known.whole.empty() && now.error() == Errno::io;
+  const bool may_change = group_.up() != group_.all() || locks_.epoch() != asked_at;
+  const bool has_agreed_size = !known.up_to_date.empty() && now.error() == Errno::io;
   if (may_change && !has_agreed_size) return std::unexpected(now.error());
   // The file can be seen and removed, though not read.
   log_.info("{}: {}", describe(op.loc), describe(now.error()));
-  group_.show_size(reply.stat, Marks::read(reply.xdata).size);
+  group_.show_size(reply.stat, EcXattrs::read(reply.xdata).size);
   return Void{};
 }
 
-Result<Lookup::Reply> Disperse::unify(Call& call, const Lookup& op, Answers<Lookup>& answers,
-                                      std::uint64_t asked_at) {
+Result<Lookup::Reply> Disperse::merge_replies(Call& call, const Lookup& op,
+                                              Answers<Lookup>& answers, std::uint64_t asked_at) {
   ChildSet having = succeeded(answers);
   const ChildSet lacking = without_object(answers);
-  if (!group_.is_enough(having | lacking)) return std::unexpected(group_.telling(answers));
-  if (having.empty()) return std::unexpected(telling_absence(answers));
+  if (!group_.is_enough(having | lacking)) return std::unexpected(group_.relevant_error(answers));
+  if (having.empty()) return std::unexpected(lookup_error(answers));
   const bool differ = !lacking.empty() || alike(answers, having) != having;
   if (differ && op.loc.is_named() && op.loc.parent) {
-    TRY(having, believe(call, op, answers));
+    TRY(having, choose_trusted(call, op, answers));
   } else {
     if (differ) having = alike(answers, having);
-    if (!group_.is_enough(having)) return std::unexpected(group_.telling(answers));
+    if (!group_.is_enough(having)) return std::unexpected(group_.relevant_error(answers));
   }
   const Iatt& first = (*answers[having.front()])->stat;
   if (op.loc.inode && op.loc.gfid() != first.gfid) {
@@ -371,30 +373,31 @@ Result<Lookup::Reply> Disperse::unify(Call& call, const Lookup& op, Answers<Look
     // A change that was cut short may count as the latest. Whoever locks the object has it taken back; where that fails, the
     // latest counts as before.
     (void)attributes(call, inode);
-    answers = look_up(call, op);
+    answers = send_lookup(call, op);
     having &= succeeded(answers);
-    if (!group_.is_enough(having)) return std::unexpected(group_.telling(answers));
+    if (!group_.is_enough(having)) return std::unexpected(group_.relevant_error(answers));
   }
   const Known known = learn(*inode, answers, having, asked_at);
-  const auto& [whole, size] = known;
-  const ChildSet best = size ? whole & having : with_latest_attributes(answers, having);
-  const bool is_behind = (size || whole.empty()) && whole != having;
-  const bool is_stray = size && !is_busy(answers) && has_stray_copy(answers, whole, *size);
-  if ((is_behind || is_stray) && !call.is_internal()) heal_in_background(inode);
-  const ChildSet tellers = with_common_attributes(answers, best.empty() ? having : best);
-  Lookup::Reply reply = **answers[group_.choose_one(tellers, inode->gfid())];
+  const auto& [up_to_date, size] = known;
+  const ChildSet best = size ? up_to_date & having : with_latest_attributes(answers, having);
+  const bool is_behind = (size || up_to_date.empty()) && up_to_date != having;
+  const bool is_divergent =
+      size && !is_busy(answers) && has_divergent_brick(answers, up_to_date, *size);
+  if ((is_behind || is_divergent) && !call.is_internal()) heal_in_background(inode);
+  const ChildSet senders = with_common_attributes(answers, best.empty() ? having : best);
+  Lookup::Reply reply = **answers[group_.choose_one(senders, inode->gfid())];
   const std::uint32_t links = count_links(call, op.loc, answers, having);
   if (reply.stat.is_regular()) TRY_VOID(complete_size(call, op, known, asked_at, reply));
   if (!reply.stat.is_dir()) reply.stat.nlink = links;
-  drop_answers(reply.xdata);
+  drop_internal_keys(reply.xdata);
   if (op.xdata.contains(lookup_keys::fewest_links)) {
     std::uint32_t fewest = links;
     for (const std::size_t child : having) fewest = std::min(fewest, (*answers[child])->stat.nlink);
     reply.xdata.set_uint(lookup_keys::fewest_links, fewest);
   }
-  add_noted_names(op, answers, having, reply.xdata);
-  if (reply.stat.is_regular() && size && !tenures_.present(*inode))
-    put_together(op, answers, whole, *size, reply.xdata);
+  merge_gfid2path(op, answers, having, reply.xdata);
+  if (reply.stat.is_regular() && size && !locks_.present(*inode))
+    add_content(op, answers, up_to_date, *size, reply.xdata);
   return reply;
 }
 
@@ -413,7 +416,7 @@ Result<Fstat::Reply> Disperse::fop(Call& call, Fstat& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr fd = op.fd;
   const InodePtr inode = fd->inode();
-  if (!tenures_.present(*inode)) {
+  if (!locks_.present(*inode)) {
     Lookup look{.loc = Loc::of(inode), .xdata = op.xdata};
     Result<Lookup::Reply> found = fop(call, look);
     if (found) return Fstat::Reply{.stat = found->stat, .xdata = std::move(found->xdata)};

@@ -11,49 +11,49 @@
 namespace ashlar::disperse {
 
 /// Nobody changes the name just now: other clients cannot, and no fop of this one does.
-TenurePtr Disperse::tenure_of_name(const Loc& loc) {
+HeldLockPtr Disperse::directory_lock(const Loc& loc) {
   if (!loc.is_named()) return {};
-  TenurePtr tenure = tenures_.present(*loc.parent);
-  if (!tenure || !tenure->is_complete() || tenure->has_doubt()) return {};
-  const LocalOrder& names = tenures_.state(*loc.parent).names;
-  return names.has_rival(Extent::of_names({loc.name})) ? TenurePtr() : tenure;
+  HeldLockPtr held = locks_.present(*loc.parent);
+  if (!held || !held->is_complete() || held->has_doubt()) return {};
+  const LocalOrder& names = locks_.state(*loc.parent).names;
+  return names.has_conflict(Extent::of_names({loc.name})) ? HeldLockPtr() : held;
 }
 
 /// Names are mostly there, or mostly not, as the last one was.
-bool Disperse::may_ask_few(const Call& call, const Lookup& op) {
+bool Disperse::may_use_subset(const Call& call, const Lookup& op) {
   if (group_.up() != group_.all() || !group_.unverified().empty() || call.is_internal())
     return false;
-  if (op.loc.is_named() && !finds_names_) return tenure_of_name(op.loc) != nullptr;
-  return is_calm() && op.xdata.contains(lookup_keys::may_be_old);
+  if (op.loc.is_named() && !finds_names_) return directory_lock(op.loc) != nullptr;
+  return is_clean() && op.xdata.contains(lookup_keys::may_be_old);
 }
 
 /// Empty when their word is not enough. cost  1 round trip. Suspends.
-std::optional<Result<Lookup::Reply>> Disperse::ask_few(Call& call, const Lookup& op) {
+std::optional<Result<Lookup::Reply>> Disperse::lookup_on_subset(Call& call, const Lookup& op) {
   const bool expects_name = finds_names_ || !op.loc.is_named();
   const bool wants_content = expects_name && content_limit(op) > 0;
   const std::size_t count = wants_content ? group_.needed() : 1;
-  const std::uint64_t asked_at = tenures_.epoch();
-  const TenurePtr tenure = tenure_of_name(op.loc);
-  const ChildSet asked = group_.choose(group_.all(), count, key_of(op.loc));
+  const std::uint64_t asked_at = locks_.epoch();
+  const HeldLockPtr held = directory_lock(op.loc);
+  const ChildSet asked = group_.choose(group_.all(), count, read_key(op.loc));
   const Answers<Lookup> answers = ask(call, op, asked, wants_content ? asked : ChildSet());
   const ChildSet having = succeeded(answers);
   if (op.loc.is_named()) finds_names_ = !having.empty();
-  if (asked_at != tenures_.epoch()) return {};
+  if (asked_at != locks_.epoch()) return {};
   const Result<Lookup::Reply>& first = *answers[asked.front()];
   if (having.empty()) {
-    const bool is_absent = failed_with(answers, Errno::noent) == asked && tenure;
-    if (is_absent && tenure_of_name(op.loc) == tenure) return first;
+    const bool is_absent = failed_with(answers, Errno::noent) == asked && held;
+    if (is_absent && directory_lock(op.loc) == held) return first;
     return {};
   }
-  if (having != asked || !is_calm() || !op.xdata.contains(lookup_keys::may_be_old)) return {};
-  return agree(op, answers, asked);
+  if (having != asked || !is_clean() || !op.xdata.contains(lookup_keys::may_be_old)) return {};
+  return merge_subset(op, answers, asked);
 }
 
 /// The bricks that were not asked may have lost the name or a part of the fragment without knowing
 /// it. A sample of these lookups is therefore repeated on all bricks, which starts heal if necessary.
 void Disperse::check_later(const Loc& loc, const InodePtr& inode) {
   constexpr std::size_t checks_per_second_max = 32;
-  InodeState& state = tenures_.state(*inode);
+  InodeState& state = locks_.state(*inode);
   if (unchecked_.size() >= checks_per_second_max || lane().now() < state.checked_after) return;
   state.checked_after = lane().now() + std::chrono::seconds(10);
   unchecked_.emplace_back(loc).inode = inode;
@@ -70,28 +70,28 @@ void Disperse::check_later(const Loc& loc, const InodePtr& inode) {
 }
 
 /// Empty where these differ, wait for heal, or somebody works on the file.
-std::optional<Result<Lookup::Reply>> Disperse::agree(const Lookup& op,
-                                                     const Answers<Lookup>& answers,
-                                                     ChildSet asked) {
+std::optional<Result<Lookup::Reply>> Disperse::merge_subset(const Lookup& op,
+                                                            const Answers<Lookup>& answers,
+                                                            ChildSet asked) {
   Lookup::Reply reply = **answers[asked.front()];
-  const Marks marks = Marks::read(reply.xdata);
+  const EcXattrs xattrs = EcXattrs::read(reply.xdata);
   for (const std::size_t child : asked) {
     const Lookup::Reply& other = **answers[child];
     const auto counts = [&](KeyName key) { return other.xdata.get_int(key).value_or(0) != 0; };
-    if (other.stat.gfid != reply.stat.gfid || !Marks::read(other.xdata).fits(marks)) return {};
-    if (other.stat.is_regular() && other.stat.size < group_.fragment_bytes(marks.size)) return {};
+    if (other.stat.gfid != reply.stat.gfid || !EcXattrs::read(other.xdata).fits(xattrs)) return {};
+    if (other.stat.is_regular() && other.stat.size < group_.fragment_bytes(xattrs.size)) return {};
     if (counts(ashlar::keys::link_count) || counts(ashlar::keys::inodelk_count)) return {};
   }
-  if (marks.is_healing() || (op.loc.inode && op.loc.gfid() != reply.stat.gfid)) return {};
+  if (xattrs.is_healing() || (op.loc.inode && op.loc.gfid() != reply.stat.gfid)) return {};
   const InodePtr inode = inodes().intern(reply.stat);
-  InodeState& state = tenures_.state(*inode);
-  if (state.tenure || (tenures_.is_known(state) && state.whole != group_.all())) return {};
-  if (!tenures_.is_known(state)) tenures_.learn(state, group_.all(), calm_epoch_, calm_at_);
+  InodeState& state = locks_.state(*inode);
+  if (state.held || (locks_.is_known(state) && state.up_to_date != group_.all())) return {};
+  if (!locks_.is_known(state)) locks_.learn(state, group_.all(), clean_epoch_, clean_at_);
   check_later(op.loc, inode);
-  drop_answers(reply.xdata);
+  drop_internal_keys(reply.xdata);
   if (reply.stat.is_regular()) {
-    group_.show_size(reply.stat, marks.size);
-    put_together(op, answers, asked, marks.size, reply.xdata);
+    group_.show_size(reply.stat, xattrs.size);
+    add_content(op, answers, asked, xattrs.size, reply.xdata);
   }
   return reply;
 }

@@ -14,7 +14,7 @@
 namespace ashlar::disperse {
 
 /// A directory that a change needs for itself.
-struct Held {
+struct LockedDirectory {
   InodePtr directory;
   std::vector<std::string> names;  ///< Sorted; none: all.
   bool changes = true;             ///< False: it is only kept from getting new names.
@@ -24,25 +24,25 @@ namespace {
 
 /// In the order in which GlusterFS locks them, so that nobody waits in a circle.
 template <EntryWrite F>
-std::vector<Held> directories_of(const F& op) {
-  std::vector<Held> held;
+std::vector<LockedDirectory> directories_of(const F& op) {
+  std::vector<LockedDirectory> directories;
   if constexpr (std::same_as<F, Rename>) {
-    held.push_back({op.from.parent, {op.from.name}});
+    directories.push_back({op.from.parent, {op.from.name}});
     if (op.from.parent == op.to.parent)
-      held.front().names.push_back(op.to.name);
+      directories.front().names.push_back(op.to.name);
     else
-      held.push_back({op.to.parent, {op.to.name}});
-    if (op.to.inode && op.to.inode->is_dir()) held.push_back({op.to.inode, {}, false});
+      directories.push_back({op.to.parent, {op.to.name}});
+    if (op.to.inode && op.to.inode->is_dir()) directories.push_back({op.to.inode, {}, false});
   } else if constexpr (std::same_as<F, Link>) {
-    held.push_back({op.to.parent, {op.to.name}});
+    directories.push_back({op.to.parent, {op.to.name}});
   } else {
-    held.push_back({op.loc.parent, {op.loc.name}});
+    directories.push_back({op.loc.parent, {op.loc.name}});
     if constexpr (std::same_as<F, Rmdir>)
-      if (op.loc.inode) held.push_back({op.loc.inode, {}, false});
+      if (op.loc.inode) directories.push_back({op.loc.inode, {}, false});
   }
-  std::ranges::stable_sort(held, std::ranges::greater(),
-                           [](const Held& one) { return one.directory->gfid(); });
-  return held;
+  std::ranges::stable_sort(directories, std::ranges::greater(),
+                           [](const LockedDirectory& one) { return one.directory->gfid(); });
+  return directories;
 }
 
 template <EntryWrite F>
@@ -57,7 +57,7 @@ bool names_objects(const F& op) {
 
 /// The gfid of a new object that may have been here before: distribute makes directories and linkto files again.
 template <EntryWrite F>
-std::optional<Gfid> returning(const F& op) {
+std::optional<Gfid> recreated_gfid(const F& op) {
   if (!NewEntry<F> || !op.xdata.contains(ashlar::keys::internal_fop)) return std::nullopt;
   return op.xdata.get_gfid(ashlar::keys::gfid_req);
 }
@@ -65,9 +65,9 @@ std::optional<Gfid> returning(const F& op) {
 /// The xattrs that an object begins with. Heal makes objects without a version: they are behind. So must be what a brick
 /// that is none of `targets` has still of one that returns.
 template <EntryWrite F>
-void add_first_marks(const Group& group, ChildSet targets, F& op) {
+void add_initial_xattrs(const Group& group, ChildSet targets, F& op) {
   Counters version = first_version;
-  if (targets != group.all() && returning(op))
+  if (targets != group.all() && recreated_gfid(op))
     version = {.data = group.random_step() + 1, .metadata = group.random_step() + 1};
   Dict xdata;
   bool is_file = std::same_as<F, Create>;
@@ -95,7 +95,7 @@ Iatt* object_in(typename F::Reply& reply) {
 
 /// A new object that too few children made goes again: none of them may be alone with it.
 template <EntryWrite F>
-bool is_taken_back(Group& group, Call& call, const F& op, const Answers<F>& answers) {
+bool roll_back_names(Group& group, Call& call, const F& op, const Answers<F>& answers) {
   const ChildSet made = succeeded(answers);
   if (!failed_with(answers, Errno::notconn).empty()) return false;  // it may have it too
   if constexpr (NewEntry<F>) {
@@ -118,20 +118,21 @@ template <EntryWrite F>
 Answers<F> Disperse::send(ChildSet targets, Call& call, F& op) {
   const auto to_all = [&] { return group_.wind_all(targets, call, op); };
   if constexpr (AnyOf<F, Unlink, Rename>)
-    if (group_.up() != group_.all() || !is_calm()) {
-      const Answers<Lookup> found = look_up(call, cluster::lookup_of_victim(op));
+    if (group_.up() != group_.all() || !is_clean()) {
+      const Answers<Lookup> found = send_lookup(call, cluster::lookup_of_removed(op));
       if constexpr (std::same_as<F, Unlink>)
-        if (const ChildSet poor = cluster::with_no_other_name(found);
-            group_.is_quorum(targets - poor))
-          return cluster::unlink_one_of_several(group_, targets, poor, call, op);
+        if (const ChildSet last_holders = cluster::with_last_link(found);
+            group_.is_quorum(targets - last_holders))
+          return cluster::unlink_one_of_several(group_, targets, last_holders, call, op);
       return cluster::send_keeping_file<F>(group_, targets, found, to_all);
     }
   if constexpr (AnyOf<F, Mknod, Create>)
-    if ((targets != group_.all() || !is_calm()) && returning(op) && (op.mode & 07777) == S_ISVTX)
+    if ((targets != group_.all() || !is_clean()) && recreated_gfid(op) &&
+        (op.mode & 07777) == S_ISVTX)
       // A brick would give the name to what heal has set aside of the file, whose data is on another subvolume by now.
       return group_.ask_all<F>(targets, [&](std::size_t child) -> Result<typename F::Reply> {
         Call own = caller_flags::for_housekeeping();
-        TRY_VOID(AnonymousInodes(group_).drop(own, child, *returning(op)));
+        TRY_VOID(AnonymousInodes(group_).drop(own, child, *recreated_gfid(op)));
         return group_.wind(child, call, op);
       });
   return to_all();
@@ -139,29 +140,30 @@ Answers<F> Disperse::send(ChildSet targets, Call& call, F& op) {
 
 /// Bricks that took no part in making an object that returns may have its name still, and so heal of the directory would pass it by.
 /// cost  none while all bricks have it, else 2 round trips. Suspends.
-void Disperse::note_return(const Call& call, const InodePtr& inode) {
-  const InodeState& state = tenures_.state(*inode);
-  if (tenures_.is_known(state) && state.whole == group_.all()) return;
-  const auto note = [&]() -> Result<Void> {
-    TRY(TenurePtr joined, tenures_.join(inode, {}, call, false));
-    const Share tenure(tenures_, std::move(joined));
-    return tenure->prepare(inode->is_dir() ? ChangeType::entry : ChangeType::metadata);
+void Disperse::index_recreated(const Call& call, const InodePtr& inode) {
+  const InodeState& state = locks_.state(*inode);
+  if (locks_.is_known(state) && state.up_to_date == group_.all()) return;
+  const auto list_for_heal = [&]() -> Result<Void> {
+    TRY(HeldLockPtr acquired, locks_.acquire(inode, {}, call, false));
+    const LockRef held(locks_, std::move(acquired));
+    return held->prepare(inode->is_dir() ? ChangeType::entry : ChangeType::metadata);
   };
-  if (const Result<Void> noted = note(); !noted)
+  if (const Result<Void> listed = list_for_heal(); !listed)
     log_.info("<gfid:{}> is healed when a client comes across it: {}", inode->gfid().text(),
-              describe(noted.error()));
+              describe(listed.error()));
 }
 
 /// Distribute must know whether a rename that failed may have been carried out all the same.
 template <EntryWrite F>
 Result<typename F::Reply> Disperse::change_names(Call& call, F& op) {
   bool is_sent = false;
-  const std::optional<Gfid> again = returning(op);
+  const std::optional<Gfid> again = recreated_gfid(op);
   // What a tenure knows is of the object that was here before.
-  if (const InodePtr former = again ? inodes().find(*again) : InodePtr()) tenures_.end(*former);
+  if (const InodePtr former = again ? inodes().find(*again) : InodePtr())
+    locks_.close_and_wait(*former);
   Result<typename F::Reply> reply = lock_and_change(call, op, is_sent);
   if constexpr (NewEntry<F>)
-    if (reply && again) note_return(call, inodes().intern(reply->stat));
+    if (reply && again) index_recreated(call, inodes().intern(reply->stat));
   if constexpr (std::same_as<F, Rename>)
     if (!reply && !is_sent) reply.error().xdata.set_int(rename_keys::not_sent, 1);
   return reply;
@@ -174,68 +176,70 @@ template <EntryWrite F>
 Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_sent) {
   if (!names_objects(op)) return raise(Errno::inval, "the request names no object");
   Shield shield;
-  const std::vector<Held> held = directories_of(op);
-  std::list<Share> tenures;
+  const std::vector<LockedDirectory> directories = directories_of(op);
+  std::list<LockRef> locks;
   std::list<Turn> turns;
-  for (const Held& one : held) {
-    TRY(TenurePtr joined, tenures_.join(one.directory, {}, call, false));
-    tenures.emplace_back(tenures_, std::move(joined));
-    turns.emplace_back(tenures_.state(*one.directory).names, one.names.empty()
-                                                                 ? Extent::whole(ChangeType::entry)
-                                                                 : Extent::of_names(one.names));
+  for (const LockedDirectory& one : directories) {
+    TRY(HeldLockPtr acquired, locks_.acquire(one.directory, {}, call, false));
+    locks.emplace_back(locks_, std::move(acquired));
+    turns.emplace_back(locks_.state(*one.directory).names, one.names.empty()
+                                                               ? Extent::whole(ChangeType::entry)
+                                                               : Extent::of_names(one.names));
   }
   const auto members = [&] {
     ChildSet all = group_.all();
-    for (const Share& tenure : tenures) all &= tenure->members();
+    for (const LockRef& held : locks) all &= held->members();
     return all;
   };
   const auto for_changed = [&](auto work) -> Result<Void> {
-    auto one = held.begin();
-    for (const Share& tenure : tenures)
-      if ((one++)->changes) TRY_VOID(work(*tenure));
+    auto one = directories.begin();
+    for (const LockRef& held : locks)
+      if ((one++)->changes) TRY_VOID(work(*held));
     return Void{};
   };
   // A child that one of them has lost takes no part for the others either.
   const ChildSet agreed = members();
-  for (const Share& tenure : tenures) tenure->exclude(tenure->members() - agreed);
-  TRY_VOID(for_changed([](Tenure& tenure) { return tenure.prepare(ChangeType::entry); }));
+  for (const LockRef& held : locks) held->exclude(held->members() - agreed);
+  TRY_VOID(for_changed([](HeldLock& held) { return held.prepare(ChangeType::entry); }));
   const ChildSet targets = members();
   if (!group_.is_quorum(targets)) return raise(Errno::notconn);
 
-  const std::uint64_t asked_at = tenures_.epoch();
+  const std::uint64_t asked_at = locks_.epoch();
   F request = op;
-  add_first_marks(group_, targets, request);
+  add_initial_xattrs(group_, targets, request);
   if (removes_known_directory(op)) request.xdata.set_int(victim_keys::is_locked, 1);
-  TenurePtr of_new_file;
-  if constexpr (std::same_as<F, Create>) of_new_file = tenures_.begin_with(request, targets, call);
+  HeldLockPtr new_file_lock;
+  if constexpr (std::same_as<F, Create>)
+    new_file_lock = locks_.request_with_create(request, targets, call);
   is_sent = true;
   Answers<F> answers = send(targets, call, request);
   if constexpr (std::same_as<F, Create>)
-    if (of_new_file && of_new_file->take(answers, op)) tenures_.keep_new(of_new_file);
+    if (new_file_lock && new_file_lock->adopt_created(answers, op))
+      locks_.keep_created(new_file_lock);
   const ChildSet done = full_successes<F>(answers) & members();
   if (!group_.is_quorum(done)) {
-    const Error error = group_.telling(answers);
+    const Error error = group_.relevant_error(answers);
     const bool is_refused = refused_as(answers, error.code) == targets && error != Errno::notconn;
-    if (is_refused || is_taken_back(group_, call, op, answers)) return std::unexpected(error);
-    (void)for_changed([](Tenure& tenure) -> Result<Void> {
-      tenure.leave_in_doubt(ChangeType::entry);
+    if (is_refused || roll_back_names(group_, call, op, answers)) return std::unexpected(error);
+    (void)for_changed([](HeldLock& held) -> Result<Void> {
+      held.leave_in_doubt(ChangeType::entry);
       return Void{};
     });
     if (error == Errno::notconn) return std::unexpected(error);
     return raise(Errno::io, "the bricks disagree: " + describe_answers(group_, answers));
   }
-  TRY_VOID(for_changed([&](Tenure& tenure) { return tenure.confirm(done, ChangeType::entry); }));
+  TRY_VOID(for_changed([&](HeldLock& held) { return held.confirm(done, ChangeType::entry); }));
 
-  const std::size_t teller = group_.choose_one(done, held.front().directory->gfid());
-  typename F::Reply reply = std::move(**answers[teller]);
-  if constexpr (NewEntry<F> || std::same_as<F, Link>) tell_of_refusals<F>(answers, reply);
+  const std::size_t replier = group_.choose_one(done, directories.front().directory->gfid());
+  typename F::Reply reply = std::move(**answers[replier]);
+  if constexpr (NewEntry<F> || std::same_as<F, Link>) report_layout_refusals<F>(answers, reply);
   Iatt* object = object_in<F>(reply);
   if (!object) return reply;
   const InodePtr inode = inodes().intern(*object);
   bool is_new = false;
   if constexpr (NewEntry<F>) is_new = is_new_object(op, *object);
   if (is_new) {
-    tenures_.learn(tenures_.state(*inode), done, asked_at);
+    locks_.learn(locks_.state(*inode), done, asked_at);
   } else if (object->is_regular()) {
     Lookup look{.loc = Loc::of(inode)};
     if (const Result<Lookup::Reply> now = fop(call, look)) *object = now->stat;
@@ -243,11 +247,11 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
   if constexpr (std::same_as<F, Create>) {
     if (!reply.fd) return raise(Errno::io, "the brick's reply has no fd");
     std::array<FdPtr, children_max> fds;
-    fds[teller] = std::move(reply.fd);
+    fds[replier] = std::move(reply.fd);
     for (const std::size_t child : done)
-      if (child != teller) fds[child] = std::move((*answers[child])->fd);
+      if (child != replier) fds[child] = std::move((*answers[child])->fd);
     reply.fd = group_.make_fd(inode, op.flags, call.pid, std::move(fds));
-    if (of_new_file) of_new_file->remember_fd(reply.fd);
+    if (new_file_lock) new_file_lock->remember_fd(reply.fd);
   }
   return reply;
 }

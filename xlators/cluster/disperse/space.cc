@@ -20,35 +20,35 @@ Result<Fallocate::Reply> Disperse::fop(Call& call, Fallocate& op) {
   const FdPtr fd = op.fd;
   const InodePtr inode = fd->inode();
   Shield shield;
-  TRY(TenurePtr joined, tenures_.join(inode, fd, call, true));
-  const Share tenure(tenures_, std::move(joined));
-  const Turn turn(tenures_.state(*inode).bytes, Extent::whole(ChangeType::data));
-  std::lock_guard one_at_a_time(tenure->writing);
-  TRY_VOID(io_.cut_loose_ends(call, *tenure, fd));
-  const std::uint64_t before = tenure->size(), end = op.offset + op.size;
+  TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, call, true));
+  const LockRef held(locks_, std::move(acquired));
+  const Turn turn(locks_.state(*inode).bytes, Extent::whole(ChangeType::data));
+  std::lock_guard one_at_a_time(held->writing);
+  TRY_VOID(io_.truncate_stale_tail(call, *held, fd));
+  const std::uint64_t before = held->size(), end = op.offset + op.size;
   const bool keeps_size = (op.flags & FALLOC_FL_KEEP_SIZE) != 0;
   const std::uint64_t after = keeps_size ? before : std::max(before, end);
   Fallocate part = op;
   part.offset = group_.in_fragment(group_.align_down(op.offset));
   part.size = group_.in_fragment(group_.align_up(end)) - part.offset;
-  Answers<Fallocate> answers = group_.wind_all(tenure->members(), call, part);
+  Answers<Fallocate> answers = group_.wind_all(held->members(), call, part);
   const ChildSet done = succeeded(answers);
   if (!group_.is_quorum(done)) {
     // Some fragments may be longer now.
-    if (!done.empty()) (void)io_.cut(call, *tenure, fd, before);
-    return std::unexpected(group_.telling(answers));
+    if (!done.empty()) (void)io_.cut(call, *held, fd, before);
+    return std::unexpected(group_.relevant_error(answers));
   }
-  TRY_VOID(tenure->confirm(done, ChangeType::data));
+  TRY_VOID(held->confirm(done, ChangeType::data));
   if (after != before)
-    TRY_VOID(io_.write(call, *tenure, fd, {.offset = after, .data = {}, .size = after}));
+    TRY_VOID(io_.write(call, *held, fd, {.offset = after, .data = {}, .size = after}));
   Fallocate::Reply reply = std::move(**answers[done.front()]);
   group_.show_size(reply.prestat, before);
   group_.show_size(reply.poststat, after);
   return reply;
 }
 
-/// The caller holds `tenure.writing`. cost  1 round trip for each MiB. Suspends.
-Result<PrePostReply> Disperse::write_zeros(Call& call, Tenure& tenure, const FdPtr& fd,
+/// The caller holds `held.writing`. cost  1 round trip for each MiB. Suspends.
+Result<PrePostReply> Disperse::write_zeros(Call& call, HeldLock& held, const FdPtr& fd,
                                            std::uint64_t begin, std::uint64_t end) {
   const std::uint64_t most = group_.align_up(std::min(zeros_at_a_time, end - begin));
   const IoBuf zeros = IoBuf::allocate(most);
@@ -58,10 +58,10 @@ Result<PrePostReply> Disperse::write_zeros(Call& call, Tenure& tenure, const FdP
     // Up to a stripe's end, so that no stripe is written twice.
     const std::uint64_t stop = std::min(end, group_.align_down(at + most));
     const std::uint64_t next = stop > at ? stop : std::min(end, at + most);
-    TRY(reply, io_.write(call, tenure, fd,
+    TRY(reply, io_.write(call, held, fd,
                          {.offset = at,
                           .data = Payload(zeros.slice(0, next - at)),
-                          .size = std::max(tenure.size(), next)}));
+                          .size = std::max(held.size(), next)}));
     at = next;
   }
   return reply;
@@ -75,17 +75,17 @@ Result<Discard::Reply> Disperse::fop(Call& call, Discard& op) {
   const FdPtr fd = op.fd;
   const InodePtr inode = fd->inode();
   Shield shield;
-  TRY(TenurePtr joined, tenures_.join(inode, fd, call, true));
-  const Share tenure(tenures_, std::move(joined));
-  const Turn turn(tenures_.state(*inode).bytes, Extent::whole(ChangeType::data));
-  std::lock_guard one_at_a_time(tenure->writing);
-  const std::uint64_t size = tenure->size();
+  TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, call, true));
+  const LockRef held(locks_, std::move(acquired));
+  const Turn turn(locks_.state(*inode).bytes, Extent::whole(ChangeType::data));
+  std::lock_guard one_at_a_time(held->writing);
+  const std::uint64_t size = held->size();
   const std::uint64_t end = std::min(op.offset + op.size, size);
   PrePostReply reply;
   if (op.offset < end) {
-    TRY(reply, write_zeros(call, *tenure, fd, op.offset, end));
+    TRY(reply, write_zeros(call, *held, fd, op.offset, end));
   } else {
-    TRY(const StatReply now, attributes_under(*tenure, fd));
+    TRY(const StatReply now, attributes_locked(*held, fd));
     return PrePostReply{.prestat = now.stat, .poststat = now.stat};
   }
   const std::uint64_t first = group_.align_up(op.offset);
@@ -95,7 +95,7 @@ Result<Discard::Reply> Disperse::fop(Call& call, Discard& op) {
     part.offset = group_.in_fragment(first);
     part.size = group_.in_fragment(last - first);
     // It holds zeros in any case; a brick that cannot give space back keeps it.
-    (void)group_.wind_all(tenure->members(), call, part);
+    (void)group_.wind_all(held->members(), call, part);
   }
   group_.show_size(reply.prestat, size);
   group_.show_size(reply.poststat, size);
@@ -109,14 +109,14 @@ Result<Zerofill::Reply> Disperse::fop(Call& call, Zerofill& op) {
   const FdPtr fd = op.fd;
   const InodePtr inode = fd->inode();
   Shield shield;
-  TRY(TenurePtr joined, tenures_.join(inode, fd, call, true));
-  const Share tenure(tenures_, std::move(joined));
-  const Turn turn(tenures_.state(*inode).bytes, Extent::whole(ChangeType::data));
-  std::lock_guard one_at_a_time(tenure->writing);
-  const std::uint64_t before = tenure->size();
-  TRY(PrePostReply reply, write_zeros(call, *tenure, fd, op.offset, op.offset + op.size));
+  TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, call, true));
+  const LockRef held(locks_, std::move(acquired));
+  const Turn turn(locks_.state(*inode).bytes, Extent::whole(ChangeType::data));
+  std::lock_guard one_at_a_time(held->writing);
+  const std::uint64_t before = held->size();
+  TRY(PrePostReply reply, write_zeros(call, *held, fd, op.offset, op.offset + op.size));
   group_.show_size(reply.prestat, before);
-  group_.show_size(reply.poststat, tenure->size());
+  group_.show_size(reply.poststat, held->size());
   return reply;
 }
 
@@ -126,20 +126,20 @@ Result<Seek::Reply> Disperse::fop(Call& call, Seek& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr fd = op.fd;
   const InodePtr inode = fd->inode();
-  TRY(TenurePtr joined, tenures_.join(inode, fd, call, false));
-  const Share tenure(tenures_, std::move(joined));
-  if (op.offset >= tenure->size()) return raise(Errno::nxio);
+  TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, call, false));
+  const LockRef held(locks_, std::move(acquired));
+  if (op.offset >= held->size()) return raise(Errno::nxio);
   Seek part = op;
   part.offset = group_.in_fragment(group_.align_down(op.offset));
   Result<Seek::Reply> reply = raise(Errno::notconn);
-  for (const std::size_t child : tenure->members()) {
+  for (const std::size_t child : held->members()) {
     reply = group_.wind(child, call, part);
-    if (reply || !is_childs_own(reply.error().code)) break;
+    if (reply || !is_child_failure(reply.error().code)) break;
   }
   if (!reply) return reply;
   const std::uint64_t found = reply->offset * group_.needed();
-  if (op.what == SeekWhat::data && found >= tenure->size()) return raise(Errno::nxio);
-  reply->offset = std::clamp(found, op.offset, tenure->size());
+  if (op.what == SeekWhat::data && found >= held->size()) return raise(Errno::nxio);
+  reply->offset = std::clamp(found, op.offset, held->size());
   return reply;
 }
 

@@ -14,7 +14,7 @@ bool has_own_xattr(const Dict& dict) {
 
 template <class F>
 Result<DictReply> Disperse::get_xattr(Call& call, F& op) {
-  if (asks_for_places(op.name_)) return gather_places(group_, call, op, "EC");
+  if (is_location_xattr(op.name_)) return gather_locations(group_, call, op, "EC");
   const InodePtr inode(target_inode(op));
   if (!inode) return raise(Errno::inval, "the request names no object");
   if (auto answer = answer_heal_question(call, inode, op.name_)) return *std::move(answer);

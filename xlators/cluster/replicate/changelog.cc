@@ -146,8 +146,8 @@ struct Matrix {
 
 /// `sources` are blamed by a minority only. But a new copy may stand in the place of one whose word would have made that a quorum. Where
 /// this leaves a choice, those stay that no lost word can speak against; none is a split brain, in which no copy is overwritten.
-ChildSet despite_lost_words(const Matrix& matrix, const Quorum& quorum, ChildSet sources,
-                            ChildSet useful) {
+ChildSet despite_lost_changelogs(const Matrix& matrix, const Quorum& quorum, ChildSet sources,
+                                 ChildSet useful) {
   const ChildSet rivals = useful - matrix.self_accused;
   if (rivals.size() < 2) return sources;
   ChildSet doubtful;
@@ -199,7 +199,7 @@ std::optional<Direction> find_direction(const Witnesses& witnesses, ChangeType t
       for (const std::size_t i : locked)
         if (!lacks_some(matrix.accusers_of(i))) direction.sources.add(i);
     if (type != ChangeType::entry)
-      direction.sources = despite_lost_words(matrix, quorum, direction.sources, useful());
+      direction.sources = despite_lost_changelogs(matrix, quorum, direction.sources, useful());
     if (useful().empty()) direction.sources = {};  // an arbiter alone cannot end a split brain
     direction.sinks = locked - direction.sources;
   }

@@ -6,56 +6,57 @@
 namespace ashlar::replicate {
 namespace {
 
-SyncState* find_syncs(GoodCopies& copies, const Fd& fd) {
-  InodeState* state = copies.find_state(*fd.inode());
+SyncState* find_syncs(GoodReplicas& replicas, const Fd& fd) {
+  InodeState* state = replicas.find_state(*fd.inode());
   return state ? state->find_syncs() : nullptr;
 }
 
 }  // namespace
 
-ChildSet blame_unless_last(Group& group, GoodCopies& copies, const InodePtr& inode,
+ChildSet blame_unless_last(Group& group, GoodReplicas& replicas, const InodePtr& inode,
                            ChildSet guilty) {
   Shield shield;
   Call call{.pid = pids::self_heal};
-  const Result<SeenByAll> seen = copies.look(call, inode);
+  const Result<ReplicaStates> seen = replicas.look(call, inode);
   if (!seen || (assess(*seen, group.arbiters()).data - guilty).empty()) return {};
   Counter counter = counter_for_new(group, inode->is_dir() ? S_IFDIR : S_IFREG);
   counter[ChangeType::metadata] = 0;
-  Xattrop op{.loc = Loc::of(inode), .dict = group.names().zeros(), .xdata = keeping_notes(*inode)};
+  Xattrop op{
+      .loc = Loc::of(inode), .dict = group.names().zeros(), .xdata = keeping_name_index(*inode)};
   for (const std::size_t child : guilty) group.names().set_pending(op.dict, child, counter);
-  const ChildSet told = succeeded(group.wind_all(answered(*seen) - guilty, call, op));
-  copies.forget(*inode);
-  return told;
+  const ChildSet recorded = succeeded(group.wind_all(answered(*seen) - guilty, call, op));
+  replicas.forget(*inode);
+  return recorded;
 }
 
-void note_failed_sync(Group& group, GoodCopies& copies, const InodePtr& inode, ChildSet losers,
-                      const Error& error) {
+void record_failed_sync(Group& group, GoodReplicas& replicas, const InodePtr& inode,
+                        ChildSet losers, const Error& error) {
   Shield shield;
-  SyncState& syncs = copies.state(*inode).syncs();
+  SyncState& syncs = replicas.state(*inode).syncs();
   ++syncs.error_count;
   syncs.last_error = error;
   syncs.is_reported = false;
   group.log().warning("<gfid:{}>: too few bricks could sync it, and recent changes may be lost: {}",
                       inode->gfid().text(), describe(error));
-  if (!blame_unless_last(group, copies, inode, losers).empty()) return;
+  if (!blame_unless_last(group, replicas, inode, losers).empty()) return;
   // No copy is better than another, but they may differ now. The mark makes heal compare them.
   Call call{.pid = pids::self_heal};
-  Xattrop mark{.loc = Loc::of(inode), .xdata = keeping_notes(*inode)};
+  Xattrop mark{.loc = Loc::of(inode), .xdata = keeping_name_index(*inode)};
   group.names().set_dirty(mark.dict,
                           Counter::of(inode->is_dir() ? ChangeType::entry : ChangeType::data, 1));
   // The sync fails in any case, and the group logs the bricks' disk errors.
   (void)group.wind_all(group.up(), call, mark);
-  copies.forget(*inode);
+  replicas.forget(*inode);
 }
 
-void skip_reported_sync_errors(Group& group, GoodCopies& copies, Fd& fd) {
-  const SyncState* syncs = find_syncs(copies, fd);
+void skip_reported_sync_errors(Group& group, GoodReplicas& replicas, Fd& fd) {
+  const SyncState* syncs = find_syncs(replicas, fd);
   OpenFd* open = group.open_fd(fd);
   if (syncs && open && syncs->is_reported) open->sync_errors_seen = syncs->error_count;
 }
 
-Result<Void> take_sync_error(Group& group, GoodCopies& copies, Fd& fd) {
-  SyncState* syncs = find_syncs(copies, fd);
+Result<Void> take_sync_error(Group& group, GoodReplicas& replicas, Fd& fd) {
+  SyncState* syncs = find_syncs(replicas, fd);
   if (!syncs) return Void{};
   // An anonymous fd has no history, and counts as opened just now.
   OpenFd* open = group.open_fd(fd);

@@ -12,16 +12,16 @@ namespace ashlar::replicate {
 
 /// Blames `guilty` for the data of a file, or for all names of a directory, unless no other copy is
 /// good. Returns the children that recorded the blame. cost  2 round trips. Suspends.
-ChildSet blame_unless_last(Group& group, GoodCopies& copies, const InodePtr& inode,
+ChildSet blame_unless_last(Group& group, GoodReplicas& replicas, const InodePtr& inode,
                            ChildSet guilty);
 
 /// Records that a sync failed on `losers` with `error`, and left no quorum with the data. Heal will
 /// prefer a copy on which it did not fail. cost  2 round trips. Suspends.
-void note_failed_sync(Group& group, GoodCopies& copies, const InodePtr& inode, ChildSet losers,
-                      const Error& error);
+void record_failed_sync(Group& group, GoodReplicas& replicas, const InodePtr& inode,
+                        ChildSet losers, const Error& error);
 /// Exempts a new fd from errors that were reported before it was opened.
-void skip_reported_sync_errors(Group& group, GoodCopies& copies, Fd& fd);
+void skip_reported_sync_errors(Group& group, GoodReplicas& replicas, Fd& fd);
 /// Returns the error that `fd` has yet to report, if there is one, and counts it as reported.
-Result<Void> take_sync_error(Group& group, GoodCopies& copies, Fd& fd);
+Result<Void> take_sync_error(Group& group, GoodReplicas& replicas, Fd& fd);
 
 }  // namespace ashlar::replicate

@@ -17,7 +17,7 @@ ChildSet with_fault(const Witnesses& witnesses, ChangeType type) {
 Result<DictReply> add_to_dirty(Group& group, std::size_t child, const InodePtr& inode,
                                const Counter& counter) {
   Call call{.pid = pids::self_heal};
-  Xattrop op{.loc = Loc::of(inode), .xdata = keeping_notes(*inode)};
+  Xattrop op{.loc = Loc::of(inode), .xdata = keeping_name_index(*inode)};
   group.names().set_dirty(op.dict, counter);
   return group.wind(child, call, std::move(op));
 }
@@ -46,7 +46,7 @@ Result<Void> clear_fault(Group& group, const InodePtr& inode, ChangeType type,
     return add_to_dirty(group, child, inode,
                         Counter::of(type, witnesses[child]->faults[type]).negated());
   });
-  if (!failed(answers).empty()) return std::unexpected(telling_error(answers));
+  if (!failed(answers).empty()) return std::unexpected(most_relevant_error(answers));
   return Void{};
 }
 

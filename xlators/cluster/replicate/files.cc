@@ -13,7 +13,7 @@ template <class F>
 Result<typename F::Reply> Replicate::open(Call& call, F& op, std::int32_t flags) {
   const InodePtr inode = op.loc.inode;
   if (!inode) return raise(Errno::inval, "the request names no object");
-  TRY(const Readable readable, copies_.readable(call, inode));
+  TRY(const Readable readable, replicas_.readable(call, inode));
   Answers<F> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet opened = succeeded(answers);
   // A child that is behind may lack the object: then one that is good is enough, for reading.
@@ -26,14 +26,14 @@ Result<typename F::Reply> Replicate::open(Call& call, F& op, std::int32_t flags)
   for (const std::size_t child : opened)
     if (child != opened.front()) fds[child] = std::move((*answers[child])->fd);
   reply.fd = group_.make_fd(inode, flags, call.pid, std::move(fds));
-  skip_reported_sync_errors(group_, copies_, *reply.fd);
+  skip_reported_sync_errors(group_, replicas_, *reply.fd);
   return reply;
 }
 
 /// cost  1 round trip; truncating is a change of its own. Suspends.
 Result<Open::Reply> Replicate::fop(Call& call, Open& op) {
   // Writers hear of a split brain here, as write-behind would hide the failure of their writes.
-  if (op.loc.inode) TRY_VOID(copies_.good_for(ChangeType::data, call, op.loc.inode));
+  if (op.loc.inode) TRY_VOID(replicas_.good_for(ChangeType::data, call, op.loc.inode));
   Open request = op;
   request.flags &= ~O_TRUNC;
   TRY(Open::Reply reply, open(call, request, op.flags));
@@ -50,7 +50,7 @@ Result<Create::Reply> Replicate::fop(Call& call, Create& op) {
   Create request = op;
   request.flags &= ~O_TRUNC;
   TRY(Create::Reply reply, change(call, request));
-  skip_reported_sync_errors(group_, copies_, *reply.fd);
+  skip_reported_sync_errors(group_, replicas_, *reply.fd);
   if ((op.flags & O_TRUNC) && !is_new_object(op, reply.stat)) {
     Ftruncate truncate{.fd = reply.fd};
     TRY(const Ftruncate::Reply truncated, change(call, truncate));
@@ -80,7 +80,8 @@ Result<Flush::Reply> Replicate::fop(Call& call, Flush& op) {
   locks_.close(*op.fd->inode(), ChangeType::data);
   Answers<Flush> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet done = succeeded(answers);
-  if (done.empty() || !group_.quorum().is_met(done)) return std::unexpected(telling_error(answers));
+  if (done.empty() || !group_.quorum().is_met(done))
+    return std::unexpected(most_relevant_error(answers));
   return std::move(**answers[done.front()]);
 }
 
@@ -88,7 +89,7 @@ Result<Flush::Reply> Replicate::fop(Call& call, Flush& op) {
 Result<Statfs::Reply> Replicate::fop(Call& call, Statfs& op) {
   Answers<Statfs> answers = group_.wind_all(group_.up() - group_.arbiters(), call, op);
   const ChildSet known = succeeded(answers);
-  if (known.empty()) return std::unexpected(telling_error(answers));
+  if (known.empty()) return std::unexpected(most_relevant_error(answers));
   std::size_t least = known.front();
   for (const std::size_t child : known)
     if ((*answers[child])->statfs.bavail < (*answers[least])->statfs.bavail) least = child;
@@ -99,7 +100,7 @@ Result<Statfs::Reply> Replicate::fop(Call& call, Statfs& op) {
 Result<Ipc::Reply> Replicate::fop(Call& call, Ipc& op) {
   Answers<Ipc> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet done = succeeded(answers);
-  if (done.empty()) return std::unexpected(telling_error(answers));
+  if (done.empty()) return std::unexpected(most_relevant_error(answers));
   return std::move(**answers[done.front()]);
 }
 
@@ -107,15 +108,15 @@ Result<Ipc::Reply> Replicate::fop(Call& call, Ipc& op) {
 
 bool Replicate::may_list() const { return group_.quorum().is_met(group_.up()); }
 
-Result<ChildSet> Replicate::whole_listings(const Call& call, const InodePtr& directory) {
-  return copies_.good_for(ChangeType::entry, call, directory);
+Result<ChildSet> Replicate::good_listings(const Call& call, const InodePtr& directory) {
+  return replicas_.good_for(ChangeType::entry, call, directory);
 }
 
-std::size_t Replicate::choose_listing(ChildSet whole, const Inode& directory) const {
-  return copies_.choose(whole, directory.gfid(), true);
+std::size_t Replicate::choose_listing(ChildSet good, const Inode& directory) const {
+  return replicas_.choose(good, directory.gfid(), true);
 }
 
-void Replicate::doubt_listings(Inode& directory) { copies_.forget(directory); }
+void Replicate::invalidate_listings(Inode& directory) { replicas_.forget(directory); }
 
 /// Takes away what is not to be seen, and attributes that may be old on this child.
 void Replicate::check_listing(const Inode& directory, const Call& call, std::size_t child,
@@ -126,8 +127,8 @@ void Replicate::check_listing(const Inode& directory, const Call& call, std::siz
   for (DirEntry& entry : entries) {
     if (!entry.stat.is_valid()) continue;
     const InodePtr inode = inodes().find(entry.stat.gfid);
-    const InodeState* state = inode ? copies_.find_state(*inode) : nullptr;
-    const bool is_known = state && copies_.is_known(*state);
+    const InodeState* state = inode ? replicas_.find_state(*inode) : nullptr;
+    const bool is_known = state && replicas_.is_known(*state);
     const bool is_good =
         is_known ? state->readable.data.contains(child) && state->readable.metadata.contains(child)
                  : all_clean;

@@ -10,7 +10,7 @@
 
 namespace ashlar::replicate {
 
-Witnesses witnesses_of(const SeenByAll& seen) {
+Witnesses witnesses_of(const ReplicaStates& seen) {
   Witnesses witnesses(seen.size());
   for (std::size_t child = 0; child < seen.size(); ++child)
     if (seen[child]) witnesses[child] = seen[child]->witness;
@@ -22,7 +22,7 @@ std::optional<Direction> direction_of(const Group& group, const Witnesses& witne
   return find_direction(witnesses, type, group.all(), group.quorum(), group.arbiters());
 }
 
-ChildSet answered(const SeenByAll& seen) {
+ChildSet answered(const ReplicaStates& seen) {
   ChildSet children;
   for (std::size_t child = 0; child < seen.size(); ++child)
     if (seen[child]) children.add(child);
@@ -33,19 +33,19 @@ namespace {
 
 /// Those whose file has another count of names than most: a name is not healed there yet, and no
 /// counter of the file tells of it.
-ChildSet with_odd_names(const SeenByAll& seen, ChildSet copies) {
-  for (const std::size_t child : copies) {
+ChildSet with_other_nlink(const ReplicaStates& seen, ChildSet replicas) {
+  for (const std::size_t child : replicas) {
     ChildSet odd;
-    for (const std::size_t other : copies)
+    for (const std::size_t other : replicas)
       if (seen[other]->stat.nlink != seen[child]->stat.nlink) odd.add(other);
-    if (odd.size() * 2 < copies.size()) return odd;
+    if (odd.size() * 2 < replicas.size()) return odd;
   }
   return {};
 }
 
 }  // namespace
 
-Readable assess(const SeenByAll& seen, ChildSet arbiters) {
+Readable assess(const ReplicaStates& seen, ChildSet arbiters) {
   ChildSet candidates;
   bool is_dir = false;
   for (std::size_t child = 0; child < seen.size(); ++child) {
@@ -65,7 +65,7 @@ Readable assess(const SeenByAll& seen, ChildSet arbiters) {
     readable.metadata -=
         judge_unverified(seen, readable.metadata, arbiters, ChangeType::metadata).distrusted;
   }
-  if (!is_dir) readable.metadata -= with_odd_names(seen, answered(seen));
+  if (!is_dir) readable.metadata -= with_other_nlink(seen, answered(seen));
   // The shorter ones lack what is written just now, or were made a moment ago by heal.
   std::uint64_t size_max = 0;
   for (const std::size_t child : readable.data)
@@ -78,12 +78,12 @@ Readable assess(const SeenByAll& seen, ChildSet arbiters) {
 
 // --- Learning -----------------------------------------------------------------------------------
 
-void GoodCopies::request(Dict& xdata) const {
+void GoodReplicas::request(Dict& xdata) const {
   group_.names().request(xdata);
   recovery_keys::request(xdata);
 }
 
-Seen GoodCopies::read(const Lookup::Reply& reply) const {
+ReplicaState GoodReplicas::read(const Lookup::Reply& reply) const {
   return {.stat = reply.stat,
           .witness = Witness::read(group_.names(), reply.xdata),
           .is_bad = reply.xdata.contains(keys::bad_inode),
@@ -91,11 +91,11 @@ Seen GoodCopies::read(const Lookup::Reply& reply) const {
           .down = group_.all() - group_.up()};
 }
 
-void GoodCopies::learn(Inode& inode, const SeenByAll& seen, std::uint64_t asked_at) {
+void GoodReplicas::learn(Inode& inode, const ReplicaStates& seen, std::uint64_t asked_at) {
   learn(inode, assess(seen, group_.arbiters()), asked_at);
 }
 
-void GoodCopies::learn(Inode& inode, const Readable& readable, std::uint64_t asked_at) {
+void GoodReplicas::learn(Inode& inode, const Readable& readable, std::uint64_t asked_at) {
   if (asked_at != epoch()) return doubt(inode, readable);
   InodeState& known = state(inode);
   if (!readable.data.empty()) known.merged_in = 0;
@@ -104,16 +104,16 @@ void GoodCopies::learn(Inode& inode, const Readable& readable, std::uint64_t ask
   known.known_until = never;
 }
 
-void GoodCopies::doubt(Inode& inode, const Readable& readable) {
+void GoodReplicas::doubt(Inode& inode, const Readable& readable) {
   InodeState* known = find_state(inode);
   if (known && !(readable.data.contains(known->readable.data) &&
                  readable.metadata.contains(known->readable.metadata)))
     known->generation = 0;
 }
 
-bool GoodCopies::believe_all(Inode& inode, Nanos end) {
-  const ChildSet copies = group_.all() - group_.arbiters();
-  const Readable all{.data = copies, .metadata = copies};
+bool GoodReplicas::trust_all(Inode& inode, Nanos end) {
+  const ChildSet replicas = group_.all() - group_.arbiters();
+  const Readable all{.data = replicas, .metadata = replicas};
   InodeState& known = state(inode);
   if (is_known(known) && known.readable != all) return false;
   if (is_known(known) && known.known_until == never) return true;
@@ -123,12 +123,13 @@ bool GoodCopies::believe_all(Inode& inode, Nanos end) {
   return true;
 }
 
-void GoodCopies::forget(Inode& inode) {
+void GoodReplicas::forget(Inode& inode) {
   ++forgotten_;
   if (InodeState* known = find_state(inode)) known->generation = 0;
 }
 
-Result<SeenByAll> GoodCopies::look(const Call& caller, const InodePtr& inode, const Dict& more) {
+Result<ReplicaStates> GoodReplicas::look(const Call& caller, const InodePtr& inode,
+                                         const Dict& more) {
   const InodePtr keep = inode;
   const std::uint64_t asked_at = epoch();
   Call call{.pid = caller.pid};
@@ -141,21 +142,21 @@ Result<SeenByAll> GoodCopies::look(const Call& caller, const InodePtr& inode, co
     const ChildSet lacking = without_object(answers);
     // One may have been away when it was made.
     if (!lacking.empty() && !group_.quorum().is_met(lacking)) return group_.raise(Errno::notconn);
-    return std::unexpected(telling_error(answers));
+    return std::unexpected(most_relevant_error(answers));
   }
-  SeenByAll seen(group_.size());
+  ReplicaStates seen(group_.size());
   for (const std::size_t child : succeeded(answers)) seen[child] = read(**answers[child]);
   learn(*keep, seen, asked_at);
   return seen;
 }
 
-Result<ChildSet> GoodCopies::distrust_unverified(ChangeType type, const Call& caller,
-                                                 const InodePtr& inode) {
+Result<ChildSet> GoodReplicas::distrust_unverified(ChangeType type, const Call& caller,
+                                                   const InodePtr& inode) {
   const InodePtr keep = inode;
   if (const InodeState& known = state(*keep); is_known(known) && !known.readable.has_unverified)
     return ChildSet();
   const std::uint64_t asked_at = epoch();
-  const Result<SeenByAll> seen = look(caller, keep);
+  const Result<ReplicaStates> seen = look(caller, keep);
   // The change itself finds out whether the object is gone or too few children are left.
   if (!seen || !has_unverified(*seen)) return ChildSet();
   Readable readable = assess(*seen, group_.arbiters());
@@ -166,7 +167,7 @@ Result<ChildSet> GoodCopies::distrust_unverified(ChangeType type, const Call& ca
   return is_missing ? answered(*seen) - readable.of(type) - group_.arbiters() : ChildSet();
 }
 
-bool GoodCopies::is_gone(const Call& caller, const InodePtr& inode) {
+bool GoodReplicas::is_gone(const Call& caller, const InodePtr& inode) {
   constexpr int looks_max = 10;
   constexpr Nanos pause = std::chrono::milliseconds(20);
   const InodePtr keep = inode;
@@ -182,11 +183,11 @@ bool GoodCopies::is_gone(const Call& caller, const InodePtr& inode) {
   return false;
 }
 
-Result<SeenByAll> GoodCopies::look_at_quorum(const Call& caller, const InodePtr& inode) {
+Result<ReplicaStates> GoodReplicas::look_at_quorum(const Call& caller, const InodePtr& inode) {
   constexpr int looks_max = 2;
   const InodePtr keep = inode;
   for (int i = 0; i < looks_max; ++i) {
-    TRY(SeenByAll seen, look(caller, keep));
+    TRY(ReplicaStates seen, look(caller, keep));
     if (group_.quorum().is_met(answered(seen))) return seen;
     if (is_gone(caller, keep)) return group_.raise(Errno::stale);
     if (group_.up() != group_.all()) break;
@@ -194,23 +195,25 @@ Result<SeenByAll> GoodCopies::look_at_quorum(const Call& caller, const InodePtr&
   return group_.raise(Errno::notconn);
 }
 
-Result<Readable> GoodCopies::readable(const Call& caller, const InodePtr& inode) {
+Result<Readable> GoodReplicas::readable(const Call& caller, const InodePtr& inode) {
   if (!group_.quorum().is_met(group_.up())) return group_.raise(Errno::notconn);
   const InodeState& known = state(*inode);
   if (is_known(known)) return known.readable;
-  TRY(const SeenByAll seen, look_at_quorum(caller, inode));
+  TRY(const ReplicaStates seen, look_at_quorum(caller, inode));
   if (group_.arbiters().contains(answered(seen)))
     return group_.raise(Errno::notconn, "only the arbiter is there, which has no data");
   return assess(seen, group_.arbiters());
 }
 
-Result<ChildSet> GoodCopies::good_for(ChangeType type, const Call& caller, const InodePtr& inode) {
+Result<ChildSet> GoodReplicas::good_for(ChangeType type, const Call& caller,
+                                        const InodePtr& inode) {
   Result<ChildSet> good = good_now(type, caller, inode);
   const bool may_get_one = !good && good.error() == Errno::io && heal_first;
   return may_get_one && heal_first(type, caller, inode) ? good_now(type, caller, inode) : good;
 }
 
-Result<ChildSet> GoodCopies::good_now(ChangeType type, const Call& caller, const InodePtr& inode) {
+Result<ChildSet> GoodReplicas::good_now(ChangeType type, const Call& caller,
+                                        const InodePtr& inode) {
   const bool is_old = is_known(state(*inode));
   TRY(Readable readable, this->readable(caller, inode));
   if (is_old && (readable.of(type) & group_.up()).empty()) {
@@ -263,7 +266,7 @@ Gfid mixed_with_pid(const Lane& lane, Gfid gfid, bool is_dir) {
 
 }  // namespace
 
-std::size_t GoodCopies::choose(ChildSet good, const Gfid& gfid, bool is_dir) const {
+std::size_t GoodReplicas::choose(ChildSet good, const Gfid& gfid, bool is_dir) const {
   const Options& options = group_.options();
   if (!(good - group_.arbiters()).empty()) good -= group_.arbiters();
   std::optional<std::size_t> wanted = group_.find(options.read_subvolume);

@@ -8,7 +8,7 @@
 namespace ashlar::replicate {
 
 /// What one child says of an object.
-struct Seen {
+struct ReplicaState {
   Iatt stat;
   Witness witness;
   bool is_bad = false;  ///< The brick knows that its copy is damaged.
@@ -17,21 +17,21 @@ struct Seen {
   ChildSet down;  ///< The children that could not be asked when this one answered.
 };
 /// By child; empty where there was no answer.
-using SeenByAll = std::vector<std::optional<Seen>>;
+using ReplicaStates = std::vector<std::optional<ReplicaState>>;
 
 /// Who is good to read from, by what was seen. source  `spec/cluster.md` §3.5
-Readable assess(const SeenByAll& seen, ChildSet arbiters);
+Readable assess(const ReplicaStates& seen, ChildSet arbiters);
 /// Children that were seen.
-ChildSet answered(const SeenByAll& seen);
-Witnesses witnesses_of(const SeenByAll& seen);
+ChildSet answered(const ReplicaStates& seen);
+Witnesses witnesses_of(const ReplicaStates& seen);
 /// As find_direction(), for all children of the group.
 std::optional<Direction> direction_of(const Group& group, const Witnesses& witnesses,
                                       ChangeType type);
 
 /// Knows which children have good copies of what, and chooses whom to read from.
-class GoodCopies {
+class GoodReplicas {
  public:
-  explicit GoodCopies(Group& group) : group_(group) {}
+  explicit GoodReplicas(Group& group) : group_(group) {}
 
   InodeState& state(Inode& inode) const {
     return inode.slots().get_or_make<InodeState>(group_.index());
@@ -51,15 +51,15 @@ class GoodCopies {
 
   /// Adds to a lookup's xdata what assess() needs.
   void request(Dict& xdata) const;
-  Seen read(const Lookup::Reply& reply) const;
+  ReplicaState read(const Lookup::Reply& reply) const;
   /// Notes what was seen; `asked_at` is epoch() from before the children were asked.
-  void learn(Inode& inode, const SeenByAll& seen, std::uint64_t asked_at);
+  void learn(Inode& inode, const ReplicaStates& seen, std::uint64_t asked_at);
   void learn(Inode& inode, const Readable& readable, std::uint64_t asked_at);
   /// For an assessment that cannot be kept: forgets what is known if that trusts more children.
   void doubt(Inode& inode, const Readable& readable);
   /// No brick blamed another a moment ago: all copies are taken for good until `end`. False when it is known that some
   /// are not.
-  bool believe_all(Inode& inode, Nanos end);
+  bool trust_all(Inode& inode, Nanos end);
   /// A child may be behind from now on: the children are asked before the next read.
   void forget(Inode& inode);
   /// Grows with each forget() and each coming and going: what was asked before is old then.
@@ -67,7 +67,7 @@ class GoodCopies {
 
   /// As look(), with a quorum among those that have it. cost  1 round trip; more while another client makes or removes it.
   /// Suspends. errors  notconn: too few have it · stale: it is gone
-  Result<SeenByAll> look_at_quorum(const Call& caller, const InodePtr& inode);
+  Result<ReplicaStates> look_at_quorum(const Call& caller, const InodePtr& inode);
   /// Who is good for reading; asks the children when it is not known.
   /// cost  0, or 1 round trip after a child came, went or failed. Suspends.
   /// errors  io: split brain · notconn: too few children, or only the arbiter is good · stale: it is gone
@@ -78,7 +78,7 @@ class GoodCopies {
   /// Heals an object of which no copy is good; false when that is of no use. Suspends.
   std::function<bool(ChangeType, const Call&, const InodePtr&)> heal_first;
   /// Asks the children about the inode. cost  1 round trip. Suspends. errors  the children's
-  Result<SeenByAll> look(const Call& caller, const InodePtr& inode, const Dict& more = {});
+  Result<ReplicaStates> look(const Call& caller, const InodePtr& inode, const Dict& more = {});
 
   /// To be called before a change or sync of the object: see blame_unverified(). Returns the children whose
   /// replicas are not good for `type` when it had to blame some, and the empty set otherwise.

@@ -10,13 +10,13 @@
 namespace ashlar::replicate {
 
 /// How the changes of one type to one inode share tenures.
-struct Sharing {
+struct LockState {
   LocalOrder order;
-  TenurePtr eager;               ///< Begun or beginning.
+  HeldLockPtr eager;             ///< Begun or beginning.
   std::size_t single_count = 0;  ///< Tenures of single changes that have not ended.
-  Nanos last_join{0};
-  Nanos shares_after{0};  ///< Others want the lock too: not before then.
-  Nanos restraint{0};     ///< How long to hold back the next time.
+  Nanos last_acquired{0};
+  Nanos eager_after{0};  ///< Others want the lock too: not before then.
+  Nanos backoff{0};      ///< How long to hold back the next time.
   Condition changed;
 };
 
@@ -52,12 +52,14 @@ struct InodeState final : Slot {
   bool waits_for_heal = false;  ///< In the queue of background heals.
   bool is_split_brain = false;  ///< As the last of these found.
 
-  Sharing& sharing(ChangeType type) {
-    auto& slot = sharings_[static_cast<std::size_t>(type)];
-    if (!slot) slot = std::make_unique<Sharing>();
+  LockState& lock_state(ChangeType type) {
+    auto& slot = lock_states_[static_cast<std::size_t>(type)];
+    if (!slot) slot = std::make_unique<LockState>();
     return *slot;
   }
-  Sharing* find_sharing(ChangeType type) { return sharings_[static_cast<std::size_t>(type)].get(); }
+  LockState* find_lock_state(ChangeType type) {
+    return lock_states_[static_cast<std::size_t>(type)].get();
+  }
   SyncState& syncs() {
     if (!syncs_) syncs_ = std::make_unique<SyncState>();
     return *syncs_;
@@ -66,7 +68,7 @@ struct InodeState final : Slot {
 
  private:
   std::unique_ptr<SyncState> syncs_;
-  std::array<std::unique_ptr<Sharing>, 3> sharings_;
+  std::array<std::unique_ptr<LockState>, 3> lock_states_;
 };
 
 }  // namespace ashlar::replicate

@@ -20,7 +20,7 @@ Result<Lk::Reply> Replicate::fop(Call& call, Lk& op) {
   const InodePtr inode = op.fd ? op.fd->inode() : InodePtr();
   Result<Lk::Reply> reply = pass_lock(call, op);
   const bool is_lock = op.cmd != LockCmd::getlk && op.flock.type != Flock::unlock;
-  if (reply && inode && is_lock) copies_.forget(*inode);
+  if (reply && inode && is_lock) replicas_.forget(*inode);
   return reply;
 }
 Result<Lease::Reply> Replicate::fop(Call& call, Lease& op) { return pass_lock(call, op); }

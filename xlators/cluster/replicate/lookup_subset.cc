@@ -17,8 +17,8 @@ constexpr Nanos clean_for = std::chrono::seconds(1);
 }  // namespace
 
 /// Learns from the answers of all children, whatever they were asked for, whether anything waits for heal.
-void Replicate::note_clean(const Answers<Lookup>& answers, const Sessions& sessions,
-                           Nanos asked_at) {
+void Replicate::record_index_state(const Answers<Lookup>& answers, const Sessions& sessions,
+                                   Nanos asked_at) {
   ChildSet clean, with_times;
   for (std::size_t child = 0; child < answers.size(); ++child) {
     if (!answers[child]) continue;
@@ -27,73 +27,73 @@ void Replicate::note_clean(const Answers<Lookup>& answers, const Sessions& sessi
     if (has_index == 0) clean.add(child);
     if (has_index && has_index != 0) {
       clean_.remove(child);
-      owing_.add(child);
+      pending_heal_.add(child);
     }
     if (xdata.contains(keys::mdata)) with_times.add(child);
   }
   clean = group_.same_session(clean, sessions);
   clean_ |= clean;
-  owing_ -= clean;
+  pending_heal_ -= clean;
   if (clean == group_.all()) clean_at_ = asked_at;
   finds_names_ = !succeeded(answers).empty();
   if (finds_names_) has_times_ = with_times.contains(succeeded(answers));
 }
 
 /// No other client can change names in the directory, and none that did before has blamed a brick.
-TenurePtr Replicate::tenure_of_names(const Loc& loc) const {
+HeldLockPtr Replicate::directory_lock(const Loc& loc) const {
   // A brick that has just taken the place of another has an empty root.
   if (!loc.is_named() || loc.parent->is_root()) return {};
-  TenurePtr tenure = locks_.held(*loc.parent, ChangeType::entry);
-  if (!tenure || tenure->members() != group_.all() || clean_at_ <= tenure->began_at()) return {};
-  return tenure;
+  HeldLockPtr held = locks_.find_open(*loc.parent, ChangeType::entry);
+  if (!held || held->members() != group_.all() || clean_at_ <= held->began_at()) return {};
+  return held;
 }
 
 /// Names are mostly there, or mostly not, as the last one was.
-bool Replicate::may_ask_one(const Call& call, const Lookup& op) const {
+bool Replicate::may_use_subset(const Call& call, const Lookup& op) const {
   const Options& options = group_.options();
   if (clean_ != group_.all() || lane().now() - clean_at_ >= clean_for) return false;
   if (options.consistent_metadata || options.metadata_heal || call.is_internal()) return false;
   if (op.xdata.contains(heal_names::op)) return false;
-  if (op.loc.is_named() && !finds_names_) return tenure_of_names(op.loc) != nullptr;
+  if (op.loc.is_named() && !finds_names_) return directory_lock(op.loc) != nullptr;
   return has_times_ && op.xdata.contains(lookup_keys::may_be_old);
 }
 
 /// Lists the directory, so that further names are known to be absent without asking.
 /// cost  2 round trips. Suspends.
-void Replicate::learn_names(Call& call, Tenure& tenure, std::size_t child) {
+void Replicate::learn_names(Call& call, HeldLock& held, std::size_t child) {
   constexpr std::uint32_t bytes_max = 131072;
-  const auto opened = group_.wind(child, call, Opendir{.loc = Loc::of(tenure.inode())});
-  if (!opened) return tenure.known_names.give_up();
+  const auto opened = group_.wind(child, call, Opendir{.loc = Loc::of(held.inode())});
+  if (!opened) return held.known_names.give_up();
   Readdir list{.fd = opened->fd, .size = bytes_max};
   const auto listed = group_[child].xlator->fop(call, list);
-  if (!listed || !listed->at_end) return tenure.known_names.give_up();
-  tenure.known_names.complete(listed->entries);
+  if (!listed || !listed->at_end) return held.known_names.give_up();
+  held.known_names.complete(listed->entries);
 }
 
 /// Empty when that child's word is not enough.
 /// cost  1 round trip; none for a name that is absent from a directory which only this client changes. Suspends.
-std::optional<Result<Lookup::Reply>> Replicate::ask_one(Call& call, const Lookup& op) {
-  const ChildSet copies = group_.all() - group_.arbiters();
-  const std::uint64_t asked_at = copies_.epoch();
-  const TenurePtr tenure = tenure_of_names(op.loc);
-  if (tenure && tenure->known_names.lack(op.loc.name)) return raise(Errno::noent);
-  const std::size_t child = copies_.choose(copies, key_of(op.loc), false);
+std::optional<Result<Lookup::Reply>> Replicate::lookup_on_subset(Call& call, const Lookup& op) {
+  const ChildSet replicas = group_.all() - group_.arbiters();
+  const std::uint64_t asked_at = replicas_.epoch();
+  const HeldLockPtr held = directory_lock(op.loc);
+  if (held && held->known_names.lack(op.loc.name)) return raise(Errno::noent);
+  const std::size_t child = replicas_.choose(replicas, read_key(op.loc), false);
   Result<Lookup::Reply> reply = group_.wind(child, call, request_of(op));
   const Dict& xdata = xdata_of(reply);
-  if (asked_at != copies_.epoch() || xdata.get_int(keys::link_count) != 0) return {};
+  if (asked_at != replicas_.epoch() || xdata.get_int(keys::link_count) != 0) return {};
   if (!reply) {
-    const bool is_absent = reply.error() == Errno::noent && tenure;
-    if (!is_absent || tenure_of_names(op.loc) != tenure) return {};
-    if (tenure->known_names.note_miss()) learn_names(call, *tenure, child);
+    const bool is_absent = reply.error() == Errno::noent && held;
+    if (!is_absent || directory_lock(op.loc) != held) return {};
+    if (held->known_names.count_miss()) learn_names(call, *held, child);
     return reply;
   }
   finds_names_ = true;
   if (!op.xdata.contains(lookup_keys::may_be_old) || !xdata.contains(keys::mdata)) return {};
-  const Seen seen = copies_.read(*reply);
+  const ReplicaState seen = replicas_.read(*reply);
   if (seen.witness.has_any() || seen.is_bad) return {};
   if (op.loc.inode && op.loc.gfid() != seen.stat.gfid) return {};
   const InodePtr inode = inodes().intern(seen.stat);
-  if (!copies_.believe_all(*inode, clean_at_ + clean_for)) return {};
+  if (!replicas_.trust_all(*inode, clean_at_ + clean_for)) return {};
   for (const std::string& counter : group_.names().pending) reply->xdata.erase(counter);
   reply->xdata.erase(group_.names().dirty);
   return reply;

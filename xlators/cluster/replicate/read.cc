@@ -13,13 +13,14 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
   bool has_looked_again = false;
   Error last(Errno::notconn);
   for (;;) {
-    TRY(ChildSet good, copies_.good_for(type, call, inode));
+    TRY(ChildSet good, replicas_.good_for(type, call, inode));
     // Size and times come with the data.
     if constexpr (AnyOf<F, Stat, Fstat>)
-      if (const auto both = good & copies_.state(*inode).readable.data; !both.empty()) good = both;
+      if (const auto both = good & replicas_.state(*inode).readable.data; !both.empty())
+        good = both;
     good -= tried;
     if (good.empty()) return std::unexpected(std::move(last));
-    const std::size_t child = copies_.choose(good, inode->gfid(), inode->is_dir());
+    const std::size_t child = replicas_.choose(good, inode->gfid(), inode->is_dir());
     const Nanos began = lane().now();
     ++group_[child].reading;
     Result<typename F::Reply> reply = [&] {
@@ -33,12 +34,12 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
     latency += (lane().now() - began - latency) / 8;
     if constexpr (AnyOf<F, Stat, Fstat>)
       if (reply && reply->stat.is_regular()) TRY_VOID(add_size(call, op, child, *reply));
-    if (reply || !is_childs_own(reply.error().code)) return reply;
+    if (reply || !is_child_failure(reply.error().code)) return reply;
     if constexpr (ReadsData<F>)
       if (is_damage(reply.error().code)) report_unreadable(call, inode);
     if (!is_damage(last.code)) last = std::move(reply.error());
     tried.add(child);
-    if (!std::exchange(has_looked_again, true)) copies_.forget(*inode);
+    if (!std::exchange(has_looked_again, true)) replicas_.forget(*inode);
   }
 }
 
@@ -46,7 +47,7 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
 /// from which another block can be read. cost  2 round trips. Suspends.
 void Replicate::report_unreadable(const Call& call, const InodePtr& file) {
   log_.warning("<gfid:{}>: a copy cannot be read, and is marked for heal", file->gfid().text());
-  const Result<SeenByAll> seen = copies_.look(call, file);
+  const Result<ReplicaStates> seen = replicas_.look(call, file);
   if (!seen) return;  // the next read that fails tries again
   mark_fault(group_, file, ChangeType::data, witnesses_of(*seen));
   if (group_.options().data_heal_on_lookup()) heal_in_background(file, {.data = true});
@@ -57,17 +58,18 @@ void Replicate::report_unreadable(const Call& call, const InodePtr& file) {
 template <class F>
 Result<Void> Replicate::add_size(Call& call, F& op, std::size_t child, typename F::Reply& reply) {
   Inode& inode = *target_inode(op);
-  ChildSet whole = copies_.state(inode).readable.data & group_.up();
-  if (whole.contains(child)) return Void{};
-  while (!whole.empty()) {
-    const std::size_t one = copies_.choose(whole, inode.gfid(), false);
+  ChildSet good_data = replicas_.state(inode).readable.data & group_.up();
+  if (good_data.contains(child)) return Void{};
+  while (!good_data.empty()) {
+    const std::size_t one = replicas_.choose(good_data, inode.gfid(), false);
     const Result<typename F::Reply> sized = group_.wind(one, call, op);
-    whole.remove(one);
+    good_data.remove(one);
     if (sized) {
       take_sizes(reply, *sized);
       return Void{};
     }
-    if (whole.empty() || !is_childs_own(sized.error().code)) return std::unexpected(sized.error());
+    if (good_data.empty() || !is_child_failure(sized.error().code))
+      return std::unexpected(sized.error());
   }
   return Void{};
 }

@@ -8,7 +8,7 @@ namespace {
 
 /// More would not be of more use, and GlusterFS takes none.
 constexpr std::size_t replicas_max = 16;
-constexpr Nanos patience_at_start = std::chrono::seconds(10);
+constexpr Nanos startup_timeout = std::chrono::seconds(10);
 
 Result<Void> refuse_unbuilt(const std::string& name, const Options& options) {
   auto refuse = [&](std::string_view what, std::string_view remedy) -> Result<Void> {
@@ -30,9 +30,9 @@ Replicate::Replicate(Setup setup, Options options)
       DirectoryReader(group_),
       options_(std::move(options)),
       group_(*this, children()),
-      copies_(group_),
-      locks_(group_, copies_, nursery_),
-      engine_{group_, locks_, copies_, owing_},
+      replicas_(group_),
+      locks_(group_, replicas_, nursery_),
+      engine_{group_, locks_, replicas_, pending_heal_},
       healer_(engine_),
       daemon_(group_, healer_, nursery_),
       heals_(nursery_) {}
@@ -43,7 +43,7 @@ Result<Void> Replicate::init() {
                                            children().size(), replicas_max));
   TRY_VOID(refuse_unbuilt(name(), options_));
   TRY_VOID(group_.configure(options_));
-  copies_.heal_first = std::bind_front(&Replicate::heal_first, this);
+  replicas_.heal_first = std::bind_front(&Replicate::heal_first, this);
   nursery_.spawn([this] { wait_for_children(); });
   if (!options_.is_heal_daemon) return Void{};
   if (options_.node_uuid.empty())
@@ -55,7 +55,7 @@ Result<Void> Replicate::init() {
 
 void Replicate::catch_up() {
   locks_.close_all();
-  locks_.await_end();
+  locks_.await_released();
 }
 
 void Replicate::fini() { catch_up(); }
@@ -85,22 +85,23 @@ void Replicate::notify(Xlator& from, const Event& event) {
   if (const auto* waits = std::get_if<InodelkContention>(&event)) {
     const bool is_metadata = waits->flock.start == std::numeric_limits<std::int64_t>::max() - 1;
     if (waits->domain == name() || waits->domain == name() + ":metadata")
-      return locks_.contended(waits->gfid, is_metadata ? ChangeType::metadata : ChangeType::data);
+      return locks_.on_contention(waits->gfid,
+                                  is_metadata ? ChangeType::metadata : ChangeType::data);
   }
   if (const auto* waits = std::get_if<EntrylkContention>(&event))
-    if (waits->domain == name()) return locks_.contended(waits->gfid, ChangeType::entry);
+    if (waits->domain == name()) return locks_.on_contention(waits->gfid, ChangeType::entry);
   if (const auto* changed = std::get_if<CacheInvalidation>(&event)) {
     // Another client blames somebody.
     const InodePtr inode = inodes().find(changed->gfid);
     if (inode)
       for (const std::string& counter : group_.names().pending)
-        if (changed->xdata.contains(counter)) copies_.forget(*inode);
+        if (changed->xdata.contains(counter)) replicas_.forget(*inode);
   }
   notify_parents(event);
 }
 
 void Replicate::child_changed(std::size_t child, bool is_up) {
-  group_.note(child, is_up);
+  group_.set_child_up(child, is_up);
   clean_.remove(child);
   locks_.close_all();
   if (is_up) nursery_.spawn([this, child] { find_out_if_local(child); });
@@ -110,7 +111,7 @@ void Replicate::child_changed(std::size_t child, bool is_up) {
 }
 
 void Replicate::wait_for_children() {
-  if (this_fiber::sleep_for(patience_at_start) == Wake::canceled) return;
+  if (this_fiber::sleep_for(startup_timeout) == Wake::canceled) return;
   waits_for_all_ = false;
   daemon_.wake();
   tell_parents();

@@ -2,9 +2,9 @@
 
 #include <memory>
 
-#include "xlators/cluster/common/heal/background_heals.h"
 #include "xlators/cluster/common/directory_reader.h"
 #include "xlators/cluster/common/directory_removal.h"
+#include "xlators/cluster/common/heal/background_heals.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 
 namespace ashlar::replicate {
@@ -80,14 +80,14 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
  private:
   template <Change F>
   Result<typename F::Reply> change(Call& call, F& op) {
-    if constexpr (std::same_as<F, Rmdir>) TRY_VOID(find_victim(*this, call, op));
+    if constexpr (std::same_as<F, Rmdir>) TRY_VOID(resolve_directory(*this, call, op));
     Result<typename F::Reply> reply = Transaction<F>(engine_, call, op).run();
     if constexpr (Counts<F>)
       if (!reply && reply.error() == Errno::again)
         TRY_VOID(make_equal(call, InodePtr(target_inode(op))));
     if constexpr (std::same_as<F, Unlink>)
       if (!reply && reply.error() == Errno::busy && has_condition(op.xdata) &&
-          has_ended_doubt(call, op.loc))
+          heal_file_mode(call, op.loc))
         return Transaction<F>(engine_, call, op).run();
     return reply;
   }
@@ -101,52 +101,52 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   bool is_hidden(const Loc& loc, const Call& call) const;
   bool is_hidden(const Inode& parent, std::string_view entry, const Call& call) const;
   Lookup request_of(const Lookup& op) const;
-  Answers<Lookup> look_up(Call& call, const Lookup& op);
+  Answers<Lookup> send_lookup(Call& call, const Lookup& op);
   /// Children differ in whether there is an object of the name, or which one it is.
   bool differ(const Lookup& op, const Answers<Lookup>& answers) const;
-  bool is_rare(const Lookup& op, const Answers<Lookup>& answers) const;
+  bool lacks_quorum(const Lookup& op, const Answers<Lookup>& answers) const;
   std::uint32_t heal_other_names(const Call& call, const Answers<Lookup>& answers);
   Healed heal_name_if_possible(Call& call, const Lookup& op, const Answers<Lookup>& answers);
   void finish_resolution(Call& call, const Lookup& op, Lookup::Reply& reply);
   Error name_in_split_brain(const Loc& name) const;
-  Result<Void> find_witness(const Call& call, const InodePtr& directory);
-  Error miss(Call& call, const Lookup& op, const Answers<Lookup>& answers);
-  Result<ChildSet> believe(Call& call, const Lookup& op, const Answers<Lookup>& answers,
-                           ChildSet good_before);
+  Result<Void> confirm_absence(const Call& call, const InodePtr& directory);
+  Error absence_error(Call& call, const Lookup& op, const Answers<Lookup>& answers);
+  Result<ChildSet> choose_trusted(Call& call, const Lookup& op, const Answers<Lookup>& answers,
+                                  ChildSet good_before);
   Result<ChildSet> of_one_type(const Lookup& op, const Answers<Lookup>& answers) const;
-  Result<Lookup::Reply> unify(Call& call, const Lookup& op, Answers<Lookup>& answers,
-                              ChildSet good_before, std::uint64_t asked_at);
+  Result<Lookup::Reply> merge_replies(Call& call, const Lookup& op, Answers<Lookup>& answers,
+                                      ChildSet good_before, std::uint64_t asked_at);
   /// Whose word is taken for what.
-  struct Belief {
+  struct Sources {
     std::size_t chosen;       ///< Has the object.
     ChildSet good_for_names;  ///< Of the directory, where that was asked; else all.
     bool has_heard_all;
   };
-  Result<Lookup::Reply> reply_from(const Answers<Lookup>& answers, const SeenByAll& seen,
-                                   const Readable& readable, const Belief& belief);
+  Result<Lookup::Reply> reply_from(const Answers<Lookup>& answers, const ReplicaStates& seen,
+                                   const Readable& readable, const Sources& sources);
 
   // lookup_one.cc
-  void note_clean(const Answers<Lookup>& answers, const Sessions& sessions, Nanos asked_at);
-  bool may_ask_one(const Call& call, const Lookup& op) const;
-  TenurePtr tenure_of_names(const Loc& loc) const;
-  void learn_names(Call& call, Tenure& tenure, std::size_t child);
-  std::optional<Result<Lookup::Reply>> ask_one(Call& call, const Lookup& op);
+  void record_index_state(const Answers<Lookup>& answers, const Sessions& sessions, Nanos asked_at);
+  bool may_use_subset(const Call& call, const Lookup& op) const;
+  HeldLockPtr directory_lock(const Loc& loc) const;
+  void learn_names(Call& call, HeldLock& held, std::size_t child);
+  std::optional<Result<Lookup::Reply>> lookup_on_subset(Call& call, const Lookup& op);
 
   // background_heal.cc
-  bool has_few_layouts(const Inode& inode, const SeenByAll& seen) const;
-  void heal_if_wanted(const Call& call, const InodePtr& inode, const SeenByAll& seen);
+  bool has_few_layouts(const Inode& inode, const ReplicaStates& seen) const;
+  void heal_if_wanted(const Call& call, const InodePtr& inode, const ReplicaStates& seen);
   void heal_in_background(const InodePtr& inode, Needs needs);
   bool heal_first(ChangeType type, const Call& call, const InodePtr& inode);
   Result<Void> make_equal(const Call& call, const InodePtr& inode);
-  bool has_ended_doubt(const Call& call, const Loc& name);
+  bool heal_file_mode(const Call& call, const Loc& name);
 
   // files.cc
   template <class F>
   Result<typename F::Reply> open(Call& call, F& op, std::int32_t flags);
   bool may_list() const override;
-  Result<ChildSet> whole_listings(const Call& call, const InodePtr& directory) override;
-  std::size_t choose_listing(ChildSet whole, const Inode& directory) const override;
-  void doubt_listings(Inode& directory) override;
+  Result<ChildSet> good_listings(const Call& call, const InodePtr& directory) override;
+  std::size_t choose_listing(ChildSet good, const Inode& directory) const override;
+  void invalidate_listings(Inode& directory) override;
   void check_listing(const Inode& directory, const Call& call, std::size_t child,
                      std::vector<DirEntry>& entries) override;
 
@@ -169,11 +169,11 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
                                                         std::string_view wanted, const Dict& xdata);
   std::optional<Result<XdataReply>> obey_heal_command(Call& call, const InodePtr& inode,
                                                       const Dict& dict);
-  Result<XdataReply> mark_new_brick(Call& call, const InodePtr& root, std::string_view child);
+  Result<XdataReply> blame_new_brick(Call& call, const InodePtr& root, std::string_view child);
   Result<std::string> split_brain_status(Call& call, const InodePtr& inode);
   Result<DictReply> ask_daemon(std::string_view wanted);
   std::string resolve(Call& call, const InodePtr& inode, const HealRequest& request);
-  bool is_split(const SeenByAll& seen, ChangeType type) const;
+  bool is_split(const ReplicaStates& seen, ChangeType type) const;
 
   // replicate.cc
   void child_changed(std::size_t child, bool is_up);
@@ -183,7 +183,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
 
   Options options_;
   Group group_;
-  GoodCopies copies_;
+  GoodReplicas replicas_;
   EagerLocks locks_;
   Engine engine_;
   Healer healer_;
@@ -194,7 +194,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   bool waits_for_all_ = true;  ///< Children that have not reported yet.
   /// Children whose bricks told, since they came, that no object of theirs waits for heal.
   ChildSet clean_;
-  ChildSet owing_;            ///< The others that told.
+  ChildSet pending_heal_;     ///< The others that told.
   Nanos clean_at_{0};         ///< All were asked then, and all told so.
   bool has_times_ = false;    ///< Objects have times that are the same on all bricks.
   bool finds_names_ = false;  ///< The last lookup found something.

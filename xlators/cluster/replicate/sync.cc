@@ -10,22 +10,22 @@ Result<Fsync::Reply> Replicate::fop(Call& call, Fsync& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr keep = op.fd;
   const InodePtr& inode = keep->inode();
-  std::lock_guard turn(copies_.state(*inode).syncs().turn);
-  TRY_VOID(copies_.distrust_unverified(ChangeType::data, call, inode));
+  std::lock_guard turn(replicas_.state(*inode).syncs().turn);
+  TRY_VOID(replicas_.distrust_unverified(ChangeType::data, call, inode));
   Transaction<Fsync> transaction(engine_, call, op);
   if (!may_sync_unlocked(call, inode)) return transaction.run();
   Answers<Fsync> answers = group_.wind_all(group_.all(), call, op);
   if (!failed(answers).empty()) return transaction.run_after(std::move(answers));
-  TRY_VOID(take_sync_error(group_, copies_, *keep));
-  return std::move(**answers[copies_.choose(group_.all(), inode->gfid(), false)]);
+  TRY_VOID(take_sync_error(group_, replicas_, *keep));
+  return std::move(**answers[replicas_.choose(group_.all(), inode->gfid(), false)]);
 }
 
 /// cost  0, or 1 round trip when it is not known which copies are good. Suspends.
 bool Replicate::may_sync_unlocked(const Call& call, const InodePtr& inode) {
-  if (group_.up() != group_.all() || locks_.is_shared(*inode, ChangeType::data)) return false;
-  const Result<Readable> good = copies_.readable(call, inode);
+  if (group_.up() != group_.all() || locks_.is_locked(*inode, ChangeType::data)) return false;
+  const Result<Readable> good = replicas_.readable(call, inode);
   return good && (good->data | group_.arbiters()) == group_.all() &&
-         !locks_.is_shared(*inode, ChangeType::data);
+         !locks_.is_locked(*inode, ChangeType::data);
 }
 
 /// A child whose disk fails is blamed for all names of the directory.
@@ -34,18 +34,18 @@ Result<Fsyncdir::Reply> Replicate::fop(Call& call, Fsyncdir& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr keep = op.fd;
   const InodePtr& directory = keep->inode();
-  std::lock_guard turn(copies_.state(*directory).syncs().turn);
-  TRY_VOID(copies_.distrust_unverified(ChangeType::entry, call, directory));
+  std::lock_guard turn(replicas_.state(*directory).syncs().turn);
+  TRY_VOID(replicas_.distrust_unverified(ChangeType::entry, call, directory));
   Answers<Fsyncdir> answers = group_.wind_all(group_.up(), call, op);
   ChildSet done = succeeded(answers);
   const auto is_enough = [&] { return !done.empty() && group_.quorum().is_met(done); };
   if (const ChildSet losers = with_disk_error(answers); !losers.empty()) {
-    if (is_enough()) done &= blame_unless_last(group_, copies_, directory, losers);
-    owing_ |= done;
+    if (is_enough()) done &= blame_unless_last(group_, replicas_, directory, losers);
+    pending_heal_ |= done;
     if (!is_enough())
-      note_failed_sync(group_, copies_, directory, losers, answers[losers.front()]->error());
+      record_failed_sync(group_, replicas_, directory, losers, answers[losers.front()]->error());
   }
-  TRY_VOID(take_sync_error(group_, copies_, *keep));
+  TRY_VOID(take_sync_error(group_, replicas_, *keep));
   if (!is_enough()) return std::unexpected(shortfall(group_, answers));
   return std::move(**answers[done.front()]);
 }

@@ -6,14 +6,14 @@
 namespace ashlar::replicate {
 namespace {
 
-ChildSet unverified_among(const SeenByAll& seen) {
+ChildSet unverified_among(const ReplicaStates& seen) {
   ChildSet children;
   for (const std::size_t child : answered(seen))
     if (seen[child]->unverified_since) children.add(child);
   return children;
 }
 
-std::size_t best_unverified(const SeenByAll& seen, ChildSet rivals, ChangeType type) {
+std::size_t best_unverified(const ReplicaStates& seen, ChildSet rivals, ChangeType type) {
   const auto rank = [&](std::size_t child) {
     const Iatt& stat = seen[child]->stat;
     return std::tuple(type == ChangeType::data ? stat.size : 0, stat.ctime,
@@ -49,7 +49,7 @@ ChildSet unblamed_by_others(const Witnesses& witnesses, ChildSet children, Chang
   return children;
 }
 
-void add_missing_blame(MissingBlame& missing, const Group& group, const SeenByAll& seen,
+void add_missing_blame(MissingBlame& missing, const Group& group, const ReplicaStates& seen,
                        ChangeType type) {
   const Witnesses witnesses = witnesses_of(seen);
   const ChildSet sources = possible_sources(group, witnesses, type);
@@ -74,7 +74,7 @@ void add_missing_blame(MissingBlame& missing, const Group& group, const SeenByAl
   if (!has_dirty(witnesses, ChangeType::data)) missing.merged = judgement.merged;
 }
 
-MissingBlame find_missing_blame(const Group& group, const SeenByAll& seen) {
+MissingBlame find_missing_blame(const Group& group, const ReplicaStates& seen) {
   MissingBlame missing;
   if (!has_unverified(seen)) return missing;
   const Iatt& stat = seen[answered(seen).front()]->stat;
@@ -86,9 +86,9 @@ MissingBlame find_missing_blame(const Group& group, const SeenByAll& seen) {
 
 }  // namespace
 
-bool has_unverified(const SeenByAll& seen) { return !unverified_among(seen).empty(); }
+bool has_unverified(const ReplicaStates& seen) { return !unverified_among(seen).empty(); }
 
-Judgement judge_unverified(const SeenByAll& seen, ChildSet candidates, ChildSet arbiters,
+Judgement judge_unverified(const ReplicaStates& seen, ChildSet candidates, ChildSet arbiters,
                            ChangeType type) {
   if (type == ChangeType::data) candidates -= arbiters;
   const ChildSet unverified = candidates & unverified_among(seen);
@@ -105,12 +105,12 @@ Judgement judge_unverified(const SeenByAll& seen, ChildSet candidates, ChildSet 
   return {.distrusted = candidates - ChildSet::of(best_unverified(seen, rivals, type))};
 }
 
-bool is_blame_missing(const Group& group, const SeenByAll& seen) {
+bool is_blame_missing(const Group& group, const ReplicaStates& seen) {
   const MissingBlame missing = find_missing_blame(group, seen);
   return missing.must_wait || !missing.blamed.empty() || !missing.merged.empty();
 }
 
-Result<Void> blame_unverified(Group& group, const InodePtr& inode, const SeenByAll& seen,
+Result<Void> blame_unverified(Group& group, const InodePtr& inode, const ReplicaStates& seen,
                               BlameSync sync) {
   const MissingBlame missing = find_missing_blame(group, seen);
   if (missing.must_wait)
@@ -118,7 +118,8 @@ Result<Void> blame_unverified(Group& group, const InodePtr& inode, const SeenByA
                        "the only replica that is up is on a brick that stopped uncleanly; start "
                        "or replace the bricks that are down");
   // Counters of zero change nothing, but make a brick restore a lost entry of its index.
-  Xattrop op{.loc = Loc::of(inode), .dict = group.names().zeros(), .xdata = keeping_notes(*inode)};
+  Xattrop op{
+      .loc = Loc::of(inode), .dict = group.names().zeros(), .xdata = keeping_name_index(*inode)};
   for (const std::size_t child : missing.blamed)
     group.names().set_pending(op.dict, child, missing.pending[child]);
   if (sync == BlameSync::with_next_checkpoint) op.xdata.set_int(recovery_keys::skip_sync, 1);
@@ -136,7 +137,7 @@ Result<Void> blame_unverified(Group& group, const InodePtr& inode, const SeenByA
       return group.wind(child, call, missing.merged.contains(child) ? merging : op);
     });
     if ((succeeded(answers) | without_object(answers)) != children)
-      return std::unexpected(telling_error(answers));
+      return std::unexpected(most_relevant_error(answers));
   }
   return Void{};
 }

@@ -21,13 +21,13 @@ struct Judgement {
 /// A verified replica beats every unverified one. If all are unverified, each of them has everything
 /// that was synced, and the rule is to keep as much of the rest as possible: the largest file, the
 /// latest attributes, and the names of all directories. All clients reach the same judgement.
-Judgement judge_unverified(const SeenByAll& seen, ChildSet candidates, ChildSet arbiters,
+Judgement judge_unverified(const ReplicaStates& seen, ChildSet candidates, ChildSet arbiters,
                            ChangeType type);
 
 /// Whether any of the bricks that answered is unverified.
-bool has_unverified(const SeenByAll& seen);
+bool has_unverified(const ReplicaStates& seen);
 /// Whether blame_unverified() would change anything.
-bool is_blame_missing(const Group& group, const SeenByAll& seen);
+bool is_blame_missing(const Group& group, const ReplicaStates& seen);
 
 /// When the blame reaches the disks.
 enum class BlameSync : std::uint8_t { at_once, with_next_checkpoint };
@@ -36,7 +36,7 @@ enum class BlameSync : std::uint8_t { at_once, with_next_checkpoint };
 /// must be merged. No lock is needed: blame only grows here, and it precedes every change.
 /// cost  up to 2 round trips. Suspends.
 /// errors  notconn: see Judgement::must_wait · a child's
-Result<Void> blame_unverified(Group& group, const InodePtr& inode, const SeenByAll& seen,
+Result<Void> blame_unverified(Group& group, const InodePtr& inode, const ReplicaStates& seen,
                               BlameSync sync);
 
 }  // namespace ashlar::replicate

@@ -31,7 +31,7 @@ Result<DictReply> Replicate::get_xattr(Call& call, F& op) {
   const InodePtr inode(target_inode(op));
   if (!inode) return raise(Errno::inval, "the request names no object");
   if (auto answer = answer_heal_question(call, inode, wanted, op.xdata)) return *std::move(answer);
-  if (asks_for_places(wanted)) return gather_places(group_, call, op, "REPLICATE");
+  if (is_location_xattr(wanted)) return gather_locations(group_, call, op, "REPLICATE");
   TRY(DictReply reply, read(call, op));
   if (op.name_.empty()) drop_own(reply.dict);
   return reply;

@@ -53,7 +53,7 @@ Result<Void> Stripe::bring(Call& call, const Loc& loc, const Lookup::Reply& firs
   if (!elsewhere && !is_absent(elsewhere.error().code)) return std::unexpected(elsewhere.error());
   log_.info("{}: mended on {}", describe(loc), group_[child].xlator->name());
   if (elsewhere && stat.is_dir()) {
-    TRY(const Loc old, cluster::place_of_directory(group_, call, child, inode));
+    TRY(const Loc old, cluster::location_of_directory(group_, call, child, inode));
     TRY_VOID(group_.wind(child, call, Rename{.from = old, .to = loc}));
     return Void{};
   }

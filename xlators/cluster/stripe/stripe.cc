@@ -92,7 +92,7 @@ void Stripe::notify(Xlator& from, const Event& event) {
   const bool is_down = std::holds_alternative<ChildDown>(event);
   const bool tries_again = std::holds_alternative<ChildConnecting>(event) && group_[*child].is_up;
   if (is_up || is_down || tries_again) {
-    group_.note(*child, is_up);
+    group_.set_child_up(*child, is_up);
     const bool is_whole = group_.up() == group_.all();
     if (!is_whole && !group_.have_all_reported() && !has_told_) return;
     if (has_told_ && is_whole == is_told_up_) return;
@@ -225,7 +225,7 @@ Result<Statfs::Reply> Stripe::fop(Call& call, Statfs& op) {
 /// cost  1 round trip
 template <class F>
 Result<DictReply> Stripe::get_xattr(Call& call, F& op) {
-  if (cluster::asks_for_places(op.name_)) return cluster::gather_places(group_, call, op, "STRIPE");
+  if (cluster::is_location_xattr(op.name_)) return cluster::gather_locations(group_, call, op, "STRIPE");
   if (LayoutXattrs::is_one(op.name_)) return raise(Errno::nodata);
   TRY(DictReply reply, group_.wind(0, call, op));
   LayoutXattrs::drop_from(reply.dict);

@@ -46,9 +46,9 @@ Result<InodePtr> AnonymousInodes::find_or_make(Call& call, std::size_t child) {
 }
 
 /// A child may have two directories of one gfid, where one was made anew.
-Result<bool> AnonymousInodes::is_its_place(Call& call, std::size_t child, const InodePtr& directory,
-                                           const Loc& place) {
-  TRY(const Loc real, place_of_directory(group_, call, child, directory));
+Result<bool> AnonymousInodes::is_located_at(Call& call, std::size_t child,
+                                            const InodePtr& directory, const Loc& place) {
+  TRY(const Loc real, location_of_directory(group_, call, child, directory));
   return real.pargfid() == place.pargfid() && real.name == place.name;
 }
 
@@ -56,7 +56,7 @@ Result<Answers<Lookup>> AnonymousInodes::ask_others(Call& call, std::size_t chil
   const ChildSet others = group_.all() - ChildSet::of(child);
   Answers<Lookup> answers = group_.wind_all(others, call, Lookup{.loc = loc});
   const ChildSet sure = succeeded(answers) | without_object(answers);
-  if (sure != others) return std::unexpected(telling_error(answers));
+  if (sure != others) return std::unexpected(most_relevant_error(answers));
   return answers;
 }
 
@@ -74,8 +74,8 @@ Result<Void> AnonymousInodes::remove(Call& call, std::size_t child, const Loc& p
     return Void{};
   }
   if (may_stay)
-    return alone_with(call, ChildSet::of(child), group_.inodes().intern(stat),
-                      [&] { return remove_file(call, child, place); });
+    return with_names_lock(call, ChildSet::of(child), group_.inodes().intern(stat),
+                           [&] { return remove_file(call, child, place); });
   TRY_VOID(group_.wind(child, call, Unlink{.loc = place}));
   return Void{};
 }
@@ -83,8 +83,8 @@ Result<Void> AnonymousInodes::remove(Call& call, std::size_t child, const Loc& p
 /// Two healers that each took away one of a file's two names would otherwise each rely on the other
 /// name. cost  2 round trips. Suspends. errors  the child's, those of `work`
 template <class Work>
-auto AnonymousInodes::alone_with(Call& call, ChildSet children, const InodePtr& object, Work work)
-    -> decltype(work()) {
+auto AnonymousInodes::with_names_lock(Call& call, ChildSet children, const InodePtr& object,
+                                      Work work) -> decltype(work()) {
   BrickLock lock = BrickLock::make(group_, object, Extent::whole(ChangeType::metadata), call);
   lock.domain += ":names";
   const LockOutcome outcome = wait_lock(group_, lock, children);
@@ -121,7 +121,7 @@ Result<Void> AnonymousInodes::keep_during(ChildSet children, const InodePtr& fil
                                           const std::function<void()>& remove) {
   Call call{.pid = pids::self_heal};
   // Cleaning would take the new name for one too many.
-  return alone_with(call, children, file, [&]() -> Result<Void> {
+  return with_names_lock(call, children, file, [&]() -> Result<Void> {
     for (const std::size_t child : children) {
       TRY(const InodePtr home, find_or_make(call, child));
       const auto linked = group_.wind(
@@ -139,7 +139,7 @@ Result<bool> AnonymousInodes::keep_directory(Call& call, std::size_t child, cons
                                              const Iatt& stat) {
   // It may have been removed elsewhere, but what is in it only moved.
   const InodePtr directory = group_.inodes().intern(stat);
-  if (!is_its_place(call, child, directory, place).value_or(false)) return false;
+  if (!is_located_at(call, child, directory, place).value_or(false)) return false;
   const Result<Void> moved = set_aside(call, child, place, stat.gfid);
   if (moved) return true;
   // A directory that was there before had the same gfid, and things in it.
@@ -147,11 +147,11 @@ Result<bool> AnonymousInodes::keep_directory(Call& call, std::size_t child, cons
   return std::unexpected(moved.error());
 }
 
-Result<bool> AnonymousInodes::bring_back(Call& call, std::size_t child, const InodePtr& object,
-                                         const Loc& place) {
+Result<bool> AnonymousInodes::restore(Call& call, std::size_t child, const InodePtr& object,
+                                      const Loc& place) {
   if (object->is_dir())
-    return alone_with(call, group_.up(), object,
-                      [&] { return move_directory(call, child, object, place); });
+    return with_names_lock(call, group_.up(), object,
+                           [&] { return move_directory(call, child, object, place); });
   TRY(const InodePtr home, find(call, child));
   if (!home) return false;
   const auto moved = group_.wind(child, call,
@@ -174,7 +174,7 @@ Result<bool> AnonymousInodes::move_directory(Call& call, std::size_t child,
   if (!is_wanted && known != group_.all() - ChildSet::of(child))
     return group_.raise(Errno::notconn);
   if (!is_wanted) return true;
-  const Result<Loc> there = place_of_directory(group_, call, child, directory);
+  const Result<Loc> there = location_of_directory(group_, call, child, directory);
   if (!there) return false;  // a brick that cannot tell gets a new one
   TRY_VOID(
       group_.wind(child, call, Rename{.from = *there, .to = Loc::of(place.parent, place.name)}));
@@ -250,8 +250,8 @@ Result<bool> AnonymousInodes::is_named_elsewhere(Call& call, std::size_t child, 
 Result<bool> AnonymousInodes::clean_one(Call& call, std::size_t child, const Loc& place) {
   TRY(const Lookup::Reply here, group_.wind(child, call, Lookup{.loc = place}));
   if (here.stat.is_dir()) return clean_directory(call, child, place, here.stat);
-  return alone_with(call, ChildSet::of(child), group_.inodes().intern(here.stat),
-                    [&] { return clean_file(call, child, place); });
+  return with_names_lock(call, ChildSet::of(child), group_.inodes().intern(here.stat),
+                         [&] { return clean_file(call, child, place); });
 }
 
 Result<bool> AnonymousInodes::clean_file(Call& call, std::size_t child, const Loc& place) {
@@ -267,7 +267,7 @@ Result<bool> AnonymousInodes::clean_file(Call& call, std::size_t child, const Lo
 Result<bool> AnonymousInodes::clean_directory(Call& call, std::size_t child, const Loc& place,
                                               const Iatt& stat) {
   const InodePtr directory = group_.inodes().intern(stat);
-  TRY(const bool is_it, is_its_place(call, child, directory, place));
+  TRY(const bool is_it, is_located_at(call, child, directory, place));
   if (!is_it) {
     // It was made anew meanwhile: by its gfid, one gets to that one.
     TRY_VOID(group_.wind(child, call, Rmdir{.loc = place, .xflags = 1}));
@@ -275,13 +275,14 @@ Result<bool> AnonymousInodes::clean_directory(Call& call, std::size_t child, con
   }
   TRY(const bool is_alive, is_named_elsewhere(call, child, place, stat));
   if (is_alive) return false;
-  TRY_VOID(dismantle(call, child, directory));
+  TRY_VOID(remove_contents(call, child, directory));
   TRY_VOID(group_.wind(child, call, Rmdir{.loc = place}));
   return true;
 }
 
 /// What is in a directory that is gone elsewhere may only have been moved out of it there.
-Result<Void> AnonymousInodes::dismantle(Call& call, std::size_t child, const InodePtr& directory) {
+Result<Void> AnonymousInodes::remove_contents(Call& call, std::size_t child,
+                                              const InodePtr& directory) {
   TRY(const std::vector<std::string> entries, names_on(group_, call, directory, child));
   for (const std::string& entry : entries) {
     if (this_fiber::stopping()) return group_.raise(Errno::canceled);

@@ -32,7 +32,7 @@ class AnonymousInodes {
   /// Gives an anonymous inode of the child the name `place`; a directory also from elsewhere.
   /// False: it is none, or the child does not tell where the directory is. cost  2 round trips, for a directory 5.
   /// Suspends. errors  the child's
-  Result<bool> bring_back(Call& call, std::size_t child, const InodePtr& object, const Loc& place);
+  Result<bool> restore(Call& call, std::size_t child, const InodePtr& object, const Loc& place);
   /// How many names the child has for the object, beside that of an anonymous inode.
   /// cost  3 round trips. Suspends. errors  the child's
   Result<std::size_t> count_names(Call& call, std::size_t child, const InodePtr& object);
@@ -48,7 +48,7 @@ class AnonymousInodes {
 
  private:
   template <class Work>
-  auto alone_with(Call& call, ChildSet children, const InodePtr& object, Work work)
+  auto with_names_lock(Call& call, ChildSet children, const InodePtr& object, Work work)
       -> decltype(work());
   Result<bool> move_directory(Call& call, std::size_t child, const InodePtr& directory,
                               const Loc& place);
@@ -58,8 +58,8 @@ class AnonymousInodes {
   /// The directory; null when the child has none. errors  the child's
   Result<InodePtr> find(Call& call, std::size_t child);
   Result<InodePtr> find_or_make(Call& call, std::size_t child);
-  Result<bool> is_its_place(Call& call, std::size_t child, const InodePtr& directory,
-                            const Loc& place);
+  Result<bool> is_located_at(Call& call, std::size_t child, const InodePtr& directory,
+                             const Loc& place);
   /// errors  a child's that neither has it nor says that it is not there
   Result<Answers<Lookup>> ask_others(Call& call, std::size_t child, const Loc& loc);
   Result<bool> is_named_elsewhere(Call& call, std::size_t child, const Loc& place,
@@ -68,7 +68,7 @@ class AnonymousInodes {
   Result<bool> clean_one(Call& call, std::size_t child, const Loc& place);
   Result<bool> clean_file(Call& call, std::size_t child, const Loc& place);
   Result<bool> clean_directory(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
-  Result<Void> dismantle(Call& call, std::size_t child, const InodePtr& directory);
+  Result<Void> remove_contents(Call& call, std::size_t child, const InodePtr& directory);
   std::string name() const { return std::string(anonymous_prefix).append(group_.anonymous_id()); }
 
   ChildGroup& group_;

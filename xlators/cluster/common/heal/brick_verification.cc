@@ -97,19 +97,19 @@ void BrickVerification::compare(const std::vector<Gfid>& gfids) {
 }
 
 Result<Void> BrickVerification::declare_verified() {
-  const auto tell = [&](ChildSet children, KeyName command) -> Result<Void> {
+  const auto send = [&](ChildSet children, KeyName command) -> Result<Void> {
     const auto answers = group_.ask_all<Setxattr>(children, [&](std::size_t child) {
       Setxattr op{.loc = Loc::of(group_.inodes().root())};
       op.dict.set_int(command, tokens_[child]);
       return group_.wind(child, call_, op);
     });
-    if (succeeded(answers) != children) return std::unexpected(telling_error(answers));
+    if (succeeded(answers) != children) return std::unexpected(most_relevant_error(answers));
     return Void{};
   };
   // The records that replace the unverified state must survive the next power loss.
-  TRY_VOID(tell(group_.all(), recovery_keys::checkpoint));
+  TRY_VOID(send(group_.all(), recovery_keys::checkpoint));
   TRY_VOID(check_undisturbed());
-  return tell(unverified_, recovery_keys::verified);
+  return send(unverified_, recovery_keys::verified);
 }
 
 }  // namespace ashlar::cluster

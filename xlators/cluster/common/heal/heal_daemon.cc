@@ -2,8 +2,8 @@
 #include "xlators/cluster/common/heal/heal_daemon.h"
 
 #include "protocol/index_keys.h"
-#include "xlators/cluster/common/heal/brick_verification.h"
 #include "xlators/cluster/common/group_keys.h"
+#include "xlators/cluster/common/heal/brick_verification.h"
 #include "xlators/cluster/common/listing.h"
 #include "xlators/cluster/common/location_xattrs.h"
 
@@ -20,7 +20,7 @@ Call HealDaemon::daemon_call() { return {.pid = pids::self_heal, .priority = Pri
 
 void HealDaemon::start() {
   for (std::size_t child = 0; child < group_.size(); ++child)
-    for (const auto loop : {&HealDaemon::look_after, &HealDaemon::crawl_when_asked})
+    for (const auto loop : {&HealDaemon::sweep_when_woken, &HealDaemon::crawl_when_asked})
       nursery_.spawn([this, child, loop] { (this->*loop)(child); });
   nursery_.spawn([this] { verify_when_woken(); });
 }
@@ -41,7 +41,7 @@ bool HealDaemon::may_run(std::size_t child) const {
          group_.up().size() >= policy.children_min;
 }
 
-void HealDaemon::look_after(std::size_t child) {
+void HealDaemon::sweep_when_woken(std::size_t child) {
   std::uint64_t seen_wakes = 0;
   while (!this_fiber::stopping()) {
     const Nanos due = group_.lane().now() + std::chrono::seconds(work_.heal_policy().timeout_s);
@@ -175,7 +175,7 @@ std::size_t HealDaemon::clean_up() {
   return cleaned.value_or(0);
 }
 
-void HealDaemon::note(const Gfid& gfid, const Result<Healed>& outcome, HealCrawl& crawl) {
+void HealDaemon::record_outcome(const Gfid& gfid, const Result<Healed>& outcome, HealCrawl& crawl) {
   if (!outcome) {
     ++crawl.failed;
     group_.log().warning("<gfid:{}> is not healed: {}", gfid.text(), describe(outcome.error()));
@@ -195,7 +195,7 @@ void HealDaemon::note(const Gfid& gfid, const Result<Healed>& outcome, HealCrawl
           "split-brain)",
           gfid.text());
       return;
-    case Healed::undone:
+    case Healed::incomplete:
       ++crawl.failed;
       return;
   }
@@ -216,19 +216,19 @@ Result<std::size_t> HealDaemon::crawl_everything(std::size_t child) {
 Result<Void> HealDaemon::heal_tree(std::size_t child, HealCrawl& crawl) {
   std::vector<InodePtr> directories = {group_.inodes().root()};
   Call call = daemon_call();
-  note(Gfid::root(), work_.heal_object(call, directories.back()), crawl);
+  record_outcome(Gfid::root(), work_.heal_object(call, directories.back()), crawl);
   while (!directories.empty()) {
     const InodePtr directory = directories.back();
     directories.pop_back();
     TRY(const std::vector<std::string> names, names_on(group_, call, directory, child));
-    some_at_a_time(child, names, [&](const std::string& entry) {
+    for_each_parallel(child, names, [&](const std::string& entry) {
       if (is_private(*directory, entry)) return;
       Call own = daemon_call();
-      note(directory->gfid(), work_.heal_entry_of(own, directory, entry), crawl);
+      record_outcome(directory->gfid(), work_.heal_entry_of(own, directory, entry), crawl);
       const auto found = group_.wind(child, own, Lookup{.loc = Loc::of(directory, entry)});
       if (!found) return;  // healed away
       const InodePtr inode = group_.inodes().intern(found->stat);
-      note(inode->gfid(), work_.heal_object(own, inode), crawl);
+      record_outcome(inode->gfid(), work_.heal_object(own, inode), crawl);
       if (inode->is_dir()) directories.push_back(inode);
     });
     if (this_fiber::stopping()) return group_.raise(Errno::canceled);

@@ -12,7 +12,7 @@ namespace ashlar::cluster {
 enum class Healed : std::uint8_t {
   clean,  ///< Nothing was to be done.
   healed,
-  undone,  ///< Something is left to be done: a child is away, another one heals, an error.
+  incomplete,  ///< Something is left to be done: a child is away, another one heals, an error.
   split_brain,
 };
 /// The worse of two.
@@ -84,7 +84,7 @@ class HealDaemon {
  private:
   static constexpr std::size_t crawls_kept = 50;
 
-  void look_after(std::size_t child);
+  void sweep_when_woken(std::size_t child);
   void verify_when_woken();
   Result<Void> verify_bricks();
   void crawl_when_asked(std::size_t child);
@@ -94,12 +94,12 @@ class HealDaemon {
   Result<Void> heal_tree(std::size_t child, HealCrawl& crawl);
   bool is_local(std::size_t child);
   std::size_t clean_up();
-  void note(const Gfid& gfid, const Result<Healed>& outcome, HealCrawl& crawl);
+  void record_outcome(const Gfid& gfid, const Result<Healed>& outcome, HealCrawl& crawl);
   bool may_run(std::size_t child) const;
   static Call daemon_call();
   /// Calls `work` for each in a fiber of its own, as many at a time as the policy says, as long as the child is there.
   template <class Things, class Work>
-  void some_at_a_time(std::size_t child, Things& things, Work work) {
+  void for_each_parallel(std::size_t child, Things& things, Work work) {
     Semaphore slots(std::max<std::size_t>(work_.heal_policy().threads, 1));
     Nursery fibers;
     for (auto& thing : things) {
@@ -117,11 +117,11 @@ class HealDaemon {
   struct Index;
   Result<Index> read_index(std::size_t child);
   Result<InodePtr> index_directory(std::size_t child, std::string_view name);
-  void look_at(std::size_t child, const Index& index, Listed& listed);
+  void find_type(std::size_t child, const Index& index, Listed& listed);
   void heal_listed(std::size_t child, const Index& index, Listed& listed, HealCrawl& crawl);
   bool is_still_listed(std::size_t child, const Index& index, const Listed& listed);
   void drop_from_index(std::size_t child, const Index& index, const Listed& listed);
-  void tell_that_clean(const InodePtr& inode);
+  void clear_index_entries(const InodePtr& inode);
 
   ChildGroup& group_;
   HealWork& work_;

@@ -19,7 +19,7 @@ struct HealDaemon::Listed {
   Gfid gfid;
   std::array<bool, index_keys::lists.size()> lists{};
   std::uint32_t type = 0;  ///< 0: the child does not tell.
-  Result<Healed> outcome = Healed::undone;
+  Result<Healed> outcome = Healed::incomplete;
 };
 
 struct HealDaemon::Index {
@@ -76,33 +76,34 @@ Result<HealDaemon::Index> HealDaemon::read_index(std::size_t child) {
 
 Result<Void> HealDaemon::heal_index(std::size_t child, HealCrawl& crawl) {
   if (work_.heal_policy().begins_at_root)
-    note(Gfid::root(), work_.heal_object(daemon_call(), group_.inodes().root()), crawl);
+    record_outcome(Gfid::root(), work_.heal_object(daemon_call(), group_.inodes().root()), crawl);
   TRY(Index index, read_index(child));
   std::vector<Listed*> unknown, directories, others;
   for (Listed& one : index.objects)
     if (one.type == 0) unknown.push_back(&one);
-  some_at_a_time(child, unknown, [&](Listed* one) { look_at(child, index, *one); });
+  for_each_parallel(child, unknown, [&](Listed* one) { find_type(child, index, *one); });
   for (Listed& one : index.objects)
     if (one.type != 0) (one.type == S_IFDIR ? directories : others).push_back(&one);
   // A directory that some brick lacks comes with its parent's names.
   while (!directories.empty()) {
-    some_at_a_time(child, directories,
-                   [&](Listed* one) { heal_listed(child, index, *one, crawl); });
+    for_each_parallel(child, directories,
+                      [&](Listed* one) { heal_listed(child, index, *one, crawl); });
     const std::size_t before = directories.size();
-    std::erase_if(directories, [](const Listed* one) { return one->outcome != Healed::undone; });
+    std::erase_if(directories,
+                  [](const Listed* one) { return one->outcome != Healed::incomplete; });
     if (directories.size() == before || !may_run(child)) break;
   }
-  for (const Listed* one : directories) note(one->gfid, Healed::undone, crawl);
-  some_at_a_time(child, others, [&](Listed* one) {
+  for (const Listed* one : directories) record_outcome(one->gfid, Healed::incomplete, crawl);
+  for_each_parallel(child, others, [&](Listed* one) {
     heal_listed(child, index, *one, crawl);
-    if (one->outcome == Healed::undone) note(one->gfid, one->outcome, crawl);
+    if (one->outcome == Healed::incomplete) record_outcome(one->gfid, one->outcome, crawl);
   });
   if (this_fiber::stopping()) return group_.raise(Errno::canceled);
   return Void{};
 }
 
 /// cost  1 round trip. Suspends.
-void HealDaemon::look_at(std::size_t child, const Index& index, Listed& listed) {
+void HealDaemon::find_type(std::size_t child, const Index& index, Listed& listed) {
   Call call = daemon_call();
   const Loc loc = Loc::of(group_.inodes().intern(listed.gfid));
   const auto there = group_.wind(child, call, Lookup{.loc = loc});
@@ -118,8 +119,8 @@ void HealDaemon::heal_listed(std::size_t child, const Index& index, Listed& list
   const InodePtr inode = group_.inodes().intern(listed.gfid, listed.type);
   listed.outcome = work_.heal_object(daemon_call(), inode);
   if (listed.outcome == Healed::clean && is_still_listed(child, index, listed))
-    tell_that_clean(inode);
-  if (listed.outcome != Healed::undone) note(listed.gfid, listed.outcome, crawl);
+    clear_index_entries(inode);
+  if (listed.outcome != Healed::incomplete) record_outcome(listed.gfid, listed.outcome, crawl);
 }
 
 /// Unless another daemon has healed it. cost  1 round trip. Suspends.
@@ -146,7 +147,7 @@ void HealDaemon::drop_from_index(std::size_t child, const Index& index, const Li
 }
 
 /// An xattrop of zeros: bricks see that nothing is counted, and drop the object from the index.
-void HealDaemon::tell_that_clean(const InodePtr& inode) {
+void HealDaemon::clear_index_entries(const InodePtr& inode) {
   Call call = daemon_call();
   (void)group_.wind_all(group_.up(), call, work_.zeros(inode));
 }

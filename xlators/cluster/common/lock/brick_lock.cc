@@ -6,12 +6,12 @@
 namespace ashlar::cluster {
 namespace {
 
-enum class Ask { lock, try_lock, unlock };
+enum class LockAction { lock, try_lock, unlock };
 
 constexpr std::int64_t metadata_start = std::numeric_limits<std::int64_t>::max() - 1;
 
-Flock flock_of(const Extent& extent, Ask ask) {
-  Flock flock{.type = ask == Ask::unlock ? Flock::unlock : Flock::write};
+Flock flock_of(const Extent& extent, LockAction ask) {
+  Flock flock{.type = ask == LockAction::unlock ? Flock::unlock : Flock::write};
   if (extent.type == ChangeType::metadata) {
     flock.start = metadata_start;
   } else {
@@ -22,13 +22,14 @@ Flock flock_of(const Extent& extent, Ask ask) {
   return flock;
 }
 
-Result<XdataReply> ask_range(ChildGroup& group, std::size_t child, BrickLock& lock, Ask ask) {
-  const LockCmd cmd = ask == Ask::lock ? LockCmd::setlkw : LockCmd::setlk;
+Result<XdataReply> send_inodelk(ChildGroup& group, std::size_t child, BrickLock& lock,
+                                LockAction ask) {
+  const LockCmd cmd = ask == LockAction::lock ? LockCmd::setlkw : LockCmd::setlk;
   const Flock flock = flock_of(lock.extent, ask);
   Dict xdata;
-  if (ask == Ask::try_lock && !lock.counters.empty()) {
+  if (ask == LockAction::try_lock && !lock.counters.empty()) {
     joined_keys::add(xdata, joined_keys::count, lock.counters);
-    joined_keys::add(xdata, joined_keys::along, lock.along);
+    joined_keys::add(xdata, joined_keys::along, lock.counter_xdata);
     if (lock.width == XattropFlags::add64) xdata.set_int(joined_keys::wide, 1);
   }
   if (lock.fd)
@@ -46,11 +47,11 @@ Result<XdataReply> ask_range(ChildGroup& group, std::size_t child, BrickLock& lo
                             .xdata = std::move(xdata)});
 }
 
-Result<XdataReply> ask_name(ChildGroup& group, std::size_t child, BrickLock& lock,
-                            const std::string& name, Ask ask) {
+Result<XdataReply> send_entrylk(ChildGroup& group, std::size_t child, BrickLock& lock,
+                                const std::string& name, LockAction ask) {
   EntrylkCmd cmd = EntrylkCmd::unlock;
-  if (ask == Ask::lock) cmd = EntrylkCmd::lock;
-  if (ask == Ask::try_lock) cmd = EntrylkCmd::lock_nb;
+  if (ask == LockAction::lock) cmd = EntrylkCmd::lock;
+  if (ask == LockAction::try_lock) cmd = EntrylkCmd::lock_nb;
   return group.wind(
       child, lock.call,
       Entrylk{.loc = Loc::of(lock.inode), .volume = lock.domain, .basename = name, .cmd = cmd});
@@ -62,21 +63,21 @@ std::vector<std::string> parts_of(const Extent& extent) {
   return extent.names;
 }
 
-Result<XdataReply> ask_part(ChildGroup& group, std::size_t child, BrickLock& lock,
-                            const std::string& part, Ask ask) {
-  if (lock.extent.type == ChangeType::entry) return ask_name(group, child, lock, part, ask);
-  return ask_range(group, child, lock, ask);
+Result<XdataReply> send_part(ChildGroup& group, std::size_t child, BrickLock& lock,
+                             const std::string& part, LockAction ask) {
+  if (lock.extent.type == ChangeType::entry) return send_entrylk(group, child, lock, part, ask);
+  return send_inodelk(group, child, lock, ask);
 }
 
 /// Gives the first `count` parts back. What fails went with its connection; or it was taken before the fd was known, and
 /// the child cannot open that any more, as the file has no name now: then the inode will do.
-void give_back(ChildGroup& group, std::size_t child, BrickLock& lock, std::size_t count) {
+void unlock_parts(ChildGroup& group, std::size_t child, BrickLock& lock, std::size_t count) {
   const std::vector<std::string> parts = parts_of(lock.extent);
   for (std::size_t i = 0; i < count; ++i) {
-    if (ask_part(group, child, lock, parts[i], Ask::unlock) || !lock.fd) continue;
+    if (send_part(group, child, lock, parts[i], LockAction::unlock) || !lock.fd) continue;
     BrickLock by_inode = lock;
     by_inode.fd = {};
-    (void)ask_part(group, child, by_inode, parts[i], Ask::unlock);
+    (void)send_part(group, child, by_inode, parts[i], LockAction::unlock);
   }
 }
 
@@ -108,15 +109,15 @@ LockOutcome try_lock(ChildGroup& group, BrickLock& lock, ChildSet targets) {
   const auto answers = group.ask_all<Inodelk>(targets, [&](std::size_t child) {
     Result<XdataReply> reply = XdataReply{};
     for (std::size_t i = 0; i < parts.size() && reply; ++i) {
-      reply = ask_part(group, child, lock, parts[i], Ask::try_lock);
-      if (!reply) give_back(group, child, lock, i);
+      reply = send_part(group, child, lock, parts[i], LockAction::try_lock);
+      if (!reply) unlock_parts(group, child, lock, i);
     }
     return reply;
   });
   LockOutcome outcome{.granted = succeeded(answers),
                       .refused = failed_with(answers, Errno::again),
                       .lacking = without_object(answers),
-                      .error = telling_error(answers),
+                      .error = most_relevant_error(answers),
                       .counted = Answers<Xattrop>(group.size())};
   for (const std::size_t child : outcome.granted)
     if (Dict counted = joined_keys::taken((*answers[child])->xdata, joined_keys::count);
@@ -124,7 +125,7 @@ LockOutcome try_lock(ChildGroup& group, BrickLock& lock, ChildSet targets) {
       outcome.counted[child].emplace(
           DictReply{.dict = std::move(counted),
                     .xdata = joined_keys::taken((*answers[child])->xdata, joined_keys::along)});
-      group[child].joins = true;
+      group[child].supports_compound = true;
     }
   return outcome;
 }
@@ -133,7 +134,7 @@ LockOutcome try_lock(ChildGroup& group, BrickLock& lock, ChildSet targets) {
 LockOutcome wait_lock(ChildGroup& group, BrickLock& lock, ChildSet targets) {
   LockOutcome outcome = try_lock(group, lock, targets);
   if (outcome.refused.empty()) return outcome;
-  take_back(group, lock, outcome);
+  undo_lock(group, lock, outcome);
   outcome = {.granted = targets,
              .refused = {},
              .lacking = {},
@@ -142,13 +143,13 @@ LockOutcome wait_lock(ChildGroup& group, BrickLock& lock, ChildSet targets) {
   const std::vector<std::string> parts = parts_of(lock.extent);
   for (std::size_t i = 0; i < parts.size(); ++i) {
     for (const std::size_t child : outcome.granted) {
-      const Result<XdataReply> reply = ask_part(group, child, lock, parts[i], Ask::lock);
+      const Result<XdataReply> reply = send_part(group, child, lock, parts[i], LockAction::lock);
       if (reply) continue;
       if (outcome.error == Errno::notconn) outcome.error = reply.error();
       if (reply.error() == Errno::noent || reply.error() == Errno::stale)
         outcome.lacking.add(child);
       outcome.granted.remove(child);
-      give_back(group, child, lock, i);
+      unlock_parts(group, child, lock, i);
     }
   }
   return outcome;
@@ -157,23 +158,24 @@ LockOutcome wait_lock(ChildGroup& group, BrickLock& lock, ChildSet targets) {
 void unlock(ChildGroup& group, BrickLock& lock, ChildSet holders) {
   const std::size_t count = parts_of(lock.extent).size();
   parallel(holders, [&](std::size_t child) {
-    give_back(group, child, lock, count);
+    unlock_parts(group, child, lock, count);
     return Void{};
   });
 }
 
-void take_back(ChildGroup& group, BrickLock& lock, const LockOutcome& outcome) {
+void undo_lock(ChildGroup& group, BrickLock& lock, const LockOutcome& outcome) {
   const ChildSet counted = succeeded(outcome.counted);
   parallel(outcome.granted, [&](std::size_t child) {
-    if (!counted.contains(child) || !is_unlocked(count(group, child, lock, lock.undo, {}, true)))
-      give_back(group, child, lock, parts_of(lock.extent).size());
+    if (!counted.contains(child) ||
+        !is_unlocked(update_counters(group, child, lock, lock.undo, {}, true)))
+      unlock_parts(group, child, lock, parts_of(lock.extent).size());
     return Void{};
   });
 }
 
-Result<DictReply> count(ChildGroup& group, std::size_t child, BrickLock& lock, const Dict& counters,
-                        Dict xdata, bool is_last) {
-  const Flock range = flock_of(lock.extent, Ask::unlock);
+Result<DictReply> update_counters(ChildGroup& group, std::size_t child, BrickLock& lock,
+                                  const Dict& counters, Dict xdata, bool is_last) {
+  const Flock range = flock_of(lock.extent, LockAction::unlock);
   if (is_last && lock.extent.type != ChangeType::entry && range.len == 0) {
     xdata.set_text(joined_keys::unlock, lock.domain);
     if (range.start != 0) xdata.set_int(joined_keys::unlock_start, range.start);

@@ -15,7 +15,7 @@ struct BrickLock {
   Call call;  ///< Carries the owner, unlike any other's.
   /// Counters of the inode that our own bricks change as they grant the lock, and what takes that back. Not for names.
   Dict counters = {}, undo = {};
-  Dict along = {};  ///< Xdata that goes with the counters.
+  Dict counter_xdata = {};  ///< Xdata that goes with the counters.
   XattropFlags width = XattropFlags::add32;
 
   static BrickLock make(ChildGroup& group, InodePtr inode, Extent extent, const Call& caller);
@@ -41,11 +41,11 @@ LockOutcome wait_lock(ChildGroup& group, BrickLock& lock, ChildSet targets);
 /// cost  1 round trip. Suspends.
 void unlock(ChildGroup& group, BrickLock& lock, ChildSet holders);
 /// Unlocks what was just locked, and takes back what was counted with it. cost  1 round trip. Suspends.
-void take_back(ChildGroup& group, BrickLock& lock, const LockOutcome& outcome);
+void undo_lock(ChildGroup& group, BrickLock& lock, const LockOutcome& outcome);
 /// Adds to the inode's counters on one child. `is_last`: then unlocks, where the brick is ours; the reply says
 /// whether it did, see is_unlocked(). cost  1 round trip. Suspends.
-Result<DictReply> count(ChildGroup& group, std::size_t child, BrickLock& lock, const Dict& counters,
-                        Dict xdata, bool is_last);
+Result<DictReply> update_counters(ChildGroup& group, std::size_t child, BrickLock& lock,
+                                  const Dict& counters, Dict xdata, bool is_last);
 bool is_unlocked(const Result<DictReply>& reply);
 
 }  // namespace ashlar::cluster

@@ -52,29 +52,29 @@ Result<XdataReply> pass_lock(ChildGroup& group, Call& call, F& op, const IsEnoug
   if (is_unlock(op)) {
     Answers<F> answers = group.wind_all(up, call, op);
     const ChildSet done = succeeded(answers);
-    if (done.empty()) return std::unexpected(telling_error(answers));
+    if (done.empty()) return std::unexpected(most_relevant_error(answers));
     return std::move(**answers[done.front()]);
   }
   if (up.empty() || !is_enough(up)) return group.raise(Errno::notconn);
   Answers<F> answers = group.wind_all(up, call, not_waiting(op));
-  const auto give_back = [&](ChildSet children) {
+  const auto unlock_on = [&](ChildSet children) {
     Shield shield;
     (void)group.wind_all(children, call, unlocking(op));  // what fails is gone with its connection
   };
   if (!failed_with(answers, Errno::again).empty()) {
-    give_back(succeeded(answers));
+    unlock_on(succeeded(answers));
     answers = Answers<F>(group.size());
     for (const std::size_t child : up) {
       answers[child].emplace(group.wind(child, call, op));
       if (*answers[child] || !is_refusal(answers[child]->error().code)) continue;
-      give_back(succeeded(answers));
+      unlock_on(succeeded(answers));
       return std::move(*answers[child]);
     }
   }
   const ChildSet granted = succeeded(answers);
   if (!granted.empty() && is_enough(granted)) return std::move(**answers[granted.front()]);
-  give_back(granted);
-  return std::unexpected(telling_error(answers));
+  unlock_on(granted);
+  return std::unexpected(most_relevant_error(answers));
 }
 
 template Result<XdataReply> pass_lock(ChildGroup&, Call&, Inodelk&, const IsEnough&);
@@ -115,7 +115,7 @@ Result<Lk::Reply> pass_lock(ChildGroup& group, Call& call, Lk& op, const IsEnoug
     Shield shield;
     (void)group.wind_all(granted, call, unlocking(op));
   }
-  return std::unexpected(telling_error(answers));
+  return std::unexpected(most_relevant_error(answers));
 }
 
 Result<Lease::Reply> pass_lock(ChildGroup& group, Call& call, Lease& op,
@@ -133,7 +133,7 @@ Result<Lease::Reply> pass_lock(ChildGroup& group, Call& call, Lease& op,
     returning.lease.cmd = lease_cmd::unlock;
     (void)group.wind_all(done, call, returning);  // what fails is gone with its connection
   }
-  return std::unexpected(telling_error(answers));
+  return std::unexpected(most_relevant_error(answers));
 }
 
 }  // namespace ashlar::cluster

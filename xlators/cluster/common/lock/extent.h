@@ -53,7 +53,7 @@ class LocalOrder {
   Place enter(Extent extent) {
     const Place place = entered_.insert(entered_.end(), std::move(extent));
     Shield shield;
-    changed_.wait_until([&] { return !has_rival_before(place); });
+    changed_.wait_until([&] { return !has_earlier_conflict(place); });
     return place;
   }
   void leave(Place place) {
@@ -62,13 +62,13 @@ class LocalOrder {
   }
   bool empty() const { return entered_.empty(); }
   /// Something conflicts that was entered.
-  bool has_rival(const Extent& extent) const {
+  bool has_conflict(const Extent& extent) const {
     return std::ranges::any_of(entered_,
                                [&](const Extent& other) { return other.conflicts_with(extent); });
   }
 
  private:
-  bool has_rival_before(Place place) const {
+  bool has_earlier_conflict(Place place) const {
     for (auto earlier = entered_.begin(); earlier != std::list<Extent>::const_iterator(place);
          ++earlier)
       if (earlier->conflicts_with(*place)) return true;

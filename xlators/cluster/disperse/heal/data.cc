@@ -23,31 +23,31 @@ std::uint64_t Healer::window() const {
 /// In pieces, each under the lock, so that clients get their turn. What they write meanwhile goes to
 /// the sinks too, and counts there as everywhere: a sink that missed some of it has another count.
 Result<Healed> Healer::heal_data(Call& call, const InodePtr& inode) {
-  return alone_with(call, inode, [&]() -> Result<Healed> {
+  return with_healer_lock(call, inode, [&]() -> Result<Healed> {
     const FdPtr fd = Fd::anonymous(inode, O_RDWR);
     DataPlan plan;
     bool is_planned = false;
     for (std::uint64_t offset = 0;;) {
       if (this_fiber::stopping()) return group_.raise(Errno::canceled);
-      Tenure tenure(group_, inode, {}, call);
-      TRY_VOID(tenure.begin(false));
+      HeldLock held(group_, inode, {}, call);
+      TRY_VOID(held.begin(false));
       Result<Void> done = Void{};
       if (!std::exchange(is_planned, true)) {
-        done = plan_data(call, tenure, fd, plan);
+        done = plan_data(call, held, fd, plan);
         if (done && !plan.sinks.empty()) {
-          tenure.end();  // the marks count from the next lock on
+          held.end();  // the marks count from the next lock on
           continue;
         }
       }
-      const std::uint64_t end = plan.sinks.empty() ? 0 : group_.align_up(tenure.size());
+      const std::uint64_t end = plan.sinks.empty() ? 0 : group_.align_up(held.size());
       if (done && offset >= end) {
-        const Result<Healed> outcome = finish_data(call, tenure, fd, plan);
-        tenure.end();
+        const Result<Healed> outcome = finish_data(call, held, fd, plan);
+        held.end();
         return outcome;
       }
       const std::uint64_t stop = std::min(end, offset + window());
-      if (done) done = mend(call, tenure, fd, plan, offset, stop);
-      tenure.end();
+      if (done) done = rebuild_range(call, held, fd, plan, offset, stop);
+      held.end();
       TRY_VOID(done);
       offset = stop;
     }
@@ -55,38 +55,38 @@ Result<Healed> Healer::heal_data(Call& call, const InodePtr& inode) {
 }
 
 /// A fragment that is shorter than it should be is damaged, whatever its version says.
-Result<Void> Healer::plan_data(Call& call, Tenure& tenure, const FdPtr& fd, DataPlan& plan) {
-  const std::uint64_t due = group_.in_fragment(group_.align_up(tenure.size()));
-  const Answers<Fstat> stats = group_.wind_all(tenure.locked(), call, Fstat{.fd = fd});
+Result<Void> Healer::plan_data(Call& call, HeldLock& held, const FdPtr& fd, DataPlan& plan) {
+  const std::uint64_t due = group_.in_fragment(group_.align_up(held.size()));
+  const Answers<Fstat> stats = group_.wind_all(held.locked(), call, Fstat{.fd = fd});
   plan.versions.resize(group_.size());
   plan.lengths.resize(group_.size());
   ChildSet sources, too_long;
   for (const std::size_t child : succeeded(stats)) {
     plan.lengths[child] = (*stats[child])->stat.size;
-    if (with_data(tenure).contains(child) && plan.lengths[child] >= due) sources.add(child);
+    if (with_data(held).contains(child) && plan.lengths[child] >= due) sources.add(child);
     if (plan.lengths[child] > due) too_long.add(child);
   }
   if (!group_.is_enough(sources))
-    return group_.raise(
-        Errno::io, fmt::format("<gfid:{}>: only {} whole fragments are there, and "
-                               "{} are needed",
-                               tenure.inode()->gfid().text(), sources.size(), group_.needed()));
-  plan.sinks = (succeeded(stats) & tenure.told()) - sources;
+    return group_.raise(Errno::io,
+                        fmt::format("<gfid:{}>: only {} whole fragments are there, and "
+                                    "{} are needed",
+                                    held.inode()->gfid().text(), sources.size(), group_.needed()));
+  plan.sinks = (succeeded(stats) & held.answered()) - sources;
   plan.sessions = group_.sessions();
-  plan.version = tenure.version().data;
+  plan.version = held.version().data;
   const Answers<Xattrop> marked =
       group_.ask_all<Xattrop>(plan.sinks, [&](std::size_t sink) -> Result<DictReply> {
-        const Marks& had = tenure.marks_of(sink);
-        const std::uint64_t step = had.is_healing() ? 0 : healing_mark;
+        const EcXattrs& had = held.xattrs_of(sink);
+        const std::uint64_t step = had.is_healing() ? 0 : healing_bit;
         plan.versions[sink] = had.version.data + step;
-        Xattrop op{.loc = Loc::of(tenure.inode()), .flags = XattropFlags::add64};
+        Xattrop op{.loc = Loc::of(held.inode()), .flags = XattropFlags::add64};
         op.dict.set_bytes(keys::version, encode(Counters{.data = step}));
         return group_.wind(sink, call, op);
       });
   plan.sinks = succeeded(marked);
   // The old content of a damaged fragment is dropped, because a bad sector cannot be overwritten in
   // part. Its mark must be on the disk before that.
-  const ChildSet damaged = plan.sinks & (tenure.damaged() | tenure.unreadable());
+  const ChildSet damaged = plan.sinks & (held.damaged() | held.unreadable());
   plan.sinks -= failed(group_.wind_all(damaged, call, Fsync{.fd = fd}));
   plan.sinks -= failed(group_.wind_all(damaged & plan.sinks, call, Ftruncate{.fd = fd}));
   for (const std::size_t sink : damaged) plan.lengths[sink] = 0;
@@ -98,11 +98,11 @@ Result<Void> Healer::plan_data(Call& call, Tenure& tenure, const FdPtr& fd, Data
 }
 
 /// cost  2 round trips. Suspends. errors  again: no sink is left
-Result<Void> Healer::mend(Call& call, Tenure& tenure, const FdPtr& fd, DataPlan& plan,
-                          std::uint64_t begin, std::uint64_t end) {
-  plan.sinks &= group_.same_session(tenure.healing(), plan.sessions);
+Result<Void> Healer::rebuild_range(Call& call, HeldLock& held, const FdPtr& fd, DataPlan& plan,
+                                   std::uint64_t begin, std::uint64_t end) {
+  plan.sinks &= group_.same_session(held.healing(), plan.sessions);
   if (plan.sinks.empty()) return group_.raise(Errno::again, "the bricks that are healed went away");
-  TRY(const StripeIo::Got got, io_.read(call, tenure, fd, begin, end));
+  TRY(const StripeIo::ReadResult got, io_.read(call, held, fd, begin, end));
   const std::uint64_t bytes = group_.in_fragment(end - begin);
   const std::uint64_t offset = group_.in_fragment(begin);
   const bool is_hole = is_all_zeros(got.data);
@@ -120,30 +120,30 @@ Result<Void> Healer::mend(Call& call, Tenure& tenure, const FdPtr& fd, DataPlan&
     return group_.wind(sink, call,
                        Write{.fd = fd, .offset = offset, .data = Payload(fragments[sink])});
   });
-  group_.log_disk_errors("heal", tenure.inode()->gfid(), answers);
+  group_.log_disk_errors("heal", held.inode()->gfid(), answers);
   for (const std::size_t sink : targets)
     if (!*answers[sink] || (*answers[sink])->written != bytes) plan.sinks.remove(sink);
   return Void{};
 }
 
 /// Who missed some of what was written meanwhile stays behind.
-Result<Healed> Healer::finish_data(Call& call, Tenure& tenure, const FdPtr& fd, DataPlan& plan) {
+Result<Healed> Healer::finish_data(Call& call, HeldLock& held, const FdPtr& fd, DataPlan& plan) {
   plan.sinks = group_.same_session(plan.sinks, plan.sessions);
   const ChildSet all = plan.sinks;
-  const std::uint64_t written = tenure.version().data - plan.version;
+  const std::uint64_t written = held.version().data - plan.version;
   for (const std::size_t sink : all)
-    if (!tenure.healing().contains(sink) ||
-        tenure.marks_of(sink).version.data - plan.versions[sink] != written)
+    if (!held.healing().contains(sink) ||
+        held.xattrs_of(sink).version.data - plan.versions[sink] != written)
       plan.sinks.remove(sink);
   if (!plan.sinks.empty()) {
-    const Ftruncate cut{.fd = fd, .offset = group_.in_fragment(group_.align_up(tenure.size()))};
+    const Ftruncate cut{.fd = fd, .offset = group_.in_fragment(group_.align_up(held.size()))};
     plan.sinks &= succeeded(group_.wind_all(plan.sinks, call, cut));
     const Answers<Fsync> synced = group_.wind_all(plan.sinks, call, Fsync{.fd = fd});
-    group_.log_disk_errors("heal", tenure.inode()->gfid(), synced);
+    group_.log_disk_errors("heal", held.inode()->gfid(), synced);
     plan.sinks &= succeeded(synced);
   }
-  return finish(call, tenure, ask_attributes(call, tenure),
-                {.right = with_data(tenure) | plan.sinks, .filled = plan.sinks});
+  return finish(call, held, ask_attributes(call, held),
+                {.right = with_data(held) | plan.sinks, .filled = plan.sinks});
 }
 
 }  // namespace ashlar::disperse

@@ -25,22 +25,23 @@ Result<Healed> Healer::heal_name(const Call& caller, const InodePtr& parent,
   const InodePtr keep = parent;
   Call call = own_call(caller);
   Shield shield;
-  TRY(TenurePtr joined, tenures_.join(parent, {}, call, false));
-  const Share tenure(tenures_, std::move(joined));
-  const Turn turn(tenures_.state(*parent).names, Extent::of_names({entry}));
-  return settle_name(call, *tenure, Loc::of(parent, entry));
+  TRY(HeldLockPtr acquired, locks_.acquire(parent, {}, call, false));
+  const LockRef held(locks_, std::move(acquired));
+  const Turn turn(locks_.state(*parent).names, Extent::of_names({entry}));
+  return heal_locked_name(call, *held, Loc::of(parent, entry));
 }
 
 /// Names that lead not to the same object on all bricks.
-struct Healer::OddNames {
+struct Healer::DifferingNames {
   /// Some other one of them leads to the same object, as after half a rename.
-  std::vector<std::string> tangled;
+  std::vector<std::string> linked;
   std::vector<std::string> single;
-  std::size_t size() const { return tangled.size() + single.size(); }
+  std::size_t size() const { return linked.size() + single.size(); }
 };
 
 /// errors  the bricks'
-Result<Healer::OddNames> Healer::odd_names(Call& call, const InodePtr& directory, ChildSet bricks) {
+Result<Healer::DifferingNames> Healer::differing_names(Call& call, const InodePtr& directory,
+                                                       ChildSet bricks) {
   constexpr std::uint32_t bytes = 131072;
   struct Seen {
     std::set<Gfid> gfids;
@@ -74,23 +75,23 @@ Result<Healer::OddNames> Healer::odd_names(Call& call, const InodePtr& directory
   std::map<Gfid, std::size_t> uses;
   for (const auto& [name, seen] : names)
     for (const Gfid& gfid : seen.gfids) ++uses[gfid];
-  OddNames odd;
+  DifferingNames odd;
   for (const auto& [name, seen] : names) {
     const bool is_single =
         std::ranges::all_of(seen.gfids, [&](const Gfid& gfid) { return uses[gfid] == 1; });
-    (is_single ? odd.single : odd.tangled).push_back(name);
+    (is_single ? odd.single : odd.linked).push_back(name);
   }
   return odd;
 }
 
-Result<bool> Healer::has_odd_names(Call& call, const InodePtr& directory, ChildSet bricks) {
-  TRY(const OddNames names, odd_names(call, directory, bricks));
+Result<bool> Healer::has_differing_names(Call& call, const InodePtr& directory, ChildSet bricks) {
+  TRY(const DifferingNames names, differing_names(call, directory, bricks));
   return names.size() > 0;
 }
 
 /// Several names at a time, as each of them waits for bricks most of the while; but what becomes of one that is tangled
 /// depends on what became of the others. Gives the worst outcome. Suspends.
-Result<Healed> Healer::for_each(const OddNames& names,
+Result<Healed> Healer::for_each(const DifferingNames& names,
                                 const std::function<Result<Healed>(const std::string&)>& work) {
   Healed worst = Healed::clean;
   const auto work_on = [&](const std::vector<std::string>& some,
@@ -105,7 +106,7 @@ Result<Healed> Healer::for_each(const OddNames& names,
     }
     return Void{};
   };
-  TRY_VOID(work_on(names.tangled, 1));
+  TRY_VOID(work_on(names.linked, 1));
   TRY_VOID(work_on(names.single, 8));
   return worst;
 }
@@ -114,95 +115,97 @@ Result<Healed> Healer::for_each(const OddNames& names,
 Result<Healed> Healer::heal_names(Call& call, const InodePtr& directory, const Inspection& found) {
   constexpr std::size_t any = std::numeric_limits<std::size_t>::max();
   const std::size_t few = group_.options().heals_at_once ? 32 : 0;
-  TRY(const std::optional<Healed> healed, settle_names(call, directory, found, few));
+  TRY(const std::optional<Healed> healed, heal_directory_locked(call, directory, found, few));
   if (healed) return *healed;
-  return alone_with(call, directory, [&]() -> Result<Healed> {
+  return with_healer_lock(call, directory, [&]() -> Result<Healed> {
     const ChildSet having = inspect(call, directory).having;
-    TRY(const OddNames names, odd_names(call, directory, having));
+    TRY(const DifferingNames names, differing_names(call, directory, having));
     TRY_VOID(for_each(names,
                       [&](const std::string& entry) { return heal_name(call, directory, entry); }));
-    tenures_.end(*directory);
-    TRY(const std::optional<Healed> rest, settle_names(call, directory, found, any));
-    return worse(rest.value_or(Healed::undone), Healed::healed);
+    locks_.close_and_wait(*directory);
+    TRY(const std::optional<Healed> rest, heal_directory_locked(call, directory, found, any));
+    return worse(rest.value_or(Healed::incomplete), Healed::healed);
   });
 }
 
 /// All that a directory needs, while it is locked once. Empty: more than `most` names do.
-/// cost  5 round trips, and those of settle_name() for each name. Suspends.
-Result<std::optional<Healed>> Healer::settle_names(Call& call, const InodePtr& directory,
-                                                   const Inspection& found, std::size_t most) {
+/// cost  5 round trips, and those of heal_locked_name() for each name. Suspends.
+Result<std::optional<Healed>> Healer::heal_directory_locked(Call& call, const InodePtr& directory,
+                                                            const Inspection& found,
+                                                            std::size_t most) {
   Shield shield;
-  Tenure tenure(group_, directory, {}, call);
-  TRY_VOID(tenure.begin(false));
+  HeldLock held(group_, directory, {}, call);
+  TRY_VOID(held.begin(false));
   const auto work = [&]() -> Result<std::optional<Healed>> {
-    if (was_healed(tenure, found)) return Healed::clean;
-    TRY(const OddNames names, odd_names(call, directory, tenure.locked()));
+    if (was_healed(held, found)) return Healed::clean;
+    TRY(const DifferingNames names, differing_names(call, directory, held.locked()));
     if (names.size() > most) return std::nullopt;
-    TRY(const Healed settled, for_each(names, [&](const std::string& entry) {
-          return settle_name(call, tenure, Loc::of(directory, entry));
+    TRY(const Healed worst, for_each(names, [&](const std::string& entry) {
+          return heal_locked_name(call, held, Loc::of(directory, entry));
         }));
-    const ChildSet right = settled == Healed::undone ? ChildSet() : tenure.locked();
-    TRY(const Healed healed, finish(call, tenure, ask_attributes(call, tenure), {.right = right}));
+    const ChildSet right = worst == Healed::incomplete ? ChildSet() : held.locked();
+    TRY(const Healed healed, finish(call, held, ask_attributes(call, held), {.right = right}));
     return names.size() == 0 ? healed : worse(healed, Healed::healed);
   };
   const Result<std::optional<Healed>> outcome = work();
-  tenure.end();
+  held.end();
   return outcome;
 }
 
 /// Who has an object, under whatever name.
 struct Healer::Holders {
-  ChildSet all;              ///< Have it, or may have it.
-  ChildSet told;             ///< Said what they have of it,
-  std::vector<Marks> marks;  ///< namely this, by child.
+  ChildSet all;                  ///< Have it, or may have it.
+  ChildSet answered;             ///< Said what they have of it,
+  std::vector<EcXattrs> xattrs;  ///< namely this, by child.
 };
 
 /// `same` have it under the name that `answers` tell of. cost  0 or 1 round trip. Suspends.
-Healer::Holders Healer::find_holders(Call& call, const Tenure& tenure, const InodePtr& object,
+Healer::Holders Healer::find_holders(Call& call, const HeldLock& held, const InodePtr& object,
                                      const Answers<Lookup>& answers, ChildSet same) {
-  Holders found{.all = same, .told = same, .marks = std::vector<Marks>(group_.size())};
+  Holders found{.all = same, .answered = same, .xattrs = std::vector<EcXattrs>(group_.size())};
   Lookup look{.loc = Loc::of(object)};
-  Marks::request(look.xdata);
-  const ChildSet asked = tenure.locked() - same;
+  EcXattrs::request(look.xdata);
+  const ChildSet asked = held.locked() - same;
   const Answers<Lookup> others = group_.wind_all(asked, call, look);
   found.all |= asked - without_object(others);
-  found.told |= succeeded(others);
-  for (const std::size_t child : found.told)
-    found.marks[child] =
-        Marks::read((same.contains(child) ? *answers[child] : *others[child])->xdata);
+  found.answered |= succeeded(others);
+  for (const std::size_t child : found.answered)
+    found.xattrs[child] =
+        EcXattrs::read((same.contains(child) ? *answers[child] : *others[child])->xdata);
   return found;
 }
 
 /// Enough fragments fit together. Empty: nobody knows, as not all that have it tell. Bricks that have an old one only do not
 /// make the file. cost  0, or 2 round trips where a change is under way, or was cut short. Suspends.
-std::optional<bool> Healer::is_whole(const Call& call, const InodePtr& file,
-                                     const Holders& holders) {
-  if (group_.is_enough(most_that_fit(holders.told, holders.marks))) return true;
-  Tenure tenure(group_, file, {}, call);
-  const Result<Void> begun = tenure.begin(false);
-  if (begun) tenure.end();
-  if (!begun && !tenure.told().contains(holders.all)) return std::nullopt;
+std::optional<bool> Healer::is_decodable(const Call& call, const InodePtr& file,
+                                         const Holders& holders) {
+  if (group_.is_enough(most_that_fit(holders.answered, holders.xattrs))) return true;
+  HeldLock held(group_, file, {}, call);
+  const Result<Void> begun = held.begin(false);
+  if (begun) held.end();
+  if (!begun && !held.answered().contains(holders.all)) return std::nullopt;
   return begun.has_value();
 }
 
 /// Under the lock of the directory. Its members are believed: what none of them has is to go. Where
 /// they differ, a change was cut short, and the object stays if enough bricks have it.
-Result<Healed> Healer::settle_name(Call& call, const Tenure& tenure, const Loc& place) {
+Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const Loc& place) {
   Lookup look{.loc = place};
   look.xdata.set_int(ashlar::keys::gfidless_lookup, 1);
-  Marks::request(look.xdata);
-  const Answers<Lookup> answers = group_.wind_all(tenure.locked(), call, look);
+  EcXattrs::request(look.xdata);
+  const Answers<Lookup> answers = group_.wind_all(held.locked(), call, look);
   ChildSet having = succeeded(answers);
-  if ((having | without_object(answers)) != tenure.locked())
-    return std::unexpected(group_.telling(answers));
+  if ((having | without_object(answers)) != held.locked())
+    return std::unexpected(group_.relevant_error(answers));
   const auto stat = [&](std::size_t child) -> const Iatt& { return (*answers[child])->stat; };
-  const ChildSet members = group_.prefer_verified(tenure.members());
-  if (!group_.is_enough(members)) return Healed::undone;
-  ChildSet unmade;
+  const ChildSet members = group_.prefer_verified(held.members());
+  if (!group_.is_enough(members)) return Healed::incomplete;
+  ChildSet gfidless;
   for (const std::size_t child : having)
-    if (stat(child).gfid.is_null()) unmade.add(child);
-  for (const std::size_t child : unmade) TRY_VOID(remove_unmade(call, child, place, stat(child)));
-  having -= unmade;
+    if (stat(child).gfid.is_null()) gfidless.add(child);
+  for (const std::size_t child : gfidless)
+    TRY_VOID(remove_without_gfid(call, child, place, stat(child)));
+  having -= gfidless;
   ChildSet candidates = having & members, same;
   bool is_kept = false;
   // Where a rename was cut short, what it was to replace may be lost already: then the other one has the name.
@@ -213,21 +216,21 @@ Result<Healed> Healer::settle_name(Call& call, const Tenure& tenure, const Loc& 
     if (same == members) break;
     const InodePtr object = group_.inodes().intern(stat(same.front()));
     Holders holders{.all = same};
-    if (!object->is_dir()) holders = find_holders(call, tenure, object, answers, same);
+    if (!object->is_dir()) holders = find_holders(call, held, object, answers, same);
     // Those that are away may know of an answer to either.
-    const ChildSet away = group_.all() - tenure.locked();
-    const bool may_exist = group_.is_enough(holders.all | away);
-    const bool may_be_gone = group_.is_enough((members - same) | away);
-    if (may_exist && may_be_gone && !away.empty()) return Healed::undone;
+    const ChildSet down = group_.all() - held.locked();
+    const bool may_exist = group_.is_enough(holders.all | down);
+    const bool may_be_gone = group_.is_enough((members - same) | down);
+    if (may_exist && may_be_gone && !down.empty()) return Healed::incomplete;
     is_kept = may_exist || (object->is_dir() && !may_be_gone);
     // A removal that was cut short may have left too few fragments, but for those that are away.
     const bool may_be_broken = stat(same.front()).is_regular() && holders.all != group_.all();
     if (!is_kept || !may_be_broken) continue;
-    const std::optional<bool> is_readable = is_whole(call, object, holders);
+    const std::optional<bool> is_readable = is_decodable(call, object, holders);
     // No other file loses the name to one that may be lost.
-    if (!is_readable && !candidates.empty()) return Healed::undone;
+    if (!is_readable && !candidates.empty()) return Healed::incomplete;
     if (is_readable == false) {
-      if (!away.empty()) return Healed::undone;
+      if (!down.empty()) return Healed::incomplete;
       is_kept = false;
       group_.log().error(
           "{}: a removal or rename was cut short, and too few fragments of <gfid:{}> fit together: "
@@ -238,25 +241,25 @@ Result<Healed> Healer::settle_name(Call& call, const Tenure& tenure, const Loc& 
   if (!is_kept) {
     for (const std::size_t child : having)
       TRY_VOID(anonymous_.remove(call, child, place, stat(child)));
-    return (having | unmade).empty() ? Healed::clean : Healed::healed;
+    return (having | gfidless).empty() ? Healed::clean : Healed::healed;
   }
   ChildSet with_object;
   for (const std::size_t child : having)
     if (identity_of(stat(child)) == identity_of(stat(same.front()))) with_object.add(child);
   Healed outcome = Healed::clean;
-  for (const std::size_t child : tenure.locked() - with_object) {
+  for (const std::size_t child : held.locked() - with_object) {
     if (having.contains(child)) TRY_VOID(anonymous_.remove(call, child, place, stat(child)));
-    TRY(const bool has_room, drop_stand_in(call, child, stat(same.front())));
+    TRY(const bool has_room, drop_other_type(call, child, stat(same.front())));
     if (has_room)
       TRY_VOID(make(call, child, place, same.front(), **answers[same.front()], with_object));
-    outcome = worse(outcome, has_room ? Healed::healed : Healed::undone);
+    outcome = worse(outcome, has_room ? Healed::healed : Healed::incomplete);
   }
   return outcome;
 }
 
 /// A symbolic link, a device or a pipe and its linkto file have one gfid, and the one may have taken the other's place while the child was away.
 /// False: it has the wrong one by other names still, which are settled first. cost  0 for other objects, else 1 to 4 round trips. Suspends.
-Result<bool> Healer::drop_stand_in(Call& call, std::size_t child, const Iatt& right) {
+Result<bool> Healer::drop_other_type(Call& call, std::size_t child, const Iatt& right) {
   if (right.is_dir() || (right.is_regular() && !is_linkto(right))) return true;
   const auto has_room = [&]() -> Result<bool> {
     const auto there =
@@ -273,8 +276,8 @@ Result<bool> Healer::drop_stand_in(Call& call, std::size_t child, const Iatt& ri
 
 /// A creation was cut short before the object got its gfid, so that nobody was told of it. Things that somebody has put
 /// on the brick by hand are no fragments, and stay. Suspends; cost 1 round trip. errors  io: there is data
-Result<Void> Healer::remove_unmade(Call& call, std::size_t child, const Loc& place,
-                                   const Iatt& stat) {
+Result<Void> Healer::remove_without_gfid(Call& call, std::size_t child, const Loc& place,
+                                         const Iatt& stat) {
   Result<Void> removed = Void{};
   if (stat.is_dir()) {
     if (const auto gone = group_.wind(child, call, Rmdir{.loc = place}); !gone)
@@ -298,7 +301,7 @@ Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::
   const Iatt& stat = right.stat;
   const InodePtr object = group_.inodes().intern(stat);
   // Of two names that a file gets there at a time, in two directories, the second one is a link.
-  const Turn turn(tenures_.state(*object).making, Extent::whole(ChangeType::entry));
+  const Turn turn(locks_.state(*object).making, Extent::whole(ChangeType::entry));
   const Loc known = Loc::of(object);
   Lookup look{.loc = known};
   look.xdata.set_int(ashlar::keys::unlinked_lookup, 1);
@@ -309,18 +312,16 @@ Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::
       group_.wind(child, call, Link{.from = known, .to = place}))
     return Void{};
   if (is_there) {
-    TRY(const bool is_moved, anonymous_.bring_back(call, child, object, place));
+    TRY(const bool is_moved, anonymous_.restore(call, child, object, place));
     if (is_moved) return Void{};
   }
   const bool has_content = stat.is_regular() || stat.is_dir();
   // A directory that cannot be found is made anew, too.
   if (!is_there || stat.is_dir()) {
-    Xattrop note{.loc = known, .flags = XattropFlags::add64};
-    note.dict.set_bytes(keys::dirty,
-                        encode(Counters{.data = has_content ? 1u : 0u, .metadata = 1}));
-    if (succeeded(group_.wind_all(having, call, note)) != having)
-      return group_.raise(Errno::notconn);
-    tenures_.forget(*object);
+    Xattrop op{.loc = known, .flags = XattropFlags::add64};
+    op.dict.set_bytes(keys::dirty, encode(Counters{.data = has_content ? 1u : 0u, .metadata = 1}));
+    if (succeeded(group_.wind_all(having, call, op)) != having) return group_.raise(Errno::notconn);
+    locks_.forget(*object);
   }
   Dict xdata;
   if (stat.is_regular()) {

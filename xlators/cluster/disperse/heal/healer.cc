@@ -31,32 +31,32 @@ Xattrop Healer::zeros(const InodePtr& inode) const {
 Healer::Inspection Healer::inspect(Call& call, const InodePtr& inode) {
   Lookup look{.loc = Loc::of(inode)};
   look.xdata.set_text(ashlar::keys::inodelk_dom_count, group_.domain());
-  Marks::request(look.xdata);
+  EcXattrs::request(look.xdata);
   recovery_keys::request(look.xdata);
   for (const KeyName key : {keys::sync_mark, ashlar::keys::mdata}) look.xdata.set_int(key, 1);
-  Inspection found{.answers = group_.wind_all(group_.up(), call, look), .marks = {}};
-  group_.note_unverified(found.answers);
-  found.marks.resize(group_.size());
+  Inspection found{.answers = group_.wind_all(group_.up(), call, look), .xattrs = {}};
+  group_.record_unverified(found.answers);
+  found.xattrs.resize(group_.size());
   found.having = succeeded(found.answers);
   found.lacking = without_object(found.answers);
   for (const std::size_t child : found.having) {
     const Lookup::Reply& reply = **found.answers[child];
-    Marks& marks = found.marks[child];
-    marks = Marks::read(reply.xdata);
+    EcXattrs& xattrs = found.xattrs[child];
+    xattrs = EcXattrs::read(reply.xdata);
     found.differs_in_access |= !have_same_status(reply, **found.answers[found.having.front()]);
     if (const auto bytes = reply.xdata.get_bytes(keys::sync_mark)) {
       const SyncMark mark = SyncMark::decode(*bytes);
       if (mark.has_failed) found.damaged.add(child);
       if (mark.is_unreadable) found.unreadable.add(child);
     }
-    if (reply.stat.is_regular() && reply.stat.size < group_.fragment_bytes(marks.size))
+    if (reply.stat.is_regular() && reply.stat.size < group_.fragment_bytes(xattrs.size))
       found.damaged.add(child);
     found.type = reply.stat.type();
-    found.dirty_max = std::max({found.dirty_max, marks.dirty.data, marks.dirty.metadata});
+    found.dirty_max = std::max({found.dirty_max, xattrs.dirty.data, xattrs.dirty.metadata});
     found.is_busy =
         found.is_busy || reply.xdata.get_int(ashlar::keys::inodelk_count).value_or(0) > 0;
   }
-  found.alike = most_that_fit(found.having, found.marks);
+  found.alike = most_that_fit(found.having, found.xattrs);
   return found;
 }
 
@@ -70,17 +70,16 @@ bool Healer::needs_heal(const Inspection& found) const {
 }
 
 /// Another healer was quicker: when the lock came, all bricks had everything, and no mark was left.
-bool Healer::was_healed(const Tenure& tenure, const Inspection& found) {
-  if (found.differs_in_access || !tenure.is_complete() || !tenure.unreadable().empty())
-    return false;
-  for (const std::size_t child : tenure.locked())
-    if (!tenure.marks_of(child).dirty.is_zero()) return false;
+bool Healer::was_healed(const HeldLock& held, const Inspection& found) {
+  if (found.differs_in_access || !held.is_complete() || !held.unreadable().empty()) return false;
+  for (const std::size_t child : held.locked())
+    if (!held.xattrs_of(child).dirty.is_zero()) return false;
   return true;
 }
 
 Result<Healed> Healer::heal(const Call& caller, const InodePtr& inode) {
   const InodePtr keep = inode;
-  InodeState& state = tenures_.state(*inode);
+  InodeState& state = locks_.state(*inode);
   if (state.is_healed_now) {
     // Whoever has begun does what there is to do.
     state.changed.wait_until([&] { return !state.is_healed_now; });
@@ -89,7 +88,7 @@ Result<Healed> Healer::heal(const Call& caller, const InodePtr& inode) {
   state.is_healed_now = true;
   Call call = own_call(caller);
   const Result<Healed> outcome = heal_all(call, inode);
-  tenures_.forget(*inode);  // more bricks may be whole now
+  locks_.forget(*inode);  // more bricks may be whole now
   state.is_healed_now = false;
   state.changed.notify_all();
   return outcome;
@@ -99,26 +98,27 @@ Result<Healed> Healer::heal_all(Call& call, const InodePtr& inode) {
   const Inspection found = inspect(call, inode);
   if (!group_.is_enough(found.having)) {
     // What only some have goes with its name, or comes with it.
-    if (!found.lacking.empty()) return Healed::undone;
-    return std::unexpected(group_.telling(found.answers));
+    if (!found.lacking.empty()) return Healed::incomplete;
+    return std::unexpected(group_.relevant_error(found.answers));
   }
   // A linkto file in the place of a symbolic link, or the reverse, goes with its name.
   for (const std::size_t child : found.having)
-    if ((*found.answers[child])->stat.type() != found.type) return Healed::undone;
+    if ((*found.answers[child])->stat.type() != found.type) return Healed::incomplete;
   if (!needs_heal(found)) return Healed::clean;
   // Who lacks a file gets it with its name first; the others have the same.
   const bool is_alike = found.alike == found.having && !found.differs_in_access;
-  if (found.type == S_IFREG && is_alike && !found.lacking.empty()) return Healed::undone;
+  if (found.type == S_IFREG && is_alike && !found.lacking.empty()) return Healed::incomplete;
   inode->set_type(found.type);
-  if (!group_.is_enough(found.alike)) TRY_VOID(let_new_ones_count(call, inode));
+  if (!group_.is_enough(found.alike)) TRY_VOID(adopt_recreated(call, inode));
   // Damage has no index entry of its own, and must stay listed if this heal fails.
-  if (!found.damaged.empty() && found.dirty_max == 0) TRY_VOID(note_for_heal(call, inode, found));
+  if (!found.damaged.empty() && found.dirty_max == 0)
+    TRY_VOID(add_to_heal_index(call, inode, found));
   const Result<Void> scrubbed = found.unreadable.empty() ? Void{} : scrub(call, inode);
-  const Healed outcome = found.lacking.empty() ? Healed::clean : Healed::undone;
+  const Healed outcome = found.lacking.empty() ? Healed::clean : Healed::incomplete;
   const auto heal_type = [&]() -> Result<Healed> {
     if (inode->is_dir()) return heal_names(call, inode, found);
     if (found.type != S_IFREG) return heal_attributes(call, inode);
-    TRY(const std::optional<Healed> healed, heal_small(call, inode, found));
+    TRY(const std::optional<Healed> healed, heal_small_file(call, inode, found));
     if (healed) return *healed;
     return heal_data(call, inode);
   };
@@ -132,16 +132,16 @@ Result<Healed> Healer::heal_all(Call& call, const InodePtr& inode) {
 ChildSet Healer::keeping_up(const Inspection& before, const Inspection& now) {
   Counters latest;
   for (const std::size_t child : before.having) {
-    const Marks& marks = before.marks[child];
-    if (marks.is_healing()) continue;
-    latest.data = std::max(latest.data, marks.version.data);
-    latest.metadata = std::max(latest.metadata, marks.version.metadata);
+    const EcXattrs& xattrs = before.xattrs[child];
+    if (xattrs.is_healing()) continue;
+    latest.data = std::max(latest.data, xattrs.version.data);
+    latest.metadata = std::max(latest.metadata, xattrs.version.metadata);
   }
   ChildSet children;
   for (const std::size_t child : now.having) {
-    const Marks& marks = now.marks[child];
-    if (!marks.is_healing() && marks.version.data >= latest.data &&
-        marks.version.metadata >= latest.metadata)
+    const EcXattrs& xattrs = now.xattrs[child];
+    if (!xattrs.is_healing() && xattrs.version.data >= latest.data &&
+        xattrs.version.metadata >= latest.metadata)
       children.add(child);
   }
   return children;
@@ -156,7 +156,7 @@ Result<std::string> Healer::describe_state(const Call& caller, const InodePtr& i
     found = inspect(call, inode);
     if (found.is_busy) found.alike = keeping_up(before, found);
   }
-  if (found.having.empty()) return std::unexpected(group_.telling(found.answers));
+  if (found.having.empty()) return std::unexpected(group_.relevant_error(found.answers));
   return std::string(needs_heal(found) ? "heal" : "no-heal");
 }
 
@@ -164,8 +164,8 @@ Result<std::string> Healer::describe_state(const Call& caller, const InodePtr& i
 
 /// No other healer works on it meanwhile. Of several that ask at once, one that has got more than half
 /// of the bricks waits for the others; if none has, they try again. Undone, when another one is at it.
-Result<Healed> Healer::alone_with(Call& call, const InodePtr& inode,
-                                  const std::function<Result<Healed>()>& work) {
+Result<Healed> Healer::with_healer_lock(Call& call, const InodePtr& inode,
+                                        const std::function<Result<Healed>()>& work) {
   constexpr int tries = 5;
   constexpr std::uint64_t pause_max_ns = 200'000'000;
   Shield shield;
@@ -183,7 +183,7 @@ Result<Healed> Healer::alone_with(Call& call, const InodePtr& inode,
     }
     this_fiber::sleep_for(Nanos(group_.lane().random() % pause_max_ns));
   }
-  Result<Healed> outcome = Healed::undone;
+  Result<Healed> outcome = Healed::incomplete;
   if (group_.is_enough(got.granted)) outcome = work();
   unlock(group_, turn, got.granted);
   return outcome;
@@ -192,30 +192,30 @@ Result<Healed> Healer::alone_with(Call& call, const InodePtr& inode,
 // --- The end ------------------------------------------------------------------------------------
 
 /// Those that have every change of the data, or of the names, whatever they lack beside.
-ChildSet Healer::with_data(const Tenure& tenure) const {
+ChildSet Healer::with_data(const HeldLock& held) const {
   ChildSet right;
-  for (const std::size_t child : (tenure.locked() & tenure.told()) - tenure.damaged()) {
-    const Marks& marks = tenure.marks_of(child);
-    if (marks.version.data == tenure.version().data && marks.size == tenure.size())
-      right.add(child);
+  for (const std::size_t child : (held.locked() & held.answered()) - held.damaged()) {
+    const EcXattrs& xattrs = held.xattrs_of(child);
+    if (xattrs.version.data == held.version().data && xattrs.size == held.size()) right.add(child);
   }
   return right;
 }
 
 /// What finish() needs to know. cost  1 round trip. Suspends.
-Answers<Lookup> Healer::ask_attributes(Call& call, const Tenure& tenure) {
-  return group_.wind_all(tenure.locked(), call,
-                         Lookup{.loc = Loc::of(tenure.inode()), .xdata = request_attributes()});
+Answers<Lookup> Healer::ask_attributes(Call& call, const HeldLock& held) {
+  return group_.wind_all(held.locked(), call,
+                         Lookup{.loc = Loc::of(held.inode()), .xdata = request_attributes()});
 }
 
 /// Most of those with the latest attributes say which are right: they differ only where a change was
 /// cut short that nobody was told of. `filled` have been written to, and get the times at least. Gives what came of it for those
 /// that had others. cost  0 to 3 round trips. Suspends.
-Result<Answers<Setattr>> Healer::mend_attributes(Call& call, const Tenure& tenure,
-                                                 const Answers<Lookup>& answers, ChildSet filled) {
+Result<Answers<Setattr>> Healer::repair_attributes(Call& call, const HeldLock& held,
+                                                   const Answers<Lookup>& answers,
+                                                   ChildSet filled) {
   const ChildSet having = succeeded(answers);
   const auto of = [&](std::size_t child) -> const Lookup::Reply& { return **answers[child]; };
-  ChildSet voters = having & tenure.members(), right;
+  ChildSet voters = having & held.members(), right;
   if (!(voters - group_.unverified()).empty()) voters -= group_.unverified();
   for (const std::size_t child : voters) {
     ChildSet same;
@@ -223,7 +223,7 @@ Result<Answers<Setattr>> Healer::mend_attributes(Call& call, const Tenure& tenur
       if (have_same_attributes(of(child), of(other))) same.add(other);
     if (same.size() > right.size()) right = same;
   }
-  if (right.empty()) return std::unexpected(group_.telling(answers));
+  if (right.empty()) return std::unexpected(group_.relevant_error(answers));
   Lookup::Reply source = of(with_latest_times(answers, right).front());
   // A brick never sets its ctime back, so all get the latest one.
   const FileTime ctime = source.stat.ctime;
@@ -238,73 +238,72 @@ Result<Answers<Setattr>> Healer::mend_attributes(Call& call, const Tenure& tenur
       sinks.add(child);
   }
   return group_.ask_all<Setattr>(sinks, [&](std::size_t sink) -> Result<Setattr::Reply> {
-    TRY_VOID(copy_all_attributes(group_, call, tenure.inode(), source, sink, of(sink)));
+    TRY_VOID(copy_all_attributes(group_, call, held.inode(), source, sink, of(sink)));
     if (source.stat.ctime == ctime) return Setattr::Reply{};
     return group_.wind(
         sink, call,
-        Setattr{
-            .loc = Loc::of(tenure.inode()), .stbuf = source.stat, .valid = setattr_valid::ctime});
+        Setattr{.loc = Loc::of(held.inode()), .stbuf = source.stat, .valid = setattr_valid::ctime});
   });
 }
 
 /// Who has the same now gets the same version: `right` for its content, `having` for its attributes. Bricks forget how to
 /// take the last change back, which others may have by now. Gives those that had something to hear.
 /// cost  0 or 1 round trip. Suspends. errors  notconn: a brick did not hear it
-Result<ChildSet> Healer::count_up(Call& call, const Tenure& tenure, ChildSet having,
-                                  const Content& content) {
+Result<ChildSet> Healer::raise_versions(Call& call, const HeldLock& held, ChildSet having,
+                                        const Content& content) {
   const ChildSet right = content.right & having;
-  ChildSet told = having & tenure.remembering();
+  ChildSet updated = having & held.with_undo_record();
   std::vector<Dict> counters(group_.size());
   for (const std::size_t child : having) {
-    const Marks& had = tenure.marks_of(child);
-    Counters step = tenure.version().minus(had.version);
-    std::uint64_t growth = tenure.size() - had.size;
+    const EcXattrs& had = held.xattrs_of(child);
+    Counters step = held.version().minus(had.version);
+    std::uint64_t growth = held.size() - had.size;
     if (!right.contains(child)) step.data = growth = 0;
     counters[child].set_bytes(keys::version, encode(step));
     if (growth != 0) counters[child].set_bytes(keys::size, encode(growth));
-    if (!step.is_zero() || growth != 0 || content.filled.contains(child)) told.add(child);
+    if (!step.is_zero() || growth != 0 || content.filled.contains(child)) updated.add(child);
   }
-  const auto answers = group_.ask_all<Xattrop>(told, [&](std::size_t child) {
-    Xattrop op{.loc = Loc::of(tenure.inode()), .flags = XattropFlags::add64};
+  const auto answers = group_.ask_all<Xattrop>(updated, [&](std::size_t child) {
+    Xattrop op{.loc = Loc::of(held.inode()), .flags = XattropFlags::add64};
     op.dict = counters[child];
     op.xdata.set_int(keys::settled, 1);
     if (content.filled.contains(child)) op.xdata.set_int(keys::rebuilt, 1);
     return group_.wind(child, call, op);
   });
-  if (succeeded(answers) != told) return std::unexpected(group_.telling(answers));
-  return told;
+  if (succeeded(answers) != updated) return std::unexpected(group_.relevant_error(answers));
+  return updated;
 }
 
 /// Under the lock: attributes and versions; where nobody is missing, the marks go that led here, once all have heard the
 /// rest, and the lock with them. `answers`: of ask_attributes().
 /// cost  1 to 5 round trips. Suspends. errors  notconn: a brick did not hear it · what bricks say of attributes
-Result<Healed> Healer::finish(Call& call, Tenure& tenure, const Answers<Lookup>& answers,
+Result<Healed> Healer::finish(Call& call, HeldLock& held, const Answers<Lookup>& answers,
                               const Content& content) {
-  TRY(const Answers<Setattr> mended, mend_attributes(call, tenure, answers, content.filled));
-  const ChildSet having = (succeeded(answers) & tenure.told()) - failed(mended);
-  TRY(const ChildSet told, count_up(call, tenure, having, content));
-  const ChildSet right = (content.right & having) - (tenure.unreadable() - content.filled);
+  TRY(const Answers<Setattr> repaired, repair_attributes(call, held, answers, content.filled));
+  const ChildSet having = (succeeded(answers) & held.answered()) - failed(repaired);
+  TRY(const ChildSet updated, raise_versions(call, held, having, content));
+  const ChildSet right = (content.right & having) - (held.unreadable() - content.filled);
   Counters dirty;
   for (const std::size_t child : having) {
-    dirty.data |= tenure.marks_of(child).dirty.data;
-    dirty.metadata |= tenure.marks_of(child).dirty.metadata;
+    dirty.data |= held.xattrs_of(child).dirty.data;
+    dirty.metadata |= held.xattrs_of(child).dirty.metadata;
   }
   if (right != group_.all()) dirty.data = 0;
   if (having != group_.all()) dirty.metadata = 0;
-  if (!dirty.is_zero()) TRY_VOID(tenure.end_healed(dirty));
-  if (!failed(mended).empty()) return std::unexpected(group_.telling(mended));
-  if (right != group_.all()) return Healed::undone;
-  const bool was_clean = (succeeded(mended) | told).empty() && dirty.is_zero();
+  if (!dirty.is_zero()) TRY_VOID(held.end_healed(dirty));
+  if (!failed(repaired).empty()) return std::unexpected(group_.relevant_error(repaired));
+  if (right != group_.all()) return Healed::incomplete;
+  const bool was_clean = (succeeded(repaired) | updated).empty() && dirty.is_zero();
   return was_clean ? Healed::clean : Healed::healed;
 }
 
 /// Of what has neither data nor names.
 Result<Healed> Healer::heal_attributes(Call& call, const InodePtr& inode) {
-  Tenure tenure(group_, inode, {}, call);
-  TRY_VOID(tenure.begin(false));
-  const Answers<Lookup> answers = ask_attributes(call, tenure);
-  const Result<Healed> outcome = finish(call, tenure, answers, {.right = tenure.locked()});
-  tenure.end();
+  HeldLock held(group_, inode, {}, call);
+  TRY_VOID(held.begin(false));
+  const Answers<Lookup> answers = ask_attributes(call, held);
+  const Result<Healed> outcome = finish(call, held, answers, {.right = held.locked()});
+  held.end();
   return outcome;
 }
 

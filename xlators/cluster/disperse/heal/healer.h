@@ -18,8 +18,8 @@ inline bool is_all_zeros(const IoBuf& data) {
 /// by clients and by the heal daemon. source  `spec/cluster.md` §4.8
 class Healer final : public HealWork {
  public:
-  Healer(Group& group, Tenures& tenures, StripeIo& io)
-      : group_(group), tenures_(tenures), io_(io), anonymous_(group) {}
+  Healer(Group& group, EagerLocks& tenures, StripeIo& io)
+      : group_(group), locks_(tenures), io_(io), anonymous_(group) {}
 
   /// Everything that the object needs. cost  1 round trip when that is nothing. Suspends.
   /// errors  io: too few bricks have parts that fit together · what bricks say of the object
@@ -46,7 +46,7 @@ class Healer final : public HealWork {
   /// What all bricks that are up say of an object, without a lock.
   struct Inspection {
     Answers<Lookup> answers;
-    std::vector<Marks> marks;
+    std::vector<EcXattrs> xattrs;
     ChildSet having, lacking;
     std::uint64_t dirty_max = 0;
     bool is_busy = false;            ///< Somebody has it locked.
@@ -63,76 +63,77 @@ class Healer final : public HealWork {
   };
   struct DataPlan;
   struct Holders;
-  struct Newcomers;
-  struct OddNames;
+  struct RecreatedObject;
+  struct DifferingNames;
 
   // heal.cc
   Call own_call(const Call& caller) const;
   Inspection inspect(Call& call, const InodePtr& inode);
   static ChildSet keeping_up(const Inspection& before, const Inspection& now);
   bool needs_heal(const Inspection& found) const;
-  static bool was_healed(const Tenure& tenure, const Inspection& found);
-  Result<Healed> alone_with(Call& call, const InodePtr& inode,
-                            const std::function<Result<Healed>()>& work);
-  ChildSet with_data(const Tenure& tenure) const;
-  Answers<Lookup> ask_attributes(Call& call, const Tenure& tenure);
-  Result<Healed> finish(Call& call, Tenure& tenure, const Answers<Lookup>& answers,
+  static bool was_healed(const HeldLock& held, const Inspection& found);
+  Result<Healed> with_healer_lock(Call& call, const InodePtr& inode,
+                                  const std::function<Result<Healed>()>& work);
+  ChildSet with_data(const HeldLock& held) const;
+  Answers<Lookup> ask_attributes(Call& call, const HeldLock& held);
+  Result<Healed> finish(Call& call, HeldLock& held, const Answers<Lookup>& answers,
                         const Content& content);
-  Result<Answers<Setattr>> mend_attributes(Call& call, const Tenure& tenure,
-                                           const Answers<Lookup>& answers, ChildSet filled);
-  Result<ChildSet> count_up(Call& call, const Tenure& tenure, ChildSet having,
-                            const Content& content);
+  Result<Answers<Setattr>> repair_attributes(Call& call, const HeldLock& held,
+                                             const Answers<Lookup>& answers, ChildSet filled);
+  Result<ChildSet> raise_versions(Call& call, const HeldLock& held, ChildSet having,
+                                  const Content& content);
   Result<Healed> heal_all(Call& call, const InodePtr& inode);
   Result<Healed> heal_attributes(Call& call, const InodePtr& inode);
 
-  // heal_small.cc
+  // heal_small_file.cc
   struct Fragments;
-  Result<std::optional<Healed>> heal_small(Call& call, const InodePtr& inode,
-                                           const Inspection& found);
-  Result<std::optional<Fragments>> look_at_fragments(Call& call, Tenure& tenure);
+  Result<std::optional<Healed>> heal_small_file(Call& call, const InodePtr& inode,
+                                                const Inspection& found);
+  Result<std::optional<Fragments>> look_at_fragments(Call& call, HeldLock& held);
   ChildSet fill(Call& call, const InodePtr& inode, const Fragments& there, ChildSet sinks);
 
   // heal_data.cc
   std::uint64_t window() const;
   Result<Healed> heal_data(Call& call, const InodePtr& inode);
-  Result<Void> plan_data(Call& call, Tenure& tenure, const FdPtr& fd, DataPlan& plan);
-  Result<Void> mend(Call& call, Tenure& tenure, const FdPtr& fd, DataPlan& plan,
-                    std::uint64_t begin, std::uint64_t end);
-  Result<Healed> finish_data(Call& call, Tenure& tenure, const FdPtr& fd, DataPlan& plan);
+  Result<Void> plan_data(Call& call, HeldLock& held, const FdPtr& fd, DataPlan& plan);
+  Result<Void> rebuild_range(Call& call, HeldLock& held, const FdPtr& fd, DataPlan& plan,
+                             std::uint64_t begin, std::uint64_t end);
+  Result<Healed> finish_data(Call& call, HeldLock& held, const FdPtr& fd, DataPlan& plan);
 
   // heal_names.cc
   Result<Healed> heal_names(Call& call, const InodePtr& directory, const Inspection& found);
-  Result<OddNames> odd_names(Call& call, const InodePtr& directory, ChildSet bricks);
-  Result<bool> has_odd_names(Call& call, const InodePtr& directory, ChildSet bricks);
-  Result<Healed> for_each(const OddNames& names,
+  Result<DifferingNames> differing_names(Call& call, const InodePtr& directory, ChildSet bricks);
+  Result<bool> has_differing_names(Call& call, const InodePtr& directory, ChildSet bricks);
+  Result<Healed> for_each(const DifferingNames& names,
                           const std::function<Result<Healed>(const std::string&)>& work);
-  Result<Healed> settle_name(Call& call, const Tenure& tenure, const Loc& place);
-  Result<std::optional<Healed>> settle_names(Call& call, const InodePtr& directory,
-                                             const Inspection& found, std::size_t most);
-  Holders find_holders(Call& call, const Tenure& tenure, const InodePtr& object,
+  Result<Healed> heal_locked_name(Call& call, const HeldLock& held, const Loc& place);
+  Result<std::optional<Healed>> heal_directory_locked(Call& call, const InodePtr& directory,
+                                                      const Inspection& found, std::size_t most);
+  Holders find_holders(Call& call, const HeldLock& held, const InodePtr& object,
                        const Answers<Lookup>& answers, ChildSet same);
-  std::optional<bool> is_whole(const Call& call, const InodePtr& file, const Holders& holders);
-  Result<bool> drop_stand_in(Call& call, std::size_t child, const Iatt& right);
-  Result<Void> remove_unmade(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
+  std::optional<bool> is_decodable(const Call& call, const InodePtr& file, const Holders& holders);
+  Result<bool> drop_other_type(Call& call, std::size_t child, const Iatt& right);
+  Result<Void> remove_without_gfid(Call& call, std::size_t child, const Loc& place,
+                                   const Iatt& stat);
   Result<Void> make(Call& call, std::size_t child, const Loc& place, std::size_t source,
                     const Lookup::Reply& right, ChildSet having);
 
   // heal_verify.cc
-  Result<Void> note_for_heal(Call& call, const InodePtr& inode, const Inspection& found);
-  Result<Void> mark_differences(Call& call, Tenure& tenure);
+  Result<Void> add_to_heal_index(Call& call, const InodePtr& inode, const Inspection& found);
+  Result<Void> mark_differences(Call& call, HeldLock& held);
   Result<Void> verify_file(Call& call, const InodePtr& inode);
   Result<Void> scrub(Call& call, const InodePtr& inode);
-  Result<Void> scrub_range(Call& call, Tenure& tenure, std::uint64_t offset, std::uint64_t bytes);
-  Result<Void> rewrite(Call& call, const Tenure& tenure, std::size_t child, std::uint64_t offset,
+  Result<Void> scrub_range(Call& call, HeldLock& held, std::uint64_t offset, std::uint64_t bytes);
+  Result<Void> rewrite(Call& call, const HeldLock& held, std::size_t child, std::uint64_t offset,
                        const IoBuf& data);
-  Result<Void> clear_unreadable(Call& call, Tenure& tenure, ChildSet repaired);
+  Result<Void> clear_unreadable(Call& call, HeldLock& held, ChildSet repaired);
 
   // heal_new.cc
-  Result<bool> is_empty(Call& call, const InodePtr& inode, const Newcomers& found);
-  Result<Void> let_new_ones_count(Call& call, const InodePtr& inode);
+  Result<bool> is_empty(Call& call, const InodePtr& inode, const RecreatedObject& found);
+  Result<Void> adopt_recreated(Call& call, const InodePtr& inode);
 
   Group& group_;
-  Tenures& tenures_;
+  EagerLocks& locks_;
   StripeIo& io_;
   AnonymousInodes anonymous_;
 };

@@ -23,42 +23,42 @@ struct Healer::Fragments {
 /// Empty: it takes the long way, as some fragment is damaged or has a loose end, or another healer fills the file in pieces.
 /// Whoever begins to do so now looks anew once it has the lock.
 /// cost  1 round trip, 2 where the file is not that small. Suspends. errors  as StripeIo::read
-Result<std::optional<Healer::Fragments>> Healer::look_at_fragments(Call& call, Tenure& tenure) {
-  const InodePtr& inode = tenure.inode();
-  const std::uint64_t data_bytes = group_.align_up(tenure.size());
+Result<std::optional<Healer::Fragments>> Healer::look_at_fragments(Call& call, HeldLock& held) {
+  const InodePtr& inode = held.inode();
+  const std::uint64_t data_bytes = group_.align_up(held.size());
   Fragments there{.bytes = group_.in_fragment(data_bytes)};
-  const ChildSet whole = with_data(tenure);
+  const ChildSet up_to_date = with_data(held);
   // Such a fragment has the right version, so it must be marked before it is written to.
-  for (const std::size_t child : tenure.damaged())
-    if (tenure.marks_of(child).version.data == tenure.version().data) return std::nullopt;
-  if (!(tenure.unreadable() - whole).empty()) return std::nullopt;
-  const bool is_wanted = there.bytes > 0 && whole != tenure.locked();
-  const ChildSet tellers = is_wanted && there.bytes <= content_max
-                               ? group_.choose(tenure.members(), group_.needed(), inode->gfid())
+  for (const std::size_t child : held.damaged())
+    if (held.xattrs_of(child).version.data == held.version().data) return std::nullopt;
+  if (!(held.unreadable() - up_to_date).empty()) return std::nullopt;
+  const bool is_wanted = there.bytes > 0 && up_to_date != held.locked();
+  const ChildSet senders = is_wanted && there.bytes <= content_max
+                               ? group_.choose(held.members(), group_.needed(), inode->gfid())
                                : ChildSet();
   Lookup look{.loc = Loc::of(inode), .xdata = request_attributes()};
   look.xdata.set_text(
       ashlar::keys::inodelk_dom_count,
       BrickLock::of_healers(group_, inode, Extent::whole(ChangeType::data), call).domain);
-  there.answers = group_.ask_all<Lookup>(tenure.locked(), [&](std::size_t child) {
+  there.answers = group_.ask_all<Lookup>(held.locked(), [&](std::size_t child) {
     Lookup part = look;
-    if (tellers.contains(child)) part.xdata.set_uint(ashlar::keys::content, there.bytes);
+    if (senders.contains(child)) part.xdata.set_uint(ashlar::keys::content, there.bytes);
     return group_.wind(child, call, std::move(part));
   });
   for (const std::size_t child : succeeded(there.answers)) {
     const Lookup::Reply& reply = **there.answers[child];
     if (reply.xdata.get_int(ashlar::keys::inodelk_count).value_or(0) > 0) return std::nullopt;
-    if (!whole.contains(child)) continue;
+    if (!up_to_date.contains(child)) continue;
     if (reply.stat.size != there.bytes) return std::nullopt;
     there.right.add(child);
   }
   if (!group_.is_enough(there.right)) return std::nullopt;
   if (!is_wanted) return there;
-  if (!tellers.empty()) {
+  if (!senders.empty()) {
     there.data = IoBuf::allocate(data_bytes);
-    if (io_.join(there.answers, there.right, there.bytes, there.data.data())) return there;
+    if (io_.decode_inline(there.answers, there.right, there.bytes, there.data.data())) return there;
   }
-  TRY(StripeIo::Got got, io_.read(call, tenure, Fd::anonymous(inode, O_RDWR), 0, data_bytes));
+  TRY(StripeIo::ReadResult got, io_.read(call, held, Fd::anonymous(inode, O_RDWR), 0, data_bytes));
   there.data = std::move(got.data);
   return there;
 }
@@ -97,27 +97,27 @@ ChildSet Healer::fill(Call& call, const InodePtr& inode, const Fragments& there,
 
 /// Content and attributes. Empty: it takes the long way.
 /// cost  about 7 round trips, 3 where only marks are left to take away. Suspends.
-Result<std::optional<Healed>> Healer::heal_small(Call& call, const InodePtr& inode,
-                                                 const Inspection& found) {
+Result<std::optional<Healed>> Healer::heal_small_file(Call& call, const InodePtr& inode,
+                                                      const Inspection& found) {
   const std::size_t known = found.alike.empty() ? found.having.front() : found.alike.front();
-  if (!group_.options().heals_at_once || found.marks[known].size > window()) return std::nullopt;
+  if (!group_.options().heals_at_once || found.xattrs[known].size > window()) return std::nullopt;
   Shield shield;
-  Tenure tenure(group_, inode, {}, call);
-  TRY_VOID(tenure.begin(false));
+  HeldLock held(group_, inode, {}, call);
+  TRY_VOID(held.begin(false));
   const auto work = [&]() -> Result<std::optional<Healed>> {
-    if (tenure.size() > window()) return std::nullopt;
-    if (was_healed(tenure, found)) return Healed::clean;
-    TRY(std::optional<Fragments> there, look_at_fragments(call, tenure));
+    if (held.size() > window()) return std::nullopt;
+    if (was_healed(held, found)) return Healed::clean;
+    TRY(std::optional<Fragments> there, look_at_fragments(call, held));
     if (!there) return std::nullopt;
     const ChildSet sinks = succeeded(there->answers) - there->right;
     const ChildSet filled = sinks.empty() ? sinks : fill(call, inode, *there, sinks);
     for (const std::size_t sink : sinks - filled) there->answers[sink].reset();
     TRY(const Healed healed,
-        finish(call, tenure, there->answers, {.right = there->right | filled, .filled = filled}));
+        finish(call, held, there->answers, {.right = there->right | filled, .filled = filled}));
     return healed;
   };
   const Result<std::optional<Healed>> outcome = work();
-  tenure.end();
+  held.end();
   return outcome;
 }
 

@@ -8,12 +8,12 @@
 namespace ashlar::disperse {
 
 /// Puts the object into the index of each brick that has it. cost  1 round trip. Suspends.
-Result<Void> Healer::note_for_heal(Call& call, const InodePtr& inode, const Inspection& found) {
+Result<Void> Healer::add_to_heal_index(Call& call, const InodePtr& inode, const Inspection& found) {
   const bool has_content = found.type == S_IFREG || found.type == S_IFDIR;
-  Xattrop note{.loc = Loc::of(inode), .flags = XattropFlags::add64};
-  note.dict.set_bytes(keys::dirty, encode(Counters{.data = has_content ? 1u : 0u, .metadata = 1}));
-  const Answers<Xattrop> answers = group_.wind_all(found.having, call, note);
-  if (!failed(answers).empty()) return std::unexpected(group_.telling(answers));
+  Xattrop op{.loc = Loc::of(inode), .flags = XattropFlags::add64};
+  op.dict.set_bytes(keys::dirty, encode(Counters{.data = has_content ? 1u : 0u, .metadata = 1}));
+  const Answers<Xattrop> answers = group_.wind_all(found.having, call, op);
+  if (!failed(answers).empty()) return std::unexpected(group_.relevant_error(answers));
   return Void{};
 }
 
@@ -23,18 +23,18 @@ Result<Void> Healer::verify_object(const Call& caller, const InodePtr& inode) {
   Call call = own_call(caller);
   const Inspection found = inspect(call, inode);
   if ((found.having | found.lacking) != group_.all())
-    return std::unexpected(group_.telling(found.answers));
+    return std::unexpected(group_.relevant_error(found.answers));
   // The names of its directory decide whether such an object stays.
   if (!group_.is_enough(found.having)) return Void{};
   inode->set_type(found.type);
-  TRY_VOID(note_for_heal(call, inode, found));
+  TRY_VOID(add_to_heal_index(call, inode, found));
   if (found.type == S_IFREG) TRY_VOID(verify_file(call, inode));
-  Tenure tenure(group_, inode, {}, call);
-  const Result<Void> begun = tenure.begin(false);
-  if (!begun && (begun.error() != Errno::io || tenure.told() != found.having)) return begun;
+  HeldLock held(group_, inode, {}, call);
+  const Result<Void> begun = held.begin(false);
+  if (!begun && (begun.error() != Errno::io || held.answered() != found.having)) return begun;
   if (begun) {
-    const Result<Void> marked = mark_differences(call, tenure);
-    tenure.end();
+    const Result<Void> marked = mark_differences(call, held);
+    held.end();
     TRY_VOID(marked);
   }
   // The object is in the index, so the daemon retries whatever fails here.
@@ -46,32 +46,32 @@ Result<Void> Healer::verify_object(const Call& caller, const InodePtr& inode) {
 
 /// Unverified members that differ from enough verified ones fall behind, so that the difference is
 /// still known when they are verified. cost  1 to 4 round trips. Suspends.
-Result<Void> Healer::mark_differences(Call& call, Tenure& tenure) {
-  const ChildSet members = tenure.members(), verified = group_.prefer_verified(members);
+Result<Void> Healer::mark_differences(Call& call, HeldLock& held) {
+  const ChildSet members = held.members(), verified = group_.prefer_verified(members);
   if (verified == members) return Void{};
-  const Answers<Lookup> answers = ask_attributes(call, tenure);
-  if (!succeeded(answers).contains(members)) return std::unexpected(group_.telling(answers));
+  const Answers<Lookup> answers = ask_attributes(call, held);
+  if (!succeeded(answers).contains(members)) return std::unexpected(group_.relevant_error(answers));
   const Lookup::Reply& right = **answers[verified.front()];
   bool differs = false;
   for (const std::size_t child : members - verified)
     differs |= !have_same_attributes(right, **answers[child]) ||
                !have_same_status(right, **answers[child]);
-  const bool is_dir = tenure.inode()->is_dir();
+  const bool is_dir = held.inode()->is_dir();
   if (is_dir && !differs) {
-    TRY(differs, has_odd_names(call, tenure.inode(), members));
+    TRY(differs, has_differing_names(call, held.inode(), members));
   }
   if (!differs) return Void{};
-  return tenure.confirm(verified, is_dir ? ChangeType::entry : ChangeType::metadata);
+  return held.confirm(verified, is_dir ? ChangeType::entry : ChangeType::metadata);
 }
 
 /// Taking the lock rolls the file forward or back if that is necessary. Suspect fragments are then
 /// marked as failed, and the others are compared.
 Result<Void> Healer::verify_file(Call& call, const InodePtr& inode) {
-  Tenure tenure(group_, inode, {}, call);
-  const Result<Void> begun = tenure.begin(false);
+  HeldLock held(group_, inode, {}, call);
+  const Result<Void> begun = held.begin(false);
   if (!begun && begun.error() != Errno::io) return begun;
-  const Result<Void> marked = tenure.mark_suspects();
-  if (begun) tenure.end();
+  const Result<Void> marked = held.mark_suspects();
+  if (begun) held.end();
   if (!marked || !begun) return marked;
   const Result<Void> scrubbed = scrub(call, inode);
   // After such an error the fragments are marked, and the file stays in the index.
@@ -90,54 +90,54 @@ Result<Void> Healer::scrub(Call& call, const InodePtr& inode) {
   Result<Void> outcome = Void{};
   for (std::uint64_t offset = 0;; offset += compare_bytes_max) {
     if (this_fiber::stopping()) return group_.raise(Errno::canceled);
-    Tenure tenure(group_, inode, {}, call);
-    TRY_VOID(tenure.begin(false));
-    checked &= group_.same_session(tenure.members(), sessions);
-    const std::uint64_t length = group_.fragment_bytes(tenure.size());
+    HeldLock held(group_, inode, {}, call);
+    TRY_VOID(held.begin(false));
+    checked &= group_.same_session(held.members(), sessions);
+    const std::uint64_t length = group_.fragment_bytes(held.size());
     const bool is_last = offset + compare_bytes_max >= length;
     Result<Void> done = Void{};
     if (offset < length)
-      done = scrub_range(call, tenure, offset, std::min(compare_bytes_max, length - offset));
-    if (done && outcome && is_last) done = clear_unreadable(call, tenure, checked);
-    tenure.end();
+      done = scrub_range(call, held, offset, std::min(compare_bytes_max, length - offset));
+    if (done && outcome && is_last) done = clear_unreadable(call, held, checked);
+    held.end();
     if (!done && done.error() != Errno::io) return done;
     if (!done) outcome = done;
     if (is_last) return outcome;
   }
 }
 
-Result<Void> Healer::scrub_range(Call& call, Tenure& tenure, std::uint64_t offset,
+Result<Void> Healer::scrub_range(Call& call, HeldLock& held, std::uint64_t offset,
                                  std::uint64_t bytes) {
-  const FdPtr fd = Fd::anonymous(tenure.inode(), O_RDWR);
-  const ChildSet members = tenure.members();
+  const FdPtr fd = Fd::anonymous(held.inode(), O_RDWR);
+  const ChildSet members = held.members();
   const Result<Comparison> compared = compare_fragments(group_, call, fd, members, offset, bytes);
   if (!compared && compared.error() == Errno::inval) {
     // Reading must fail rather than return what happens to be decoded.
     group_.log().error("{}; restore the file from a backup", compared.error().detail);
-    TRY_VOID(tenure.condemn(members & group_.unverified()));
+    TRY_VOID(held.mark_unrecoverable(members & group_.unverified()));
     return group_.raise(Errno::io, compared.error().detail);
   }
   if (!compared) {
-    if (compared.error() == Errno::io && tenure.unreadable().empty())
-      tenure.note_unreadable(members.front());  // so that heal tries again
+    if (compared.error() == Errno::io && held.unreadable().empty())
+      held.report_unreadable(members.front());  // so that heal tries again
     return std::unexpected(compared.error());
   }
   const ChildSet wrong = members - compared->right;
   const auto answers = group_.ask_all<Fsync>(wrong, [&](std::size_t child) -> Result<Fsync::Reply> {
-    TRY_VOID(rewrite(call, tenure, child, offset, compared->fragments[child]));
+    TRY_VOID(rewrite(call, held, child, offset, compared->fragments[child]));
     return group_.wind(child, call, Fsync{.fd = fd});
   });
-  group_.log_disk_errors("heal", tenure.inode()->gfid(), answers);
+  group_.log_disk_errors("heal", held.inode()->gfid(), answers);
   if (failed(answers).empty()) return Void{};
   // These get a whole new fragment.
-  return tenure.confirm(members - failed(answers), ChangeType::data);
+  return held.confirm(members - failed(answers), ChangeType::data);
 }
 
 /// A file system reads a block before it changes a part of it, so a bad last block is cut off first.
-Result<Void> Healer::rewrite(Call& call, const Tenure& tenure, std::size_t child,
+Result<Void> Healer::rewrite(Call& call, const HeldLock& held, std::size_t child,
                              std::uint64_t offset, const IoBuf& data) {
   constexpr std::uint64_t block_bytes = 4096;
-  const FdPtr fd = Fd::anonymous(tenure.inode(), O_RDWR);
+  const FdPtr fd = Fd::anonymous(held.inode(), O_RDWR);
   const auto put = [&](std::uint64_t begin, std::uint64_t end) -> Result<Void> {
     if (begin == end) return Void{};
     const Write op{
@@ -154,12 +154,12 @@ Result<Void> Healer::rewrite(Call& call, const Tenure& tenure, std::size_t child
 }
 
 /// `repaired` have been read or rewritten from beginning to end. cost  0 or 1 round trip. Suspends.
-Result<Void> Healer::clear_unreadable(Call& call, Tenure& tenure, ChildSet repaired) {
-  Fxattrop op{.fd = Fd::anonymous(tenure.inode(), O_RDWR), .flags = XattropFlags::add64};
+Result<Void> Healer::clear_unreadable(Call& call, HeldLock& held, ChildSet repaired) {
+  Fxattrop op{.fd = Fd::anonymous(held.inode(), O_RDWR), .flags = XattropFlags::add64};
   op.dict.set_bytes(keys::dirty, encode(Counters{}));
   op.xdata.set_int(keys::mark_readable, 1);
-  const auto answers = group_.wind_all(tenure.unreadable() & tenure.members() & repaired, call, op);
-  if (!failed(answers).empty()) return std::unexpected(group_.telling(answers));
+  const auto answers = group_.wind_all(held.unreadable() & held.members() & repaired, call, op);
+  if (!failed(answers).empty()) return std::unexpected(group_.relevant_error(answers));
   return Void{};
 }
 

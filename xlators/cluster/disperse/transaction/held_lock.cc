@@ -18,41 +18,41 @@ Counters words_of(ChangeType type, std::uint64_t step) {
 }  // namespace
 
 /// What the bricks that are locked have.
-struct Tenure::Seen {
-  std::vector<std::optional<Marks>> marks;
-  ChildSet answered, whole_writers;
+struct HeldLock::Replies {
+  std::vector<std::optional<EcXattrs>> xattrs;
+  ChildSet answered, atomic_writers;
   std::vector<ChildSet> last_targets;  ///< Of a brick's last change; empty where it knows none.
 };
 
-Tenure::Tenure(Group& group, const InodePtr& inode, const FdPtr& fd, const Call& caller)
+HeldLock::HeldLock(Group& group, const InodePtr& inode, const FdPtr& fd, const Call& caller)
     : group_(group), lock_(BrickLock::make(group, inode, Extent::whole(ChangeType::data), caller)) {
   remember_fd(fd);
   lock_.width = XattropFlags::add64;
-  lock_.along.set_int(keys::whole_writes, 1);
-  recovery_keys::request(lock_.along);
+  lock_.counter_xdata.set_int(keys::whole_writes, 1);
+  recovery_keys::request(lock_.counter_xdata);
 }
 
-void Tenure::remember_fd(const FdPtr& fd) {
+void HeldLock::remember_fd(const FdPtr& fd) {
   if (!lock_.fd && fd && !fd->is_anonymous()) lock_.fd = fd;
 }
 
-Result<Void> Tenure::begin(bool writes) {
+Result<Void> HeldLock::begin(bool writes) {
   Shield shield;
   sessions_ = group_.sessions();
   generation_ = group_.generation();
   const bool has_bricks = writes ? group_.is_quorum(group_.up()) : group_.is_enough(group_.up());
   if (!has_bricks) return group_.raise(Errno::notconn);
   const Counters dirty{.data = writes ? 1u : 0u, .metadata = 0};
-  lock_.counters = questions(dirty);
+  lock_.counters = query_counters(dirty);
   lock_.undo.set_bytes(keys::dirty, encode(Counters{}.minus(dirty)));
   LockOutcome outcome = wait_lock(group_, lock_, group_.up());
   locked_ = outcome.granted;
   lacking_ = outcome.lacking;
   last_use = group_.lane().now();
   if (!group_.is_enough(locked_)) {
-    cluster::take_back(group_, lock_, outcome);
+    cluster::undo_lock(group_, lock_, outcome);
     locked_ = {};
-    return std::unexpected(group_.telling(outcome.error, outcome.lacking));
+    return std::unexpected(group_.relevant_error(outcome.error, outcome.lacking));
   }
   const Result<Void> begun = look(dirty, std::move(outcome.counted));
   // A writer has left its undo logs behind. Reading does not depend on the outcome.
@@ -63,17 +63,17 @@ Result<Void> Tenure::begin(bool writes) {
   return begun;
 }
 
-void Tenure::begin_with(Create& op) {
+void HeldLock::request_with_create(Create& op) {
   sessions_ = group_.sessions();
   generation_ = group_.generation();
-  marks_ = {.data = 1, .metadata = 0};
+  dirty_added_ = {.data = 1, .metadata = 0};
   joined_keys::add_lock(op.xdata, lock_.domain, lock_.call.lk_owner);
   Dict mark;
-  mark.set_bytes(keys::dirty, encode(marks_));
+  mark.set_bytes(keys::dirty, encode(dirty_added_));
   joined_keys::add(op.xdata, joined_keys::count, mark);
 }
 
-bool Tenure::take(const Answers<Create>& answers, const Create& op) {
+bool HeldLock::adopt_created(const Answers<Create>& answers, const Create& op) {
   ChildSet marked;
   for (const std::size_t child : succeeded(answers)) {
     const Create::Reply& reply = **answers[child];
@@ -84,18 +84,19 @@ bool Tenure::take(const Answers<Create>& answers, const Create& op) {
   if (locked_ == group_.all()) {
     members_ = locked_;
     version_ = first_version;
-    seen_.assign(group_.size(), Marks{.version = version_, .dirty = marks_, .size = 0});
+    seen_.assign(group_.size(), EcXattrs{.version = version_, .dirty = dirty_added_, .size = 0});
     fragments_.resize(group_.size());
-    has_whole_writes_ = true;
+    has_atomic_writes_ = true;
     base_ = current_point();
     is_synced_ = true;
     return true;
   }
   Dict counters;
-  counters.set_bytes(keys::dirty, encode(Counters{}.minus(marks_)));
+  counters.set_bytes(keys::dirty, encode(Counters{}.minus(dirty_added_)));
   parallel(marked | locked_, [&](std::size_t child) {
     // A brick that fails keeps its mark, and heal looks at it.
-    if (!is_unlocked(cluster::count(group_, child, lock_, counters, {}, locked_.contains(child))) &&
+    if (!is_unlocked(cluster::update_counters(group_, child, lock_, counters, {},
+                                              locked_.contains(child))) &&
         locked_.contains(child))
       unlock(group_, lock_, ChildSet::of(child));
     return Void{};
@@ -104,17 +105,17 @@ bool Tenure::take(const Answers<Create>& answers, const Create& op) {
   return false;
 }
 
-Answers<Xattrop> Tenure::count(ChildSet targets, const Dict& counters, const Dict& xdata,
-                               bool is_last) {
+Answers<Xattrop> HeldLock::xattrop(ChildSet targets, const Dict& counters, const Dict& xdata,
+                                   bool is_last) {
   return group_.ask_all<Xattrop>(targets, [&](std::size_t child) {
-    return cluster::count(group_, child, lock_, counters, xdata, is_last);
+    return cluster::update_counters(group_, child, lock_, counters, xdata, is_last);
   });
 }
 
 // --- Who has what -------------------------------------------------------------------------------
 
 /// Counters that ask for all that a brick counts, and add `dirty` on the way.
-Dict Tenure::questions(const Counters& dirty) const {
+Dict HeldLock::query_counters(const Counters& dirty) const {
   Dict counters;
   counters.set_bytes(keys::version, encode(Counters{}));
   if (!is_dir()) counters.set_bytes(keys::size, encode(std::uint64_t{0}));
@@ -122,65 +123,67 @@ Dict Tenure::questions(const Counters& dirty) const {
   return counters;
 }
 
-Tenure::Seen Tenure::read_answers(const Answers<Xattrop>& answers) {
-  group_.note_unverified(answers);
-  Seen seen{.marks = {}, .answered = succeeded(answers), .whole_writers = {}, .last_targets = {}};
-  seen.marks.resize(group_.size());
+HeldLock::Replies HeldLock::read_answers(const Answers<Xattrop>& answers) {
+  group_.record_unverified(answers);
+  Replies seen{
+      .xattrs = {}, .answered = succeeded(answers), .atomic_writers = {}, .last_targets = {}};
+  seen.xattrs.resize(group_.size());
   seen.last_targets.resize(group_.size());
-  told_ = seen.answered;
-  healing_ = remembering_ = damaged_ = unreadable_ = {};
-  for (const std::size_t child : told_) {
+  answered_ = seen.answered;
+  healing_ = with_undo_record_ = damaged_ = unreadable_ = {};
+  for (const std::size_t child : answered_) {
     const Xattrop::Reply& reply = **answers[child];
-    const Marks& marks = seen_[child] = Marks::read(reply.dict);
-    seen.marks[child] = marks;
-    fragments_[child] = Fragment::read(reply.xdata, point_of(marks.version.data, marks.size));
-    if (marks.is_healing())
+    const EcXattrs& xattrs = seen_[child] = EcXattrs::read(reply.dict);
+    seen.xattrs[child] = xattrs;
+    fragments_[child] = Fragment::read(reply.xdata, point_of(xattrs.version.data, xattrs.size));
+    if (xattrs.is_healing())
       healing_.add(child);
     else if (!fragments_[child].is_sound())
       damaged_.add(child);
     if (fragments_[child].is_unreadable) unreadable_.add(child);
-    if (reply.xdata.get_int(keys::whole_writes).value_or(0) != 0) seen.whole_writers.add(child);
+    if (reply.xdata.get_int(keys::whole_writes).value_or(0) != 0) seen.atomic_writers.add(child);
     if (const auto targets = reply.xdata.get_int(keys::last_targets))
       seen.last_targets[child] = ChildSet::from_bits(static_cast<std::uint32_t>(*targets));
-    if (!seen.last_targets[child].empty()) remembering_.add(child);
+    if (!seen.last_targets[child].empty()) with_undo_record_.add(child);
   }
   return seen;
 }
 
-void Tenure::admit(ChildSet members, const Seen& seen) {
-  const Marks& marks = seen_[members.front()];
+void HeldLock::admit(ChildSet members, const Replies& seen) {
+  const EcXattrs& xattrs = seen_[members.front()];
   members_ = members;
-  version_ = marks.version;
-  size_ = stored_size_ = marks.size;
-  has_whole_writes_ = seen.whole_writers.contains(members);
-  has_loose_ends_ = marks.dirty.data > marks_.data;
+  version_ = xattrs.version;
+  size_ = stored_size_ = xattrs.size;
+  has_atomic_writes_ = seen.atomic_writers.contains(members);
+  has_stale_tail_ = xattrs.dirty.data > dirty_added_.data;
   for (const std::size_t child : members) {
-    has_found_marks_ |= seen_[child].dirty.metadata != 0 || seen_[child].dirty.data > marks_.data;
-    has_loose_ends_ |= fragments_[child].is_long;
+    has_found_dirty_ |=
+        seen_[child].dirty.metadata != 0 || seen_[child].dirty.data > dirty_added_.data;
+    has_stale_tail_ |= fragments_[child].is_long;
   }
-  group_.note_whole_writers(seen.whole_writers, sessions_);
+  group_.record_atomic_writers(seen.atomic_writers, sessions_);
   find_base();
 }
 
-/// `answers`: of those that have told it with the lock; the others are asked.
-Result<Void> Tenure::look(const Counters& dirty, Answers<Xattrop> answers) {
-  Dict counters = questions(dirty);
+/// `answers`: of those that have updated it with the lock; the others are asked.
+Result<Void> HeldLock::look(const Counters& dirty, Answers<Xattrop> answers) {
+  Dict counters = query_counters(dirty);
   answers.resize(group_.size());
   seen_.resize(group_.size());
   fragments_.resize(group_.size());
-  marks_.data += dirty.data;
+  dirty_added_.data += dirty.data;
   // Each repair is tried once, and those that discard less come first.
-  const std::array<std::function<bool(const Seen&)>, 4> repairs = {
-      [this](const Seen&) { return roll_forward(); },
-      [this](const Seen& seen) { return take_back_last_change(seen); },
-      [this](const Seen&) { return roll_back(); },
-      [this](const Seen&) { return align_versions(); }};
+  const std::array<std::function<bool(const Replies&)>, 4> repairs = {
+      [this](const Replies&) { return roll_forward(); },
+      [this](const Replies& seen) { return roll_back_last_change(seen); },
+      [this](const Replies&) { return roll_back(); },
+      [this](const Replies&) { return align_versions(); }};
   for (auto repair = repairs.begin();; ++repair) {
     const ChildSet silent = locked_ - succeeded(answers);
-    Answers<Xattrop> others = count(silent, counters, lock_.along);
+    Answers<Xattrop> others = xattrop(silent, counters, lock_.counter_xdata);
     for (const std::size_t child : silent) answers[child] = std::move(others[child]);
-    const Seen seen = read_answers(answers);
-    if (!group_.is_enough(told_)) return std::unexpected(group_.telling(answers));
+    const Replies seen = read_answers(answers);
+    if (!group_.is_enough(answered_)) return std::unexpected(group_.relevant_error(answers));
     const ChildSet best = most_that_fit(sound(), seen_);
     if (group_.is_enough(best)) {
       admit(best, seen);
@@ -190,22 +193,22 @@ Result<Void> Tenure::look(const Counters& dirty, Answers<Xattrop> answers) {
     if (repair == repairs.end())
       return group_.raise(Errno::io, fmt::format("<gfid:{}>: of {} bricks that are there, {} have "
                                                  "parts that fit together, and {} are needed",
-                                                 lock_.inode->gfid().text(), told_.size(),
+                                                 lock_.inode->gfid().text(), answered_.size(),
                                                  best.size(), group_.needed()));
-    counters = questions({});
+    counters = query_counters({});
     answers = Answers<Xattrop>(group_.size());
   }
 }
 
 /// A client went when some bricks had its last change, and too few for it to count: they undo it.
 /// One that might have been answered stays: nobody knows what bricks have that are away.
-bool Tenure::take_back_last_change(const Seen& seen) {
-  const auto version = [&](std::size_t child) { return seen.marks[child]->version; };
+bool HeldLock::roll_back_last_change(const Replies& seen) {
+  const auto version = [&](std::size_t child) { return seen.xattrs[child]->version; };
   // The result would not be enough either, and could only be rolled back further.
   if (!damaged_.empty() && !group_.is_enough(sound())) return false;
   ChildSet newest;
   for (const std::size_t child : seen.answered - damaged_) {
-    if (seen.marks[child]->is_healing()) continue;
+    if (seen.xattrs[child]->is_healing()) continue;
     if (newest.empty() || version(child) > version(newest.front())) newest = {};
     if (newest.empty() || version(child) == version(newest.front())) newest.add(child);
   }
@@ -215,11 +218,11 @@ bool Tenure::take_back_last_change(const Seen& seen) {
   if (targets.empty() || group_.is_enough(newest | unknown)) return false;
   group_.log().info("<gfid:{}>: a change that only {} of {} bricks had is taken back",
                     lock_.inode->gfid().text(), newest.size(), targets.size());
-  return !ask_to_take_back(newest, version(newest.front())).empty();
+  return !send_roll_back(newest, version(newest.front())).empty();
 }
 
 /// Those that did it. cost  1 round trip
-ChildSet Tenure::ask_to_take_back(ChildSet targets, const Counters& version) {
+ChildSet HeldLock::send_roll_back(ChildSet targets, const Counters& version) {
   Dict dict;
   dict.set_bytes(keys::take_back, encode(version));
   return succeeded(group_.ask_all<Setxattr>(targets, [&](std::size_t child) -> Result<XdataReply> {
@@ -228,25 +231,25 @@ ChildSet Tenure::ask_to_take_back(ChildSet targets, const Counters& version) {
   }));
 }
 
-Result<Void> Tenure::take_back(ChildSet done, std::uint64_t step) {
+Result<Void> HeldLock::roll_back_write(ChildSet done, std::uint64_t step) {
   // One that is away may have it: nothing else may get to that version.
   has_written_ = false;
   const Counters version{.data = version_.data + step, .metadata = version_.metadata};
-  if (ask_to_take_back(done, version) == done) return Void{};
+  if (send_roll_back(done, version) == done) return Void{};
   leave_in_doubt(ChangeType::data);
   return group_.raise(Errno::io, "too few bricks took a write, and it cannot be taken back");
 }
 
 // --- Marks --------------------------------------------------------------------------------------
 
-std::uint64_t Tenure::next_step() {
+std::uint64_t HeldLock::next_step() {
   leaves_records_ = true;
   return std::exchange(has_written_, true) ? 1 : group_.random_step();
 }
 
-void Tenure::wrote(ChildSet done, std::uint64_t size, std::uint64_t step) {
+void HeldLock::wrote(ChildSet done, std::uint64_t size, std::uint64_t step) {
   size_ = size;
-  if (!has_whole_writes_) return;
+  if (!has_atomic_writes_) return;
   stored_size_ = size;
   version_.data += step;
   behind_data_ = group_.all() - done;
@@ -256,48 +259,49 @@ void Tenure::wrote(ChildSet done, std::uint64_t size, std::uint64_t step) {
   unsynced_since_.reset();
 }
 
-Result<Void> Tenure::prepare_writes() {
-  std::lock_guard turn(marking_);
-  if (marks_.data == 0) {
+Result<Void> HeldLock::prepare_writes() {
+  std::lock_guard turn(xattrop_mutex_);
+  if (dirty_added_.data == 0) {
     Dict counters;
     counters.set_bytes(keys::dirty, encode(Counters{.data = 1}));
     const ChildSet targets = members();
-    exclude(targets - succeeded(count(targets | healing(), counters, {})));
-    marks_.data = 1;
+    exclude(targets - succeeded(xattrop(targets | healing(), counters, {})));
+    dirty_added_.data = 1;
   }
   if (!group_.is_quorum(members())) return group_.raise(Errno::notconn);
   // A whole write does that itself.
-  if (!has_whole_writes_ && must_stamp(ChangeType::data)) return stamp(ChangeType::data);
+  if (!has_atomic_writes_ && needs_version_bump(ChangeType::data))
+    return bump_version(ChangeType::data);
   return Void{};
 }
 
 /// A version of zero is that of an object that heal has just made: nobody else may have it.
-bool Tenure::must_stamp(ChangeType type) const {
+bool HeldLock::needs_version_bump(ChangeType type) const {
   const Counters words = words_of(type, 1);
   const ChildSet outsiders = group_.all() - members();
-  const bool always_marks = !group_.options().optimistic;
+  const bool always_dirty = !group_.options().optimistic;
   const auto lacks = [&](std::uint64_t version, std::uint64_t mark, ChildSet behind) {
-    return version == 0 || (always_marks && mark == 0) || !behind.contains(outsiders);
+    return version == 0 || (always_dirty && mark == 0) || !behind.contains(outsiders);
   };
-  return (words.data != 0 && lacks(version_.data, marks_.data, behind_data_)) ||
-         (words.metadata != 0 && lacks(version_.metadata, marks_.metadata, behind_metadata_));
+  return (words.data != 0 && lacks(version_.data, dirty_added_.data, behind_data_)) ||
+         (words.metadata != 0 && lacks(version_.metadata, dirty_added_.metadata, behind_metadata_));
 }
 
-Result<Void> Tenure::prepare(ChangeType type) {
-  std::lock_guard turn(marking_);
+Result<Void> HeldLock::prepare(ChangeType type) {
+  std::lock_guard turn(xattrop_mutex_);
   if (!group_.is_quorum(members())) return group_.raise(Errno::notconn);
-  while (must_stamp(type)) TRY_VOID(stamp(type));
+  while (needs_version_bump(type)) TRY_VOID(bump_version(type));
   return Void{};
 }
 
-/// Members count their version up, and mark the object for heal unless they have; who is not told is
+/// Members count their version up, and mark the object for heal unless they have; who is not updated is
 /// behind. One that is lost may have counted, and whether it is behind takes another step.
 /// cost  1 round trip. Suspends. errors  notconn: too few members are left
-Result<Void> Tenure::stamp(ChangeType type) {
+Result<Void> HeldLock::bump_version(ChangeType type) {
   const Counters step = words_of(type, group_.random_step());
   const Counters wanted = words_of(type, is_complete() && group_.options().optimistic ? 0 : 1);
-  const Counters dirty{.data = marks_.data == 0 ? wanted.data : 0,
-                       .metadata = marks_.metadata == 0 ? wanted.metadata : 0};
+  const Counters dirty{.data = dirty_added_.data == 0 ? wanted.data : 0,
+                       .metadata = dirty_added_.metadata == 0 ? wanted.metadata : 0};
   Dict counters, xdata;
   counters.set_bytes(keys::version, encode(step));
   if (!dirty.is_zero()) counters.set_bytes(keys::dirty, encode(dirty));
@@ -306,9 +310,9 @@ Result<Void> Tenure::stamp(ChangeType type) {
   leaves_records_ = true;
   // Those that heal fills are sent data, and no changes of attributes.
   const ChildSet counting = type == ChangeType::data ? targets | healing() : targets;
-  const ChildSet told = succeeded(count(counting, counters, xdata));
-  exclude(targets - told);
-  for (const std::size_t child : told) {
+  const ChildSet updated = succeeded(xattrop(counting, counters, xdata));
+  exclude(targets - updated);
+  for (const std::size_t child : updated) {
     seen_[child].version.data += step.data;
     seen_[child].version.metadata += step.metadata;
   }
@@ -318,74 +322,75 @@ Result<Void> Tenure::stamp(ChangeType type) {
   const ChildSet behind = group_.all() - targets;
   if (step.data != 0) behind_data_ = behind;
   if (step.metadata != 0) behind_metadata_ = behind;
-  marks_.data += dirty.data;
-  marks_.metadata += dirty.metadata;
+  dirty_added_.data += dirty.data;
+  dirty_added_.metadata += dirty.metadata;
   if (!group_.is_quorum(members())) return group_.raise(Errno::notconn);
   return Void{};
 }
 
-void Tenure::exclude(ChildSet children) {
+void HeldLock::exclude(ChildSet children) {
   if (children.empty()) return;
   failed_ |= children;
   close();
 }
 
-Result<Void> Tenure::confirm(ChildSet done, ChangeType type) {
+Result<Void> HeldLock::confirm(ChildSet done, ChangeType type) {
   exclude(members() - done);
   if (done == group_.all()) return Void{};
-  std::lock_guard turn(marking_);
-  while (must_stamp(type)) TRY_VOID(stamp(type));
+  std::lock_guard turn(xattrop_mutex_);
+  while (needs_version_bump(type)) TRY_VOID(bump_version(type));
   if (!group_.is_quorum(done & members())) return group_.raise(Errno::notconn);
   return Void{};
 }
 
-void Tenure::leave_in_doubt(ChangeType type) {
+void HeldLock::leave_in_doubt(ChangeType type) {
   is_in_doubt_ = true;
   close();
-  std::lock_guard turn(marking_);
+  std::lock_guard turn(xattrop_mutex_);
   const Counters wanted = words_of(type, 1);
-  const Counters dirty{.data = marks_.data == 0 ? wanted.data : 0,
-                       .metadata = marks_.metadata == 0 ? wanted.metadata : 0};
+  const Counters dirty{.data = dirty_added_.data == 0 ? wanted.data : 0,
+                       .metadata = dirty_added_.metadata == 0 ? wanted.metadata : 0};
   if (dirty.is_zero()) return;
   Dict counters;
   counters.set_bytes(keys::dirty, encode(dirty));
-  (void)count(members(), counters, {});  // who does not hear it is away: heal looks then, too
-  marks_.data += dirty.data;
-  marks_.metadata += dirty.metadata;
+  (void)xattrop(members(), counters, {});  // who does not hear it is away: heal looks then, too
+  dirty_added_.data += dirty.data;
+  dirty_added_.metadata += dirty.metadata;
 }
 
 // --- End ----------------------------------------------------------------------------------------
 
-Result<Void> Tenure::settle() {
-  std::lock_guard turn(marking_);
+Result<Void> HeldLock::store_size() {
+  std::lock_guard turn(xattrop_mutex_);
   if (size_ == stored_size_) return Void{};
   Dict counters;
   counters.set_bytes(keys::size, encode(size_ - stored_size_));
   const ChildSet targets = members();
-  const std::uint64_t told_size = size_;
-  const ChildSet told = succeeded(count(targets | healing(), counters, {}));
-  exclude(targets - told);
-  stored_size_ = told_size;
+  const std::uint64_t new_size = size_;
+  const ChildSet updated = succeeded(xattrop(targets | healing(), counters, {}));
+  exclude(targets - updated);
+  stored_size_ = new_size;
   if (!group_.is_quorum(members())) return group_.raise(Errno::notconn);
   return Void{};
 }
 
-void Tenure::end() {
+void HeldLock::end() {
   Shield shield;
   // Bricks can drop their undo logs only when a later state is durable.
   if (has_undo_log_ && !is_in_doubt_ && !sync_internally()) is_in_doubt_ = true;
-  if (!settle()) is_in_doubt_ = true;
-  const bool may_unmark = is_complete() && !is_in_doubt_ && !marks_.is_zero();
-  if (may_unmark || leaves_records_) {
+  if (!store_size()) is_in_doubt_ = true;
+  const bool may_clear_dirty = is_complete() && !is_in_doubt_ && !dirty_added_.is_zero();
+  if (may_clear_dirty || leaves_records_) {
     Dict counters, xdata;
-    counters.set_bytes(keys::dirty, encode(may_unmark ? Counters{}.minus(marks_) : Counters{}));
+    counters.set_bytes(keys::dirty,
+                       encode(may_clear_dirty ? Counters{}.minus(dirty_added_) : Counters{}));
     // Where too few are left, the last change may be on too few: whoever comes next decides.
     if (leaves_records_ && !is_in_doubt_ && group_.is_quorum(members()))
       xdata.set_int(keys::settled, 1);
     if (!is_awaited) xdata.set_int(joined_keys::no_hurry, 1);
     // A brick that fails keeps its mark, and heal looks at it.
     const ChildSet targets = members();
-    const Answers<Xattrop> answers = count(targets, counters, xdata, true);
+    const Answers<Xattrop> answers = xattrop(targets, counters, xdata, true);
     for (const std::size_t child : targets)
       if (is_unlocked(*answers[child])) locked_.remove(child);
   }
@@ -393,7 +398,7 @@ void Tenure::end() {
   locked_ = {};
 }
 
-Result<Void> Tenure::end_healed(const Counters& kinds) {
+Result<Void> HeldLock::end_healed(const Counters& kinds) {
   Shield shield;
   const ChildSet targets = locked();
   Dict xdata;
@@ -405,12 +410,12 @@ Result<Void> Tenure::end_healed(const Counters& kinds) {
                         .metadata = kinds.metadata != 0 ? had.metadata : 0};
     Dict counters;
     counters.set_bytes(keys::dirty, encode(Counters{}.minus(gone)));
-    return cluster::count(group_, child, lock_, counters, xdata, true);
+    return cluster::update_counters(group_, child, lock_, counters, xdata, true);
   });
   for (const std::size_t child : targets)
     if (is_unlocked(*answers[child])) locked_.remove(child);
   end();
-  if (succeeded(answers) != targets) return std::unexpected(group_.telling(answers));
+  if (succeeded(answers) != targets) return std::unexpected(group_.relevant_error(answers));
   return Void{};
 }
 

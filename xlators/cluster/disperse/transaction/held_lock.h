@@ -4,9 +4,9 @@
 #include <memory>
 
 #include "xlators/cluster/common/lock/brick_lock.h"
+#include "xlators/cluster/disperse/ec_xattrs.h"
 #include "xlators/cluster/disperse/fragment.h"
 #include "xlators/cluster/disperse/group.h"
-#include "xlators/cluster/disperse/ec_xattrs.h"
 
 namespace ashlar::disperse {
 
@@ -18,9 +18,9 @@ namespace ashlar::disperse {
 ///          that some brick will lack, the bricks note the object for heal; the note goes when every
 ///          brick has everything. Members' fragments are what their version says, also after a power
 ///          loss, and can return to the state of the last sync.
-class Tenure {
+class HeldLock {
  public:
-  Tenure(Group& group, const InodePtr& inode, const FdPtr& fd, const Call& caller);
+  HeldLock(Group& group, const InodePtr& inode, const FdPtr& fd, const Call& caller);
 
   // --- In this order ----------------------------------------------------------------------------
 
@@ -30,11 +30,11 @@ class Tenure {
   /// errors  notconn: too few bricks are up · io: too few fit together · noent, stale: it is gone
   Result<Void> begin(bool writes);
   /// As begin(), to write, for a file that `op` makes: asks for lock and mark there. The bricks must know how, see
-  /// Group::whole_writers(). cost  none
-  void begin_with(Create& op);
+  /// Group::atomic_writers(). cost  none
+  void request_with_create(Create& op);
   /// What came of it. False when some child does not take part: then nothing is locked or marked any more.
   /// cost  none; 1 round trip when some child does not take part. Suspends.
-  bool take(const Answers<Create>& answers, const Create& op);
+  bool adopt_created(const Answers<Create>& answers, const Create& op);
   /// Before data is written, if begin() did not know of it. cost  0, or 1 round trip. Suspends.
   Result<Void> prepare_writes();
   /// Before names or attributes change.
@@ -51,7 +51,7 @@ class Tenure {
   void leave_in_doubt(ChangeType type);
   /// Tells bricks that have no whole writes the size. cost  0 or 1 round trip. Suspends.
   /// errors  notconn: too few know it
-  Result<Void> settle();
+  Result<Void> store_size();
   /// Takes the note for heal away, if it may go, and unlocks.
   /// cost  1 round trip, with bricks of GlusterFS 2. Suspends.
   void end();
@@ -72,26 +72,26 @@ class Tenure {
   /// A change of names was cut short, now or before: members may differ though their versions do not.
   bool has_doubt() const {
     return is_in_doubt_ ||
-           std::ranges::any_of(seen_, [](const Marks& one) { return one.dirty.data != 0; });
+           std::ranges::any_of(seen_, [](const EcXattrs& one) { return one.dirty.data != 0; });
   }
   /// A change may have been cut short before this began: members may differ in attributes.
-  bool has_found_marks() const { return has_found_marks_; }
+  bool has_found_dirty() const { return has_found_dirty_; }
   /// Some missed a change.
   bool has_lost_members() const { return members() != members_; }
   /// Those that hold the lock, whatever they have, and what each of them had when it began.
   ChildSet locked() const { return group_.same_session(locked_, sessions_); }
-  const Marks& marks_of(std::size_t child) const { return seen_[child]; }
+  const EcXattrs& xattrs_of(std::size_t child) const { return seen_[child]; }
   /// Those that can take their last change back.
-  ChildSet remembering() const { return remembering_; }
+  ChildSet with_undo_record() const { return with_undo_record_; }
   /// Those that said what they have, also when too few of them fit together for it to begin.
-  ChildSet told() const { return told_; }
+  ChildSet answered() const { return answered_; }
   const Counters& version() const { return version_; }
   std::uint32_t generation() const { return generation_; }
   std::uint64_t size() const { return size_; }
   /// Members do whole writes.
-  bool has_whole_writes() const { return has_whole_writes_; }
+  bool has_atomic_writes() const { return has_atomic_writes_; }
   /// A writer went before it had cut what a file no longer has off the fragments.
-  bool has_loose_ends() const { return has_loose_ends_; }
+  bool has_stale_tail() const { return has_stale_tail_; }
 
   // --- Writing ----------------------------------------------------------------------------------
 
@@ -100,12 +100,12 @@ class Tenure {
   std::uint64_t next_step();
   /// `done` have a write that made the file this long.
   void wrote(ChildSet done, std::uint64_t size, std::uint64_t step);
-  /// Data changed without a write of its own: the size is told by settle() where nobody else does.
+  /// Data changed without a write of its own: the size is told by store_size() where nobody else does.
   void resized(std::uint64_t size) { size_ = size; }
-  void cut_loose_ends() { has_loose_ends_ = false; }
+  void clear_stale_tail() { has_stale_tail_ = false; }
   /// A whole write that only `done` have, too few, never was.
   /// cost  1 round trip. Suspends. errors  io: it could not be taken back everywhere
-  Result<Void> take_back(ChildSet done, std::uint64_t step);
+  Result<Void> roll_back_write(ChildSet done, std::uint64_t step);
   /// The stripes that were written in part last, whole; the latest first.
   struct Stripe {
     std::uint64_t offset;
@@ -126,7 +126,7 @@ class Tenure {
   Result<std::optional<SyncPoint>> base_for_write(std::uint64_t offset, std::uint64_t bytes,
                                                   std::uint64_t new_size);
   /// Before fragments are cut to `length`. cost  0, or that of sync() if synced bytes go. Suspends.
-  Result<Void> prepare_cut(std::uint64_t length);
+  Result<Void> prepare_truncate(std::uint64_t length);
   /// Returns, once, the error of a sync that no application asked for.
   std::optional<Error> take_sync_error() { return std::exchange(sync_error_, std::nullopt); }
 
@@ -137,14 +137,14 @@ class Tenure {
   /// Bricks on which a read has failed. They stay members, because other parts may be needed.
   ChildSet unreadable() const { return unreadable_; }
   /// Marks the fragment for heal. cost  1 or 2 round trips, once. Suspends.
-  void note_unreadable(std::size_t child);
+  void report_unreadable(std::size_t child);
   /// Lists the object for heal, unless it is listed. cost  0 or 1 round trip. Suspends.
   void request_heal(ChangeType type);
   /// Fragments that are suspect after a power loss stay out of use until heal or a rollback has repaired
   /// them, even when their brick is verified. cost  0 or 1 round trip. Suspends. errors  the bricks'
   Result<Void> mark_suspects();
   /// As mark_suspects(), for fragments that no rollback can repair.
-  Result<Void> condemn(ChildSet children);
+  Result<Void> mark_unrecoverable(ChildSet children);
 
   // --- Whoever shares it ------------------------------------------------------------------------
 
@@ -163,18 +163,18 @@ class Tenure {
   }
 
  private:
-  struct Seen;
+  struct Replies;
   bool is_dir() const { return lock_.inode->is_dir(); }
-  Answers<Xattrop> count(ChildSet targets, const Dict& counters, const Dict& xdata,
-                         bool is_last = false);
-  Dict questions(const Counters& dirty) const;
+  Answers<Xattrop> xattrop(ChildSet targets, const Dict& counters, const Dict& xdata,
+                           bool is_last = false);
+  Dict query_counters(const Counters& dirty) const;
   Result<Void> look(const Counters& dirty, Answers<Xattrop> answers);
-  Seen read_answers(const Answers<Xattrop>& answers);
-  void admit(ChildSet members, const Seen& seen);
-  bool take_back_last_change(const Seen& seen);
-  ChildSet ask_to_take_back(ChildSet targets, const Counters& version);
-  bool must_stamp(ChangeType type) const;
-  Result<Void> stamp(ChangeType type);
+  Replies read_answers(const Answers<Xattrop>& answers);
+  void admit(ChildSet members, const Replies& seen);
+  bool roll_back_last_change(const Replies& seen);
+  ChildSet send_roll_back(ChildSet targets, const Counters& version);
+  bool needs_version_bump(ChangeType type) const;
+  Result<Void> bump_version(ChangeType type);
 
   // tenure_sync.cc
   SyncPoint current_point() const { return point_of(version_.data, size_); }
@@ -185,7 +185,7 @@ class Tenure {
   Result<Void> sync_internally();
   Result<Void> record_sync(Call& call, const FdPtr& fd);
   Result<Void> mark_failed(ChildSet children);
-  void note_failed_sync(const Answers<Fsync>& answers);
+  void record_failed_sync(const Answers<Fsync>& answers);
 
   // tenure_recovery.cc
   ChildSet sound() const;
@@ -200,20 +200,20 @@ class Tenure {
   Group& group_;
   BrickLock lock_;
   Sessions sessions_{};
-  ChildSet locked_, told_, members_, healing_, failed_, remembering_;
+  ChildSet locked_, answered_, members_, healing_, failed_, with_undo_record_;
   ChildSet lacking_, damaged_, unreadable_;
-  std::vector<Marks> seen_;
+  std::vector<EcXattrs> seen_;
   std::vector<Fragment> fragments_;
   std::uint32_t generation_ = 0;
 
-  Mutex marking_;                           // one xattrop that others must wait for at a time
+  Mutex xattrop_mutex_;                     // one xattrop that others must wait for at a time
   Counters version_;                        // of members
-  Counters marks_;                          // what we added to the bricks' dirty counters
+  Counters dirty_added_;                    // what we added to the bricks' dirty counters
   ChildSet behind_data_, behind_metadata_;  // members have a higher version than these
   std::uint64_t size_ = 0, stored_size_ = 0;
-  bool has_whole_writes_ = false;
-  bool has_loose_ends_ = false;
-  bool has_found_marks_ = false;
+  bool has_atomic_writes_ = false;
+  bool has_stale_tail_ = false;
+  bool has_found_dirty_ = false;
   bool has_written_ = false;     // data, by whole writes
   bool leaves_records_ = false;  // bricks remember how to take the last change back
   bool is_in_doubt_ = false;
@@ -225,6 +225,6 @@ class Tenure {
   std::optional<Error> sync_error_;
 };
 
-using TenurePtr = std::shared_ptr<Tenure>;
+using HeldLockPtr = std::shared_ptr<HeldLock>;
 
 }  // namespace ashlar::disperse

@@ -9,8 +9,8 @@ namespace ashlar::disperse {
 
 /// Those whose content is what their version says. What heal has just made is empty, and never
 /// outvotes a damaged fragment.
-ChildSet Tenure::sound() const {
-  ChildSet children = told_ - damaged_;
+ChildSet HeldLock::sound() const {
+  ChildSet children = answered_ - damaged_;
   if (damaged_.empty()) return children;
   for (const std::size_t child : children)
     if (seen_[child].version.is_zero()) children.remove(child);
@@ -18,16 +18,16 @@ ChildSet Tenure::sound() const {
 }
 
 /// Bricks that may have had any state: they are away, or have lost what they had.
-ChildSet Tenure::unknown() const {
-  ChildSet children = (group_.all() - told_) | healing_;
-  for (const std::size_t child : told_)
+ChildSet HeldLock::unknown() const {
+  ChildSet children = (group_.all() - answered_) | healing_;
+  for (const std::size_t child : answered_)
     if (seen_[child].version.is_zero()) children.add(child);
   return children;
 }
 
-std::uint64_t Tenure::highest_data_version() const {
+std::uint64_t HeldLock::highest_data_version() const {
   std::uint64_t highest = 0;
-  for (const std::size_t child : told_ - healing_)
+  for (const std::size_t child : answered_ - healing_)
     highest = std::max(highest, seen_[child].version.data);
   return highest;
 }
@@ -36,16 +36,16 @@ std::uint64_t Tenure::highest_data_version() const {
 
 /// Unsynced writes are kept if more fragments than are needed have them and fit together by the code.
 /// cost  reads all fragments behind the last synced state. Suspends.
-bool Tenure::roll_forward() {
+bool HeldLock::roll_forward() {
   ChildSet candidates;
-  for (const std::size_t child : told_ - unknown())
+  for (const std::size_t child : answered_ - unknown())
     if (!fragments_[child].is_short && !fragments_[child].has_failed) candidates.add(child);
   candidates = most_alike(candidates, [&](std::size_t child) {
     return point_of(seen_[child].version.data, seen_[child].size);
   });
   if (candidates.size() <= group_.needed() || (candidates & damaged_).empty()) return false;
-  const Marks& marks = seen_[candidates.front()];
-  const SyncPoint point = point_of(marks.version.data, marks.size);
+  const EcXattrs& xattrs = seen_[candidates.front()];
+  const SyncPoint point = point_of(xattrs.version.data, xattrs.size);
   std::uint64_t offset = point.length;
   for (const std::size_t child : candidates& damaged_) {
     const Fragment& one = fragments_[child];
@@ -63,7 +63,7 @@ bool Tenure::roll_forward() {
   const Answers<Fsync> answers = group_.wind_all(candidates, lock_.call, Fsync{.fd = fd});
   // A brick reports the loss of this client's writes only once.
   if (!group_.is_enough(succeeded(answers)) && !with_disk_error(answers).empty())
-    sync_error_ = group_.telling(answers);
+    sync_error_ = group_.relevant_error(answers);
   const ChildSet synced = succeeded(answers) | with_earlier_loss(answers);
   if (group_.is_enough(synced)) request(synced, xdata);
   return true;
@@ -71,9 +71,9 @@ bool Tenure::roll_forward() {
 
 // --- Back ---------------------------------------------------------------------------------------
 
-ChildSet Tenure::able_to_reach(const SyncPoint& point) const {
+ChildSet HeldLock::able_to_reach(const SyncPoint& point) const {
   ChildSet children;
-  for (const std::size_t child : told_ - unknown()) {
+  for (const std::size_t child : answered_ - unknown()) {
     const Fragment& one = fragments_[child];
     const bool is_there =
         one.is_sound() && point == point_of(seen_[child].version.data, seen_[child].size);
@@ -85,8 +85,8 @@ ChildSet Tenure::able_to_reach(const SyncPoint& point) const {
 
 /// The newest state that enough bricks can reach. Empty if that could undo an acknowledged sync, or
 /// writes that bricks which are away may still complete.
-std::optional<SyncPoint> Tenure::choose_rollback() const {
-  const ChildSet known = told_ - unknown(), away = group_.all() - told_ - lacking_;
+std::optional<SyncPoint> HeldLock::choose_rollback() const {
+  const ChildSet known = answered_ - unknown(), down = group_.all() - answered_ - lacking_;
   const auto claim = [&](std::size_t child) {
     return point_of(seen_[child].version.data, seen_[child].size);
   };
@@ -103,13 +103,13 @@ std::optional<SyncPoint> Tenure::choose_rollback() const {
     const bool has_way_back = one.base && (one.is_suspect || one.has_failed);
     if (!one.is_sound() && !has_way_back) ahead.add(child);
   }
-  if (!away.empty() && group_.is_enough(most_alike(unharmed, claim) | away)) return std::nullopt;
+  if (!down.empty() && group_.is_enough(most_alike(unharmed, claim) | down)) return std::nullopt;
   if (group_.is_enough(ahead)) return std::nullopt;
   for (const SyncPoint& point : points) {
     if (group_.is_enough(able_to_reach(point))) {
       // Nothing would be left, while one more brick might show that these fragments are right.
       const bool may_wait =
-          !away.empty() && point.size == 0 && group_.is_enough(most_alike(complete, claim));
+          !down.empty() && point.size == 0 && group_.is_enough(most_alike(complete, claim));
       return may_wait ? std::nullopt : std::optional(point);
     }
     bool was_synced = false;
@@ -124,10 +124,10 @@ std::optional<SyncPoint> Tenure::choose_rollback() const {
 }
 
 /// cost  1 round trip, in which each brick syncs three times. Suspends.
-bool Tenure::roll_back() {
+bool HeldLock::roll_back() {
   if (lock_.inode->type() != S_IFREG) return false;
   bool has_lost_writes = false;
-  for (const std::size_t child : told_)
+  for (const std::size_t child : answered_)
     has_lost_writes |= fragments_[child].is_unverified || fragments_[child].has_failed;
   const auto data = [&](std::size_t child) {
     return std::pair(seen_[child].version.data, seen_[child].size);
@@ -151,7 +151,7 @@ bool Tenure::roll_back() {
 
 /// Some bricks have lost an unsynced rise of the version. The newest ones, as many as are needed, get
 /// a common version, and heal settles their names and attributes. cost  1 round trip. Suspends.
-bool Tenure::align_versions() {
+bool HeldLock::align_versions() {
   ChildSet pool = sound() - unknown();
   if (lock_.inode->type() == S_IFREG)
     pool = most_alike(pool, [&](std::size_t child) {
@@ -180,7 +180,7 @@ bool Tenure::align_versions() {
     Dict counters;
     counters.set_bytes(keys::version, encode(common.minus(seen_[child].version)));
     counters.set_bytes(keys::dirty, encode(Counters{.data = is_dir() ? 1u : 0u, .metadata = 1}));
-    return count(ChildSet::of(child), counters, {}).size();
+    return xattrop(ChildSet::of(child), counters, {}).size();
   });
   return true;
 }

@@ -13,22 +13,22 @@ constexpr std::uint64_t written_back_age_s = 300;
 
 }  // namespace
 
-SyncPoint Tenure::point_of(std::uint64_t version, std::uint64_t size) const {
+SyncPoint HeldLock::point_of(std::uint64_t version, std::uint64_t size) const {
   return {.version = version, .size = size, .length = group_.fragment_bytes(size)};
 }
 
 /// A write-back error is reported once to each descriptor, so the application's is not used.
-FdPtr Tenure::own_fd() const { return Fd::anonymous(lock_.inode, O_RDWR); }
+FdPtr HeldLock::own_fd() const { return Fd::anonymous(lock_.inode, O_RDWR); }
 
 /// One of the requests about a fragment's durability. cost  1 round trip. Suspends.
-Answers<Fxattrop> Tenure::request(ChildSet targets, const Dict& xdata, const Counters& dirty) {
+Answers<Fxattrop> HeldLock::request(ChildSet targets, const Dict& xdata, const Counters& dirty) {
   Fxattrop op{.fd = own_fd(), .flags = XattropFlags::add64, .xdata = xdata};
   op.dict.set_bytes(keys::dirty, encode(dirty));
   return group_.wind_all(targets, lock_.call, op);
 }
 
 /// Finds the last state that is durable on all members, if they agree on one.
-void Tenure::find_base() {
+void HeldLock::find_base() {
   const Fragment& first = fragments_[members_.front()];
   bool has_recent_base = first.base.has_value();
   std::uint64_t age_s = 0;
@@ -48,9 +48,9 @@ void Tenure::find_base() {
   }
 }
 
-Result<std::optional<SyncPoint>> Tenure::base_for_write(std::uint64_t offset, std::uint64_t bytes,
-                                                        std::uint64_t new_size) {
-  if (!has_whole_writes_) return std::nullopt;
+Result<std::optional<SyncPoint>> HeldLock::base_for_write(std::uint64_t offset, std::uint64_t bytes,
+                                                          std::uint64_t new_size) {
+  if (!has_atomic_writes_) return std::nullopt;
   const bool is_old = unsynced_since_ && group_.lane().now() - *unsynced_since_ > unsynced_age_max;
   // A file that is emptied needs no way back.
   if (new_size > 0 && (!base_ || is_old || base_->size > size_)) TRY_VOID(sync_internally());
@@ -60,12 +60,12 @@ Result<std::optional<SyncPoint>> Tenure::base_for_write(std::uint64_t offset, st
   return base_;
 }
 
-Result<Void> Tenure::prepare_cut(std::uint64_t length) {
-  if (!has_whole_writes_ || (base_ && length >= base_->length)) return Void{};
+Result<Void> HeldLock::prepare_truncate(std::uint64_t length) {
+  if (!has_atomic_writes_ || (base_ && length >= base_->length)) return Void{};
   return sync_internally();
 }
 
-Result<Void> Tenure::sync_internally() {
+Result<Void> HeldLock::sync_internally() {
   const Result<Fsync::Reply> synced = sync(lock_.call, own_fd());
   if (synced) return Void{};
   // Without the bricks, or without the file, no write is known to be lost.
@@ -73,22 +73,22 @@ Result<Void> Tenure::sync_internally() {
   return std::unexpected(synced.error());
 }
 
-Result<Fsync::Reply> Tenure::sync(Call& call, const FdPtr& fd) {
-  TRY_VOID(settle());
+Result<Fsync::Reply> HeldLock::sync(Call& call, const FdPtr& fd) {
+  TRY_VOID(store_size());
   const ChildSet targets = members();
   Answers<Fsync> answers = group_.wind_all(targets, call, Fsync{.fd = fd});
-  note_failed_sync(answers);
+  record_failed_sync(answers);
   const ChildSet done = succeeded(answers);
   if (!group_.is_enough(done)) {
     if (const ChildSet broken = with_disk_error(answers); !broken.empty()) {
       leave_in_doubt(ChangeType::data);
       exclude(broken);
     }
-    return std::unexpected(group_.telling(answers));
+    return std::unexpected(group_.relevant_error(answers));
   }
   if (done != targets && !confirm(done, ChangeType::data))
-    return std::unexpected(group_.telling(answers));
-  if (has_whole_writes_ ? !is_synced_ : done != targets) TRY_VOID(record_sync(call, fd));
+    return std::unexpected(group_.relevant_error(answers));
+  if (has_atomic_writes_ ? !is_synced_ : done != targets) TRY_VOID(record_sync(call, fd));
   base_ = current_point();
   unsynced_since_.reset();
   leaves_records_ |= std::exchange(has_undo_log_, false);
@@ -96,9 +96,9 @@ Result<Fsync::Reply> Tenure::sync(Call& call, const FdPtr& fd) {
 }
 
 /// The kernel forgets a failed write-back, and the next sync would succeed. The mark remembers it.
-void Tenure::note_failed_sync(const Answers<Fsync>& answers) {
+void HeldLock::record_failed_sync(const Answers<Fsync>& answers) {
   group_.log_disk_errors("a sync", lock_.inode->gfid(), answers);
-  if (!has_whole_writes_ || is_synced_) return;
+  if (!has_atomic_writes_ || is_synced_) return;
   ChildSet at_risk;
   for (const std::size_t child : with_disk_error(answers) - with_earlier_loss(answers)) {
     const Fragment& one = fragments_[child];
@@ -110,16 +110,16 @@ void Tenure::note_failed_sync(const Answers<Fsync>& answers) {
 }
 
 /// After the data is durable: makes the mark that says so durable, and the versions with it.
-Result<Void> Tenure::record_sync(Call& call, const FdPtr& fd) {
+Result<Void> HeldLock::record_sync(Call& call, const FdPtr& fd) {
   for (;;) {
     const ChildSet targets = members();
     Dict xdata;
     xdata.set_bytes(keys::mark_synced, current_point().encode());
     const auto outcome = [&](const auto& answers) {
       group_.log_disk_errors("a sync", lock_.inode->gfid(), answers);
-      return std::pair(succeeded(answers), group_.telling(answers));
+      return std::pair(succeeded(answers), group_.relevant_error(answers));
     };
-    const auto [done, error] = has_whole_writes_
+    const auto [done, error] = has_atomic_writes_
                                    ? outcome(request(targets, xdata))
                                    : outcome(group_.wind_all(targets, call, Fsync{.fd = fd}));
     if (!group_.is_enough(done)) return std::unexpected(error);
@@ -132,7 +132,7 @@ Result<Void> Tenure::record_sync(Call& call, const FdPtr& fd) {
 
 // --- Damage -------------------------------------------------------------------------------------
 
-Result<Void> Tenure::mark_failed(ChildSet children) {
+Result<Void> HeldLock::mark_failed(ChildSet children) {
   const auto answers = group_.ask_all<Fxattrop>(children, [&](std::size_t child) {
     const Fragment& one = fragments_[child];
     const std::optional<SyncPoint>& base = members_.contains(child) && base_ ? base_ : one.base;
@@ -140,26 +140,26 @@ Result<Void> Tenure::mark_failed(ChildSet children) {
     xdata.set_bytes(keys::mark_failed, base ? base->encode() : "");
     return *std::move(request(ChildSet::of(child), xdata, {.data = 1})[child]);
   });
-  if (!failed(answers).empty()) return std::unexpected(group_.telling(answers));
+  if (!failed(answers).empty()) return std::unexpected(group_.relevant_error(answers));
   return Void{};
 }
 
-Result<Void> Tenure::mark_suspects() {
+Result<Void> HeldLock::mark_suspects() {
   ChildSet suspects;
   for (const std::size_t child : damaged_)
     if (fragments_[child].is_suspect) suspects.add(child);
   return mark_failed(suspects);
 }
 
-Result<Void> Tenure::condemn(ChildSet children) {
+Result<Void> HeldLock::mark_unrecoverable(ChildSet children) {
   Dict xdata;
   xdata.set_bytes(keys::mark_failed, "");
   const Answers<Fxattrop> answers = request(children, xdata, {.data = 1});
-  if (!failed(answers).empty()) return std::unexpected(group_.telling(answers));
+  if (!failed(answers).empty()) return std::unexpected(group_.relevant_error(answers));
   return Void{};
 }
 
-void Tenure::note_unreadable(std::size_t child) {
+void HeldLock::report_unreadable(std::size_t child) {
   if (unreadable_.contains(child)) return;
   unreadable_.add(child);
   group_.log().warning("<gfid:{}>: the fragment on {} cannot be read, and is marked for heal",
@@ -170,10 +170,10 @@ void Tenure::note_unreadable(std::size_t child) {
   (void)request(ChildSet::of(child), xdata, {.data = 1});
 }
 
-void Tenure::request_heal(ChangeType type) {
+void HeldLock::request_heal(ChangeType type) {
   if (is_in_doubt_) return;
   for (const std::size_t child : members())
-    if (seen_[child].dirty.data > marks_.data) return;
+    if (seen_[child].dirty.data > dirty_added_.data) return;
   leave_in_doubt(type);
 }
 

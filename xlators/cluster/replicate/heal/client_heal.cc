@@ -4,12 +4,12 @@
 namespace ashlar::replicate {
 
 /// Most copies of a directory lack its attributes. One of them is its layout, which new names are checked against.
-bool Replicate::has_few_layouts(const Inode& inode, const SeenByAll& seen) const {
+bool Replicate::has_few_layouts(const Inode& inode, const ReplicaStates& seen) const {
   return inode.is_dir() && !group_.quorum().is_met(assess(seen, {}).metadata);
 }
 
 /// What a lookup saw. Attributes are healed before it is answered, the rest behind its back.
-void Replicate::heal_if_wanted(const Call& call, const InodePtr& inode, const SeenByAll& seen) {
+void Replicate::heal_if_wanted(const Call& call, const InodePtr& inode, const ReplicaStates& seen) {
   const Options& options = group_.options();
   const bool wants_attributes = options.metadata_heal || has_few_layouts(*inode, seen);
   if (!wants_attributes && !options.entry_heal && !options.data_heal_on_lookup()) return;
@@ -36,7 +36,7 @@ Result<Void> Replicate::make_equal(const Call& call, const InodePtr& inode) {
 
 /// For a name that did not go, as that depends on what the file is, and its copies do not agree: who changed its mode died
 /// before all had it. True: they do now. cost  2 round trips, and as heal_metadata. Suspends.
-bool Replicate::has_ended_doubt(const Call& call, const Loc& name) {
+bool Replicate::heal_file_mode(const Call& call, const Loc& name) {
   Call own{.pid = call.pid};
   const auto found =
       group_.wind_all(group_.up(), own, Lookup{.loc = Loc::of(name.parent, name.name)});
@@ -49,7 +49,7 @@ bool Replicate::has_ended_doubt(const Call& call, const Loc& name) {
 }
 
 void Replicate::heal_in_background(const InodePtr& inode, Needs needs) {
-  InodeState& state = copies_.state(*inode);
+  InodeState& state = replicas_.state(*inode);
   const Options& options = group_.options();
   if (!needs.any() || state.waits_for_heal) return;
   state.waits_for_heal =
@@ -63,9 +63,9 @@ void Replicate::heal_in_background(const InodePtr& inode, Needs needs) {
                    if (!healed)
                      log_.warning("<gfid:{}> is not healed: {}", inode->gfid().text(),
                                   describe(healed.error()));
-                   InodeState& told = copies_.state(*inode);
-                   told.is_split_brain = !healed || *healed == Healed::split_brain;
-                   told.waits_for_heal = false;
+                   InodeState& after = replicas_.state(*inode);
+                   after.is_split_brain = !healed || *healed == Healed::split_brain;
+                   after.waits_for_heal = false;
                  });
 }
 
@@ -74,19 +74,19 @@ void Replicate::heal_in_background(const InodePtr& inode, Needs needs) {
 /// favorite-child policy ends these.
 /// cost  as the heal, and a round trip each `pause`. Suspends.
 bool Replicate::heal_first(ChangeType type, const Call& call, const InodePtr& inode) {
-  constexpr Nanos patience = std::chrono::seconds(10), pause = std::chrono::milliseconds(10);
+  constexpr Nanos timeout = std::chrono::seconds(10), pause = std::chrono::milliseconds(10);
   const InodePtr keep = inode;
   const bool is_metadata = type == ChangeType::metadata;
   const bool is_data = !is_metadata && !keep->is_dir();
   if (is_data && group_.options().favorite_child == "none") return false;
   if (call.pid == pids::heal_info || call.pid == pids::self_heal) return false;
   const Needs needs{.data = is_data, .metadata = is_metadata, .entry = !is_metadata && !is_data};
-  const Nanos end = lane().now() + patience;
+  const Nanos end = lane().now() + timeout;
   while (lane().now() < end && group_.quorum().may_heal(group_.up())) {
     heal_in_background(keep, needs);
     if (this_fiber::sleep_for(pause) == Wake::canceled) return false;
-    if (copies_.good_now(type, call, keep)) return true;
-    const InodeState& state = copies_.state(*keep);
+    if (replicas_.good_now(type, call, keep)) return true;
+    const InodeState& state = replicas_.state(*keep);
     if (!state.waits_for_heal && state.is_split_brain) return false;
   }
   return false;

@@ -56,27 +56,27 @@ std::string Replicate::resolve(Call& call, const InodePtr& inode, const HealRequ
     return "Failed to obtain replies from all bricks of the replica (are they up?). Cannot resolve "
            "split-brain.";
   if (request.op == HealOp::source_brick && !request.child) return "Invalid brick name";
-  const Result<SeenByAll> seen = copies_.look(call, inode);
+  const Result<ReplicaStates> seen = replicas_.look(call, inode);
   if (!seen) return describe(seen.error());
   const bool is_data = is_split(*seen, ChangeType::data);
   const bool is_metadata = is_split(*seen, ChangeType::metadata);
   if (!is_data && !is_metadata) return "File not in split-brain";
   const Result<Healed> healed = healer_.heal(call, inode, request);
   if (!healed) return describe(healed.error());
-  if (*healed == Healed::undone) return "Not all bricks of the replica took part; try again";
+  if (*healed == Healed::incomplete) return "Not all bricks of the replica took part; try again";
   if (*healed != Healed::split_brain) return {};
   if (request.op == HealOp::source_brick) return "An arbiter has no data; choose another brick";
   if (is_metadata) return "Use source-brick option to heal metadata split-brain";
   return request.op == HealOp::bigger_file ? "No bigger file" : "No difference in mtime";
 }
 
-bool Replicate::is_split(const SeenByAll& seen, ChangeType type) const {
+bool Replicate::is_split(const ReplicaStates& seen, ChangeType type) const {
   const auto direction = direction_of(group_, witnesses_of(seen), type);
   return direction && direction->is_split_brain();
 }
 
 Result<std::string> Replicate::split_brain_status(Call& call, const InodePtr& inode) {
-  TRY(const SeenByAll seen, copies_.look(call, inode));
+  TRY(const ReplicaStates seen, replicas_.look(call, inode));
   const bool data = is_split(seen, ChangeType::data);
   const bool metadata = is_split(seen, ChangeType::metadata);
   if (!data && !metadata) return std::string("The file is not under data or metadata split-brain");
@@ -90,11 +90,11 @@ Result<std::string> Replicate::split_brain_status(Call& call, const InodePtr& in
 std::optional<Result<XdataReply>> Replicate::obey_heal_command(Call& call, const InodePtr& inode,
                                                                const Dict& dict) {
   for (const std::string_view key : {add_brick, replace_brick})
-    if (const auto child = dict.get_text(key)) return mark_new_brick(call, inode, *child);
+    if (const auto child = dict.get_text(key)) return blame_new_brick(call, inode, *child);
   const bool is_command =
       dict.contains(choice) || dict.contains(choice_timeout) || dict.contains(finalize);
   if (is_command && call.uid != 0) return raise(Errno::perm, root_only);
-  InodeState& state = copies_.state(*inode);
+  InodeState& state = replicas_.state(*inode);
   if (const auto child = dict.get_text(choice)) {
     state.choice = *child == "none" ? std::nullopt : group_.find(*child);
     if (!state.choice && *child != "none")
@@ -122,8 +122,8 @@ std::optional<Result<XdataReply>> Replicate::obey_heal_command(Call& call, const
 /// brick is new: all others blame it for everything below the root, and then it does so
 /// itself, for those that are away now and may be alone with it later.
 /// cost  8 round trips. Suspends.
-Result<XdataReply> Replicate::mark_new_brick(Call& call, const InodePtr& root,
-                                             std::string_view child) {
+Result<XdataReply> Replicate::blame_new_brick(Call& call, const InodePtr& root,
+                                              std::string_view child) {
   if (call.pid != pids::add_replica_mount) return raise(Errno::perm);
   const auto added = group_.find(child);
   if (!added) return XdataReply{};
@@ -140,10 +140,10 @@ Result<XdataReply> Replicate::mark_new_brick(Call& call, const InodePtr& root,
     Answers<Xattrop> own;
     if (!succeeded(answers).empty()) own = group_.wind_all(itself, lock.call, op);
     unlock(group_, lock, locked.granted);
-    if (succeeded(answers).empty()) return std::unexpected(telling_error(answers));
-    if (!failed(own).empty()) return std::unexpected(telling_error(own));
+    if (succeeded(answers).empty()) return std::unexpected(most_relevant_error(answers));
+    if (!failed(own).empty()) return std::unexpected(most_relevant_error(own));
   }
-  copies_.forget(*root);
+  replicas_.forget(*root);
   return XdataReply{};
 }
 

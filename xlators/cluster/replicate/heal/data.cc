@@ -24,7 +24,7 @@ bool is_zero(const Payload& data) {
 }  // namespace
 
 struct Healer::DataPlan : Plan {
-  SeenByAll seen;
+  ReplicaStates seen;
   Witnesses before;
   /// Unblamed copies of the full size when the heal began. They supply what the source cannot read.
   ChildSet spares;
@@ -45,14 +45,14 @@ Result<Healed> Healer::heal_data(const Call& caller, const InodePtr& inode,
                                  const HealRequest& request) {
   const InodePtr keep = inode;
   const ChildSet present = this->present(request);
-  if (present.empty()) return Healed::undone;
+  if (present.empty()) return Healed::incomplete;
   locks_.close(*inode, ChangeType::data);
   Call call = own_call(caller);
   BrickLock turn = BrickLock::of_healers(group_, inode, Extent::whole(ChangeType::data), call);
-  if (!lock_all(turn, present, true)) return Healed::undone;
+  if (!lock_all(turn, present, true)) return Healed::incomplete;
   const Open open{.loc = Loc::of(inode), .flags = O_RDWR | O_LARGEFILE};
   Answers<Open> opened = group_.wind_all(present, call, open);
-  Result<Healed> outcome = Healed::undone;
+  Result<Healed> outcome = Healed::incomplete;
   if (succeeded(opened) == present) {
     std::array<FdPtr, children_max> fds;
     for (const std::size_t child : present) fds[child] = (*opened[child])->fd;
@@ -67,7 +67,7 @@ Result<Healed> Healer::heal_data(const Call& caller, const InodePtr& inode,
       outcome = repaired ? worse(*outcome, *repaired) : repaired;
   }
   unlock_all(turn, present);
-  copies_.forget(*inode);
+  replicas_.forget(*inode);
   return outcome;
 }
 
@@ -76,12 +76,12 @@ Result<Healed> Healer::heal_data_of(Call& call, const FdPtr& fd, ChildSet presen
                                     const HealRequest& request) {
   const InodePtr& inode = fd->inode();
   BrickLock lock = BrickLock::make(group_, inode, Extent::whole(ChangeType::data), call);
-  if (!lock_all(lock, present, false)) return Healed::undone;
-  Healed outcome = Healed::undone;
+  if (!lock_all(lock, present, false)) return Healed::incomplete;
+  Healed outcome = Healed::incomplete;
   std::optional<DataPlan> plan = plan_data(call, inode, present, request, outcome);
   Result<Void> cut = Void{};
   if (plan) cut = blame_absent(call, inode, ChangeType::data, plan->before, plan->sinks);
-  if (plan && cut) cut = cut_sinks(call, fd, *plan);
+  if (plan && cut) cut = truncate_sinks(call, fd, *plan);
   unlock_all(lock, present);
   if (!cut) return std::unexpected(cut.error());
   if (!plan) return outcome;
@@ -90,20 +90,20 @@ Result<Healed> Healer::heal_data_of(Call& call, const FdPtr& fd, ChildSet presen
     // What is counted stays, and is looked at anew.
     group_.log().info("<gfid:{}>: its heal begins anew later: {}", inode->gfid().text(),
                       describe(copied.error()));
-    return Healed::undone;
+    return Healed::incomplete;
   }
   if (plan->unreadable) return std::unexpected(*plan->unreadable);
   // The data is synced before the lock is taken, as that may take long.
   if (group_.options().ensure_durability)
     plan->healed &= succeeded(group_.wind_all(plan->healed, call, Fsync{.fd = fd}));
-  if (!lock_all(lock, present, false)) return Healed::undone;
+  if (!lock_all(lock, present, false)) return Healed::incomplete;
   plan->healed = finish_data(group_, call, inode, plan->source, plan->healed);
   plan->healed = make_durable(call, inode, S_IFREG, plan->healed);
   const ChildSet unhealed = plan->sinks - plan->healed;
   const auto undone = undo(call, inode, {ChangeType::data}, plan->before, unhealed);
   unlock_all(lock, present);
   if (!undone) return std::unexpected(undone.error());
-  return unhealed.empty() ? Healed::healed : Healed::undone;
+  return unhealed.empty() ? Healed::healed : Healed::incomplete;
 }
 
 /// Under the lock of the whole file. Empty: nothing to copy, and why.
@@ -125,7 +125,7 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
                                                        self_accused(plan.before, ChangeType::data));
     outcome = Healed::split_brain;
     if (!winner) return std::nullopt;
-    if (!decide_for(call, inode, *winner, plan)) return std::nullopt;
+    if (!commit_source(call, inode, *winner, plan)) return std::nullopt;
   } else {
     const ChildSet counting = plan.sources - group_.arbiters();
     bool sizes_differ = false;
@@ -140,8 +140,8 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
       for (const std::size_t child : counting.empty() ? plan.sources : counting)
         if (best.empty() || rank(child) >= rank(best.front())) best = ChildSet::of(child);
       // Else a copy that was cut short could be taken for the source next time.
-      if (best != plan.sources && !decide_for(call, inode, best.front(), plan)) {
-        outcome = Healed::undone;
+      if (best != plan.sources && !commit_source(call, inode, best.front(), plan)) {
+        outcome = Healed::incomplete;
         return std::nullopt;
       }
     }
@@ -159,7 +159,7 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
     return std::nullopt;
   }
   if (group_.arbiters().contains(plan.source) && !plan.all_empty()) {
-    outcome = Healed::undone;
+    outcome = Healed::incomplete;
     return std::nullopt;
   }
   return plan;
@@ -167,9 +167,9 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
 
 /// Of several that could be the source, or of none: makes the bricks say so before anything is
 /// copied. cost  2 round trips. Suspends.
-bool Healer::decide_for(Call& call, const InodePtr& inode, std::size_t winner, DataPlan& plan) {
+bool Healer::commit_source(Call& call, const InodePtr& inode, std::size_t winner, DataPlan& plan) {
   plan.sources = ChildSet::of(winner);
-  if (!absolve(call, inode, ChangeType::data, winner, plan.before)) return false;
+  if (!make_source(call, inode, ChangeType::data, winner, plan.before)) return false;
   // What is undone at the end is what is there now.
   const Inspection found = look(call, Loc::of(inode), {}, plan.present);
   plan.before = found.witnesses;
@@ -179,8 +179,8 @@ bool Healer::decide_for(Call& call, const InodePtr& inode, std::size_t winner, D
 void Healer::choose_data_source(DataPlan& plan) const {
   ChildSet candidates = plan.sources - group_.arbiters();
   if (candidates.empty()) candidates = plan.sources;
-  const ChildSet near = candidates & group_.local();
-  plan.source = near.empty() ? candidates.front() : near.front();
+  const ChildSet local = candidates & group_.local();
+  plan.source = local.empty() ? candidates.front() : local.front();
   const Iatt& stat = plan.seen[plan.source]->stat;
   plan.size = stat.size;
   plan.is_sparse = stat.blocks * 512 < stat.size;
@@ -199,8 +199,8 @@ void Healer::choose_data_source(DataPlan& plan) const {
 
 /// A file system reads a page before it changes a part of it. If the page in which the sink ends, or is
 /// to end, cannot be read, it is therefore cut off first. cost  1 to 3 round trips. Suspends.
-Result<Ftruncate::Reply> Healer::cut_sink(Call& call, const FdPtr& fd, DataPlan& plan,
-                                          std::size_t sink) {
+Result<Ftruncate::Reply> Healer::truncate_sink(Call& call, const FdPtr& fd, DataPlan& plan,
+                                               std::size_t sink) {
   constexpr std::uint64_t page_bytes_max = 64 << 10;
   const std::uint64_t end = std::min(plan.size_of(sink), plan.size);
   if (const std::uint64_t tail = end % page_bytes_max; tail > 0) {
@@ -213,13 +213,13 @@ Result<Ftruncate::Reply> Healer::cut_sink(Call& call, const FdPtr& fd, DataPlan&
   return group_.wind(sink, call, Ftruncate{.fd = fd, .offset = plan.size});
 }
 
-/// cost  as cut_sink. Suspends.
-Result<Void> Healer::cut_sinks(Call& call, const FdPtr& fd, DataPlan& plan) {
+/// cost  as truncate_sink. Suspends.
+Result<Void> Healer::truncate_sinks(Call& call, const FdPtr& fd, DataPlan& plan) {
   const auto answers = group_.ask_all<Ftruncate>(
-      plan.sinks, [&](std::size_t sink) { return cut_sink(call, fd, plan, sink); });
+      plan.sinks, [&](std::size_t sink) { return truncate_sink(call, fd, plan, sink); });
   plan.healed &= succeeded(answers);
   if (plan.sinks.empty() || !plan.healed.empty()) return Void{};
-  return std::unexpected(telling_error(answers));
+  return std::unexpected(most_relevant_error(answers));
 }
 
 /// Some blocks at a time, each under a lock of its own, so that clients go on beside it.
@@ -228,19 +228,19 @@ Result<Void> Healer::cut_sinks(Call& call, const FdPtr& fd, DataPlan& plan) {
 Result<Void> Healer::copy_data(Call& call, const FdPtr& fd, DataPlan& plan) {
   const std::uint64_t block = plan.is_sparse ? unit : unit * group_.options().data_heal_window;
   Semaphore slots(blocks_at_once);
-  Nursery copies;
+  Nursery blocks;
   Result<Void> outcome = Void{};
   for (std::uint64_t offset = 0; offset < plan.size; offset += block) {
     if (slots.acquire() == Wake::canceled) outcome = group_.raise(Errno::canceled);
     if (!outcome || (plan.healed - group_.arbiters()).empty()) break;
-    copies.spawn([&, offset] {
+    blocks.spawn([&, offset] {
       const auto size = static_cast<std::uint32_t>(std::min(block, plan.size - offset));
       const Result<Void> copied = copy_block(call, fd, plan, {.offset = offset, .size = size});
       if (!copied) outcome = copied;
       slots.release();
     });
   }
-  copies.join();
+  blocks.join();
   return outcome;
 }
 
@@ -253,7 +253,7 @@ Result<Void> Healer::copy_block(Call& call, const FdPtr& fd, DataPlan& plan, Par
   const std::vector<Part> parts =
       plan.is_full ? std::vector{block} : parts_that_differ(call, fd, plan, block);
   Result<Void> copied = Void{};
-  if (!parts.empty() && !still_right(call, fd, plan).contains(plan.source))
+  if (!parts.empty() && !still_good(call, fd, plan).contains(plan.source))
     copied = group_.raise(Errno::again, "the source is blamed now");
   for (std::size_t i = 0; i < parts.size() && copied; ++i)
     copied = copy_part(call, fd, plan, parts[i]);
@@ -264,7 +264,7 @@ Result<Void> Healer::copy_block(Call& call, const FdPtr& fd, DataPlan& plan, Par
 /// A client that does not reach the source may have written to the others since: it has blamed the
 /// source then, and what it wrote must not be overwritten. Returns the children whose blame has not
 /// changed since the heal began. cost  1 round trip. Suspends.
-ChildSet Healer::still_right(Call& call, const FdPtr& fd, const DataPlan& plan) {
+ChildSet Healer::still_good(Call& call, const FdPtr& fd, const DataPlan& plan) {
   const Inspection now = look(call, Loc::of(fd->inode()), {}, plan.present);
   if (!now.is_complete()) return {};
   ChildSet right = plan.present;
@@ -278,13 +278,13 @@ ChildSet Healer::still_right(Call& call, const FdPtr& fd, const DataPlan& plan) 
 
 /// Reads from the source; what that cannot read comes from the spares, and the file is marked for repair.
 /// Suspends. errors  as read_from_any
-Result<Payload> Healer::read_right(Call& call, const FdPtr& fd, const DataPlan& plan, Part part) {
+Result<Payload> Healer::read_good(Call& call, const FdPtr& fd, const DataPlan& plan, Part part) {
   const ChildSet source = ChildSet::of(plan.source);
   Result<Payload> data = read_from_any(call, fd, source, part);
   if (data || !is_damage(data.error().code)) return data;
   mark_fault(group_, fd->inode(), ChangeType::data,
              look(call, Loc::of(fd->inode()), {}, plan.present).witnesses);
-  const ChildSet spares = (plan.spares - source) & still_right(call, fd, plan);
+  const ChildSet spares = (plan.spares - source) & still_good(call, fd, plan);
   return spares.empty() ? data : read_from_any(call, fd, spares | source, part);
 }
 
@@ -294,19 +294,19 @@ std::vector<Healer::Part> Healer::parts_that_differ(Call& call, const FdPtr& fd,
   Rchecksum op{.fd = fd, .offset = block.offset, .len = block.size};
   op.xdata.set_int(keys::check_zero_filled, 1);
   // Another block may find out meanwhile that some brick does not know them.
-  const bool asks_for_pieces = !plan.key.empty();
-  if (asks_for_pieces) op.xdata.set_bytes(checksum_keys::pieces, plan.key);
+  const bool asks_for_chunks = !plan.key.empty();
+  if (asks_for_chunks) op.xdata.set_bytes(checksum_keys::pieces, plan.key);
   const ChildSet asked = (plan.healed - group_.arbiters()) | ChildSet::of(plan.source);
   const auto answers = group_.wind_all(asked, call, op);
   if (succeeded(answers) != asked) return {block};
   const Rchecksum::Reply& right = **answers[plan.source];
-  if (asks_for_pieces) {
+  if (asks_for_chunks) {
     std::vector<std::string_view> sums;
     for (const std::size_t child : asked)
-      if (const auto told = (*answers[child])->xdata.get_bytes(checksum_keys::pieces))
-        sums.push_back(*told);
+      if (const auto theirs = (*answers[child])->xdata.get_bytes(checksum_keys::pieces))
+        sums.push_back(*theirs);
     if (sums.size() == asked.size())
-      return pieces_that_differ(
+      return chunks_that_differ(
           right.xdata.get_bytes(checksum_keys::pieces).value_or(std::string_view()), sums, plan,
           block);
     plan.key.clear();
@@ -322,21 +322,21 @@ std::vector<Healer::Part> Healer::parts_that_differ(Call& call, const FdPtr& fd,
 }
 
 /// By the checksums of their pieces. Parts that lie close together are one: a message costs more than what is between them.
-std::vector<Healer::Part> Healer::pieces_that_differ(std::string_view right,
+std::vector<Healer::Part> Healer::chunks_that_differ(std::string_view right,
                                                      std::span<const std::string_view> sums,
                                                      const DataPlan& plan, Part block) {
   constexpr std::uint64_t gap_max = 64 << 10;
   const std::string_view of_zeros("\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0", checksum_keys::sum_bytes);
-  for (const std::string_view told : sums)
-    if (told.size() != right.size()) return {block};
+  for (const std::string_view theirs : sums)
+    if (theirs.size() != right.size()) return {block};
   std::vector<Part> parts;
   const std::uint64_t block_end = block.offset + block.size;
   for (std::size_t at = 0; at < right.size(); at += checksum_keys::sum_bytes) {
     const std::string_view sum = right.substr(at, checksum_keys::sum_bytes);
     // Zeros are written where the source has them on disk, so that both need the same space.
     const bool differs =
-        (plan.fills_holes && sum == of_zeros) || std::ranges::any_of(sums, [&](auto told) {
-          return told.substr(at, checksum_keys::sum_bytes) != sum;
+        (plan.fills_holes && sum == of_zeros) || std::ranges::any_of(sums, [&](auto theirs) {
+          return theirs.substr(at, checksum_keys::sum_bytes) != sum;
         });
     if (!differs) continue;
     const std::uint64_t begin =
@@ -352,7 +352,7 @@ std::vector<Healer::Part> Healer::pieces_that_differ(std::string_view right,
 /// Under the lock of its block. errors  as copy_data
 Result<Void> Healer::copy_part(Call& call, const FdPtr& fd, DataPlan& plan, Part part) {
   const auto [offset, size] = part;
-  const Result<Payload> read = read_right(call, fd, plan, part);
+  const Result<Payload> read = read_good(call, fd, plan, part);
   if (!read && !is_damage(read.error().code)) return std::unexpected(read.error());
   // The sinks stay blamed, but get the rest of the file: the source's disk may fail further.
   if (!read) plan.unreadable = read.error();

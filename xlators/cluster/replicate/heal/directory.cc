@@ -17,7 +17,7 @@ constexpr std::size_t names_at_once = 16;
 
 /// For the names of one directory, `split_brain` promises that every other name is healed.
 Healed worse_for_names(Healed a, Healed b) {
-  return a == Healed::undone || b == Healed::undone ? Healed::undone : worse(a, b);
+  return a == Healed::incomplete || b == Healed::incomplete ? Healed::incomplete : worse(a, b);
 }
 
 }  // namespace
@@ -35,14 +35,14 @@ struct Healer::EntryPlan {
 Result<Healed> Healer::heal_entries(const Call& caller, const InodePtr& directory) {
   const InodePtr keep = directory;
   const ChildSet present = this->present({});
-  if (present.empty()) return Healed::undone;
+  if (present.empty()) return Healed::incomplete;
   locks_.close(*directory, ChangeType::entry);
   Call call = own_call(caller);
   const std::uint32_t generation = group_.generation();
   const Extent whole = Extent::whole(ChangeType::entry);
   BrickLock turn = BrickLock::of_healers(group_, directory, whole, call);
-  if (!lock_all(turn, present, true)) return Healed::undone;
-  Healed outcome = Healed::undone;
+  if (!lock_all(turn, present, true)) return Healed::incomplete;
+  Healed outcome = Healed::incomplete;
   BrickLock lock = BrickLock::make(group_, directory, whole, call);
   std::optional<EntryPlan> plan;
   if (lock_all(lock, present, false)) {
@@ -61,22 +61,22 @@ Result<Healed> Healer::heal_entries(const Call& caller, const InodePtr& director
           newest | copy_times(group_, call, directory, plan->newest, present - newest);
       if (make_durable(call, directory, S_IFDIR, done) != present ||
           !undo(call, directory, {ChangeType::entry, ChangeType::data}, plan->before, {}))
-        outcome = Healed::undone;
+        outcome = Healed::incomplete;
       // The other object of a name in split brain may be on a child that is down.
       if (outcome == Healed::healed && has_fault(plan->before, ChangeType::entry) &&
           (present != group_.all() ||
            !clear_fault(group_, directory, ChangeType::entry, plan->before)))
-        outcome = Healed::undone;
+        outcome = Healed::incomplete;
       unlock_all(lock, present);
     } else if (outcome == Healed::healed) {
-      outcome = Healed::undone;
+      outcome = Healed::incomplete;
     }
   }
   unlock_all(turn, present);
-  copies_.forget(*directory);
+  replicas_.forget(*directory);
   if (!crawled) return std::unexpected(crawled.error());
   if (outcome == Healed::split_brain && present == group_.all())
-    copies_.state(*directory).merged_in = generation;
+    replicas_.state(*directory).merged_in = generation;
   return outcome;
 }
 
@@ -132,13 +132,13 @@ Result<Void> Healer::crawl(Call& call, const InodePtr& directory, EntryPlan& pla
     if (this_fiber::stopping()) return group_.raise(Errno::canceled);
     const std::size_t count = std::min(names_at_once, names.size() - begin);
     // The index need not keep a healed name, unless for a child that is away.
-    std::function<void(const std::string&)> drop_note;
+    std::function<void(const std::string&)> drop_index_entry;
     if (!plan.is_full && plan.present == group_.all())
-      drop_note = [&](const std::string& entry) {
+      drop_index_entry = [&](const std::string& entry) {
         (void)group_.wind(child, call, Unlink{.loc = Loc::of(listed, entry)});
       };
-    TRY(const Healed healed, heal_some(call, directory, std::span(names).subspan(begin, count),
-                                       plan.present, drop_note));
+    TRY(const Healed healed, heal_batch(call, directory, std::span(names).subspan(begin, count),
+                                        plan.present, drop_index_entry));
     outcome = worse_for_names(outcome, healed);
   }
   return Void{};
@@ -147,11 +147,11 @@ Result<Void> Healer::crawl(Call& call, const InodePtr& directory, EntryPlan& pla
 /// Names of one directory under one lock, at the same time; but names that share an object one after the other, as healing one
 /// changes what is found of the others. `when_healed`, if given, runs under the lock for each name that is durably as it should be.
 /// cost  5 round trips and more. Suspends. errors  a child's, but for io, which leaves only that name undone
-Result<Healed> Healer::heal_some(Call& call, const InodePtr& directory,
-                                 std::span<const std::string> names, ChildSet present,
-                                 const std::function<void(const std::string&)>& when_healed) {
+Result<Healed> Healer::heal_batch(Call& call, const InodePtr& directory,
+                                  std::span<const std::string> names, ChildSet present,
+                                  const std::function<void(const std::string&)>& when_healed) {
   BrickLock lock = BrickLock::make(group_, directory, Extent::whole(ChangeType::entry), call);
-  if (!lock_all(lock, present, false)) return Healed::undone;
+  if (!lock_all(lock, present, false)) return Healed::incomplete;
   const Inspection parent = look(call, Loc::of(directory), {}, present);
   std::vector<Inspection> found = parallel(names, [&](const std::string& entry) {
     return look_at_name(call, Loc::of(directory, entry), present);
@@ -166,8 +166,8 @@ Result<Healed> Healer::heal_some(Call& call, const InodePtr& directory,
   for (std::size_t i = 0; i < names.size(); ++i)
     for (const Gfid& gfid : objects(i)) ++uses[gfid];
   std::vector<std::string> healed;
-  const auto settle = [&](std::size_t i) {
-    const auto outcome = settle_name(call, Loc::of(directory, names[i]), found[i], parent, {});
+  const auto heal_one = [&](std::size_t i) {
+    const auto outcome = heal_locked_name(call, Loc::of(directory, names[i]), found[i], parent, {});
     if (outcome && *outcome <= Healed::healed) healed.push_back(names[i]);
     return outcome;
   };
@@ -177,10 +177,10 @@ Result<Healed> Healer::heal_some(Call& call, const InodePtr& directory,
         std::ranges::all_of(objects(i), [&](const Gfid& gfid) { return uses[gfid] == 1; });
     (is_alone ? alone : together).push_back(i);
   }
-  std::vector<Result<Healed>> outcomes = parallel(alone, settle);
+  std::vector<Result<Healed>> outcomes = parallel(alone, heal_one);
   for (const std::size_t i : together) {
     found[i] = look_at_name(call, Loc::of(directory, names[i]), present);
-    outcomes.push_back(settle(i));
+    outcomes.push_back(heal_one(i));
   }
   if (when_healed && !healed.empty()) {
     if (make_durable(call, directory, S_IFDIR, present) == present)
@@ -189,21 +189,21 @@ Result<Healed> Healer::heal_some(Call& call, const InodePtr& directory,
         return Void{};
       });
     else
-      outcomes.emplace_back(Healed::undone);
+      outcomes.emplace_back(Healed::incomplete);
   }
   unlock_all(lock, present);
   Healed worst = Healed::clean;
   for (const Result<Healed>& outcome : outcomes) {
     if (!outcome && outcome.error() != Errno::io) return std::unexpected(outcome.error());
     if (!outcome) group_.log().warning("not healed: {}", describe(outcome.error()));
-    worst = worse_for_names(worst, outcome.value_or(Healed::undone));
+    worst = worse_for_names(worst, outcome.value_or(Healed::incomplete));
   }
   return worst;
 }
 
 /// Names that the bricks noted in a directory where nobody lacks any. Under its lock: a client notes a name before it blames
 /// who lacks the change. What cannot be dropped now is met again by the next sweep. cost  4 round trips. Suspends.
-void Healer::drop_notes(const Call& caller, const InodePtr& directory) {
+void Healer::clear_name_index(const Call& caller, const InodePtr& directory) {
   const ChildSet present = this->present({});
   if (present.empty()) return;
   Call call = own_call(caller);
@@ -211,12 +211,12 @@ void Healer::drop_notes(const Call& caller, const InodePtr& directory) {
   if (!lock_all(lock, present, false)) return;
   const Inspection found = look(call, Loc::of(directory), {}, present);
   if (found.is_complete() && !is_due(found.witnesses, ChangeType::entry, group_.all()))
-    purge_notes(call, directory, present);
+    purge_name_index(call, directory, present);
   unlock_all(lock, present);
 }
 
 /// Under the lock of the directory. cost  1 round trip. Suspends.
-void Healer::purge_notes(Call& call, const InodePtr& directory, ChildSet present) {
+void Healer::purge_name_index(Call& call, const InodePtr& directory, ChildSet present) {
   Xattrop purge = zeros(directory);
   purge.xdata.set_int(index_keys::purge, 1);
   (void)group_.wind_all(present, call, purge);

@@ -73,13 +73,13 @@ Healer::Inspection Healer::look(Call& call, const Loc& loc, const Dict& more, Ch
 Healer::Inspection Healer::look_once(Call& call, const Loc& loc, const Dict& more,
                                      ChildSet present) {
   Lookup op{.loc = loc, .xdata = more};
-  copies_.request(op.xdata);
+  replicas_.request(op.xdata);
   Inspection found{.present = present,
                    .answers = group_.wind_all(present, call, op),
-                   .seen = SeenByAll(group_.size()),
+                   .seen = ReplicaStates(group_.size()),
                    .witnesses = {}};
   for (const std::size_t child : succeeded(found.answers))
-    found.seen[child] = copies_.read(**found.answers[child]);
+    found.seen[child] = replicas_.read(**found.answers[child]);
   found.witnesses = witnesses_of(found.seen);
   return found;
 }
@@ -90,7 +90,7 @@ std::optional<Direction> Healer::direction(const Inspection& found, ChangeType t
   return find_direction_among(found.present, found.witnesses, type, group_.arbiters());
 }
 
-Needs Healer::needs(const SeenByAll& seen, ChildSet whom) const {
+Needs Healer::needs(const ReplicaStates& seen, ChildSet whom) const {
   const Witnesses witnesses = witnesses_of(seen);
   const auto is_counted = [&](ChangeType type) {
     return is_due(witnesses, type, whom) || has_fault(witnesses, type);
@@ -98,7 +98,7 @@ Needs Healer::needs(const SeenByAll& seen, ChildSet whom) const {
   Needs needs{.data = is_counted(ChangeType::data),
               .metadata = is_counted(ChangeType::metadata),
               .entry = is_counted(ChangeType::entry)};
-  const Seen* first = nullptr;
+  const ReplicaState* first = nullptr;
   std::optional<std::uint64_t> size;
   for (std::size_t child = 0; child < seen.size(); ++child) {
     if (!seen[child]) continue;
@@ -116,15 +116,15 @@ Needs Healer::needs(const SeenByAll& seen, ChildSet whom) const {
 }
 
 Result<Needs> Healer::inspect(const Call& caller, const InodePtr& inode) {
-  TRY(const SeenByAll seen, copies_.look(own_call(caller), inode));
+  TRY(const ReplicaStates seen, replicas_.look(own_call(caller), inode));
   return needs(seen, group_.all());
 }
 
 Result<Healed> Healer::heal(const Call& caller, const InodePtr& inode, const HealRequest& request) {
   const InodePtr keep = inode;
   const ChildSet present = this->present(request);
-  TRY(const SeenByAll seen, copies_.look(own_call(caller), inode));
-  if (present.empty()) return Healed::undone;
+  TRY(const ReplicaStates seen, replicas_.look(own_call(caller), inode));
+  if (present.empty()) return Healed::incomplete;
   const Needs needs = this->needs(seen, present);
   std::set<std::uint32_t> types;
   for (const auto& one : seen)
@@ -133,12 +133,12 @@ Result<Healed> Healer::heal(const Call& caller, const InodePtr& inode, const Hea
   if (types.size() > 1 && is_dir)
     return group_.raise(Errno::io, "the bricks have objects of different types");
   // Heal of its name replaces the linkto file that one of them has still.
-  if (types.size() > 1) return Healed::undone;
-  if (!answered(seen).contains(present)) return Healed::undone;  // it comes with its name
+  if (types.size() > 1) return Healed::incomplete;
+  if (!answered(seen).contains(present)) return Healed::incomplete;  // it comes with its name
   Healed outcome = Healed::clean;
   std::optional<Healed> at_once;
   if (request.op == HealOp::none && needs.data && group_.options().heals_at_once)
-    at_once = heal_at_once(caller, inode, present);
+    at_once = heal_small_file(caller, inode, present);
   if (at_once) outcome = *at_once;
   if (!at_once && needs.metadata) {
     TRY(const Healed healed, heal_metadata(caller, inode, request));
@@ -153,11 +153,11 @@ Result<Healed> Healer::heal(const Call& caller, const InodePtr& inode, const Hea
     TRY(const Healed healed, heal_entries(caller, inode));
     outcome = worse(outcome, healed);
   }
-  copies_.forget(*inode);
+  replicas_.forget(*inode);
   if (outcome != Healed::clean) return outcome;
   // Those that are away get it when they are back.
   for (const ChangeType type : all_types)
-    if (!present.contains(accused(witnesses, type))) return Healed::undone;
+    if (!present.contains(accused(witnesses, type))) return Healed::incomplete;
   return outcome;
 }
 
@@ -170,21 +170,22 @@ HealWork::Policy Healer::heal_policy() const {
 }
 
 Xattrop Healer::zeros(const InodePtr& inode) const {
-  return {.loc = Loc::of(inode), .dict = group_.names().zeros(), .xdata = keeping_notes(*inode)};
+  return {
+      .loc = Loc::of(inode), .dict = group_.names().zeros(), .xdata = keeping_name_index(*inode)};
 }
 
 Result<Healed> Healer::heal_object(const Call& call, const InodePtr& inode) {
   TRY(Healed outcome, heal(call, inode));
-  if (outcome == Healed::undone && !inode->is_dir() && group_.up() == group_.all()) {
+  if (outcome == Healed::incomplete && !inode->is_dir() && group_.up() == group_.all()) {
     // A brick may lack the file though its directory counts as healed: nobody else would ever give it the name.
     Call own = own_call(call);
     const auto answers = group_.wind_all(group_.all(), own, Lookup{.loc = Loc::of(inode)});
     if (!succeeded(answers).empty() && !without_object(answers).empty()) {
-      heal_way(call, inode, succeeded(answers).front());
+      heal_paths(call, inode, succeeded(answers).front());
       TRY(outcome, heal(call, inode));
     }
   }
-  if (outcome == Healed::clean && inode->is_dir()) drop_notes(call, inode);
+  if (outcome == Healed::clean && inode->is_dir()) clear_name_index(call, inode);
   return outcome;
 }
 
@@ -205,15 +206,16 @@ ChildSet Healer::make_durable(Call& call, const InodePtr& inode, std::uint32_t t
 }
 
 /// Of `torn`, those that a client would believe that reaches only a quorum of which nobody blames them.
-ChildSet Healer::believable(ChildSet torn, const Witnesses& witnesses, ChangeType type) const {
-  ChildSet believable;
+ChildSet Healer::readable_by_mistake(ChildSet torn, const Witnesses& witnesses,
+                                     ChangeType type) const {
+  ChildSet readable_by_mistake;
   for (const std::size_t child : torn) {
     ChildSet silent;
     for (const std::size_t other : group_.all())
       if (!witnesses[other] || witnesses[other]->pending[child][type] == 0) silent.add(other);
-    if (group_.quorum().is_met(silent)) believable.add(child);
+    if (group_.quorum().is_met(silent)) readable_by_mistake.add(child);
   }
-  return believable;
+  return readable_by_mistake;
 }
 
 /// Before anything is healed while children are away, see Healer. Those that are away are blamed by
@@ -226,7 +228,7 @@ ChildSet Healer::believable(ChildSet torn, const Witnesses& witnesses, ChangeTyp
 Result<Void> Healer::blame_absent(Call& call, const InodePtr& inode, ChangeType type,
                                   Witnesses& before, ChildSet torn) {
   const ChildSet present = present_in(before), absent = group_.all() - present;
-  if (absent.empty()) torn = believable(torn, before, type);
+  if (absent.empty()) torn = readable_by_mistake(torn, before, type);
   if (absent.empty() && torn.empty()) return Void{};
   std::vector<ChangeType> words = {type};
   if (type == ChangeType::entry) words.push_back(ChangeType::data);  // asks for a full crawl
@@ -251,7 +253,7 @@ Result<Void> Healer::blame_absent(Call& call, const InodePtr& inode, ChangeType 
     if (counters.empty()) return Result<DictReply>(DictReply{});
     return group_.wind(child, call, Xattrop{.loc = Loc::of(inode), .dict = counters});
   });
-  if (succeeded(answers) != present) return std::unexpected(telling_error(answers));
+  if (succeeded(answers) != present) return std::unexpected(most_relevant_error(answers));
   before = std::move(after);
   return Void{};
 }
@@ -271,7 +273,7 @@ Result<ChildSet> Healer::undo(Call& call, const InodePtr& inode, Words words,
   ChildSet unlocked, self_accused;
   for (const std::size_t child : present)
     if (!before[child]->pending[child].is_zero()) self_accused.add(child);
-  const auto take_back = [&](std::size_t child) {
+  const auto subtract = [&](std::size_t child) {
     Dict counters = group_.names().zeros();
     for (const std::size_t other : healed)
       group_.names().set_pending(counters, other, negated(before[child]->pending[other]));
@@ -279,32 +281,32 @@ Result<ChildSet> Healer::undo(Call& call, const InodePtr& inode, Words words,
     if (!last)
       return group_.wind(
           child, call,
-          Xattrop{.loc = Loc::of(inode), .dict = counters, .xdata = keeping_notes(*inode)});
-    Result<DictReply> counted = count(group_, child, *last, counters, {}, true);
+          Xattrop{.loc = Loc::of(inode), .dict = counters, .xdata = keeping_name_index(*inode)});
+    Result<DictReply> counted = update_counters(group_, child, *last, counters, {}, true);
     if (is_unlocked(counted)) unlocked.add(child);
     return counted;
   };
   // Who blames itself hears it first: should it go before that, no index may name the object but those of the others.
-  Answers<Xattrop> answers = group_.ask_all<Xattrop>(self_accused, take_back);
-  if (succeeded(answers) != self_accused) return std::unexpected(telling_error(answers));
-  Answers<Xattrop> others = group_.ask_all<Xattrop>(present - self_accused, take_back);
+  Answers<Xattrop> answers = group_.ask_all<Xattrop>(self_accused, subtract);
+  if (succeeded(answers) != self_accused) return std::unexpected(most_relevant_error(answers));
+  Answers<Xattrop> others = group_.ask_all<Xattrop>(present - self_accused, subtract);
   for (const std::size_t child : present - self_accused) answers[child] = std::move(others[child]);
-  if (succeeded(answers) != present) return std::unexpected(telling_error(answers));
+  if (succeeded(answers) != present) return std::unexpected(most_relevant_error(answers));
   const bool has_names = std::ranges::find(words, ChangeType::entry) != words.end();
   if (has_names && group_.options().granular_entry_heal) {
     // Changes that went on beside the heal, blamed or in doubt, need the names that were noted for them.
     Witnesses after(group_.size());
     for (const std::size_t child : present)
       after[child] = Witness::read(group_.names(), (*answers[child])->dict);
-    if (!is_due(after, ChangeType::entry, group_.all())) purge_notes(call, inode, present);
+    if (!is_due(after, ChangeType::entry, group_.all())) purge_name_index(call, inode, present);
   }
   return unlocked;
 }
 
 /// The source was chosen although others blame it: their blame of it is taken back before anything
 /// is copied, so that it stays the source whatever happens. cost  1 round trip. Suspends.
-Result<Void> Healer::absolve(Call& call, const InodePtr& inode, ChangeType type, std::size_t source,
-                             const Witnesses& before) {
+Result<Void> Healer::make_source(Call& call, const InodePtr& inode, ChangeType type,
+                                 std::size_t source, const Witnesses& before) {
   Shield shield;
   const ChildSet present = present_in(before);
   const auto answers = group_.ask_all<Xattrop>(present, [&](std::size_t child) {
@@ -318,7 +320,7 @@ Result<Void> Healer::absolve(Call& call, const InodePtr& inode, ChangeType type,
         group_.names().set_pending(counters, other, Counter::of(type, 1));
     return group_.wind(child, call, Xattrop{.loc = Loc::of(inode), .dict = counters});
   });
-  if (succeeded(answers) != present) return std::unexpected(telling_error(answers));
+  if (succeeded(answers) != present) return std::unexpected(most_relevant_error(answers));
   return Void{};
 }
 

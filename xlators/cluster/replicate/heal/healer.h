@@ -39,7 +39,7 @@ class Healer final : public HealWork {
   explicit Healer(Engine& engine)
       : group_(engine.group),
         locks_(engine.locks),
-        copies_(engine.copies),
+        replicas_(engine.replicas),
         anonymous_(engine.group) {}
 
   /// Enough children are there for healing what is not left to all of them.
@@ -60,11 +60,11 @@ class Healer final : public HealWork {
   /// as told by a child that has it. So a volume that gets more copies goes on serving what was in use.
   /// cost  2 round trips, and for each directory on the way 1 or those of a name heal. Suspends.
   /// Returns how many of its names the others may have missed, and cannot be given yet.
-  std::uint32_t heal_way(const Call& caller, const InodePtr& object, std::size_t having);
+  std::uint32_t heal_paths(const Call& caller, const InodePtr& object, std::size_t having);
   /// By looking only. cost  1 round trip. Suspends.
   Result<Needs> inspect(const Call& caller, const InodePtr& inode);
   /// `whom`: blame of others does not count.
-  Needs needs(const SeenByAll& seen, ChildSet whom) const;
+  Needs needs(const ReplicaStates& seen, ChildSet whom) const;
   /// For heal info: "no-heal", "heal", "possibly-healing", "split-brain", with "-pending" or not.
   /// cost  1 round trip. Suspends.
   Result<std::string> describe_state(const Call& caller, const InodePtr& inode);
@@ -85,7 +85,7 @@ class Healer final : public HealWork {
   struct Inspection {
     ChildSet present;  ///< Those that take part in the heal, and were asked.
     Answers<Lookup> answers;
-    SeenByAll seen;
+    ReplicaStates seen;
     Witnesses witnesses;
     bool is_complete() const { return answered(seen) == present; }
   };
@@ -111,37 +111,39 @@ class Healer final : public HealWork {
   Inspection look_once(Call& call, const Loc& loc, const Dict& more, ChildSet present);
   Inspection look(Call& call, const Loc& loc, const Dict& more, ChildSet present);
   std::optional<Direction> direction(const Inspection& found, ChangeType type) const;
-  ChildSet believable(ChildSet torn, const Witnesses& witnesses, ChangeType type) const;
+  ChildSet readable_by_mistake(ChildSet torn, const Witnesses& witnesses, ChangeType type) const;
   Result<Void> blame_absent(Call& call, const InodePtr& inode, ChangeType type, Witnesses& before,
                             ChildSet torn);
   ChildSet make_durable(Call& call, const InodePtr& inode, std::uint32_t type, ChildSet children);
   using Words = std::initializer_list<ChangeType>;
   Result<ChildSet> undo(Call& call, const InodePtr& inode, Words words, const Witnesses& before,
                         ChildSet unhealed, BrickLock* last = nullptr);
-  Result<Void> absolve(Call& call, const InodePtr& inode, ChangeType type, std::size_t source,
-                       const Witnesses& before);
+  Result<Void> make_source(Call& call, const InodePtr& inode, ChangeType type, std::size_t source,
+                           const Witnesses& before);
 
-  // heal_at_once.cc
-  struct PlanAtOnce;
-  std::optional<Healed> heal_at_once(const Call& caller, const InodePtr& inode, ChildSet present);
-  std::optional<PlanAtOnce> plan_at_once(const Inspection& found) const;
-  ChildSet copy_at_once(Call& call, const InodePtr& inode, const Inspection& found,
-                        const PlanAtOnce& plan);
+  // heal_small_file.cc
+  struct SmallFilePlan;
+  std::optional<Healed> heal_small_file(const Call& caller, const InodePtr& inode,
+                                        ChildSet present);
+  std::optional<SmallFilePlan> plan_small_file(const Inspection& found) const;
+  ChildSet copy_small_file(Call& call, const InodePtr& inode, const Inspection& found,
+                           const SmallFilePlan& plan);
 
   // heal_data.cc
   struct DataPlan;
   std::optional<DataPlan> plan_data(Call& call, const InodePtr& inode, ChildSet present,
                                     const HealRequest& request, Healed& outcome);
-  bool decide_for(Call& call, const InodePtr& inode, std::size_t winner, DataPlan& plan);
+  bool commit_source(Call& call, const InodePtr& inode, std::size_t winner, DataPlan& plan);
   void choose_data_source(DataPlan& plan) const;
-  Result<Ftruncate::Reply> cut_sink(Call& call, const FdPtr& fd, DataPlan& plan, std::size_t sink);
-  Result<Void> cut_sinks(Call& call, const FdPtr& fd, DataPlan& plan);
+  Result<Ftruncate::Reply> truncate_sink(Call& call, const FdPtr& fd, DataPlan& plan,
+                                         std::size_t sink);
+  Result<Void> truncate_sinks(Call& call, const FdPtr& fd, DataPlan& plan);
   Result<Void> copy_data(Call& call, const FdPtr& fd, DataPlan& plan);
-  ChildSet still_right(Call& call, const FdPtr& fd, const DataPlan& plan);
-  Result<Payload> read_right(Call& call, const FdPtr& fd, const DataPlan& plan, Part part);
+  ChildSet still_good(Call& call, const FdPtr& fd, const DataPlan& plan);
+  Result<Payload> read_good(Call& call, const FdPtr& fd, const DataPlan& plan, Part part);
   Result<Void> copy_block(Call& call, const FdPtr& fd, DataPlan& plan, Part block);
   std::vector<Part> parts_that_differ(Call& call, const FdPtr& fd, DataPlan& plan, Part block);
-  static std::vector<Part> pieces_that_differ(std::string_view right,
+  static std::vector<Part> chunks_that_differ(std::string_view right,
                                               std::span<const std::string_view> sums,
                                               const DataPlan& plan, Part block);
   Result<Void> copy_part(Call& call, const FdPtr& fd, DataPlan& plan, Part part);
@@ -151,18 +153,18 @@ class Healer final : public HealWork {
   // heal_unreadable.cc
   struct Repair;
   Result<Healed> repair_unreadable(Call& call, const FdPtr& fd, ChildSet present);
-  ChildSet suspects(Call& call, const FdPtr& fd, ChildSet copies, Part block);
+  ChildSet suspects(Call& call, const FdPtr& fd, ChildSet replicas, Part block);
   Result<Void> repair_block(Call& call, const FdPtr& fd, Repair& repair, ChildSet suspects,
                             Part block);
   Result<Void> find_unreadable(Call& call, const FdPtr& fd, std::size_t child, Part part,
                                std::vector<Part>& found);
-  Result<Payload> read_from_any(Call& call, const FdPtr& fd, ChildSet copies, Part part);
+  Result<Payload> read_from_any(Call& call, const FdPtr& fd, ChildSet replicas, Part part);
   static std::pair<Part, Part> halves_of(Part part);
 
   // heal_metadata.cc
   std::optional<Plan> plan_metadata(Call& call, const InodePtr& inode, Inspection& inspection,
                                     const HealRequest& request, Healed& outcome);
-  ChildSet outdated(const SeenByAll& seen, const Plan& plan) const;
+  ChildSet outdated(const ReplicaStates& seen, const Plan& plan) const;
 
   // heal_entry.cc
   struct EntryPlan;
@@ -171,13 +173,13 @@ class Healer final : public HealWork {
   Result<Void> crawl(Call& call, const InodePtr& directory, EntryPlan& plan, std::size_t child,
                      Healed& outcome);
   Result<InodePtr> changed_names(Call& call, const InodePtr& directory, std::size_t child);
-  Result<Healed> heal_some(Call& call, const InodePtr& directory,
-                           std::span<const std::string> names, ChildSet present,
-                           const std::function<void(const std::string&)>& when_healed);
-  void drop_notes(const Call& caller, const InodePtr& directory);
-  void purge_notes(Call& call, const InodePtr& directory, ChildSet present);
+  Result<Healed> heal_batch(Call& call, const InodePtr& directory,
+                            std::span<const std::string> names, ChildSet present,
+                            const std::function<void(const std::string&)>& when_healed);
+  void clear_name_index(const Call& caller, const InodePtr& directory);
+  void purge_name_index(Call& call, const InodePtr& directory, ChildSet present);
 
-  // heal_way.cc
+  // heal_paths.cc
   Result<bool> heal_path(const Call& caller, std::size_t having, std::string_view path);
 
   // heal_doubt.cc
@@ -186,32 +188,32 @@ class Healer final : public HealWork {
                                ChildSet sources);
   ChildSet keep_directory(Call& call, const Inspection& found, const Inspection& directory,
                           ChildSet authorities);
-  ChildSet removed_last_word(Call& call, const Inspection& found, const Inspection& directory,
-                             ChildSet sources);
+  ChildSet removed_deciding_replica(Call& call, const Inspection& found,
+                                    const Inspection& directory, ChildSet sources);
   ChildSet decisive(const Inspection& found, const Inspection& directory) const;
   ChildSet first_present(Call& call, const Inspection& found, const Inspection& directory);
   bool may_be_carried_out(Call& call, const Loc& place, const Inspection& found,
                           const Inspection& directory, ChildSet right);
-  bool has_noted(Call& call, std::size_t child, const Loc& place);
-  std::optional<std::size_t> end_doubt(const Inspection& found, ChildSet sources) const;
+  bool is_name_indexed(Call& call, std::size_t child, const Loc& place);
+  std::optional<std::size_t> majority_object(const Inspection& found, ChildSet sources) const;
   ChildSet failed_directories(Call& call, const Inspection& found, const Inspection& directory);
-  std::optional<std::size_t> end_rename(const Inspection& found, ChildSet sources) const;
+  std::optional<std::size_t> rename_survivor(const Inspection& found, ChildSet sources) const;
 
   // heal_name.cc
   Inspection look_at_name(Call& call, const Loc& place, ChildSet present);
-  Result<Healed> settle_name(Call& call, const Loc& place, const Inspection& found,
-                             const Inspection& directory, const HealRequest& request);
+  Result<Healed> heal_locked_name(Call& call, const Loc& place, const Inspection& found,
+                                  const Inspection& directory, const HealRequest& request);
   ChildSet with_unique_object(Call& call, const Loc& place, const Inspection& found,
                               const Inspection& directory, ChildSet authorities);
   Result<bool> remove_if_empty(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
   void report_conflict(const Loc& place, const Inspection& directory, std::string_view what);
-  Result<Void> note_name(Call& call, const Loc& place, const Inspection& directory);
+  Result<Void> record_name(Call& call, const Loc& place, const Inspection& directory);
   Result<Void> give_gfid(Call& call, const Loc& place, const Inspection& found,
                          const HealRequest& request);
-  Result<Void> remove_stand_in(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
-  bool may_settle(const Inspection& found, ChildSet right) const;
-  bool has_lost_copy(Call& call, const Inspection& found, const Inspection& directory,
-                     ChildSet right);
+  Result<Void> remove_other_type(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
+  bool may_heal_degraded(const Inspection& found, ChildSet right) const;
+  bool has_lost_replica(Call& call, const Inspection& found, const Inspection& directory,
+                        ChildSet right);
   bool awaits_other_name(Call& call, const Inspection& found, ChildSet authorities, ChildSet right);
   std::optional<std::size_t> choose_object(const Inspection& found, ChildSet having,
                                            const HealRequest& request) const;
@@ -225,7 +227,7 @@ class Healer final : public HealWork {
 
   Group& group_;
   EagerLocks& locks_;
-  GoodCopies& copies_;
+  GoodReplicas& replicas_;
   AnonymousInodes anonymous_;
 };
 

@@ -7,7 +7,7 @@ namespace ashlar::replicate {
 namespace {
 
 /// What the name leads to on the child; null where there is none.
-Identity object_on(const SeenByAll& seen, std::size_t child) {
+Identity object_on(const ReplicaStates& seen, std::size_t child) {
   return seen[child] ? identity_of(seen[child]->stat) : Identity{};
 }
 
@@ -63,8 +63,8 @@ ChildSet Healer::keep_directory(Call& call, const Inspection& found, const Inspe
   const ChildSet alike =
       most_alike(having, [&](std::size_t child) { return object_on(found.seen, child); });
   const Iatt& stat = found.seen[alike.front()]->stat;
-  const ChildSet away = group_.all() - directory.present;
-  if (!stat.is_dir() || stat.gfid.is_null() || !group_.quorum().may_heal(alike | away)) return {};
+  const ChildSet down = group_.all() - directory.present;
+  if (!stat.is_dir() || stat.gfid.is_null() || !group_.quorum().may_heal(alike | down)) return {};
   for (const std::size_t child : authorities)
     if (anonymous_.has_name(call, child, group_.inodes().intern(stat))) return {};
   return alike;
@@ -73,8 +73,8 @@ ChildSet Healer::keep_directory(Call& call, const Inspection& found, const Inspe
 /// Those that removed or replaced a file by a change in doubt, if each copy that is left is blamed. Which blame is a leftover only they
 /// could tell, and the file might come back without a change that was answered: so it goes. Not where they are blamed for the file: they may never
 /// have had it. Empty: there are none. cost  none, or 1 round trip. Suspends.
-ChildSet Healer::removed_last_word(Call& call, const Inspection& found, const Inspection& directory,
-                                   ChildSet sources) {
+ChildSet Healer::removed_deciding_replica(Call& call, const Inspection& found,
+                                          const Inspection& directory, ChildSet sources) {
   const ChildSet having = succeeded(found.answers);
   if (directory.present != group_.all() || having.empty()) return {};
   const ChildSet keepers =
@@ -151,7 +151,7 @@ bool Healer::may_be_carried_out(Call& call, const Loc& place, const Inspection& 
     ChildSet alike = group_.all() - directory.present;
     for (const std::size_t other : doubting)
       if (object_on(found.seen, other) == here) alike.add(other);
-    if (here == wanted || !group_.quorum().may_heal(alike) || !has_noted(call, child, place))
+    if (here == wanted || !group_.quorum().may_heal(alike) || !is_name_indexed(call, child, place))
       continue;
     if (!here.gfid.is_null()) return true;
     const InodePtr object = group_.inodes().intern(found.seen[right.front()]->stat);
@@ -161,17 +161,18 @@ bool Healer::may_be_carried_out(Call& call, const Loc& place, const Inspection& 
 }
 
 /// Whether the child's brick has the name among those that changed. cost  3 round trips. Suspends.
-bool Healer::has_noted(Call& call, std::size_t child, const Loc& place) {
+bool Healer::is_name_indexed(Call& call, std::size_t child, const Loc& place) {
   if (!group_.options().granular_entry_heal) return true;
-  const Result<InodePtr> noted = changed_names(call, place.parent, child);
-  if (!noted || !*noted) return !noted;
-  return group_.wind(child, call, Lookup{.loc = Loc::of(*noted, place.name)}).has_value();
+  const Result<InodePtr> index = changed_names(call, place.parent, child);
+  if (!index || !*index) return !index;
+  return group_.wind(child, call, Lookup{.loc = Loc::of(*index, place.name)}).has_value();
 }
 
 /// Sources that do not blame each other have different objects only where a change was cut short
 /// that nobody was told of: both ends of it are right, and most bricks say which one it is.
 /// Empty: no majority, or directories, which would take along what is in them.
-std::optional<std::size_t> Healer::end_doubt(const Inspection& found, ChildSet sources) const {
+std::optional<std::size_t> Healer::majority_object(const Inspection& found,
+                                                   ChildSet sources) const {
   const ChildSet having = succeeded(found.answers);
   for (const std::size_t child : sources& having) {
     std::size_t alike = 0;
@@ -204,9 +205,10 @@ ChildSet Healer::failed_directories(Call& call, const Inspection& found,
   return failed;
 }
 
-/// As end_doubt, where no majority is left: a rename to this name was cut short while somebody was away, and sources have its
+/// As majority_object, where no majority is left: a rename to this name was cut short while somebody was away, and sources have its
 /// file or the one that it was to replace. Whichever has another name now lives on by that. Empty: neither has, or both.
-std::optional<std::size_t> Healer::end_rename(const Inspection& found, ChildSet sources) const {
+std::optional<std::size_t> Healer::rename_survivor(const Inspection& found,
+                                                   ChildSet sources) const {
   if (found.present != group_.all()) return std::nullopt;
   std::optional<std::size_t> only_here;
   for (const std::size_t child : (sources & succeeded(found.answers)) - group_.arbiters()) {

@@ -25,7 +25,7 @@ Result<std::string> Healer::describe_state(const Call& caller, const InodePtr& i
   for (const std::string& domain : {group_.domain(), healers})
     xdata.set_int(DictKey(std::string(domain_count_prefix) + domain), 0);
   const Inspection found = look(call, Loc::of(inode), xdata, group_.up());
-  if (succeeded(found.answers).empty()) return std::unexpected(telling_error(found.answers));
+  if (succeeded(found.answers).empty()) return std::unexpected(most_relevant_error(found.answers));
   const Needs needs = this->needs(found.seen, group_.all());
   bool is_pending = false, has_many_dirty = false;
   bool is_split = has_fault(found.witnesses, ChangeType::entry);

@@ -23,12 +23,12 @@ Result<Healed> Healer::heal_metadata(const Call& caller, const InodePtr& inode,
                                      const HealRequest& request) {
   const InodePtr keep = inode;
   const ChildSet present = this->present(request);
-  if (present.empty()) return Healed::undone;
+  if (present.empty()) return Healed::incomplete;
   locks_.close(*inode, ChangeType::metadata);
   Call call = own_call(caller);
   BrickLock lock = BrickLock::make(group_, inode, Extent::whole(ChangeType::metadata), call);
-  if (!lock_all(lock, present, true)) return Healed::undone;
-  Healed outcome = Healed::undone;
+  if (!lock_all(lock, present, true)) return Healed::incomplete;
+  Healed outcome = Healed::incomplete;
   Inspection found = look(call, Loc::of(inode), request_attributes(), present);
   std::optional<Plan> plan = plan_metadata(call, inode, found, request, outcome);
   if (plan && blame_absent(call, inode, ChangeType::metadata, found.witnesses, {})) {
@@ -48,16 +48,16 @@ Result<Healed> Healer::heal_metadata(const Call& caller, const InodePtr& inode,
     plan->healed = make_durable(call, inode, found.seen[plan->source]->stat.type(), plan->healed);
     const ChildSet unhealed = plan->sinks - plan->healed;
     const auto undone = undo(call, inode, {ChangeType::metadata}, found.witnesses, unhealed);
-    outcome = undone && unhealed.empty() ? Healed::healed : Healed::undone;
+    outcome = undone && unhealed.empty() ? Healed::healed : Healed::incomplete;
   }
   unlock_all(lock, present);
-  copies_.forget(*inode);
+  replicas_.forget(*inode);
   return outcome;
 }
 
 /// Those whose times are to be the source's. Clients may write meanwhile: times that are equal are
 /// left alone. An arbiter knows nothing of writes.
-ChildSet Healer::outdated(const SeenByAll& seen, const Plan& plan) const {
+ChildSet Healer::outdated(const ReplicaStates& seen, const Plan& plan) const {
   const Iatt& right = seen[plan.source]->stat;
   ChildSet outdated;
   if (right.is_regular() && group_.arbiters().contains(plan.source)) return outdated;
@@ -97,7 +97,8 @@ std::optional<Healer::Plan> Healer::plan_metadata(Call& call, const InodePtr& in
                            unfinished, ChangeType::metadata);
     outcome = Healed::split_brain;
     if (!winner) return std::nullopt;
-    if (!absolve(call, inode, ChangeType::metadata, *winner, found.witnesses)) return std::nullopt;
+    if (!make_source(call, inode, ChangeType::metadata, *winner, found.witnesses))
+      return std::nullopt;
     found = look(call, Loc::of(inode), request_attributes(), plan.present);
     if (!found.is_complete()) return std::nullopt;
     plan.sources = ChildSet::of(*winner);
@@ -121,7 +122,7 @@ std::optional<Healer::Plan> Healer::plan_metadata(Call& call, const InodePtr& in
   plan.healed = plan.sinks;
   if (has_counts) return plan;
   // Nobody is blamed, and yet they differ: a mark first, in case that healing is cut short.
-  if (!absolve(call, inode, ChangeType::metadata, plan.source, found.witnesses))
+  if (!make_source(call, inode, ChangeType::metadata, plan.source, found.witnesses))
     return std::nullopt;
   found = look(call, Loc::of(inode), request_attributes(), plan.present);
   if (!found.is_complete()) return std::nullopt;

@@ -16,15 +16,15 @@ Result<Healed> Healer::heal_name(const Call& caller, const InodePtr& parent,
                                  const std::string& entry, const HealRequest& request) {
   const InodePtr keep = parent;
   const ChildSet present = this->present(request);
-  if (present.empty()) return Healed::undone;
+  if (present.empty()) return Healed::incomplete;
   locks_.close(*parent, ChangeType::entry);
   Call call = own_call(caller);
   BrickLock lock = BrickLock::make(group_, parent, Extent::of_names({entry}), call);
-  if (!lock_all(lock, present, false)) return Healed::undone;
+  if (!lock_all(lock, present, false)) return Healed::incomplete;
   const Inspection directory = look(call, Loc::of(parent), {}, present);
   const Loc place = Loc::of(parent, entry);
   const Result<Healed> outcome =
-      settle_name(call, place, look_at_name(call, place, present), directory, request);
+      heal_locked_name(call, place, look_at_name(call, place, present), directory, request);
   unlock_all(lock, present);
   return outcome;
 }
@@ -39,10 +39,10 @@ Healer::Inspection Healer::look_at_name(Call& call, const Loc& place, ChildSet p
 
 /// Under a lock of the name. The sources of the directory are believed: what none of them has is to
 /// go. errors  a child's
-Result<Healed> Healer::settle_name(Call& call, const Loc& place, const Inspection& found,
-                                   const Inspection& directory, const HealRequest& request) {
+Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Inspection& found,
+                                        const Inspection& directory, const HealRequest& request) {
   const auto direction = this->direction(directory, ChangeType::entry);
-  if (!direction) return Healed::undone;
+  if (!direction) return Healed::incomplete;
   const ChildSet present = directory.present;
   const ChildSet having = succeeded(found.answers);
   for (const std::size_t child : present) {
@@ -55,10 +55,11 @@ Result<Healed> Healer::settle_name(Call& call, const Loc& place, const Inspectio
   if (!most.empty()) authorities = most;
   if (const ChildSet keepers = keep_directory(call, found, directory, authorities);
       !keepers.empty()) {
-    if (!group_.quorum().may_heal(keepers)) return Healed::undone;
+    if (!group_.quorum().may_heal(keepers)) return Healed::incomplete;
     authorities = keepers;
   }
-  if (const ChildSet removers = removed_last_word(call, found, directory, direction->sources);
+  if (const ChildSet removers =
+          removed_deciding_replica(call, found, directory, direction->sources);
       !removers.empty())
     authorities = removers;
   ChildSet rivals;
@@ -67,11 +68,11 @@ Result<Healed> Healer::settle_name(Call& call, const Loc& place, const Inspectio
   authorities |= rivals;
   if (present != group_.all()) {
     const ChildSet right = authorities & having;
-    if (!may_settle(found, right) || has_lost_copy(call, found, directory, right) ||
+    if (!may_heal_degraded(found, right) || has_lost_replica(call, found, directory, right) ||
         awaits_other_name(call, found, authorities, right) ||
         (most.empty() && may_be_carried_out(call, place, found, directory, right)))
-      return Healed::undone;
-    TRY_VOID(note_name(call, place, directory));
+      return Healed::incomplete;
+    TRY_VOID(record_name(call, place, directory));
   }
   if ((authorities & having).empty()) {
     for (const std::size_t child : having)
@@ -83,9 +84,9 @@ Result<Healed> Healer::settle_name(Call& call, const Loc& place, const Inspectio
   for (const std::size_t child : authorities& having)
     if (!found.seen[child]->stat.gfid.is_null()) made.add(child);
   if (made.empty()) {
-    if (present != group_.all()) return Healed::undone;  // who is away may know its gfid
+    if (present != group_.all()) return Healed::incomplete;  // who is away may know its gfid
     TRY_VOID(give_gfid(call, place, found, request));
-    return settle_name(call, place, look_at_name(call, place, present), directory, request);
+    return heal_locked_name(call, place, look_at_name(call, place, present), directory, request);
   }
   const ChildSet without_gfid = (authorities & having) - made;
   for (const std::size_t child : without_gfid) {
@@ -95,14 +96,15 @@ Result<Healed> Healer::settle_name(Call& call, const Loc& place, const Inspectio
     report_conflict(place, directory,
                     "a brick has content without a gfid under this name; move it away");
     // The copies with a gfid can still be served, unless even the type is in doubt.
-    return stat.type() == found.seen[made.front()]->stat.type() ? Healed::undone
+    return stat.type() == found.seen[made.front()]->stat.type() ? Healed::incomplete
                                                                 : Healed::split_brain;
   }
   authorities -= having - made;
   auto source = choose_object(found, made, request);
-  if (!source && direction->has_witness(direction->sources)) source = end_doubt(found, authorities);
+  if (!source && direction->has_witness(direction->sources))
+    source = majority_object(found, authorities);
   if (!source && !direction->sources.empty())
-    source = end_rename(found, direction->sources | rivals);
+    source = rename_survivor(found, direction->sources | rivals);
   if (!source && !direction->sources.empty()) {
     const ChildSet rest = made - failed_directories(call, found, directory);
     source = rest.empty() ? made.front() : choose_object(found, rest, request);
@@ -119,7 +121,7 @@ Result<Healed> Healer::settle_name(Call& call, const Loc& place, const Inspectio
     if (other.type() == stat.type())
       with_object.add(child);
     else
-      TRY_VOID(remove_stand_in(call, child, place, other));
+      TRY_VOID(remove_other_type(call, child, place, other));
   }
   for (const std::size_t child : present - with_object) {
     if ((having - without_gfid).contains(child) && found.seen[child]->stat.gfid != stat.gfid)
@@ -147,7 +149,7 @@ ChildSet Healer::with_unique_object(Call& call, const Loc& place, const Inspecti
     bool is_accounted_for = false;
     for (const std::size_t authority : authorities)
       is_accounted_for = is_accounted_for ||
-                         (!is_contesting && has_noted(call, authority, place)) ||
+                         (!is_contesting && is_name_indexed(call, authority, place)) ||
                          (!stat.gfid.is_null() &&
                           anonymous_.has_name(call, authority, group_.inodes().intern(stat)));
     if (!is_accounted_for) unique.add(child);
@@ -189,14 +191,14 @@ Result<Void> Healer::give_gfid(Call& call, const Loc& place, const Inspection& f
   Lookup look{.loc = place};
   look.xdata.set_gfid(keys::gfid_req, request.gfid.value_or(group_.lane().new_gfid()));
   const Answers<Lookup> answers = group_.wind_all(having, call, look);
-  if (succeeded(answers) != having) return std::unexpected(telling_error(answers));
+  if (succeeded(answers) != having) return std::unexpected(most_relevant_error(answers));
   return Void{};
 }
 
 /// Distribute's linkto file of a symbolic link, a device or a pipe is a regular file with its gfid: the one may have taken
 /// the other's place while the brick was away. errors  io: it has data. Suspends; cost 1 round trip
-Result<Void> Healer::remove_stand_in(Call& call, std::size_t child, const Loc& place,
-                                     const Iatt& stat) {
+Result<Void> Healer::remove_other_type(Call& call, std::size_t child, const Loc& place,
+                                       const Iatt& stat) {
   if (stat.is_dir() || (stat.is_regular() && stat.size > 0))
     return group_.raise(
         Errno::io, fmt::format("{}: the bricks have objects of different types", describe(place)));
@@ -207,7 +209,7 @@ Result<Void> Healer::remove_stand_in(Call& call, std::size_t child, const Loc& p
 /// Whether the name can be healed without those that are away. Different objects of one name are left
 /// to all. A file's last name is taken away only where the file stays nevertheless: none but its copy
 /// here may tell who lacks some of its data.
-bool Healer::may_settle(const Inspection& found, ChildSet right) const {
+bool Healer::may_heal_degraded(const Inspection& found, ChildSet right) const {
   for (const std::size_t child : succeeded(found.answers)) {
     const bool stays =
         !right.empty() && found.seen[child]->stat.gfid == found.seen[right.front()]->stat.gfid;
@@ -220,8 +222,8 @@ bool Healer::may_settle(const Inspection& found, ChildSet right) const {
 /// its word on who lacks what of it. That of one which never had it is not missed: it has been blamed since, for the object
 /// or for all that is in the directory.
 /// cost  none, or 1 round trip for each child without the object. Suspends.
-bool Healer::has_lost_copy(Call& call, const Inspection& found, const Inspection& directory,
-                           ChildSet right) {
+bool Healer::has_lost_replica(Call& call, const Inspection& found, const Inspection& directory,
+                              ChildSet right) {
   if (right.empty()) return false;
   const ChildSet empty_ones =
       accused(directory.witnesses,
@@ -259,15 +261,15 @@ bool Healer::awaits_other_name(Call& call, const Inspection& found, ChildSet aut
 
 /// For those that are away: what they lack was noted by the source, and is to be known by every brick
 /// that is healed from it. cost  none, or 1 round trip. Suspends. errors  a child's
-Result<Void> Healer::note_name(Call& call, const Loc& place, const Inspection& directory) {
+Result<Void> Healer::record_name(Call& call, const Loc& place, const Inspection& directory) {
   const ChildSet present = directory.present;
-  const ChildSet need_notes = accused(directory.witnesses, ChangeType::entry) -
+  const ChildSet need_index = accused(directory.witnesses, ChangeType::entry) -
                               accused(directory.witnesses, ChangeType::data) - present;
-  if (!group_.options().granular_entry_heal || need_notes.empty()) return Void{};
-  Xattrop note{.loc = Loc::of(place.parent), .dict = group_.names().zeros()};
-  note.xdata.set_text(index_keys::entry_create, place.name);
-  const auto answers = group_.wind_all(present, call, note);
-  if (succeeded(answers) != present) return std::unexpected(telling_error(answers));
+  if (!group_.options().granular_entry_heal || need_index.empty()) return Void{};
+  Xattrop op{.loc = Loc::of(place.parent), .dict = group_.names().zeros()};
+  op.xdata.set_text(index_keys::entry_create, place.name);
+  const auto answers = group_.wind_all(present, call, op);
+  if (succeeded(answers) != present) return std::unexpected(most_relevant_error(answers));
   return Void{};
 }
 
@@ -310,17 +312,17 @@ Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, s
   }
   const bool is_there = there.has_value();
   if (is_there && anonymous_.are_used()) {
-    TRY(const bool is_moved, anonymous_.bring_back(call, child, inode, place));
+    TRY(const bool is_moved, anonymous_.restore(call, child, inode, place));
     if (is_moved) return advance_ctime(call, child, **found.answers[source]);
   }
   // What is made is empty, whatever the brick has under another name of a directory.
   Dict counters;
   if (!is_there || stat.is_dir()) {
     counters = first_counters(child, found, having);
-    const ChildSet told = blame_for_new(group_, stat, having, ChildSet::of(child));
-    if (told != having) return group_.raise(Errno::notconn);
+    const ChildSet recorded = blame_for_new(group_, stat, having, ChildSet::of(child));
+    if (recorded != having) return group_.raise(Errno::notconn);
   }
-  copies_.forget(*inode);
+  replicas_.forget(*inode);
   TRY_VOID(make(call, child, place, source, stat, is_there, std::move(counters)));
   return is_there ? advance_ctime(call, child, **found.answers[source]) : Void{};
 }

@@ -17,13 +17,13 @@ std::vector<std::string_view> possible_paths(std::string_view text) {
 
 }  // namespace
 
-std::uint32_t Healer::heal_way(const Call& caller, const InodePtr& object, std::size_t having) {
+std::uint32_t Healer::heal_paths(const Call& caller, const InodePtr& object, std::size_t having) {
   constexpr std::string_view paths_key = "glusterfs.gfidtopath";
   const InodePtr keep = object;
   Call call = own_call(caller);
-  const auto told =
+  const auto reply =
       group_.wind(having, call, Getxattr{.loc = Loc::of(object), .name_ = std::string(paths_key)});
-  const auto text = told ? told->dict.get_text(paths_key) : std::nullopt;
+  const auto text = reply ? reply->dict.get_text(paths_key) : std::nullopt;
   if (!text) return 0;  // a brick without such notes
   std::uint32_t missed = 0;
   for (const std::string_view path : possible_paths(*text)) {
@@ -49,8 +49,8 @@ Result<bool> Healer::heal_path(const Call& caller, std::size_t having, std::stri
     if (!answers[having] || !*answers[having]) return group_.raise(Errno::noent);
     if (!without_object(answers).empty()) {
       TRY(const Healed healed, heal_name(caller, at, entry));
-      if (healed == Healed::undone && path.empty() && group_.up() != group_.all())
-        return has_noted(call, having, look.loc);
+      if (healed == Healed::incomplete && path.empty() && group_.up() != group_.all())
+        return is_name_indexed(call, having, look.loc);
     }
     at = group_.inodes().intern((**answers[having]).stat);
   }

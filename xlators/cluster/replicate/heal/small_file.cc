@@ -12,7 +12,7 @@ constexpr std::uint64_t bytes_max = 128 << 10;
 }  // namespace
 
 /// Who gets what from whom.
-struct Healer::PlanAtOnce {
+struct Healer::SmallFilePlan {
   std::size_t source = 0;
   ChildSet data_sinks, attribute_sinks;
   bool is_needed = true;
@@ -21,34 +21,34 @@ struct Healer::PlanAtOnce {
 
 /// Empty: it is not clear who is right, it is too much for one piece, or a copy failed, and the other heals must see to it.
 /// cost  4 round trips where nothing is to be done; else 5, and 5 for each copy. Suspends.
-std::optional<Healed> Healer::heal_at_once(const Call& caller, const InodePtr& inode,
-                                           ChildSet present) {
+std::optional<Healed> Healer::heal_small_file(const Call& caller, const InodePtr& inode,
+                                              ChildSet present) {
   Call call = own_call(caller);
   std::vector<BrickLock> locks;
   for (const ChangeType type : {ChangeType::data, ChangeType::metadata}) {
     locks_.close(*inode, type);
     locks.push_back(BrickLock::make(group_, inode, Extent::whole(type), call));
   }
-  if (!lock_all(locks[0], present, false)) return Healed::undone;
+  if (!lock_all(locks[0], present, false)) return Healed::incomplete;
   if (!lock_all(locks[1], present, false)) {
     unlock_all(locks[0], present);
-    return Healed::undone;
+    return Healed::incomplete;
   }
   // One that heals piece by piece has this lock all the time. Who comes later takes it, and then has to wait for ours.
   Dict questions = request_attributes();
   questions.set_text(keys::inodelk_dom_count,
                      BrickLock::of_healers(group_, inode, locks[0].extent, call).domain);
   Inspection found = look(call, Loc::of(inode), questions, present);
-  const std::optional<PlanAtOnce> plan = plan_at_once(found);
+  const std::optional<SmallFilePlan> plan = plan_small_file(found);
   std::optional<Healed> outcome;
   ChildSet unlocked;
   if (plan && !plan->is_needed) outcome = Healed::clean;
   if (plan && plan->is_needed) {
-    outcome = Healed::undone;
+    outcome = Healed::incomplete;
     Witnesses& before = found.witnesses;
     if (blame_absent(call, inode, ChangeType::data, before, plan->data_sinks) &&
         blame_absent(call, inode, ChangeType::metadata, before, {})) {
-      const ChildSet unhealed = plan->sinks() - copy_at_once(call, inode, found, *plan);
+      const ChildSet unhealed = plan->sinks() - copy_small_file(call, inode, found, *plan);
       const auto undone =
           undo(call, inode, {ChangeType::data, ChangeType::metadata}, before, unhealed, &locks[0]);
       if (undone) unlocked = *undone;
@@ -58,12 +58,12 @@ std::optional<Healed> Healer::heal_at_once(const Call& caller, const InodePtr& i
   }
   unlock_all(locks[1], present);
   unlock_all(locks[0], present - unlocked);
-  copies_.forget(*inode);
+  replicas_.forget(*inode);
   return outcome;
 }
 
 /// Where somebody is to be chosen, or blamed first, it is for the other heals.
-std::optional<Healer::PlanAtOnce> Healer::plan_at_once(const Inspection& found) const {
+std::optional<Healer::SmallFilePlan> Healer::plan_small_file(const Inspection& found) const {
   const auto data = direction(found, ChangeType::data);
   const auto attributes = direction(found, ChangeType::metadata);
   if (!data || !attributes || has_fault(found.witnesses, ChangeType::data) ||
@@ -74,10 +74,10 @@ std::optional<Healer::PlanAtOnce> Healer::plan_at_once(const Inspection& found) 
   };
   const ChildSet right = (data->sources & attributes->sources) - group_.arbiters();
   if (right.empty()) return std::nullopt;
-  const ChildSet near = right & group_.local();
-  PlanAtOnce plan{.source = near.empty() ? right.front() : near.front(),
-                  .data_sinks = {},
-                  .attribute_sinks = {}};
+  const ChildSet local = right & group_.local();
+  SmallFilePlan plan{.source = local.empty() ? right.front() : local.front(),
+                     .data_sinks = {},
+                     .attribute_sinks = {}};
   const Iatt& stat = reply(plan.source).stat;
   const bool is_sparse = stat.blocks * 512 < stat.size;
   if (!stat.is_regular() || stat.size > bytes_max || is_sparse) return std::nullopt;
@@ -99,8 +99,8 @@ std::optional<Healer::PlanAtOnce> Healer::plan_at_once(const Inspection& found) 
 }
 
 /// Gives who is well now. cost  up to 6 round trips. Suspends.
-ChildSet Healer::copy_at_once(Call& call, const InodePtr& inode, const Inspection& found,
-                              const PlanAtOnce& plan) {
+ChildSet Healer::copy_small_file(Call& call, const InodePtr& inode, const Inspection& found,
+                                 const SmallFilePlan& plan) {
   const Lookup::Reply& right = **found.answers[plan.source];
   const FdPtr fd = Fd::anonymous(inode, O_RDWR);
   const auto size = static_cast<std::uint32_t>(right.stat.size);

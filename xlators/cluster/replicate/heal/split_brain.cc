@@ -4,11 +4,11 @@
 namespace ashlar::replicate {
 namespace {
 
-/// Those of `copies` with the largest `value`.
+/// Those of `replicas` with the largest `value`.
 template <class Value>
-ChildSet largest(const SeenByAll& seen, ChildSet copies, Value value) {
+ChildSet largest(const ReplicaStates& seen, ChildSet replicas, Value value) {
   ChildSet best;
-  for (const std::size_t child : copies) {
+  for (const std::size_t child : replicas) {
     if (!best.empty() && value(seen[child]->stat) > value(seen[best.front()]->stat)) best = {};
     if (best.empty() || value(seen[child]->stat) == value(seen[best.front()]->stat))
       best.add(child);
@@ -16,11 +16,11 @@ ChildSet largest(const SeenByAll& seen, ChildSet copies, Value value) {
   return best;
 }
 
-/// The first of `copies` that more than half of the group is like, among `voters`.
+/// The first of `replicas` that more than half of the group is like, among `voters`.
 template <class IsAlike>
-std::optional<std::size_t> majority(const SeenByAll& seen, ChildSet copies, ChildSet voters,
+std::optional<std::size_t> majority(const ReplicaStates& seen, ChildSet replicas, ChildSet voters,
                                     IsAlike is_alike) {
-  for (const std::size_t child : copies) {
+  for (const std::size_t child : replicas) {
     std::size_t count = 0;
     for (const std::size_t other : voters) count += is_alike(child, other);
     if (count * 2 > seen.size()) return child;
@@ -29,20 +29,20 @@ std::optional<std::size_t> majority(const SeenByAll& seen, ChildSet copies, Chil
 }
 
 /// The copies that the request, or else the policy, ranks first. There are several on a tie.
-ChildSet rank_first(std::string_view policy, const HealRequest& request, const SeenByAll& seen,
-                    ChildSet copies) {
-  if (copies.empty()) return {};
+ChildSet rank_first(std::string_view policy, const HealRequest& request, const ReplicaStates& seen,
+                    ChildSet replicas) {
+  if (replicas.empty()) return {};
   if (request.op == HealOp::source_brick)
-    return request.child ? copies & ChildSet::of(*request.child) : ChildSet();
+    return request.child ? replicas & ChildSet::of(*request.child) : ChildSet();
   const auto wants = [&](HealOp op, std::string_view name) {
     return request.op == HealOp::none ? policy == name : request.op == op;
   };
-  if (wants(HealOp::bigger_file, "size") && !seen[copies.front()]->stat.is_dir())
-    return largest(seen, copies, [](const Iatt& stat) { return stat.size; });
+  if (wants(HealOp::bigger_file, "size") && !seen[replicas.front()]->stat.is_dir())
+    return largest(seen, replicas, [](const Iatt& stat) { return stat.size; });
   if (wants(HealOp::latest_mtime, "mtime"))
-    return largest(seen, copies, [](const Iatt& stat) { return stat.mtime; });
+    return largest(seen, replicas, [](const Iatt& stat) { return stat.mtime; });
   if (wants(HealOp::none, "ctime"))
-    return largest(seen, copies, [](const Iatt& stat) { return stat.ctime; });
+    return largest(seen, replicas, [](const Iatt& stat) { return stat.ctime; });
   return {};
 }
 
@@ -57,22 +57,22 @@ HealRequest HealRequest::read(const Group& group, const Dict& xdata) {
 }
 
 std::optional<std::size_t> pick_winner(std::string_view policy, const HealRequest& request,
-                                       const SeenByAll& seen, ChildSet copies, ChildSet unfinished,
-                                       ChangeType type) {
-  if (request.op != HealOp::source_brick) copies -= unfinished;
+                                       const ReplicaStates& seen, ChildSet replicas,
+                                       ChildSet unfinished, ChangeType type) {
+  if (request.op != HealOp::source_brick) replicas -= unfinished;
   const auto blames = [&](std::size_t a, std::size_t b) {
     return a != b && seen[a]->witness.pending[b][type] != 0;
   };
   if (request.op == HealOp::none && policy == "majority") {
     const auto agree = [&](std::size_t a, std::size_t b) { return !blames(a, b) && !blames(b, a); };
-    if (const auto side = majority(seen, copies, answered(seen) - unfinished, agree)) return side;
-    return majority(seen, copies, copies, [&](std::size_t a, std::size_t b) {
+    if (const auto side = majority(seen, replicas, answered(seen) - unfinished, agree)) return side;
+    return majority(seen, replicas, replicas, [&](std::size_t a, std::size_t b) {
       return seen[a]->stat.mtime.sec == seen[b]->stat.mtime.sec &&
              seen[a]->stat.size == seen[b]->stat.size;
     });
   }
   // Copies that took the same changes rank alike. Only copies that blame each other make a tie.
-  const ChildSet first = rank_first(policy, request, seen, copies);
+  const ChildSet first = rank_first(policy, request, seen, replicas);
   for (const std::size_t child : first) {
     bool is_blamed = false;
     for (const std::size_t other : first) is_blamed = is_blamed || blames(other, child);
@@ -82,17 +82,17 @@ std::optional<std::size_t> pick_winner(std::string_view policy, const HealReques
 }
 
 std::optional<std::size_t> pick_object(std::string_view policy, const HealRequest& request,
-                                       const SeenByAll& seen, ChildSet copies) {
+                                       const ReplicaStates& seen, ChildSet replicas) {
   const auto is_same = [&](std::size_t a, std::size_t b) {
     return seen[a]->stat.gfid == seen[b]->stat.gfid;
   };
   if (request.op == HealOp::none && policy == "majority")
-    return majority(seen, copies, answered(seen), is_same);
+    return majority(seen, replicas, answered(seen), is_same);
   // An arbiter that is named stands for the copies of its object.
   if (request.op == HealOp::source_brick && request.child && seen[*request.child])
-    for (const std::size_t child : copies)
+    for (const std::size_t child : replicas)
       if (is_same(child, *request.child)) return child;
-  const ChildSet first = rank_first(policy, request, seen, copies);
+  const ChildSet first = rank_first(policy, request, seen, replicas);
   for (const std::size_t child : first)
     if (!is_same(child, first.front())) return std::nullopt;
   return first.empty() ? std::nullopt : std::optional(first.front());

@@ -19,13 +19,13 @@ struct HealRequest {
 };
 
 /// The copy that wins by cluster.favorite-child-policy or by the request; empty: no decision, as on
-/// a tie. All of `copies` were seen; of `unfinished` ones, only one that is named wins. source  `spec/cluster.md` §3.11
+/// a tie. All of `replicas` were seen; of `unfinished` ones, only one that is named wins. source  `spec/cluster.md` §3.11
 std::optional<std::size_t> pick_winner(std::string_view policy, const HealRequest& request,
-                                       const SeenByAll& seen, ChildSet copies, ChildSet unfinished,
-                                       ChangeType type = ChangeType::data);
+                                       const ReplicaStates& seen, ChildSet replicas,
+                                       ChildSet unfinished, ChangeType type = ChangeType::data);
 /// The same for objects of different gfid under one name; `majority` counts gfids then.
 std::optional<std::size_t> pick_object(std::string_view policy, const HealRequest& request,
-                                       const SeenByAll& seen, ChildSet copies);
+                                       const ReplicaStates& seen, ChildSet replicas);
 /// The copies of a directory that are no sources, but are not outvoted either: at most half of the group blames them, and
 /// they blame each of those in turn. A name that only they have may be an acknowledged one. Empty while a child is missing,
 /// and after an interrupted change, for which heal_doubt.cc has the rules.

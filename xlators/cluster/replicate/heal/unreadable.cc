@@ -25,7 +25,7 @@ Result<Healed> Healer::repair_unreadable(Call& call, const FdPtr& fd, ChildSet p
   const Inspection found = look(call, Loc::of(inode), {}, present);
   if (!has_fault(found.witnesses, ChangeType::data)) return Healed::clean;
   const ChildSet good = assess(found.seen, group_.arbiters()).data;
-  if (!found.is_complete() || good.empty()) return Healed::undone;
+  if (!found.is_complete() || good.empty()) return Healed::incomplete;
   Repair repair{.present = present, .unwritable = {}, .lost = {}};
   const std::uint64_t size = found.seen[good.front()]->stat.size;
   for (std::uint64_t offset = 0; offset < size; offset += scanned_bytes) {
@@ -39,26 +39,26 @@ Result<Healed> Healer::repair_unreadable(Call& call, const FdPtr& fd, ChildSet p
   // The ordinary heal takes these over. Under the lock, no writer blames the remaining copies meanwhile.
   if (!repair.unwritable.empty()) {
     BrickLock lock = BrickLock::make(group_, inode, Extent::whole(ChangeType::data), call);
-    if (!lock_all(lock, present, false)) return Healed::undone;
-    const ChildSet told = blame_unless_last(group_, copies_, inode, repair.unwritable);
+    if (!lock_all(lock, present, false)) return Healed::incomplete;
+    const ChildSet recorded = blame_unless_last(group_, replicas_, inode, repair.unwritable);
     unlock_all(lock, present);
-    if (told.empty()) return Healed::undone;
+    if (recorded.empty()) return Healed::incomplete;
   }
   // The bad copy may be on a child that is down.
-  if (present != group_.all()) return Healed::undone;
+  if (present != group_.all()) return Healed::incomplete;
   TRY_VOID(clear_fault(group_, inode, ChangeType::data, found.witnesses));
-  return repair.unwritable.empty() ? Healed::healed : Healed::undone;
+  return repair.unwritable.empty() ? Healed::healed : Healed::incomplete;
 }
 
 /// The copies that may be unable to read the block. A brick of GlusterFS sums up what it could read and
 /// reports no error, so all are suspect where the checksums differ. cost  1 round trip. Suspends.
-ChildSet Healer::suspects(Call& call, const FdPtr& fd, ChildSet copies, Part block) {
-  const auto answers =
-      group_.wind_all(copies, call, Rchecksum{.fd = fd, .offset = block.offset, .len = block.size});
+ChildSet Healer::suspects(Call& call, const FdPtr& fd, ChildSet replicas, Part block) {
+  const auto answers = group_.wind_all(
+      replicas, call, Rchecksum{.fd = fd, .offset = block.offset, .len = block.size});
   const ChildSet summed = succeeded(answers);
   const ChildSet alike =
       most_alike(summed, [&](std::size_t child) { return (*answers[child])->strong_checksum; });
-  return alike == summed ? copies - summed : copies;
+  return alike == summed ? replicas - summed : replicas;
 }
 
 /// Locks the whole file, because it restores the file's times. cost  about 25 round trips for one bad
@@ -70,7 +70,7 @@ Result<Void> Healer::repair_block(Call& call, const FdPtr& fd, Repair& repair, C
   if (!lock_all(lock, repair.present, false)) return group_.raise(Errno::notconn);
   const Inspection found = look(call, Loc::of(inode), request_lost_by_writes(), repair.present);
   const ChildSet good = assess(found.seen, group_.arbiters()).data;
-  const auto repair_copy = [&](std::size_t child) -> Result<Void> {
+  const auto repair_replica = [&](std::size_t child) -> Result<Void> {
     std::vector<Part> parts;
     TRY_VOID(find_unreadable(call, fd, child, block, parts));
     const ChildSet copy = ChildSet::of(child);
@@ -90,9 +90,9 @@ Result<Void> Healer::repair_block(Call& call, const FdPtr& fd, Repair& repair, C
     return Void{};
   };
   Result<Void> outcome = Void{};
-  if (!found.is_complete()) outcome = std::unexpected(telling_error(found.answers));
+  if (!found.is_complete()) outcome = std::unexpected(most_relevant_error(found.answers));
   for (const std::size_t child : good& suspects)
-    if (outcome) outcome = repair_copy(child);
+    if (outcome) outcome = repair_replica(child);
   unlock_all(lock, repair.present);
   return outcome;
 }
@@ -123,24 +123,24 @@ Result<Void> Healer::find_unreadable(Call& call, const FdPtr& fd, std::size_t ch
   return Void{};
 }
 
-/// Reads all of `part`, or up to the end of the file, piecing it together from `copies` if necessary.
+/// Reads all of `part`, or up to the end of the file, piecing it together from `replicas` if necessary.
 /// The caller holds a lock on it. Suspends. errors  io: some sector cannot be read on any copy · a child's
-Result<Payload> Healer::read_from_any(Call& call, const FdPtr& fd, ChildSet copies, Part part) {
-  for (const std::size_t child : copies) {
+Result<Payload> Healer::read_from_any(Call& call, const FdPtr& fd, ChildSet replicas, Part part) {
+  for (const std::size_t child : replicas) {
     Result<Read::Reply> read =
         group_.read(child, call, Read{.fd = fd, .offset = part.offset, .size = part.size});
     if (!read && !is_damage(read.error().code)) return std::unexpected(read.error());
     if (read) return std::move(read->data);
   }
-  if (copies.size() < 2 || part.size <= sector_bytes)
+  if (replicas.size() < 2 || part.size <= sector_bytes)
     return group_.raise(Errno::io,
                         fmt::format("no good copy can read the {} bytes at offset {}: overwrite "
                                     "them, or restore the file from a backup",
                                     part.size, part.offset));
   const auto [first, second] = halves_of(part);
-  TRY(Payload data, read_from_any(call, fd, copies, first));
+  TRY(Payload data, read_from_any(call, fd, replicas, first));
   if (data.size() < first.size) return data;
-  TRY(const Payload rest, read_from_any(call, fd, copies, second));
+  TRY(const Payload rest, read_from_any(call, fd, replicas, second));
   data.append(rest);
   return data;
 }

@@ -9,7 +9,7 @@ namespace ashlar::replicate {
 Result<Void> Healer::verify_object(const Call& caller, const InodePtr& inode) {
   Call call = own_call(caller);
   Lookup op{.loc = Loc::of(inode)};
-  copies_.request(op.xdata);
+  replicas_.request(op.xdata);
   const Answers<Lookup> answers = group_.wind_all(group_.all(), call, op);
   if (!failed_with(answers, Errno::notconn).empty()) return group_.raise(Errno::notconn);
   ChildSet lost;  // unverified bricks that lack the object, or cannot read it
@@ -20,8 +20,8 @@ Result<Void> Healer::verify_object(const Call& caller, const InodePtr& inode) {
       return std::unexpected(answers[child]->error());
   const ChildSet having = succeeded(answers);
   if (having.empty()) return Void{};
-  SeenByAll seen(group_.size());
-  for (const std::size_t child : having) seen[child] = copies_.read(**answers[child]);
+  ReplicaStates seen(group_.size());
+  for (const std::size_t child : having) seen[child] = replicas_.read(**answers[child]);
   const Iatt& stat = seen[having.front()]->stat;
   TRY_VOID(blame_unverified(group_, group_.inodes().intern(stat), seen,
                             BlameSync::with_next_checkpoint));
@@ -29,7 +29,7 @@ Result<Void> Healer::verify_object(const Call& caller, const InodePtr& inode) {
   // and the old content would then pass for good.
   if (!lost.empty() && blame_for_new(group_, stat, having, lost) != having)
     return group_.raise(Errno::again, "a brick did not record the blame");
-  copies_.forget(*inode);
+  replicas_.forget(*inode);
   return Void{};
 }
 

@@ -60,9 +60,11 @@ inline Lockee of_name(const Loc& loc) {
           .extent = Extent::of_names({loc.name}),
           .index_names = {loc.name}};
 }
-inline Lockee of_victim(const InodePtr& directory) {
-  return {
-      .inode = directory, .fd = {}, .extent = Extent::whole(ChangeType::entry), .has_marks = false};
+inline Lockee of_removed_directory(const InodePtr& directory) {
+  return {.inode = directory,
+          .fd = {},
+          .extent = Extent::whole(ChangeType::entry),
+          .uses_changelog = false};
 }
 
 }  // namespace detail
@@ -94,13 +96,14 @@ std::vector<Lockee> lockees_of(const F& op) {
       lockees.push_back(detail::of_name(op.from));
       lockees.push_back(detail::of_name(op.to));
     }
-    if (op.to.inode && op.to.inode->is_dir()) lockees.push_back(detail::of_victim(op.to.inode));
+    if (op.to.inode && op.to.inode->is_dir())
+      lockees.push_back(detail::of_removed_directory(op.to.inode));
   } else if constexpr (std::same_as<F, Link>) {
     lockees.push_back(detail::of_name(op.to));
   } else {
     lockees.push_back(detail::of_name(op.loc));
     if constexpr (std::same_as<F, Rmdir>)
-      if (op.loc.inode) lockees.push_back(detail::of_victim(op.loc.inode));
+      if (op.loc.inode) lockees.push_back(detail::of_removed_directory(op.loc.inode));
   }
   std::ranges::stable_sort(lockees, {}, [](const Lockee& one) { return one.inode->gfid(); });
   return lockees;

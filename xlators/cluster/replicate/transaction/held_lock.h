@@ -11,7 +11,7 @@
 
 namespace ashlar::replicate {
 
-class GoodCopies;
+class GoodReplicas;
 
 /// Names that may be in a directory which nobody else changes meanwhile.
 class KnownNames {
@@ -30,7 +30,7 @@ class KnownNames {
   }
   bool lack(const std::string& name) const { return is_complete_ && !names_.contains(name); }
   /// A name was looked for in vain. True once, when that has happened so often that listing them all pays.
-  bool note_miss() { return ++misses_ == misses_until_listed; }
+  bool count_miss() { return ++misses_ == misses_until_listed; }
 
  private:
   static constexpr int misses_until_listed = 8;
@@ -46,13 +46,13 @@ class KnownNames {
 ///
 /// Promise  a member that may lack a change is blamed on enough others before fail() returns.
 ///          A mark goes only when every member has every change, on disk where that is asked for.
-class Tenure {
+class HeldLock {
  public:
   struct Plan {
     bool is_eager = false;  ///< Kept for further changes.
     bool gives_up = false;  ///< When somebody else has the lock, instead of waiting.
   };
-  Tenure(Group& group, GoodCopies& copies, BrickLock lock, Plan plan);
+  HeldLock(Group& group, GoodReplicas& replicas, BrickLock lock, Plan plan);
 
   // --- In this order ----------------------------------------------------------------------------
 
@@ -61,21 +61,21 @@ class Tenure {
   Result<Void> begin();
   /// The same for a file that `op` makes: asks for it all there. The bricks must know how, see ChildGroup::Child::joins.
   /// cost  none
-  void begin_with(Create& op);
+  void request_with_create(Create& op);
   /// What came of it. Where not every child is a member, end() is due. cost  none
-  void take(const Answers<Create>& answers);
+  void adopt_created(const Answers<Create>& answers);
   /// Marks what must be marked before a change; `names` of the directory for the brick's index of
   /// changed names. True when these are noted there: while nobody is away they are not.
   /// cost  0, or 1 round trip where there is no mark yet and one is due; 2 when a child is away.
   /// Suspends.
   /// errors  notconn: too few children are left · stale: the object is gone · io: none of them is good
-  Result<bool> prepare(const std::vector<std::string>& names);
+  Result<bool> pre_op(const std::vector<std::string>& names);
   /// Whether a change of somebody else was cut short here, so that copies may differ that nobody blames.
   /// cost  0, or 1 round trip the first time. Suspends.
   bool finds_doubt();
-  /// Notes the names of a change that somebody lacks, should prepare() not have done so.
+  /// Notes the names of a change that somebody lacks, should pre_op() not have done so.
   /// cost  1 round trip for each where names are noted. Suspends. errors  notconn: as fail()
-  Result<Void> note_names(const std::vector<std::string>& names);
+  Result<Void> record_names(const std::vector<std::string>& names);
   /// These lack a change that others have: blames them on all others, until enough have the blame.
   /// cost  1 round trip. Suspends. errors  notconn: too few are left; then nothing is sure
   Result<Void> fail(ChildSet children);
@@ -106,11 +106,11 @@ class Tenure {
   std::uint32_t generation() const { return generation_; }
 
   /// Some child made a change.
-  void note_change() { has_changes_ = true; }
+  void record_change() { has_changes_ = true; }
   bool has_changes() const { return has_changes_; }
   /// What was written is not on disk yet; `fd` is needed to sync it.
-  void note_unsynced(const FdPtr& fd);
-  void note_synced() { is_unsynced_ = false; }
+  void set_unsynced(const FdPtr& fd);
+  void set_synced() { is_unsynced_ = false; }
   void remember_fd(const FdPtr& fd);
 
   // --- Whoever shares it ------------------------------------------------------------------------
@@ -130,25 +130,25 @@ class Tenure {
   KnownNames known_names;  ///< Of a directory that is locked as a whole.
 
  private:
-  void prepare_beginning();
-  bool needs_mark() const;
-  bool marks_names() const;
+  void prepare_request();
+  bool needs_pre_op() const;
+  bool indexes_names() const;
   Result<Void> check_quorum() const;
   Result<Void> check_there(ChildSet lacking) const;
-  Result<Void> check_marked(const Answers<Xattrop>& answers) const;
+  Result<Void> check_pre_op(const Answers<Xattrop>& answers) const;
   Result<Void> check_good() const;
-  Answers<Xattrop> count(ChildSet targets, const Dict& counters, const Dict& xdata,
-                         bool is_last = false);
+  Answers<Xattrop> xattrop(ChildSet targets, const Dict& counters, const Dict& xdata,
+                           bool is_last = false);
   ChildSet add_names(ChildSet targets, std::span<const std::string> names);
   Result<Void> blame_outsiders();
   void sync();
-  void note_refusals(const Answers<Xattrop>& answers);
-  void remove_mark();
-  void learn(const Answers<Xattrop>& answers, std::uint32_t own_marks);
-  void heed(const Answers<Xattrop>& answers);
+  void record_refusals(const Answers<Xattrop>& answers);
+  void post_op();
+  void learn(const Answers<Xattrop>& answers, std::uint32_t own_dirty);
+  void apply_new_blame(const Answers<Xattrop>& answers);
 
   Group& group_;
-  GoodCopies& copies_;
+  GoodReplicas& replicas_;
   BrickLock lock_;
   const Plan plan_;
   Sessions sessions_{};
@@ -159,21 +159,21 @@ class Tenure {
   Nanos began_at_{0};
   std::uint32_t generation_ = 0;
 
-  Answers<Xattrop> marked_with_lock_;  // until prepare() has learned from them
-  Mutex marking_;                      // one xattrop that others must wait for at a time
-  ChildSet marked_;                    // have the dirty mark
-  ChildSet blamed_;                    // are blamed since this tenure began
+  Answers<Xattrop> pre_op_replies_;  // until pre_op() has learned from them
+  Mutex xattrop_mutex_;              // one xattrop that others must wait for at a time
+  ChildSet dirty_on_;                // have the dirty mark
+  ChildSet blamed_;                  // are blamed since this tenure began
   ChildSet absent_;  // of these, those blamed before any change, as they took no part
   std::vector<std::string> names_;  // in the bricks' index of changed names
   std::optional<ChildSet> good_;
   ChildSet distrusted_;
-  bool owes_since_before_ = false;  // a counter blamed somebody when this tenure looked first
+  bool had_pending_ = false;  // a counter blamed somebody when this tenure looked first
   bool has_found_doubt_ = false;
   bool has_changes_ = false;
   bool is_in_doubt_ = false;
   bool is_unsynced_ = false;
 };
 
-using TenurePtr = std::shared_ptr<Tenure>;
+using HeldLockPtr = std::shared_ptr<HeldLock>;
 
 }  // namespace ashlar::replicate

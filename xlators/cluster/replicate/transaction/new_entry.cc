@@ -17,7 +17,7 @@ Counter counter_for_new(const Group& group, std::uint32_t type) {
   return counter;
 }
 
-Dict keeping_notes(const Inode& object, Dict xdata) {
+Dict keeping_name_index(const Inode& object, Dict xdata) {
   if (object.is_dir() && xdata.empty()) xdata.set_int(index_keys::purge, 0);
   return xdata;
 }

@@ -1,8 +1,8 @@
 #pragma once
 
 #include "xlators/cluster/common/last_link.h"
-#include "xlators/cluster/replicate/transaction/changes.h"
 #include "xlators/cluster/replicate/good_replicas.h"
+#include "xlators/cluster/replicate/transaction/changes.h"
 
 namespace ashlar::replicate {
 
@@ -15,22 +15,23 @@ class Removal {
   using LeaveOut = std::function<bool(ChildSet)>;
 
   /// good_names  children with good copies of the directories
-  /// is_calm     all take part, and nothing waits for heal
-  Removal(Group& group, GoodCopies& copies, Call& call, ChildSet good_names, bool is_calm,
+  /// is_clean     all take part, and nothing waits for heal
+  Removal(Group& group, GoodReplicas& replicas, Call& call, ChildSet good_names, bool is_clean,
           LeaveOut leave_out)
       : group_(group),
-        copies_(copies),
+        replicas_(replicas),
         call_(call),
         good_names_(good_names),
-        is_calm_(is_calm),
+        is_clean_(is_clean),
         leave_out_(std::move(leave_out)) {}
 
   /// `found`: what has the name that goes. Who lacks its other names does not lose the file.
   Answers<F> send_keeping_file(F& op, ChildSet targets, const Answers<Lookup>& found) {
     if constexpr (std::same_as<F, Unlink>) {
-      const ChildSet poor = cluster::with_no_other_name(found);
-      if (!poor.empty() && is_quorum(targets - poor) && !asks_the_good(op, targets))
-        return cluster::unlink_one_of_several(group_, targets, poor, call_, op);
+      const ChildSet last_holders = cluster::with_last_link(found);
+      if (!last_holders.empty() && is_quorum(targets - last_holders) &&
+          !needs_good_replicas(op, targets))
+        return cluster::unlink_one_of_several(group_, targets, last_holders, call_, op);
     }
     return cluster::send_keeping_file<F>(group_, targets, found,
                                          [&] { return send_in_order(op, targets); });
@@ -39,7 +40,7 @@ class Removal {
   /// cost  1 round trip; where somebody is behind, up to 3
   Answers<F> send_in_order(F& op, ChildSet targets) {
     if constexpr (std::same_as<F, Unlink>)
-      if (asks_the_good(op, targets)) return send_by_the_good(op, targets);
+      if (needs_good_replicas(op, targets)) return send_by_good_replicas(op, targets);
     const Result<ChildSet> behind = with_old_copies(op, targets);
     if (!behind) return refused_by(targets, behind.error());
     if (!behind->empty()) return send_in_two_steps(op, *behind, op, targets - *behind);
@@ -63,7 +64,7 @@ class Removal {
     return !children.empty() && group_.quorum().is_met(children);
   }
 
-  bool asks_the_good(const Unlink& op, ChildSet targets) const {
+  bool needs_good_replicas(const Unlink& op, ChildSet targets) const {
     return op.xdata.contains(only_linkto) ||
            (has_condition(op.xdata) && (targets != group_.all() || has_old_attributes(op.loc)));
   }
@@ -88,8 +89,8 @@ class Removal {
 
   /// Some child is known to be behind with the attributes of the file: distribute's marks are among them. Does not suspend.
   bool has_old_attributes(const Loc& loc) const {
-    const InodeState* known = loc.inode ? copies_.find_state(*loc.inode) : nullptr;
-    return known && copies_.is_known(*known) &&
+    const InodeState* known = loc.inode ? replicas_.find_state(*loc.inode) : nullptr;
+    return known && replicas_.is_known(*known) &&
            !(group_.all() - group_.arbiters() - known->readable.metadata).empty();
   }
 
@@ -102,25 +103,25 @@ class Removal {
       file = op.to.inode;
     else
       file = op.loc.inode;
-    if (is_calm_ || !file || file->is_dir()) return ChildSet();
-    const Result<Readable> copies = copies_.readable(call_, file);
-    if (!copies && copies.error() == Errno::notconn) return std::unexpected(copies.error());
-    if (!copies) return ChildSet();
-    const ChildSet good = copies->data & copies->metadata & targets;
+    if (is_clean_ || !file || file->is_dir()) return ChildSet();
+    const Result<Readable> replicas = replicas_.readable(call_, file);
+    if (!replicas && replicas.error() == Errno::notconn) return std::unexpected(replicas.error());
+    if (!replicas) return ChildSet();
+    const ChildSet good = replicas->data & replicas->metadata & targets;
     return good.empty() ? ChildSet() : targets - good;
   }
 
   /// Whether a file is a linkto file, a child does not know whose copy of it is behind, and with somebody away such ones can
   /// be in the majority: the others are asked. Instead of a linkto file its copies that are behind go first: what blames
   /// them goes with the good ones, and then heal would take them for a file. cost  1 round trip more, 2 where one is behind
-  Answers<F> send_by_the_good(F& op, ChildSet targets) {
+  Answers<F> send_by_good_replicas(F& op, ChildSet targets) {
     Lookup look{.loc = op.loc};
     look.loc.inode = {};
-    copies_.request(look.xdata);
+    replicas_.request(look.xdata);
     look.xdata.set_int(keys::dht_linkto, 256);
-    SeenByAll seen(group_.size());
+    ReplicaStates seen(group_.size());
     const auto found = group_.wind_all(targets, call_, look);
-    for (const std::size_t child : succeeded(found)) seen[child] = copies_.read(**found[child]);
+    for (const std::size_t child : succeeded(found)) seen[child] = replicas_.read(**found[child]);
     const Readable readable = assess(seen, group_.arbiters());
     const ChildSet good = readable.metadata;
     if (succeeded(found).empty()) return group_.wind_all(targets, call_, op);
@@ -144,10 +145,10 @@ class Removal {
     const ChildSet behind = targets - good - (group_.arbiters() - blamed);
     F any = op;
     drop_condition(any.xdata);
-    const ChildSet whole = good & readable.data;
+    const ChildSet good_data = good & readable.data;
     const bool is_linkto = may_go;
-    if (!is_linkto && !whole.empty()) {
-      const ChildSet old = targets - whole;
+    if (!is_linkto && !good_data.empty()) {
+      const ChildSet old = targets - good_data;
       return send_in_two_steps(any, old, op, targets - old);
     }
     Answers<F> answers, others;
@@ -164,10 +165,10 @@ class Removal {
   }
 
   Group& group_;
-  GoodCopies& copies_;
+  GoodReplicas& replicas_;
   Call& call_;
   const ChildSet good_names_;
-  const bool is_calm_;
+  const bool is_clean_;
   const LeaveOut leave_out_;
 };
 

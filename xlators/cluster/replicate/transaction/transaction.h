@@ -3,11 +3,11 @@
 #include "core/reply_attributes.h"
 #include "protocol/counter_keys.h"
 #include "protocol/victim_keys.h"
-#include "xlators/cluster/common/mode_change.h"
 #include "xlators/cluster/common/directory_removal.h"
-#include "xlators/cluster/replicate/transaction/new_entry.h"
+#include "xlators/cluster/common/mode_change.h"
 #include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/good_replicas.h"
+#include "xlators/cluster/replicate/transaction/new_entry.h"
 #include "xlators/cluster/replicate/transaction/removal.h"
 #include "xlators/cluster/replicate/transaction/verdict.h"
 
@@ -17,8 +17,8 @@ namespace ashlar::replicate {
 struct Engine {
   Group& group;
   EagerLocks& locks;
-  GoodCopies& copies;
-  ChildSet& owing;  ///< Children whose bricks tell that something waits for heal.
+  GoodReplicas& replicas;
+  ChildSet& pending_heal;  ///< Children whose bricks tell that something waits for heal.
 };
 
 /// A change of all children, so that no failure that the quorum permits loses it once it is
@@ -38,8 +38,8 @@ class Transaction {
   Transaction(Engine& engine, Call& call, F& op)
       : group_(engine.group),
         locks_(engine.locks),
-        copies_(engine.copies),
-        owing_(engine.owing),
+        replicas_(engine.replicas),
+        pending_heal_(engine.pending_heal),
         call_(call),
         op_(op) {}
 
@@ -53,7 +53,7 @@ class Transaction {
     // directory that others have removed, and make something in it.
     if constexpr (!std::same_as<F, Rename>)
       if (!reply && (reply.error() == Errno::notconn || reply.error() == Errno::io) &&
-          copies_.is_gone(call_, changed_object(op_)))
+          replicas_.is_gone(call_, changed_object(op_)))
         return group_.raise(Errno::stale);
     // Distribute must know whether a rename that failed may have been carried out all the same.
     if constexpr (std::same_as<F, Rename>)
@@ -80,9 +80,9 @@ class Transaction {
   Result<Void> report_sync_error(bool is_acknowledged) {
     const ChildSet losers = with_disk_error(sync_failures_);
     if (!is_acknowledged && !losers.empty())
-      note_failed_sync(group_, copies_, op_.fd->inode(), losers,
-                       sync_failures_[losers.front()]->error());
-    return take_sync_error(group_, copies_, *op_.fd);
+      record_failed_sync(group_, replicas_, op_.fd->inode(), losers,
+                         sync_failures_[losers.front()]->error());
+    return take_sync_error(group_, replicas_, *op_.fd);
   }
 
   Result<Reply> lock_and_change() {
@@ -93,7 +93,7 @@ class Transaction {
     Result<Reply> reply = locked ? change() : Result<Reply>(std::unexpected(locked.error()));
     // Without an fd the mark could not be taken away any more once the file is removed.
     const bool ends_now = others_wait_ || std::same_as<F, Truncate>;
-    for (EagerLocks::Share& share : shares_) locks_.leave(std::move(share), ends_now);
+    for (EagerLocks::LockRef& ref : refs_) locks_.release(std::move(ref), ends_now);
     return reply;
   }
 
@@ -106,30 +106,31 @@ class Transaction {
       return group_.raise(Errno::notconn, "consistent-io is on and a brick is down");
     if constexpr (!DataChange<F>)
       for (const Lockee& lockee : lockees_of(op_)) {
-        if (lockee.has_marks) {
-          TRY(const ChildSet good, copies_.good_for(type, call_, lockee.inode));
+        if (lockee.uses_changelog) {
+          TRY(const ChildSet good, replicas_.good_for(type, call_, lockee.inode));
           behind_ |= up - good - group_.arbiters();
-        } else if (!owing_.empty()) {
-          heal_victim(lockee.inode);
+        } else if (!pending_heal_.empty()) {
+          heal_removed_directory(lockee.inode);
         }
       }
     return Void{};
   }
 
   /// Whether a directory is empty, as many as a change needs must know. Suspends.
-  void heal_victim(const InodePtr& victim) {
+  void heal_removed_directory(const InodePtr& directory) {
     constexpr int tries_max = 100;
     for (int i = 0; i < tries_max; ++i) {
-      const auto good = copies_.good_now(ChangeType::entry, call_, victim);
+      const auto good = replicas_.good_now(ChangeType::entry, call_, directory);
       if (!good || is_quorum((*good | group_.arbiters()) & group_.up())) return;
-      if (!copies_.heal_first || !copies_.heal_first(ChangeType::entry, call_, victim)) return;
+      if (!replicas_.heal_first || !replicas_.heal_first(ChangeType::entry, call_, directory))
+        return;
     }
   }
 
   Result<Void> lock() {
     for (const Lockee& lockee : lockees_of(op_)) {
-      TRY(EagerLocks::Share share, locks_.join(lockee, call_));
-      shares_.push_back(std::move(share));
+      TRY(EagerLocks::LockRef ref, locks_.acquire(lockee, call_));
+      refs_.push_back(std::move(ref));
     }
     return Void{};
   }
@@ -137,7 +138,7 @@ class Transaction {
   /// Those that hold every lock and have had every change under them.
   ChildSet members() const {
     ChildSet members = group_.all();
-    for (const auto& share : shares_) members &= share.tenure->members();
+    for (const auto& ref : refs_) members &= ref.held->members();
     return members;
   }
   bool is_quorum(ChildSet children) const {
@@ -147,21 +148,21 @@ class Transaction {
   /// A child that one tenure has lost takes no part for the others either.
   void agree_on_members() {
     const ChildSet agreed = members();
-    for (auto& share : shares_) share.tenure->exclude(share.tenure->members() - agreed);
+    for (auto& ref : refs_) ref.held->exclude(ref.held->members() - agreed);
   }
 
   Result<Reply> change() {
     agree_on_members();
-    for (auto& share : shares_)
-      if (share.has_marks) {
-        TRY(const ChildSet stale, copies_.distrust_unverified(type, call_, share.tenure->inode()));
-        share.tenure->distrust(stale);
-        TRY(share.has_noted_names, share.tenure->prepare(share.index_names));
+    for (auto& ref : refs_)
+      if (ref.uses_changelog) {
+        TRY(const ChildSet stale, replicas_.distrust_unverified(type, call_, ref.held->inode()));
+        ref.held->distrust(stale);
+        TRY(ref.has_recorded_names, ref.held->pre_op(ref.index_names));
       }
     agree_on_members();
     if constexpr (Counts<F>) TRY_VOID(check_copies_agree());
     if constexpr (RemovesName<F>) {
-      TRY_VOID(leave_out_who_cannot_tell());
+      TRY_VOID(exclude_stale_for_rmdir());
       TRY_VOID(find_names_to_remove());
     }
     const ChildSet targets = members();
@@ -169,17 +170,17 @@ class Transaction {
     is_sent_ = true;
     F op = request();
     if constexpr (std::same_as<F, Create>) {
-      const TenurePtr tenure = locks_.begin_with(op, targets, call_);
+      const HeldLockPtr held = locks_.request_with_create(op, targets, call_);
       Answers<F> answers = group_.wind_all(targets, call_, op);
-      if (tenure) tenure->take(answers);
-      Result<Reply> reply = settle(answers);
-      if (tenure) locks_.keep_new(tenure, reply ? reply->fd : FdPtr());
+      if (held) held->adopt_created(answers);
+      Result<Reply> reply = evaluate(answers);
+      if (held) locks_.keep_created(held, reply ? reply->fd : FdPtr());
       return reply;
     } else {
       if constexpr (AnyOf<F, Write, Fsync>)
         if (is_synchronous()) return change_durably(op, targets);
       Answers<F> answers = send(op, targets);
-      return settle(answers);
+      return evaluate(answers);
     }
   }
 
@@ -190,50 +191,50 @@ class Transaction {
     sync_failures_.resize(group_.size());
     for (const std::size_t child : failed(answers)) sync_failures_[child] = answers[child];
     for (const std::size_t child : failed_before) answers[child] = sync_failures_[child];
-    return settle(answers);
+    return evaluate(answers);
   }
 
   Answers<F> send(F& op, ChildSet targets) {
     if constexpr (AnyOf<F, Unlink, Rename>) {
-      const bool is_calm = owing_.empty() && targets == group_.all();
-      Removal<F> removal(group_, copies_, call_, good() - behind_, is_calm,
+      const bool is_clean = pending_heal_.empty() && targets == group_.all();
+      Removal<F> removal(group_, replicas_, call_, good() - behind_, is_clean,
                          [this](ChildSet lost) { return leave_out(lost).has_value(); });
-      if (is_calm || op.xdata.contains(only_linkto)) return removal.send_in_order(op, targets);
-      const Answers<Lookup> found = group_.wind_all(targets, call_, cluster::lookup_of_victim(op));
+      if (is_clean || op.xdata.contains(only_linkto)) return removal.send_in_order(op, targets);
+      const Answers<Lookup> found = group_.wind_all(targets, call_, cluster::lookup_of_removed(op));
       // What too few carry out is left in doubt.
       is_sent_ = is_quorum(members());
       if (!is_sent_) return removal.refused_by(targets, group_.raise(Errno::notconn).error());
       return removal.send_keeping_file(op, targets, found);
     } else {
-      return cluster::wind_to_all_alike(group_, targets, good() - behind_, call_, op);
+      return cluster::wind_attribute_change(group_, targets, good() - behind_, call_, op);
     }
   }
 
   /// What is added to copies that differ makes each of them wrong in its own way, and heal takes one of them.
   /// errors  again: they may differ, and can be healed
   Result<Void> check_copies_agree() {
-    Tenure& tenure = *shares_.front().tenure;
+    HeldLock& held = *refs_.front().held;
     if (!op_.xdata.contains(counter_keys::was_read) || !group_.quorum().may_heal(members()))
       return Void{};
-    if (!tenure.finds_doubt()) return Void{};
-    tenure.close();
+    if (!held.finds_doubt()) return Void{};
+    held.close();
     return group_.raise(Errno::again, "a change was cut short here; heal comes first");
   }
 
   /// Whether a directory is empty, a child does not know whose copy of it is behind.
   /// cost  0, or 1 round trip where somebody is away or seems behind: others may have been blamed meanwhile
   /// errors  notconn: too few are left
-  Result<Void> leave_out_who_cannot_tell() {
-    for (const auto& share : shares_) {
-      if (share.has_marks) continue;
-      const InodePtr victim = share.tenure->inode();
+  Result<Void> exclude_stale_for_rmdir() {
+    for (const auto& ref : refs_) {
+      if (ref.uses_changelog) continue;
+      const InodePtr directory = ref.held->inode();
       // Who lacked it while another client was making it is not behind.
-      const InodeState* known = copies_.find_state(*victim);
+      const InodeState* known = replicas_.find_state(*directory);
       const bool seems_whole = !known || (known->readable.data | group_.arbiters()) == group_.all();
-      if (members() != group_.all() || !seems_whole) copies_.forget(*victim);
-      const auto good = copies_.good_now(ChangeType::entry, call_, victim);
+      if (members() != group_.all() || !seems_whole) replicas_.forget(*directory);
+      const auto good = replicas_.good_now(ChangeType::entry, call_, directory);
       if (!good) {
-        TRY_VOID(check_alike_empty(victim));
+        TRY_VOID(check_alike_empty(directory));
         continue;
       }
       const ChildSet behind = members() - *good - group_.arbiters();
@@ -244,21 +245,21 @@ class Transaction {
 
   /// They are blamed for the change, and take no part in it. errors  notconn: too few are left · io: none that is good
   Result<Void> leave_out(ChildSet children) {
-    for (const auto& share : shares_) share.tenure->exclude(children);
+    for (const auto& ref : refs_) ref.held->exclude(children);
     if (!is_quorum(members())) return group_.raise(Errno::notconn);
-    TRY_VOID(note_names());
-    for (const auto& share : shares_)
-      if (share.has_marks) TRY_VOID(share.tenure->fail(children));
+    TRY_VOID(record_names());
+    for (const auto& ref : refs_)
+      if (ref.uses_changelog) TRY_VOID(ref.held->fail(children));
     return Void{};
   }
 
   /// No copy of the directory is better than another: those that are empty must not go while others have something.
   /// cost  2 round trips for each child. errors  notconn: they differ · a child's
-  Result<Void> check_alike_empty(const InodePtr& victim) {
+  Result<Void> check_alike_empty(const InodePtr& directory) {
     Call own{.pid = call_.pid};
     ChildSet empty, filled;
     for (const std::size_t child : members()) {
-      const auto names = names_on(group_, own, victim, child);
+      const auto names = names_on(group_, own, directory, child);
       if (!names && names.error() != Errno::noent && names.error() != Errno::stale)
         return std::unexpected(names.error());
       (names && !names->empty() ? filled : empty).add(child);
@@ -273,8 +274,8 @@ class Transaction {
   Result<Void> find_names_to_remove() {
     const ChildSet targets = members();
     ChildSet known = targets - behind_;
-    for (const auto& share : shares_)
-      if (share.has_marks && share.tenure->good()) known &= *share.tenure->good();
+    for (const auto& ref : refs_)
+      if (ref.uses_changelog && ref.held->good()) known &= *ref.held->good();
     if (is_quorum(known)) return Void{};
     Lookup look;
     if constexpr (std::same_as<F, Rename>)
@@ -305,30 +306,30 @@ class Transaction {
   }
 
   /// Children with good copies, as far as that is known.
-  ChildSet good_of(const EagerLocks::Share& share) const {
-    const bool is_known = share.has_marks && share.tenure->good();
-    return (is_known ? *share.tenure->good() : group_.all()) - group_.arbiters();
+  ChildSet good_of(const EagerLocks::LockRef& ref) const {
+    const bool is_known = ref.uses_changelog && ref.held->good();
+    return (is_known ? *ref.held->good() : group_.all()) - group_.arbiters();
   }
   /// The same of all that is changed.
   ChildSet good() const {
     ChildSet good = group_.all();
-    for (const auto& share : shares_) good &= good_of(share);
+    for (const auto& ref : refs_) good &= good_of(ref);
     return good;
   }
   /// Of each directory that is changed, another child may have the only good copy.
   bool is_on_good_copies(ChildSet done) const {
-    return std::ranges::none_of(shares_,
-                                [&](const auto& share) { return (good_of(share) & done).empty(); });
+    return std::ranges::none_of(refs_,
+                                [&](const auto& ref) { return (good_of(ref) & done).empty(); });
   }
 
   // --- What the answers mean --------------------------------------------------------------------
 
-  Result<Reply> settle(Answers<F>& answers) {
+  Result<Reply> evaluate(Answers<F>& answers) {
     const ChildSet ok = full_successes<F>(answers);
     ChildSet behind = (succeeded(answers) - ok) | failed(answers);
-    note_effects(answers, ok);
+    record_effects(answers, ok);
     if (ok.empty()) {
-      const Error error = telling_error(answers);
+      const Error error = most_relevant_error(answers);
       // All refused it alike: nothing has changed. Else somebody may have carried it out.
       const bool is_certain =
           refused_as(answers, error.code) == failed(answers) && error != Errno::notconn;
@@ -345,48 +346,48 @@ class Transaction {
     }
     // All good copies lack the change: to blame them would leave no good copy at all.
     if (!is_on_good_copies(ok)) {
-      take_back(answers);
+      roll_back(answers);
       leave_in_doubt();
       return uncertain<F>(group_, answers, Errno::io);
     }
     if (Result<Void> safe = record_failures(answers, ok, behind); !safe) {
-      take_back(answers);
+      roll_back(answers);
       leave_in_doubt();
       return uncertain<F>(group_, answers, safe.error());
     }
     if constexpr (!std::same_as<F, Fsync>)
-      for (auto& share : shares_)
-        if (share.tenure->type() != ChangeType::metadata)
-          *group_.missed_changes(*share.tenure->inode()) |= group_.all() - (ok - behind_);
+      for (auto& ref : refs_)
+        if (ref.held->type() != ChangeType::metadata)
+          *group_.missed_changes(*ref.held->inode()) |= group_.all() - (ok - behind_);
     Result<Reply> reply = merge(answers, ok & members());
     if constexpr (NewEntry<F> || std::same_as<F, Link>)
-      if (reply) tell_of_refusals<F>(answers, *reply);
+      if (reply) report_layout_refusals<F>(answers, *reply);
     return reply;
   }
 
   /// Most refuse it alike, and one of them is good: the others are behind, and may have carried out what
   /// must not be. Blames them. False: in doubt.
   bool give_up(const Answers<F>& answers, ChildSet others, ChildSet refused) {
-    take_back(answers);
+    roll_back(answers);
     forget_what_is_readable();
-    for (auto& share : shares_) share.tenure->exclude(group_.all() - refused);
+    for (auto& ref : refs_) ref.held->exclude(group_.all() - refused);
     ChildSet left = refused;
-    for (auto& share : shares_) {
-      const bool is_blamed = !share.has_marks || (note_names(share) && share.tenure->fail(others));
+    for (auto& ref : refs_) {
+      const bool is_blamed = !ref.uses_changelog || (record_names(ref) && ref.held->fail(others));
       // A directory that is gone needs no notes.
       if (is_blamed)
-        left &= share.tenure->members();
-      else if (!copies_.is_gone(call_, share.tenure->inode()))
+        left &= ref.held->members();
+      else if (!replicas_.is_gone(call_, ref.held->inode()))
         return false;
     }
     return is_quorum(left);
   }
 
   /// What a change means for the tenure that it is part of.
-  void note_effects(const Answers<F>& answers, ChildSet ok) {
+  void record_effects(const Answers<F>& answers, ChildSet ok) {
     if (ok.empty()) return;
-    for (auto& share : shares_) share.tenure->note_change();
-    Tenure& tenure = *shares_.front().tenure;
+    for (auto& ref : refs_) ref.held->record_change();
+    HeldLock& held = *refs_.front().held;
     if constexpr (std::same_as<F, Write>) {
       bool is_append = true;
       for (const std::size_t child : ok) {
@@ -394,31 +395,31 @@ class Transaction {
         is_append = is_append && xdata.get_int(keys::write_is_append).value_or(0) != 0;
         others_wait_ = others_wait_ || xdata.get_int(keys::inodelk_count).value_or(0) > 1;
       }
-      if (!is_append && !is_synchronous()) tenure.note_unsynced(op_.fd);
+      if (!is_append && !is_synchronous()) held.set_unsynced(op_.fd);
     } else if constexpr (AnyOf<F, Fallocate, Discard, Zerofill>) {
-      tenure.note_unsynced(op_.fd);
+      held.set_unsynced(op_.fd);
     } else if constexpr (std::same_as<F, Fsync>) {
-      tenure.note_synced();
+      held.set_synced();
     }
   }
 
   void forget_what_is_readable() {
-    for (auto& share : shares_) copies_.forget(*share.tenure->inode());
+    for (auto& ref : refs_) replicas_.forget(*ref.held->inode());
   }
 
   void leave_in_doubt() {
     forget_what_is_readable();
-    for (auto& share : shares_) {
-      if (!share.has_marks) continue;
-      (void)note_names(share);  // the caller is told of the doubt in any case
-      share.tenure->leave_in_doubt();
+    for (auto& ref : refs_) {
+      if (!ref.uses_changelog) continue;
+      (void)record_names(ref);  // the caller is told of the doubt in any case
+      ref.held->leave_in_doubt();
     }
   }
 
   /// A new object that too few children made goes again: another one may get its name, and two
   /// objects of one name are a split brain. What cannot be taken back from all that may have made
   /// it is left in doubt: others may see it by now, and must not lose it to the one that was asked.
-  void take_back(const Answers<F>& answers) {
+  void roll_back(const Answers<F>& answers) {
     if constexpr (NewEntry<F>) {
       const ChildSet out_of_reach =
           failed_with(answers, Errno::notconn) | (succeeded(answers) - members());
@@ -435,32 +436,32 @@ class Transaction {
 
   /// Before the answer: every child that is behind is blamed on those that are not.
   Result<Void> record_failures(const Answers<F>& answers, ChildSet ok, ChildSet behind) {
-    if (ok != group_.all()) owing_ |= ok;
+    if (ok != group_.all()) pending_heal_ |= ok;
     bool has_unblamed = false;
-    for (const auto& share : shares_)
-      has_unblamed = has_unblamed || (share.has_marks && share.tenure->has_unblamed());
+    for (const auto& ref : refs_)
+      has_unblamed = has_unblamed || (ref.uses_changelog && ref.held->has_unblamed());
     if (!behind.empty() || has_unblamed) {
       forget_what_is_readable();
-      for (auto& share : shares_) share.tenure->exclude(behind);
+      for (auto& ref : refs_) ref.held->exclude(behind);
       if (!is_quorum(ok & members())) return group_.raise(Errno::notconn);
     }
-    TRY_VOID(mark_new_entry(answers, ok - with_old_file(answers, ok & members())));
-    if (ok != group_.all()) TRY_VOID(note_names());
+    TRY_VOID(blame_on_new_entry(answers, ok - with_old_file(answers, ok & members())));
+    if (ok != group_.all()) TRY_VOID(record_names());
     if (!behind.empty() || has_unblamed)
-      for (auto& share : shares_)
-        if (share.has_marks) TRY_VOID(share.tenure->fail(behind));
+      for (auto& ref : refs_)
+        if (ref.uses_changelog) TRY_VOID(ref.held->fail(behind));
     if (!is_quorum(ok & members())) return group_.raise(Errno::notconn);
     return Void{};
   }
 
   /// Heal looks only at names that were noted. While all were there, none was.
-  Result<Void> note_names() {
-    for (auto& share : shares_) TRY_VOID(note_names(share));
+  Result<Void> record_names() {
+    for (auto& ref : refs_) TRY_VOID(record_names(ref));
     return Void{};
   }
-  static Result<Void> note_names(EagerLocks::Share& share) {
-    if (!share.has_marks || std::exchange(share.has_noted_names, true)) return Void{};
-    return share.tenure->note_names(share.index_names);
+  static Result<Void> record_names(EagerLocks::LockRef& ref) {
+    if (!ref.uses_changelog || std::exchange(ref.has_recorded_names, true)) return Void{};
+    return ref.held->record_names(ref.index_names);
   }
 
   /// Distribute's linkto files have the gfid of a file that lies elsewhere. A brick that missed how the file went from here
@@ -478,15 +479,15 @@ class Transaction {
 
   /// A new object that some children lack: they are blamed on it too, for what it will need once
   /// heal has made it there.
-  Result<Void> mark_new_entry(const Answers<F>& answers, ChildSet ok) {
+  Result<Void> blame_on_new_entry(const Answers<F>& answers, ChildSet ok) {
     if constexpr (AnyOf<F, Create, Mknod, Mkdir>) {
       const ChildSet having = ok & members();
       const ChildSet lacking = group_.all() - having;
       if (lacking.empty()) return Void{};
       const Iatt& stat = (*answers[having.front()])->stat;
       if (!is_new_object(op_, stat)) return Void{};
-      const ChildSet told = blame_for_new(group_, stat, having, lacking);
-      for (auto& share : shares_) share.tenure->exclude(having - told);
+      const ChildSet recorded = blame_for_new(group_, stat, having, lacking);
+      for (auto& ref : refs_) ref.held->exclude(having - recorded);
     }
     return Void{};
   }
@@ -494,43 +495,44 @@ class Transaction {
   // --- The answer -------------------------------------------------------------------------------
 
   /// Whom to believe about the file's attributes, and about its size.
-  struct Tellers {
+  struct ReplySources {
     ChildSet attributes, size;
   };
   /// Who has the names that it should have, or its mode, may still lack its data: heal fills files after it has made them.
   /// cost  0, or 1 round trip when it is not known who has good copies. Suspends then.
-  Tellers tellers(const Answers<F>& answers, ChildSet good) {
+  ReplySources reply_sources(const Answers<F>& answers, ChildSet good) {
     if constexpr (Counts<F>) {
       // A copy whose xattrs heal has not brought yet has counted from nothing.
-      const Result<Readable> copies = copies_.readable(call_, shares_.front().tenure->inode());
-      const ChildSet dressed = copies ? good & copies->metadata : good;
-      return dressed.empty() ? Tellers(good, good) : Tellers(dressed, dressed);
+      const Result<Readable> replicas = replicas_.readable(call_, refs_.front().held->inode());
+      const ChildSet good_metadata = replicas ? good & replicas->metadata : good;
+      return good_metadata.empty() ? ReplySources(good, good)
+                                   : ReplySources(good_metadata, good_metadata);
     }
     const Iatt* stat = attributes_in(std::as_const(**answers[good.front()]));
     if (!stat || !stat->is_valid() || !stat->is_regular()) return {good, good};
     if constexpr (NewEntry<F>)
       if (is_new_object(op_, *stat)) return {good, good};
-    const Result<Readable> readable = copies_.readable(call_, group_.inodes().intern(*stat));
+    const Result<Readable> readable = replicas_.readable(call_, group_.inodes().intern(*stat));
     if (!readable) return {good, good};
-    const ChildSet whole = good & readable->data, dressed = good & readable->metadata;
-    if (const ChildSet best = whole & dressed; !best.empty()) return {best, best};
-    return {dressed.empty() ? good : dressed, whole.empty() ? good : whole};
+    const ChildSet good_data = good & readable->data, good_metadata = good & readable->metadata;
+    if (const ChildSet best = good_data & good_metadata; !best.empty()) return {best, best};
+    return {good_metadata.empty() ? good : good_metadata, good_data.empty() ? good : good_data};
   }
 
   Result<Reply> merge(Answers<F>& answers, ChildSet good) {
     good = good - with_old_file(answers, good);
-    const Inode& about = *shares_.front().tenure->inode();
-    const auto [attributes, size] = tellers(answers, good);
-    const std::size_t child = copies_.choose(attributes, about.gfid(), about.is_dir());
+    const Inode& about = *refs_.front().held->inode();
+    const auto [attributes, size] = reply_sources(answers, good);
+    const std::size_t child = replicas_.choose(attributes, about.gfid(), about.is_dir());
     Reply reply = std::move(**answers[child]);
     if (!size.contains(child))
-      take_sizes(reply, **answers[copies_.choose(size, about.gfid(), about.is_dir())]);
+      take_sizes(reply, **answers[replicas_.choose(size, about.gfid(), about.is_dir())]);
     if constexpr (NewEntry<F>) {
       const InodePtr made = group_.inodes().intern(reply.stat);
-      const ChildSet copies = good - group_.arbiters();
+      const ChildSet replicas = good - group_.arbiters();
       // A file that was there before may be behind on some of them.
       if (is_new_object(op_, reply.stat))
-        copies_.learn(*made, {.data = copies, .metadata = copies}, copies_.epoch());
+        replicas_.learn(*made, {.data = replicas, .metadata = replicas}, replicas_.epoch());
       if constexpr (std::same_as<F, Create>) {
         if (!reply.fd) return group_.raise(Errno::io, "the brick's reply has no fd");
         std::array<FdPtr, children_max> fds;
@@ -545,11 +547,11 @@ class Transaction {
 
   Group& group_;
   EagerLocks& locks_;
-  GoodCopies& copies_;
-  ChildSet& owing_;
+  GoodReplicas& replicas_;
+  ChildSet& pending_heal_;
   Call& call_;
   F& op_;
-  std::vector<EagerLocks::Share> shares_;
+  std::vector<EagerLocks::LockRef> refs_;
   ChildSet behind_;           ///< Children whose copies lacked something when it was looked last.
   Answers<F> sync_failures_;  ///< Of a synchronous change; only the failures among them matter.
   bool others_wait_ = false;

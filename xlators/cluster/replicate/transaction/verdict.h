@@ -1,9 +1,9 @@
 #pragma once
 
 #include "xlators/cluster/common/change_outcome.h"
-#include "xlators/cluster/replicate/transaction/changes.h"
 #include "xlators/cluster/replicate/group.h"
 #include "xlators/cluster/replicate/keys.h"
+#include "xlators/cluster/replicate/transaction/changes.h"
 
 // What the children's answers to one change mean, taken together. Nothing here asks anybody.
 namespace ashlar::replicate {
@@ -21,7 +21,7 @@ ChildSet refused_by_most(const Answers<F>& answers, std::size_t size) {
 /// state is no answer then, what it says of itself is.
 template <Change F>
 std::unexpected<Error> uncertain(const Group& group, const Answers<F>& answers, Error otherwise) {
-  Error error = telling_error(answers);
+  Error error = most_relevant_error(answers);
   if (failed(answers).empty() || error == Errno::notconn)
     return std::unexpected(std::move(otherwise));
   const bool is_denied = error == Errno::acces || error == Errno::perm;
@@ -38,7 +38,7 @@ std::unexpected<Error> uncertain(const Group& group, const Answers<F>& answers, 
 template <class A>
 Error shortfall(const Group& group, const A& answers) {
   const ChildSet lacking = without_object(answers);
-  Error error = telling_error(answers);
+  Error error = most_relevant_error(answers);
   const bool is_absence = error == Errno::noent || error == Errno::stale;
   if (!is_absence || group.quorum().is_met(lacking)) return error;
   return group.raise(Errno::notconn, "too few bricks that have the object can be reached").error();

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "xlators/cluster/replicate/good_replicas.h"
-#include "xlators/cluster/replicate/quorum.h"
 #include "xlators/cluster/replicate/heal/split_brain.h"
+#include "xlators/cluster/replicate/quorum.h"
 
 namespace ashlar::replicate {
 namespace {
@@ -319,15 +319,15 @@ TEST(Direction, OnlyLooksAtItsOwnWord) {
 
 // --- Who is good to read from -------------------------------------------------------------------
 
-Seen file_of(std::uint64_t size) {
-  Seen seen;
+ReplicaState file_of(std::uint64_t size) {
+  ReplicaState seen;
   seen.stat.mode = S_IFREG;
   seen.stat.size = size;
   return seen;
 }
 
 TEST(Readable, LeavesOutWhoIsBlamed) {
-  SeenByAll seen = {file_of(1), file_of(1), file_of(9)};
+  ReplicaStates seen = {file_of(1), file_of(1), file_of(9)};
   seen[0]->witness.pending[2] = Counter::of(ChangeType::data, 1);
   seen[1]->witness.pending[0] = Counter::of(ChangeType::metadata, 1);
   const Readable readable = assess(seen, {});
@@ -336,19 +336,19 @@ TEST(Readable, LeavesOutWhoIsBlamed) {
 }
 
 TEST(Readable, TakesTheLargest) {
-  const SeenByAll seen = {file_of(5), file_of(7), {}};
+  const ReplicaStates seen = {file_of(5), file_of(7), {}};
   EXPECT_EQ(text(assess(seen, {}).data), "1");
 }
 
 TEST(Readable, IsNeverTheArbiterNorABadCopy) {
-  SeenByAll seen = {file_of(5), file_of(5), file_of(0)};
+  ReplicaStates seen = {file_of(5), file_of(5), file_of(0)};
   EXPECT_EQ(text(assess(seen, ChildSet::of(2)).data), "01");
   seen[1]->is_bad = true;
   EXPECT_EQ(text(assess(seen, ChildSet::of(2)).data), "0");
 }
 
 TEST(Readable, IsNobodyInSplitBrain) {
-  SeenByAll seen = {file_of(5), file_of(5)};
+  ReplicaStates seen = {file_of(5), file_of(5)};
   seen[0]->witness.pending[1] = Counter::of(ChangeType::data, 1);
   seen[1]->witness.pending[0] = Counter::of(ChangeType::data, 1);
   EXPECT_TRUE(assess(seen, {}).data.empty());
@@ -356,7 +356,7 @@ TEST(Readable, IsNobodyInSplitBrain) {
 }
 
 TEST(Winner, IsNoCopyThatHealHasJustMadeUnlessItIsNamed) {
-  SeenByAll seen = {file_of(5), file_of(5), file_of(0)};
+  ReplicaStates seen = {file_of(5), file_of(5), file_of(0)};
   for (std::size_t child = 0; child < seen.size(); ++child)
     seen[child]->stat.mtime.sec = static_cast<std::int64_t>(child);
   const ChildSet all = ChildSet::first_of(3), made = ChildSet::of(2);
@@ -366,7 +366,7 @@ TEST(Winner, IsNoCopyThatHealHasJustMadeUnlessItIsNamed) {
 }
 
 TEST(Readable, IgnoresDirty) {
-  SeenByAll seen = {file_of(5), file_of(5)};
+  ReplicaStates seen = {file_of(5), file_of(5)};
   seen[0]->witness.dirty = Counter::of(ChangeType::data, 1);
   EXPECT_EQ(text(assess(seen, {}).data), "01");
 }
