@@ -1,4 +1,9 @@
-# What replicate and disperse have in common; each of them has a copy of its own.
-cluster_common_lib = static_library('cluster_common', 'heal/anonymous_inodes.cc', 'lock/brick_lock.cc', 'heal/brick_verification.cc', 'child_group.cc', 'heal/copy_attributes.cc', 'directory_reader.cc',
-  'heal/heal_daemon.cc', 'heal/heal_index.cc', 'listing.cc', 'lock/caller_locks.cc', 'location_xattrs.cc',
+# The code that the cluster translators share. Each module links a copy of its own.
+cluster_common_sources = files(
+  'child_group.cc', 'child_status.cc', 'directory_reader.cc', 'listing.cc', 'location_xattrs.cc',
+  'heal/anonymous_inodes.cc', 'heal/brick_verification.cc', 'heal/copy_attributes.cc', 'heal/heal_daemon.cc',
+  'heal/heal_index.cc',
+  'lock/brick_lock.cc', 'lock/caller_locks.cc',
+)
+cluster_common_lib = static_library('cluster_common', cluster_common_sources,
   dependencies: rpc_dep, cpp_args: xlator_cpp_args, override_options: jumbo)

@@ -66,7 +66,7 @@ Result<typename F::Reply> Disperse::change_attributes(Call& call, F& op) {
   Shield shield;
   TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, call, false));
   const LockRef held(locks_, std::move(acquired));
-  const Turn turn(locks_.state(*inode).attributes, Extent::whole(ChangeType::metadata));
+  const Turn turn(good_bricks_.state(*inode).attributes, Extent::whole(ChangeType::metadata));
   TRY_VOID(held->prepare(ChangeType::metadata));
   if constexpr (AnyOf<F, Xattrop, Fxattrop>) TRY_VOID(check_counters(group_, *held, call, op));
   const ChildSet targets = held->members();
@@ -111,7 +111,7 @@ Result<typename F::Reply> Disperse::ask_one(Call& call, F& op) {
     Result<typename F::Reply> reply = group_.wind(child, call, op);
     if (reply || !is_child_failure(reply.error().code)) return reply;
     last = std::move(reply.error());
-    if (tried.empty()) locks_.forget(*inode);
+    if (tried.empty()) good_bricks_.forget(*inode);
     tried.add(child);
   }
 }

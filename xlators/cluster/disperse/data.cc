@@ -15,7 +15,7 @@ Result<Read::Reply> Disperse::fop(Call& call, Read& op) {
   const std::uint64_t wanted_end = op.offset + op.size;
   Extent extent = Extent::bytes(group_.align_down(op.offset), op.size + group_.stripe_bytes());
   extent.is_shared = true;
-  const Turn turn(locks_.state(*inode).bytes, std::move(extent));
+  const Turn turn(good_bricks_.state(*inode).bytes, std::move(extent));
   const std::uint64_t size = held->size();
   Read::Reply reply;
   if (op.offset >= size || op.size == 0) {
@@ -50,7 +50,7 @@ Result<Write::Reply> Disperse::fop(Call& call, Write& op) {
   const LockRef held(locks_, std::move(acquired));
   const bool appends = (fd->flags() & O_APPEND) != 0;
   const std::uint64_t first = group_.align_down(op.offset);
-  const Turn turn(locks_.state(*inode).bytes,
+  const Turn turn(good_bricks_.state(*inode).bytes,
                   appends
                       ? Extent::whole(ChangeType::data)
                       : Extent::bytes(first, group_.align_up(op.offset + op.data.size()) - first));
@@ -80,7 +80,7 @@ Result<PrePostReply> Disperse::resize(Call& call, const FdPtr& fd, std::uint64_t
   Shield shield;
   TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, call, true));
   const LockRef held(locks_, std::move(acquired));
-  const Turn turn(locks_.state(*inode).bytes, Extent::whole(ChangeType::data));
+  const Turn turn(good_bricks_.state(*inode).bytes, Extent::whole(ChangeType::data));
   std::lock_guard one_at_a_time(held->writing);
   const std::uint64_t before = held->size();
   StripeIo::Change change{.offset = size, .data = {}, .size = size};

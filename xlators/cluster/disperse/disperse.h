@@ -1,5 +1,6 @@
 #pragma once
 
+#include "xlators/cluster/common/child_status.h"
 #include "xlators/cluster/common/directory_reader.h"
 #include "xlators/cluster/common/directory_removal.h"
 #include "xlators/cluster/common/heal/background_heals.h"
@@ -161,7 +162,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   bool may_list() const override { return group_.is_enough(group_.up()); }
   Result<ChildSet> good_listings(const Call& call, const InodePtr& directory) override;
   std::size_t choose_listing(ChildSet up_to_date, const Inode& directory) const override;
-  void invalidate_listings(Inode& directory) override { locks_.forget(directory); }
+  void invalidate_listings(Inode& directory) override { good_bricks_.forget(directory); }
   void check_listing(const Inode& directory, const Call& call, std::size_t child,
                      std::vector<DirEntry>& entries) override;
 
@@ -185,21 +186,15 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   void heal_in_background(const InodePtr& inode);
   void heal_name_in_background(const Loc& place);
 
-  // disperse.cc
-  void child_changed(std::size_t child, bool is_up);
-  void tell_parents();
-  void wait_for_children();
-
   Options options_;
   Group group_;
+  GoodBricks good_bricks_;
   EagerLocks locks_;
   StripeIo io_;
   Healer healer_;
   HealDaemon daemon_;
   BackgroundHeals heals_;
-  bool is_up_ = false;  ///< As the parents know.
-  bool has_told_ = false;
-  bool waits_for_all_ = true;  ///< Children that have not reported yet.
+  ChildStatus status_;
   std::uint64_t clean_epoch_ = 0;
   Nanos clean_at_{0};  ///< When all bricks were last asked, and said that their indices are empty.
   std::vector<Loc> unchecked_;  ///< See check_later().

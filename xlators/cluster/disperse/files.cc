@@ -116,7 +116,7 @@ Result<Fsync::Reply> Disperse::fop(Call& call, Fsync& op) {
   const LockRef held(locks_, std::move(acquired));
   std::lock_guard no_writes(held->writing);
   Result<Fsync::Reply> reply = sync_locked(*held, call, fd);
-  if (auto earlier = std::exchange(locks_.state(*fd->inode()).sync_error, std::nullopt))
+  if (auto earlier = std::exchange(good_bricks_.state(*fd->inode()).sync_error, std::nullopt))
     return std::unexpected(*std::move(earlier));
   if (!reply) return reply;
   if (auto earlier = held->take_sync_error()) return std::unexpected(*std::move(earlier));
@@ -213,7 +213,7 @@ void Disperse::check_listing(const Inode& directory, const Call&, std::size_t ch
     drop_own_xattrs(entry.dict);
     const InodePtr inode = inodes().find(entry.stat.gfid);
     const auto* state = inode ? inode->slots().get<InodeState>(group_.index()) : nullptr;
-    const bool is_known = state && locks_.is_known(*state);
+    const bool is_known = state && good_bricks_.is_known(*state);
     const bool is_right = !group_.unverified().contains(child) &&
                           (is_known ? state->up_to_date.contains(child) : is_clean());
     if (!is_right || (entry.stat.is_regular() && (!has_size || (state && state->held))))

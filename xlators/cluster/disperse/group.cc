@@ -1,7 +1,7 @@
 #include "xlators/cluster/disperse/group.h"
 
 #include "xlators/cluster/disperse/ec_xattrs.h"
-#include "xlators/cluster/disperse/transaction/lock_policy.h"
+#include "xlators/cluster/disperse/inode_state.h"
 
 namespace ashlar::disperse {
 

@@ -111,7 +111,7 @@ Answers<Lookup> Disperse::ask(Call& call, const Lookup& op, ChildSet children, C
 
 /// cost  1 round trip. Suspends.
 Answers<Lookup> Disperse::send_lookup(Call& call, const Lookup& op) {
-  const std::uint64_t asked_at = locks_.epoch();
+  const std::uint64_t asked_at = good_bricks_.epoch();
   const Nanos began = lane().now();
   Answers<Lookup> answers = ask(call, op, group_.up(), content_senders(op));
   record_index_state(answers, asked_at, began);
@@ -119,18 +119,18 @@ Answers<Lookup> Disperse::send_lookup(Call& call, const Lookup& op) {
   return answers;
 }
 
-/// Notes who has every change of the inode. `asked_at`: EagerLocks::epoch() before the bricks were asked.
+/// Notes who has every change of the inode. `asked_at`: GoodBricks::epoch() before the bricks were asked.
 Disperse::Known Disperse::learn(Inode& inode, const Answers<Lookup>& answers, ChildSet having,
                                 std::uint64_t asked_at) {
   std::vector<EcXattrs> xattrs(group_.size());
   for (const std::size_t child : having) xattrs[child] = EcXattrs::read((*answers[child])->xdata);
   Known known{.up_to_date = most_that_fit(having, xattrs), .size = {}};
-  InodeState& state = locks_.state(inode);
+  InodeState& state = good_bricks_.state(inode);
   if (!group_.is_enough(known.up_to_date)) {
     state.epoch = 0;  // another client has changed it on bricks that are not all in reach
     return {};
   }
-  locks_.learn(state, known.up_to_date, asked_at);
+  good_bricks_.learn(state, known.up_to_date, asked_at);
   if (const HeldLockPtr held = locks_.present(inode)) known.size = held->size();
   // Without enough verified bricks the file may have to be rolled back, which takes the lock.
   else if (inode.type() != S_IFREG ||
@@ -141,7 +141,7 @@ Disperse::Known Disperse::learn(Inode& inode, const Answers<Lookup>& answers, Ch
 
 void Disperse::record_index_state(const Answers<Lookup>& answers, std::uint64_t asked_at,
                                   Nanos began) {
-  if (asked_at != locks_.epoch()) return;
+  if (asked_at != good_bricks_.epoch()) return;
   ChildSet clean;
   for (const std::size_t child : group_.all())
     if (answers[child] && xdata_of(*answers[child]).get_int(ashlar::keys::link_count) == 0)
@@ -151,20 +151,20 @@ void Disperse::record_index_state(const Answers<Lookup>& answers, std::uint64_t 
 }
 
 bool Disperse::is_clean() const {
-  return clean_epoch_ == locks_.epoch() && lane().now() - clean_at_ < std::chrono::seconds(1);
+  return clean_epoch_ == good_bricks_.epoch() && lane().now() - clean_at_ < std::chrono::seconds(1);
 }
 
 Result<ChildSet> Disperse::good_children(const Call& caller, const InodePtr& inode,
                                          const FdPtr& fd) {
   if (const HeldLockPtr held = locks_.present(*inode); held && group_.is_enough(held->members()))
     return held->members();
-  if (const InodeState& state = locks_.state(*inode); locks_.is_known(state))
+  if (const InodeState& state = good_bricks_.state(*inode); good_bricks_.is_known(state))
     return state.up_to_date;
-  const std::uint64_t asked_at = locks_.epoch();
+  const std::uint64_t asked_at = good_bricks_.epoch();
   Call own{.pid = caller.pid};
   const Answers<Lookup> answers = send_lookup(own, Lookup{.loc = Loc::of(inode)});
   const Known known = learn(*inode, answers, succeeded(answers), asked_at);
-  if (!known.up_to_date.empty() && asked_at == locks_.epoch()) return known.up_to_date;
+  if (!known.up_to_date.empty() && asked_at == good_bricks_.epoch()) return known.up_to_date;
   // Another client is changing it, or it has no name and only the descriptor reaches it.
   TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, own, false));
   const LockRef held(locks_, std::move(acquired));
@@ -273,7 +273,7 @@ Result<Lookup::Reply> Disperse::fop(Call& call, Lookup& op) {
 }
 
 Result<Lookup::Reply> Disperse::ask_all(Call& call, const Lookup& op) {
-  std::uint64_t asked_at = locks_.epoch();
+  std::uint64_t asked_at = good_bricks_.epoch();
   Answers<Lookup> answers = send_lookup(call, op);
   if (op.loc.is_named() && op.loc.parent && !without_gfid(answers).empty()) {
     if (const auto healed = healer_.heal_name(call, op.loc.parent, op.loc.name); !healed)
@@ -284,7 +284,7 @@ Result<Lookup::Reply> Disperse::ask_all(Call& call, const Lookup& op) {
   // Its file went while it waited for the lock. That says nothing of the directory, nor of what has the name now.
   constexpr int looks_max = 3;
   for (int look = 1; look < looks_max && lost_race(op, answers, reply); ++look) {
-    asked_at = locks_.epoch();
+    asked_at = good_bricks_.epoch();
     answers = send_lookup(call, op);
     reply = merge_replies(call, op, answers, asked_at);
   }
@@ -340,7 +340,7 @@ Result<Void> Disperse::complete_size(Call& call, const Lookup& op, const Known& 
     return Void{};
   }
   // A brick that was away, or has just come, may have more of the file.
-  const bool may_change = group_.up() != group_.all() || locks_.epoch() != asked_at;
+  const bool may_change = group_.up() != group_.all() || good_bricks_.epoch() != asked_at;
   const bool has_agreed_size = !known.up_to_date.empty() && now.error() == Errno::io;
   if (may_change && !has_agreed_size) return std::unexpected(now.error());
   // The file can be seen and removed, though not read.

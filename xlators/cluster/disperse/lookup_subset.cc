@@ -15,7 +15,7 @@ HeldLockPtr Disperse::directory_lock(const Loc& loc) {
   if (!loc.is_named()) return {};
   HeldLockPtr held = locks_.present(*loc.parent);
   if (!held || !held->is_complete() || held->has_doubt()) return {};
-  const LocalOrder& names = locks_.state(*loc.parent).names;
+  const LocalOrder& names = good_bricks_.state(*loc.parent).names;
   return names.has_conflict(Extent::of_names({loc.name})) ? HeldLockPtr() : held;
 }
 
@@ -32,13 +32,13 @@ std::optional<Result<Lookup::Reply>> Disperse::lookup_on_subset(Call& call, cons
   const bool expects_name = finds_names_ || !op.loc.is_named();
   const bool wants_content = expects_name && content_limit(op) > 0;
   const std::size_t count = wants_content ? group_.needed() : 1;
-  const std::uint64_t asked_at = locks_.epoch();
+  const std::uint64_t asked_at = good_bricks_.epoch();
   const HeldLockPtr held = directory_lock(op.loc);
   const ChildSet asked = group_.choose(group_.all(), count, read_key(op.loc));
   const Answers<Lookup> answers = ask(call, op, asked, wants_content ? asked : ChildSet());
   const ChildSet having = succeeded(answers);
   if (op.loc.is_named()) finds_names_ = !having.empty();
-  if (asked_at != locks_.epoch()) return {};
+  if (asked_at != good_bricks_.epoch()) return {};
   const Result<Lookup::Reply>& first = *answers[asked.front()];
   if (having.empty()) {
     const bool is_absent = failed_with(answers, Errno::noent) == asked && held;
@@ -53,7 +53,7 @@ std::optional<Result<Lookup::Reply>> Disperse::lookup_on_subset(Call& call, cons
 /// it. A sample of these lookups is therefore repeated on all bricks, which starts heal if necessary.
 void Disperse::check_later(const Loc& loc, const InodePtr& inode) {
   constexpr std::size_t checks_per_second_max = 32;
-  InodeState& state = locks_.state(*inode);
+  InodeState& state = good_bricks_.state(*inode);
   if (unchecked_.size() >= checks_per_second_max || lane().now() < state.checked_after) return;
   state.checked_after = lane().now() + std::chrono::seconds(10);
   unchecked_.emplace_back(loc).inode = inode;
@@ -84,9 +84,10 @@ std::optional<Result<Lookup::Reply>> Disperse::merge_subset(const Lookup& op,
   }
   if (xattrs.is_healing() || (op.loc.inode && op.loc.gfid() != reply.stat.gfid)) return {};
   const InodePtr inode = inodes().intern(reply.stat);
-  InodeState& state = locks_.state(*inode);
-  if (state.held || (locks_.is_known(state) && state.up_to_date != group_.all())) return {};
-  if (!locks_.is_known(state)) locks_.learn(state, group_.all(), clean_epoch_, clean_at_);
+  InodeState& state = good_bricks_.state(*inode);
+  if (state.held || (good_bricks_.is_known(state) && state.up_to_date != group_.all())) return {};
+  if (!good_bricks_.is_known(state))
+    good_bricks_.learn(state, group_.all(), clean_epoch_, clean_at_);
   check_later(op.loc, inode);
   drop_internal_keys(reply.xdata);
   if (reply.stat.is_regular()) {

@@ -1,16 +1,23 @@
-# The code's arithmetic, once for each kind of processor.
+# The arithmetic of the erasure code, compiled once for each vector width.
 disperse_kernels = []
-foreach width, flags : host_machine.cpu_family() == 'x86_64' ? {'16': [], '32': ['-mavx2'], '64': ['-mavx512f']} : {'16': []}
+disperse_kernel_flags = {'16': []}
+if host_machine.cpu_family() == 'x86_64'
+  disperse_kernel_flags += {'32': ['-mavx2'], '64': ['-mavx512f']}
+endif
+foreach width, flags : disperse_kernel_flags
   disperse_kernels += static_library('disperse_kernel_' + width, 'coding/kernel.cc', include_directories: root_inc,
     cpp_args: xlator_cpp_args + flags + ['-DVECTOR_BYTES=' + width, '-DKERNEL=kernel_' + width])
 endforeach
 disperse_codec_lib = static_library('disperse_codec', 'coding/codec.cc', link_with: disperse_kernels,
   dependencies: core_dep, cpp_args: xlator_cpp_args)
 
-disperse_sources = files('attributes.cc', 'compare.cc', 'data.cc', 'disperse.cc', 'files.cc', 'fragment.cc', 'group.cc', 'heal/healer.cc',
-  'heal/commands.cc', 'heal/data.cc', 'heal/directory.cc', 'heal/recreated.cc', 'heal/small_file.cc', 'heal/verify.cc', 'locks.cc', 'lookup.cc',
-  'lookup_subset.cc', 'ec_xattrs.cc', 'names.cc', 'space.cc', 'stripe_io.cc', 'transaction/held_lock.cc', 'transaction/recovery.cc', 'transaction/sync.cc',
-  'transaction/lock_policy.cc', 'xattrs.cc')
+disperse_sources = files(
+  'attributes.cc', 'compare.cc', 'data.cc', 'disperse.cc', 'ec_xattrs.cc', 'files.cc', 'fragment.cc', 'group.cc',
+  'locks.cc', 'lookup.cc', 'lookup_subset.cc', 'names.cc', 'space.cc', 'stripe_io.cc', 'xattrs.cc',
+  'heal/commands.cc', 'heal/data.cc', 'heal/directory.cc', 'heal/healer.cc', 'heal/recreated.cc',
+  'heal/small_file.cc', 'heal/verify.cc',
+  'transaction/held_lock.cc', 'transaction/lock_policy.cc', 'transaction/recovery.cc', 'transaction/sync.cc',
+)
 disperse_lib = static_library('disperse', disperse_sources, link_with: [cluster_common_lib, disperse_codec_lib],
   dependencies: rpc_dep, cpp_args: xlator_cpp_args, override_options: jumbo)
 shared_module('disperse', 'module.cc', link_whole: disperse_lib, name_prefix: '', dependencies: rpc_dep,

@@ -141,8 +141,8 @@ Answers<F> Disperse::send(ChildSet targets, Call& call, F& op) {
 /// Bricks that took no part in making an object that returns may have its name still, and so heal of the directory would pass it by.
 /// cost  none while all bricks have it, else 2 round trips. Suspends.
 void Disperse::index_recreated(const Call& call, const InodePtr& inode) {
-  const InodeState& state = locks_.state(*inode);
-  if (locks_.is_known(state) && state.up_to_date == group_.all()) return;
+  const InodeState& state = good_bricks_.state(*inode);
+  if (good_bricks_.is_known(state) && state.up_to_date == group_.all()) return;
   const auto list_for_heal = [&]() -> Result<Void> {
     TRY(HeldLockPtr acquired, locks_.acquire(inode, {}, call, false));
     const LockRef held(locks_, std::move(acquired));
@@ -182,9 +182,9 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
   for (const LockedDirectory& one : directories) {
     TRY(HeldLockPtr acquired, locks_.acquire(one.directory, {}, call, false));
     locks.emplace_back(locks_, std::move(acquired));
-    turns.emplace_back(locks_.state(*one.directory).names, one.names.empty()
-                                                               ? Extent::whole(ChangeType::entry)
-                                                               : Extent::of_names(one.names));
+    turns.emplace_back(
+        good_bricks_.state(*one.directory).names,
+        one.names.empty() ? Extent::whole(ChangeType::entry) : Extent::of_names(one.names));
   }
   const auto members = [&] {
     ChildSet all = group_.all();
@@ -204,7 +204,7 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
   const ChildSet targets = members();
   if (!group_.is_quorum(targets)) return raise(Errno::notconn);
 
-  const std::uint64_t asked_at = locks_.epoch();
+  const std::uint64_t asked_at = good_bricks_.epoch();
   F request = op;
   add_initial_xattrs(group_, targets, request);
   if (removes_known_directory(op)) request.xdata.set_int(victim_keys::is_locked, 1);
@@ -239,7 +239,7 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
   bool is_new = false;
   if constexpr (NewEntry<F>) is_new = is_new_object(op, *object);
   if (is_new) {
-    locks_.learn(locks_.state(*inode), done, asked_at);
+    good_bricks_.learn(good_bricks_.state(*inode), done, asked_at);
   } else if (object->is_regular()) {
     Lookup look{.loc = Loc::of(inode)};
     if (const Result<Lookup::Reply> now = fop(call, look)) *object = now->stat;

@@ -22,7 +22,7 @@ Result<Fallocate::Reply> Disperse::fop(Call& call, Fallocate& op) {
   Shield shield;
   TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, call, true));
   const LockRef held(locks_, std::move(acquired));
-  const Turn turn(locks_.state(*inode).bytes, Extent::whole(ChangeType::data));
+  const Turn turn(good_bricks_.state(*inode).bytes, Extent::whole(ChangeType::data));
   std::lock_guard one_at_a_time(held->writing);
   TRY_VOID(io_.truncate_stale_tail(call, *held, fd));
   const std::uint64_t before = held->size(), end = op.offset + op.size;
@@ -77,7 +77,7 @@ Result<Discard::Reply> Disperse::fop(Call& call, Discard& op) {
   Shield shield;
   TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, call, true));
   const LockRef held(locks_, std::move(acquired));
-  const Turn turn(locks_.state(*inode).bytes, Extent::whole(ChangeType::data));
+  const Turn turn(good_bricks_.state(*inode).bytes, Extent::whole(ChangeType::data));
   std::lock_guard one_at_a_time(held->writing);
   const std::uint64_t size = held->size();
   const std::uint64_t end = std::min(op.offset + op.size, size);
@@ -111,7 +111,7 @@ Result<Zerofill::Reply> Disperse::fop(Call& call, Zerofill& op) {
   Shield shield;
   TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, call, true));
   const LockRef held(locks_, std::move(acquired));
-  const Turn turn(locks_.state(*inode).bytes, Extent::whole(ChangeType::data));
+  const Turn turn(good_bricks_.state(*inode).bytes, Extent::whole(ChangeType::data));
   std::lock_guard one_at_a_time(held->writing);
   const std::uint64_t before = held->size();
   TRY(PrePostReply reply, write_zeros(call, *held, fd, op.offset, op.offset + op.size));

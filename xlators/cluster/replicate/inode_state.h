@@ -10,14 +10,12 @@
 namespace ashlar::replicate {
 
 /// How the changes of one type to one inode share tenures.
-struct LockState {
+struct LockState : EagerLockEntry<HeldLock> {
   LocalOrder order;
-  HeldLockPtr eager;             ///< Begun or beginning.
   std::size_t single_count = 0;  ///< Tenures of single changes that have not ended.
   Nanos last_acquired{0};
   Nanos eager_after{0};  ///< Others want the lock too: not before then.
   Nanos backoff{0};      ///< How long to hold back the next time.
-  Condition changed;
 };
 
 /// Which children are good, by what they said of each other. source  `spec/cluster.md` §3.5

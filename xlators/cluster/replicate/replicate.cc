@@ -8,7 +8,6 @@ namespace {
 
 /// More would not be of more use, and GlusterFS takes none.
 constexpr std::size_t replicas_max = 16;
-constexpr Nanos startup_timeout = std::chrono::seconds(10);
 
 Result<Void> refuse_unbuilt(const std::string& name, const Options& options) {
   auto refuse = [&](std::string_view what, std::string_view remedy) -> Result<Void> {
@@ -35,7 +34,11 @@ Replicate::Replicate(Setup setup, Options options)
       engine_{group_, locks_, replicas_, pending_heal_},
       healer_(engine_),
       daemon_(group_, healer_, nursery_),
-      heals_(nursery_) {}
+      heals_(nursery_),
+      status_(group_, {.is_available = [](ChildSet up) { return !up.empty(); },
+                       .child_changed = std::bind_front(&Replicate::child_changed, this),
+                       .start_heal = [this] { daemon_.wake(); },
+                       .notify_parents = [this](const Event& event) { notify_parents(event); }}) {}
 
 Result<Void> Replicate::init() {
   if (children().size() < 2 || children().size() > replicas_max)
@@ -44,7 +47,7 @@ Result<Void> Replicate::init() {
   TRY_VOID(refuse_unbuilt(name(), options_));
   TRY_VOID(group_.configure(options_));
   replicas_.heal_first = std::bind_front(&Replicate::heal_first, this);
-  nursery_.spawn([this] { wait_for_children(); });
+  status_.start(nursery_);
   if (!options_.is_heal_daemon) return Void{};
   if (options_.node_uuid.empty())
     return raise(Errno::inval,
@@ -72,16 +75,7 @@ Result<Void> Replicate::reconfigure(const OptionMap& map) {
 
 void Replicate::notify(Xlator& from, const Event& event) {
   const std::optional<std::size_t> child = group_.find(from);
-  if (!child) return;
-  if (std::holds_alternative<ChildUp>(event)) return child_changed(*child, true);
-  // One that tries to come back has lost what was locked on it, just as one that is down.
-  if (std::holds_alternative<ChildDown>(event) || std::holds_alternative<ChildConnecting>(event))
-    return child_changed(*child, false);
-  if (const auto* refused = std::get_if<AuthFailed>(&event)) {
-    child_changed(*child, false);
-    if (group_.have_all_reported() && group_.up().empty()) notify_parents(*refused);
-    return;
-  }
+  if (!child || status_.handle(*child, event)) return;
   if (const auto* waits = std::get_if<InodelkContention>(&event)) {
     const bool is_metadata = waits->flock.start == std::numeric_limits<std::int64_t>::max() - 1;
     if (waits->domain == name() || waits->domain == name() + ":metadata")
@@ -101,32 +95,9 @@ void Replicate::notify(Xlator& from, const Event& event) {
 }
 
 void Replicate::child_changed(std::size_t child, bool is_up) {
-  group_.set_child_up(child, is_up);
   clean_.remove(child);
   locks_.close_all();
   if (is_up) nursery_.spawn([this, child] { find_out_if_local(child); });
-  if (group_.have_all_reported()) waits_for_all_ = false;
-  if (is_up && !waits_for_all_) daemon_.wake();
-  tell_parents();
-}
-
-void Replicate::wait_for_children() {
-  if (this_fiber::sleep_for(startup_timeout) == Wake::canceled) return;
-  waits_for_all_ = false;
-  daemon_.wake();
-  tell_parents();
-}
-
-void Replicate::tell_parents() {
-  if (waits_for_all_) return;
-  const bool is_up = !group_.up().empty();
-  if (has_told_ && is_up == is_up_) return;
-  has_told_ = true;
-  is_up_ = is_up;
-  if (is_up)
-    notify_parents(ChildUp{});
-  else
-    notify_parents(ChildDown{});
 }
 
 /// For choose-local. cost  1 round trip

@@ -2,6 +2,7 @@
 
 #include <memory>
 
+#include "xlators/cluster/common/child_status.h"
 #include "xlators/cluster/common/directory_reader.h"
 #include "xlators/cluster/common/directory_removal.h"
 #include "xlators/cluster/common/heal/background_heals.h"
@@ -177,8 +178,6 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
 
   // replicate.cc
   void child_changed(std::size_t child, bool is_up);
-  void tell_parents();
-  void wait_for_children();
   void find_out_if_local(std::size_t child);
 
   Options options_;
@@ -189,9 +188,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   Healer healer_;
   HealDaemon daemon_;
   BackgroundHeals heals_;
-  bool is_up_ = false;  ///< As the parents know.
-  bool has_told_ = false;
-  bool waits_for_all_ = true;  ///< Children that have not reported yet.
+  ChildStatus status_;
   /// Children whose bricks told, since they came, that no object of theirs waits for heal.
   ChildSet clean_;
   ChildSet pending_heal_;     ///< The others that told.

@@ -31,7 +31,7 @@ std::optional<Result<DictReply>> Disperse::answer_heal_question(Call& call, cons
     if (call.uid != 0) return raise(Errno::perm, "only root may start the heal of a file");
     const Result<Healed> healed = healer_.heal(call, inode);
     if (!healed) return std::unexpected(healed.error());
-    locks_.forget(*inode);
+    good_bricks_.forget(*inode);
     const Result<ChildSet> good = good_children(call, inode);
     if (!good) return std::unexpected(good.error());
     reply.dict.set_text(DictKey(wanted), fmt::format("Good: {}, Bad: {}", digits(group_, *good),
@@ -46,7 +46,7 @@ std::optional<Result<DictReply>> Disperse::answer_heal_question(Call& call, cons
 
 void Disperse::heal_in_background(const InodePtr& inode) {
   const Options& options = group_.options();
-  InodeState& state = locks_.state(*inode);
+  InodeState& state = good_bricks_.state(*inode);
   if (options.is_heal_daemon || state.waits_for_heal || lane().now() < state.heals_after) return;
   state.waits_for_heal = heals_.add(
       {.running = options.background_heals_max, .waiting = options.waiting_heals_max},
@@ -55,7 +55,7 @@ void Disperse::heal_in_background(const InodePtr& inode) {
         const Result<Healed> healed = healer_.heal(call, inode);
         if (!healed)
           log_.info("<gfid:{}> is not healed: {}", inode->gfid().text(), describe(healed.error()));
-        InodeState& after = locks_.state(*inode);
+        InodeState& after = good_bricks_.state(*inode);
         after.waits_for_heal = false;
         // What cannot be healed now is left to the heal daemon for a while.
         if (healed != Healed::healed) after.heals_after = lane().now() + std::chrono::seconds(10);

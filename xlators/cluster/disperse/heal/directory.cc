@@ -27,7 +27,7 @@ Result<Healed> Healer::heal_name(const Call& caller, const InodePtr& parent,
   Shield shield;
   TRY(HeldLockPtr acquired, locks_.acquire(parent, {}, call, false));
   const LockRef held(locks_, std::move(acquired));
-  const Turn turn(locks_.state(*parent).names, Extent::of_names({entry}));
+  const Turn turn(good_bricks_.state(*parent).names, Extent::of_names({entry}));
   return heal_locked_name(call, *held, Loc::of(parent, entry));
 }
 
@@ -301,7 +301,7 @@ Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::
   const Iatt& stat = right.stat;
   const InodePtr object = group_.inodes().intern(stat);
   // Of two names that a file gets there at a time, in two directories, the second one is a link.
-  const Turn turn(locks_.state(*object).making, Extent::whole(ChangeType::entry));
+  const Turn turn(good_bricks_.state(*object).making, Extent::whole(ChangeType::entry));
   const Loc known = Loc::of(object);
   Lookup look{.loc = known};
   look.xdata.set_int(ashlar::keys::unlinked_lookup, 1);
@@ -321,7 +321,7 @@ Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::
     Xattrop op{.loc = known, .flags = XattropFlags::add64};
     op.dict.set_bytes(keys::dirty, encode(Counters{.data = has_content ? 1u : 0u, .metadata = 1}));
     if (succeeded(group_.wind_all(having, call, op)) != having) return group_.raise(Errno::notconn);
-    locks_.forget(*object);
+    good_bricks_.forget(*object);
   }
   Dict xdata;
   if (stat.is_regular()) {

@@ -79,7 +79,7 @@ bool Healer::was_healed(const HeldLock& held, const Inspection& found) {
 
 Result<Healed> Healer::heal(const Call& caller, const InodePtr& inode) {
   const InodePtr keep = inode;
-  InodeState& state = locks_.state(*inode);
+  InodeState& state = good_bricks_.state(*inode);
   if (state.is_healed_now) {
     // Whoever has begun does what there is to do.
     state.changed.wait_until([&] { return !state.is_healed_now; });
@@ -88,7 +88,7 @@ Result<Healed> Healer::heal(const Call& caller, const InodePtr& inode) {
   state.is_healed_now = true;
   Call call = own_call(caller);
   const Result<Healed> outcome = heal_all(call, inode);
-  locks_.forget(*inode);  // more bricks may be whole now
+  good_bricks_.forget(*inode);  // more bricks may be whole now
   state.is_healed_now = false;
   state.changed.notify_all();
   return outcome;

@@ -18,8 +18,8 @@ inline bool is_all_zeros(const IoBuf& data) {
 /// by clients and by the heal daemon. source  `spec/cluster.md` §4.8
 class Healer final : public HealWork {
  public:
-  Healer(Group& group, EagerLocks& tenures, StripeIo& io)
-      : group_(group), locks_(tenures), io_(io), anonymous_(group) {}
+  Healer(Group& group, GoodBricks& good_bricks, EagerLocks& locks, StripeIo& io)
+      : group_(group), good_bricks_(good_bricks), locks_(locks), io_(io), anonymous_(group) {}
 
   /// Everything that the object needs. cost  1 round trip when that is nothing. Suspends.
   /// errors  io: too few bricks have parts that fit together · what bricks say of the object
@@ -133,6 +133,7 @@ class Healer final : public HealWork {
   Result<Void> adopt_recreated(Call& call, const InodePtr& inode);
 
   Group& group_;
+  GoodBricks& good_bricks_;
   EagerLocks& locks_;
   StripeIo& io_;
   AnonymousInodes anonymous_;

@@ -25,15 +25,12 @@ struct HeldLock::Replies {
 };
 
 HeldLock::HeldLock(Group& group, const InodePtr& inode, const FdPtr& fd, const Call& caller)
-    : group_(group), lock_(BrickLock::make(group, inode, Extent::whole(ChangeType::data), caller)) {
+    : SharedLock(BrickLock::make(group, inode, Extent::whole(ChangeType::data), caller)),
+      group_(group) {
   remember_fd(fd);
   lock_.width = XattropFlags::add64;
   lock_.counter_xdata.set_int(keys::whole_writes, 1);
   recovery_keys::request(lock_.counter_xdata);
-}
-
-void HeldLock::remember_fd(const FdPtr& fd) {
-  if (!lock_.fd && fd && !fd->is_anonymous()) lock_.fd = fd;
 }
 
 Result<Void> HeldLock::begin(bool writes) {

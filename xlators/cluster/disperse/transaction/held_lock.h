@@ -3,7 +3,7 @@
 #include <list>
 #include <memory>
 
-#include "xlators/cluster/common/lock/brick_lock.h"
+#include "xlators/cluster/common/lock/eager_lock_table.h"
 #include "xlators/cluster/disperse/ec_xattrs.h"
 #include "xlators/cluster/disperse/fragment.h"
 #include "xlators/cluster/disperse/group.h"
@@ -18,7 +18,7 @@ namespace ashlar::disperse {
 ///          that some brick will lack, the bricks note the object for heal; the note goes when every
 ///          brick has everything. Members' fragments are what their version says, also after a power
 ///          loss, and can return to the state of the last sync.
-class HeldLock {
+class HeldLock : public SharedLock {
  public:
   HeldLock(Group& group, const InodePtr& inode, const FdPtr& fd, const Call& caller);
 
@@ -63,7 +63,6 @@ class HeldLock {
 
   // --- What is known ----------------------------------------------------------------------------
 
-  const InodePtr& inode() const { return lock_.inode; }
   /// Those that hold the lock and have every change.
   ChildSet members() const { return group_.same_session(members_ - failed_, sessions_); }
   /// Those that heal fills just now: they get data, and do not count.
@@ -86,7 +85,6 @@ class HeldLock {
   /// Those that said what they have, also when too few of them fit together for it to begin.
   ChildSet answered() const { return answered_; }
   const Counters& version() const { return version_; }
-  std::uint32_t generation() const { return generation_; }
   std::uint64_t size() const { return size_; }
   /// Members do whole writes.
   bool has_atomic_writes() const { return has_atomic_writes_; }
@@ -146,21 +144,7 @@ class HeldLock {
   /// As mark_suspects(), for fragments that no rollback can repair.
   Result<Void> mark_unrecoverable(ChildSet children);
 
-  // --- Whoever shares it ------------------------------------------------------------------------
-
-  void remember_fd(const FdPtr& fd);
-  std::size_t users = 0;
-  bool is_ready = false;               ///< begin() succeeded.
-  bool is_closing = false;             ///< Nobody joins any more.
-  bool is_awaited = false;             ///< Somebody waits for its end.
   bool has_compared_counters = false;  ///< See check_counters() in attributes.cc.
-  Nanos last_use{0};
-  Condition changed;
-  /// No one may join, and it ends as soon as it is not used.
-  void close() {
-    is_closing = true;
-    changed.notify_all();
-  }
 
  private:
   struct Replies;
@@ -198,13 +182,11 @@ class HeldLock {
   bool align_versions();
 
   Group& group_;
-  BrickLock lock_;
   Sessions sessions_{};
   ChildSet locked_, answered_, members_, healing_, failed_, with_undo_record_;
   ChildSet lacking_, damaged_, unreadable_;
   std::vector<EcXattrs> seen_;
   std::vector<Fragment> fragments_;
-  std::uint32_t generation_ = 0;
 
   Mutex xattrop_mutex_;                     // one xattrop that others must wait for at a time
   Counters version_;                        // of members

@@ -9,7 +9,7 @@
 namespace ashlar::replicate {
 
 HeldLock::HeldLock(Group& group, GoodReplicas& replicas, BrickLock lock, Plan plan)
-    : group_(group), replicas_(replicas), lock_(std::move(lock)), plan_(plan) {}
+    : SharedLock(std::move(lock)), group_(group), replicas_(replicas), plan_(plan) {}
 
 ChildSet HeldLock::members() const { return group_.same_session(locked_ - failed_, sessions_); }
 
@@ -289,10 +289,6 @@ void HeldLock::leave_in_doubt() {
 void HeldLock::set_unsynced(const FdPtr& fd) {
   is_unsynced_ = true;
   remember_fd(fd);
-}
-
-void HeldLock::remember_fd(const FdPtr& fd) {
-  if (!lock_.fd && fd && !fd->is_anonymous()) lock_.fd = fd;
 }
 
 void HeldLock::end() {

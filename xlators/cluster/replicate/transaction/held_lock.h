@@ -6,7 +6,7 @@
 #include <unordered_set>
 #include <vector>
 
-#include "xlators/cluster/common/lock/brick_lock.h"
+#include "xlators/cluster/common/lock/eager_lock_table.h"
 #include "xlators/cluster/replicate/group.h"
 
 namespace ashlar::replicate {
@@ -46,7 +46,7 @@ class KnownNames {
 ///
 /// Promise  a member that may lack a change is blamed on enough others before fail() returns.
 ///          A mark goes only when every member has every change, on disk where that is asked for.
-class HeldLock {
+class HeldLock : public SharedLock {
  public:
   struct Plan {
     bool is_eager = false;  ///< Kept for further changes.
@@ -93,7 +93,6 @@ class HeldLock {
   // --- What is known ----------------------------------------------------------------------------
 
   ChangeType type() const { return lock_.extent.type; }
-  const InodePtr& inode() const { return lock_.inode; }
   const BrickLock& lock() const { return lock_; }
   bool is_eager() const { return plan_.is_eager; }
   /// Those that still hold the lock and have every change so far.
@@ -103,7 +102,6 @@ class HeldLock {
   /// Members whom no counter blamed, where the counters were asked.
   std::optional<ChildSet> good() const { return good_; }
   Nanos began_at() const { return began_at_; }
-  std::uint32_t generation() const { return generation_; }
 
   /// Some child made a change.
   void record_change() { has_changes_ = true; }
@@ -111,22 +109,7 @@ class HeldLock {
   /// What was written is not on disk yet; `fd` is needed to sync it.
   void set_unsynced(const FdPtr& fd);
   void set_synced() { is_unsynced_ = false; }
-  void remember_fd(const FdPtr& fd);
 
-  // --- Whoever shares it ------------------------------------------------------------------------
-
-  std::size_t users = 0;
-  bool is_ready = false;    ///< begin() succeeded.
-  bool is_closing = false;  ///< Nobody joins any more.
-  Nanos last_use{0};
-  Condition changed;
-  /// No one may join, and it ends as soon as it is not used.
-  void close() {
-    is_closing = true;
-    changed.notify_all();
-  }
-  /// Somebody waits for the lock.
-  bool is_awaited = false;
   KnownNames known_names;  ///< Of a directory that is locked as a whole.
 
  private:
@@ -149,7 +132,6 @@ class HeldLock {
 
   Group& group_;
   GoodReplicas& replicas_;
-  BrickLock lock_;
   const Plan plan_;
   Sessions sessions_{};
   ChildSet locked_;
@@ -157,7 +139,6 @@ class HeldLock {
   ChildSet refusing_;  // could not change their counters because of `refusal_`, a disk error
   Error refusal_;
   Nanos began_at_{0};
-  std::uint32_t generation_ = 0;
 
   Answers<Xattrop> pre_op_replies_;  // until pre_op() has learned from them
   Mutex xattrop_mutex_;              // one xattrop that others must wait for at a time

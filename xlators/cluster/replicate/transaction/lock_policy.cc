@@ -1,8 +1,6 @@
 // Tenures that changes share, and when they end.
 #include "xlators/cluster/replicate/transaction/lock_policy.h"
 
-#include <fcntl.h>
-
 #include <algorithm>
 
 #include "xlators/cluster/replicate/keys.h"
@@ -19,8 +17,7 @@ bool EagerLocks::may_lock_eagerly(const LockState& lock_state, ChangeType type) 
   return lock_state.last_acquired != Nanos(0) && now - lock_state.last_acquired < delay();
 }
 
-bool EagerLocks::is_joinable(const HeldLock& held) const {
-  if (held.is_closing || held.generation() != group_.generation()) return false;
+bool EagerLocks::may_reuse(const HeldLock& held) const {
   // Bricks need not tell that somebody waits for these; the next lock comes after his.
   return held.type() == ChangeType::data || group_.lane().now() - held.began_at() < delay();
 }
@@ -36,12 +33,8 @@ Result<EagerLocks::LockRef> EagerLocks::acquire(const Lockee& lockee, const Call
               .index_names = lockee.index_names};
   Result<HeldLockPtr> held = HeldLockPtr();
   while (held && !*held) {
-    const HeldLockPtr shared = lock_state.eager;
-    if (shared && shared->is_ready && is_joinable(*shared)) {
-      held = shared;
-    } else if (shared) {
-      if (shared->is_ready) shared->close();
-      lock_state.changed.wait();  // begins or ends
+    if (HeldLockPtr shared = await_usable(lock_state, Unlock::deferred)) {
+      held = std::move(shared);
     } else if (may_lock_eagerly(lock_state, type)) {
       held = begin_eager(lock_state, lockee, caller);
     } else {
@@ -89,34 +82,28 @@ Result<HeldLockPtr> EagerLocks::begin_eager(LockState& lock_state, const Lockee&
   const bool is_entry = lockee.extent.type == ChangeType::entry;
   auto held = std::make_shared<HeldLock>(group_, replicas_, make_lock(lockee, caller, true),
                                          HeldLock::Plan{.is_eager = true, .gives_up = is_entry});
-  lock_state.eager = held;  // others wait for its beginning
-  if (lockee.extent.type == ChangeType::data) writes_new_files_ = true;
+  reserve(lock_state, held, lockee.extent.type == ChangeType::data);
   {
     Shield shield;
     lock_state.changed.wait_until([&] { return lock_state.single_count == 0; });
   }
   const Result<Void> begun = held->begin();
   if (!begun) {
-    lock_state.eager = {};
-    lock_state.changed.notify_all();
+    clear(lock_state);
     if (is_entry && begun.error() == Errno::again) {
       back_off(lock_state);
       return HeldLockPtr();
     }
     return std::unexpected(begun.error());
   }
-  held->is_ready = true;
-  eager_.push_back(held);
-  nursery_.spawn([this, held, &lock_state] { keep(held, lock_state); });
-  lock_state.changed.notify_all();
+  keep(lock_state, held);
   return held;
 }
 
 // --- New files ----------------------------------------------------------------------------------
 
 HeldLockPtr EagerLocks::request_with_create(Create& op, ChildSet targets, const Call& caller) {
-  const bool is_written = (op.flags & O_ACCMODE) != O_RDONLY && writes_new_files_;
-  if (!is_written || !group_.options().eager_lock || delay() == Nanos(0)) return {};
+  if (!expects_write(op) || !group_.options().eager_lock || delay() == Nanos(0)) return {};
   const std::optional<Gfid> gfid = op.xdata.get_gfid(keys::gfid_req);
   if (!gfid || targets != group_.all()) return {};
   for (const std::size_t child : targets)
@@ -134,33 +121,16 @@ void EagerLocks::keep_created(const HeldLockPtr& held, const FdPtr& fd) {
   held->remember_fd(fd);
   auto& state = held->inode()->slots().get_or_make<InodeState>(group_.index());
   LockState& lock_state = state.lock_state(ChangeType::data);
-  const bool is_free = !lock_state.eager && lock_state.single_count == 0;
-  if (!fd || !is_free || held->members() != group_.all()) {
-    ++ending_;
-    nursery_.spawn([this, held] {
-      held->end();
-      --ending_;
-      ended_.notify_all();
-    });
-    return;
-  }
-  held->is_ready = true;
-  lock_state.eager = held;
-  eager_.push_back(held);
-  nursery_.spawn([this, held, &lock_state] {
-    keep(held, lock_state);
-    writes_new_files_ = held->has_changes();
-  });
+  const bool is_free = !lock_state.held && lock_state.single_count == 0;
+  if (!fd || !is_free || held->members() != group_.all()) return release_in_background(held);
+  keep_from_create(lock_state, held);
 }
 
 HeldLockPtr EagerLocks::find_open(Inode& inode, ChangeType type) const {
   auto* state = inode.slots().get<InodeState>(group_.index());
   const LockState* lock_state = state ? state->find_lock_state(type) : nullptr;
-  if (!lock_state || !lock_state->eager) return {};
-  const HeldLockPtr& held = lock_state->eager;
-  return held->is_ready && !held->is_closing && held->generation() == group_.generation()
-             ? held
-             : HeldLockPtr();
+  return lock_state && lock_state->held && is_open(*lock_state->held) ? lock_state->held
+                                                                      : HeldLockPtr();
 }
 
 void EagerLocks::back_off(LockState& lock_state) {
@@ -172,47 +142,22 @@ void EagerLocks::back_off(LockState& lock_state) {
 
 void EagerLocks::release(LockRef ref, bool ends_now) {
   const HeldLockPtr held = std::move(ref.held);
-  --held->users;
-  held->last_use = group_.lane().now();
   if (held->is_eager()) {
     ref.lock_state->order.leave(ref.place);
-    if (ends_now || delay() == Nanos(0)) held->is_closing = true;
     held->is_awaited |= ends_now;
-    held->changed.notify_all();
-    return;
+    return remove_user(*held, ends_now || delay() == Nanos(0));
   }
-  ++ending_;
-  nursery_.spawn([this, held, ref = std::move(ref)] {
-    held->end();
-    // Only now, for the next one's lock is another owner's.
-    ref.lock_state->order.leave(ref.place);
-    --ref.lock_state->single_count;
-    ref.lock_state->changed.notify_all();
-    --ending_;
-    ended_.notify_all();
+  remove_user(*held, false);
+  release_in_background(held, [&lock_state = *ref.lock_state, place = ref.place] {
+    // The next change may start only now, because its lock has another owner.
+    lock_state.order.leave(place);
+    --lock_state.single_count;
+    lock_state.changed.notify_all();
   });
 }
 
-/// Lane time from which an idle tenure is not kept.
-Nanos EagerLocks::end_of(const HeldLock& held) const {
+Nanos EagerLocks::expiry(const HeldLock& held) const {
   return (held.type() == ChangeType::data ? held.last_use : held.began_at()) + delay();
-}
-
-/// The fiber of an eager tenure: waits until it is due, and ends it.
-void EagerLocks::keep(const HeldLockPtr& held, LockState& lock_state) {
-  while (!held->is_closing) {
-    const bool is_idle = held->users == 0;
-    if (is_idle && group_.lane().now() >= end_of(*held)) break;
-    if (held->changed.wait(is_idle ? end_of(*held) : never) == Wake::canceled) break;
-  }
-  held->is_closing = true;
-  Shield shield;
-  held->changed.wait_until([&] { return held->users == 0; });
-  held->end();
-  std::erase(eager_, held);
-  lock_state.eager = {};
-  lock_state.changed.notify_all();
-  ended_.notify_all();
 }
 
 // --- Giving back --------------------------------------------------------------------------------
@@ -221,31 +166,22 @@ void EagerLocks::on_contention(const Gfid& gfid, ChangeType type) {
   const InodePtr inode = group_.inodes().find(gfid);
   auto* state = inode ? inode->slots().get<InodeState>(group_.index()) : nullptr;
   LockState* lock_state = state ? state->find_lock_state(type) : nullptr;
-  if (!lock_state || !lock_state->eager) return;
-  lock_state->eager->is_awaited = true;
-  lock_state->eager->close();
+  if (!lock_state || !lock_state->held) return;
+  lock_state->held->is_awaited = true;
+  lock_state->held->close();
   if (type == ChangeType::entry) back_off(*lock_state);
-}
-
-void EagerLocks::close_all() {
-  for (const HeldLockPtr& held : eager_) held->close();
 }
 
 void EagerLocks::close(Inode& inode, ChangeType type) {
   auto* state = inode.slots().get<InodeState>(group_.index());
   LockState* lock_state = state ? state->find_lock_state(type) : nullptr;
-  if (lock_state && lock_state->eager && lock_state->eager->is_ready) lock_state->eager->close();
+  if (lock_state && lock_state->held && lock_state->held->is_ready) lock_state->held->close();
 }
 
 bool EagerLocks::is_locked(Inode& inode, ChangeType type) const {
   auto* state = inode.slots().get<InodeState>(group_.index());
   const LockState* lock_state = state ? state->find_lock_state(type) : nullptr;
-  return lock_state && (lock_state->eager || lock_state->single_count > 0);
-}
-
-void EagerLocks::await_released() {
-  Shield shield;
-  ended_.wait_until([&] { return eager_.empty() && ending_ == 0; });
+  return lock_state && (lock_state->held || lock_state->single_count > 0);
 }
 
 }  // namespace ashlar::replicate

@@ -1,7 +1,5 @@
 #pragma once
 
-#include <list>
-
 #include "xlators/cluster/replicate/inode_state.h"
 
 namespace ashlar::replicate {
@@ -26,10 +24,10 @@ struct Lockee {
 /// when it was not used for the delay (post-op-delay-secs). The lock of a directory or of
 /// attributes is given back after the delay in any case, for bricks need not tell. Where others
 /// wanted a directory, its lock is not kept for a while, twice as long each time.
-class EagerLocks {
+class EagerLocks final : public EagerLockTable<HeldLock> {
  public:
   EagerLocks(Group& group, GoodReplicas& replicas, Nursery& nursery)
-      : group_(group), replicas_(replicas), nursery_(nursery) {}
+      : EagerLockTable(group, nursery), group_(group), replicas_(replicas) {}
 
   /// A change's share in a tenure, from join() to leave().
   struct LockRef {
@@ -56,14 +54,9 @@ class EagerLocks {
 
   /// A brick says that somebody waits for what we hold.
   void on_contention(const Gfid& gfid, ChangeType type);
-  /// No change joins the tenures of today; those not in use end.
-  void close_all();
   void close(Inode& inode, ChangeType type);
   /// A tenure is there that changes share.
   bool is_locked(Inode& inode, ChangeType type) const;
-  /// Suspends until all that were closed have ended.
-  void await_released();
-  std::size_t size() const { return eager_.size(); }
 
  private:
   static constexpr Nanos backoff_min = std::chrono::seconds(1);
@@ -71,22 +64,16 @@ class EagerLocks {
 
   Nanos delay() const { return std::chrono::seconds(group_.options().post_op_delay.count); }
   bool may_lock_eagerly(const LockState& lock_state, ChangeType type) const;
-  bool is_joinable(const HeldLock& held) const;
+  bool may_reuse(const HeldLock& held) const override;
+  Nanos expiry(const HeldLock& held) const override;
   void back_off(LockState& lock_state);
   BrickLock make_lock(const Lockee& lockee, const Call& caller, bool is_eager) const;
   Result<HeldLockPtr> begin_single(LockState& lock_state, const Lockee& lockee, const Call& caller);
   /// Empty: another one took it from us; the caller looks again.
   Result<HeldLockPtr> begin_eager(LockState& lock_state, const Lockee& lockee, const Call& caller);
-  void keep(const HeldLockPtr& held, LockState& lock_state);
-  Nanos end_of(const HeldLock& held) const;
 
   Group& group_;
   GoodReplicas& replicas_;
-  Nursery& nursery_;
-  std::list<HeldLockPtr> eager_;
-  std::size_t ending_ = 0;
-  bool writes_new_files_ = true;  ///< The last new file whose tenure came with it was written to.
-  Condition ended_;
 };
 
 }  // namespace ashlar::replicate

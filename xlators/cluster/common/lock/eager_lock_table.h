@@ -1,0 +1,196 @@
+// Eager locking: a client keeps a brick lock after a fop, so that later fops need no round trip to
+// lock and unlock. This file defines the lifetime of such a lock for replicate and disperse.
+#pragma once
+
+#include <fcntl.h>
+
+#include <list>
+#include <memory>
+#include <utility>
+
+#include "core/sync.h"
+#include "xlators/cluster/common/lock/brick_lock.h"
+
+namespace ashlar::cluster {
+
+/// A brick lock that several fops of one client can use. A translator derives its own lock type,
+/// which adds `end()` (post-op and unlock; suspends) and `has_changes()`.
+///
+/// States  being acquired -> ready -> closing -> released. Only a ready lock gains users, and a
+///         closing lock is released when its last user leaves.
+class SharedLock {
+ public:
+  const InodePtr& inode() const { return lock_.inode; }
+  /// ChildGroup::generation() at the time when the lock was requested.
+  std::uint32_t generation() const { return generation_; }
+  /// Keeps the first real fd, through which the file can be reached after its last name is gone.
+  void remember_fd(const FdPtr& fd) {
+    if (!lock_.fd && fd && !fd->is_anonymous()) lock_.fd = fd;
+  }
+  /// Admits no more users. The lock is released as soon as it is idle.
+  void close() {
+    is_closing = true;
+    changed.notify_all();
+  }
+
+  std::size_t users = 0;
+  bool is_ready = false;  ///< The bricks have granted the lock.
+  bool is_closing = false;
+  bool is_awaited = false;  ///< A fop or another client waits, so the unlock must not be deferred.
+  Nanos last_use{0};
+  Condition changed;  ///< Signaled when a user leaves and when the lock is closed.
+
+ protected:
+  explicit SharedLock(BrickLock lock) : lock_(std::move(lock)) {}
+  ~SharedLock() = default;
+
+  BrickLock lock_;
+  std::uint32_t generation_ = 0;
+};
+
+/// The place for one eager lock. It is stored with the inode, which the lock keeps alive.
+template <class Lock>
+struct EagerLockEntry {
+  std::shared_ptr<Lock> held;  ///< In any state before "released"; otherwise null.
+  Condition changed;           ///< Signaled when `held` becomes ready or null.
+};
+
+/// The eager locks that a client holds on one group of bricks. Each lock has a fiber that releases
+/// it when it has expired or was closed. A derived class acquires the locks and sets the policy:
+/// what is locked, and for how long.
+template <class Lock>
+class EagerLockTable {
+ public:
+  EagerLockTable(const EagerLockTable&) = delete;
+  EagerLockTable& operator=(const EagerLockTable&) = delete;
+
+  /// Closes every lock in the table. Does not suspend.
+  void close_all() {
+    for (const LockPtr& lock : kept_) lock->close();
+  }
+  /// Suspends until the table is empty and all background releases have finished.
+  void await_released() {
+    Shield shield;
+    released_.wait_until([&] { return kept_.empty() && releasing_ == 0; });
+  }
+  std::size_t size() const { return kept_.size(); }
+
+ protected:
+  using LockPtr = std::shared_ptr<Lock>;
+  using Entry = EagerLockEntry<Lock>;
+  /// Whether the unlock that a fop waits for is sent at once, or may leave with a later message.
+  enum class Unlock : std::uint8_t { at_once, deferred };
+
+  EagerLockTable(const ChildGroup& group, Nursery& nursery) : children_(group), nursery_(nursery) {}
+  ~EagerLockTable() = default;
+
+  /// The lane time from which an idle lock is no longer kept.
+  virtual Nanos expiry(const Lock& lock) const = 0;
+  /// A further condition for giving an open lock to another fop.
+  virtual bool may_reuse(const Lock&) const { return true; }
+  /// Called after the unlock, before the waiting fops run. Must not suspend.
+  virtual void on_released(Lock&) {}
+
+  /// The lock is ready, is not closing, and no child has connected or disconnected since.
+  bool is_open(const Lock& lock) const {
+    return lock.is_ready && !lock.is_closing && lock.generation() == children_.generation();
+  }
+
+  /// Returns the entry's lock as soon as a fop can use it, or null as soon as the entry is empty.
+  /// Closes a lock that cannot be used any more. Suspends.
+  LockPtr await_usable(Entry& entry, Unlock unlock) {
+    while (LockPtr lock = entry.held) {
+      if (is_open(*lock) && may_reuse(*lock)) return lock;
+      if (unlock == Unlock::at_once) lock->is_awaited = true;
+      if (lock->is_ready) lock->close();
+      entry.changed.wait();
+    }
+    return {};
+  }
+  /// Reserves an empty entry for a lock that is about to be acquired, so that other fops wait for
+  /// it. Either keep() or clear() must follow.
+  void reserve(Entry& entry, const LockPtr& lock, bool is_for_writing) {
+    entry.held = lock;
+    if (is_for_writing) writes_new_files_ = true;
+  }
+  /// Empties the entry and wakes the fops that wait for it.
+  static void clear(Entry& entry) {
+    entry.held = {};
+    entry.changed.notify_all();
+  }
+  /// Adds a lock that the bricks have granted to the table, and wakes the fops that wait for it.
+  void keep(Entry& entry, const LockPtr& lock) {
+    add(entry, lock);
+    nursery_.spawn([this, lock, &entry] { release_when_due(entry, lock); });
+    entry.changed.notify_all();
+  }
+
+  /// Whether `op` should ask for the lock that the first write will need. After a new file has
+  /// stayed empty, creates stop asking until the client locks some file for writing.
+  bool expects_write(const Create& op) const {
+    return (op.flags & O_ACCMODE) != O_RDONLY && writes_new_files_;
+  }
+  /// As keep(), for a lock that came with a CREATE. The entry is empty.
+  void keep_from_create(Entry& entry, const LockPtr& lock) {
+    add(entry, lock);
+    nursery_.spawn([this, lock, &entry] {
+      release_when_due(entry, lock);
+      writes_new_files_ = lock->has_changes();
+    });
+  }
+
+  /// Ends one fop's use of a lock, and closes the lock if `closes` is set. Does not suspend.
+  void remove_user(Lock& lock, bool closes) {
+    --lock.users;
+    lock.last_use = children_.lane().now();
+    if (closes) lock.is_closing = true;
+    lock.changed.notify_all();
+  }
+  /// Releases a lock that is not in the table on a new fiber, and then calls `then` there.
+  template <class Then>
+  void release_in_background(const LockPtr& lock, Then then) {
+    ++releasing_;
+    nursery_.spawn([this, lock, then = std::move(then)] {
+      lock->end();
+      then();
+      --releasing_;
+      released_.notify_all();
+    });
+  }
+  void release_in_background(const LockPtr& lock) {
+    release_in_background(lock, [] {});
+  }
+
+ private:
+  void add(Entry& entry, const LockPtr& lock) {
+    lock->is_ready = true;
+    entry.held = lock;
+    kept_.push_back(lock);
+  }
+
+  /// The body of a lock's fiber.
+  void release_when_due(Entry& entry, const LockPtr& lock) {
+    while (!lock->is_closing) {
+      const Nanos deadline = lock->users == 0 ? expiry(*lock) : never;
+      if (children_.lane().now() >= deadline) break;
+      if (lock->changed.wait(deadline) == Wake::canceled) break;
+    }
+    lock->is_closing = true;
+    Shield shield;
+    lock->changed.wait_until([&] { return lock->users == 0; });
+    lock->end();
+    on_released(*lock);
+    std::erase(kept_, lock);
+    clear(entry);
+    released_.notify_all();
+  }
+
+  const ChildGroup& children_;
+  Nursery& nursery_;
+  std::list<LockPtr> kept_;
+  std::size_t releasing_ = 0;  ///< The fibers of release_in_background().
+  bool writes_new_files_ = true;
+  Condition released_;
+};
+
+}  // namespace ashlar::cluster
