@@ -1,3 +1,4 @@
+// Collects and classifies the answers of a group's children to one fop.
 #pragma once
 
 #include <optional>
@@ -7,19 +8,18 @@
 #include "protocol/recovery_keys.h"
 #include "xlators/cluster/common/child_set.h"
 
-// What the children of a group answered to one fop, and which of them.
 namespace ashlar::cluster {
 
-/// By child; empty for those that were not asked.
+/// One entry for each child; empty if the child was not asked.
 template <class F>
 using Answers = std::vector<std::optional<Result<typename F::Reply>>>;
 
-/// What came with a child's answer, whether it succeeded or not.
+/// The xdata of a child's answer, whether it is a reply or an error.
 template <class Reply>
 const Dict& xdata_of(const Result<Reply>& answer) {
   return answer ? answer->xdata : answer.error().xdata;
 }
-/// Those that succeeded.
+/// The children that succeeded.
 template <class A>
 ChildSet succeeded(const A& answers) {
   ChildSet set;
@@ -27,7 +27,7 @@ ChildSet succeeded(const A& answers) {
     if (answers[child] && *answers[child]) set.add(child);
   return set;
 }
-/// Those that were asked and failed.
+/// The children that were asked and failed.
 template <class A>
 ChildSet failed(const A& answers) {
   ChildSet set;
@@ -42,7 +42,7 @@ ChildSet failed_with(const A& answers, Errno code) {
     if (answers[child]->error() == code) set.add(child);
   return set;
 }
-/// Children that have synced what they have now; their error is about changes from before a crash.
+/// The children that synced their current state, but report changes lost in an earlier crash.
 template <class A>
 ChildSet with_earlier_loss(const A& answers) {
   ChildSet set;
@@ -50,23 +50,24 @@ ChildSet with_earlier_loss(const A& answers) {
     if (answers[child]->error().xdata.contains(recovery_keys::earlier_loss)) set.add(child);
   return set;
 }
-/// Children that say for certain that there is no such object.
+/// The children that report that the object does not exist.
 template <class A>
 ChildSet without_object(const A& answers) {
   return failed_with(answers, Errno::noent) | failed_with(answers, Errno::stale);
 }
-/// Children that refused it for that reason. That something is gone, a brick tells in one of two ways: it may know the object
-/// still, or not.
+/// The children that failed with `code`. ENOENT and ESTALE count as the same error: a brick returns
+/// either for a removed object, depending on whether it still knows the inode.
 template <class A>
 ChildSet refused_as(const A& answers, Errno code) {
   const bool is_gone = code == Errno::noent || code == Errno::stale;
   return is_gone ? without_object(answers) : failed_with(answers, code);
 }
-/// Children that have something of the name without a gfid: the creation was cut short, or it was not made by the volume.
+/// The children that have the name without a gfid: the creation was interrupted, or the object was
+/// not created through the volume.
 inline ChildSet without_gfid(const Answers<Lookup>& answers) {
   return failed_with(answers, Errno::nodata);
 }
-/// The error that says most: a lost connection says least.
+/// The first error other than ENOTCONN, or ENOTCONN if there is no other.
 template <class A>
 Error most_relevant_error(const A& answers) {
   Error error(Errno::notconn);
@@ -76,7 +77,7 @@ Error most_relevant_error(const A& answers) {
   return error;
 }
 
-/// Of `children`, those that most have the same value with. Ties: the first.
+/// The largest subset of `children` with equal `value(child)`; on a tie, the first such subset.
 template <class Value>
 ChildSet most_alike(ChildSet children, Value value) {
   ChildSet best;
@@ -89,16 +90,16 @@ ChildSet most_alike(ChildSet children, Value value) {
   return best;
 }
 
-/// The error of a lookup that no child found. A child that lacks the directory knows nothing of its
-/// names. One that says that the directory is not what the caller expects is heard before others (see
-/// distribute's lookups).
+/// The error of a lookup that failed on every child. ENOENT is preferred, because a child that
+/// lacks the parent knows nothing of its names. Among those, an error that reports a changed parent
+/// layout is preferred, because distribute needs it.
 Error lookup_error(const Answers<Lookup>& answers);
 
-/// Errors that say something of the child rather than of the object.
+/// Whether the error concerns the child rather than the object, so that another child may succeed.
 bool is_child_failure(Errno code);
 /// Errors with which a file system reports that it cannot read or write what it has stored.
 bool is_damage(Errno code);
-/// These, and the errors of a file system that is full or read-only.
+/// The errors of is_damage(), and those of a file system that is full or read-only.
 bool is_disk_error(Errno code);
 
 /// The children that failed with a disk error.

@@ -1,3 +1,4 @@
+// The credentials with which heal and rebalance create a copy of an object.
 #pragma once
 
 #include "core/call.h"
@@ -5,11 +6,12 @@
 
 namespace ashlar::cluster {
 
-/// Who makes a copy of the object. Bricks check permissions, so it has its owner from the first moment.
+/// Returns `call` with the owner of `stat` as its caller, for creating a copy of that object.
+/// Bricks check permissions, so the copy must have its owner from the start.
 inline Call as_owner(Call call, const Iatt& stat) {
   call.uid = stat.uid;
   call.gid = stat.gid;
-  if (!call.is_internal()) call.pid = pids::no_root_squash;  // wherever the owner may write or not
+  if (!call.is_internal()) call.pid = pids::no_root_squash;  // even where the owner may not write
   return call;
 }
 

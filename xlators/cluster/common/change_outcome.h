@@ -1,3 +1,4 @@
+// Determines from the children's answers which of them carried out a change.
 #pragma once
 
 #include <algorithm>
@@ -7,23 +8,22 @@
 #include "protocol/rename_keys.h"
 #include "xlators/cluster/common/answers.h"
 
-// What children did, by their answers to one change.
 namespace ashlar::cluster {
 
-/// What children say of the state of names and objects, not of themselves.
+/// The errors that describe the state of a name or object, rather than a fault of the child.
 inline constexpr std::array errors_of_state = {Errno::noent,    Errno::stale,  Errno::exist,
                                                Errno::notempty, Errno::nodata, Errno::notdir,
                                                Errno::isdir,    Errno::busy};
 
-/// The op made the object, and did not find it.
+/// Whether `op` created the object, rather than finding an existing one.
 template <NewEntry F>
 bool is_new_object(const F& op, const Iatt& stat) {
   return op.xdata.get_gfid(keys::gfid_req) == stat.gfid;
 }
 
-/// Those that did what was asked. A child that wrote less than another one has failed, and so has
-/// one that found, made or renamed another object than most, or left the old name of what others
-/// renamed.
+/// The children that carried out the change in full. A child counts as failed if it wrote less than
+/// another child, if it found, created or renamed another object than the majority, or if it kept
+/// the old name of an object that the others renamed.
 template <class F>
 ChildSet full_successes(const Answers<F>& answers) {
   ChildSet ok = succeeded(answers);
@@ -45,8 +45,8 @@ ChildSet full_successes(const Answers<F>& answers) {
   return ok;
 }
 
-/// Some children refused a new name, as its directory had another layout there already: who chose the place is told, though
-/// the others made it.
+/// Reports in `reply` that some children refused a new name because the parent's layout had already
+/// changed there. Distribute must learn this even though the other children created the name.
 template <class F>
 void report_layout_refusals(const Answers<F>& answers, typename F::Reply& reply) {
   for (const std::size_t child : failed(answers))

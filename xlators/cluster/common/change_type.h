@@ -1,3 +1,4 @@
+// The three kinds of change that locks, changelogs and heal distinguish.
 #pragma once
 
 #include <array>
@@ -5,7 +6,7 @@
 
 namespace ashlar::cluster {
 
-/// What of an inode a change is about: a file's content, its attributes, or a directory's names.
+/// The part of an inode that a change affects: a file's data, attributes, or a directory's entries.
 enum class ChangeType : std::uint8_t { data, metadata, entry };
 inline constexpr std::array all_types = {ChangeType::data, ChangeType::metadata, ChangeType::entry};
 

@@ -1,4 +1,4 @@
-// The children of a group: coming and going, their fds.
+// Implements ChildGroup, and the error classes of answers.h.
 #include "xlators/cluster/common/child_group.h"
 
 #include <fcntl.h>
@@ -33,7 +33,7 @@ std::optional<std::size_t> ChildGroup::find(std::string_view name) const {
 void ChildGroup::set_child_up(std::size_t child, bool is_up) {
   Child& state = children_[child];
   state.has_reported = true;
-  // Told to be up again, it has a new connection: nothing of the old one holds.
+  // A second ChildUp means a new connection, so the session changes in that case too.
   if (!state.is_up && !is_up) return;
   state.is_up = is_up;
   state.supports_compound = false;

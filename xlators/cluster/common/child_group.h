@@ -1,3 +1,4 @@
+// The children of a cluster translator, their connections, and their fds.
 #pragma once
 
 #include <array>
@@ -10,37 +11,37 @@
 
 namespace ashlar::cluster {
 
-/// Numbers of the connections that something was done on: a lock is worth nothing on a later one.
+/// A connection number for each child. A lock is valid only on the connection that took it.
 using Sessions = std::array<std::uint32_t, children_max>;
 
-/// What is kept with an fd that was opened here: the children's fds, empty where it is not open.
+/// The state of an fd that was opened through the group. `fds` is null for a child on which the
+/// file is not open.
 struct OpenFd final : Slot {
   std::array<FdPtr, children_max> fds;
-  std::int32_t flags = 0;  ///< With which children open it.
+  std::int32_t flags = 0;  ///< The flags with which the children open the file.
   /// How many of the inode's failed syncs this fd has reported, or need not report.
   std::uint32_t sync_errors_seen = 0;
-  /// An entry of a directory that is being listed, in case its child is lost.
+  /// A directory entry that was returned, kept for resuming the listing on another child.
   struct ListedEntry {
-    std::uint64_t offset;  ///< Behind it; positions differ between children.
-    std::size_t name;      ///< Its hash.
+    std::uint64_t offset;  ///< The offset after the entry; offsets differ between children.
+    std::size_t name;      ///< The hash of the name.
     std::uint32_t child;
   };
-  std::vector<ListedEntry> listed;  ///< From the first to where the reader is.
+  std::vector<ListedEntry> listed;  ///< From the first entry to the reader's position.
 };
 
-/// The children of a translator that keeps each object on several of them: who is up, and how they
-/// are reached.
+/// The children of a cluster translator: which of them are up, and how fops are sent to them.
 class ChildGroup {
  public:
   struct Child {
     Xlator* xlator = nullptr;
     bool is_up = false;
     bool has_reported = false;
-    bool supports_compound =
-        false;  ///< Its brick has done what protocol/compound_keys.h offers, since it came.
-    std::uint32_t session = 0;  ///< Grows when it comes and when it goes.
-    std::uint32_t reading = 0;  ///< Reads under way.
-    Nanos latency{0};           ///< Of reads, smoothed.
+    /// The brick has done a compound operation (protocol/compound_keys.h) on this connection.
+    bool supports_compound = false;
+    std::uint32_t session = 0;  ///< Grows on each connect and disconnect.
+    std::uint32_t reading = 0;  ///< The number of reads in flight.
+    Nanos latency{0};           ///< The smoothed latency of reads.
   };
 
   ChildGroup(Xlator& self, const std::vector<Xlator*>& xlators);
@@ -55,14 +56,15 @@ class ChildGroup {
   std::optional<std::size_t> find(std::string_view name) const;
   ChildSet all() const { return ChildSet::first_of(size()); }
   ChildSet up() const { return up_; }
-  /// Grows with each coming and going; what was learned of an object before it is old.
+  /// Grows whenever a child connects or disconnects, which invalidates cached knowledge of
+  /// replicas.
   std::uint32_t generation() const { return generation_; }
-  /// Of the hidden directory in which heal sets aside what lost its name, a UUID; empty: none is used.
+  /// The UUID that names the directory of AnonymousInodes; empty if heal does not use one.
   virtual std::string_view anonymous_id() const { return {}; }
   /// Whether a change is safe if only these children have it.
   virtual bool can_restore_from(ChildSet children) const { return children == all(); }
-  /// The children that missed one of this client's changes to the object since its last sync; null if
-  /// that is not recorded.
+  /// The children that missed one of this client's changes to the object since its last sync; null
+  /// if that is not recorded.
   virtual ChildSet* missed_changes(Inode&) const { return nullptr; }
   /// The group's name is the domain of its locks.
   const std::string& domain() const { return self_.name(); }
@@ -74,15 +76,15 @@ class ChildGroup {
     return fail(code, self_.name(), std::move(detail));
   }
 
-  /// The child came or went.
+  /// Records that a child has connected or disconnected.
   void set_child_up(std::size_t child, bool is_up);
   bool have_all_reported() const;
   Sessions sessions() const;
-  /// Those of `set` whose connection is still that of `sessions`.
+  /// The children of `set` that are still on the connection that `sessions` recorded.
   ChildSet same_session(ChildSet set, const Sessions& sessions) const;
 
-  /// Sends the fop to one child, with that child's fds. cost  1 round trip; 2 when an fd must be
-  /// opened there first. Suspends.
+  /// Sends the fop to one child, substituting that child's fd.
+  /// cost  1 round trip; 2 when an fd must be opened there first. Suspends.
   template <class F>
   Result<typename F::Reply> wind(std::size_t child, Call& call, F op) {
     if (!children_[child].is_up) return raise(Errno::notconn);
@@ -93,7 +95,8 @@ class ChildGroup {
     if (!reply) log_disk_error(child, F::name, reply.error());
     return reply;
   }
-  /// Sends it to all of `targets` at once. cost  1 round trip. Suspends.
+  /// Sends the fop to all of `targets` in parallel.
+  /// cost  1 round trip. Suspends.
   template <class F>
   Answers<F> wind_all(ChildSet targets, Call& call, const F& op) {
     if constexpr (AnyOf<F, Fsync, Fsyncdir>)
@@ -101,7 +104,7 @@ class ChildGroup {
     else
       return ask_all<F>(targets, [&](std::size_t child) { return wind(child, call, op); });
   }
-  /// Runs `ask(child)`, which gives a Result<F::Reply>, for all of `targets` at once. Suspends.
+  /// Runs `ask(child)`, which returns a Result<F::Reply>, for all of `targets` at once. Suspends.
   template <class F, class Ask>
   Answers<F> ask_all(ChildSet targets, Ask ask) {
     Answers<F> answers(size());
@@ -113,16 +116,17 @@ class ChildGroup {
   }
 
   OpenFd* open_fd(Fd& fd) const { return fd.slots().get<OpenFd>(index()); }
-  /// The child's own fd; opens the file there when the child was down before. May suspend.
+  /// Returns the child's own fd. Opens the file on a child that was down at open time. May suspend.
   Result<FdPtr> child_fd(std::size_t child, const FdPtr& fd);
-  /// An fd of this graph for the children's.
+  /// Creates the group's fd on top of the children's fds.
   FdPtr make_fd(const InodePtr& inode, std::int32_t flags, std::int32_t pid,
                 std::array<FdPtr, children_max> fds) const;
 
  private:
-  /// A child that crashed reports once that it has lost unsynced changes. If the children that had all of
-  /// them can restore them, recovery and heal repair that child, and the report must not put it behind
-  /// again. Otherwise the changes are lost, and the success of a child that never had them proves nothing.
+  /// A child that crashed reports once that it has lost unsynced changes. If the children that had
+  /// all of them can restore them, recovery and heal repair that child, and the report must not put
+  /// it behind again. Otherwise the changes are lost, and the success of a child that never had
+  /// them proves nothing.
   template <class F>
   Answers<F> sync_all(ChildSet targets, Call& call, const F& op) {
     const FdPtr keep = op.fd;
@@ -154,7 +158,7 @@ class ChildGroup {
   std::uint32_t generation_ = 1;
 };
 
-/// For messages: what each child answered.
+/// Lists each child's answer, for a message.
 template <class A>
 std::string describe_answers(const ChildGroup& group, const A& answers) {
   std::string text;

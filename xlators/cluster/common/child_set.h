@@ -1,3 +1,4 @@
+// A bit set of the children of a cluster translator.
 #pragma once
 
 #include <bit>
@@ -6,10 +7,10 @@
 
 namespace ashlar::cluster {
 
-/// Most children that a group has (a disperse group: 31).
+/// The largest number of children in a group, which is that of a disperse set.
 inline constexpr std::size_t children_max = 31;
 
-/// A set of children. `for (std::size_t child : set)` goes in order.
+/// A set of child indices. Iteration is in ascending order.
 class ChildSet {
  public:
   class Iterator {
@@ -40,7 +41,7 @@ class ChildSet {
   constexpr void remove(std::size_t child) { bits_ &= ~(1u << child); }
   constexpr bool empty() const { return bits_ == 0; }
   constexpr std::size_t size() const { return static_cast<std::size_t>(std::popcount(bits_)); }
-  /// The lowest; the set is not empty.
+  /// The lowest index. The set must not be empty.
   constexpr std::size_t front() const { return static_cast<std::size_t>(std::countr_zero(bits_)); }
 
   friend constexpr ChildSet operator&(ChildSet a, ChildSet b) {
@@ -49,7 +50,7 @@ class ChildSet {
   friend constexpr ChildSet operator|(ChildSet a, ChildSet b) {
     return ChildSet(a.bits_ | b.bits_);
   }
-  /// Those of `a` that are not in `b`.
+  /// The children of `a` that are not in `b`.
   friend constexpr ChildSet operator-(ChildSet a, ChildSet b) {
     return ChildSet(a.bits_ & ~b.bits_);
   }

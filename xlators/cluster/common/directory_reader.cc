@@ -1,3 +1,4 @@
+// Lists a directory from one child, and fails over to another in the middle of a listing.
 #include "xlators/cluster/common/directory_reader.h"
 
 #include <algorithm>
@@ -12,8 +13,8 @@ Result<Readdir::Reply> DirectoryReader::list(Call& call, F& op) {
   OpenFd* open = group_.open_fd(*op.fd);
   if (op.offset == 0 || !open || open->listed.empty()) return restart_listing(call, op, {});
   if (!may_list()) return group_.raise(Errno::notconn);
-  // Xlators above take entries out, and the kernel those that did not fit: the reader may go on
-  // from before the last one.
+  // Translators above drop entries, and the kernel drops those that do not fit. The reader may
+  // therefore continue from an entry before the last one.
   const auto is_here = [&](const OpenFd::ListedEntry& one) { return one.offset == op.offset; };
   const auto last = std::find_if(open->listed.rbegin(), open->listed.rend(), is_here);
   const bool can_resume = last != open->listed.rend();
@@ -29,8 +30,9 @@ Result<Readdir::Reply> DirectoryReader::list(Call& call, F& op) {
   return restart_listing(call, op, ChildSet::of(child));
 }
 
-/// From the start, without what was told already when the listing goes on. cost  1 round trip for
-/// each part that holds nothing new, and 1. Suspends.
+/// Starts a listing on a child that is not in `tried`. When it resumes an interrupted listing, it
+/// skips the entries that were already returned.
+/// cost  1 round trip, and 1 for each batch without new entries. Suspends.
 template <class F>
 Result<Readdir::Reply> DirectoryReader::restart_listing(Call& call, const F& op, ChildSet tried) {
   const InodePtr directory = op.fd->inode();
@@ -70,7 +72,7 @@ void DirectoryReader::drop_listed(Fd& fd, std::vector<DirEntry>& entries) const 
   });
 }
 
-/// Notes what is told, and makes it fit to be seen.
+/// Records the entries as returned, and then filters them for the caller.
 void DirectoryReader::record_entries(Fd& fd, const Call& call, std::size_t child,
                                      std::vector<DirEntry>& entries) {
   if (OpenFd* open = group_.open_fd(fd))

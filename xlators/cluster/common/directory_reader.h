@@ -1,31 +1,35 @@
+// The readdir implementation of translators whose children all have the same names.
 #pragma once
 
 #include "xlators/cluster/common/child_group.h"
 
 namespace ashlar::cluster {
 
-/// Lists open directories: each from one child from the first entry to the last, as positions differ
-/// between children. When that child is lost, another one goes on, without what was told already.
+/// Lists open directories. Each listing stays on one child, because offsets differ between
+/// children. If that child fails, another child continues and the entries already returned are
+/// skipped.
 class DirectoryReader {
  public:
   explicit DirectoryReader(ChildGroup& group) : group_(group) {}
 
-  /// cost  1 round trip; after a loss 1 for each part that holds nothing new, and 1. Suspends.
+  /// cost  1 round trip; after a failure 1 more, and 1 for each batch without new entries.
+  ///       Suspends.
   template <class F>
   Result<Readdir::Reply> list(Call& call, F& op);
 
  protected:
   ~DirectoryReader() = default;
 
-  /// Enough children are up to tell anything.
+  /// Whether enough children are up to list a directory.
   virtual bool may_list() const = 0;
-  /// Children that have all names; never empty. May suspend. errors  notconn, io
+  /// The children that have all names of the directory; never empty. May suspend.
+  /// errors  notconn, io
   virtual Result<ChildSet> good_listings(const Call& call, const InodePtr& directory) = 0;
-  /// One of them.
+  /// Chooses one of the `good` children.
   virtual std::size_t choose_listing(ChildSet good, const Inode& directory) const = 0;
-  /// A child failed: what good_listings() knows may be old.
+  /// Called when a child fails: the cached result of good_listings() may be out of date.
   virtual void invalidate_listings(Inode& directory) = 0;
-  /// Takes away what is not to be seen, and attributes that may be wrong on this child.
+  /// Removes hidden entries, and attributes that may be stale on this child.
   virtual void check_listing(const Inode& directory, const Call& call, std::size_t child,
                              std::vector<DirEntry>& entries) = 0;
 

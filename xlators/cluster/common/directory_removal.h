@@ -1,11 +1,14 @@
+// Finds the directory that an rmdir or rename removes, so that it can be locked.
 #pragma once
 
 #include "core/xlator.h"
 
 namespace ashlar::cluster {
 
-/// A directory is locked before it goes, lest somebody makes something in it meanwhile, on some children. Who knows only the
-/// name has it looked up. cost  0 or 1 round trip. Suspends. errors  those of the lookup · notdir
+/// Looks up the directory of an rmdir that has only a name. The directory must be locked before it
+/// is removed, or another client could create an entry in it on some children.
+/// cost  0 or 1 round trip. Suspends.
+/// errors  those of the lookup · notdir
 inline Result<Void> resolve_directory(Xlator& group, Call& call, Rmdir& op) {
   if (op.loc.inode || !op.loc.parent) return Void{};
   Lookup look{.loc = Loc::of(op.loc.parent, op.loc.name)};
@@ -15,7 +18,7 @@ inline Result<Void> resolve_directory(Xlator& group, Call& call, Rmdir& op) {
   return Void{};
 }
 
-/// A directory goes that is known, and so is locked.
+/// Whether the fop removes a directory whose inode is known, and which is therefore locked.
 template <class F>
 bool removes_known_directory(const F& op) {
   if constexpr (std::same_as<F, Rmdir>) return static_cast<bool>(op.loc.inode);

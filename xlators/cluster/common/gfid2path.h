@@ -1,3 +1,4 @@
+// Merges the gfid2path xattrs, in which a file records its names, across children.
 #pragma once
 
 #include "protocol/lookup_keys.h"
@@ -5,7 +6,8 @@
 
 namespace ashlar::cluster {
 
-/// A file notes its names, but a copy that missed one does not. Who asks for all gets those of any copy.
+/// If the lookup asks for all gfid2path xattrs, adds those of every child in `same` to `xdata`. A
+/// child that missed a link or rename lacks the xattr for that name.
 inline void merge_gfid2path(const Lookup& op, const Answers<Lookup>& answers, ChildSet same,
                             Dict& xdata) {
   if (!op.xdata.contains(lookup_keys::all_name_notes)) return;

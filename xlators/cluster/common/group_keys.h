@@ -1,8 +1,8 @@
+// The xdata keys and virtual xattrs that replicate and disperse both use.
 #pragma once
 
 #include "core/keys.h"
 
-// Keys that translators of groups send (`spec/wire.md` §5.5).
 namespace ashlar::cluster::group_keys {
 
 inline constexpr KeyName gfid_changed{"gfid-changed"};

@@ -1,3 +1,4 @@
+// Decides whether two bricks have the same object.
 #pragma once
 
 #include <cstdint>
@@ -6,9 +7,10 @@
 
 namespace ashlar::cluster {
 
-/// What makes two copies the same object. Distribute's linkto file of a symbolic link has the link's gfid.
+/// Two bricks have the same object if both fields are equal. The gfid is not enough: distribute's
+/// linkto file for a symbolic link has the link's gfid.
 struct Identity {
-  Gfid gfid = Gfid::null();  ///< Null: there is no object.
+  Gfid gfid = Gfid::null();  ///< Null if there is no object.
   std::uint32_t type = 0;
   friend auto operator<=>(const Identity&, const Identity&) = default;
 };

@@ -1,3 +1,4 @@
+// Protects a file with several names on the children that know only the name being removed.
 #pragma once
 
 #include "protocol/unlink_keys.h"
@@ -5,20 +6,24 @@
 
 namespace ashlar::cluster {
 
-/// Who would lose a file with a name that was looked up, because its others are missing there: the copy may be one of few that
-/// have all changes, or the one that tells who has not. Asked only while somebody may be behind with names.
+/// The children on which the name in `found` is the file's last link, while other children have
+/// more links. Such a child must not lose the file: its copy may be one of few that have all
+/// changes, or hold the record of which child lacks some. Used only while a child may have missed
+/// an entry change.
 inline ChildSet with_last_link(const Answers<Lookup>& found) {
   ChildSet several, one;
   for (const std::size_t child : succeeded(found)) {
     const Iatt& stat = (*found[child])->stat;
     if (!stat.is_dir()) (stat.nlink > 1 ? several : one).add(child);
   }
-  // Where most have no other name there is none any more, and who has one is behind.
+  // If most children have a single link, the other links are gone, and a child that has more is
+  // stale.
   return several.size() >= one.size() ? one : ChildSet();
 }
 
-/// Takes a name away. `last_holders` refuse where it is their only one, and heal moves the file to the name that the others have.
-/// Suspends; cost 1 round trip
+/// Sends an unlink that `last_holders` refuse if it would remove their last link. Heal later moves
+/// the file there to the name that the other children have.
+/// cost  1 round trip. Suspends.
 inline Answers<Unlink> unlink_one_of_several(ChildGroup& group, ChildSet targets,
                                              ChildSet last_holders, Call& call, const Unlink& op) {
   return group.ask_all<Unlink>(targets, [&](std::size_t child) {
@@ -28,7 +33,7 @@ inline Answers<Unlink> unlink_one_of_several(ChildGroup& group, ChildSet targets
   });
 }
 
-/// For the name under which a file goes.
+/// A lookup of the name that the fop removes or replaces.
 inline Lookup lookup_of_removed(const Unlink& op) {
   return {.loc = Loc::of(op.loc.parent, op.loc.name)};
 }
@@ -36,9 +41,10 @@ inline Lookup lookup_of_removed(const Rename& op) {
   return {.loc = Loc::of(op.to.parent, op.to.name)};
 }
 
-/// Where those with no other name must take part in what `send` does to all `targets`: they keep the file as an anonymous
-/// inode, until heal gives it the name that they lack. Where they cannot, nobody is asked, and all fail alike.
-/// Suspends; cost that of `send`, and of AnonymousInodes::keep_during where there are such
+/// Calls `send`, which removes a name on all `targets`. Children on which it is the last link first
+/// keep the file as an anonymous inode, until heal gives it the name that they lack. If that fails,
+/// `send` is not called and all targets get the same error.
+/// cost  that of `send`, and of AnonymousInodes::keep_during if needed. Suspends.
 template <class F, class Send>
 Answers<F> send_keeping_file(ChildGroup& group, ChildSet targets, const Answers<Lookup>& found,
                              Send send) {
@@ -56,8 +62,8 @@ Answers<F> send_keeping_file(ChildGroup& group, ChildSet targets, const Answers<
   const Result<Void> kept =
       anonymous.keep_during(keepers, group.inodes().intern(file), [&] { answers = send(); });
   if (kept) return answers;
-  if (kept.error() == Errno::noent || kept.error() == Errno::stale)
-    return send();  // nothing is left to keep
+  // Nothing is left to keep.
+  if (kept.error() == Errno::noent || kept.error() == Errno::stale) return send();
   for (const std::size_t child : targets) answers[child] = std::unexpected(kept.error());
   return answers;
 }

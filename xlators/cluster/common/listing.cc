@@ -1,3 +1,4 @@
+// Reads a complete directory, or a directory's location, from one child.
 #include "xlators/cluster/common/listing.h"
 
 #include <fcntl.h>
@@ -32,7 +33,7 @@ Result<std::vector<std::string>> names_on(ChildGroup& group, Call& call, const I
   std::vector<std::string> names;
   names.reserve(entries.size());
   for (DirEntry& entry : entries) names.push_back(std::move(entry.name));
-  // Each file system has an order of its own, and what heals does not depend on it.
+  // Each file system has its own order, and heal must not depend on it.
   std::ranges::sort(names);
   return names;
 }
@@ -43,7 +44,7 @@ Result<Loc> location_of_directory(ChildGroup& group, Call& call, std::size_t chi
   Readdirp ask{.fd = Fd::anonymous(directory, O_RDONLY | O_DIRECTORY), .size = 65536};
   ask.xdata.set_int(ancestry, 1);
   TRY(const Readdirp::Reply way, group.wind(child, call, ask));
-  // From the root to the directory itself.
+  // The entries lead from the root to the directory itself.
   const std::vector<DirEntry>& steps = way.entries;
   if (steps.size() < 2 || steps.back().stat.gfid != directory->gfid())
     return group.raise(Errno::noent);

@@ -1,3 +1,4 @@
+// Merges the children's values of pathinfo and similar virtual xattrs.
 #include "xlators/cluster/common/location_xattrs.h"
 
 #include <limits.h>
@@ -20,8 +21,8 @@ bool is_pathinfo(std::string_view name) {
   return name == group_keys::pathinfo.text || name == short_pathinfo;
 }
 
-/// The locks of a descriptor on all children: each brick finds its own part when they move to another descriptor
-/// (`spec/wire.md` §3.4 has the form). Without any lock the reply is empty.
+/// Merges the children's lockinfo values, each a serialized dict, into one. When the locks move to
+/// another fd, each brick finds its own part in it. The reply is empty if there are no locks.
 template <class F>
 DictReply merged_lock_info(const Answers<F>& answers) {
   Dict all;

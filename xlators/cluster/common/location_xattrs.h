@@ -1,20 +1,24 @@
+// The virtual xattrs, such as pathinfo, that all children of a group answer together.
 #pragma once
 
 #include "xlators/cluster/common/child_group.h"
 
-// Xattrs that tell where things are, of all children together.
 namespace ashlar::cluster {
 
-/// pathinfo, node uuids, a census, the command that clears locks, and the locks of a descriptor that moves.
+/// Whether all children answer this xattr together: pathinfo, node UUIDs, the file inventory, the
+/// command that clears locks, and lockinfo.
 bool is_location_xattr(std::string_view name);
 
-/// Texts of all children as one; the node's uuid of the first that tells. `label`: in pathinfo.
-/// F: Getxattr, Fgetxattr. cost  1 round trip. Suspends. errors  the children's, when all fail
+/// Concatenates the children's values; for node-uuid, returns the first. `label` names the
+/// translator in pathinfo. F is Getxattr or Fgetxattr.
+/// cost  1 round trip. Suspends.
+/// errors  the children's, when all fail
 template <class F>
 Result<DictReply> gather_locations(ChildGroup& group, Call& call, const F& op,
                                    std::string_view label);
 
-/// The child's brick is here, as far as it can tell. cost  1 round trip. Suspends.
+/// Whether the child's pathinfo names this host.
+/// cost  1 round trip. Suspends.
 bool is_on_this_host(ChildGroup& group, Call& call, std::size_t child);
 
 }  // namespace ashlar::cluster

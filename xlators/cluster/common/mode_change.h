@@ -1,3 +1,4 @@
+// Keeps a setattr that is conditional on the file's mode consistent across children.
 #pragma once
 
 #include "protocol/setattr_keys.h"
@@ -5,9 +6,10 @@
 
 namespace ashlar::cluster {
 
-/// Sends a change of attributes. One that depends on the mode is done by all copies or by none, as most of the `good` ones
-/// say; the others, which missed a part of an earlier change, are made like them. The lock on the attributes is held.
-/// Suspends; cost 1 round trip, 2 where copies differ
+/// Sends a change of attributes; the caller holds the metadata lock. A change that is conditional
+/// on the mode takes effect on all children or on none, as the majority of the `good` ones decides.
+/// The other children missed part of an earlier change, and are brought in line.
+/// cost  1 round trip, 2 if copies differ. Suspends.
 template <class F>
 Answers<F> wind_attribute_change(ChildGroup& group, ChildSet targets, ChildSet good, Call& call,
                                  F& op) {

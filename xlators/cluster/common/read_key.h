@@ -1,3 +1,4 @@
+// Spreads lookups over the children that can answer them.
 #pragma once
 
 #include <functional>
@@ -7,7 +8,8 @@
 
 namespace ashlar::cluster {
 
-/// By this, a child is chosen that answers for all: the same one for the same object or name, another one for the next.
+/// The key by which a child is chosen to answer a lookup. It is stable for one object or name, and
+/// spreads different ones over the children.
 inline Gfid read_key(const Loc& loc) {
   if (loc.inode) return loc.gfid();
   Gfid key = loc.pargfid();

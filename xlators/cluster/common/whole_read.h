@@ -1,3 +1,4 @@
+// Completes short reads, so that a bad sector is not mistaken for the end of the file.
 #pragma once
 
 #include <fmt/format.h>
@@ -6,10 +7,11 @@
 
 namespace ashlar::cluster {
 
-/// Reads through `send`, and returns fewer bytes than `op` asks for only if the file ends there. Bricks
-/// of GlusterFS answer with the bytes that precede a bad sector, and report the error to the next read.
+/// Reads through `send`, and returns fewer bytes than `op` asks for only if the file ends there.
+/// GlusterFS bricks answer with the bytes that precede a bad sector, and report the error to the
+/// next read.
+/// cost  1 round trip, seldom more. Suspends.
 /// errors  those of `send` · io: it returns no data before the end of the file
-/// Suspends; cost 1 round trip, seldom more
 template <class Send>
 Result<Read::Reply> read_whole(const Read& op, std::string_view origin, Send send) {
   constexpr int empty_reads_max = 3;  // a file can grow between a brick's read and its stat
@@ -20,7 +22,8 @@ Result<Read::Reply> read_whole(const Read& op, std::string_view origin, Send sen
     rest.offset += data.size();
     rest.size -= static_cast<std::uint32_t>(data.size());
     Result<Read::Reply> part = send(rest);
-    // O_DIRECT cannot continue from the unaligned offset at which a growing file ended a moment ago.
+    // O_DIRECT cannot continue from the unaligned offset at which a growing file ended a moment
+    // ago.
     const bool is_unaligned = !part && part.error() == Errno::inval && !data.empty();
     if (!is_unaligned) {
       TRY(reply, std::move(part));

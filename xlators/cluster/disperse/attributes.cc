@@ -1,4 +1,4 @@
-// Changes of attributes, and what one brick can answer for all.
+// Changes attributes and xattrs, and serves the reads that a single brick can answer.
 #include "core/reply_attributes.h"
 #include "protocol/counter_keys.h"
 #include "xlators/cluster/common/mode_change.h"
@@ -7,7 +7,7 @@
 namespace ashlar::disperse {
 namespace {
 
-/// Makes the attributes of a fragment in a reply those of the file.
+/// Converts the fragment's attributes in a reply to those of the file.
 template <class Reply>
 void show_file(const Group& group, Reply& reply, std::uint64_t size) {
   const auto show = [&](Iatt& stat) {
@@ -27,10 +27,11 @@ void show_file(const Group& group, Reply& reply, std::uint64_t size) {
   }
 }
 
-/// Before something is added to counters that the caller has read. An addition that was cut short is on some members only, and
-/// their versions do not tell: each would be wrong in its own way. They get the values of most. Those that are away are behind by now.
-/// cost  none, or 1 round trip for a tenure that found marks, 2 where counters differ. Suspends.
-/// errors  again: they differed, and the caller may have read others · notconn
+/// Runs before an xattrop adds to counters that the caller has read. An interrupted addition
+/// reached only some members, and the versions do not show it, so the members first get the
+/// majority's values. Bricks that are down are already behind.
+/// cost  0; 1 round trip if the lock found dirty counters; 2 if the values differ. Suspends.
+/// errors  again: the values differed, so the caller may have read a wrong one · notconn
 template <class F>
 Result<Void> check_counters(Group& group, HeldLock& held, Call& call, const F& op) {
   if (!op.xdata.contains(counter_keys::was_read)) return Void{};
@@ -56,7 +57,8 @@ Result<Void> check_counters(Group& group, HeldLock& held, Call& call, const F& o
 
 }  // namespace
 
-/// cost  under a tenure 1 round trip; while a brick is away 1 more for the first change. Suspends.
+/// cost  under a held lock 1 round trip; while a brick is down 1 more for the first change.
+///       Suspends.
 template <AttributeChange F>
 Result<typename F::Reply> Disperse::change_attributes(Call& call, F& op) {
   const InodePtr inode(target_inode(op));
@@ -79,7 +81,7 @@ Result<typename F::Reply> Disperse::change_attributes(Call& call, F& op) {
     return std::unexpected(error);
   }
   TRY_VOID(held->confirm(done, ChangeType::metadata));
-  // Not by who is a member now: all connections may have been lost since they answered.
+  // Choose from `done`, not from the current members: every connection may have been lost since.
   typename F::Reply reply = std::move(**answers[group_.choose_one(done, inode->gfid())]);
   show_file(group_, reply, held->size());
   return reply;
@@ -94,7 +96,8 @@ template Result<Fremovexattr::Reply> Disperse::change_attributes(Call&, Fremovex
 template Result<Xattrop::Reply> Disperse::change_attributes(Call&, Xattrop&);
 template Result<Fxattrop::Reply> Disperse::change_attributes(Call&, Fxattrop&);
 
-/// From one that has every change; from another one when that fails. cost  1 round trip. Suspends.
+/// Asks one up-to-date brick, and another if that one fails.
+/// cost  1 round trip. Suspends.
 template <ReadOfOne F>
 Result<typename F::Reply> Disperse::ask_one(Call& call, F& op) {
   const InodePtr inode(target_inode(op));

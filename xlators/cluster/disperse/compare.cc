@@ -1,3 +1,4 @@
+// Finds wrong fragments by decoding a range and encoding it again.
 #include "xlators/cluster/disperse/compare.h"
 
 #include <cstring>
@@ -5,7 +6,7 @@
 namespace ashlar::disperse {
 namespace {
 
-/// Decodes from the first of `sources`, and tells which of the fragments in `there` agree.
+/// Decodes from the first fragments of `sources`, and finds the fragments in `there` that agree.
 Comparison compare_with(const Group& group, const std::vector<std::string>& there,
                         ChildSet children, ChildSet sources, std::uint64_t bytes) {
   ChildSet used;

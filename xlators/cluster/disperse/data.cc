@@ -5,7 +5,7 @@
 
 namespace ashlar::disperse {
 
-/// cost  1 round trip under a tenure. Suspends.
+/// cost  1 round trip under a held lock. Suspends.
 Result<Read::Reply> Disperse::fop(Call& call, Read& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr fd = op.fd;
@@ -38,7 +38,7 @@ Result<Read::Reply> Disperse::fop(Call& call, Read& op) {
   return reply;
 }
 
-/// The writes of a file go one after the other.
+/// The writes to one file run one after another.
 /// cost  see StripeIo::write; with O_SYNC or O_DSYNC also HeldLock::sync. Suspends.
 Result<Write::Reply> Disperse::fop(Call& call, Write& op) {
   if (!op.fd) return raise(Errno::badf);
@@ -71,9 +71,10 @@ Result<Write::Reply> Disperse::fop(Call& call, Write& op) {
                       .poststat = done.poststat};
 }
 
-/// The size changes with the last stripe that stays, in one write; then the fragments are cut. Should
-/// this client die in between, what is behind the end is cut before the file gets longer again.
-/// cost  2 round trips under a tenure, 1 more where the last stripe must be read. Suspends.
+/// One write changes the size together with the last remaining stripe; then the fragments are
+/// truncated. If the client dies in between, the stale tail is truncated before the file grows
+/// again.
+/// cost  2 round trips under a held lock, 1 more if the last stripe must be read. Suspends.
 Result<PrePostReply> Disperse::resize(Call& call, const FdPtr& fd, std::uint64_t size) {
   if (size > Extent::infinity - group_.stripe_bytes()) return raise(Errno::fbig);
   const InodePtr inode = fd->inode();

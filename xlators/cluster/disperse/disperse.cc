@@ -1,4 +1,4 @@
-// cluster/disperse: life, options, children coming and going, what bricks tell.
+// The life cycle of cluster/disperse: options, events from the children, and the statedump.
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {

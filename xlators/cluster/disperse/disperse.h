@@ -1,3 +1,4 @@
+// The cluster/disperse translator. Comments name the source file of each group of members.
 #pragma once
 
 #include "xlators/cluster/common/child_status.h"
@@ -8,22 +9,23 @@
 
 namespace ashlar::disperse {
 
-/// Changes of what belongs to an inode beside its data.
+/// The fops that change an inode's attributes or xattrs.
 template <class F>
 concept AttributeChange =
     AnyOf<F, Setattr, Fsetattr, Setxattr, Fsetxattr, Removexattr, Fremovexattr, Xattrop, Fxattrop>;
-/// What any brick that has every change can answer.
+/// The fops that any up-to-date brick can answer alone.
 template <class F>
 concept ReadOfOne = AnyOf<F, Readlink, Access, Getxattr, Fgetxattr>;
 
-/// cluster/disperse: of each file every child has a fragment, and any `needed` of them are the file.
+/// cluster/disperse: each child has a fragment of every file, and any `needed` fragments restore
+/// it.
 ///
-/// Place    client graph, one protocol/client for each brick of the group below.
-/// Promise  a change that was answered is on so many children that it survives the loss of
-///          `redundancy` of them; one that was not answered is there wholly or not at all. Data is
-///          never made of fragments that do not fit together.
-/// Cost     while the lock is kept, reads and changes take 1 round trip; the first one 2.
-/// source   `spec/cluster.md` §4
+/// Place    client graph, above one protocol/client for each brick of the disperse set.
+/// Promise  an acknowledged change survives the loss of `redundancy` bricks. A change that was not
+///          acknowledged takes effect completely or not at all. Data is never decoded from
+///          inconsistent fragments.
+/// Cost     1 round trip for a read or change while the lock is held; 2 for the first.
+/// Design   docs/internals/erasure-coding.md
 class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader {
  public:
   using Options = disperse::Options;
@@ -47,7 +49,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
     else if constexpr (ReadOfOne<F>)
       return ask_one(call, op);
     else
-      return raise(Errno::opnotsupp);  // nor do GlusterFS's clients send them
+      return raise(Errno::opnotsupp);  // GlusterFS's clients do not send the others either
   }
 
   // lookup.cc
@@ -106,19 +108,21 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   Result<typename F::Reply> ask_one(Call& call, F& op);
 
   // lookup.cc
-  /// Children that have every change of the inode, as far as is known; never empty.
-  /// cost  0 when it was seen lately; else 1 to 3 round trips. Suspends. errors  as HeldLock::begin
+  /// The children that are known to have every change of the inode; never empty.
+  /// cost  0 when it was seen lately; else 1 to 3 round trips. Suspends.
+  /// errors  as HeldLock::begin
   Result<ChildSet> good_children(const Call& caller, const InodePtr& inode, const FdPtr& fd = {});
-  /// Attributes as they are in the volume, and the xattrs that `xdata` asks for. cost  1 to 3 round trips. Suspends.
+  /// The file's attributes, and the xattrs that `xdata` asks for, read under the lock.
+  /// cost  1 to 3 round trips. Suspends.
   /// errors  as HeldLock::begin
   Result<StatReply> attributes(const Call& caller, const InodePtr& inode, const FdPtr& fd = {},
                                const Dict& xdata = {});
-  /// For who has joined it: a second time, it might wait for itself.
+  /// As attributes(), for a caller that holds the lock. Acquiring it again could deadlock.
   Result<StatReply> attributes_locked(const HeldLock& held, const FdPtr& fd,
                                       const Dict& xdata = {});
   struct Known {
-    ChildSet up_to_date;                ///< Have every change; empty: too few fit together.
-    std::optional<std::uint64_t> size;  ///< Nothing when it cannot be told without a lock.
+    ChildSet up_to_date;                ///< Empty if too few bricks agree.
+    std::optional<std::uint64_t> size;  ///< Empty if only a lock can determine it.
   };
   Lookup request_of(const Lookup& op) const;
   Answers<Lookup> ask(Call& call, const Lookup& op, ChildSet children, ChildSet senders);
@@ -142,7 +146,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   Known learn(Inode& inode, const Answers<Lookup>& answers, ChildSet having,
               std::uint64_t asked_at);
   void record_index_state(const Answers<Lookup>& answers, std::uint64_t asked_at, Nanos began);
-  /// Nothing waited for heal just now: what any brick says of any object is right.
+  /// Whether all heal indices were empty within the last second, so that any brick can be trusted.
   bool is_clean() const;
 
   // lookup_few.cc
@@ -196,7 +200,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   BackgroundHeals heals_;
   ChildStatus status_;
   std::uint64_t clean_epoch_ = 0;
-  Nanos clean_at_{0};  ///< When all bricks were last asked, and said that their indices are empty.
+  Nanos clean_at_{0};  ///< When all bricks were last asked whether their heal indices are empty.
   std::vector<Loc> unchecked_;  ///< See check_later().
   bool finds_names_ = false;    ///< The last lookup by name found something.
 };

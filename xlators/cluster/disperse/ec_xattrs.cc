@@ -1,3 +1,4 @@
+// Encodes, decodes and compares the trusted.ec xattrs.
 #include "xlators/cluster/disperse/ec_xattrs.h"
 
 #include "core/keys.h"
@@ -8,7 +9,7 @@ namespace {
 
 constexpr std::string_view own_prefix = "trusted.ec.";
 
-/// The number that begins at `at`, 0 where there are no 8 bytes.
+/// The big-endian number at offset `at`, or 0 if fewer than 8 bytes are left.
 std::uint64_t number_at(std::string_view bytes, std::size_t at) {
   if (bytes.size() < at + 8) return 0;
   std::uint64_t number = 0;
@@ -18,7 +19,7 @@ std::uint64_t number_at(std::string_view bytes, std::size_t at) {
 
 Counters read_counters(const Dict& xattrs, KeyName key) {
   const std::string_view bytes = xattrs.get_bytes(key).value_or("");
-  // Before release 3.6 one number stood for both.
+  // Before GlusterFS 3.6, one number stood for both counters.
   return {.data = number_at(bytes, 0), .metadata = number_at(bytes, bytes.size() == 8 ? 0 : 8)};
 }
 

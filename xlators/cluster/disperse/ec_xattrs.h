@@ -1,3 +1,4 @@
+// The version, size and dirty xattrs that disperse keeps on the bricks.
 #pragma once
 
 #include <compare>
@@ -14,57 +15,59 @@ namespace ashlar::disperse {
 
 namespace keys = disperse_keys;
 
-/// Two counters: of a file's data, or a directory's names; and of attributes.
+/// The value of a version or dirty xattr. On a directory, `data` counts entry changes.
 struct Counters {
   std::uint64_t data = 0, metadata = 0;
   bool is_zero() const { return data == 0 && metadata == 0; }
-  /// What must be added to `other` to get this.
+  /// The amount to add to `other` to get this value.
   Counters minus(const Counters& other) const {
     return {.data = data - other.data, .metadata = metadata - other.metadata};
   }
   friend auto operator<=>(const Counters&, const Counters&) = default;
 };
 
-/// What a new object begins with.
+/// The version of a new object.
 inline constexpr Counters first_version{.data = 1, .metadata = 1};
 
-/// As xattrs have them.
+/// The big-endian form that the xattrs use.
 std::string encode(std::uint64_t number);
 std::string encode(const Counters& counters);
 
-/// In the data version of a brick that is being healed: nothing is read from it, but it is sent what
-/// others write.
+/// Set in the data version of a brick that is being healed. Clients write to such a brick, but do
+/// not read from it.
 inline constexpr std::uint64_t healing_bit = std::uint64_t{1} << 62;
 
-/// What the xattrs of one brick say of an object. Bricks whose version and size are equal have equal
-/// parts of it. source  `spec/cluster.md` §4.3
+/// The trusted.ec xattrs of an object on one brick. Bricks with equal version and size have
+/// consistent fragments. See docs/internals/erasure-coding.md.
 struct EcXattrs {
   Counters version, dirty;
   std::uint64_t size = 0;
 
-  /// What is absent counts as zero.
+  /// A missing xattr counts as zero.
   static EcXattrs read(const Dict& xattrs);
-  /// Asks a brick's lookup for all of them.
+  /// Adds the request for these xattrs to a lookup's xdata.
   static void request(Dict& xdata);
   bool is_healing() const { return (version.data & healing_bit) != 0; }
   bool fits(const EcXattrs& other) const { return version == other.version && size == other.size; }
 };
 
-/// Of `having`, most that have equal parts of an object; `xattrs`: by child. What heal has just made has no version, nor has
-/// what was never changed: both are empty, and do not count beside others that have one. Nor do those that are being healed.
+/// The largest subset of `having` with equal version and size; `xattrs` is indexed by child. A zero
+/// version means an empty object that heal has just created or that never changed; it does not
+/// count if another brick has a version. Bricks that are being healed never count.
 cluster::ChildSet most_that_fit(cluster::ChildSet having, const std::vector<EcXattrs>& xattrs);
 
-/// Owner and mode, and the times of modification and change where both replies have those that clients set.
+/// Compares owner and mode, and also mtime and ctime if both replies have the mdata xattr.
 bool have_same_status(const Lookup::Reply& a, const Lookup::Reply& b);
 
-/// A brick that is killed loses the times that it had not written yet, and one that is away misses the
-/// ctime of a new name. All of `children` where clients do not set times.
+/// The children with the latest ctime, or all of `children` if none has the mdata xattr. A brick
+/// that is killed loses the times that it had not stored, and one that is down misses the ctime of
+/// a new link.
 cluster::ChildSet with_latest_times(const cluster::Answers<Lookup>& answers,
                                     cluster::ChildSet children);
 
 bool is_own_xattr(std::string_view name);
 void drop_own_xattrs(Dict& dict);
-/// All that a brick's lookup was asked for on behalf of this translator.
+/// Removes from a reply all keys that this translator requested for itself.
 void drop_internal_keys(Dict& dict);
 
 }  // namespace ashlar::disperse

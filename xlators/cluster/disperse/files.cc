@@ -1,4 +1,4 @@
-// Open files and directories: opened on all bricks, listed from one.
+// Opens, syncs and lists files and directories. They are opened on all bricks and listed from one.
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -8,8 +8,9 @@
 namespace ashlar::disperse {
 namespace {
 
-/// Stripes are read before they are written in part, appended data has its place, and fragments are
-/// no multiples of a page. The client syncs after a synchronous write.
+/// The bricks need other open flags: a partial write must read its stripe, the client computes the
+/// offset of an append, and fragments are not page-aligned. The client itself syncs after a
+/// synchronous write.
 std::int32_t flags_on_bricks(std::int32_t flags) {
   flags &= ~(O_APPEND | O_TRUNC | O_DIRECT | O_SYNC);
   if ((flags & O_ACCMODE) == O_WRONLY) flags = (flags & ~O_ACCMODE) | O_RDWR;
@@ -38,8 +39,8 @@ Result<typename F::Reply> Disperse::open(Call& call, F& op, std::int32_t flags,
   return reply;
 }
 
-/// cost  1 round trip; 1 more for who may only write, and is not root; truncating is a change of its
-/// own. Suspends.
+/// cost  1 round trip; 1 more for a write-only open by a user other than root. O_TRUNC is a
+///       separate change. Suspends.
 Result<Open::Reply> Disperse::fop(Call& call, Open& op) {
   Open request = op;
   request.flags = flags_on_bricks(op.flags);
@@ -55,7 +56,8 @@ Result<Open::Reply> Disperse::fop(Call& call, Open& op) {
   return reply;
 }
 
-/// Should the file be there already, truncating it is a change of its data. cost  see change_names
+/// If the file already exists, O_TRUNC is a separate change of its data.
+/// cost  see change_names
 Result<Create::Reply> Disperse::fop(Call& call, Create& op) {
   const std::int32_t flags = op.flags;
   op.flags = flags_on_bricks(flags);
@@ -74,7 +76,8 @@ Result<Opendir::Reply> Disperse::fop(Call& call, Opendir& op) {
 
 // --- Open on all bricks -------------------------------------------------------------------------
 
-/// For what concerns only bricks where the file is open. cost  1 round trip. Suspends.
+/// Sends the fop only to the bricks on which the file is open.
+/// cost  1 round trip. Suspends.
 template <class F>
 Result<typename F::Reply> Disperse::on_open_children(Call& call, F& op) {
   const FdPtr keep = op.fd;
@@ -88,7 +91,8 @@ Result<typename F::Reply> Disperse::on_open_children(Call& call, F& op) {
   return std::move(**answers[done.front()]);
 }
 
-/// The lock is given back soon, behind the caller's back. cost  1 round trip. Suspends.
+/// Closes the eager lock, which is then released in the background.
+/// cost  1 round trip. Suspends.
 Result<Flush::Reply> Disperse::fop(Call& call, Flush& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr fd = op.fd;
@@ -125,7 +129,8 @@ Result<Fsync::Reply> Disperse::fop(Call& call, Fsync& op) {
   return reply;
 }
 
-/// A brick that cannot sync is behind from then on. cost  1 round trip; 3 more when a brick fails. Suspends.
+/// A brick that cannot sync is behind from then on.
+/// cost  1 round trip; 3 more when a brick fails. Suspends.
 Result<Fsyncdir::Reply> Disperse::fop(Call& call, Fsyncdir& op) {
   if (!op.fd) return raise(Errno::badf);
   const Fsyncdir full{.fd = op.fd};
@@ -153,9 +158,10 @@ Result<Fsyncdir::Reply> Disperse::fop(Call& call, Fsyncdir& op) {
   }
 }
 
-// --- The volume ---------------------------------------------------------------------------------
+// --- Volume-wide fops ----------------------------------------------------------------------------
 
-/// As much as fits where there is least. cost  1 round trip. Suspends.
+/// Reports the capacity that the fullest brick allows.
+/// cost  1 round trip. Suspends.
 Result<Statfs::Reply> Disperse::fop(Call& call, Statfs& op) {
   Answers<Statfs> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet known = succeeded(answers);
@@ -164,7 +170,7 @@ Result<Statfs::Reply> Disperse::fop(Call& call, Statfs& op) {
   Statvfs& least = reply.statfs;
   for (const std::size_t child : known - ChildSet::of(known.front())) {
     const Statvfs& one = (*answers[child])->statfs;
-    // In the first one's units.
+    // Convert to the block size of the first reply.
     const auto fit = [&](std::uint64_t blocks) {
       return least.frsize == 0 ? blocks : blocks * one.frsize / least.frsize;
     };
@@ -202,7 +208,7 @@ std::size_t Disperse::choose_listing(ChildSet up_to_date, const Inode& directory
              : up_to_date.front();
 }
 
-/// Attributes that this brick may not have right are looked up when somebody asks.
+/// Drops attributes that may be wrong on this brick, so that the caller looks them up.
 void Disperse::check_listing(const Inode& directory, const Call&, std::size_t child,
                              std::vector<DirEntry>& entries) {
   std::erase_if(entries, [&](const DirEntry& entry) { return is_private(directory, entry.name); });

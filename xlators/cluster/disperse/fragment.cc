@@ -1,3 +1,4 @@
+// Derives a fragment's condition from its sync mark, undo log and length.
 #include "xlators/cluster/disperse/fragment.h"
 
 #include "protocol/disperse_keys.h"

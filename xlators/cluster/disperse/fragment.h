@@ -1,3 +1,4 @@
+// The durability state of one brick's fragment.
 #pragma once
 
 #include "core/dict.h"
@@ -5,7 +6,7 @@
 
 namespace ashlar::disperse {
 
-/// The condition of one brick's fragment, as the brick reports it with a lock. Bricks of GlusterFS
+/// The condition of one brick's fragment, as the brick reports it with a lock. GlusterFS bricks
 /// report none of this, and their fragments count as sound.
 struct Fragment {
   /// `claimed` is what the version and size xattrs say.
@@ -14,11 +15,11 @@ struct Fragment {
   /// The content is what the version says.
   bool is_sound() const { return !is_short && !is_suspect && !has_failed; }
 
-  bool is_unverified = false;  ///< The brick is.
+  bool is_unverified = false;  ///< The brick is unverified.
   bool is_short = false, is_long = false;
   bool is_suspect = false;  ///< It had unsynced writes when the brick lost changes.
   bool has_failed = false, is_unreadable = false;
-  bool has_undo_log = false;         ///< The brick keeps one, needed or not.
+  bool has_undo_log = false;         ///< The brick keeps an undo log, needed or not.
   bool has_overwrites = false;       ///< Unsynced writes have replaced bytes of `base`.
   std::optional<SyncPoint> durable;  ///< The content is on the disk in this state.
   std::optional<SyncPoint> base;     ///< The brick can roll back to this state.

@@ -1,3 +1,4 @@
+// Validates the geometry of a disperse set, and chooses the bricks to read from.
 #include "xlators/cluster/disperse/group.h"
 
 #include "xlators/cluster/disperse/ec_xattrs.h"

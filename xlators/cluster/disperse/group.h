@@ -1,3 +1,4 @@
+// The bricks of a disperse set: geometry, quorum and capabilities.
 #pragma once
 
 #include "protocol/recovery_keys.h"
@@ -21,43 +22,43 @@ ChildSet with_disk_error(const A& answers) {
   return children;
 }
 
-/// The children of a disperse group, and how a file lies on them: child i has fragment i. Of each
-/// stripe of a file a fragment has one chunk. source  `spec/cluster.md` §4.1
+/// The children of a disperse set, and the geometry of its files. Child i holds fragment i, which
+/// has one chunk of each stripe. See docs/internals/erasure-coding.md.
 class Group : public ChildGroup {
  public:
   Group(Xlator& self, const std::vector<Xlator*>& xlators) : ChildGroup(self, xlators) {}
   /// errors  inval, naming the option
   Result<Void> configure(const Options& options);
 
-  /// The same for all volumes: a brick is in one of them.
+  /// The id is the same for all volumes, since a brick belongs to only one.
   std::string_view anonymous_id() const override { return "5a1b8e0c-7d43-4c0a-9e26-d15be25e0001"; }
   bool can_restore_from(ChildSet children) const override { return is_enough(children); }
   ChildSet* missed_changes(Inode& inode) const override;
   const Options& options() const { return options_; }
   const Codec& codec() const { return codec_; }
-  /// So many children have a file's data between them; always more than half.
+  /// The number of fragments that restore a file; always more than half of the children.
   std::size_t needed() const { return codec_.width(); }
   bool is_enough(ChildSet children) const { return children.size() >= needed(); }
-  /// For a version that no other way of changes is to arrive at.
+  /// A random version increment, so that two different histories do not reach the same version.
   std::uint64_t random_step() const { return 1 + (lane().random() & 0xfffffff); }
-  /// Enough for a change to count.
+  /// Whether a change on these children can be acknowledged.
   bool is_quorum(ChildSet children) const {
     return children.size() >= std::max<std::size_t>(needed(), options_.quorum_count);
   }
 
-  /// What failed answers say of the object. That it is not there counts only where so many lack it that
-  /// it cannot be: others may be out of reach.
+  /// The error to return for failed answers. ENOENT and ESTALE are returned only if so many bricks
+  /// lack the object that it cannot exist; otherwise it may be on bricks that are unreachable.
   template <class A>
   Error relevant_error(const A& answers) const {
     return relevant_error(most_relevant_error(answers), without_object(answers));
   }
-  /// A child that lacks the directory knows nothing of its names.
+  /// The same for a lookup, see lookup_error().
   Error relevant_error(const Answers<Lookup>& answers) const {
     return relevant_error(lookup_error(answers), without_object(answers));
   }
   Error relevant_error(Error error, ChildSet lacking) const;
-  /// Repeats `attempt` a few times while too few bricks have its object and too few lack it. With a brick
-  /// down, that is how an object looks while another client is removing it. Suspends.
+  /// Repeats `attempt` a few times while too few bricks have its object and too few lack it. With a
+  /// brick down, that is how an object looks while another client is removing it. Suspends.
   template <class Attempt>
   auto retry_while_undecided(Attempt attempt) const {
     constexpr std::chrono::milliseconds pause_max(256);
@@ -82,21 +83,21 @@ class Group : public ChildGroup {
   std::uint64_t align_up(std::uint64_t offset) const {
     return align_down(offset + stripe_bytes() - 1);
   }
-  /// Where a fragment has what the file has at `offset`, which is a stripe's.
+  /// The fragment offset that corresponds to the stripe-aligned file offset `offset`.
   std::uint64_t in_fragment(std::uint64_t offset) const { return offset / codec_.width(); }
-  /// How long each fragment of a file of this size is.
+  /// The length of each fragment of a file of this size.
   std::uint64_t fragment_bytes(std::uint64_t size) const { return in_fragment(align_up(size)); }
   /// The value of keys::config.
   std::string config() const;
 
-  /// Bricks that were seen to do whole writes, and to change counters with a lock, since they came: a new file can be made
-  /// there with what its first write needs.
+  /// The bricks that have shown support for atomic writes and compound locks on their current
+  /// connection. On these, a CREATE can include the lock and the pre-op for the first write.
   ChildSet atomic_writers() const { return same_session(atomic_writers_, writer_sessions_); }
   void record_atomic_writers(ChildSet seen, const Sessions& sessions);
 
   /// Bricks that may have lost recent changes, according to their last answers.
   ChildSet unverified() const { return unverified_; }
-  /// Reads that from the answers to requests that had recovery_keys::request().
+  /// Updates unverified() from the answers to requests that had recovery_keys::request().
   template <class A>
   void record_unverified(const A& answers) {
     for (const std::size_t child : succeeded(answers)) unverified_.remove(child);
@@ -108,13 +109,13 @@ class Group : public ChildGroup {
     return is_enough(children - unverified_) ? children - unverified_ : children;
   }
 
-  /// `wanted` of `children`, which has as many: for the same inode mostly the same ones, and verified
-  /// bricks before others.
+  /// Chooses `wanted` of `children`. Prefers verified bricks; unless read-policy is round-robin,
+  /// the choice is stable for one gfid.
   ChildSet choose(ChildSet children, std::size_t wanted, const Gfid& gfid);
   std::size_t choose_one(ChildSet children, const Gfid& gfid) {
     return choose(children, 1, gfid).front();
   }
-  /// Attributes of a fragment, made those of a file of this size.
+  /// Converts a fragment's attributes to those of a file of this size.
   void show_size(Iatt& stat, std::uint64_t size) const;
 
  private:

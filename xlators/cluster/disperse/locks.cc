@@ -1,10 +1,10 @@
-// Locks that those above ask for: taken on all bricks.
+// Passes the locks that applications and higher translators request to all bricks.
 #include "xlators/cluster/common/lock/caller_locks.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
 
-/// Ranges of inodelk are those of the fragments, as GlusterFS has them.
+/// The range of an inodelk is converted to fragment offsets, as in GlusterFS.
 template <class F>
 Result<typename F::Reply> Disperse::pass_lock(Call& call, F& op) {
   if constexpr (AnyOf<F, Inodelk, Finodelk>) {

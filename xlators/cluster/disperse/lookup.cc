@@ -1,4 +1,4 @@
-// What the bricks say of an object, made one answer; and who of them has every change of it.
+// Merges the bricks' answers to a lookup or stat, and learns from them which bricks are up to date.
 #include <algorithm>
 #include <map>
 
@@ -12,13 +12,14 @@
 namespace ashlar::disperse {
 namespace {
 
-/// Of those that have an object, the ones that have the same as most.
+/// The largest subset of `having` that has the same object.
 ChildSet alike(const Answers<Lookup>& answers, ChildSet having) {
   return most_alike(having,
                     [&](std::size_t child) { return identity_of((*answers[child])->stat); });
 }
 
-/// Of as many as are needed, one at least has every change that was answered.
+/// The bricks with the highest metadata version. Among `needed` bricks, at least one has every
+/// acknowledged change.
 ChildSet with_latest_attributes(const Answers<Lookup>& answers, ChildSet having) {
   std::uint64_t latest = 0;
   ChildSet best;
@@ -31,14 +32,15 @@ ChildSet with_latest_attributes(const Answers<Lookup>& answers, ChildSet having)
   return best;
 }
 
-/// Somebody has a lock on the file: its size may be about to change, or be known only to him.
+/// Whether a client holds the file's lock. The size may then be about to change, or be known only
+/// to that client.
 bool is_busy(const Answers<Lookup>& answers) {
   for (const std::size_t child : succeeded(answers))
     if ((*answers[child])->xdata.get_int(ashlar::keys::inodelk_count).value_or(0) > 0) return true;
   return false;
 }
 
-/// Bricks have found the name, and then its object no more.
+/// Whether the bricks found the name, but its object was removed before the lookup finished.
 bool lost_race(const Lookup& op, const Answers<Lookup>& answers,
                const Result<Lookup::Reply>& reply) {
   return !reply && reply.error() == Errno::stale && op.loc.is_named() &&
@@ -47,20 +49,20 @@ bool lost_race(const Lookup& op, const Answers<Lookup>& answers,
 
 }  // namespace
 
-/// How long a file may be that comes whole with its lookup; 0: none does.
+/// The size up to which a file's content is returned with its lookup; 0 if the caller wants none.
 std::uint64_t Disperse::content_limit(const Lookup& op) const {
   const std::int64_t limit = op.xdata.get_int(ashlar::keys::content).value_or(0);
   return limit > 0 ? static_cast<std::uint64_t>(limit) : 0;
 }
 
-/// As many as a file needs.
+/// The bricks that are to send their fragment with the lookup: as many as a file needs.
 ChildSet Disperse::content_senders(const Lookup& op) {
   if (content_limit(op) == 0 || !group_.is_enough(group_.up())) return {};
   return group_.choose(group_.up(), group_.needed(), read_key(op.loc));
 }
 
-/// Makes the fragments that came with a lookup the file's content, if they are all of one version and nobody writes.
-/// Otherwise the reply has none, and the file is read.
+/// Decodes the fragments that came with a lookup into `reply`, if they have one version and no
+/// write is under way. Otherwise the reply has no content, and the caller reads the file.
 void Disperse::add_content(const Lookup& op, const Answers<Lookup>& answers, ChildSet up_to_date,
                            std::uint64_t size, Dict& reply) const {
   if (size > content_limit(op)) return;
@@ -78,9 +80,9 @@ void Disperse::add_content(const Lookup& op, const Answers<Lookup>& answers, Chi
 
 Lookup Disperse::request_of(const Lookup& op) const {
   Lookup request = op;
-  // What the bricks have is compared first, and only then with what the caller expects.
+  // The bricks' answers are compared with each other first, and then with the caller's inode.
   if (op.loc.is_named()) request.loc.inode = {};
-  // A brick gives the object a gfid only when heal says so.
+  // Only heal may make a brick assign a gfid.
   request.xdata.erase(ashlar::keys::gfid_req);
   request.xdata.erase(ashlar::keys::content);
   request.xdata.erase(lookup_keys::may_be_old);
@@ -95,7 +97,8 @@ Lookup Disperse::request_of(const Lookup& op) const {
   return request;
 }
 
-/// `senders` send their fragment, should it be small. cost  1 round trip. Suspends.
+/// Sends the lookup to `children`. `senders` include their fragment if it is small.
+/// cost  1 round trip. Suspends.
 Answers<Lookup> Disperse::ask(Call& call, const Lookup& op, ChildSet children, ChildSet senders) {
   const Lookup request = request_of(op);
   const std::uint64_t limit = content_limit(op);
@@ -119,7 +122,7 @@ Answers<Lookup> Disperse::send_lookup(Call& call, const Lookup& op) {
   return answers;
 }
 
-/// Notes who has every change of the inode. `asked_at`: GoodBricks::epoch() before the bricks were asked.
+/// Caches which bricks are up to date. `asked_at` is GoodBricks::epoch() before they were asked.
 Disperse::Known Disperse::learn(Inode& inode, const Answers<Lookup>& answers, ChildSet having,
                                 std::uint64_t asked_at) {
   std::vector<EcXattrs> xattrs(group_.size());
@@ -127,7 +130,7 @@ Disperse::Known Disperse::learn(Inode& inode, const Answers<Lookup>& answers, Ch
   Known known{.up_to_date = most_that_fit(having, xattrs), .size = {}};
   InodeState& state = good_bricks_.state(inode);
   if (!group_.is_enough(known.up_to_date)) {
-    state.epoch = 0;  // another client has changed it on bricks that are not all in reach
+    state.epoch = 0;  // another client changed it on bricks that are not all reachable
     return {};
   }
   good_bricks_.learn(state, known.up_to_date, asked_at);
@@ -197,9 +200,9 @@ Result<StatReply> Disperse::attributes_locked(const HeldLock& held, const FdPtr&
 
 // --- Lookup -------------------------------------------------------------------------------------
 
-/// Where bricks differ in whether there is an object of the name, or which: those that have every
-/// change of the directory are believed. Gives those of them that have it.
-/// cost  where somebody is just changing the name 3 round trips. Suspends.
+/// Resolves a name on whose existence or object the bricks differ. The bricks that have every
+/// change of the directory are trusted. Returns those of them that have the name.
+/// cost  3 round trips while the name is being changed. Suspends.
 /// errors  noent · io: the name waits for heal
 Result<ChildSet> Disperse::choose_trusted(Call& call, const Lookup& op, Answers<Lookup>& answers) {
   for (const bool is_last : {false, true}) {
@@ -220,11 +223,12 @@ Result<ChildSet> Disperse::choose_trusted(Call& call, const Lookup& op, Answers<
       heal_name_in_background(op.loc);
       return same;
     }
-    // Without the lock a few may have answered before heal made it there, and have every change since.
+    // Without the lock, a few bricks may have answered before heal created the name there, and be
+    // up to date since.
     if (having.empty() && (is_last ? !lacking.empty() : group_.is_enough(lacking)))
       return std::unexpected(lookup_error(answers));
     if (!is_last) continue;
-    // A change was cut short, or a brick has lost the name: what is on enough bricks counts.
+    // A change was interrupted, or a brick has lost the name. The state on enough bricks counts.
     if (group_.is_enough(same)) {
       (*held)->request_heal(ChangeType::entry);
       heal_name_in_background(op.loc);
@@ -232,11 +236,11 @@ Result<ChildSet> Disperse::choose_trusted(Call& call, const Lookup& op, Answers<
     }
     if (group_.is_enough(lacking)) return std::unexpected(lookup_error(answers));
   }
-  // It is on too few bricks to stay, and on too many to be gone.
+  // Too few bricks have the name for it to exist, and too many for it to be gone.
   TRY_VOID(healer_.heal_name(call, op.loc.parent, op.loc.name));
   answers = send_lookup(call, op);
   if (const ChildSet made = alike(answers, succeeded(answers)); group_.is_enough(made)) {
-    // What is new there is to count at once.
+    // Heal the object too, so that the bricks that just got it count at once.
     (void)healer_.heal(call, inodes().intern((*answers[made.front()])->stat));
     answers = send_lookup(call, op);
   }
@@ -247,9 +251,9 @@ Result<ChildSet> Disperse::choose_trusted(Call& call, const Lookup& op, Answers<
                                       describe(op.loc)));
 }
 
-/// Where the bricks differ, some are behind with names: they count one that is gone, or lack a new one. Most are right
-/// of those that have every change of the directory; of as many, those without an old name.
-/// cost  0, or where they differ that of good_children(). Suspends.
+/// The link count. Bricks that missed an entry change count a removed link or lack a new one. The
+/// majority of the bricks with an up-to-date directory decides; on a tie, the lower count wins.
+/// cost  0, or if they differ that of good_children(). Suspends.
 std::uint32_t Disperse::count_links(const Call& call, const Loc& loc,
                                     const Answers<Lookup>& answers, ChildSet having) {
   const auto links = [&](std::size_t child) { return (*answers[child])->stat.nlink; };
@@ -281,7 +285,8 @@ Result<Lookup::Reply> Disperse::ask_all(Call& call, const Lookup& op) {
     answers = send_lookup(call, op);
   }
   Result<Lookup::Reply> reply = merge_replies(call, op, answers, asked_at);
-  // Its file went while it waited for the lock. That says nothing of the directory, nor of what has the name now.
+  // The file was removed while the lookup waited for its lock. The name may lead to another file
+  // now.
   constexpr int looks_max = 3;
   for (int look = 1; look < looks_max && lost_race(op, answers, reply); ++look) {
     asked_at = good_bricks_.epoch();
@@ -291,13 +296,14 @@ Result<Lookup::Reply> Disperse::ask_all(Call& call, const Lookup& op) {
   return reply;
 }
 
-/// Fewer than are needed have the same attributes, and no lock is taken for those of a directory or a link.
+/// Whether too few bricks agree on the metadata version of an object other than a regular file, for
+/// which a lookup normally takes no lock.
 bool Disperse::has_undecided_attributes(const Answers<Lookup>& answers, ChildSet having) const {
   if ((*answers[having.front()])->stat.is_regular()) return false;
   const auto version = [&](std::size_t child) {
     return EcXattrs::read((*answers[child])->xdata).version;
   };
-  // What heal has just made lacks everything, and there is nothing to decide.
+  // An object that heal has just created has no version, and takes no part in the decision.
   ChildSet versioned;
   for (const std::size_t child : having)
     if (!version(child).is_zero()) versioned.add(child);
@@ -306,8 +312,8 @@ bool Disperse::has_undecided_attributes(const Answers<Lookup>& answers, ChildSet
   }));
 }
 
-/// Versions do not cover every difference: a brick may have lost a change, or an attribute may have been
-/// changed on the brick itself.
+/// Versions do not cover every difference: a brick may have lost a change, or an attribute may have
+/// been changed on the brick itself.
 ChildSet Disperse::with_common_attributes(const Answers<Lookup>& answers, ChildSet having) const {
   if (!(having - group_.unverified()).empty()) having -= group_.unverified();
   return with_latest_times(answers, most_alike(having, [&](std::size_t child) {
@@ -316,7 +322,7 @@ ChildSet Disperse::with_common_attributes(const Answers<Lookup>& answers, ChildS
                            }));
 }
 
-/// Bricks with the same version differ all the same. Nothing changes the object meanwhile.
+/// Whether bricks with the same version differ nevertheless. The object must not be changing.
 bool Disperse::has_divergent_brick(const Answers<Lookup>& answers, ChildSet up_to_date,
                                    std::uint64_t size) const {
   for (const std::size_t child : up_to_date) {
@@ -327,7 +333,8 @@ bool Disperse::has_divergent_brick(const Answers<Lookup>& answers, ChildSet up_t
   return false;
 }
 
-/// Turns the attributes of a fragment into those of the file. cost  0, or that of attributes(). Suspends.
+/// Turns the attributes of a fragment into those of the file.
+/// cost  0, or that of attributes(). Suspends.
 Result<Void> Disperse::complete_size(Call& call, const Lookup& op, const Known& known,
                                      std::uint64_t asked_at, Lookup::Reply& reply) {
   if (known.size) {
@@ -339,7 +346,7 @@ Result<Void> Disperse::complete_size(Call& call, const Lookup& op, const Known& 
     reply.stat = now->stat;
     return Void{};
   }
-  // A brick that was away, or has just come, may have more of the file.
+  // A brick that is down, or has just connected, may have more of the file.
   const bool may_change = group_.up() != group_.all() || good_bricks_.epoch() != asked_at;
   const bool has_agreed_size = !known.up_to_date.empty() && now.error() == Errno::io;
   if (may_change && !has_agreed_size) return std::unexpected(now.error());
@@ -370,8 +377,8 @@ Result<Lookup::Reply> Disperse::merge_replies(Call& call, const Lookup& op,
   }
   const InodePtr inode = inodes().intern(first);
   if (has_undecided_attributes(answers, having)) {
-    // A change that was cut short may count as the latest. Whoever locks the object has it taken back; where that fails, the
-    // latest counts as before.
+    // An interrupted change may have the latest version. Taking the lock rolls it back; if that
+    // fails, the latest version still counts.
     (void)attributes(call, inode);
     answers = send_lookup(call, op);
     having &= succeeded(answers);
@@ -411,7 +418,7 @@ Result<Stat::Reply> Disperse::fop(Call& call, Stat& op) {
   return Stat::Reply{.stat = found.stat, .xdata = std::move(found.xdata)};
 }
 
-/// As stat; a file that has no name any more is looked at under its lock.
+/// As stat. An unlinked file is examined under its lock.
 Result<Fstat::Reply> Disperse::fop(Call& call, Fstat& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr fd = op.fd;

@@ -1,16 +1,17 @@
-// Lookups that some children answer for all, while no brick has anything to heal: one that has the attributes, or as
-// many as a small file needs that comes with them.
+// Lookups that a subset of the bricks answers while no brick has anything to heal: one brick for
+// the attributes, or as many as a file needs if its content comes along.
 //
-// Another client that does not reach these may have changed the object meanwhile. So only two kinds of callers get such
-// an answer: who believes it for a second anyway, as the kernel does, and who asks for a name that is absent while this
-// client has all names of the directory for itself.
+// Another client that cannot reach these bricks may have changed the object. Only two kinds of
+// callers therefore get such an answer: those that cache it for a second anyway, as the kernel
+// does, and those that look up an absent name while this client holds the directory's lock.
 #include "protocol/lookup_keys.h"
 #include "xlators/cluster/common/read_key.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
 
-/// Nobody changes the name just now: other clients cannot, and no fop of this one does.
+/// Returns the parent's lock if neither another client nor a fop of this one can be changing the
+/// name.
 HeldLockPtr Disperse::directory_lock(const Loc& loc) {
   if (!loc.is_named()) return {};
   HeldLockPtr held = locks_.present(*loc.parent);
@@ -19,7 +20,7 @@ HeldLockPtr Disperse::directory_lock(const Loc& loc) {
   return names.has_conflict(Extent::of_names({loc.name})) ? HeldLockPtr() : held;
 }
 
-/// Names are mostly there, or mostly not, as the last one was.
+/// Predicts from the last lookup whether the name exists.
 bool Disperse::may_use_subset(const Call& call, const Lookup& op) {
   if (group_.up() != group_.all() || !group_.unverified().empty() || call.is_internal())
     return false;
@@ -27,7 +28,8 @@ bool Disperse::may_use_subset(const Call& call, const Lookup& op) {
   return is_clean() && op.xdata.contains(lookup_keys::may_be_old);
 }
 
-/// Empty when their word is not enough. cost  1 round trip. Suspends.
+/// Returns nothing if the lookup must go to all bricks.
+/// cost  1 round trip. Suspends.
 std::optional<Result<Lookup::Reply>> Disperse::lookup_on_subset(Call& call, const Lookup& op) {
   const bool expects_name = finds_names_ || !op.loc.is_named();
   const bool wants_content = expects_name && content_limit(op) > 0;
@@ -50,7 +52,8 @@ std::optional<Result<Lookup::Reply>> Disperse::lookup_on_subset(Call& call, cons
 }
 
 /// The bricks that were not asked may have lost the name or a part of the fragment without knowing
-/// it. A sample of these lookups is therefore repeated on all bricks, which starts heal if necessary.
+/// it. A sample of these lookups is therefore repeated on all bricks, which starts heal if
+/// necessary.
 void Disperse::check_later(const Loc& loc, const InodePtr& inode) {
   constexpr std::size_t checks_per_second_max = 32;
   InodeState& state = good_bricks_.state(*inode);
@@ -69,7 +72,7 @@ void Disperse::check_later(const Loc& loc, const InodePtr& inode) {
   });
 }
 
-/// Empty where these differ, wait for heal, or somebody works on the file.
+/// Returns nothing if the bricks differ, if they have anything to heal, or if the file is locked.
 std::optional<Result<Lookup::Reply>> Disperse::merge_subset(const Lookup& op,
                                                             const Answers<Lookup>& answers,
                                                             ChildSet asked) {

@@ -1,4 +1,5 @@
-// Changes of names: made on all bricks that have every change of the directories, under their locks.
+// Entry operations. They run under the directories' locks, on the bricks whose directories are up
+// to date.
 #include <fcntl.h>
 
 #include <algorithm>
@@ -13,16 +14,16 @@
 
 namespace ashlar::disperse {
 
-/// A directory that a change needs for itself.
+/// A directory that an entry operation locks.
 struct LockedDirectory {
   InodePtr directory;
-  std::vector<std::string> names;  ///< Sorted; none: all.
-  bool changes = true;             ///< False: it is only kept from getting new names.
+  std::vector<std::string> names;  ///< Sorted; empty for all names.
+  bool changes = true;             ///< False if the lock only prevents new entries in it.
 };
 
 namespace {
 
-/// In the order in which GlusterFS locks them, so that nobody waits in a circle.
+/// The directories in the order in which GlusterFS locks them, which prevents deadlock.
 template <EntryWrite F>
 std::vector<LockedDirectory> directories_of(const F& op) {
   std::vector<LockedDirectory> directories;
@@ -55,15 +56,17 @@ bool names_objects(const F& op) {
     return static_cast<bool>(op.loc.parent);
 }
 
-/// The gfid of a new object that may have been here before: distribute makes directories and linkto files again.
+/// The gfid of a new object that may have existed here before: distribute recreates directories and
+/// linkto files.
 template <EntryWrite F>
 std::optional<Gfid> recreated_gfid(const F& op) {
   if (!NewEntry<F> || !op.xdata.contains(ashlar::keys::internal_fop)) return std::nullopt;
   return op.xdata.get_gfid(ashlar::keys::gfid_req);
 }
 
-/// The xattrs that an object begins with. Heal makes objects without a version: they are behind. So must be what a brick
-/// that is none of `targets` has still of one that returns.
+/// Adds the xattrs with which an object is created. Objects that heal creates have no version, and
+/// so are behind. A recreated object gets a random version, so that an old copy on a brick outside
+/// `targets` is behind too.
 template <EntryWrite F>
 void add_initial_xattrs(const Group& group, ChildSet targets, F& op) {
   Counters version = first_version;
@@ -73,7 +76,8 @@ void add_initial_xattrs(const Group& group, ChildSet targets, F& op) {
   bool is_file = std::same_as<F, Create>;
   if constexpr (std::same_as<F, Mknod>) is_file = S_ISREG(op.mode) || (op.mode & S_IFMT) == 0;
   if (is_file) {
-    // Ahead of all others: GlusterFS's bricks skip what follows a key that they do not know.
+    // These keys come first, because GlusterFS's bricks skip all keys after one that they do not
+    // know.
     xdata.set_bytes(keys::config, group.config());
     xdata.set_bytes(keys::version, encode(version));
     xdata.set_bytes(keys::size, encode(std::uint64_t{0}));
@@ -84,7 +88,7 @@ void add_initial_xattrs(const Group& group, ChildSet targets, F& op) {
   op.xdata = std::move(xdata);
 }
 
-/// The object that a change was about, by what a child answered.
+/// The attributes of the created or renamed object in a reply; null if the fop returns none.
 template <EntryWrite F>
 Iatt* object_in(typename F::Reply& reply) {
   if constexpr (requires { reply.stat; })
@@ -93,11 +97,12 @@ Iatt* object_in(typename F::Reply& reply) {
     return nullptr;
 }
 
-/// A new object that too few children made goes again: none of them may be alone with it.
+/// Removes a new name that too few children created. Returns true if no child has the change now.
 template <EntryWrite F>
 bool roll_back_names(Group& group, Call& call, const F& op, const Answers<F>& answers) {
   const ChildSet made = succeeded(answers);
-  if (!failed_with(answers, Errno::notconn).empty()) return false;  // it may have it too
+  // An unreachable child may have the name too.
+  if (!failed_with(answers, Errno::notconn).empty()) return false;
   if constexpr (NewEntry<F>) {
     for (const std::size_t child : made)
       if (!is_new_object(op, (*answers[child])->stat)) return false;
@@ -129,7 +134,8 @@ Answers<F> Disperse::send(ChildSet targets, Call& call, F& op) {
   if constexpr (AnyOf<F, Mknod, Create>)
     if ((targets != group_.all() || !is_clean()) && recreated_gfid(op) &&
         (op.mode & 07777) == S_ISVTX)
-      // A brick would give the name to what heal has set aside of the file, whose data is on another subvolume by now.
+      // A brick would otherwise link the name to its anonymous inode of the file, whose data is on
+      // another subvolume by now.
       return group_.ask_all<F>(targets, [&](std::size_t child) -> Result<typename F::Reply> {
         Call own = caller_flags::for_housekeeping();
         TRY_VOID(AnonymousInodes(group_).drop(own, child, *recreated_gfid(op)));
@@ -138,8 +144,9 @@ Answers<F> Disperse::send(ChildSet targets, Call& call, F& op) {
   return to_all();
 }
 
-/// Bricks that took no part in making an object that returns may have its name still, and so heal of the directory would pass it by.
-/// cost  none while all bricks have it, else 2 round trips. Suspends.
+/// Lists a recreated object for heal. A brick that missed the creation may still have the old name,
+/// so the heal of the directory would skip it.
+/// cost  0 while all bricks have it, else 2 round trips. Suspends.
 void Disperse::index_recreated(const Call& call, const InodePtr& inode) {
   const InodeState& state = good_bricks_.state(*inode);
   if (good_bricks_.is_known(state) && state.up_to_date == group_.all()) return;
@@ -158,7 +165,7 @@ template <EntryWrite F>
 Result<typename F::Reply> Disperse::change_names(Call& call, F& op) {
   bool is_sent = false;
   const std::optional<Gfid> again = recreated_gfid(op);
-  // What a tenure knows is of the object that was here before.
+  // An existing lock describes the earlier object with this gfid.
   if (const InodePtr former = again ? inodes().find(*again) : InodePtr())
     locks_.close_and_wait(*former);
   Result<typename F::Reply> reply = lock_and_change(call, op, is_sent);
@@ -169,9 +176,9 @@ Result<typename F::Reply> Disperse::change_names(Call& call, F& op) {
   return reply;
 }
 
-/// A new file comes with the lock and the mark that its first write needs.
-/// cost  under tenures of the directories 1 round trip; while a brick is away 1 more for the first
-///       change; 1 more to remove a name while something waits for heal; 1 more for the attributes of a file that was there before. Suspends.
+/// A CREATE includes the lock and the pre-op for the file's first write.
+/// cost  1 round trip under held locks; 1 more each for the first change while a brick is down, for
+///       a removal while heals are pending, and for the attributes of an existing file. Suspends.
 template <EntryWrite F>
 Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_sent) {
   if (!names_objects(op)) return raise(Errno::inval, "the request names no object");
@@ -197,7 +204,7 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
       if ((one++)->changes) TRY_VOID(work(*held));
     return Void{};
   };
-  // A child that one of them has lost takes no part for the others either.
+  // A child that dropped out of one lock is excluded from the others too.
   const ChildSet agreed = members();
   for (const LockRef& held : locks) held->exclude(held->members() - agreed);
   TRY_VOID(for_changed([](HeldLock& held) { return held.prepare(ChangeType::entry); }));

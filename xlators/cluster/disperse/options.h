@@ -1,3 +1,4 @@
+// The options of cluster/disperse.
 #pragma once
 
 #include <string>
@@ -7,7 +8,6 @@
 
 namespace ashlar::disperse {
 
-/// source  `spec/cluster.md` §4.10
 struct Options {
   std::uint32_t redundancy = 0;
   bool eager_lock = true;

@@ -1,4 +1,4 @@
-// Space of files: taken in advance, given back, made zeros; where data is.
+// The fops that manage a file's space: fallocate, discard, zerofill and seek.
 #include <fcntl.h>
 #include <linux/falloc.h>
 
@@ -11,7 +11,7 @@ constexpr std::uint64_t zeros_at_a_time = 1 << 20;
 
 }  // namespace
 
-/// cost  2 round trips under a tenure. Suspends. errors  opnotsupp: modes other than KEEP_SIZE
+/// cost  2 round trips under a held lock. Suspends. errors  opnotsupp: modes other than KEEP_SIZE
 Result<Fallocate::Reply> Disperse::fop(Call& call, Fallocate& op) {
   if (!op.fd) return raise(Errno::badf);
   if ((op.flags & ~std::uint32_t{FALLOC_FL_KEEP_SIZE}) != 0)
@@ -55,7 +55,7 @@ Result<PrePostReply> Disperse::write_zeros(Call& call, HeldLock& held, const FdP
   std::fill_n(zeros.data(), most, std::byte{0});
   PrePostReply reply;
   for (std::uint64_t at = begin; at < end;) {
-    // Up to a stripe's end, so that no stripe is written twice.
+    // Stop at a stripe boundary, so that no stripe is written twice.
     const std::uint64_t stop = std::min(end, group_.align_down(at + most));
     const std::uint64_t next = stop > at ? stop : std::min(end, at + most);
     TRY(reply, io_.write(call, held, fd,
@@ -67,8 +67,9 @@ Result<PrePostReply> Disperse::write_zeros(Call& call, HeldLock& held, const FdP
   return reply;
 }
 
-/// Zeros are written first, for a hole that only some bricks have would be no zeros to anybody; then
-/// their space is given back. cost  1 round trip for each MiB, and 1. Suspends.
+/// Writes zeros first, because a hole on only some bricks would not decode to zeros. Then frees the
+/// space.
+/// cost  1 round trip for each MiB, and 1. Suspends.
 Result<Discard::Reply> Disperse::fop(Call& call, Discard& op) {
   if (!op.fd) return raise(Errno::badf);
   if (op.size == 0 || op.offset > Extent::infinity - op.size) return raise(Errno::inval);
@@ -94,7 +95,7 @@ Result<Discard::Reply> Disperse::fop(Call& call, Discard& op) {
     Discard part = op;
     part.offset = group_.in_fragment(first);
     part.size = group_.in_fragment(last - first);
-    // It holds zeros in any case; a brick that cannot give space back keeps it.
+    // The range holds zeros in any case, so a brick that cannot free the space may keep it.
     (void)group_.wind_all(held->members(), call, part);
   }
   group_.show_size(reply.prestat, size);
@@ -120,7 +121,8 @@ Result<Zerofill::Reply> Disperse::fop(Call& call, Zerofill& op) {
   return reply;
 }
 
-/// By one brick's holes, which are all bricks' holes. cost  1 round trip under a tenure. Suspends.
+/// Asks one brick, because all bricks have the same holes.
+/// cost  1 round trip under a held lock. Suspends.
 /// errors  nxio: behind the end of the file, or there is no more data
 Result<Seek::Reply> Disperse::fop(Call& call, Seek& op) {
   if (!op.fd) return raise(Errno::badf);

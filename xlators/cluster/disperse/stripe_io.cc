@@ -1,3 +1,4 @@
+// Splits reads and writes into stripes, and exchanges their fragments with the bricks.
 #include "xlators/cluster/disperse/stripe_io.h"
 
 #include <algorithm>
@@ -6,7 +7,7 @@
 namespace ashlar::disperse {
 namespace {
 
-/// In one piece; shares the bytes where they are.
+/// Returns the payload as one buffer, without copying if possible.
 IoBuf flatten(const Payload& data) {
   if (data.empty()) return {};
   if (data.buffers().size() == 1) return data.buffers().front();
@@ -103,7 +104,8 @@ Result<IoBuf> StripeIo::stripe(Call& call, HeldLock& held, const FdPtr& fd, std:
 
 // --- Writing ------------------------------------------------------------------------------------
 
-/// Whole stripes, in up to three runs: only the first and the last one may need what was there.
+/// The whole stripes of a write, in up to three runs. Only the first and the last may need old
+/// data.
 struct StripeIo::Runs {
   struct Run {
     std::uint64_t offset;

@@ -1,47 +1,53 @@
+// The data path of disperse.
 #pragma once
 
 #include "xlators/cluster/disperse/transaction/held_lock.h"
 
 namespace ashlar::disperse {
 
-/// A file's bytes, as stripes that lie in fragments on the bricks. Works under a tenure, whose caller
-/// keeps others away from the bytes.
+/// Reads and writes a file's bytes as stripes, encoded in fragments on the bricks. The caller holds
+/// the file's lock, and keeps conflicting fops out of the range.
 class StripeIo {
  public:
   explicit StripeIo(Group& group) : group_(group) {}
 
   struct ReadResult {
     IoBuf data;
-    Iatt stat;  ///< Of one fragment.
+    Iatt stat;  ///< The attributes of one fragment.
   };
-  /// Bytes [begin, end), both a stripe's; end is not behind the last stripe of the file.
+  /// Reads bytes [begin, end). Both are stripe-aligned, and `end` is not beyond the last stripe.
   /// cost  1 round trip; 1 more when a brick fails. Suspends.
-  /// errors  io, notconn: fewer bricks than needed have it · what bricks say
+  /// errors  io, notconn: too few fragments can be read · the bricks'
   Result<ReadResult> read(Call& call, HeldLock& held, const FdPtr& fd, std::uint64_t begin,
                           std::uint64_t end);
 
-  /// What fragments of `bytes` bytes make that came along with lookups of `up_to_date`, to `data`. False: too few came. cost  none
+  /// Decodes into `data` the fragments of `bytes` bytes that `up_to_date` sent with a lookup.
+  /// Returns false if too few came.
+  /// cost  0
   bool decode_inline(const Answers<Lookup>& answers, ChildSet up_to_date, std::uint64_t bytes,
                      std::byte* data) const;
 
-  /// What is to be written: `data` at `offset`, after which the file has `size` bytes.
+  /// A write of `data` at `offset`, after which the file has `size` bytes.
   struct Change {
     std::uint64_t offset = 0;
     Payload data;
     std::uint64_t size = 0;
     std::uint32_t flags = 0;  ///< As Write::flag.
   };
-  /// On enough bricks, or on none; the caller holds `held.writing`. Gives the attributes of one
-  /// fragment before and after.
-  /// cost  1 round trip; 1 more for each stripe that is written in part and not remembered. Suspends.
-  /// errors  as read() · what bricks say
+  /// Writes to enough bricks, or to none. The caller holds `held.writing`. Returns the attributes
+  /// of one fragment before and after.
+  /// cost  1 round trip; 1 more for each partial stripe that is not cached. Suspends.
+  /// errors  as read()
   Result<PrePostReply> write(Call& call, HeldLock& held, const FdPtr& fd, const Change& change);
 
-  /// Makes all fragments as long as those of a file of this size.
-  /// cost  1 round trip. Suspends. errors  notconn: too few bricks did it · what bricks say
+  /// Truncates all fragments to the length for a file of this size.
+  /// cost  1 round trip. Suspends.
+  /// errors  notconn: too few bricks did it · what bricks say
   Result<PrePostReply> cut(Call& call, HeldLock& held, const FdPtr& fd, std::uint64_t size);
-  /// Before the file gets longer: what a writer that went left behind its end must not come back.
-  /// cost  0, or 1 round trip. Suspends. errors  as cut()
+  /// Must precede any growth of the file, so that the data that a dead writer left beyond the end
+  /// does not reappear.
+  /// cost  0, or 1 round trip. Suspends.
+  /// errors  as cut()
   Result<Void> truncate_stale_tail(Call& call, HeldLock& held, const FdPtr& fd);
 
  private:

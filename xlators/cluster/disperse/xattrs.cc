@@ -1,4 +1,4 @@
-// Xattrs: disperse's own are nobody else's business; some names ask all bricks.
+// The xattr fops. Disperse's own xattrs are hidden from callers, and some names go to all bricks.
 #include "xlators/cluster/common/location_xattrs.h"
 #include "xlators/cluster/disperse/disperse.h"
 
@@ -36,7 +36,7 @@ Result<Fsetxattr::Reply> Disperse::fop(Call& call, Fsetxattr& op) {
   return change_attributes(call, op);
 }
 
-/// An empty name: all that are named in xdata.
+/// With an empty name, xdata lists the xattrs to remove.
 Result<Removexattr::Reply> Disperse::fop(Call& call, Removexattr& op) {
   if (is_own_xattr(op.name_) || (op.name_.empty() && has_own_xattr(op.xdata)))
     return raise(Errno::perm);

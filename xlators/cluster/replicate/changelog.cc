@@ -1,4 +1,4 @@
-// The changelog on the bricks, and what it means. No fops here: everything is a function of values.
+// Decodes the changelog, and computes sources and sinks from it. Sends no fops.
 #include "xlators/cluster/replicate/changelog.h"
 
 namespace ashlar::replicate {
@@ -52,7 +52,7 @@ Witness Witness::read(const CounterNames& names, const Dict& xattrs) {
         Counter::decode(xattrs.get_bytes(names.pending[child]).value_or(std::string_view()));
   witness.dirty = Counter::decode(xattrs.get_bytes(names.dirty).value_or(std::string_view()));
   for (const ChangeType type : {ChangeType::data, ChangeType::entry}) {
-    // A count that heal and a client have both taken back is negative, and holds no fault.
+    // If heal and a client have both subtracted a count, it is negative and holds no fault.
     if (static_cast<std::int32_t>(witness.dirty[type]) < 0) continue;
     witness.faults[type] = witness.dirty[type] / fault_unit * fault_unit;
     witness.dirty[type] %= fault_unit;
@@ -106,7 +106,7 @@ bool Direction::has_witness(ChildSet among) const {
 
 namespace {
 
-/// M of `spec/cluster.md` §3.5 for one type, with what is counted in it.
+/// The blame matrix for one type: blame[i][j] is child i's pending counter for child j.
 struct Matrix {
   std::size_t size;
   std::array<std::array<std::uint32_t, children_max>, children_max> blame{};
@@ -117,14 +117,14 @@ struct Matrix {
     for (std::size_t i = 0; i < size; ++i)
       for (std::size_t j = 0; j < size; ++j) blame[i][j] = witnesses[i]->pending[j][type];
   }
-  /// By children that do not accuse themselves.
+  /// The children that blame j and do not blame themselves.
   ChildSet accusers_of(std::size_t j) const {
     ChildSet accusers;
     for (std::size_t i = 0; i < size; ++i)
       if (!self_accused.contains(i) && blame[i][j] != 0) accusers.add(i);
     return accusers;
   }
-  /// With those that accuse themselves, too: they know what changed since they were made.
+  /// Includes the children that blame themselves: they have seen every change since their creation.
   ChildSet all_accusers_of(std::size_t j) const {
     ChildSet accusers;
     for (std::size_t i = 0; i < size; ++i)
@@ -144,8 +144,10 @@ struct Matrix {
   }
 };
 
-/// `sources` are blamed by a minority only. But a new copy may stand in the place of one whose word would have made that a quorum. Where
-/// this leaves a choice, those stay that no lost word can speak against; none is a split brain, in which no copy is overwritten.
+/// `sources` are blamed only by a minority. But a replica that heal has recreated may replace one
+/// whose blame would have completed a quorum. If there is a choice, keeps only the sources that no
+/// lost changelog can have outvoted. An empty result is a split brain, in which no replica is
+/// overwritten.
 ChildSet despite_lost_changelogs(const Matrix& matrix, const Quorum& quorum, ChildSet sources,
                                  ChildSet useful) {
   const ChildSet rivals = useful - matrix.self_accused;
@@ -182,9 +184,10 @@ std::optional<Direction> find_direction(const Witnesses& witnesses, ChangeType t
       count += matrix.blame[i][i];
     count += witnesses[i]->dirty[type];
   }
-  // A quorum blames who lacks an answered change. Who is blamed by fewer has them all, be it that heal was cut short when
-  // it took the blame away. Names that only the others have are kept nevertheless where each blames half of the children:
-  // a new brick may have been used before heal had filled it.
+  // A replica that lacks an acknowledged change is blamed by a quorum. One that fewer blame has
+  // every such change; its blame may be left over from an interrupted heal. For entries a strict
+  // majority is required, so that both sides' names are kept if each half blames the other: a new
+  // brick may have been used before heal had filled it.
   const auto useful = [&] {
     return type == ChangeType::data ? direction.sources - without_data : direction.sources;
   };

@@ -1,4 +1,4 @@
-// What is recorded when bricks fail to sync.
+// Blames the bricks on which a sync failed, and keeps the error for the application.
 #include "xlators/cluster/replicate/failed_sync.h"
 
 #include "xlators/cluster/replicate/transaction/new_entry.h"
@@ -39,7 +39,8 @@ void record_failed_sync(Group& group, GoodReplicas& replicas, const InodePtr& in
   group.log().warning("<gfid:{}>: too few bricks could sync it, and recent changes may be lost: {}",
                       inode->gfid().text(), describe(error));
   if (!blame_unless_last(group, replicas, inode, losers).empty()) return;
-  // No copy is better than another, but they may differ now. The mark makes heal compare them.
+  // No replica is better than another, but they may differ now. The dirty xattr makes heal compare
+  // them.
   Call call{.pid = pids::self_heal};
   Xattrop mark{.loc = Loc::of(inode), .xdata = keeping_name_index(*inode)};
   group.names().set_dirty(mark.dict,

@@ -1,4 +1,4 @@
-// Fault marks on the bricks.
+// Sets and clears fault marks in the dirty xattr.
 #include "xlators/cluster/replicate/faults.h"
 
 #include "xlators/cluster/replicate/transaction/new_entry.h"

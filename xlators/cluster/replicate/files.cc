@@ -1,4 +1,5 @@
-// Open files and directories: opened on all children, listed from one.
+// Opens, flushes and lists files and directories. They are opened on all children and listed from
+// one.
 #include <fcntl.h>
 
 #include <algorithm>
@@ -16,7 +17,7 @@ Result<typename F::Reply> Replicate::open(Call& call, F& op, std::int32_t flags)
   TRY(const Readable readable, replicas_.readable(call, inode));
   Answers<F> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet opened = succeeded(answers);
-  // A child that is behind may lack the object: then one that is good is enough, for reading.
+  // A stale child may lack the object. One good child is then enough for reading.
   const bool is_enough =
       group_.quorum().is_met(opened) || !(opened & (readable.data | readable.metadata)).empty();
   if (opened.empty() || !is_enough) return std::unexpected(shortfall(group_, answers));
@@ -30,9 +31,9 @@ Result<typename F::Reply> Replicate::open(Call& call, F& op, std::int32_t flags)
   return reply;
 }
 
-/// cost  1 round trip; truncating is a change of its own. Suspends.
+/// cost  1 round trip; O_TRUNC is a separate change. Suspends.
 Result<Open::Reply> Replicate::fop(Call& call, Open& op) {
-  // Writers hear of a split brain here, as write-behind would hide the failure of their writes.
+  // Report a split brain at open, because write-behind would hide the failure of the writes.
   if (op.loc.inode) TRY_VOID(replicas_.good_for(ChangeType::data, call, op.loc.inode));
   Open request = op;
   request.flags &= ~O_TRUNC;
@@ -44,7 +45,7 @@ Result<Open::Reply> Replicate::fop(Call& call, Open& op) {
   return reply;
 }
 
-/// Should the file be there already, truncating it is a change of its data.
+/// If the file already exists, O_TRUNC is a separate change of its data.
 /// cost  see Transaction. Suspends.
 Result<Create::Reply> Replicate::fop(Call& call, Create& op) {
   Create request = op;
@@ -59,8 +60,9 @@ Result<Create::Reply> Replicate::fop(Call& call, Create& op) {
   return reply;
 }
 
-/// What a rebalance does not list is not here, for all clients from then on: they may make the name on another subvolume. So
-/// it ends the doubt about names that one brick may have alone.
+/// Heals the directory before a rebalance lists it. Afterwards all clients regard a name that the
+/// rebalance did not see as absent, and may create it on another subvolume. So no name that only
+/// one brick has may stay in doubt.
 /// cost  1 round trip; for a rebalance 1 more, and that of heal. Suspends.
 Result<Opendir::Reply> Replicate::fop(Call& call, Opendir& op) {
   if (call.pid == pids::rebalance && op.loc.inode)
@@ -71,8 +73,8 @@ Result<Opendir::Reply> Replicate::fop(Call& call, Opendir& op) {
 
 // --- Open on all children -----------------------------------------------------------------------
 
-/// The lock on the data is given back soon, behind the caller's back. All children are asked: a graph switch brings
-/// the caller's locks to those, too, where the file is not open yet.
+/// Closes the data lock, which is then released in the background. The flush goes to all children,
+/// because a graph switch also moves the caller's locks to those on which the file is not open yet.
 /// cost  1 round trip, to children that have locks. Suspends.
 Result<Flush::Reply> Replicate::fop(Call& call, Flush& op) {
   if (!op.fd) return raise(Errno::badf);
@@ -85,7 +87,8 @@ Result<Flush::Reply> Replicate::fop(Call& call, Flush& op) {
   return std::move(**answers[done.front()]);
 }
 
-/// The child with the least space tells. cost  1 round trip. Suspends.
+/// Reports the child with the least free space.
+/// cost  1 round trip. Suspends.
 Result<Statfs::Reply> Replicate::fop(Call& call, Statfs& op) {
   Answers<Statfs> answers = group_.wind_all(group_.up() - group_.arbiters(), call, op);
   const ChildSet known = succeeded(answers);
@@ -118,7 +121,7 @@ std::size_t Replicate::choose_listing(ChildSet good, const Inode& directory) con
 
 void Replicate::invalidate_listings(Inode& directory) { replicas_.forget(directory); }
 
-/// Takes away what is not to be seen, and attributes that may be old on this child.
+/// Removes hidden entries, and attributes that may be stale on this child.
 void Replicate::check_listing(const Inode& directory, const Call& call, std::size_t child,
                               std::vector<DirEntry>& entries) {
   std::erase_if(entries,

@@ -1,4 +1,4 @@
-// Which children have good copies, and whom to read from.
+// Assesses replicas by their changelogs, caches the result, and implements the read policy.
 #include "xlators/cluster/replicate/good_replicas.h"
 
 #include <algorithm>
@@ -31,8 +31,8 @@ ChildSet answered(const ReplicaStates& seen) {
 
 namespace {
 
-/// Those whose file has another count of names than most: a name is not healed there yet, and no
-/// counter of the file tells of it.
+/// The replicas whose link count differs from the majority's. One of the file's names is not healed
+/// there yet, which the file's own changelog does not show.
 ChildSet with_other_nlink(const ReplicaStates& seen, ChildSet replicas) {
   for (const std::size_t child : replicas) {
     ChildSet odd;
@@ -66,7 +66,7 @@ Readable assess(const ReplicaStates& seen, ChildSet arbiters) {
         judge_unverified(seen, readable.metadata, arbiters, ChangeType::metadata).distrusted;
   }
   if (!is_dir) readable.metadata -= with_other_nlink(seen, answered(seen));
-  // The shorter ones lack what is written just now, or were made a moment ago by heal.
+  // A shorter replica lacks a write that is under way, or was just created by heal.
   std::uint64_t size_max = 0;
   for (const std::size_t child : readable.data)
     size_max = std::max(size_max, seen[child]->stat.size);
@@ -135,12 +135,12 @@ Result<ReplicaStates> GoodReplicas::look(const Call& caller, const InodePtr& ino
   Call call{.pid = caller.pid};
   Lookup op{.loc = Loc::of(inode), .xdata = more};
   request(op.xdata);
-  // A file that has no name any more may still be open.
+  // An unlinked file may still be open.
   op.xdata.set_int(keys::unlinked_lookup, 1);
   const auto answers = group_.wind_all(group_.up(), call, op);
   if (succeeded(answers).empty()) {
     const ChildSet lacking = without_object(answers);
-    // One may have been away when it was made.
+    // A child may have been down when the object was created.
     if (!lacking.empty() && !group_.quorum().is_met(lacking)) return group_.raise(Errno::notconn);
     return std::unexpected(most_relevant_error(answers));
   }
@@ -217,7 +217,7 @@ Result<ChildSet> GoodReplicas::good_now(ChangeType type, const Call& caller,
   const bool is_old = is_known(state(*inode));
   TRY(Readable readable, this->readable(caller, inode));
   if (is_old && (readable.of(type) & group_.up()).empty()) {
-    // Somebody may have healed it.
+    // The object may have been healed since it was assessed.
     forget(*inode);
     TRY(readable, this->readable(caller, inode));
   }

@@ -1,3 +1,4 @@
+// Determines and caches which replicas of an object are good, and chooses one to read from.
 #pragma once
 
 #include <functional>
@@ -7,28 +8,28 @@
 
 namespace ashlar::replicate {
 
-/// What one child says of an object.
+/// One child's answer about an object.
 struct ReplicaState {
   Iatt stat;
   Witness witness;
-  bool is_bad = false;  ///< The brick knows that its copy is damaged.
+  bool is_bad = false;  ///< The brick knows that its replica is damaged.
   /// Set when the brick may have lost changes after this time, see unverified.h.
   std::optional<std::int64_t> unverified_since;
   ChildSet down;  ///< The children that could not be asked when this one answered.
 };
-/// By child; empty where there was no answer.
+/// Indexed by child; empty if the child did not answer.
 using ReplicaStates = std::vector<std::optional<ReplicaState>>;
 
-/// Who is good to read from, by what was seen. source  `spec/cluster.md` §3.5
+/// Determines the replicas that may be read. See docs/internals/replication.md.
 Readable assess(const ReplicaStates& seen, ChildSet arbiters);
-/// Children that were seen.
+/// The children that answered.
 ChildSet answered(const ReplicaStates& seen);
 Witnesses witnesses_of(const ReplicaStates& seen);
 /// As find_direction(), for all children of the group.
 std::optional<Direction> direction_of(const Group& group, const Witnesses& witnesses,
                                       ChangeType type);
 
-/// Knows which children have good copies of what, and chooses whom to read from.
+/// Caches which children have a good replica of an inode, and chooses the child to read from.
 class GoodReplicas {
  public:
   explicit GoodReplicas(Group& group) : group_(group) {}
@@ -44,7 +45,8 @@ class GoodReplicas {
            (state.known_until == never || group_.lane().now() < state.known_until);
   }
 
-  /// Whether all copies of the directory can be used although each is blamed, see InodeState::merged_in.
+  /// Whether all replicas of the directory can be used although each is blamed, see
+  /// InodeState::merged_in.
   bool is_merged(Inode& directory) const {
     return state(directory).merged_in == group_.generation();
   }
@@ -52,44 +54,51 @@ class GoodReplicas {
   /// Adds to a lookup's xdata what assess() needs.
   void request(Dict& xdata) const;
   ReplicaState read(const Lookup::Reply& reply) const;
-  /// Notes what was seen; `asked_at` is epoch() from before the children were asked.
+  /// Caches an assessment. `asked_at` is epoch() from before the children were asked.
   void learn(Inode& inode, const ReplicaStates& seen, std::uint64_t asked_at);
   void learn(Inode& inode, const Readable& readable, std::uint64_t asked_at);
-  /// For an assessment that cannot be kept: forgets what is known if that trusts more children.
+  /// Takes an assessment that cannot be cached, and invalidates the cache if that trusts more
+  /// children.
   void doubt(Inode& inode, const Readable& readable);
-  /// No brick blamed another a moment ago: all copies are taken for good until `end`. False when it is known that some
-  /// are not.
+  /// Regards all replicas as good until `end`, because no brick had a pending heal a moment ago.
+  /// Returns false if some are known to be bad.
   bool trust_all(Inode& inode, Nanos end);
-  /// A child may be behind from now on: the children are asked before the next read.
+  /// Invalidates the cache, so that the children are asked before the next read.
   void forget(Inode& inode);
-  /// Grows with each forget() and each coming and going: what was asked before is old then.
+  /// Grows with each forget(), connect and disconnect. Answers from an earlier epoch are out of
+  /// date.
   std::uint64_t epoch() const { return forgotten_ + group_.generation(); }
 
-  /// As look(), with a quorum among those that have it. cost  1 round trip; more while another client makes or removes it.
-  /// Suspends. errors  notconn: too few have it · stale: it is gone
+  /// As look(), but requires that a quorum has the object.
+  /// cost  1 round trip; more while another client creates or removes it. Suspends.
+  /// errors  notconn: too few children have it · stale: it is gone
   Result<ReplicaStates> look_at_quorum(const Call& caller, const InodePtr& inode);
-  /// Who is good for reading; asks the children when it is not known.
-  /// cost  0, or 1 round trip after a child came, went or failed. Suspends.
-  /// errors  io: split brain · notconn: too few children, or only the arbiter is good · stale: it is gone
+  /// The replicas that may be read. Asks the children if the answer is not cached.
+  /// cost  0, or 1 round trip after a child connected, disconnected or failed. Suspends.
+  /// errors  notconn: no quorum, or only the arbiter answers · stale: the object is gone
   Result<Readable> readable(const Call& caller, const InodePtr& inode);
-  /// As readable(); never empty. Where heal can find out who is right, that is awaited: not for callers that have locks.
+  /// The readable replicas for `type` that are up; never empty (io: split brain). If none is good,
+  /// good_for() waits for a heal, so a caller that holds locks must use good_now().
   Result<ChildSet> good_for(ChangeType type, const Call& caller, const InodePtr& inode);
   Result<ChildSet> good_now(ChangeType type, const Call& caller, const InodePtr& inode);
-  /// Heals an object of which no copy is good; false when that is of no use. Suspends.
+  /// Heals an object that has no good replica. Returns false if that did not help. Suspends.
   std::function<bool(ChangeType, const Call&, const InodePtr&)> heal_first;
   /// Asks the children about the inode. cost  1 round trip. Suspends. errors  the children's
   Result<ReplicaStates> look(const Call& caller, const InodePtr& inode, const Dict& more = {});
 
-  /// To be called before a change or sync of the object: see blame_unverified(). Returns the children whose
-  /// replicas are not good for `type` when it had to blame some, and the empty set otherwise.
-  /// cost  0 once it is known that no blame is missing. Suspends. errors  as blame_unverified()
+  /// To be called before a change or sync of the object: see blame_unverified(). Returns the
+  /// children whose replicas are not good for `type` when it had to blame some, and the empty set
+  /// otherwise.
+  /// cost  0 once it is known that no blame is missing. Suspends.
+  /// errors  as blame_unverified()
   Result<ChildSet> distrust_unverified(ChangeType type, const Call& caller, const InodePtr& inode);
 
-  /// So many children lack it that the others are those that have not heard of its end. Where a removal is under way, that is
-  /// awaited. cost  1 round trip; up to 200 ms while some lack it. Suspends.
+  /// Whether a quorum lacks the object, so that the other children have merely missed its removal.
+  /// Waits for a removal that is under way.
+  /// cost  1 round trip; up to 200 ms while some lack it. Suspends.
   bool is_gone(const Call& caller, const InodePtr& inode);
 
-  /// The child to read from; `good` is not empty. source  `spec/cluster.md` §3.7
+  /// Chooses the child to read from; `good` is not empty.
   std::size_t choose(ChildSet good, const Gfid& gfid, bool is_dir) const;
 
  private:
@@ -97,7 +106,7 @@ class GoodReplicas {
   std::uint64_t forgotten_ = 0;
 };
 
-/// The hash that read-hash-mode 1 and 2 are defined by.
+/// The hash of read-hash-mode 1 and 2, which is the same as GlusterFS's.
 std::uint32_t read_hash(const Gfid& gfid);
 
 }  // namespace ashlar::replicate

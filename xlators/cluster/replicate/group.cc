@@ -1,4 +1,4 @@
-// The children of a replica group: names of their counters, arbiters, quorum.
+// Configures a replica set: the names of its changelog xattrs, its arbiter and its quorum.
 #include "xlators/cluster/replicate/group.h"
 
 #include "xlators/cluster/common/whole_read.h"

@@ -1,3 +1,4 @@
+// The bricks of a replica set: changelog names, arbiter and quorum.
 #pragma once
 
 #include <string>
@@ -10,7 +11,7 @@
 
 namespace ashlar::replicate {
 
-/// The children of a replica group, and what the options say of them.
+/// The children of a replica set, with the settings that follow from the options.
 class Group : public ChildGroup {
  public:
   Group(Xlator& self, const std::vector<Xlator*>& xlators);
@@ -28,7 +29,7 @@ class Group : public ChildGroup {
   /// cost  1 round trip, seldom more. Suspends. errors  the child's; io for a medium error
   Result<Read::Reply> read(std::size_t child, Call& call, const Read& op);
 
-  /// Those that never have data.
+  /// The children that store no file data.
   ChildSet arbiters() const { return arbiters_; }
   ChildSet local() const { return local_; }
   void set_local(std::size_t child) { local_.add(child); }

@@ -1,3 +1,4 @@
+// The state that replicate keeps with an inode.
 #pragma once
 
 #include <array>
@@ -9,16 +10,17 @@
 
 namespace ashlar::replicate {
 
-/// How the changes of one type to one inode share tenures.
+/// The locks for the changes of one type to one inode.
 struct LockState : EagerLockEntry<HeldLock> {
   LocalOrder order;
-  std::size_t single_count = 0;  ///< Tenures of single changes that have not ended.
+  std::size_t single_count = 0;  ///< The non-eager locks that are not released yet.
   Nanos last_acquired{0};
-  Nanos eager_after{0};  ///< Others want the lock too: not before then.
-  Nanos backoff{0};      ///< How long to hold back the next time.
+  Nanos eager_after{0};  ///< After contention, no eager lock is taken before this time.
+  Nanos backoff{0};      ///< The length of the last such pause.
 };
 
-/// Which children are good, by what they said of each other. source  `spec/cluster.md` §3.5
+/// The children with a good replica, according to the changelogs. For a directory, `data` refers to
+/// its entries.
 struct Readable {
   ChildSet data, metadata;
   /// An unverified brick answered, and may have to be blamed before the next change.
@@ -35,20 +37,21 @@ struct SyncState {
   bool is_reported = true;  ///< Some fd has reported `last_error`.
 };
 
-/// What is kept with an inode.
+/// Replicate's slot in an inode.
 struct InodeState final : Slot {
   Readable readable;
-  std::uint32_t generation = 0;  ///< Of Group when `readable` was learned; 0: never, or void.
-  Nanos known_until = never;     ///< What one child told is not believed for long.
-  /// Set by replica.split-brain-choice: where to read from although nobody knows who is right.
+  /// The group's generation when `readable` was cached; 0 if invalid.
+  std::uint32_t generation = 0;
+  Nanos known_until = never;  ///< The expiry, if only one child was asked.
+  /// Set by replica.split-brain-choice: the child to read from despite a split brain.
   std::optional<std::size_t> choice;
   Nanos choice_ends{0};
-  /// Of a directory whose copies keep blaming each other because of names in split brain: the generation of Group in which
-  /// heal gave every copy all other names.
+  /// For a directory whose replicas keep blaming each other because of names in split brain: the
+  /// group's generation in which heal gave every replica all other names.
   std::uint32_t merged_in = 0;
   ChildSet missed_changes;      ///< See ChildGroup::missed_changes().
   bool waits_for_heal = false;  ///< In the queue of background heals.
-  bool is_split_brain = false;  ///< As the last of these found.
+  bool is_split_brain = false;  ///< The result of the last background heal.
 
   LockState& lock_state(ChangeType type) {
     auto& slot = lock_states_[static_cast<std::size_t>(type)];

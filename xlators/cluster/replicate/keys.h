@@ -1,10 +1,10 @@
+// The xdata keys of GlusterFS's protocol that only replicate uses.
 #pragma once
 
 #include "core/keys.h"
 #include "protocol/index_keys.h"
 #include "xlators/cluster/common/group_keys.h"
 
-// Keys that only replicate sends (`spec/wire.md` §5.5, `spec/cluster.md` §3).
 namespace ashlar::replicate::keys {
 
 using namespace ashlar::keys;

@@ -1,4 +1,4 @@
-// Locks that those above ask for: taken on all children.
+// Passes the locks that applications and higher translators request to all children.
 #include "xlators/cluster/common/lock/caller_locks.h"
 #include "xlators/cluster/replicate/replicate.h"
 
@@ -14,8 +14,9 @@ Result<Inodelk::Reply> Replicate::fop(Call& call, Inodelk& op) { return pass_loc
 Result<Finodelk::Reply> Replicate::fop(Call& call, Finodelk& op) { return pass_lock(call, op); }
 Result<Entrylk::Reply> Replicate::fop(Call& call, Entrylk& op) { return pass_lock(call, op); }
 Result<Fentrylk::Reply> Replicate::fop(Call& call, Fentrylk& op) { return pass_lock(call, op); }
-/// Who waits for others by locks reads what they wrote, also where one of them did not reach every brick that this client
-/// reaches. cost  1 round trip; the next read of the file 1 more
+/// A new POSIX lock invalidates the cached good replicas. The holder thus reads what the previous
+/// holder wrote, even if that client could not reach every brick.
+/// cost  1 round trip for each child; the next read of the file 1 more
 Result<Lk::Reply> Replicate::fop(Call& call, Lk& op) {
   const InodePtr inode = op.fd ? op.fd->inode() : InodePtr();
   Result<Lk::Reply> reply = pass_lock(call, op);

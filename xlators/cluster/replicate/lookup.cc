@@ -1,4 +1,4 @@
-// Lookup: what all children say of a name, made one answer.
+// Merges the children's answers to a lookup into one, and heals the name if they differ.
 #include "xlators/cluster/common/gfid2path.h"
 #include "xlators/cluster/replicate/replicate.h"
 
@@ -7,8 +7,8 @@ namespace {
 
 constexpr std::string_view landfill = ".landfill";
 
-/// Children that have the object that `chosen` has. One that was away may still have distribute's linkto file for a symbolic
-/// link, with its gfid.
+/// The children that have the same object as `chosen`. The type counts too: a child that was down
+/// may still have distribute's linkto file for a symbolic link, with the link's gfid.
 ChildSet same_object(const Answers<Lookup>& answers, std::size_t chosen) {
   const Iatt& wanted = (*answers[chosen])->stat;
   ChildSet same;
@@ -25,8 +25,9 @@ bool has_entry_lock(const Answers<Lookup>& answers) {
   return false;
 }
 
-/// Different objects under a locked name are taken for a change that is under way, and one of them is told. But when they are the
-/// same after heal had the name, they wait for a brick, and the lock may be the caller's own, who would act on a guess.
+/// Different objects under a locked name normally mean a change in progress, and the lookup returns
+/// one of them. If they are unchanged after a name heal, they are waiting for a brick instead. The
+/// lock may then be the caller's own, and the caller must not act on a guess.
 void forget_locks_if_unchanged(const Answers<Lookup>& before, Answers<Lookup>& now) {
   const ChildSet having = succeeded(now);
   if (having != succeeded(before)) return;
@@ -35,7 +36,8 @@ void forget_locks_if_unchanged(const Answers<Lookup>& before, Answers<Lookup>& n
   for (const std::size_t child : having) (*now[child])->xdata.erase(keys::parent_entrylk);
 }
 
-/// The children do not count the same number of names: one is behind with another name of the file.
+/// Whether the link counts differ, which means that a child has missed a change of another name of
+/// the file.
 bool differ_in_nlink(const Lookup& op, const Answers<Lookup>& answers) {
   const ChildSet having = succeeded(answers);
   if (!op.loc.is_named()) return false;
@@ -46,8 +48,8 @@ bool differ_in_nlink(const Lookup& op, const Answers<Lookup>& answers) {
   return false;
 }
 
-/// A brick that has just taken the place of another has an empty root, whom nobody blames for a moment. It lacks
-/// the times that the others keep: it is not read from while one of those can be.
+/// A brick that has just replaced another has an empty root, which is not blamed yet. It lacks the
+/// mdata xattr, so it is not read while a replica with that xattr is readable.
 void leave_out_new(const Answers<Lookup>& answers, Readable& readable) {
   ChildSet with_times;
   for (const std::size_t child : succeeded(answers))
@@ -56,7 +58,8 @@ void leave_out_new(const Answers<Lookup>& answers, Readable& readable) {
   if (!(readable.metadata & with_times).empty()) readable.metadata &= with_times;
 }
 
-/// Among copies that blame each other, one may have the mode of distribute's linkto file and lack its xattr. It would pass for the data.
+/// Among replicas that blame each other, one may have the mode of a linkto file but not its xattr.
+/// Distribute would take it for the data file, so another is preferred.
 std::size_t prefer_linkto(const Answers<Lookup>& answers, ChildSet having, std::size_t chosen) {
   const auto has_mode = [&](std::size_t child) {
     return (*answers[child])->stat.mode == (S_IFREG | S_ISVTX);
@@ -82,12 +85,12 @@ bool Replicate::is_hidden(const Loc& loc, const Call& call) const {
   return loc.is_named() && loc.parent && is_hidden(*loc.parent, loc.name, call);
 }
 
-/// The lookup as children get it.
+/// The lookup that is sent to the children.
 Lookup Replicate::request_of(const Lookup& op) const {
   Lookup request = op;
-  // What the bricks have is compared first, and only then with what the caller expects.
+  // The bricks' answers are compared with each other first, and then with the caller's inode.
   if (op.loc.is_named()) request.loc.inode = {};
-  // A brick gives the object a gfid only when heal says so.
+  // Only heal may make a brick assign a gfid.
   request.xdata.erase(keys::gfid_req);
   request.xdata.erase(lookup_keys::may_be_old);
   request.xdata.erase(lookup_keys::for_certain);
@@ -116,7 +119,8 @@ bool Replicate::differ(const Lookup& op, const Answers<Lookup>& answers) const {
   return !without_object(answers).empty() || same_object(answers, having.front()) != having;
 }
 
-/// Known by its gfid only, and more children lack it than have it: new copies are not filled yet, or it is gone.
+/// Whether a lookup by gfid found the object on less than a quorum: new replicas are not filled
+/// yet, or the object is gone.
 bool Replicate::lacks_quorum(const Lookup& op, const Answers<Lookup>& answers) const {
   const ChildSet having = succeeded(answers);
   return !op.loc.is_named() && !having.empty() && !without_object(answers).empty() &&
@@ -134,8 +138,9 @@ Healed Replicate::heal_name_if_possible(Call& call, const Lookup& op,
   return healed.value_or(Healed::incomplete);
 }
 
-/// A name has left its split brain. The operator's command waits for the new copies, and for the
-/// directory to leave heal info. cost  as heal. Suspends.
+/// Runs after a gfid split brain was resolved. The operator's command waits until the new replicas
+/// are filled and the directory has left heal info.
+/// cost  as heal. Suspends.
 void Replicate::finish_resolution(Call& call, const Lookup& op, Lookup::Reply& reply) {
   reply.xdata.set_text(DictKey(heal_names::gfid_message), "GFID split-brain resolved");
   for (const InodePtr& inode : {op.loc.parent, inodes().intern(reply.stat)})
@@ -152,10 +157,11 @@ Error Replicate::name_in_split_brain(const Loc& name) const {
       .error();
 }
 
-/// Each child may be behind with another name of the file, so that no count of names is that of most: those with more names
-/// than others tell them, and heal decides. Where it cannot yet, returns the count with those in doubt; else 0. One too many
-/// does no harm; for one too few an editor would replace a file that has other names.
-/// cost  none where nobody has anything to heal; else as heal_paths for each. Suspends.
+/// Each child may have missed a different name of the file, so that the majority's link count is
+/// wrong too. Heals the paths of the children with more links than others. If that is not possible
+/// yet, returns the count including the names in doubt; otherwise 0. A count that is too high is
+/// harmless, but with one too low an editor would replace a file that has other names.
+/// cost  0 if no heal is pending; else as heal_paths() for each such child. Suspends.
 std::uint32_t Replicate::heal_other_names(const Call& call, const Answers<Lookup>& answers) {
   if (clean_ == group_.all() || !healer_.can_begin() || call.pid == pids::heal_info) return 0;
   const ChildSet having = succeeded(answers);
@@ -171,8 +177,9 @@ std::uint32_t Replicate::heal_other_names(const Call& call, const Answers<Lookup
   return missed == 0 ? 0 : least + missed;
 }
 
-/// That no child has the name. The directory's layout may have changed, of which distribute must hear, but not from a child
-/// whose copy of the directory is behind. cost  none, or 1 round trip where they differ in that. Suspends.
+/// The error for a name that no child has. It tells distribute whether the directory's layout has
+/// changed, so it must not come from a child with a stale directory.
+/// cost  0, or 1 round trip if they differ in that. Suspends.
 Error Replicate::absence_error(Call& call, const Lookup& op, const Answers<Lookup>& answers) {
   const ChildSet lacking = without_object(answers);
   ChildSet objecting;
@@ -187,11 +194,10 @@ Error Replicate::absence_error(Call& call, const Lookup& op, const Answers<Looku
   return answers[right.empty() ? trusted.front() : right.front()]->error();
 }
 
-/// Names are compared with what is known of their directory: a child is believed when its copy of
-/// the directory was good before it was asked for the name, and is so afterwards. Looking only
-/// afterwards would believe a name that heal has taken away in between.
-/// cost  1 round trip; where children differ, those of a name heal and 3 more, and for a file of which they have different
-///       names as much for each of these. Suspends.
+/// A child is trusted for a name if its replica of the directory was good both before and after the
+/// lookup. Checking only afterwards would trust a name that heal removed in between.
+/// cost  1 round trip. If the children differ, a name heal and 3 more, and as much for each other
+///       name of the file on which they differ. Suspends.
 Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
   if (is_hidden(op.loc, call)) return raise(Errno::noent);
   if (group_.up().empty()) return raise(Errno::notconn);
@@ -238,9 +244,9 @@ Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
   return reply;
 }
 
-/// While others are away, that a name is gone is known for certain only by a child which has every change of the directory, and
-/// which none was under way on: those that are away may not have carried out a removal that was cut short, and would bring the
-/// name back. errors  notconn: none is there. Suspends; cost 1 round trip
+/// While children are down, only a child whose directory is good and not dirty proves that a name
+/// is gone. The others may have missed an interrupted removal, and would bring the name back.
+/// cost  1 round trip. Suspends. errors  notconn: no such child is up
 Result<Void> Replicate::confirm_absence(const Call& call, const InodePtr& directory) {
   TRY(const ReplicaStates seen, replicas_.look(call, directory));
   for (const std::size_t child : assess(seen, {}).data)
@@ -248,13 +254,14 @@ Result<Void> Replicate::confirm_absence(const Call& call, const InodePtr& direct
   return raise(Errno::notconn, "no brick is there that has every change of the directory");
 }
 
-/// Of the children that have an object of the name, those whose word is taken.
-/// errors  noent: good copies of the directory lack it · io: none is there, or two objects have the
-///         name · notconn: too few tell of the directory. Suspends; cost 1 round trip
+/// Returns the trusted children among those that have the name.
+/// cost  1 round trip. Suspends.
+/// errors  noent: the good replicas of the directory lack the name · io: none is up, or the name is
+///         in split brain · notconn: the directory has no quorum
 Result<ChildSet> Replicate::choose_trusted(Call& call, const Lookup& op,
                                            const Answers<Lookup>& answers, ChildSet good_before) {
   ChildSet having = succeeded(answers);
-  // Another client may have blamed somebody lately.
+  // Another client may have recorded blame since the last assessment.
   TRY(const ReplicaStates parent, replicas_.look_at_quorum(call, op.loc.parent));
   const ChildSet trusted = assess(parent, {}).data & good_before;
   if (trusted.empty())
@@ -270,8 +277,9 @@ Result<ChildSet> Replicate::choose_trusted(Call& call, const Lookup& op,
   return having;
 }
 
-/// By a gfid, bricks may give objects of different types: those that are blamed have the old one.
-/// errors  io: others differ, too
+/// In a lookup by gfid, bricks may return objects of different types. The blamed ones have the old
+/// type.
+/// errors  io: unblamed replicas differ too
 Result<ChildSet> Replicate::of_one_type(const Lookup& op, const Answers<Lookup>& answers) const {
   const ChildSet having = succeeded(answers);
   if (same_object(answers, having.front()) == having) return having;
@@ -290,16 +298,17 @@ Result<Lookup::Reply> Replicate::merge_replies(Call& call, const Lookup& op,
   ChildSet having = succeeded(answers);
   const ChildSet lacking = without_object(answers);
   if (having.empty()) {
-    // Too few children know nothing for certain.
+    // Without a quorum, the absence is not certain.
     if (!lacking.empty() && !group_.quorum().is_met(lacking)) return raise(Errno::notconn);
     if (op.xdata.contains(lookup_keys::for_certain) && lacking != group_.all() && op.loc.parent)
       TRY_VOID(confirm_absence(call, op.loc.parent));
     return std::unexpected(absence_error(call, op, answers));
   }
-  // One that was away may still have what is gone, or keep it as an anonymous inode.
+  // A child that was down may still have a removed object, possibly as an anonymous inode.
   const bool is_gone = !group_.quorum().is_met(having) && group_.quorum().is_met(lacking);
   if (!op.loc.is_named() && is_gone) return std::unexpected(lookup_error(answers));
-  // Too few may all be behind. The root is the same everywhere, and mounts begin with it.
+  // Less than a quorum may all be stale. The root is exempt: it exists everywhere, and a mount
+  // needs it first.
   const bool is_root = op.loc.inode && op.loc.inode->is_root();
   if (!is_root && !group_.quorum().is_met(having | lacking)) return raise(Errno::notconn);
   if (group_.arbiters().contains(having) && lacking.empty())
@@ -340,7 +349,7 @@ Result<Lookup::Reply> Replicate::merge_replies(Call& call, const Lookup& op,
   return reply;
 }
 
-/// Attributes and content of good copies.
+/// Builds the reply from the attributes and content of good replicas.
 Result<Lookup::Reply> Replicate::reply_from(const Answers<Lookup>& answers,
                                             const ReplicaStates& seen, const Readable& readable,
                                             const Sources& sources) {
@@ -359,7 +368,8 @@ Result<Lookup::Reply> Replicate::reply_from(const Answers<Lookup>& answers,
   Lookup::Reply reply = **answers[chosen];
   if (!data.empty() && !data.contains(chosen) && stat.is_regular())
     take_sizes(reply, **answers[replicas_.choose(data, stat.gfid, false)]);
-  // Who lacks a rename may have both names. Where each lacks something, most probably that is why some have more.
+  // A replica that missed a rename may have both names. If every replica is stale, that is the
+  // likely reason for a higher count.
   const ChildSet with_names = answered(seen) & sources.good_for_names;
   if (with_names.empty() && stat.is_regular())
     for (const std::size_t child : answered(seen))

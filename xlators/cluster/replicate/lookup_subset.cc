@@ -1,9 +1,10 @@
 // Lookups that one child answers alone, while no brick has anything to heal.
 //
-// Another client that does not reach that child may have changed the object meanwhile, and blamed it on the others. So
-// only two kinds of callers get such an answer: who believes it for a second anyway, as the kernel does, and who asks
-// for a name that is absent while this client has all names of the directory for itself. After some of these the
-// directory is listed, and nobody is asked for absent names any more.
+// Another client that cannot reach that child may have changed the object, and blamed the child on
+// the others. Only two kinds of callers therefore get such an answer: those that cache it for a
+// second anyway, as the kernel does, and those that look up an absent name while this client has
+// locked the whole directory. After several such misses the client lists the directory, and answers
+// further misses itself.
 #include "protocol/lookup_keys.h"
 #include "xlators/cluster/common/read_key.h"
 #include "xlators/cluster/replicate/replicate.h"
@@ -11,12 +12,12 @@
 namespace ashlar::replicate {
 namespace {
 
-/// How long it is believed that no brick blames another.
+/// How long the client relies on a report that all heal indices are empty.
 constexpr Nanos clean_for = std::chrono::seconds(1);
 
 }  // namespace
 
-/// Learns from the answers of all children, whatever they were asked for, whether anything waits for heal.
+/// Records from the answers to any lookup which bricks have an empty heal index.
 void Replicate::record_index_state(const Answers<Lookup>& answers, const Sessions& sessions,
                                    Nanos asked_at) {
   ChildSet clean, with_times;
@@ -39,16 +40,17 @@ void Replicate::record_index_state(const Answers<Lookup>& answers, const Session
   if (finds_names_) has_times_ = with_times.contains(succeeded(answers));
 }
 
-/// No other client can change names in the directory, and none that did before has blamed a brick.
+/// Returns the parent's lock if no other client can change its entries, and no earlier one has left
+/// blame.
 HeldLockPtr Replicate::directory_lock(const Loc& loc) const {
-  // A brick that has just taken the place of another has an empty root.
+  // A brick that has just replaced another has an empty root.
   if (!loc.is_named() || loc.parent->is_root()) return {};
   HeldLockPtr held = locks_.find_open(*loc.parent, ChangeType::entry);
   if (!held || held->members() != group_.all() || clean_at_ <= held->began_at()) return {};
   return held;
 }
 
-/// Names are mostly there, or mostly not, as the last one was.
+/// Predicts from the last lookup whether the name exists.
 bool Replicate::may_use_subset(const Call& call, const Lookup& op) const {
   const Options& options = group_.options();
   if (clean_ != group_.all() || lane().now() - clean_at_ >= clean_for) return false;
@@ -70,8 +72,9 @@ void Replicate::learn_names(Call& call, HeldLock& held, std::size_t child) {
   held.known_names.complete(listed->entries);
 }
 
-/// Empty when that child's word is not enough.
-/// cost  1 round trip; none for a name that is absent from a directory which only this client changes. Suspends.
+/// Returns nothing if the lookup must go to all children.
+/// cost  1 round trip; none for a name that is absent from a directory which only this client
+///       changes. Suspends.
 std::optional<Result<Lookup::Reply>> Replicate::lookup_on_subset(Call& call, const Lookup& op) {
   const ChildSet replicas = group_.all() - group_.arbiters();
   const std::uint64_t asked_at = replicas_.epoch();

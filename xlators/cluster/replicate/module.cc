@@ -1,4 +1,4 @@
-// The exported symbol, apart so that tests can link the parts.
+// The module's exported symbol. It has its own file so that tests can link the rest.
 #include "xlators/cluster/replicate/replicate.h"
 
 using ashlar::replicate::Replicate;

@@ -1,3 +1,4 @@
+// The options of cluster/replicate.
 #pragma once
 
 #include <string>
@@ -7,7 +8,6 @@
 
 namespace ashlar::replicate {
 
-/// source  `spec/cluster.md` §3.18
 struct Options {
   std::string read_subvolume;
   std::int64_t read_subvolume_index = -1;

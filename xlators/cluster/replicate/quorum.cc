@@ -1,3 +1,4 @@
+// Implements the quorum types none, auto and fixed.
 #include "xlators/cluster/replicate/quorum.h"
 
 #include <fmt/format.h>

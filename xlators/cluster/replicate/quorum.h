@@ -1,3 +1,4 @@
+// Client-side quorum of a replica set.
 #pragma once
 
 #include <string_view>
@@ -9,7 +10,7 @@ namespace ashlar::replicate {
 
 using namespace cluster;
 
-/// How many children must take part for an operation to count. source  `spec/cluster.md` §3.6
+/// Decides whether enough children take part in an operation. See docs/internals/replication.md.
 class Quorum {
  public:
   /// `type`: "none", "auto", "fixed", or empty for the default: none for two children, else auto.
@@ -18,13 +19,14 @@ class Quorum {
 
   /// auto: more than half, or half with the first child. fixed: the count.
   bool is_met(ChildSet children) const;
-  /// Whether heal may work with these while the others are away: every change that was answered is
-  /// on one of them, and whoever locks something, be it a client or another healer, meets one of
-  /// them. A single child has nobody to heal.
+  /// Whether heal may work with these children while the others are down. Every acknowledged change
+  /// must be on one of them, and every client or healer that takes a lock must meet one of them. A
+  /// single child is never enough.
   bool may_heal(ChildSet present) const;
-  /// Whether every change that was answered is on one of these: without them, no quorum is left.
+  /// Whether every acknowledged change is on one of these children, because the others are no
+  /// quorum.
   bool is_needed(ChildSet children) const { return is_met(children) && !is_met(others(children)); }
-  /// The number that rule 7 of the direction matrix compares with (`spec/cluster.md` §3.5).
+  /// The number of accusers that rules out a replica as a source of entries, see find_direction().
   std::size_t majority() const;
 
  private:

@@ -1,9 +1,9 @@
-// Reads: from one good child; from another one when that fails.
+// Serves reads from one good child, and fails over to another.
 #include "xlators/cluster/replicate/faults.h"
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {
-/// cost  1 round trip; 1 more when it is not known who is good. Suspends.
+/// cost  1 round trip; 1 more if the good replicas are not cached. Suspends.
 template <InodeRead F>
 Result<typename F::Reply> Replicate::read(Call& call, F& op) {
   const InodePtr inode(target_inode(op));
@@ -14,7 +14,7 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
   Error last(Errno::notconn);
   for (;;) {
     TRY(ChildSet good, replicas_.good_for(type, call, inode));
-    // Size and times come with the data.
+    // The size and times depend on the data, so prefer a child that is good for both.
     if constexpr (AnyOf<F, Stat, Fstat>)
       if (const auto both = good & replicas_.state(*inode).readable.data; !both.empty())
         good = both;
@@ -43,8 +43,9 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
   }
 }
 
-/// Marks the file for heal. The copy is not blamed, because it has every change, and may be the only one
-/// from which another block can be read. cost  2 round trips. Suspends.
+/// Marks the file for heal. The replica is not blamed, because it has every change, and may be the
+/// only one from which another block can be read.
+/// cost  2 round trips. Suspends.
 void Replicate::report_unreadable(const Call& call, const InodePtr& file) {
   log_.warning("<gfid:{}>: a copy cannot be read, and is marked for heal", file->gfid().text());
   const Result<ReplicaStates> seen = replicas_.look(call, file);
@@ -53,8 +54,9 @@ void Replicate::report_unreadable(const Call& call, const InodePtr& file) {
   if (group_.options().data_heal_on_lookup()) heal_in_background(file, {.data = true});
 }
 
-/// No child may have both the latest attributes and all data; then the size comes from another one than the rest.
-/// cost  0, or 1 round trip; 1 more for each that fails. Suspends. errors  those of the last one that has all data
+/// If no child has both the latest attributes and all data, takes the size from another child.
+/// cost  0 or 1 round trip; 1 more for each failure. Suspends.
+/// errors  that of the last child with good data
 template <class F>
 Result<Void> Replicate::add_size(Call& call, F& op, std::size_t child, typename F::Reply& reply) {
   Inode& inode = *target_inode(op);

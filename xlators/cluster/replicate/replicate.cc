@@ -1,4 +1,4 @@
-// cluster/replicate: life, options, children coming and going, what bricks tell.
+// The life cycle of cluster/replicate: options, events from the children, and the statedump.
 #include "xlators/cluster/replicate/replicate.h"
 
 #include "xlators/cluster/common/location_xattrs.h"
@@ -6,7 +6,7 @@
 namespace ashlar::replicate {
 namespace {
 
-/// More would not be of more use, and GlusterFS takes none.
+/// The same limit as in GlusterFS; more replicas would add nothing.
 constexpr std::size_t replicas_max = 16;
 
 Result<Void> refuse_unbuilt(const std::string& name, const Options& options) {
@@ -71,7 +71,7 @@ Result<Void> Replicate::reconfigure(const OptionMap& map) {
   return Void{};
 }
 
-// --- Coming and going ---------------------------------------------------------------------------
+// --- Events from the children --------------------------------------------------------------------
 
 void Replicate::notify(Xlator& from, const Event& event) {
   const std::optional<std::size_t> child = group_.find(from);
@@ -85,7 +85,7 @@ void Replicate::notify(Xlator& from, const Event& event) {
   if (const auto* waits = std::get_if<EntrylkContention>(&event))
     if (waits->domain == name()) return locks_.on_contention(waits->gfid, ChangeType::entry);
   if (const auto* changed = std::get_if<CacheInvalidation>(&event)) {
-    // Another client blames somebody.
+    // Another client has recorded blame.
     const InodePtr inode = inodes().find(changed->gfid);
     if (inode)
       for (const std::string& counter : group_.names().pending)

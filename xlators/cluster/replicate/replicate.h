@@ -1,3 +1,4 @@
+// The cluster/replicate translator (AFR). Comments name the source file of each group of members.
 #pragma once
 
 #include <memory>
@@ -17,14 +18,14 @@ concept ReadsData = AnyOf<F, Read, Seek, Rchecksum>;
 template <class F>
 concept Unsupported = AnyOf<F, Put, Icreate, Namelink, Getactivelk, Setactivelk, CopyFileRange>;
 
-/// cluster/replicate: every child has a copy of everything.
+/// cluster/replicate: every child has a replica of every object.
 ///
-/// Place    client graph, above one protocol/client for each brick of the group.
-/// Promise  a change that was answered is on so many children that it survives every failure that
-///          the quorum permits; children that may lack it are blamed on the others, on disk, before
-///          the answer. Reads come only from children that nobody blames.
-/// Cost     reads 1 round trip, changes that share a tenure 1, see Transaction and EagerLocks.
-/// source   `spec/cluster.md` §3
+/// Place    client graph, above one protocol/client for each brick of the replica set.
+/// Promise  an acknowledged change survives every failure that the quorum permits. Children that
+///          may lack it are blamed on the others, on disk, before it is acknowledged. Reads come
+///          only from children that are not blamed.
+/// Cost     1 round trip for a read, and for a change under a held lock; see Transaction.
+/// Design   docs/internals/replication.md
 class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReader {
  public:
   using Options = replicate::Options;
@@ -103,7 +104,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   bool is_hidden(const Inode& parent, std::string_view entry, const Call& call) const;
   Lookup request_of(const Lookup& op) const;
   Answers<Lookup> send_lookup(Call& call, const Lookup& op);
-  /// Children differ in whether there is an object of the name, or which one it is.
+  /// Whether the children differ in the existence or the object of a name.
   bool differ(const Lookup& op, const Answers<Lookup>& answers) const;
   bool lacks_quorum(const Lookup& op, const Answers<Lookup>& answers) const;
   std::uint32_t heal_other_names(const Call& call, const Answers<Lookup>& answers);
@@ -117,10 +118,10 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   Result<ChildSet> of_one_type(const Lookup& op, const Answers<Lookup>& answers) const;
   Result<Lookup::Reply> merge_replies(Call& call, const Lookup& op, Answers<Lookup>& answers,
                                       ChildSet good_before, std::uint64_t asked_at);
-  /// Whose word is taken for what.
+  /// The children that supply the parts of a lookup's reply.
   struct Sources {
-    std::size_t chosen;       ///< Has the object.
-    ChildSet good_for_names;  ///< Of the directory, where that was asked; else all.
+    std::size_t chosen;       ///< A child that has the object.
+    ChildSet good_for_names;  ///< The good replicas of the parent, if it was assessed; else all.
     bool has_heard_all;
   };
   Result<Lookup::Reply> reply_from(const Answers<Lookup>& answers, const ReplicaStates& seen,
@@ -189,11 +190,12 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   HealDaemon daemon_;
   BackgroundHeals heals_;
   ChildStatus status_;
-  /// Children whose bricks told, since they came, that no object of theirs waits for heal.
+  /// The children that have reported an empty heal index on their current connection.
   ChildSet clean_;
-  ChildSet pending_heal_;     ///< The others that told.
-  Nanos clean_at_{0};         ///< All were asked then, and all told so.
-  bool has_times_ = false;    ///< Objects have times that are the same on all bricks.
+  ChildSet pending_heal_;  ///< The children that are known to have pending heals.
+  Nanos clean_at_{0};      ///< When all children last reported an empty heal index.
+  /// Objects have the mdata xattr, so their times are equal on all bricks.
+  bool has_times_ = false;
   bool finds_names_ = false;  ///< The last lookup found something.
 };
 

@@ -3,8 +3,8 @@
 
 namespace ashlar::replicate {
 
-/// No lock is needed while all children take part, none is blamed, and no change is under way. Otherwise
-/// the fsync is a transaction, which blames the children that miss it.
+/// No lock is needed while all children take part, none is blamed, and no change is under way.
+/// Otherwise the fsync is a transaction, which blames the children that miss it.
 /// cost  1 round trip; as a transaction, see there. Suspends.
 Result<Fsync::Reply> Replicate::fop(Call& call, Fsync& op) {
   if (!op.fd) return raise(Errno::badf);
@@ -20,7 +20,7 @@ Result<Fsync::Reply> Replicate::fop(Call& call, Fsync& op) {
   return std::move(**answers[replicas_.choose(group_.all(), inode->gfid(), false)]);
 }
 
-/// cost  0, or 1 round trip when it is not known which copies are good. Suspends.
+/// cost  0, or 1 round trip when it is not known which replicas are good. Suspends.
 bool Replicate::may_sync_unlocked(const Call& call, const InodePtr& inode) {
   if (group_.up() != group_.all() || locks_.is_locked(*inode, ChangeType::data)) return false;
   const Result<Readable> good = replicas_.readable(call, inode);

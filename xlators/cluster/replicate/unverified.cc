@@ -1,3 +1,4 @@
+// Decides which replicas on unverified bricks to distrust, and blames them.
 #include "xlators/cluster/replicate/unverified.h"
 
 #include "protocol/recovery_keys.h"
@@ -29,7 +30,7 @@ std::size_t best_unverified(const ReplicaStates& seen, ChildSet rivals, ChangeTy
 struct MissingBlame {
   std::array<Counter, children_max> pending{};
   ChildSet blamed;  ///< Those with a counter in `pending` that is not zero.
-  ChildSet merged;  ///< Those that get the dirty mark of a directory whose names are merged.
+  ChildSet merged;  ///< Those that get the dirty count of a directory whose names are merged.
   bool must_wait = false;
 };
 

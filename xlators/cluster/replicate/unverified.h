@@ -1,7 +1,7 @@
 // The replicas on bricks that may have lost changes without any blame to show it, as after a power
-// loss (protocol/recovery_keys.h). Readers avoid such replicas by judge_unverified(). Before a client or
-// heal changes an object, blame_unverified() records that judgement as ordinary blame, so that
-// transactions and heal need no rules of their own for it.
+// loss (protocol/recovery_keys.h). Readers avoid such replicas by judge_unverified(). Before a
+// client or heal changes an object, blame_unverified() records that judgement as ordinary blame, so
+// that transactions and heal need no rules of their own for it.
 #pragma once
 
 #include "xlators/cluster/replicate/good_replicas.h"
@@ -10,7 +10,8 @@ namespace ashlar::replicate {
 
 /// What becomes of the replicas that no blame excludes.
 struct Judgement {
-  /// Replicas that must not be used, because a better one is there or may be on a brick that is down.
+  /// Replicas that must not be used, because a better one is there or may be on a brick that is
+  /// down.
   ChildSet distrusted;
   /// Directories whose names must be merged, because none of them is better than the others.
   ChildSet merged;
@@ -18,9 +19,10 @@ struct Judgement {
   bool must_wait = false;
 };
 
-/// A verified replica beats every unverified one. If all are unverified, each of them has everything
-/// that was synced, and the rule is to keep as much of the rest as possible: the largest file, the
-/// latest attributes, and the names of all directories. All clients reach the same judgement.
+/// A verified replica beats every unverified one. If all are unverified, each of them has
+/// everything that was synced, and the rule is to keep as much of the rest as possible: the largest
+/// file, the latest attributes, and the names of all directories. All clients reach the same
+/// judgement.
 Judgement judge_unverified(const ReplicaStates& seen, ChildSet candidates, ChildSet arbiters,
                            ChangeType type);
 

@@ -1,4 +1,5 @@
-// Xattrs: replicate's own are nobody else's business; some names ask all children.
+// The xattr fops. Replicate's own xattrs are hidden from callers, and some names go to all
+// children.
 #include "xlators/cluster/common/location_xattrs.h"
 #include "xlators/cluster/replicate/replicate.h"
 
@@ -56,7 +57,7 @@ Result<Fsetxattr::Reply> Replicate::fop(Call& call, Fsetxattr& op) { return set_
 /// cost  see Transaction. Suspends.
 template <class F>
 Result<XdataReply> Replicate::remove_xattr(Call& call, F& op) {
-  // An empty name: all that are named in xdata.
+  // With an empty name, xdata lists the xattrs to remove.
   if (is_own(op.name_) || (op.name_.empty() && has_own(op.xdata))) return raise(Errno::perm);
   return change(call, op);
 }

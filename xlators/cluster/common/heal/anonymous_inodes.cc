@@ -1,4 +1,4 @@
-// What heal takes away on a brick, but does not remove yet.
+// Keeps objects whose name heal has removed on a brick, and restores or deletes them later.
 #include "xlators/cluster/common/heal/anonymous_inodes.h"
 
 #include <algorithm>
@@ -27,7 +27,7 @@ Result<InodePtr> AnonymousInodes::find(Call& call, std::size_t child) {
   return std::unexpected(found.error());
 }
 
-/// Made on all children, which so stay alike.
+/// Creates the directory on all children, so that their root directories stay equal.
 Result<InodePtr> AnonymousInodes::find_or_make(Call& call, std::size_t child) {
   TRY(InodePtr home, find(call, child));
   if (home) return home;
@@ -36,7 +36,7 @@ Result<InodePtr> AnonymousInodes::find_or_make(Call& call, std::size_t child) {
     return group_.raise(Errno::inval, fmt::format("\"{}\" is no UUID", group_.anonymous_id()));
   Mkdir make{.loc = Loc::of(group_.inodes().root(), name()), .mode = 0755};
   make.xdata.set_gfid(keys::gfid_req, *gfid);
-  // Some may have it, or another healer was quicker.
+  // Some children may have it already, for example from another healer.
   const Answers<Mkdir> made = group_.wind_all(group_.all(), call, make);
   if (made[child] && !*made[child] && made[child]->error() != Errno::exist)
     return std::unexpected(made[child]->error());
@@ -45,7 +45,8 @@ Result<InodePtr> AnonymousInodes::find_or_make(Call& call, std::size_t child) {
   return home;
 }
 
-/// A child may have two directories of one gfid, where one was made anew.
+/// Whether the gfid leads to `place`. A child can have two directories with one gfid after heal has
+/// recreated one.
 Result<bool> AnonymousInodes::is_located_at(Call& call, std::size_t child,
                                             const InodePtr& directory, const Loc& place) {
   TRY(const Loc real, location_of_directory(group_, call, child, directory));
@@ -67,7 +68,7 @@ Result<Void> AnonymousInodes::remove(Call& call, std::size_t child, const Loc& p
     if (may_stay) {
       TRY(const bool is_kept, keep_directory(call, child, place, stat));
       if (is_kept) return Void{};
-      // Who is away may have what is in it elsewhere.
+      // A child that is down may have the directory's contents elsewhere.
       if (group_.up() != group_.all()) return group_.raise(Errno::notconn);
     }
     TRY_VOID(group_.wind(child, call, Rmdir{.loc = place, .xflags = 1}));
@@ -80,8 +81,10 @@ Result<Void> AnonymousInodes::remove(Call& call, std::size_t child, const Loc& p
   return Void{};
 }
 
-/// Two healers that each took away one of a file's two names would otherwise each rely on the other
-/// name. cost  2 round trips. Suspends. errors  the child's, those of `work`
+/// Runs `work` under a lock on the object's names. Without it, two healers could each remove one of
+/// a file's two names, each relying on the other name.
+/// cost  2 round trips. Suspends.
+/// errors  the child's, those of `work`
 template <class Work>
 auto AnonymousInodes::with_names_lock(Call& call, ChildSet children, const InodePtr& object,
                                       Work work) -> decltype(work()) {
@@ -100,7 +103,7 @@ Result<Void> AnonymousInodes::remove_file(Call& call, std::size_t child, const L
   if (!here && is_gone(here.error())) return Void{};
   if (!here) return std::unexpected(here.error());
   if (here->stat.nlink <= 1) {
-    // Those that are away may have it too.
+    // Children that are down may have the file too.
     const ChildSet others = group_.all() - ChildSet::of(child);
     const Loc file = Loc::of(group_.inodes().intern(here->stat));
     if (without_object(group_.wind_all(others, call, Lookup{.loc = file})) != others)
@@ -120,7 +123,7 @@ Result<Void> AnonymousInodes::set_aside(Call& call, std::size_t child, const Loc
 Result<Void> AnonymousInodes::keep_during(ChildSet children, const InodePtr& file,
                                           const std::function<void()>& remove) {
   Call call{.pid = pids::self_heal};
-  // Cleaning would take the new name for one too many.
+  // The lock keeps clean() from removing the new name as redundant.
   return with_names_lock(call, children, file, [&]() -> Result<Void> {
     for (const std::size_t child : children) {
       TRY(const InodePtr home, find_or_make(call, child));
@@ -133,16 +136,18 @@ Result<Void> AnonymousInodes::keep_during(ChildSet children, const InodePtr& fil
   });
 }
 
-/// False: it must be removed, as another directory of the child has its gfid.
-/// cost  3 round trips. Suspends. errors  the children's
+/// Moves the directory to the hidden directory. Returns false if it must be removed instead,
+/// because another directory on the child has its gfid.
+/// cost  3 round trips. Suspends.
+/// errors  the children's
 Result<bool> AnonymousInodes::keep_directory(Call& call, std::size_t child, const Loc& place,
                                              const Iatt& stat) {
-  // It may have been removed elsewhere, but what is in it only moved.
+  // Even if the other children removed the directory, they may only have moved its contents.
   const InodePtr directory = group_.inodes().intern(stat);
   if (!is_located_at(call, child, directory, place).value_or(false)) return false;
   const Result<Void> moved = set_aside(call, child, place, stat.gfid);
   if (moved) return true;
-  // A directory that was there before had the same gfid, and things in it.
+  // An earlier directory with the same gfid is already there, and is not empty.
   if (moved.error() == Errno::notempty || moved.error() == Errno::exist) return false;
   return std::unexpected(moved.error());
 }
@@ -161,8 +166,9 @@ Result<bool> AnonymousInodes::restore(Call& call, std::size_t child, const Inode
   return moved.has_value();
 }
 
-/// After half a rename, bricks have a directory under two names. Two healers that each spread one of them would move it to and
-/// fro: who comes second finds that nobody has the name any more, and leaves it.
+/// After an interrupted rename, the bricks have a directory under two names. Two healers, each
+/// propagating one name, would move it back and forth. The second healer therefore checks that
+/// another child still has the name, and otherwise leaves the directory alone.
 Result<bool> AnonymousInodes::move_directory(Call& call, std::size_t child,
                                              const InodePtr& directory, const Loc& place) {
   const Answers<Lookup> others =
@@ -175,7 +181,7 @@ Result<bool> AnonymousInodes::move_directory(Call& call, std::size_t child,
     return group_.raise(Errno::notconn);
   if (!is_wanted) return true;
   const Result<Loc> there = location_of_directory(group_, call, child, directory);
-  if (!there) return false;  // a brick that cannot tell gets a new one
+  if (!there) return false;  // the caller creates a new directory instead
   TRY_VOID(
       group_.wind(child, call, Rename{.from = *there, .to = Loc::of(place.parent, place.name)}));
   return true;
@@ -213,7 +219,7 @@ Result<std::size_t> AnonymousInodes::clean(Call& call) {
   }
   if (std::ranges::none_of(homes, &InodePtr::operator bool)) return removed;
   for (const std::size_t child : group_.all()) {
-    // A child may have been away when the others got theirs.
+    // A child may have been down when the others got their hidden directory.
     if (!homes[child]) {
       TRY(homes[child], find_or_make(call, child));
     }
@@ -246,7 +252,7 @@ Result<bool> AnonymousInodes::is_named_elsewhere(Call& call, std::size_t child, 
   return !having.empty();
 }
 
-/// errors  noent: it has gone by itself · the children's
+/// errors  noent: the anonymous inode is already gone · the children's
 Result<bool> AnonymousInodes::clean_one(Call& call, std::size_t child, const Loc& place) {
   TRY(const Lookup::Reply here, group_.wind(child, call, Lookup{.loc = place}));
   if (here.stat.is_dir()) return clean_directory(call, child, place, here.stat);
@@ -269,7 +275,7 @@ Result<bool> AnonymousInodes::clean_directory(Call& call, std::size_t child, con
   const InodePtr directory = group_.inodes().intern(stat);
   TRY(const bool is_it, is_located_at(call, child, directory, place));
   if (!is_it) {
-    // It was made anew meanwhile: by its gfid, one gets to that one.
+    // The directory was recreated meanwhile, and the gfid now leads to the new one.
     TRY_VOID(group_.wind(child, call, Rmdir{.loc = place, .xflags = 1}));
     return true;
   }
@@ -280,13 +286,14 @@ Result<bool> AnonymousInodes::clean_directory(Call& call, std::size_t child, con
   return true;
 }
 
-/// What is in a directory that is gone elsewhere may only have been moved out of it there.
+/// Empties a directory that the other children no longer have. They may only have moved its
+/// entries, so each entry goes through remove().
 Result<Void> AnonymousInodes::remove_contents(Call& call, std::size_t child,
                                               const InodePtr& directory) {
   TRY(const std::vector<std::string> entries, names_on(group_, call, directory, child));
   for (const std::string& entry : entries) {
     if (this_fiber::stopping()) return group_.raise(Errno::canceled);
-    // A creation that was cut short has no gfid.
+    // An interrupted creation leaves an object without a gfid.
     Lookup look{.loc = Loc::of(directory, entry)};
     look.xdata.set_int(keys::gfidless_lookup, 1);
     const auto found = group_.wind(child, call, look);

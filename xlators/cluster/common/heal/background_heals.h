@@ -1,10 +1,11 @@
+// The queue of the heals that a client runs.
 #pragma once
 
 #include "core/sync.h"
 
 namespace ashlar::cluster {
 
-/// Heals that a client runs beside its fops, so many at a time.
+/// Runs a client's heals beside its fops, a limited number at a time.
 class BackgroundHeals {
  public:
   explicit BackgroundHeals(Nursery& nursery) : nursery_(nursery) {}
@@ -12,8 +13,7 @@ class BackgroundHeals {
   struct Limits {
     std::size_t running = 0, waiting = 0;
   };
-  /// Runs `heal` when its turn comes. False when too many wait already: the next fop sees the need
-  /// again.
+  /// Queues `heal`. Returns false if the queue is full; a later fop notices the need again.
   bool add(const Limits& limits, Task heal) {
     if (limits.running == 0) return false;
     if (running_ >= limits.running && waiting_ >= limits.waiting) return false;

@@ -1,3 +1,4 @@
+// Compares the recently changed objects of a group after a brick stopped uncleanly.
 #include "xlators/cluster/common/heal/brick_verification.h"
 
 #include "protocol/recovery_keys.h"

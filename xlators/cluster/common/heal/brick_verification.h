@@ -1,3 +1,4 @@
+// The self-heal daemon's verification of bricks that may have lost unsynced changes.
 #pragma once
 
 #include <set>
@@ -7,9 +8,9 @@
 namespace ashlar::cluster {
 
 /// One attempt of the self-heal daemon to end the unverified state of a group's bricks
-/// (protocol/recovery_keys.h). Every brick lists the objects that changed since the oldest checkpoint,
-/// HealWork::verify_object() turns the suspicion into ordinary heal work for each of them, and the
-/// bricks sync those records before they are declared verified.
+/// (protocol/recovery_keys.h). Every brick lists the objects that changed since the oldest
+/// checkpoint, HealWork::verify_object() turns the suspicion into ordinary heal work for each of
+/// them, and the bricks sync those records before they are declared verified.
 class BrickVerification {
  public:
   BrickVerification(ChildGroup& group, HealWork& work) : group_(group), work_(work) {}
@@ -17,8 +18,8 @@ class BrickVerification {
   /// Returns the children that are up and unverified. cost  1 round trip. Suspends.
   /// errors  a child's
   Result<ChildSet> find_unverified();
-  /// Verifies the children that find_unverified() returned, and gives the number of objects that it
-  /// compared. Suspends.
+  /// Verifies the children that find_unverified() returned, and returns the number of objects that
+  /// it compared. Suspends.
   /// errors  notconn: a child was down at some point · again: an object could not be compared, or a
   ///         brick lost more · canceled · a child's
   Result<std::size_t> run();

@@ -1,4 +1,4 @@
-// Owner, mode, xattrs and times of an object: compared, and copied from one child to others.
+// Compares an object's owner, mode, xattrs and times, and copies them between children.
 #include "xlators/cluster/common/heal/copy_attributes.h"
 
 #include <map>
@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::uint32_t access = setattr_valid::mode | setattr_valid::uid | setattr_valid::gid;
 
-/// What each brick has of its own, or heals by itself.
+/// False for xattrs that are specific to a brick, or that are healed by other means.
 bool is_copied(std::string_view name) {
   const bool is_xattr = name.starts_with("user.") || name.starts_with("trusted.") ||
                         name.starts_with("security.") || name.starts_with("system.");
@@ -27,7 +27,7 @@ std::map<std::string, std::string> xattrs_of(const Dict& dict) {
   return xattrs;
 }
 
-/// `more`: what is set beside those that differ.
+/// Makes the sink's xattrs equal to those of `right`, and also sets `more`.
 Result<Void> copy_xattrs(ChildGroup& group, Call& call, const Loc& loc, const Lookup::Reply& right,
                          std::size_t sink, const Lookup::Reply& there, Dict more) {
   const auto wanted = xattrs_of(right.xdata), present = xattrs_of(there.xdata);
@@ -43,7 +43,9 @@ Result<Void> copy_xattrs(ChildGroup& group, Call& call, const Loc& loc, const Lo
   return Void{};
 }
 
-/// After the owner: the kernel takes them from a file that gets one, even the same. cost  0, or 1 round trip
+/// Must follow the change of owner: the kernel drops file capabilities on every chown, even to the
+/// same owner.
+/// cost  0, or 1 round trip
 Result<Void> copy_capabilities(ChildGroup& group, Call& call, const Loc& loc,
                                const Lookup::Reply& right, std::size_t sink) {
   const auto value = right.xdata.get_bytes(keys::capability);
@@ -58,7 +60,7 @@ Result<Void> copy_capabilities(ChildGroup& group, Call& call, const Loc& loc,
 ChildSet set_times(ChildGroup& group, Call& call, const Loc& loc, const Lookup::Reply& right,
                    ChildSet on) {
   if (const auto times = right.xdata.get_bytes(keys::mdata)) {
-    // Bricks keep the later ones here, and make the xattr where there is none.
+    // The brick keeps the later of both times, and creates the xattr if it is missing.
     Setxattr merge{.loc = loc};
     merge.dict.set_bytes(keys::mdata, std::string(*times));
     on = succeeded(group.wind_all(on, call, merge));
@@ -94,13 +96,13 @@ Result<Void> copy_all_attributes(ChildGroup& group, Call& call, const InodePtr& 
                                  const Lookup::Reply& right, std::size_t sink,
                                  const Lookup::Reply& there) {
   const Loc loc = Loc::of(inode);
-  // Bricks keep the later times here, and make the xattr where there is none.
+  // The brick keeps the later of both times, and creates the xattr if it is missing.
   Dict times;
   const auto latest = right.xdata.get_bytes(keys::mdata);
   if (latest && latest != there.xdata.get_bytes(keys::mdata))
     times.set_bytes(keys::mdata, std::string(*latest));
   TRY_VOID(copy_xattrs(group, call, loc, right, sink, there, std::move(times)));
-  // The times last: what was set above may have changed them.
+  // The times come last, because the changes above may have altered them.
   TRY_VOID(group.wind(sink, call,
                       Setattr{.loc = loc,
                               .stbuf = right.stat,

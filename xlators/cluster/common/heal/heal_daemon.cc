@@ -1,4 +1,4 @@
-// The heal daemon: when it crawls, what it tells, and its walk through everything.
+// The self-heal daemon's schedule, its statistics, and its full crawl.
 #include "xlators/cluster/common/heal/heal_daemon.h"
 
 #include "protocol/index_keys.h"
@@ -16,7 +16,7 @@ constexpr Nanos pause_between_sweeps = std::chrono::seconds(1);
 
 Call HealDaemon::daemon_call() { return {.pid = pids::self_heal, .priority = Priority::least}; }
 
-// --- When ---------------------------------------------------------------------------------------
+// --- Scheduling ----------------------------------------------------------------------------------
 
 void HealDaemon::start() {
   for (std::size_t child = 0; child < group_.size(); ++child)
@@ -107,7 +107,8 @@ void HealDaemon::crawl_when_asked(std::size_t child) {
   }
 }
 
-/// On this node. cost  1 round trip
+/// Whether the child's brick is on this node.
+/// cost  1 round trip
 bool HealDaemon::is_local(std::size_t child) {
   Call call = daemon_call();
   const std::string node = work_.heal_policy().node_uuid;
@@ -153,7 +154,7 @@ void HealDaemon::finish(std::size_t child, HealCrawl& crawl) {
 }
 
 Result<std::size_t> HealDaemon::sweep(std::size_t child) {
-  // Bricks of one node name mostly the same objects: the next one finds most of them healed.
+  // The indices of a node's bricks mostly list the same objects, so sweeps run one at a time.
   std::lock_guard turn(sweeping_);
   HealCrawl& crawl = begin(child, false);
   const Result<Void> done = heal_index(child, crawl);
@@ -163,7 +164,7 @@ Result<std::size_t> HealDaemon::sweep(std::size_t child) {
   return healed;
 }
 
-/// Gives how much was removed: the indices may still name it. Suspends.
+/// Returns the number of objects removed, which the indices may still list. Suspends.
 std::size_t HealDaemon::clean_up() {
   if (std::exchange(is_cleaning_, true)) return 0;
   Call call = daemon_call();
@@ -201,7 +202,7 @@ void HealDaemon::record_outcome(const Gfid& gfid, const Result<Healed>& outcome,
   }
 }
 
-// --- Everything ---------------------------------------------------------------------------------
+// --- Full crawl ----------------------------------------------------------------------------------
 
 Result<std::size_t> HealDaemon::crawl_everything(std::size_t child) {
   std::lock_guard turn(walking_);
@@ -226,7 +227,7 @@ Result<Void> HealDaemon::heal_tree(std::size_t child, HealCrawl& crawl) {
       Call own = daemon_call();
       record_outcome(directory->gfid(), work_.heal_entry_of(own, directory, entry), crawl);
       const auto found = group_.wind(child, own, Lookup{.loc = Loc::of(directory, entry)});
-      if (!found) return;  // healed away
+      if (!found) return;  // heal has removed the name
       const InodePtr inode = group_.inodes().intern(found->stat);
       record_outcome(inode->gfid(), work_.heal_object(own, inode), crawl);
       if (inode->is_dir()) directories.push_back(inode);

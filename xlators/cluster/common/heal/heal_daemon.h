@@ -1,3 +1,4 @@
+// The self-heal daemon's crawler, and the interface through which it heals objects.
 #pragma once
 
 #include <algorithm>
@@ -8,50 +9,51 @@
 
 namespace ashlar::cluster {
 
-/// What came of a heal.
+/// The outcome of a heal, from best to worst.
 enum class Healed : std::uint8_t {
-  clean,  ///< Nothing was to be done.
+  clean,  ///< Nothing needed heal.
   healed,
-  incomplete,  ///< Something is left to be done: a child is away, another one heals, an error.
+  incomplete,  ///< Work is left: a child is down, another healer is active, or an error occurred.
   split_brain,
 };
 /// The worse of two.
 inline Healed worse(Healed a, Healed b) { return std::max(a, b); }
 
-/// What a group heals with, as its heal daemon sees it. All but policy() and zeros() may suspend.
+/// The heal operations of replicate or disperse that the daemon calls. All but heal_policy() and
+/// zeros() may suspend.
 class HealWork {
  public:
   struct Policy {
     bool is_enabled = true;
-    std::int64_t timeout_s = 600;  ///< Between crawls that nobody asked for.
-    std::size_t threads = 1;       ///< Heals of a child that run at a time.
-    std::size_t children_min = 2;  ///< That must be up.
+    std::int64_t timeout_s = 600;  ///< The interval between periodic sweeps.
+    std::size_t threads = 1;       ///< Concurrent heals for each child.
+    std::size_t children_min = 2;  ///< The number of children that must be up.
     std::string node_uuid;
-    bool begins_at_root = false;  ///< No index names what a brick lacks that was replaced.
+    /// Each sweep heals the root first, because no index lists a replaced brick.
+    bool begins_at_root = false;
   };
   virtual Policy heal_policy() const = 0;
-  /// Everything that the object needs.
+  /// Heals everything that the object needs.
   virtual Result<Healed> heal_object(const Call& call, const InodePtr& inode) = 0;
   virtual Result<Healed> heal_entry_of(const Call& call, const InodePtr& directory,
                                        const std::string& entry) = 0;
   /// Called with all children up, for each object that changed since the last checkpoint of an
-  /// unverified brick (protocol/recovery_keys.h). On success the object's ordinary heal xattrs and index
-  /// entries cover whatever that brick may have lost, so the brick can be declared verified. An
-  /// object that no longer exists is a success. After an error the daemon retries later.
+  /// unverified brick (protocol/recovery_keys.h). On success the object's ordinary heal xattrs and
+  /// index entries cover whatever that brick may have lost, so the brick can be declared verified.
+  /// An object that no longer exists is a success. After an error the daemon retries later.
   virtual Result<Void> verify_object(const Call&, const InodePtr&) { return Void{}; }
-  /// An xattrop that counts nothing, and so shows bricks that nothing is counted.
+  /// An xattrop that adds zero. A brick that then finds all counters zero drops the index entry.
   virtual Xattrop zeros(const InodePtr& inode) const = 0;
-  /// When a sweep had nothing to do. Gives how much was removed.
+  /// Called after a sweep that healed nothing. Returns the number of objects removed.
   virtual Result<std::size_t> clean_up(Call&) { return std::size_t{0}; }
 
  protected:
   ~HealWork() = default;
 };
 
-/// Looks after a group in the heal daemon: for each child on this node, heals what the
-/// index of its brick names, when a child comes up and every heal-timeout seconds; by command, all
-/// that the child has.
-/// source  `spec/cluster.md` §3.13
+/// Drives heal for one group in the self-heal daemon. For each child on this node, it heals the
+/// objects in the brick's index when a child comes up, and every heal-timeout seconds. On command
+/// it crawls the child's whole tree. See docs/internals/self-heal.md.
 class HealDaemon {
  public:
   HealDaemon(ChildGroup& group, HealWork& work, Nursery& nursery)
@@ -63,22 +65,22 @@ class HealDaemon {
 
   /// Starts two fibers for each child, and one that verifies bricks after an unclean stop.
   void start();
-  /// A child came, or somebody asks for a heal.
+  /// Starts an index sweep, because a child came up or an operator asked for one.
   void wake();
-  /// Somebody asks for a heal of everything.
+  /// Starts a full crawl.
   void wake_fully();
-  /// Heals what the child's index names, once. Gives how many objects were healed. Suspends.
+  /// Heals the objects in the child's index, once. Returns the number of objects healed. Suspends.
   /// errors  the child's
   Result<std::size_t> sweep(std::size_t child);
   /// Walks the whole tree through the child, healing names and objects. Suspends.
   /// errors  the child's
   Result<std::size_t> crawl_everything(std::size_t child);
-  /// What glusterd asks through an xattr of the root, see heal_names::of_daemon.
-  /// errors  opnotsupp: it is no question
+  /// Answers a request that glusterd sends as a getxattr on the root, see heal_names::of_daemon.
+  /// errors  opnotsupp: unknown request
   Result<DictReply> answer(std::string_view wanted);
-  /// Of all crawls that have ended.
+  /// The totals of all finished crawls.
   const Counts& counts() const { return counts_; }
-  /// The last ones through the child, the oldest first.
+  /// The most recent crawls of the child, oldest first.
   const std::list<HealCrawl>& crawls(std::size_t child) const { return crawls_[child]; }
 
  private:
@@ -97,7 +99,8 @@ class HealDaemon {
   void record_outcome(const Gfid& gfid, const Result<Healed>& outcome, HealCrawl& crawl);
   bool may_run(std::size_t child) const;
   static Call daemon_call();
-  /// Calls `work` for each in a fiber of its own, as many at a time as the policy says, as long as the child is there.
+  /// Calls `work` for each item on a fiber of its own, with the concurrency that the policy allows.
+  /// Stops early when may_run() turns false.
   template <class Things, class Work>
   void for_each_parallel(std::size_t child, Things& things, Work work) {
     Semaphore slots(std::max<std::size_t>(work_.heal_policy().threads, 1));

@@ -1,4 +1,5 @@
-// What the indices of the bricks name, healed: directories first, as files get their names with them.
+// Heals the objects that a brick's indices list. Directories come first, because their heal creates
+// the names of files.
 #include <dirent.h>
 
 #include <map>
@@ -14,16 +15,16 @@ bool is_gone(Errno code) { return code == Errno::noent || code == Errno::stale; 
 
 }  // namespace
 
-/// An object, and which of the child's lists name it.
+/// An object, and the indices of the child that list it.
 struct HealDaemon::Listed {
   Gfid gfid;
   std::array<bool, index_keys::lists.size()> lists{};
-  std::uint32_t type = 0;  ///< 0: the child does not tell.
+  std::uint32_t type = 0;  ///< 0 if the child did not report it.
   Result<Healed> outcome = Healed::incomplete;
 };
 
 struct HealDaemon::Index {
-  std::array<InodePtr, index_keys::lists.size()> lists;  ///< Null: the brick keeps no such list.
+  std::array<InodePtr, index_keys::lists.size()> lists;  ///< Null if the brick has no such index.
   std::vector<Listed> objects;
 };
 
@@ -44,8 +45,8 @@ Result<InodePtr> HealDaemon::index_directory(std::size_t child, std::string_view
   return std::unexpected(there.error());
 }
 
-/// Each object once. Daemons of several nodes heal the same ones: each begins at another place, or all would wait for
-/// the same lock.
+/// Returns each listed object once. The daemons of several nodes heal the same objects, so each
+/// starts at a random position; otherwise all would wait for the same lock.
 Result<HealDaemon::Index> HealDaemon::read_index(std::size_t child) {
   Index index;
   Call call = daemon_call();
@@ -84,7 +85,8 @@ Result<Void> HealDaemon::heal_index(std::size_t child, HealCrawl& crawl) {
   for_each_parallel(child, unknown, [&](Listed* one) { find_type(child, index, *one); });
   for (Listed& one : index.objects)
     if (one.type != 0) (one.type == S_IFDIR ? directories : others).push_back(&one);
-  // A directory that some brick lacks comes with its parent's names.
+  // A directory that a brick lacks is created by the heal of its parent, so retry while there is
+  // progress.
   while (!directories.empty()) {
     for_each_parallel(child, directories,
                       [&](Listed* one) { heal_listed(child, index, *one, crawl); });
@@ -113,7 +115,7 @@ void HealDaemon::find_type(std::size_t child, const Index& index, Listed& listed
     drop_from_index(child, index, listed);
 }
 
-/// What is undone may be met again: the caller notes it. Suspends.
+/// The caller records an incomplete heal, because it may retry the object. Suspends.
 void HealDaemon::heal_listed(std::size_t child, const Index& index, Listed& listed,
                              HealCrawl& crawl) {
   const InodePtr inode = group_.inodes().intern(listed.gfid, listed.type);
@@ -123,7 +125,8 @@ void HealDaemon::heal_listed(std::size_t child, const Index& index, Listed& list
   if (listed.outcome != Healed::incomplete) record_outcome(listed.gfid, listed.outcome, crawl);
 }
 
-/// Unless another daemon has healed it. cost  1 round trip. Suspends.
+/// False if another daemon has healed the object meanwhile.
+/// cost  1 round trip. Suspends.
 bool HealDaemon::is_still_listed(std::size_t child, const Index& index, const Listed& listed) {
   Call call = daemon_call();
   for (std::size_t list = 0; list < index.lists.size(); ++list)
@@ -133,7 +136,7 @@ bool HealDaemon::is_still_listed(std::size_t child, const Index& index, const Li
   return false;
 }
 
-/// What cannot be dropped now is met again by the next sweep. Suspends.
+/// Errors are ignored, because the next sweep finds the entry again. Suspends.
 void HealDaemon::drop_from_index(std::size_t child, const Index& index, const Listed& listed) {
   Call call = daemon_call();
   for (std::size_t list = 0; list < index.lists.size(); ++list) {
@@ -146,7 +149,7 @@ void HealDaemon::drop_from_index(std::size_t child, const Index& index, const Li
   }
 }
 
-/// An xattrop of zeros: bricks see that nothing is counted, and drop the object from the index.
+/// Sends an xattrop of zeros. Each brick finds the counters zero and drops its index entry.
 void HealDaemon::clear_index_entries(const InodePtr& inode) {
   Call call = daemon_call();
   (void)group_.wind_all(group_.up(), call, work_.zeros(inode));

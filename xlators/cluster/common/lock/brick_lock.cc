@@ -1,3 +1,4 @@
+// Sends the inodelk and entrylk requests of a BrickLock, with their compound counter updates.
 #include "xlators/cluster/common/lock/brick_lock.h"
 
 #include "protocol/caller_flags.h"
@@ -57,7 +58,8 @@ Result<XdataReply> send_entrylk(ChildGroup& group, std::size_t child, BrickLock&
       Entrylk{.loc = Loc::of(lock.inode), .volume = lock.domain, .basename = name, .cmd = cmd});
 }
 
-/// What is locked one by one: each name, "" for the whole directory; bytes and attributes at once.
+/// The parts that are locked by separate requests: each name, or "" for a whole directory, a byte
+/// range or the attributes.
 std::vector<std::string> parts_of(const Extent& extent) {
   if (extent.names.empty()) return {""};
   return extent.names;
@@ -69,8 +71,9 @@ Result<XdataReply> send_part(ChildGroup& group, std::size_t child, BrickLock& lo
   return send_inodelk(group, child, lock, ask);
 }
 
-/// Gives the first `count` parts back. What fails went with its connection; or it was taken before the fd was known, and
-/// the child cannot open that any more, as the file has no name now: then the inode will do.
+/// Unlocks the first `count` parts. A failure usually means that the lock went with its connection.
+/// But the lock may also predate the fd, which the child cannot open once the file is unlinked; the
+/// unlock is then repeated by inode.
 void unlock_parts(ChildGroup& group, std::size_t child, BrickLock& lock, std::size_t count) {
   const std::vector<std::string> parts = parts_of(lock.extent);
   for (std::size_t i = 0; i < count; ++i) {
@@ -81,7 +84,7 @@ void unlock_parts(ChildGroup& group, std::size_t child, BrickLock& lock, std::si
   }
 }
 
-/// Numbers of owners, so that no two locks of this process share one.
+/// A random owner, so that no two locks of this process share one.
 LkOwner new_owner(Lane& lane) { return LkOwner::from_number(lane.random() | 1); }
 
 }  // namespace
@@ -130,7 +133,7 @@ LockOutcome try_lock(ChildGroup& group, BrickLock& lock, ChildSet targets) {
   return outcome;
 }
 
-/// Waits for one after the other, parts first and children in order, as every client does.
+/// Every client waits in the same order, by part and then by child, which prevents deadlock.
 LockOutcome wait_lock(ChildGroup& group, BrickLock& lock, ChildSet targets) {
   LockOutcome outcome = try_lock(group, lock, targets);
   if (outcome.refused.empty()) return outcome;

@@ -1,3 +1,4 @@
+// The internal locks that replicate and disperse take on their bricks.
 #pragma once
 
 #include "xlators/cluster/common/child_group.h"
@@ -5,45 +6,49 @@
 
 namespace ashlar::cluster {
 
-/// A lock that bricks keep for one owner: bytes, attributes or names of one inode.
-/// source  `spec/cluster.md` §3.2
+/// An inodelk or entrylk of one owner on a byte range, the attributes or names of one inode.
+/// docs/internals/replication.md lists the domains and ranges.
 struct BrickLock {
   InodePtr inode;
-  FdPtr fd;  ///< If there is one: then the inode may have no name any more.
+  FdPtr fd;  ///< Optional. With an fd the lock also works on an unlinked file.
   Extent extent;
   std::string domain;
-  Call call;  ///< Carries the owner, unlike any other's.
-  /// Counters of the inode that our own bricks change as they grant the lock, and what takes that back. Not for names.
+  Call call;  ///< Carries a lock owner that no other lock has.
+  /// The counters that an Ashlar brick adds to the inode as it grants the lock, and their inverse.
+  /// Not used with entry locks.
   Dict counters = {}, undo = {};
-  Dict counter_xdata = {};  ///< Xdata that goes with the counters.
+  Dict counter_xdata = {};  ///< The xdata of that counter update.
   XattropFlags width = XattropFlags::add32;
 
   static BrickLock make(ChildGroup& group, InodePtr inode, Extent extent, const Call& caller);
-  /// Healers among themselves.
+  /// A lock in the self-heal domain, which excludes only other healers.
   static BrickLock of_healers(ChildGroup& group, InodePtr inode, Extent extent, const Call& caller);
 };
 
 struct LockOutcome {
-  ChildSet granted;               ///< Hold every part.
-  ChildSet refused;               ///< EAGAIN: somebody else has it.
-  ChildSet lacking;               ///< Have no such inode.
-  Error error;                    ///< Of those that did neither.
-  Answers<Xattrop> counted = {};  ///< By those that changed BrickLock::counters with the lock.
+  ChildSet granted;               ///< The children that granted every part.
+  ChildSet refused;               ///< EAGAIN: another owner holds the lock.
+  ChildSet lacking;               ///< The children that do not have the inode.
+  Error error;                    ///< The most relevant error among the failures.
+  Answers<Xattrop> counted = {};  ///< The replies of the bricks that applied BrickLock::counters.
 };
 
-/// Asks all of `targets` at once, waits for nobody's lock. What was granted in part is given back.
+/// Requests the lock on all `targets` in parallel, without blocking. Unlocks a child that granted
+/// only some parts.
 /// cost  1 round trip. Suspends.
 LockOutcome try_lock(ChildGroup& group, BrickLock& lock, ChildSet targets);
-/// Asks at once; when somebody else has it, gives back what was granted and waits for one child
-/// after the other, so that two clients never wait for each other.
+/// As try_lock(). On contention it unlocks what was granted and blocks on one child after another,
+/// so that two clients never wait for each other.
 /// cost  1 round trip, with contention 2 and 1 for each child. Suspends.
 LockOutcome wait_lock(ChildGroup& group, BrickLock& lock, ChildSet targets);
 /// cost  1 round trip. Suspends.
 void unlock(ChildGroup& group, BrickLock& lock, ChildSet holders);
-/// Unlocks what was just locked, and takes back what was counted with it. cost  1 round trip. Suspends.
+/// Unlocks a lock that was just taken, and reverts the counters that came with it.
+/// cost  1 round trip. Suspends.
 void undo_lock(ChildGroup& group, BrickLock& lock, const LockOutcome& outcome);
-/// Adds to the inode's counters on one child. `is_last`: then unlocks, where the brick is ours; the reply says
-/// whether it did, see is_unlocked(). cost  1 round trip. Suspends.
+/// Adds `counters` to the inode's xattrs on one child. With `is_last`, an Ashlar brick also
+/// unlocks; is_unlocked() tells from the reply whether it did.
+/// cost  1 round trip. Suspends.
 Result<DictReply> update_counters(ChildGroup& group, std::size_t child, BrickLock& lock,
                                   const Dict& counters, Dict xdata, bool is_last);
 bool is_unlocked(const Result<DictReply>& reply);

@@ -1,4 +1,4 @@
-// Locks that those above ask for: taken on all children.
+// Takes the locks that applications and higher translators request on all children.
 #include "xlators/cluster/common/lock/caller_locks.h"
 
 #include "core/keys.h"
@@ -38,7 +38,7 @@ F not_waiting(F op) {
   return op;
 }
 
-/// Failures of the lock, as opposed to those of a child.
+/// Whether the lock was refused, as opposed to a failure of the child.
 bool is_refusal(Errno code) {
   return code == Errno::again || code == Errno::deadlk || code == Errno::intr ||
          code == Errno::canceled || code == Errno::acces;
@@ -59,7 +59,8 @@ Result<XdataReply> pass_lock(ChildGroup& group, Call& call, F& op, const IsEnoug
   Answers<F> answers = group.wind_all(up, call, not_waiting(op));
   const auto unlock_on = [&](ChildSet children) {
     Shield shield;
-    (void)group.wind_all(children, call, unlocking(op));  // what fails is gone with its connection
+    // A lock that cannot be released went with its connection.
+    (void)group.wind_all(children, call, unlocking(op));
   };
   if (!failed_with(answers, Errno::again).empty()) {
     unlock_on(succeeded(answers));
@@ -131,7 +132,8 @@ Result<Lease::Reply> pass_lock(ChildGroup& group, Call& call, Lease& op,
     Shield shield;
     Lease returning = op;
     returning.lease.cmd = lease_cmd::unlock;
-    (void)group.wind_all(done, call, returning);  // what fails is gone with its connection
+    // A lease that cannot be released went with its connection.
+    (void)group.wind_all(done, call, returning);
   }
   return std::unexpected(most_relevant_error(answers));
 }

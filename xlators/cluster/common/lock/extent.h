@@ -1,3 +1,4 @@
+// The range that a change locks, and the ordering of one client's conflicting changes.
 #pragma once
 
 #include <algorithm>
@@ -12,15 +13,15 @@
 
 namespace ashlar::cluster {
 
-/// What a change of one inode must have for itself: bytes of a file, its attributes, or names of a
-/// directory.
+/// The part of one inode that a change needs exclusively: a byte range, the attributes, or names in
+/// a directory.
 struct Extent {
   static constexpr std::uint64_t infinity = std::numeric_limits<std::int64_t>::max();
 
   ChangeType type = ChangeType::data;
   std::uint64_t start = 0, end = infinity;  ///< data: bytes [start, end)
-  std::vector<std::string> names;           ///< entry: sorted; none: the whole directory
-  bool is_shared = false;                   ///< Only looks: others may look too.
+  std::vector<std::string> names;           ///< entry: sorted; empty for the whole directory
+  bool is_shared = false;  ///< For reading: does not conflict with other shared extents.
 
   static Extent bytes(std::uint64_t start, std::uint64_t size) {
     start = std::min(start, infinity - 1);
@@ -33,7 +34,7 @@ struct Extent {
     return {.type = ChangeType::entry, .names = std::move(names)};
   }
 
-  /// Both of one inode and type.
+  /// Both extents must have the same inode and type.
   bool conflicts_with(const Extent& other) const {
     if (is_shared && other.is_shared) return false;
     if (type == ChangeType::data) return start < other.end && other.start < end;
@@ -61,7 +62,7 @@ class LocalOrder {
     changed_.notify_all();
   }
   bool empty() const { return entered_.empty(); }
-  /// Something conflicts that was entered.
+  /// Whether a change that has entered conflicts with `extent`.
   bool has_conflict(const Extent& extent) const {
     return std::ranges::any_of(entered_,
                                [&](const Extent& other) { return other.conflicts_with(extent); });

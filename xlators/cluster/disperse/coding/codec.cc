@@ -1,3 +1,4 @@
+// Encodes and decodes stripes with the best kernel that the processor and the options allow.
 #include "xlators/cluster/disperse/coding/codec.h"
 
 #include <algorithm>
@@ -9,7 +10,7 @@
 namespace ashlar::disperse {
 namespace {
 
-/// What is worked on at a time stays in the processor's first cache.
+/// The size of a working block, chosen to fit in the processor's L1 cache.
 constexpr std::size_t block_bytes = 16384;
 
 const Kernel* choose_kernel([[maybe_unused]] std::string_view extensions) {
@@ -45,12 +46,12 @@ void Codec::encode(const std::byte* stripes, std::size_t count, cluster::ChildSe
   }
 }
 
-/// By Newton's divided differences. All that is multiplied or divided by is a fragment's place, or the
-/// sum of two: there is nothing to invert.
+/// Uses Newton's divided differences. Every factor and divisor is a fragment's evaluation point or
+/// the sum of two, so no matrix has to be inverted.
 void Codec::decode(cluster::ChildSet numbers, std::span<const std::byte* const> fragments,
                    std::size_t count, std::byte* stripes) const {
   std::array<std::size_t, width_max> number{};
-  std::array<unsigned, width_max> place{};  // where the polynomial has the value
+  std::array<unsigned, width_max> place{};  // the evaluation points
   std::size_t known = 0;
   for (const std::size_t one : numbers) {
     number[known] = one;
@@ -73,7 +74,7 @@ void Codec::decode(cluster::ChildSet numbers, std::span<const std::byte* const> 
     for (std::size_t step = last - 1; step > 0; --step)
       for (std::size_t i = step; i < last; ++i)
         kernel_->add_multiple[place[step]](room(i), chunk_bytes, term[i], term[i + 1], now);
-    // The last round gives the coefficients: the chunks, from the last one to the first.
+    // The last round returns the coefficients: the chunks, from the last one to the first.
     std::byte* out = stripes + done * stripe_bytes();
     for (std::size_t i = 0; i < last; ++i)
       kernel_->add_multiple[place[0]](out + (last - i) * chunk_bytes, stripe_bytes(), term[i],

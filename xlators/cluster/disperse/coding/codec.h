@@ -1,3 +1,4 @@
+// The erasure code of dispersed volumes.
 #pragma once
 
 #include <cstddef>
@@ -9,16 +10,16 @@
 
 namespace ashlar::disperse {
 
-/// What the code takes; GlusterFS's limits.
+/// The largest number of data bricks, as in GlusterFS.
 inline constexpr std::size_t width_max = 16;
 
-/// Turns stripes of data into fragments, and any `width` fragments back into data, byte for byte as
-/// GlusterFS. No fragment is plain data. Fragment i is the value at i + 1 of a polynomial that has a
-/// stripe's chunks as coefficients. source  `spec/cluster.md` §4.2
+/// Encodes stripes into fragments, and decodes any `width` fragments, byte for byte as GlusterFS
+/// does. No fragment is plain data. Fragment i is the value at i + 1 of the polynomial whose
+/// coefficients are a stripe's chunks. See docs/internals/erasure-coding.md.
 class Codec {
  public:
-  /// `width`: chunks in a stripe, 1 to width_max. `extensions`: as option cpu-extensions; one that
-  /// this processor lacks is as good as "auto".
+  /// `width` is the number of chunks in a stripe, 1 to width_max. `extensions` is the option
+  /// cpu-extensions; if the processor lacks that extension, the portable code is used.
   explicit Codec(std::size_t width, std::string_view extensions = "auto");
 
   std::size_t width() const { return width_; }
@@ -26,11 +27,11 @@ class Codec {
   /// "portable", "AVX2" or "AVX-512".
   std::string_view variant() const;
 
-  /// Fragments of `count` stripes, for each of `numbers` (from 0), to `out[number]`.
+  /// Encodes `count` stripes. Writes the fragment for each of `numbers` (from 0) to `out[number]`.
   void encode(const std::byte* stripes, std::size_t count, cluster::ChildSet numbers,
               std::span<std::byte* const> out) const;
-  /// The stripes of which these are `count` chunks of the fragments `numbers`; `width` of them, by
-  /// number in `fragments`.
+  /// Decodes `count` stripes from the `width` fragments in `numbers`. `fragments` is indexed by
+  /// number.
   void decode(cluster::ChildSet numbers, std::span<const std::byte* const> fragments,
               std::size_t count, std::byte* stripes) const;
 

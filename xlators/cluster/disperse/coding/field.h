@@ -1,9 +1,8 @@
+// Compile-time arithmetic in GF(2^8) with the polynomial x^8+x^4+x^3+x^2+1.
 #pragma once
 
-// The field of the code: bytes, with x^8+x^4+x^3+x^2+1. source  `spec/cluster.md` §4
-//
-// This is compiled for processors that may not be there: no function of the standard library, which
-// the linker could take for everybody's.
+// This code is also compiled for instruction sets that the processor may lack. It must not use
+// functions of the standard library, because the linker could pick that variant for all callers.
 namespace ashlar::disperse::field {
 
 constexpr unsigned twice(unsigned a) { return a & 0x80 ? (a << 1 ^ 0x11D) : a << 1; }
@@ -23,7 +22,7 @@ constexpr unsigned inverse(unsigned a) {
   return candidate;
 }
 
-/// How to get from x to a multiple of it.
+/// A sequence of steps that turns x into a multiple of x.
 struct Chain {
   enum Step : unsigned char { doubles, halves, adds_start };
   static constexpr int length_max = 16;
@@ -31,7 +30,8 @@ struct Chain {
   int length = 0;
 };
 
-/// The cheapest one. On bit planes, doubling and halving rename them and cost 3 XORs, adding x costs 8.
+/// The cheapest chain for `factor`. On bit planes, doubling and halving permute the planes and cost
+/// 3 XORs; adding x costs 8.
 consteval Chain chain_to(unsigned factor) {
   constexpr int unreached = 1 << 20;
   int cost[256] = {};

@@ -1,10 +1,11 @@
-// Compiled once for each kind of processor: VECTOR_BYTES is the width of its registers, and KERNEL the
-// name of the result. Multiplying by a constant is a few XORs of bit planes, see field.h.
+// The vectorized arithmetic of the erasure code, compiled once for each vector width. VECTOR_BYTES
+// is the register width, and KERNEL the name of the result. A multiplication by a constant is a few
+// XORs of bit planes, see field.h.
 #include "xlators/cluster/disperse/coding/kernel.h"
 
 #include "xlators/cluster/disperse/coding/field.h"
 
-#ifndef VECTOR_BYTES  // read by a tool that does not know how it is built
+#ifndef VECTOR_BYTES  // for tools that do not know the build flags
 #define VECTOR_BYTES 16
 #define KERNEL kernel_16
 #endif
@@ -75,7 +76,7 @@ ALWAYS_INLINE void multiply(Planes& planes) {
   follow<factor>(planes, start);
 }
 
-/// By Horner's rule; the sum stays in registers.
+/// Uses Horner's rule; the sum stays in registers.
 template <unsigned number>
 void evaluate(const std::byte* stripes, std::size_t width, std::size_t count, std::byte* fragment) {
   for (std::size_t stripe = 0; stripe < count; ++stripe) {

@@ -1,4 +1,4 @@
-// Heals that a client starts beside its fops, and what the heal tool and operators ask.
+// The heals that a client runs in the background, and the heal requests that arrive as xattrs.
 #include "protocol/heal.h"
 #include "xlators/cluster/disperse/disperse.h"
 
@@ -7,7 +7,7 @@ namespace {
 
 constexpr std::string_view heal_now = "trusted.ec.heal";
 
-/// A digit a brick, the first one rightmost.
+/// One digit for each brick, with the first brick rightmost.
 std::string digits(const Group& group, ChildSet set) {
   std::string text;
   for (std::size_t child = group.size(); child > 0; --child)
@@ -17,7 +17,7 @@ std::string digits(const Group& group, ChildSet set) {
 
 }  // namespace
 
-/// Empty: the name has no such meaning.
+/// Returns nothing if `wanted` is not a heal request.
 std::optional<Result<DictReply>> Disperse::answer_heal_question(Call& call, const InodePtr& inode,
                                                                 std::string_view wanted) {
   DictReply reply;
@@ -57,7 +57,7 @@ void Disperse::heal_in_background(const InodePtr& inode) {
           log_.info("<gfid:{}> is not healed: {}", inode->gfid().text(), describe(healed.error()));
         InodeState& after = good_bricks_.state(*inode);
         after.waits_for_heal = false;
-        // What cannot be healed now is left to the heal daemon for a while.
+        // After a failure, leave the object to the self-heal daemon for a while.
         if (healed != Healed::healed) after.heals_after = lane().now() + std::chrono::seconds(10);
       });
 }
@@ -72,7 +72,8 @@ void Disperse::heal_name_in_background(const Loc& place) {
                      if (!healed)
                        log_.info("{} is not healed: {}", describe(place), describe(healed.error()));
                      if (healed != Healed::healed) return;
-                     // What heal has just made is still empty; a lookup notices that.
+                     // The object that heal has just created is still empty. A lookup starts its
+                     // heal.
                      Call own;
                      Lookup look{.loc = Loc::of(place.parent, place.name)};
                      (void)fop(own, look);

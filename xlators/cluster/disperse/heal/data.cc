@@ -1,27 +1,28 @@
-// Healing the fragments of a file. source  spec/cluster.md §4.8
+// Rebuilds the fragments of a file, one window at a time.
 #include <fcntl.h>
 
 #include "xlators/cluster/disperse/heal/healer.h"
 
 namespace ashlar::disperse {
 
-/// Who gets what. Sinks are marked, and are sent from then on what clients write.
+/// The state of a data heal. Sinks get the healing bit, and from then on also receive clients'
+/// writes.
 struct Healer::DataPlan {
   ChildSet sinks;
-  Sessions sessions{};                  ///< A sink that comes back may have lost what it was sent.
-  std::uint64_t version = 0;            ///< Of the sources, when it began.
-  std::vector<std::uint64_t> versions;  ///< Of the sinks.
-  std::vector<std::uint64_t> lengths;   ///< Of the sinks' fragments; behind it there is a hole.
+  Sessions sessions{};                  ///< A sink that reconnects may have lost what it was sent.
+  std::uint64_t version = 0;            ///< The sources' data version when the heal began.
+  std::vector<std::uint64_t> versions;  ///< The sinks' data versions when the heal began.
+  std::vector<std::uint64_t> lengths;   ///< The sinks' fragment lengths; beyond them is a hole.
 };
 
-/// So much is locked and mended at a time.
+/// The number of file bytes that are rebuilt under one lock.
 std::uint64_t Healer::window() const {
   constexpr std::uint64_t unit = 128 << 10;
   return std::max(group_.align_down(unit * group_.options().heal_window), group_.stripe_bytes());
 }
 
-/// In pieces, each under the lock, so that clients get their turn. What they write meanwhile goes to
-/// the sinks too, and counts there as everywhere: a sink that missed some of it has another count.
+/// Takes the lock once for each window, so that clients get their turn. Their writes also go to the
+/// sinks and raise the version there, so a sink that missed one ends with a different version.
 Result<Healed> Healer::heal_data(Call& call, const InodePtr& inode) {
   return with_healer_lock(call, inode, [&]() -> Result<Healed> {
     const FdPtr fd = Fd::anonymous(inode, O_RDWR);
@@ -35,7 +36,7 @@ Result<Healed> Healer::heal_data(Call& call, const InodePtr& inode) {
       if (!std::exchange(is_planned, true)) {
         done = plan_data(call, held, fd, plan);
         if (done && !plan.sinks.empty()) {
-          held.end();  // the marks count from the next lock on
+          held.end();  // the healing bits take effect with the next lock
           continue;
         }
       }
@@ -85,7 +86,7 @@ Result<Void> Healer::plan_data(Call& call, HeldLock& held, const FdPtr& fd, Data
       });
   plan.sinks = succeeded(marked);
   // The old content of a damaged fragment is dropped, because a bad sector cannot be overwritten in
-  // part. Its mark must be on the disk before that.
+  // part. The healing bit must be on disk before that.
   const ChildSet damaged = plan.sinks & (held.damaged() | held.unreadable());
   plan.sinks -= failed(group_.wind_all(damaged, call, Fsync{.fd = fd}));
   plan.sinks -= failed(group_.wind_all(damaged & plan.sinks, call, Ftruncate{.fd = fd}));
@@ -126,7 +127,7 @@ Result<Void> Healer::rebuild_range(Call& call, HeldLock& held, const FdPtr& fd, 
   return Void{};
 }
 
-/// Who missed some of what was written meanwhile stays behind.
+/// A sink that missed a concurrent write stays behind.
 Result<Healed> Healer::finish_data(Call& call, HeldLock& held, const FdPtr& fd, DataPlan& plan) {
   plan.sinks = group_.same_session(plan.sinks, plan.sessions);
   const ChildSet all = plan.sinks;

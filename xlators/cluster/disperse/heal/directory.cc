@@ -1,4 +1,4 @@
-// Healing the names of a directory. source  spec/cluster.md §4.8
+// Heals the entries of a directory.
 #include <fcntl.h>
 
 #include <limits>
@@ -15,7 +15,7 @@
 namespace ashlar::disperse {
 namespace {
 
-/// A file of distribute that says where the data is.
+/// Whether this is a linkto file of distribute.
 bool is_linkto(const Iatt& stat) { return stat.is_regular() && (stat.mode & 07777) == S_ISVTX; }
 
 }  // namespace
@@ -31,9 +31,9 @@ Result<Healed> Healer::heal_name(const Call& caller, const InodePtr& parent,
   return heal_locked_name(call, *held, Loc::of(parent, entry));
 }
 
-/// Names that lead not to the same object on all bricks.
+/// The names that do not lead to the same object on all bricks.
 struct Healer::DifferingNames {
-  /// Some other one of them leads to the same object, as after half a rename.
+  /// Names that share an object with another such name, as after an interrupted rename.
   std::vector<std::string> linked;
   std::vector<std::string> single;
   std::size_t size() const { return linked.size() + single.size(); }
@@ -89,8 +89,9 @@ Result<bool> Healer::has_differing_names(Call& call, const InodePtr& directory, 
   return names.size() > 0;
 }
 
-/// Several names at a time, as each of them waits for bricks most of the while; but what becomes of one that is tangled
-/// depends on what became of the others. Gives the worst outcome. Suspends.
+/// Calls `work` for each name, and returns the worst outcome. Names run concurrently, because each
+/// mostly waits for bricks. Linked names run one at a time, because their outcomes depend on each
+/// other. Suspends.
 Result<Healed> Healer::for_each(const DifferingNames& names,
                                 const std::function<Result<Healed>(const std::string&)>& work) {
   Healed worst = Healed::clean;
@@ -111,7 +112,8 @@ Result<Healed> Healer::for_each(const DifferingNames& names,
   return worst;
 }
 
-/// Many names while clients work, and under the lock only what they changed meanwhile.
+/// If many names differ, heals them while clients keep working. Only the names that changed
+/// meanwhile are then healed under the directory's lock.
 Result<Healed> Healer::heal_names(Call& call, const InodePtr& directory, const Inspection& found) {
   constexpr std::size_t any = std::numeric_limits<std::size_t>::max();
   const std::size_t few = group_.options().heals_at_once ? 32 : 0;
@@ -128,7 +130,7 @@ Result<Healed> Healer::heal_names(Call& call, const InodePtr& directory, const I
   });
 }
 
-/// All that a directory needs, while it is locked once. Empty: more than `most` names do.
+/// Heals the directory under a single lock. Returns nothing if more than `most` names differ.
 /// cost  5 round trips, and those of heal_locked_name() for each name. Suspends.
 Result<std::optional<Healed>> Healer::heal_directory_locked(Call& call, const InodePtr& directory,
                                                             const Inspection& found,
@@ -152,14 +154,15 @@ Result<std::optional<Healed>> Healer::heal_directory_locked(Call& call, const In
   return outcome;
 }
 
-/// Who has an object, under whatever name.
+/// The bricks that have an object, under any name.
 struct Healer::Holders {
-  ChildSet all;                  ///< Have it, or may have it.
-  ChildSet answered;             ///< Said what they have of it,
-  std::vector<EcXattrs> xattrs;  ///< namely this, by child.
+  ChildSet all;                  ///< These have it, or may have it.
+  ChildSet answered;             ///< These reported their xattrs.
+  std::vector<EcXattrs> xattrs;  ///< Indexed by child.
 };
 
-/// `same` have it under the name that `answers` tell of. cost  0 or 1 round trip. Suspends.
+/// `same` are the bricks that have the object under the name that was looked up in `answers`.
+/// cost  0 or 1 round trip. Suspends.
 Healer::Holders Healer::find_holders(Call& call, const HeldLock& held, const InodePtr& object,
                                      const Answers<Lookup>& answers, ChildSet same) {
   Holders found{.all = same, .answered = same, .xattrs = std::vector<EcXattrs>(group_.size())};
@@ -175,8 +178,9 @@ Healer::Holders Healer::find_holders(Call& call, const HeldLock& held, const Ino
   return found;
 }
 
-/// Enough fragments fit together. Empty: nobody knows, as not all that have it tell. Bricks that have an old one only do not
-/// make the file. cost  0, or 2 round trips where a change is under way, or was cut short. Suspends.
+/// Whether enough fragments are consistent; stale fragments do not count. Returns nothing if that
+/// is unknown because a holder did not answer.
+/// cost  0, or 2 round trips if a change is under way, or was interrupted. Suspends.
 std::optional<bool> Healer::is_decodable(const Call& call, const InodePtr& file,
                                          const Holders& holders) {
   if (group_.is_enough(most_that_fit(holders.answered, holders.xattrs))) return true;
@@ -187,8 +191,9 @@ std::optional<bool> Healer::is_decodable(const Call& call, const InodePtr& file,
   return begun.has_value();
 }
 
-/// Under the lock of the directory. Its members are believed: what none of them has is to go. Where
-/// they differ, a change was cut short, and the object stays if enough bricks have it.
+/// Heals one name; the caller holds the directory's lock. The lock's members are the sources: a
+/// name that none of them has is removed. If they differ, a change was interrupted, and the object
+/// stays if enough bricks have it.
 Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const Loc& place) {
   Lookup look{.loc = place};
   look.xdata.set_int(ashlar::keys::gfidless_lookup, 1);
@@ -208,7 +213,8 @@ Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const 
   having -= gfidless;
   ChildSet candidates = having & members, same;
   bool is_kept = false;
-  // Where a rename was cut short, what it was to replace may be lost already: then the other one has the name.
+  // After an interrupted rename, the file that was to be replaced may already be lost. The other
+  // file then gets the name.
   while (!is_kept && !candidates.empty()) {
     same = most_alike(candidates, [&](std::size_t child) { return identity_of(stat(child)); });
     candidates -= same;
@@ -217,17 +223,18 @@ Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const 
     const InodePtr object = group_.inodes().intern(stat(same.front()));
     Holders holders{.all = same};
     if (!object->is_dir()) holders = find_holders(call, held, object, answers, same);
-    // Those that are away may know of an answer to either.
+    // With the bricks that are down, either outcome may have been acknowledged.
     const ChildSet down = group_.all() - held.locked();
     const bool may_exist = group_.is_enough(holders.all | down);
     const bool may_be_gone = group_.is_enough((members - same) | down);
     if (may_exist && may_be_gone && !down.empty()) return Healed::incomplete;
     is_kept = may_exist || (object->is_dir() && !may_be_gone);
-    // A removal that was cut short may have left too few fragments, but for those that are away.
+    // An interrupted removal may have left too few fragments, unless bricks that are down have
+    // more.
     const bool may_be_broken = stat(same.front()).is_regular() && holders.all != group_.all();
     if (!is_kept || !may_be_broken) continue;
     const std::optional<bool> is_readable = is_decodable(call, object, holders);
-    // No other file loses the name to one that may be lost.
+    // A file that may be lost must not take the name from another file.
     if (!is_readable && !candidates.empty()) return Healed::incomplete;
     if (is_readable == false) {
       if (!down.empty()) return Healed::incomplete;
@@ -257,8 +264,10 @@ Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const 
   return outcome;
 }
 
-/// A symbolic link, a device or a pipe and its linkto file have one gfid, and the one may have taken the other's place while the child was away.
-/// False: it has the wrong one by other names still, which are settled first. cost  0 for other objects, else 1 to 4 round trips. Suspends.
+/// A symbolic link, device or pipe shares its gfid with its linkto file, and one may have replaced
+/// the other while the child was down. Drops the wrong one from the anonymous inodes. Returns false
+/// if the child still has it under other names, which must be healed first.
+/// cost  0 for other objects, else 1 to 4 round trips. Suspends.
 Result<bool> Healer::drop_other_type(Call& call, std::size_t child, const Iatt& right) {
   if (right.is_dir() || (right.is_regular() && !is_linkto(right))) return true;
   const auto has_room = [&]() -> Result<bool> {
@@ -274,8 +283,9 @@ Result<bool> Healer::drop_other_type(Call& call, std::size_t child, const Iatt& 
   return has_room();
 }
 
-/// A creation was cut short before the object got its gfid, so that nobody was told of it. Things that somebody has put
-/// on the brick by hand are no fragments, and stay. Suspends; cost 1 round trip. errors  io: there is data
+/// Removes what a creation left that was interrupted before it set the gfid, and so was never
+/// acknowledged. Data that was put on the brick by hand is no fragment, and stays.
+/// cost  1 round trip. Suspends. errors  io: the object holds data
 Result<Void> Healer::remove_without_gfid(Call& call, std::size_t child, const Loc& place,
                                          const Iatt& stat) {
   Result<Void> removed = Void{};
@@ -294,20 +304,21 @@ Result<Void> Healer::remove_without_gfid(Call& call, std::size_t child, const Lo
                              describe(place), group_[child].xlator->name()));
 }
 
-/// What is made has no version, and is filled when heal gets to the object itself: those that have it
-/// note it for that. cost  3 to 7 round trips. Suspends.
+/// Creates the name on `child`. A new object has no version, and is filled when heal reaches the
+/// object itself; the bricks in `having` list it in their heal index for that.
+/// cost  3 to 7 round trips. Suspends.
 Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::size_t source,
                           const Lookup::Reply& right, ChildSet having) {
   const Iatt& stat = right.stat;
   const InodePtr object = group_.inodes().intern(stat);
-  // Of two names that a file gets there at a time, in two directories, the second one is a link.
+  // If two directories give the file a name on this brick at once, the second must create a link.
   const Turn turn(good_bricks_.state(*object).making, Extent::whole(ChangeType::entry));
   const Loc known = Loc::of(object);
   Lookup look{.loc = known};
   look.xdata.set_int(ashlar::keys::unlinked_lookup, 1);
   const Result<Lookup::Reply> found = group_.wind(child, call, look);
   const bool is_there = found && found->stat.nlink > 0;
-  // What clients have open is whole, and goes on with its name. GlusterFS's bricks do not give that back.
+  // An unlinked file that clients hold open is intact, so link it again. GlusterFS's bricks refuse.
   if (found && !is_there && !is_linkto(stat) &&
       group_.wind(child, call, Link{.from = known, .to = place}))
     return Void{};
@@ -316,7 +327,7 @@ Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::
     if (is_moved) return Void{};
   }
   const bool has_content = stat.is_regular() || stat.is_dir();
-  // A directory that cannot be found is made anew, too.
+  // A directory that cannot be located is recreated too.
   if (!is_there || stat.is_dir()) {
     Xattrop op{.loc = known, .flags = XattropFlags::add64};
     op.dict.set_bytes(keys::dirty, encode(Counters{.data = has_content ? 1u : 0u, .metadata = 1}));
@@ -347,7 +358,8 @@ Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::
         child, owner,
         Mknod{.loc = place, .dev = stat.device(), .mode = stat.mode, .xdata = std::move(xdata)}));
   }
-  // Others get theirs with their content; nothing else tells that these are behind.
+  // Files and directories get their times with their content. Nothing would show that others lack
+  // them.
   if (!has_content && !is_there) copy_times(group_, call, object, source, ChildSet::of(child));
   return Void{};
 }

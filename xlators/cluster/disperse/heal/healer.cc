@@ -1,4 +1,5 @@
-// Healing: what an object needs, who may heal it, its attributes, and the end of each heal.
+// Decides what heal an object needs, excludes other healers, heals attributes, and finishes each
+// heal.
 #include "xlators/cluster/disperse/heal/healer.h"
 
 #include "xlators/cluster/common/heal/copy_attributes.h"
@@ -26,7 +27,7 @@ Xattrop Healer::zeros(const InodePtr& inode) const {
   return op;
 }
 
-// --- Looking ------------------------------------------------------------------------------------
+// --- Inspection ----------------------------------------------------------------------------------
 
 Healer::Inspection Healer::inspect(Call& call, const InodePtr& inode) {
   Lookup look{.loc = Loc::of(inode)};
@@ -60,8 +61,9 @@ Healer::Inspection Healer::inspect(Call& call, const InodePtr& inode) {
   return found;
 }
 
-/// While somebody has it locked, one mark is that of what is under way. The root of a new brick differs from the others in a
-/// volume where nothing was ever made, and all marks are zero.
+/// While a client holds the lock, a dirty count of one belongs to its current change. Attributes
+/// are compared too: in an empty volume all counters are zero, but a new brick's root still
+/// differs.
 bool Healer::needs_heal(const Inspection& found) const {
   if (!found.lacking.empty() || found.alike != found.having) return true;
   if (!(found.damaged | found.unreadable).empty()) return true;
@@ -69,7 +71,8 @@ bool Healer::needs_heal(const Inspection& found) const {
   return found.dirty_max > (found.is_busy ? 1u : 0u);
 }
 
-/// Another healer was quicker: when the lock came, all bricks had everything, and no mark was left.
+/// Whether another healer was quicker: when the lock was granted, all bricks were up to date and
+/// clean.
 bool Healer::was_healed(const HeldLock& held, const Inspection& found) {
   if (found.differs_in_access || !held.is_complete() || !held.unreadable().empty()) return false;
   for (const std::size_t child : held.locked())
@@ -81,14 +84,14 @@ Result<Healed> Healer::heal(const Call& caller, const InodePtr& inode) {
   const InodePtr keep = inode;
   InodeState& state = good_bricks_.state(*inode);
   if (state.is_healed_now) {
-    // Whoever has begun does what there is to do.
+    // The heal that is already running does the work.
     state.changed.wait_until([&] { return !state.is_healed_now; });
     return Healed::clean;
   }
   state.is_healed_now = true;
   Call call = own_call(caller);
   const Result<Healed> outcome = heal_all(call, inode);
-  good_bricks_.forget(*inode);  // more bricks may be whole now
+  good_bricks_.forget(*inode);  // more bricks may be up to date now
   state.is_healed_now = false;
   state.changed.notify_all();
   return outcome;
@@ -97,15 +100,15 @@ Result<Healed> Healer::heal(const Call& caller, const InodePtr& inode) {
 Result<Healed> Healer::heal_all(Call& call, const InodePtr& inode) {
   const Inspection found = inspect(call, inode);
   if (!group_.is_enough(found.having)) {
-    // What only some have goes with its name, or comes with it.
+    // The heal of its name either removes such an object or creates it.
     if (!found.lacking.empty()) return Healed::incomplete;
     return std::unexpected(group_.relevant_error(found.answers));
   }
-  // A linkto file in the place of a symbolic link, or the reverse, goes with its name.
+  // The heal of the name replaces a linkto file that stands for a symbolic link, or the reverse.
   for (const std::size_t child : found.having)
     if ((*found.answers[child])->stat.type() != found.type) return Healed::incomplete;
   if (!needs_heal(found)) return Healed::clean;
-  // Who lacks a file gets it with its name first; the others have the same.
+  // The bricks that have the file agree, and the others must first get its name.
   const bool is_alike = found.alike == found.having && !found.differs_in_access;
   if (found.type == S_IFREG && is_alike && !found.lacking.empty()) return Healed::incomplete;
   inode->set_type(found.type);
@@ -127,8 +130,9 @@ Result<Healed> Healer::heal_all(Call& call, const InodePtr& inode) {
   return worse(outcome, healed);
 }
 
-/// Those that have at least what any had `before`. Of a file that is written just now, each brick tells the version of
-/// another moment; one that is behind does not even come that far.
+/// The bricks whose versions `now` are at least the highest ones `before`. While a file is being
+/// written, each brick reports the version of another moment, but a stale brick does not reach even
+/// the earlier one.
 ChildSet Healer::keeping_up(const Inspection& before, const Inspection& now) {
   Counters latest;
   for (const std::size_t child : before.having) {
@@ -162,8 +166,9 @@ Result<std::string> Healer::describe_state(const Call& caller, const InodePtr& i
 
 // --- Locks --------------------------------------------------------------------------------------
 
-/// No other healer works on it meanwhile. Of several that ask at once, one that has got more than half
-/// of the bricks waits for the others; if none has, they try again. Undone, when another one is at it.
+/// Runs `work` while no other healer works on the object. Of several concurrent healers, one that
+/// got more than half of the bricks waits for the rest; if none did, all retry. Returns
+/// `incomplete` if another healer keeps the lock.
 Result<Healed> Healer::with_healer_lock(Call& call, const InodePtr& inode,
                                         const std::function<Result<Healed>()>& work) {
   constexpr int tries = 5;
@@ -189,9 +194,9 @@ Result<Healed> Healer::with_healer_lock(Call& call, const InodePtr& inode,
   return outcome;
 }
 
-// --- The end ------------------------------------------------------------------------------------
+// --- Finishing a heal ----------------------------------------------------------------------------
 
-/// Those that have every change of the data, or of the names, whatever they lack beside.
+/// The bricks that have every change of the data or entries, whatever their attributes are.
 ChildSet Healer::with_data(const HeldLock& held) const {
   ChildSet right;
   for (const std::size_t child : (held.locked() & held.answered()) - held.damaged()) {
@@ -201,15 +206,17 @@ ChildSet Healer::with_data(const HeldLock& held) const {
   return right;
 }
 
-/// What finish() needs to know. cost  1 round trip. Suspends.
+/// Looks up the attributes that finish() needs.
+/// cost  1 round trip. Suspends.
 Answers<Lookup> Healer::ask_attributes(Call& call, const HeldLock& held) {
   return group_.wind_all(held.locked(), call,
                          Lookup{.loc = Loc::of(held.inode()), .xdata = request_attributes()});
 }
 
-/// Most of those with the latest attributes say which are right: they differ only where a change was
-/// cut short that nobody was told of. `filled` have been written to, and get the times at least. Gives what came of it for those
-/// that had others. cost  0 to 3 round trips. Suspends.
+/// Gives all bricks the attributes of the majority of the members, which differ only after an
+/// interrupted, unacknowledged change. `filled` were written to, and need at least their times
+/// restored. Returns the answers of the bricks that were changed.
+/// cost  0 to 3 round trips. Suspends.
 Result<Answers<Setattr>> Healer::repair_attributes(Call& call, const HeldLock& held,
                                                    const Answers<Lookup>& answers,
                                                    ChildSet filled) {
@@ -246,9 +253,10 @@ Result<Answers<Setattr>> Healer::repair_attributes(Call& call, const HeldLock& h
   });
 }
 
-/// Who has the same now gets the same version: `right` for its content, `having` for its attributes. Bricks forget how to
-/// take the last change back, which others may have by now. Gives those that had something to hear.
-/// cost  0 or 1 round trip. Suspends. errors  notconn: a brick did not hear it
+/// Raises the versions to that of the members: the data version on `content.right`, and the
+/// metadata version on `having`. The bricks drop the undo record of their last change, which other
+/// bricks may have by now. Returns the bricks that were updated.
+/// cost  0 or 1 round trip. Suspends. errors  notconn: a brick was not updated
 Result<ChildSet> Healer::raise_versions(Call& call, const HeldLock& held, ChildSet having,
                                         const Content& content) {
   const ChildSet right = content.right & having;
@@ -274,9 +282,9 @@ Result<ChildSet> Healer::raise_versions(Call& call, const HeldLock& held, ChildS
   return updated;
 }
 
-/// Under the lock: attributes and versions; where nobody is missing, the marks go that led here, once all have heard the
-/// rest, and the lock with them. `answers`: of ask_attributes().
-/// cost  1 to 5 round trips. Suspends. errors  notconn: a brick did not hear it · what bricks say of attributes
+/// Repairs attributes and versions under the lock. If no brick is missing, it then clears the dirty
+/// counters and unlocks. `answers` come from ask_attributes().
+/// cost  1 to 5 round trips. Suspends. errors  notconn: a brick was not updated · the bricks'
 Result<Healed> Healer::finish(Call& call, HeldLock& held, const Answers<Lookup>& answers,
                               const Content& content) {
   TRY(const Answers<Setattr> repaired, repair_attributes(call, held, answers, content.filled));
@@ -297,7 +305,7 @@ Result<Healed> Healer::finish(Call& call, HeldLock& held, const Answers<Lookup>&
   return was_clean ? Healed::clean : Healed::healed;
 }
 
-/// Of what has neither data nor names.
+/// Heals an object that has neither data nor entries.
 Result<Healed> Healer::heal_attributes(Call& call, const InodePtr& inode) {
   HeldLock held(group_, inode, {}, call);
   TRY_VOID(held.begin(false));

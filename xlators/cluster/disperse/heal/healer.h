@@ -1,3 +1,4 @@
+// Self-heal for dispersed volumes.
 #pragma once
 
 #include <functional>
@@ -9,24 +10,26 @@
 
 namespace ashlar::disperse {
 
-/// Of a file's data: then it may be a hole.
+/// Whether the file data can be left as a hole.
 inline bool is_all_zeros(const IoBuf& data) {
   return data.text().find_first_not_of('\0') == std::string_view::npos;
 }
 
-/// Gives bricks that are behind what they lack: one more brick than a file needs must be there. Used
-/// by clients and by the heal daemon. source  `spec/cluster.md` §4.8
+/// Brings stale bricks up to date. It needs at least one brick more than a file needs. Clients and
+/// the self-heal daemon use it. See docs/internals/self-heal.md.
 class Healer final : public HealWork {
  public:
   Healer(Group& group, GoodBricks& good_bricks, EagerLocks& locks, StripeIo& io)
       : group_(group), good_bricks_(good_bricks), locks_(locks), io_(io), anonymous_(group) {}
 
-  /// Everything that the object needs. cost  1 round trip when that is nothing. Suspends.
-  /// errors  io: too few bricks have parts that fit together · what bricks say of the object
+  /// Heals everything that the object needs.
+  /// cost  1 round trip if it needs nothing. Suspends.
+  /// errors  io: too few bricks are consistent · the bricks'
   Result<Healed> heal(const Call& caller, const InodePtr& inode);
-  /// One name: made, removed or replaced where it is not what it should be. Suspends.
+  /// Creates, removes or replaces one name on the bricks where it is wrong. Suspends.
   Result<Healed> heal_name(const Call& caller, const InodePtr& parent, const std::string& entry);
-  /// For heal info: "no-heal" or "heal", by looking only. cost  1 round trip. Suspends.
+  /// Returns "no-heal" or "heal" for heal info, and changes nothing.
+  /// cost  1 round trip. Suspends.
   Result<std::string> describe_state(const Call& caller, const InodePtr& inode);
 
   // For the heal daemon.
@@ -43,23 +46,23 @@ class Healer final : public HealWork {
   Result<std::size_t> clean_up(Call& call) override { return anonymous_.clean(call); }
 
  private:
-  /// What all bricks that are up say of an object, without a lock.
+  /// The state of an object on all bricks that are up, read without a lock.
   struct Inspection {
     Answers<Lookup> answers;
     std::vector<EcXattrs> xattrs;
     ChildSet having, lacking;
     std::uint64_t dirty_max = 0;
-    bool is_busy = false;            ///< Somebody has it locked.
-    bool differs_in_access = false;  ///< In owner, mode or time of modification.
-    ChildSet damaged;                ///< Have a short fragment, or one that is marked as failed.
-    ChildSet unreadable;             ///< Have a fragment on which a read has failed.
-    ChildSet alike;  ///< Most of those that have it, with the same version and size.
+    bool is_busy = false;            ///< A client holds its lock.
+    bool differs_in_access = false;  ///< The bricks differ in owner, mode or times.
+    ChildSet damaged;                ///< The fragment is short, or is marked as failed.
+    ChildSet unreadable;             ///< A read of the fragment has failed.
+    ChildSet alike;                  ///< The largest set of bricks with the same version and size.
     std::uint32_t type = 0;
   };
-  /// Who has the data of a file, or the names of a directory.
+  /// The bricks that have a file's data, or a directory's entries.
   struct Content {
     ChildSet right;
-    ChildSet filled = {};  ///< Of these, those that got it just now.
+    ChildSet filled = {};  ///< The part of `right` that this heal has just rebuilt.
   };
   struct DataPlan;
   struct Holders;

@@ -1,23 +1,25 @@
-// Objects of which too few bricks fit together, as heal has made them anew on others.
+// Heals an object on which too few bricks agree because heal has recreated it empty on the others.
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/common/listing.h"
 #include "xlators/cluster/disperse/heal/healer.h"
 
 namespace ashlar::disperse {
 
-/// Who has what of an object that heal has made anew on some.
+/// The state of such an object on the bricks.
 struct Healer::RecreatedObject {
-  ChildSet answered;  ///< Said what they have.
-  ChildSet right;     ///< Have the latest state.
-  ChildSet fresh;     ///< Got it from heal, and nothing else yet.
+  ChildSet answered;  ///< The bricks that reported their xattrs.
+  ChildSet right;     ///< These have the latest version.
+  ChildSet fresh;     ///< These have only the empty object that heal created.
   std::uint64_t size = 0;
 };
 
-/// Nothing is in the latest state of the object, nor in what heal made: it may have begun to fill directories. Where all
-/// tell, a directory may have something in its latest state: a brick removes it only when it has no name in it, so that no
-/// answer told of what too few others have. Heal of the names decides by who has the objects.
+/// Whether the object is empty in its latest version and where heal created it; heal may have begun
+/// to fill a directory. If all bricks answered, the latest version of a directory may have entries:
+/// a brick removes a directory only when it is empty there, so entries that too few other bricks
+/// have were never acknowledged. The heal of those names decides by which bricks have their
+/// objects.
 Result<bool> Healer::is_empty(Call& call, const InodePtr& inode, const RecreatedObject& found) {
-  // A brick that does not tell may have a later one.
+  // A brick that did not answer may have a later version.
   if (inode->type() == S_IFREG) return found.size == 0 && found.answered == group_.all();
   if (!inode->is_dir()) return true;
   const bool may_have_names = found.answered == group_.all();
@@ -28,9 +30,11 @@ Result<bool> Healer::is_empty(Call& call, const InodePtr& inode, const Recreated
   return true;
 }
 
-/// A creation or removal was cut short: a few bricks have the object, and those that lacked it got an empty one from heal.
-/// If there is nothing in it, these are told the attributes and the version, and count from then on.
-/// cost  3 round trips, and about 10 where there is something to do. Suspends. errors  the bricks'
+/// After an interrupted creation or removal, a few bricks have the object, and heal has given the
+/// others an empty one. If the object is empty, the latter get its attributes and version, and
+/// count as up to date.
+/// cost  3 round trips, and about 10 if there is something to do. Suspends.
+/// errors  the bricks'
 Result<Void> Healer::adopt_recreated(Call& call, const InodePtr& inode) {
   Shield shield;
   BrickLock lock = BrickLock::make(group_, inode, Extent::whole(ChangeType::data), call);

@@ -1,4 +1,4 @@
-// Healing files that fit in one piece: all that one needs, while it is locked once.
+// Heals the data and attributes of a file that fits in one heal window, under a single lock.
 #include <fcntl.h>
 
 #include "xlators/cluster/common/heal/copy_attributes.h"
@@ -7,28 +7,30 @@
 namespace ashlar::disperse {
 namespace {
 
-/// Of a fragment that comes along with a lookup; a longer one is read.
+/// The longest fragment that is fetched with a lookup; a longer one is read.
 constexpr std::uint64_t content_max = 32 << 10;
 
 }  // namespace
 
-/// What the bricks have of a file, under its lock.
+/// The state of a file on the bricks, read under its lock.
 struct Healer::Fragments {
   Answers<Lookup> answers;
-  ChildSet right;           ///< Have the data.
-  std::uint64_t bytes = 0;  ///< How long a fragment should be.
-  IoBuf data;               ///< Of the file, in whole stripes; empty where all have it.
+  ChildSet right;           ///< The bricks that have the data.
+  std::uint64_t bytes = 0;  ///< The correct length of a fragment.
+  IoBuf data;               ///< The file's data in whole stripes; empty if no brick needs it.
 };
 
-/// Empty: it takes the long way, as some fragment is damaged or has a loose end, or another healer fills the file in pieces.
-/// Whoever begins to do so now looks anew once it has the lock.
-/// cost  1 round trip, 2 where the file is not that small. Suspends. errors  as StripeIo::read
+/// Returns nothing if the file needs heal_data(): a fragment is damaged or has a stale tail, or
+/// another healer is rebuilding the file by windows. A healer that starts later inspects the file
+/// again once it has the lock.
+/// cost  1 round trip, 2 for a longer fragment. Suspends.
+/// errors  as StripeIo::read
 Result<std::optional<Healer::Fragments>> Healer::look_at_fragments(Call& call, HeldLock& held) {
   const InodePtr& inode = held.inode();
   const std::uint64_t data_bytes = group_.align_up(held.size());
   Fragments there{.bytes = group_.in_fragment(data_bytes)};
   const ChildSet up_to_date = with_data(held);
-  // Such a fragment has the right version, so it must be marked before it is written to.
+  // Such a fragment has the right version, so it must get the healing bit before it is written.
   for (const std::size_t child : held.damaged())
     if (held.xattrs_of(child).version.data == held.version().data) return std::nullopt;
   if (!(held.unreadable() - up_to_date).empty()) return std::nullopt;
@@ -63,8 +65,9 @@ Result<std::optional<Healer::Fragments>> Healer::look_at_fragments(Call& call, H
   return there;
 }
 
-/// Gives each of `sinks` its whole fragment, on its disk. One that fails in the middle is behind as before: nobody reads
-/// there. Gives those that have it. cost  1 round trip; 1 more where the fragment was longer. Suspends.
+/// Writes the whole fragment to each of `sinks`, durably. A sink that fails halfway is still
+/// behind, so no client reads from it. Returns the sinks that succeeded.
+/// cost  1 round trip; 1 more if the fragment was longer. Suspends.
 ChildSet Healer::fill(Call& call, const InodePtr& inode, const Fragments& there, ChildSet sinks) {
   const FdPtr fd = Fd::anonymous(inode, O_RDWR);
   std::vector<IoBuf> fragments(group_.size());
@@ -75,7 +78,7 @@ ChildSet Healer::fill(Call& call, const InodePtr& inode, const Fragments& there,
   }
   if (there.bytes > 0)
     group_.codec().encode(there.data.data(), there.bytes / chunk_bytes, sinks, out);
-  // A hole is one of the file, though a fragment may be all zeros where the file is not.
+  // Only zeros in the file's data make a hole: a fragment can be all zeros where the file is not.
   const bool is_empty = is_all_zeros(there.data);
   const Answers<Write> answers =
       group_.ask_all<Write>(sinks, [&](std::size_t sink) -> Result<Write::Reply> {
@@ -95,8 +98,8 @@ ChildSet Healer::fill(Call& call, const InodePtr& inode, const Fragments& there,
   return succeeded(answers);
 }
 
-/// Content and attributes. Empty: it takes the long way.
-/// cost  about 7 round trips, 3 where only marks are left to take away. Suspends.
+/// Heals data and attributes. Returns nothing if the file needs heal_data().
+/// cost  about 7 round trips; 3 if only dirty counters remain to be cleared. Suspends.
 Result<std::optional<Healed>> Healer::heal_small_file(Call& call, const InodePtr& inode,
                                                       const Inspection& found) {
   const std::size_t known = found.alike.empty() ? found.having.front() : found.alike.front();

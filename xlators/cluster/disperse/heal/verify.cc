@@ -1,4 +1,5 @@
-// Checking objects that an unverified brick may have lost changes of, and repairing fragments in place.
+// Checks the objects whose changes an unverified brick may have lost, and repairs fragments in
+// place.
 #include <fcntl.h>
 
 #include "xlators/cluster/common/heal/copy_attributes.h"
@@ -17,14 +18,14 @@ Result<Void> Healer::add_to_heal_index(Call& call, const InodePtr& inode, const 
   return Void{};
 }
 
-/// Names and attributes are healed here and now: versions do not show what a brick has lost of them, and
-/// afterwards nothing tells any more which brick to distrust.
+/// Heals entries and attributes at once: the versions do not show what a brick has lost of them,
+/// and after verification nothing shows which brick to distrust.
 Result<Void> Healer::verify_object(const Call& caller, const InodePtr& inode) {
   Call call = own_call(caller);
   const Inspection found = inspect(call, inode);
   if ((found.having | found.lacking) != group_.all())
     return std::unexpected(group_.relevant_error(found.answers));
-  // The names of its directory decide whether such an object stays.
+  // The heal of its directory decides whether such an object stays.
   if (!group_.is_enough(found.having)) return Void{};
   inode->set_type(found.type);
   TRY_VOID(add_to_heal_index(call, inode, found));
@@ -78,11 +79,12 @@ Result<Void> Healer::verify_file(Call& call, const InodePtr& inode) {
   return scrubbed || scrubbed.error() == Errno::io ? Void{} : scrubbed;
 }
 
-// --- In place -----------------------------------------------------------------------------------
+// --- Repair in place -----------------------------------------------------------------------------
 
-/// Compares the members' fragments, and rewrites the ranges that are wrong or cannot be read. The rest
-/// of such a fragment stays in use, since another brick may have a bad sector there. Clients have
-/// their turn between the ranges. errors  io: some range has too few good fragments · the bricks'
+/// Compares the members' fragments, and rewrites the ranges that are wrong or cannot be read. The
+/// rest of such a fragment stays in use, since another brick may have a bad sector there. Clients
+/// have their turn between the ranges.
+/// errors  io: some range has too few good fragments · the bricks'
 Result<Void> Healer::scrub(Call& call, const InodePtr& inode) {
   Shield shield;
   ChildSet checked = group_.all();
@@ -118,8 +120,9 @@ Result<Void> Healer::scrub_range(Call& call, HeldLock& held, std::uint64_t offse
     return group_.raise(Errno::io, compared.error().detail);
   }
   if (!compared) {
+    // So that heal tries again.
     if (compared.error() == Errno::io && held.unreadable().empty())
-      held.report_unreadable(members.front());  // so that heal tries again
+      held.report_unreadable(members.front());
     return std::unexpected(compared.error());
   }
   const ChildSet wrong = members - compared->right;
@@ -133,7 +136,8 @@ Result<Void> Healer::scrub_range(Call& call, HeldLock& held, std::uint64_t offse
   return held.confirm(members - failed(answers), ChangeType::data);
 }
 
-/// A file system reads a block before it changes a part of it, so a bad last block is cut off first.
+/// A file system reads a block before it changes a part of it, so a bad last block is cut off
+/// first.
 Result<Void> Healer::rewrite(Call& call, const HeldLock& held, std::size_t child,
                              std::uint64_t offset, const IoBuf& data) {
   constexpr std::uint64_t block_bytes = 4096;

@@ -1,4 +1,4 @@
-// One tenure: lock, look, mark, count up, unmark, unlock.
+// The life of one lock: acquiring it, finding the up-to-date bricks, pre-op, versions, post-op.
 #include "xlators/cluster/disperse/transaction/held_lock.h"
 
 #include <functional>
@@ -9,7 +9,7 @@
 namespace ashlar::disperse {
 namespace {
 
-/// Names count as both.
+/// An entry change counts in both words.
 Counters words_of(ChangeType type, std::uint64_t step) {
   return {.data = type == ChangeType::metadata ? 0 : step,
           .metadata = type == ChangeType::data ? 0 : step};
@@ -17,11 +17,12 @@ Counters words_of(ChangeType type, std::uint64_t step) {
 
 }  // namespace
 
-/// What the bricks that are locked have.
+/// The decoded replies of the locked bricks.
 struct HeldLock::Replies {
   std::vector<std::optional<EcXattrs>> xattrs;
   ChildSet answered, atomic_writers;
-  std::vector<ChildSet> last_targets;  ///< Of a brick's last change; empty where it knows none.
+  /// The targets of each brick's last change; empty if it has no record.
+  std::vector<ChildSet> last_targets;
 };
 
 HeldLock::HeldLock(Group& group, const InodePtr& inode, const FdPtr& fd, const Call& caller)
@@ -91,7 +92,7 @@ bool HeldLock::adopt_created(const Answers<Create>& answers, const Create& op) {
   Dict counters;
   counters.set_bytes(keys::dirty, encode(Counters{}.minus(dirty_added_)));
   parallel(marked | locked_, [&](std::size_t child) {
-    // A brick that fails keeps its mark, and heal looks at it.
+    // A brick that fails stays dirty, so heal examines the file.
     if (!is_unlocked(cluster::update_counters(group_, child, lock_, counters, {},
                                               locked_.contains(child))) &&
         locked_.contains(child))
@@ -109,9 +110,9 @@ Answers<Xattrop> HeldLock::xattrop(ChildSet targets, const Dict& counters, const
   });
 }
 
-// --- Who has what -------------------------------------------------------------------------------
+// --- Finding the up-to-date bricks ---------------------------------------------------------------
 
-/// Counters that ask for all that a brick counts, and add `dirty` on the way.
+/// The xattrop counters that read version, size and dirty, and add `dirty` in the same step.
 Dict HeldLock::query_counters(const Counters& dirty) const {
   Dict counters;
   counters.set_bytes(keys::version, encode(Counters{}));
@@ -162,7 +163,7 @@ void HeldLock::admit(ChildSet members, const Replies& seen) {
   find_base();
 }
 
-/// `answers`: of those that have updated it with the lock; the others are asked.
+/// Determines the members. `answers` came with the lock; the other bricks are asked now.
 Result<Void> HeldLock::look(const Counters& dirty, Answers<Xattrop> answers) {
   Dict counters = query_counters(dirty);
   answers.resize(group_.size());
@@ -197,8 +198,8 @@ Result<Void> HeldLock::look(const Counters& dirty, Answers<Xattrop> answers) {
   }
 }
 
-/// A client went when some bricks had its last change, and too few for it to count: they undo it.
-/// One that might have been answered stays: nobody knows what bricks have that are away.
+/// Rolls back a change that a dead client left on too few bricks. The change stays if, counting the
+/// bricks that are down, it may have been acknowledged.
 bool HeldLock::roll_back_last_change(const Replies& seen) {
   const auto version = [&](std::size_t child) { return seen.xattrs[child]->version; };
   // The result would not be enough either, and could only be rolled back further.
@@ -218,7 +219,8 @@ bool HeldLock::roll_back_last_change(const Replies& seen) {
   return !send_roll_back(newest, version(newest.front())).empty();
 }
 
-/// Those that did it. cost  1 round trip
+/// Returns the bricks that rolled back.
+/// cost  1 round trip
 ChildSet HeldLock::send_roll_back(ChildSet targets, const Counters& version) {
   Dict dict;
   dict.set_bytes(keys::take_back, encode(version));
@@ -229,7 +231,7 @@ ChildSet HeldLock::send_roll_back(ChildSet targets, const Counters& version) {
 }
 
 Result<Void> HeldLock::roll_back_write(ChildSet done, std::uint64_t step) {
-  // One that is away may have it: nothing else may get to that version.
+  // A brick that is down may have the write, so no other write may reach the same version.
   has_written_ = false;
   const Counters version{.data = version_.data + step, .metadata = version_.metadata};
   if (send_roll_back(done, version) == done) return Void{};
@@ -237,7 +239,7 @@ Result<Void> HeldLock::roll_back_write(ChildSet done, std::uint64_t step) {
   return group_.raise(Errno::io, "too few bricks took a write, and it cannot be taken back");
 }
 
-// --- Marks --------------------------------------------------------------------------------------
+// --- Versions and dirty counters -----------------------------------------------------------------
 
 std::uint64_t HeldLock::next_step() {
   leaves_records_ = true;
@@ -266,13 +268,13 @@ Result<Void> HeldLock::prepare_writes() {
     dirty_added_.data = 1;
   }
   if (!group_.is_quorum(members())) return group_.raise(Errno::notconn);
-  // A whole write does that itself.
+  // An atomic write raises the version itself.
   if (!has_atomic_writes_ && needs_version_bump(ChangeType::data))
     return bump_version(ChangeType::data);
   return Void{};
 }
 
-/// A version of zero is that of an object that heal has just made: nobody else may have it.
+/// Version zero is reserved for objects that heal has just created, so it must be raised too.
 bool HeldLock::needs_version_bump(ChangeType type) const {
   const Counters words = words_of(type, 1);
   const ChildSet outsiders = group_.all() - members();
@@ -291,9 +293,10 @@ Result<Void> HeldLock::prepare(ChangeType type) {
   return Void{};
 }
 
-/// Members count their version up, and mark the object for heal unless they have; who is not updated is
-/// behind. One that is lost may have counted, and whether it is behind takes another step.
-/// cost  1 round trip. Suspends. errors  notconn: too few members are left
+/// Raises the members' version, which leaves all other bricks behind, and sets the dirty counter if
+/// needed. A member that fails may have raised its version, so another bump must follow.
+/// cost  1 round trip. Suspends.
+/// errors  notconn: too few members are left
 Result<Void> HeldLock::bump_version(ChangeType type) {
   const Counters step = words_of(type, group_.random_step());
   const Counters wanted = words_of(type, is_complete() && group_.options().optimistic ? 0 : 1);
@@ -305,7 +308,7 @@ Result<Void> HeldLock::bump_version(ChangeType type) {
   const ChildSet targets = members();
   xdata.set_uint(keys::write_targets, targets.bits());
   leaves_records_ = true;
-  // Those that heal fills are sent data, and no changes of attributes.
+  // Bricks that are being healed receive data, but no changes of attributes.
   const ChildSet counting = type == ChangeType::data ? targets | healing() : targets;
   const ChildSet updated = succeeded(xattrop(counting, counters, xdata));
   exclude(targets - updated);
@@ -350,12 +353,13 @@ void HeldLock::leave_in_doubt(ChangeType type) {
   if (dirty.is_zero()) return;
   Dict counters;
   counters.set_bytes(keys::dirty, encode(dirty));
-  (void)xattrop(members(), counters, {});  // who does not hear it is away: heal looks then, too
+  // A brick that fails here is down, which leads to heal too.
+  (void)xattrop(members(), counters, {});
   dirty_added_.data += dirty.data;
   dirty_added_.metadata += dirty.metadata;
 }
 
-// --- End ----------------------------------------------------------------------------------------
+// --- Post-op -------------------------------------------------------------------------------------
 
 Result<Void> HeldLock::store_size() {
   std::lock_guard turn(xattrop_mutex_);
@@ -381,11 +385,11 @@ void HeldLock::end() {
     Dict counters, xdata;
     counters.set_bytes(keys::dirty,
                        encode(may_clear_dirty ? Counters{}.minus(dirty_added_) : Counters{}));
-    // Where too few are left, the last change may be on too few: whoever comes next decides.
+    // Without a quorum, the last change may be on too few bricks. The next lock holder decides.
     if (leaves_records_ && !is_in_doubt_ && group_.is_quorum(members()))
       xdata.set_int(keys::settled, 1);
     if (!is_awaited) xdata.set_int(joined_keys::no_hurry, 1);
-    // A brick that fails keeps its mark, and heal looks at it.
+    // A brick that fails stays dirty, so heal examines the object.
     const ChildSet targets = members();
     const Answers<Xattrop> answers = xattrop(targets, counters, xdata, true);
     for (const std::size_t child : targets)

@@ -1,3 +1,4 @@
+// A disperse lock, with the pre-op, version updates and post-op of the changes under it.
 #pragma once
 
 #include <list>
@@ -10,120 +11,132 @@
 
 namespace ashlar::disperse {
 
-/// The time for which this client has an inode for itself: locks it, learns which bricks have every
-/// change of it, lets changes through, and unlocks.
+/// This client's exclusive lock on an inode, from lock to unlock. It tracks the members: the bricks
+/// that hold the lock and have every change.
 ///
-/// Promise  before a change is answered that some brick lacks, the version is higher on all that have
-///          it: whoever looks next knows who is behind. Before the first write, and before any change
-///          that some brick will lack, the bricks note the object for heal; the note goes when every
-///          brick has everything. Members' fragments are what their version says, also after a power
-///          loss, and can return to the state of the last sync.
+/// Promise  before a change that some brick lacks is acknowledged, the version is higher on all
+///          bricks that have it. Before the first write, and before any change that some brick will
+///          miss, the bricks set the dirty counter; it is cleared only when every brick has every
+///          change. The members' fragments match their version, also after a power loss, and can be
+///          rolled back to the last sync.
 class HeldLock : public SharedLock {
  public:
   HeldLock(Group& group, const InodePtr& inode, const FdPtr& fd, const Call& caller);
 
-  // --- In this order ----------------------------------------------------------------------------
+  // --- Operations, in calling order --------------------------------------------------------------
 
-  /// Locks, and asks what the bricks have. `writes`: data is about to be written. Bricks that lack the
-  /// object hold no lock.
-  /// cost  1 round trip, with contention or bricks of GlusterFS more. Suspends.
-  /// errors  notconn: too few bricks are up · io: too few fit together · noent, stale: it is gone
+  /// Locks, and reads the bricks' versions. With `writes`, also sets the dirty counter. Bricks that
+  /// lack the object hold no lock.
+  /// cost  1 round trip; more with contention or GlusterFS bricks. Suspends.
+  /// errors  notconn: too few bricks are up · io: too few are consistent · noent, stale: it is gone
   Result<Void> begin(bool writes);
-  /// As begin(), to write, for a file that `op` makes: asks for lock and mark there. The bricks must know how, see
-  /// Group::atomic_writers(). cost  none
+  /// Replaces begin(true) for a new file: adds the lock and the pre-op to `op`. All bricks must be
+  /// in Group::atomic_writers().
+  /// cost  0
   void request_with_create(Create& op);
-  /// What came of it. False when some child does not take part: then nothing is locked or marked any more.
-  /// cost  none; 1 round trip when some child does not take part. Suspends.
+  /// Takes over the locks from the answers to that CREATE. If a child did not grant one, undoes the
+  /// locks and the pre-op, and returns false.
+  /// cost  0; 1 round trip when some child does not take part. Suspends.
   bool adopt_created(const Answers<Create>& answers, const Create& op);
-  /// Before data is written, if begin() did not know of it. cost  0, or 1 round trip. Suspends.
+  /// The pre-op of a write, unless begin() has done it.
+  /// cost  0, or 1 round trip. Suspends.
   Result<Void> prepare_writes();
-  /// Before names or attributes change.
-  /// cost  0, or 1 round trip while a brick is away, or for the first change ever. Suspends.
+  /// The pre-op of a change of entries or attributes.
+  /// cost  0, or 1 round trip while a brick is down, or for the first change ever. Suspends.
   /// errors  notconn: too few bricks are left
   Result<Void> prepare(ChangeType type);
-  /// These, and no others, have a change that was made: sees to it that all others are behind.
-  /// cost  0, or 1 round trip when a brick was lost since prepare(). Suspends.
-  /// errors  notconn: too few have it; then nothing is sure
+  /// Records that exactly `done` have a change, so that all other bricks are behind.
+  /// cost  0, or 1 round trip if a brick was lost since prepare(). Suspends.
+  /// errors  notconn: too few bricks have the change, and its outcome is unknown
   Result<Void> confirm(ChildSet done, ChangeType type);
-  /// These take no part any more.
+  /// Removes the children from the members, and closes the lock.
   void exclude(ChildSet children);
-  /// Nobody knows who has the change: heal must look. cost  0 or 1 round trip. Suspends.
+  /// Leaves the object dirty for heal, because it is unknown which bricks have a change.
+  /// cost  0 or 1 round trip. Suspends.
   void leave_in_doubt(ChangeType type);
-  /// Tells bricks that have no whole writes the size. cost  0 or 1 round trip. Suspends.
-  /// errors  notconn: too few know it
+  /// Stores the size on bricks without atomic writes.
+  /// cost  0 or 1 round trip. Suspends. errors  notconn: too few bricks stored it
   Result<Void> store_size();
-  /// Takes the note for heal away, if it may go, and unlocks.
+  /// Clears the dirty counters if every brick has every change, and unlocks.
   /// cost  1 round trip, with bricks of GlusterFS 2. Suspends.
   void end();
-  /// As end(), when heal is done with it: takes the marks of both kinds away that were there when it began, where `kinds` is
-  /// not 0. cost  1 round trip, with bricks of GlusterFS 2. Suspends. errors  notconn: a brick did not hear it
+  /// As end(), after a heal. Also clears the dirty counts that begin() found, in each word that is
+  /// not zero in `kinds`.
+  /// cost  1 round trip, with GlusterFS bricks 2. Suspends. errors  notconn: a brick did not clear
+  ///       them
   Result<Void> end_healed(const Counters& kinds);
-  /// It was there for data that was written, or for a change that bricks remember.
+  /// Whether a write or another change under this lock has left undo records on the bricks.
   bool has_changes() const { return leaves_records_; }
 
-  // --- What is known ----------------------------------------------------------------------------
+  // --- State -------------------------------------------------------------------------------------
 
-  /// Those that hold the lock and have every change.
+  /// The bricks that hold the lock and have every change.
   ChildSet members() const { return group_.same_session(members_ - failed_, sessions_); }
-  /// Those that heal fills just now: they get data, and do not count.
+  /// The bricks that heal is rebuilding. They receive writes, but do not count for the quorum.
   ChildSet healing() const { return group_.same_session(healing_ - failed_, sessions_); }
   bool is_complete() const { return members() == group_.all(); }
-  /// A change of names was cut short, now or before: members may differ though their versions do not.
+  /// Whether an entry change was interrupted, now or earlier. Members may then differ despite equal
+  /// versions.
   bool has_doubt() const {
     return is_in_doubt_ ||
            std::ranges::any_of(seen_, [](const EcXattrs& one) { return one.dirty.data != 0; });
   }
-  /// A change may have been cut short before this began: members may differ in attributes.
+  /// Whether an earlier change may have been interrupted, so that members may differ in attributes.
   bool has_found_dirty() const { return has_found_dirty_; }
-  /// Some missed a change.
+  /// Whether a member has dropped out since begin().
   bool has_lost_members() const { return members() != members_; }
-  /// Those that hold the lock, whatever they have, and what each of them had when it began.
+  /// The bricks that hold the lock, up to date or not. xattrs_of() gives the xattrs that they
+  /// reported.
   ChildSet locked() const { return group_.same_session(locked_, sessions_); }
   const EcXattrs& xattrs_of(std::size_t child) const { return seen_[child]; }
-  /// Those that can take their last change back.
+  /// The bricks that can roll back their last change.
   ChildSet with_undo_record() const { return with_undo_record_; }
-  /// Those that said what they have, also when too few of them fit together for it to begin.
+  /// The bricks that reported their xattrs. Valid even if begin() failed because too few agreed.
   ChildSet answered() const { return answered_; }
   const Counters& version() const { return version_; }
   std::uint64_t size() const { return size_; }
-  /// Members do whole writes.
+  /// Whether all members support atomic writes.
   bool has_atomic_writes() const { return has_atomic_writes_; }
-  /// A writer went before it had cut what a file no longer has off the fragments.
+  /// Whether the fragments may extend beyond the file, because a writer died before truncating
+  /// them.
   bool has_stale_tail() const { return has_stale_tail_; }
 
   // --- Writing ----------------------------------------------------------------------------------
 
-  /// What the next whole write adds to the data version. Others that began at the same version, and
-  /// never got to an end, must not arrive at the same one.
+  /// The amount that the next atomic write adds to the data version. The first is random, so that
+  /// an interrupted write from the same version cannot have reached the same result.
   std::uint64_t next_step();
-  /// `done` have a write that made the file this long.
+  /// Records a write that `done` have, after which the file has `size` bytes.
   void wrote(ChildSet done, std::uint64_t size, std::uint64_t step);
-  /// Data changed without a write of its own: the size is told by store_size() where nobody else does.
+  /// Records a new size without a write. store_size() sends it to the bricks.
   void resized(std::uint64_t size) { size_ = size; }
   void clear_stale_tail() { has_stale_tail_ = false; }
-  /// A whole write that only `done` have, too few, never was.
-  /// cost  1 round trip. Suspends. errors  io: it could not be taken back everywhere
+  /// Rolls back an atomic write that only `done`, too few bricks, have.
+  /// cost  1 round trip. Suspends. errors  io: a brick could not roll back
   Result<Void> roll_back_write(ChildSet done, std::uint64_t step);
-  /// The stripes that were written in part last, whole; the latest first.
+  /// A cache of the stripes that were last written in part, the latest first.
   struct Stripe {
     std::uint64_t offset;
     IoBuf data;
   };
   std::list<Stripe> stripes;
-  /// Held while data is written: one write after the other, so that a brick that misses one is behind.
+  /// Held during a write. Writes run one at a time, so that a brick that misses one is behind.
   Mutex writing;
 
-  // --- Durability (tenure_sync.cc); the caller holds `writing` ----------------------------------
+  // --- Durability (sync.cc); the caller holds `writing` ------------------------------------------
 
-  /// Makes the file durable on the members, with its version and size. A member that fails is behind
-  /// from then on. cost  2 round trips, 1 if nothing was written since the last sync. Suspends.
+  /// Makes the file durable on the members, with its version and size. A member that fails is
+  /// behind from then on.
+  /// cost  2 round trips, 1 if nothing was written since the last sync. Suspends.
   /// errors  the bricks', when fewer than are needed succeed; unsynced writes are then rolled back
   Result<Fsync::Reply> sync(Call& call, const FdPtr& fd);
-  /// Before a write at `offset` of the fragments: the state to which bricks must be able to roll back.
+  /// Returns the state to which the bricks must be able to roll back after a write at fragment
+  /// offset `offset`.
   /// cost  0, or that of sync() when there is no such state or it is old. Suspends.
   Result<std::optional<SyncPoint>> base_for_write(std::uint64_t offset, std::uint64_t bytes,
                                                   std::uint64_t new_size);
-  /// Before fragments are cut to `length`. cost  0, or that of sync() if synced bytes go. Suspends.
+  /// Must precede a truncation of the fragments to `length`.
+  /// cost  0, or that of sync() if synced bytes go. Suspends.
   Result<Void> prepare_truncate(std::uint64_t length);
   /// Returns, once, the error of a sync that no application asked for.
   std::optional<Error> take_sync_error() { return std::exchange(sync_error_, std::nullopt); }
@@ -138,8 +151,10 @@ class HeldLock : public SharedLock {
   void report_unreadable(std::size_t child);
   /// Lists the object for heal, unless it is listed. cost  0 or 1 round trip. Suspends.
   void request_heal(ChangeType type);
-  /// Fragments that are suspect after a power loss stay out of use until heal or a rollback has repaired
-  /// them, even when their brick is verified. cost  0 or 1 round trip. Suspends. errors  the bricks'
+  /// Fragments that are suspect after a power loss stay out of use until heal or a rollback has
+  /// repaired them, even when their brick is verified.
+  /// cost  0 or 1 round trip. Suspends.
+  /// errors  the bricks'
   Result<Void> mark_suspects();
   /// As mark_suspects(), for fragments that no rollback can repair.
   Result<Void> mark_unrecoverable(ChildSet children);
@@ -188,16 +203,16 @@ class HeldLock : public SharedLock {
   std::vector<EcXattrs> seen_;
   std::vector<Fragment> fragments_;
 
-  Mutex xattrop_mutex_;                     // one xattrop that others must wait for at a time
-  Counters version_;                        // of members
-  Counters dirty_added_;                    // what we added to the bricks' dirty counters
+  Mutex xattrop_mutex_;   // serializes the xattrops that other fops depend on
+  Counters version_;      // of the members
+  Counters dirty_added_;  // what this lock has added to the bricks' dirty counters
   ChildSet behind_data_, behind_metadata_;  // members have a higher version than these
   std::uint64_t size_ = 0, stored_size_ = 0;
   bool has_atomic_writes_ = false;
   bool has_stale_tail_ = false;
   bool has_found_dirty_ = false;
-  bool has_written_ = false;     // data, by whole writes
-  bool leaves_records_ = false;  // bricks remember how to take the last change back
+  bool has_written_ = false;     // an atomic write has used the random step
+  bool leaves_records_ = false;  // the bricks keep an undo record of the last change
   bool is_in_doubt_ = false;
 
   std::optional<SyncPoint> base_;        // durable on all members

@@ -1,4 +1,4 @@
-// Tenures that fops share, and when they end.
+// Acquires disperse's eager locks, and decides how long they are kept.
 #include "xlators/cluster/disperse/transaction/lock_policy.h"
 
 namespace ashlar::disperse {
@@ -53,7 +53,7 @@ HeldLockPtr EagerLocks::request_with_create(Create& op, ChildSet targets, const 
 
 void EagerLocks::keep_created(const HeldLockPtr& held) {
   InodeState& state = good_bricks_.state(*held->inode());
-  // Another fop has found the new name and asked for a lock of its own, or another client has.
+  // Another fop or client has found the new name and requested the lock.
   if (state.held || state.is_wanted) return release_in_background(held);
   keep_from_create(state, held);
 }

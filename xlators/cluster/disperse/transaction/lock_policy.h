@@ -1,3 +1,4 @@
+// Disperse's policy for the EagerLockTable: one lock for each inode, kept while it is in use.
 #pragma once
 
 #include "xlators/cluster/disperse/inode_state.h"
@@ -6,7 +7,7 @@ namespace ashlar::disperse {
 
 class EagerLocks;
 
-/// A fop's share in a tenure.
+/// One fop's use of a lock from EagerLocks::acquire(). The destructor releases it.
 class LockRef {
  public:
   LockRef(EagerLocks& locks, HeldLockPtr held) : locks_(locks), held_(std::move(held)) {}
@@ -21,7 +22,7 @@ class LockRef {
   const HeldLockPtr held_;
 };
 
-/// While it lives, no fop that conflicts with this one is under way. Suspends when it is made.
+/// Excludes this client's conflicting fops during its lifetime. The constructor suspends.
 class Turn {
  public:
   Turn(LocalOrder& order, Extent extent) : order_(order), place_(order.enter(std::move(extent))) {}
@@ -34,39 +35,43 @@ class Turn {
   const LocalOrder::Place place_;
 };
 
-/// Gives fops the tenures that they need. One is kept for further fops until it was not used for a
-/// while (eager-lock-timeout), until a brick tells that somebody waits for the lock, a child comes or
-/// goes, a change fails, or the file is closed.
+/// Gives fops the lock of an inode. The lock is kept until it has been idle for eager-lock-timeout,
+/// a brick reports contention, a child connects or disconnects, a change fails, or the file is
+/// closed.
 class EagerLocks final : public EagerLockTable<HeldLock> {
  public:
   EagerLocks(Group& group, GoodBricks& good_bricks, Nursery& nursery)
       : EagerLockTable(group, nursery), group_(group), good_bricks_(good_bricks) {}
 
-  /// cost  warm none; cold 1 round trip. Suspends. errors  as HeldLock::begin
+  /// Returns the inode's lock; the caller must release() it.
+  /// cost  0 if it is held already, else 1 round trip. Suspends. errors  as HeldLock::begin
   Result<HeldLockPtr> acquire(const InodePtr& inode, const FdPtr& fd, const Call& caller,
                               bool writes);
-  /// The tenure that the first write to a new file will need, where `op` can bring it; else null. cost  none
+  /// Adds the lock for the file's first write to `op` and returns it; null if that is not possible
+  /// or useful.
+  /// cost  0
   HeldLockPtr request_with_create(Create& op, ChildSet targets, const Call& caller);
-  /// Keeps what HeldLock::adopt_created() brought for whoever uses the new file. cost  none
+  /// Keeps a lock for which HeldLock::adopt_created() succeeded.
+  /// cost  0
   void keep_created(const HeldLockPtr& held);
-  /// Unlocking, where it is due, happens behind the caller's back.
+  /// Does not suspend: if the unlock is due, it happens in the background.
   void release(const HeldLockPtr& held);
 
-  /// The tenure that can be joined, if any.
+  /// The inode's lock if it admits more users, else null.
   HeldLockPtr current(Inode& inode) const;
-  /// Even if it is about to end: until then nobody else changes the inode.
+  /// The inode's lock, even if it is closing: until its release no other client changes the inode.
   HeldLockPtr present(Inode& inode) const;
 
-  /// A brick says that somebody waits for what we hold.
+  /// Called when a brick reports that another client waits for the lock.
   void on_contention(const Gfid& gfid);
   void close(Inode& inode);
-  /// As close(), and suspends until the one that is there has ended.
+  /// As close(), and suspends until that lock has been released.
   void close_and_wait(Inode& inode);
 
  private:
   Result<HeldLockPtr> acquire_once(const InodePtr& inode, const FdPtr& fd, const Call& caller,
                                    bool writes);
-  /// How long an unused one is kept.
+  /// How long an unused lock is kept.
   Nanos idle_timeout(const Inode& inode) const;
   Nanos expiry(const HeldLock& held) const override;
   void on_released(HeldLock& held) override;

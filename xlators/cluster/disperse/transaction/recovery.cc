@@ -1,5 +1,5 @@
-// Objects of which too few bricks fit together after a power loss or a failed sync. Each repair returns
-// true if it has asked bricks for a change, so that they must be looked at again.
+// Recovers objects on which too few bricks agree after a power loss or a failed sync. Each repair
+// returns true if it has changed bricks, which must then be examined again.
 #include <set>
 
 #include "xlators/cluster/disperse/compare.h"
@@ -7,7 +7,7 @@
 
 namespace ashlar::disperse {
 
-/// Those whose content is what their version says. What heal has just made is empty, and never
+/// The bricks whose content matches their version. An empty object that heal has just created never
 /// outvotes a damaged fragment.
 ChildSet HeldLock::sound() const {
   ChildSet children = answered_ - damaged_;
@@ -17,7 +17,7 @@ ChildSet HeldLock::sound() const {
   return children;
 }
 
-/// Bricks that may have had any state: they are away, or have lost what they had.
+/// The bricks that may have had any state: they are down, or have lost their content.
 ChildSet HeldLock::unknown() const {
   ChildSet children = (group_.all() - answered_) | healing_;
   for (const std::size_t child : answered_)
@@ -32,9 +32,10 @@ std::uint64_t HeldLock::highest_data_version() const {
   return highest;
 }
 
-// --- Forward ------------------------------------------------------------------------------------
+// --- Rolling forward -----------------------------------------------------------------------------
 
-/// Unsynced writes are kept if more fragments than are needed have them and fit together by the code.
+/// Unsynced writes are kept if more fragments than are needed have them and fit together by the
+/// code.
 /// cost  reads all fragments behind the last synced state. Suspends.
 bool HeldLock::roll_forward() {
   ChildSet candidates;
@@ -69,7 +70,7 @@ bool HeldLock::roll_forward() {
   return true;
 }
 
-// --- Back ---------------------------------------------------------------------------------------
+// --- Rolling back --------------------------------------------------------------------------------
 
 ChildSet HeldLock::able_to_reach(const SyncPoint& point) const {
   ChildSet children;
@@ -84,7 +85,7 @@ ChildSet HeldLock::able_to_reach(const SyncPoint& point) const {
 }
 
 /// The newest state that enough bricks can reach. Empty if that could undo an acknowledged sync, or
-/// writes that bricks which are away may still complete.
+/// writes that bricks which are down may still complete.
 std::optional<SyncPoint> HeldLock::choose_rollback() const {
   const ChildSet known = answered_ - unknown(), down = group_.all() - answered_ - lacking_;
   const auto claim = [&](std::size_t child) {
@@ -149,8 +150,9 @@ bool HeldLock::roll_back() {
 
 // --- Versions of attributes and names -----------------------------------------------------------
 
-/// Some bricks have lost an unsynced rise of the version. The newest ones, as many as are needed, get
-/// a common version, and heal settles their names and attributes. cost  1 round trip. Suspends.
+/// Handles bricks that lost an unsynced version bump. The newest bricks, as many as are needed, get
+/// a common version, and heal then repairs their entries and attributes.
+/// cost  1 round trip. Suspends.
 bool HeldLock::align_versions() {
   ChildSet pool = sound() - unknown();
   if (lock_.inode->type() == S_IFREG)

@@ -1,4 +1,4 @@
-// Syncs under a lock, the state to which bricks can roll back, and marks of damaged fragments.
+// Syncs under a lock, tracks the state to which bricks can roll back, and marks damaged fragments.
 #include <fcntl.h>
 
 #include "xlators/cluster/disperse/transaction/held_lock.h"
@@ -6,7 +6,8 @@
 namespace ashlar::disperse {
 namespace {
 
-/// A write syncs the file first if it has older unsynced writes. A rollback loses no more than this.
+/// A write syncs the file first if it has older unsynced writes. A rollback loses no more than
+/// this.
 constexpr std::chrono::seconds unsynced_age_max(30);
 /// The kernel has written back older writes, so a sync that fails now says nothing about them.
 constexpr std::uint64_t written_back_age_s = 300;
@@ -20,7 +21,8 @@ SyncPoint HeldLock::point_of(std::uint64_t version, std::uint64_t size) const {
 /// A write-back error is reported once to each descriptor, so the application's is not used.
 FdPtr HeldLock::own_fd() const { return Fd::anonymous(lock_.inode, O_RDWR); }
 
-/// One of the requests about a fragment's durability. cost  1 round trip. Suspends.
+/// Sends one of the durability requests of protocol/disperse_keys.h.
+/// cost  1 round trip. Suspends.
 Answers<Fxattrop> HeldLock::request(ChildSet targets, const Dict& xdata, const Counters& dirty) {
   Fxattrop op{.fd = own_fd(), .flags = XattropFlags::add64, .xdata = xdata};
   op.dict.set_bytes(keys::dirty, encode(dirty));
@@ -52,7 +54,7 @@ Result<std::optional<SyncPoint>> HeldLock::base_for_write(std::uint64_t offset, 
                                                           std::uint64_t new_size) {
   if (!has_atomic_writes_) return std::nullopt;
   const bool is_old = unsynced_since_ && group_.lane().now() - *unsynced_since_ > unsynced_age_max;
-  // A file that is emptied needs no way back.
+  // A file that is emptied needs no rollback point.
   if (new_size > 0 && (!base_ || is_old || base_->size > size_)) TRY_VOID(sync_internally());
   if (!unsynced_since_) unsynced_since_ = group_.lane().now();
   is_synced_ = false;

@@ -1,14 +1,17 @@
-// Heals that a client does by itself: beside its fops, where the options want it, and before a change that needs it.
+// The heals that a client runs itself: in the background if the options ask for it, and before a
+// fop that needs one.
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {
 
-/// Most copies of a directory lack its attributes. One of them is its layout, which new names are checked against.
+/// Whether too few replicas of a directory have good attributes. These include the layout, against
+/// which new names are checked.
 bool Replicate::has_few_layouts(const Inode& inode, const ReplicaStates& seen) const {
   return inode.is_dir() && !group_.quorum().is_met(assess(seen, {}).metadata);
 }
 
-/// What a lookup saw. Attributes are healed before it is answered, the rest behind its back.
+/// Starts the heals that a lookup found necessary. Metadata is healed before the lookup returns,
+/// the rest in the background.
 void Replicate::heal_if_wanted(const Call& call, const InodePtr& inode, const ReplicaStates& seen) {
   const Options& options = group_.options();
   const bool wants_attributes = options.metadata_heal || has_few_layouts(*inode, seen);
@@ -26,16 +29,20 @@ void Replicate::heal_if_wanted(const Call& call, const InodePtr& inode, const Re
   heal_in_background(inode, needs);
 }
 
-/// For a change that was refused because a former one was cut short. Its caller then repeats it, with what he reads now.
-/// cost  as heal_metadata. Suspends. errors  notconn: heal waits for a brick
+/// Heals metadata after an xattrop was refused because an earlier one was interrupted. The caller
+/// then reads the counter again and repeats the xattrop.
+/// cost  as heal_metadata. Suspends.
+/// errors  notconn: heal waits for a brick
 Result<Void> Replicate::make_equal(const Call& call, const InodePtr& inode) {
   TRY(const Healed healed, healer_.heal_metadata(call, inode));
   if (healed == Healed::clean || healed == Healed::healed) return Void{};
   return raise(Errno::notconn, "a change of attributes was cut short, and heal waits for a brick");
 }
 
-/// For a name that did not go, as that depends on what the file is, and its copies do not agree: who changed its mode died
-/// before all had it. True: they do now. cost  2 round trips, and as heal_metadata. Suspends.
+/// Heals metadata after a conditional unlink was refused. The condition depends on the file's mode,
+/// on which the replicas disagree if a client died while changing it. Returns true if they agree
+/// now.
+/// cost  2 round trips, and as heal_metadata. Suspends.
 bool Replicate::heal_file_mode(const Call& call, const Loc& name) {
   Call own{.pid = call.pid};
   const auto found =
@@ -69,10 +76,10 @@ void Replicate::heal_in_background(const InodePtr& inode, Needs needs) {
                  });
 }
 
-/// Enough bricks are there, and no copy is good: one came back, and another missed something before it was healed. That lasts as
-/// long as heal does, and a caller would rather wait than fail. For a file's data only split brains get so far, and only a
-/// favorite-child policy ends these.
-/// cost  as the heal, and a round trip each `pause`. Suspends.
+/// Heals an object that has a quorum but no good replica, as when one brick returned and another
+/// missed a change before the first was healed. The caller waits rather than fails. For file data
+/// only a split brain gets here, and only a favorite-child policy resolves it.
+/// cost  as the heal, and a round trip for each `pause`. Suspends.
 bool Replicate::heal_first(ChangeType type, const Call& call, const InodePtr& inode) {
   constexpr Nanos timeout = std::chrono::seconds(10), pause = std::chrono::milliseconds(10);
   const InodePtr keep = inode;

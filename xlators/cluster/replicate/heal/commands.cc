@@ -1,4 +1,4 @@
-// What the heal tool, operators and glusterd ask through xattrs. source  spec/cluster.md §3.11–3.14
+// The heal and split-brain requests that the heal tool, operators and glusterd send as xattrs.
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {
@@ -16,7 +16,7 @@ std::string yes_no(bool value) { return value ? "yes" : "no"; }
 
 }  // namespace
 
-/// Empty: the name has no such meaning.
+/// Returns nothing if `wanted` is not a heal request.
 std::optional<Result<DictReply>> Replicate::answer_heal_question(Call& call, const InodePtr& inode,
                                                                  std::string_view wanted,
                                                                  const Dict& xdata) {
@@ -49,8 +49,8 @@ Result<DictReply> Replicate::ask_daemon(std::string_view wanted) {
   return daemon_.answer(wanted);
 }
 
-/// Ends a split brain as the operator says. Gives what is wrong, in the words of GlusterFS; empty
-/// when it is healed.
+/// Resolves a split brain as the operator requests. Returns GlusterFS's text for the failure, or an
+/// empty string on success.
 std::string Replicate::resolve(Call& call, const InodePtr& inode, const HealRequest& request) {
   if (group_.up() != group_.all())
     return "Failed to obtain replies from all bricks of the replica (are they up?). Cannot resolve "
@@ -118,9 +118,9 @@ std::optional<Result<XdataReply>> Replicate::obey_heal_command(Call& call, const
   return std::nullopt;
 }
 
-/// For a glusterd that asks a client of its own for this: GlusterFS's, or one that runs since before an upgrade. The child's
-/// brick is new: all others blame it for everything below the root, and then it does so
-/// itself, for those that are away now and may be alone with it later.
+/// Blames a new brick on the root, for a glusterd that does this through a mount: that of
+/// GlusterFS, or one that has run since before an upgrade. The other bricks blame it first. Then it
+/// blames itself, for bricks that are down now and may later be alone with it.
 /// cost  8 round trips. Suspends.
 Result<XdataReply> Replicate::blame_new_brick(Call& call, const InodePtr& root,
                                               std::string_view child) {

@@ -1,4 +1,4 @@
-// Healing the content of a file. source  spec/cluster.md §3.8
+// Heals the data of a file, block by block.
 #include <fcntl.h>
 
 #include "protocol/checksum_keys.h"
@@ -26,14 +26,15 @@ bool is_zero(const Payload& data) {
 struct Healer::DataPlan : Plan {
   ReplicaStates seen;
   Witnesses before;
-  /// Unblamed copies of the full size when the heal began. They supply what the source cannot read.
+  /// Unblamed replicas of the full size when the heal began. They supply what the source cannot
+  /// read.
   ChildSet spares;
-  std::optional<Error> unreadable;  ///< None of them could read some part.
+  std::optional<Error> unreadable;  ///< Set if no replica could read some part.
   std::uint64_t size = 0;
-  bool is_full = false;      ///< All is copied, checksums would not help.
-  bool is_sparse = false;    ///< The source has holes: so shall the others.
-  bool fills_holes = false;  ///< The source has none, and some other does.
-  std::string key;           ///< For the checksums of pieces; empty: some brick does not know them.
+  bool is_full = false;      ///< Copy everything, without comparing checksums.
+  bool is_sparse = false;    ///< The source has holes, which the sinks are to keep.
+  bool fills_holes = false;  ///< The source has no holes, but a sink does.
+  std::string key;  ///< The key for chunk checksums; empty if a brick does not support them.
 
   std::uint64_t size_of(std::size_t child) const { return seen[child]->stat.size; }
   bool all_empty() const {
@@ -58,10 +59,10 @@ Result<Healed> Healer::heal_data(const Call& caller, const InodePtr& inode,
     for (const std::size_t child : present) fds[child] = (*opened[child])->fd;
     opened.clear();
     const FdPtr fd = group_.make_fd(inode, O_RDWR, call.pid, std::move(fds));
-    // Copies that can complete each other do so before one of them becomes the only source.
+    // Replicas that can complete each other do so before one of them becomes the only source.
     Result<Healed> repaired = repair_unreadable(call, fd, present);
     outcome = heal_data_of(call, fd, present, request);
-    // The heal may have found bad blocks on its source, which the new copies can supply now.
+    // The heal may have found bad blocks on its source, which the new replicas can supply now.
     if (outcome == Healed::healed) repaired = repair_unreadable(call, fd, present);
     if (outcome && outcome != Healed::split_brain)
       outcome = repaired ? worse(*outcome, *repaired) : repaired;
@@ -71,7 +72,7 @@ Result<Healed> Healer::heal_data(const Call& caller, const InodePtr& inode,
   return outcome;
 }
 
-/// Nobody else heals it.
+/// The caller holds the healers' lock.
 Result<Healed> Healer::heal_data_of(Call& call, const FdPtr& fd, ChildSet present,
                                     const HealRequest& request) {
   const InodePtr& inode = fd->inode();
@@ -87,7 +88,7 @@ Result<Healed> Healer::heal_data_of(Call& call, const FdPtr& fd, ChildSet presen
   if (!plan) return outcome;
   const Result<Void> copied = copy_data(call, fd, *plan);
   if (!copied) {
-    // What is counted stays, and is looked at anew.
+    // The changelog stays, so a later heal starts over.
     group_.log().info("<gfid:{}>: its heal begins anew later: {}", inode->gfid().text(),
                       describe(copied.error()));
     return Healed::incomplete;
@@ -106,7 +107,8 @@ Result<Healed> Healer::heal_data_of(Call& call, const FdPtr& fd, ChildSet presen
   return unhealed.empty() ? Healed::healed : Healed::incomplete;
 }
 
-/// Under the lock of the whole file. Empty: nothing to copy, and why.
+/// The caller has locked the whole file. If there is nothing to copy, returns nothing and sets
+/// `outcome`.
 std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& inode,
                                                   ChildSet present, const HealRequest& request,
                                                   Healed& outcome) {
@@ -139,7 +141,7 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
       };
       for (const std::size_t child : counting.empty() ? plan.sources : counting)
         if (best.empty() || rank(child) >= rank(best.front())) best = ChildSet::of(child);
-      // Else a copy that was cut short could be taken for the source next time.
+      // Otherwise the next heal could take a partly written sink for the source.
       if (best != plan.sources && !commit_source(call, inode, best.front(), plan)) {
         outcome = Healed::incomplete;
         return std::nullopt;
@@ -165,12 +167,12 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
   return plan;
 }
 
-/// Of several that could be the source, or of none: makes the bricks say so before anything is
-/// copied. cost  2 round trips. Suspends.
+/// Records `winner` as the only source on the bricks, before anything is copied.
+/// cost  2 round trips. Suspends.
 bool Healer::commit_source(Call& call, const InodePtr& inode, std::size_t winner, DataPlan& plan) {
   plan.sources = ChildSet::of(winner);
   if (!make_source(call, inode, ChangeType::data, winner, plan.before)) return false;
-  // What is undone at the end is what is there now.
+  // The end of the heal subtracts the changelog as it is now.
   const Inspection found = look(call, Loc::of(inode), {}, plan.present);
   plan.before = found.witnesses;
   return found.is_complete();
@@ -197,8 +199,9 @@ void Healer::choose_data_source(DataPlan& plan) const {
                  (group_.options().data_heal_algorithm.empty() && all_empty);
 }
 
-/// A file system reads a page before it changes a part of it. If the page in which the sink ends, or is
-/// to end, cannot be read, it is therefore cut off first. cost  1 to 3 round trips. Suspends.
+/// A file system reads a page before it changes a part of it. If the page in which the sink ends,
+/// or is to end, cannot be read, it is therefore cut off first.
+/// cost  1 to 3 round trips. Suspends.
 Result<Ftruncate::Reply> Healer::truncate_sink(Call& call, const FdPtr& fd, DataPlan& plan,
                                                std::size_t sink) {
   constexpr std::uint64_t page_bytes_max = 64 << 10;
@@ -222,9 +225,9 @@ Result<Void> Healer::truncate_sinks(Call& call, const FdPtr& fd, DataPlan& plan)
   return std::unexpected(most_relevant_error(answers));
 }
 
-/// Some blocks at a time, each under a lock of its own, so that clients go on beside it.
-/// cost  3 round trips for each block that is the same, 3 more where it differs. Suspends.
-/// errors  the source's, or it is blamed now: nothing can be copied any more
+/// Copies several blocks concurrently, each under its own range lock, so that clients can continue.
+/// cost  3 round trips for each equal block, 3 more for one that differs. Suspends.
+/// errors  the source's · again: the source is now blamed
 Result<Void> Healer::copy_data(Call& call, const FdPtr& fd, DataPlan& plan) {
   const std::uint64_t block = plan.is_sparse ? unit : unit * group_.options().data_heal_window;
   Semaphore slots(blocks_at_once);
@@ -276,8 +279,9 @@ ChildSet Healer::still_good(Call& call, const FdPtr& fd, const DataPlan& plan) {
   return right;
 }
 
-/// Reads from the source; what that cannot read comes from the spares, and the file is marked for repair.
-/// Suspends. errors  as read_from_any
+/// Reads from the source; what that cannot read comes from the spares, and the file is marked for
+/// repair. Suspends.
+/// errors  as read_from_any
 Result<Payload> Healer::read_good(Call& call, const FdPtr& fd, const DataPlan& plan, Part part) {
   const ChildSet source = ChildSet::of(plan.source);
   Result<Payload> data = read_from_any(call, fd, source, part);
@@ -288,12 +292,13 @@ Result<Payload> Healer::read_good(Call& call, const FdPtr& fd, const DataPlan& p
   return spares.empty() ? data : read_from_any(call, fd, spares | source, part);
 }
 
-/// Bricks of GlusterFS have checksums of the whole block only. cost  1 round trip. Suspends.
+/// The parts of a block that must be copied. GlusterFS's bricks checksum only the whole block.
+/// cost  1 round trip. Suspends.
 std::vector<Healer::Part> Healer::parts_that_differ(Call& call, const FdPtr& fd, DataPlan& plan,
                                                     Part block) {
   Rchecksum op{.fd = fd, .offset = block.offset, .len = block.size};
   op.xdata.set_int(keys::check_zero_filled, 1);
-  // Another block may find out meanwhile that some brick does not know them.
+  // The heal of another block may meanwhile find that a brick has no chunk checksums.
   const bool asks_for_chunks = !plan.key.empty();
   if (asks_for_chunks) op.xdata.set_bytes(checksum_keys::pieces, plan.key);
   const ChildSet asked = (plan.healed - group_.arbiters()) | ChildSet::of(plan.source);
@@ -321,7 +326,8 @@ std::vector<Healer::Part> Healer::parts_that_differ(Call& call, const FdPtr& fd,
   return {};
 }
 
-/// By the checksums of their pieces. Parts that lie close together are one: a message costs more than what is between them.
+/// Compares chunk checksums. Merges parts that lie close together, because another message costs
+/// more than the bytes between them.
 std::vector<Healer::Part> Healer::chunks_that_differ(std::string_view right,
                                                      std::span<const std::string_view> sums,
                                                      const DataPlan& plan, Part block) {
@@ -349,7 +355,8 @@ std::vector<Healer::Part> Healer::chunks_that_differ(std::string_view right,
   return parts;
 }
 
-/// Under the lock of its block. errors  as copy_data
+/// The caller has locked the block.
+/// errors  as copy_data
 Result<Void> Healer::copy_part(Call& call, const FdPtr& fd, DataPlan& plan, Part part) {
   const auto [offset, size] = part;
   const Result<Payload> read = read_good(call, fd, plan, part);

@@ -1,5 +1,4 @@
-// Healing the names of a directory, all of them or those that the bricks noted as changed.
-// source  spec/cluster.md §3.9
+// Heals the entries of a directory: all of them, or those in the bricks' index of changed names.
 #include <map>
 #include <set>
 #include <span>
@@ -12,7 +11,7 @@
 namespace ashlar::replicate {
 namespace {
 
-/// So long clients wait for a directory that is healed.
+/// The number of names healed under one lock, which bounds how long clients wait for the directory.
 constexpr std::size_t names_at_once = 16;
 
 /// For the names of one directory, `split_brain` promises that every other name is healed.
@@ -25,11 +24,10 @@ Healed worse_for_names(Healed a, Healed b) {
 struct Healer::EntryPlan {
   ChildSet present;
   Witnesses before;
-  std::vector<std::size_t> order;  ///< Whose names are looked at: those behind first.
-  std::size_t newest = 0;          ///< Who of those that are right changed last.
+  std::vector<std::size_t> order;  ///< The children whose names are crawled, sinks first.
+  std::size_t newest = 0;          ///< The source with the latest mtime.
   bool is_full = true;
-  std::unordered_set<std::string>
-      seen;  ///< Names that were healed already, where all are looked at.
+  std::unordered_set<std::string> seen;  ///< In a full crawl, the names that are already healed.
 };
 
 Result<Healed> Healer::heal_entries(const Call& caller, const InodePtr& directory) {
@@ -80,7 +78,8 @@ Result<Healed> Healer::heal_entries(const Call& caller, const InodePtr& director
   return outcome;
 }
 
-/// Under the lock of the directory. Empty: nothing to do, and why.
+/// The caller has locked the directory. If there is nothing to do, returns nothing and sets
+/// `outcome`.
 std::optional<Healer::EntryPlan> Healer::plan_entries(Call& call, const InodePtr& directory,
                                                       ChildSet present, Healed& outcome) {
   const Inspection found = look(call, Loc::of(directory), {}, present);
@@ -89,8 +88,8 @@ std::optional<Healer::EntryPlan> Healer::plan_entries(Call& call, const InodePtr
   EntryPlan plan;
   plan.present = present;
   plan.before = found.witnesses;
-  // Where nobody is right, all names are kept. Else those who are blamed have no say, even where a
-  // mark tells that something was under way: the others are merged then.
+  // Without a source, all names are kept. Otherwise blamed replicas have no say, even if the
+  // directory is dirty; the other replicas are merged then.
   const bool merges = direction->sources.empty() || direction->sinks.empty() ||
                       direction->has_witness(direction->sources);
   const ChildSet behind = merges ? present : present - direction->sources;
@@ -100,7 +99,7 @@ std::optional<Healer::EntryPlan> Healer::plan_entries(Call& call, const InodePtr
   plan.newest = right.front();
   for (const std::size_t child : right)
     if (found.seen[child]->stat.mtime > found.seen[plan.newest]->stat.mtime) plan.newest = child;
-  // Where copies blame each other, the notes of changed names may be as incomplete as the copies.
+  // If replicas blame each other, their indices of changed names may be incomplete too.
   const bool asks_for_all = is_due(plan.before, ChangeType::data, present) ||
                             has_fault(plan.before, ChangeType::entry) ||
                             accused(plan.before, ChangeType::entry).contains(direction->sources) ||
@@ -113,8 +112,9 @@ std::optional<Healer::EntryPlan> Healer::plan_entries(Call& call, const InodePtr
   return plan;
 }
 
-/// Heals each name that the child has, or that its brick noted.
-/// errors  a child's; names in split brain are left, and told in `outcome`
+/// Heals each name that the child has, or that its index of changed names lists. Names in split
+/// brain are skipped and reported in `outcome`.
+/// errors  a child's
 Result<Void> Healer::crawl(Call& call, const InodePtr& directory, EntryPlan& plan,
                            std::size_t child, Healed& outcome) {
   InodePtr listed = directory;
@@ -131,7 +131,7 @@ Result<Void> Healer::crawl(Call& call, const InodePtr& directory, EntryPlan& pla
   for (std::size_t begin = 0; begin < names.size(); begin += names_at_once) {
     if (this_fiber::stopping()) return group_.raise(Errno::canceled);
     const std::size_t count = std::min(names_at_once, names.size() - begin);
-    // The index need not keep a healed name, unless for a child that is away.
+    // The index need not keep a healed name, unless a child is down.
     std::function<void(const std::string&)> drop_index_entry;
     if (!plan.is_full && plan.present == group_.all())
       drop_index_entry = [&](const std::string& entry) {
@@ -144,9 +144,11 @@ Result<Void> Healer::crawl(Call& call, const InodePtr& directory, EntryPlan& pla
   return Void{};
 }
 
-/// Names of one directory under one lock, at the same time; but names that share an object one after the other, as healing one
-/// changes what is found of the others. `when_healed`, if given, runs under the lock for each name that is durably as it should be.
-/// cost  5 round trips and more. Suspends. errors  a child's, but for io, which leaves only that name undone
+/// Heals several names concurrently under one lock. Names that share an object are healed one after
+/// another, because healing one changes the state of the others. `when_healed`, if set, runs under
+/// the lock for each name that is durably healed.
+/// cost  5 round trips or more. Suspends.
+/// errors  a child's; io only leaves that name unhealed
 Result<Healed> Healer::heal_batch(Call& call, const InodePtr& directory,
                                   std::span<const std::string> names, ChildSet present,
                                   const std::function<void(const std::string&)>& when_healed) {
@@ -201,8 +203,10 @@ Result<Healed> Healer::heal_batch(Call& call, const InodePtr& directory,
   return worst;
 }
 
-/// Names that the bricks noted in a directory where nobody lacks any. Under its lock: a client notes a name before it blames
-/// who lacks the change. What cannot be dropped now is met again by the next sweep. cost  4 round trips. Suspends.
+/// Clears the index of changed names of a directory that needs no heal. This takes the lock,
+/// because a client indexes a name before it records the blame. The next sweep retries after a
+/// failure.
+/// cost  4 round trips. Suspends.
 void Healer::clear_name_index(const Call& caller, const InodePtr& directory) {
   const ChildSet present = this->present({});
   if (present.empty()) return;
@@ -215,14 +219,15 @@ void Healer::clear_name_index(const Call& caller, const InodePtr& directory) {
   unlock_all(lock, present);
 }
 
-/// Under the lock of the directory. cost  1 round trip. Suspends.
+/// The caller has locked the directory.
+/// cost  1 round trip. Suspends.
 void Healer::purge_name_index(Call& call, const InodePtr& directory, ChildSet present) {
   Xattrop purge = zeros(directory);
   purge.xdata.set_int(index_keys::purge, 1);
   (void)group_.wind_all(present, call, purge);
 }
 
-/// The brick's list of changed names, as a directory of the child; null when there is none.
+/// The brick's index of the directory's changed names, itself a directory; null if there is none.
 Result<InodePtr> Healer::changed_names(Call& call, const InodePtr& directory, std::size_t child) {
   TRY(const Getxattr::Reply found,
       group_.wind(child, call,

@@ -1,4 +1,4 @@
-// Healing: what its kinds have in common, and which kinds an object needs.
+// Decides which heals an object needs, and provides their common locking and changelog updates.
 #include "xlators/cluster/replicate/heal/healer.h"
 
 #include <fcntl.h>
@@ -13,13 +13,14 @@ namespace ashlar::replicate {
 
 Call Healer::own_call(const Call& caller) const {
   Call call;
-  call.pid = caller.pid == pids::heal_info ? caller.pid : pids::self_heal;  // which only looks
+  // Heal info changes nothing.
+  call.pid = caller.pid == pids::heal_info ? caller.pid : pids::self_heal;
   call.priority = Priority::least;
   return call;
 }
 
-/// Children that a heal works with from now on, to its end; empty: too few are there. What an
-/// operator asks for is done on all or not at all.
+/// The children that a heal works with until its end; empty if too few are up. An operator's
+/// request needs all children.
 ChildSet Healer::present(const HealRequest& request) const {
   const ChildSet up = group_.up();
   const bool is_enough =
@@ -27,8 +28,8 @@ ChildSet Healer::present(const HealRequest& request) const {
   return is_enough ? up : ChildSet();
 }
 
-/// True when all of `present` have granted it. `breaks_ties`: who has less than half gives up, and
-/// of two halves the one without the first child.
+/// Returns true if all of `present` granted the lock. With `breaks_ties`, a healer gives up if it
+/// got less than half of them, or exactly half without the first child.
 /// cost  as wait_lock. Suspends.
 bool Healer::lock_all(BrickLock& lock, ChildSet present, bool breaks_ties) {
   Shield shield;
@@ -50,10 +51,11 @@ void Healer::unlock_all(BrickLock& lock, ChildSet present) {
   unlock(group_, lock, present);
 }
 
-// --- Looking ------------------------------------------------------------------------------------
+// --- Inspection ----------------------------------------------------------------------------------
 
-/// Heal decides by blame alone, so replicas on unverified bricks are blamed first. Where that fails,
-/// the result is incomplete and heal waits. cost  1 round trip; 3 more to blame. Suspends.
+/// Heal decides by blame alone, so replicas on unverified bricks are blamed first. Where that
+/// fails, the result is incomplete and heal waits.
+/// cost  1 round trip; 3 more to blame. Suspends.
 Healer::Inspection Healer::look(Call& call, const Loc& loc, const Dict& more, ChildSet present) {
   Inspection found = look_once(call, loc, more, present);
   if (loc.is_named() || call.pid == pids::heal_info || !is_blame_missing(group_, found.seen))
@@ -84,7 +86,7 @@ Healer::Inspection Healer::look_once(Call& call, const Loc& loc, const Dict& mor
   return found;
 }
 
-/// Empty: nobody knows who is right, or not before others are there.
+/// Returns nothing if the sources cannot be determined, or not until more children are up.
 std::optional<Direction> Healer::direction(const Inspection& found, ChangeType type) const {
   if (found.present == group_.all()) return direction_of(group_, found.witnesses, type);
   return find_direction_among(found.present, found.witnesses, type, group_.arbiters());
@@ -132,9 +134,10 @@ Result<Healed> Healer::heal(const Call& caller, const InodePtr& inode, const Hea
   const bool is_dir = types.contains(S_IFDIR);
   if (types.size() > 1 && is_dir)
     return group_.raise(Errno::io, "the bricks have objects of different types");
-  // Heal of its name replaces the linkto file that one of them has still.
+  // The heal of the name replaces the linkto file that one child still has.
   if (types.size() > 1) return Healed::incomplete;
-  if (!answered(seen).contains(present)) return Healed::incomplete;  // it comes with its name
+  // The heal of its name creates it.
+  if (!answered(seen).contains(present)) return Healed::incomplete;
   Healed outcome = Healed::clean;
   std::optional<Healed> at_once;
   if (request.op == HealOp::none && needs.data && group_.options().heals_at_once)
@@ -155,7 +158,7 @@ Result<Healed> Healer::heal(const Call& caller, const InodePtr& inode, const Hea
   }
   replicas_.forget(*inode);
   if (outcome != Healed::clean) return outcome;
-  // Those that are away get it when they are back.
+  // Children that are down still need the heal when they return.
   for (const ChangeType type : all_types)
     if (!present.contains(accused(witnesses, type))) return Healed::incomplete;
   return outcome;
@@ -177,7 +180,8 @@ Xattrop Healer::zeros(const InodePtr& inode) const {
 Result<Healed> Healer::heal_object(const Call& call, const InodePtr& inode) {
   TRY(Healed outcome, heal(call, inode));
   if (outcome == Healed::incomplete && !inode->is_dir() && group_.up() == group_.all()) {
-    // A brick may lack the file though its directory counts as healed: nobody else would ever give it the name.
+    // A brick may lack the file although its directory counts as healed. No other heal would create
+    // the name.
     Call own = own_call(call);
     const auto answers = group_.wind_all(group_.all(), own, Lookup{.loc = Loc::of(inode)});
     if (!succeeded(answers).empty() && !without_object(answers).empty()) {
@@ -189,23 +193,26 @@ Result<Healed> Healer::heal_object(const Call& call, const InodePtr& inode) {
   return outcome;
 }
 
-// --- Counters -----------------------------------------------------------------------------------
+// --- Changelog -----------------------------------------------------------------------------------
 
-/// Syncs an object of the file type `type` on `children`, with its attributes and, for a directory, its
-/// names. This precedes undo(): otherwise a power loss could take the repair, and leave no blame.
-/// Returns the children that succeeded. cost  1 round trip. Suspends.
+/// Syncs an object of the file type `type` on `children`, with its attributes and, for a directory,
+/// its names. This precedes undo(): otherwise a power loss could take the repair, and leave no
+/// blame. Returns the children that succeeded.
+/// cost  1 round trip. Suspends.
 ChildSet Healer::make_durable(Call& call, const InodePtr& inode, std::uint32_t type,
                               ChildSet children) {
   if (!group_.options().ensure_durability) return children;
   if (type == S_IFREG)
     return succeeded(group_.wind_all(children, call, Fsync{.fd = Fd::anonymous(inode, O_RDWR)}));
-  // Other types cannot be opened. The sync of any directory commits all earlier metadata of its brick.
+  // Other types cannot be opened. The sync of any directory commits all earlier metadata of its
+  // brick.
   const InodePtr directory = type == S_IFDIR ? inode : group_.inodes().root();
   const Fsyncdir op{.fd = Fd::anonymous(directory, O_RDONLY | O_DIRECTORY)};
   return succeeded(group_.wind_all(children, call, op));
 }
 
-/// Of `torn`, those that a client would believe that reaches only a quorum of which nobody blames them.
+/// The replicas in `torn` that a client could regard as good, because it may reach a quorum in
+/// which no child blames them.
 ChildSet Healer::readable_by_mistake(ChildSet torn, const Witnesses& witnesses,
                                      ChangeType type) const {
   ChildSet readable_by_mistake;
@@ -218,13 +225,13 @@ ChildSet Healer::readable_by_mistake(ChildSet torn, const Witnesses& witnesses,
   return readable_by_mistake;
 }
 
-/// Before anything is healed while children are away, see Healer. Those that are away are blamed by
-/// all that are there as soon as by one of them, and where a mark tells of a change that may have
-/// reached only them. `torn`, whose copies are whole again only at the end, blame themselves; while
-/// all are there only where somebody could believe them should the source go.
-/// before  counters as they were read; afterwards, as the bricks have them now
-/// cost    none when all are blamed that are to be; else 1 round trip. Suspends.
-/// errors  a child's: nothing may be healed then
+/// Prepares a heal, see Healer. All present children blame a child that is down if one of them
+/// blames it, or if a dirty xattr shows a change that may have reached only that child. `torn` are
+/// the sinks that are inconsistent until the heal ends, and blame themselves; with all children up,
+/// only if a client could otherwise read them after losing the source.
+/// before  the changelogs as they were read; updated to the new values
+/// cost    0 if no blame is missing, else 1 round trip. Suspends.
+/// errors  a child's; the heal must not proceed then
 Result<Void> Healer::blame_absent(Call& call, const InodePtr& inode, ChangeType type,
                                   Witnesses& before, ChildSet torn) {
   const ChildSet present = present_in(before), absent = group_.all() - present;
@@ -258,9 +265,10 @@ Result<Void> Healer::blame_absent(Call& call, const InodePtr& inode, ChangeType 
   return Void{};
 }
 
-/// What was counted before in these `words`, by everybody who is there, of those among them who are well now. `last`: a lock
-/// of them all, which goes with it where the brick can do that; gives who has unlocked.
-/// cost  1 round trip, for names 2. Suspends. source  `spec/cluster.md` §3.10
+/// Subtracts the counts in `before`, in these `words`, for the present children that are healed
+/// now. If `last` is given, bricks that support it also release that lock. Returns the children
+/// that did.
+/// cost  1 round trip, for entries 2. Suspends.
 Result<ChildSet> Healer::undo(Call& call, const InodePtr& inode, Words words,
                               const Witnesses& before, ChildSet unhealed, BrickLock* last) {
   Shield shield;
@@ -286,7 +294,8 @@ Result<ChildSet> Healer::undo(Call& call, const InodePtr& inode, Words words,
     if (is_unlocked(counted)) unlocked.add(child);
     return counted;
   };
-  // Who blames itself hears it first: should it go before that, no index may name the object but those of the others.
+  // Children that blame themselves come first. If one fails, the others' indices still list the
+  // object.
   Answers<Xattrop> answers = group_.ask_all<Xattrop>(self_accused, subtract);
   if (succeeded(answers) != self_accused) return std::unexpected(most_relevant_error(answers));
   Answers<Xattrop> others = group_.ask_all<Xattrop>(present - self_accused, subtract);
@@ -294,7 +303,7 @@ Result<ChildSet> Healer::undo(Call& call, const InodePtr& inode, Words words,
   if (succeeded(answers) != present) return std::unexpected(most_relevant_error(answers));
   const bool has_names = std::ranges::find(words, ChangeType::entry) != words.end();
   if (has_names && group_.options().granular_entry_heal) {
-    // Changes that went on beside the heal, blamed or in doubt, need the names that were noted for them.
+    // Changes that ran beside the heal and left blame or dirt still need their indexed names.
     Witnesses after(group_.size());
     for (const std::size_t child : present)
       after[child] = Witness::read(group_.names(), (*answers[child])->dict);
@@ -303,8 +312,9 @@ Result<ChildSet> Healer::undo(Call& call, const InodePtr& inode, Words words,
   return unlocked;
 }
 
-/// The source was chosen although others blame it: their blame of it is taken back before anything
-/// is copied, so that it stays the source whatever happens. cost  1 round trip. Suspends.
+/// Withdraws the blame of a child that was chosen as the source, before anything is copied. It then
+/// remains the source even if the heal is interrupted.
+/// cost  1 round trip. Suspends.
 Result<Void> Healer::make_source(Call& call, const InodePtr& inode, ChangeType type,
                                  std::size_t source, const Witnesses& before) {
   Shield shield;
@@ -313,8 +323,8 @@ Result<Void> Healer::make_source(Call& call, const InodePtr& inode, ChangeType t
     Dict counters = group_.names().zeros();
     group_.names().set_pending(counters, source,
                                Counter::of(type, before[child]->pending[source][type]).negated());
-    // The others are behind from now on, if they were not before. All say so: were it the source
-    // alone, clients that do not reach it would take a copy that is cut short for a good one.
+    // All children blame the sinks. If only the source did, a client that cannot reach it would
+    // take a partly written sink for a good replica.
     for (const std::size_t other : group_.all())
       if (other != source && other != child && before[child]->pending[other][type] == 0)
         group_.names().set_pending(counters, other, Counter::of(type, 1));

@@ -1,3 +1,4 @@
+// Self-heal for replicated volumes.
 #pragma once
 
 #include <functional>
@@ -11,29 +12,29 @@
 
 namespace ashlar::replicate {
 
-/// What an object needs, by what its children say.
+/// The kinds of heal that an object needs.
 struct Needs {
   bool data = false, metadata = false, entry = false;
   bool any() const { return data || metadata || entry; }
 };
 
-/// Makes copies equal that are not, by the counters on the bricks. Used by clients and by the heal
-/// daemon. source  `spec/cluster.md` §3.8 to §3.11
+/// Makes replicas equal, as their changelogs direct. Clients and the self-heal daemon use it.
 ///
-/// While children are away, the others are healed if Quorum::may_heal() permits; GlusterFS waits for
-/// all. What could go wrong then, and what prevents it:
-/// - A child that is away has an answered change that nobody else has: no, every such change is on a
-///   quorum. Whoever lacks it is blamed by somebody who is there, and is no source
-///   (find_direction_among); where all are blamed, heal waits.
-/// - It lacks changes of which only the source knows: all that are there blame it before heal takes
-///   back any blame (blame_absent). The same where a mark tells that it may have more than the others.
-/// - It comes back while the source is gone, and meets a copy that is half written: such a copy
-///   blames itself until it is whole.
-/// - A file that heal takes away here is the last one present with what it counts against others: it
-///   is set aside, never removed, until all are there (AnonymousInodes).
-/// - A minority decides a split brain: that, names of different objects and requests of operators wait.
-/// - Its own blame of a child that was healed without it is a leftover: heal finds equal copies when
-///   it is back.
+/// While children are down, the others are healed if Quorum::may_heal() permits; GlusterFS waits
+/// for all. These rules make that safe (see also docs/internals/self-heal.md):
+/// - Every acknowledged change is on a quorum. A replica that lacks one is therefore blamed by a
+///   present child, and is no source (find_direction_among). If all are blamed, heal waits.
+/// - Only the source may know what an absent child lacks. So all present children blame that child
+///   before heal withdraws any blame (blame_absent). They also do if a dirty xattr shows that it
+///   may have more than the others.
+/// - The absent child may return after the source has failed, and meet a half-written replica. Such
+///   a replica blames itself until it is complete.
+/// - A file that heal removes may carry the last reachable blame of other replicas. It is kept as
+///   an anonymous inode until all children are up.
+/// - A minority must not decide. Split brains, names with different objects and operators' requests
+///   wait for all children.
+/// - The absent child may still blame a child that was healed without it. When it returns, heal
+///   finds equal replicas and clears that blame.
 class Healer final : public HealWork {
  public:
   explicit Healer(Engine& engine)
@@ -42,28 +43,30 @@ class Healer final : public HealWork {
         replicas_(engine.replicas),
         anonymous_(engine.group) {}
 
-  /// Enough children are there for healing what is not left to all of them.
+  /// Whether enough children are up for the heals that do not need all of them.
   bool can_begin() const { return !present({}).empty(); }
-  /// Everything that the object needs. cost  1 round trip when that is nothing. Suspends.
-  /// errors  what children say of the object
+  /// Heals everything that the object needs.
+  /// cost  1 round trip if it needs nothing. Suspends. errors  the children's
   Result<Healed> heal(const Call& caller, const InodePtr& inode, const HealRequest& request = {});
   Result<Healed> heal_data(const Call& caller, const InodePtr& inode,
                            const HealRequest& request = {});
   Result<Healed> heal_metadata(const Call& caller, const InodePtr& inode,
                                const HealRequest& request = {});
   Result<Healed> heal_entries(const Call& caller, const InodePtr& directory);
-  /// One name: made, removed or replaced where it is not what it should be. Suspends.
+  /// Creates, removes or replaces one name on the children where it is wrong. Suspends.
   /// errors  a child's
   Result<Healed> heal_name(const Call& caller, const InodePtr& parent, const std::string& entry,
                            const HealRequest& request = {});
-  /// An object that is known by its gfid only, and that some children lack: heals the names that lead to it,
-  /// as told by a child that has it. So a volume that gets more copies goes on serving what was in use.
-  /// cost  2 round trips, and for each directory on the way 1 or those of a name heal. Suspends.
-  /// Returns how many of its names the others may have missed, and cannot be given yet.
+  /// Heals the paths to an object that is known only by its gfid and that some children lack. The
+  /// child `having` supplies the paths. This keeps open files usable when a volume gets more
+  /// replicas. Returns the number of its names that other children may have missed and cannot get
+  /// yet.
+  /// cost  2 round trips, and for each directory on the path 1, or as heal_name(). Suspends.
   std::uint32_t heal_paths(const Call& caller, const InodePtr& object, std::size_t having);
-  /// By looking only. cost  1 round trip. Suspends.
+  /// Finds the heals that the object needs, and changes nothing.
+  /// cost  1 round trip. Suspends.
   Result<Needs> inspect(const Call& caller, const InodePtr& inode);
-  /// `whom`: blame of others does not count.
+  /// Blame counts only if it is against one of `whom`.
   Needs needs(const ReplicaStates& seen, ChildSet whom) const;
   /// For heal info: "no-heal", "heal", "possibly-healing", "split-brain", with "-pending" or not.
   /// cost  1 round trip. Suspends.
@@ -81,23 +84,23 @@ class Healer final : public HealWork {
   Result<std::size_t> clean_up(Call& call) override { return anonymous_.clean(call); }
 
  private:
-  /// What children say, seen under a lock.
+  /// The children's answers about an object, read under a lock.
   struct Inspection {
-    ChildSet present;  ///< Those that take part in the heal, and were asked.
+    ChildSet present;  ///< The children that take part in the heal.
     Answers<Lookup> answers;
     ReplicaStates seen;
     Witnesses witnesses;
     bool is_complete() const { return answered(seen) == present; }
   };
-  /// Who gets what from whom.
+  /// The source and the sinks of a heal.
   struct Plan {
     ChildSet present;
     std::size_t source = 0;
     ChildSet sources, sinks;
-    ChildSet healed;  ///< Sinks that went well so far.
+    ChildSet healed;  ///< The sinks that have not failed so far.
   };
 
-  /// Bytes of a file.
+  /// A byte range of a file.
   struct Part {
     std::uint64_t offset = 0;
     std::uint32_t size = 0;
@@ -182,7 +185,7 @@ class Healer final : public HealWork {
   // heal_paths.cc
   Result<bool> heal_path(const Call& caller, std::size_t having, std::string_view path);
 
-  // heal_doubt.cc
+  // in_doubt.cc
   static ChildSet in_doubt(const Inspection& found, const Inspection& directory);
   ChildSet carried_out_by_most(Call& call, const Inspection& found, const Inspection& directory,
                                ChildSet sources);

@@ -1,4 +1,5 @@
-// Names that a change in doubt left: whether it is completed or undone, the bricks that are alike tell.
+// Resolves entries left by an interrupted operation: matching replicas decide whether to roll
+// forward or back.
 #include "xlators/cluster/common/identity.h"
 #include "xlators/cluster/common/listing.h"
 #include "xlators/cluster/replicate/heal/healer.h"
@@ -6,14 +7,14 @@
 namespace ashlar::replicate {
 namespace {
 
-/// What the name leads to on the child; null where there is none.
+/// The object that the name leads to on the child; null if there is none.
 Identity object_on(const ReplicaStates& seen, std::size_t child) {
   return seen[child] ? identity_of(seen[child]->stat) : Identity{};
 }
 
 }  // namespace
 
-/// Those that may have carried out a change which was cut short.
+/// The children that may have carried out an interrupted change.
 ChildSet Healer::in_doubt(const Inspection& found, const Inspection& directory) {
   ChildSet doubting;
   const ChildSet new_ones = accused(directory.witnesses, ChangeType::data);
@@ -21,20 +22,21 @@ ChildSet Healer::in_doubt(const Inspection& found, const Inspection& directory) 
     const Witness& witness = *directory.witnesses[child];
     const bool is_whole =
         !new_ones.contains(child) && witness.pending[child][ChangeType::entry] == 0;
-    // A directory that heal is still filling may lack any name; one that it has tells as much as elsewhere.
+    // A directory that heal is still filling may lack any name, but a name that it has counts.
     if (!is_whole && !found.seen[child]) continue;
-    // A creation that was cut short has no gfid.
+    // An interrupted creation leaves an object without a gfid.
     const bool is_made = !found.seen[child] || !found.seen[child]->stat.gfid.is_null();
     if (witness.dirty[ChangeType::entry] != 0 && is_made) doubting.add(child);
   }
   return doubting;
 }
 
-/// A change in doubt that so many carried out alike that each answered change is known to one of them: it stays, even
-/// where they are behind with other names of the directory. The source alone would undo one name of a rename, and the
-/// other directory's sources the other one. A name that they lack goes only where they have its object by another.
-/// While others are away, one may stand for most, see first_present(). Empty: there is no such change.
-/// cost  none, or 3 round trips for each child that lacks the name. Suspends.
+/// Returns the children that carried out an interrupted change alike, if they are so many that one
+/// of them has each acknowledged change. That change stays, even if they are stale for other names
+/// of the directory. Otherwise this directory's sources could undo one name of a rename, and the
+/// other directory's sources the other name. A name that they lack is removed only if they have its
+/// object under another name. While children are down, see first_present().
+/// cost  0, or 3 round trips for each child that lacks the name. Suspends.
 ChildSet Healer::carried_out_by_most(Call& call, const Inspection& found,
                                      const Inspection& directory, ChildSet sources) {
   if (directory.present != group_.all()) return first_present(call, found, directory);
@@ -52,9 +54,11 @@ ChildSet Healer::carried_out_by_most(Call& call, const Inspection& found,
   return most;
 }
 
-/// Those that have a directory which `authorities` may have lost by a change in doubt only: with those that are away they
-/// are so many that no removal was answered, and clients may have filled it since. Empty: there is no such directory.
-/// cost  none, or 3 round trips for each authority. Suspends.
+/// Returns the children that have a directory which `authorities` can have lost only through an
+/// interrupted change. With the children that are down they are so many that no removal was
+/// acknowledged, and clients may have filled the directory since. Empty if there is no such
+/// directory.
+/// cost  0, or 3 round trips for each authority. Suspends.
 ChildSet Healer::keep_directory(Call& call, const Inspection& found, const Inspection& directory,
                                 ChildSet authorities) {
   const ChildSet having = succeeded(found.answers);
@@ -70,9 +74,11 @@ ChildSet Healer::keep_directory(Call& call, const Inspection& found, const Inspe
   return alike;
 }
 
-/// Those that removed or replaced a file by a change in doubt, if each copy that is left is blamed. Which blame is a leftover only they
-/// could tell, and the file might come back without a change that was answered: so it goes. Not where they are blamed for the file: they may never
-/// have had it. Empty: there are none. cost  none, or 1 round trip. Suspends.
+/// Returns the children on which an interrupted change removed or replaced a file, if every
+/// remaining replica is blamed. Only the removed replica could show which blame is left over, and a
+/// restored file might lack an acknowledged change, so the removal is completed. This does not
+/// apply if those children are blamed for the file, because they may never have had it.
+/// cost  0, or 1 round trip. Suspends.
 ChildSet Healer::removed_deciding_replica(Call& call, const Inspection& found,
                                           const Inspection& directory, ChildSet sources) {
   const ChildSet having = succeeded(found.answers);
@@ -96,8 +102,9 @@ ChildSet Healer::removed_deciding_replica(Call& call, const Inspection& found,
   return without_object(group_.wind_all(removers, call, look)) == removers ? removers : ChildSet();
 }
 
-/// Children that are alike, and without which nothing is answered: of two, the first. Where nobody is blamed they have
-/// every answered change, and decide for both names of a rename alike. Empty: there are none.
+/// Returns children that agree and that every quorum needs, such as the first of two. If no child
+/// is blamed, they have every acknowledged change, and decide both names of a rename the same way.
+/// Empty if there are none.
 ChildSet Healer::decisive(const Inspection& found, const Inspection& directory) const {
   const Witnesses& witnesses = directory.witnesses;
   if (!(accused(witnesses, ChangeType::entry) | accused(witnesses, ChangeType::data)).empty())
@@ -106,17 +113,19 @@ ChildSet Healer::decisive(const Inspection& found, const Inspection& directory) 
     ChildSet alike;
     for (const std::size_t other : directory.present)
       if (object_on(found.seen, other) == object_on(found.seen, child)) alike.add(other);
-    // A creation that was cut short has no gfid.
+    // An interrupted creation leaves an object without a gfid.
     const bool is_made = !found.seen[child] || !found.seen[child]->stat.gfid.is_null();
     if (is_made && group_.quorum().is_needed(alike)) return alike;
   }
   return {};
 }
 
-/// Where nobody who is there is blamed, each has every answered change, and they differ by one that was cut short. The first
-/// of them decides, for both names of a rename: it gives the others its name of the file, and only then, when they have
-/// more names of the file than it has, takes theirs away. So the file keeps a name on each child, whoever comes and goes in
-/// between. Empty: it cannot decide, or not yet. cost  none, or 3 round trips for each child. Suspends.
+/// If no present child is blamed, each has every acknowledged change, and they differ by an
+/// interrupted one. The first child then decides both names of a rename. The others first get its
+/// name for the file, and lose theirs only once they have more links than it has. The file thus
+/// keeps a name on each child, whichever children fail in between. Empty if the first child cannot
+/// decide yet.
+/// cost  0, or 3 round trips for each child. Suspends.
 ChildSet Healer::first_present(Call& call, const Inspection& found, const Inspection& directory) {
   const Witnesses& witnesses = directory.witnesses;
   const ChildSet behind =
@@ -139,9 +148,10 @@ ChildSet Healer::first_present(Call& call, const Inspection& found, const Inspec
   return ChildSet::of(first);
 }
 
-/// With those that are away, most may have carried out alike a change in doubt that `right` lack: then the name waits for
-/// them. Were it decided without them, a file that was renamed could lose both names.
-/// cost  none; where a child in doubt differs up to 7 round trips. Suspends
+/// Whether, counting the children that are down, a majority may have carried out an interrupted
+/// change that `right` lack. The name must then wait for them, or a renamed file could lose both
+/// names.
+/// cost  0; if a child in doubt differs up to 7 round trips. Suspends.
 bool Healer::may_be_carried_out(Call& call, const Loc& place, const Inspection& found,
                                 const Inspection& directory, ChildSet right) {
   const Identity wanted = right.empty() ? Identity{} : object_on(found.seen, right.front());
@@ -160,7 +170,8 @@ bool Healer::may_be_carried_out(Call& call, const Loc& place, const Inspection& 
   return false;
 }
 
-/// Whether the child's brick has the name among those that changed. cost  3 round trips. Suspends.
+/// Whether the child's index of changed names lists the name.
+/// cost  3 round trips. Suspends.
 bool Healer::is_name_indexed(Call& call, std::size_t child, const Loc& place) {
   if (!group_.options().granular_entry_heal) return true;
   const Result<InodePtr> index = changed_names(call, place.parent, child);
@@ -168,9 +179,9 @@ bool Healer::is_name_indexed(Call& call, std::size_t child, const Loc& place) {
   return group_.wind(child, call, Lookup{.loc = Loc::of(*index, place.name)}).has_value();
 }
 
-/// Sources that do not blame each other have different objects only where a change was cut short
-/// that nobody was told of: both ends of it are right, and most bricks say which one it is.
-/// Empty: no majority, or directories, which would take along what is in them.
+/// Sources that do not blame each other have different objects only after an interrupted,
+/// unacknowledged change. Either outcome is valid, and the majority decides. Returns nothing
+/// without a majority, and for directories, whose contents would be lost.
 std::optional<std::size_t> Healer::majority_object(const Inspection& found,
                                                    ChildSet sources) const {
   const ChildSet having = succeeded(found.answers);
@@ -185,9 +196,10 @@ std::optional<std::size_t> Healer::majority_object(const Inspection& found,
   return std::nullopt;
 }
 
-/// Those with an empty directory that too few have for its mkdir to have been answered, and with a change in doubt: another
-/// change of the name may have reached other bricks, and nothing is lost if that one counts. All must be there.
-/// cost  none, or 2 round trips for each such child. Suspends.
+/// Returns the children with an empty directory from an interrupted mkdir, which too few have for
+/// it to have been acknowledged. Another change of the name may have reached other bricks, and
+/// nothing is lost if that one wins. All children must be up.
+/// cost  0, or 2 round trips for each such child. Suspends.
 ChildSet Healer::failed_directories(Call& call, const Inspection& found,
                                     const Inspection& directory) {
   ChildSet failed;
@@ -205,8 +217,10 @@ ChildSet Healer::failed_directories(Call& call, const Inspection& found,
   return failed;
 }
 
-/// As majority_object, where no majority is left: a rename to this name was cut short while somebody was away, and sources have its
-/// file or the one that it was to replace. Whichever has another name now lives on by that. Empty: neither has, or both.
+/// As majority_object(), without a majority. A rename to this name was interrupted while a child
+/// was down, and each source has either the renamed or the replaced file. The file without another
+/// name wins, and the other survives under its other name. Returns nothing unless exactly one file
+/// has no other name.
 std::optional<std::size_t> Healer::rename_survivor(const Inspection& found,
                                                    ChildSet sources) const {
   if (found.present != group_.all()) return std::nullopt;

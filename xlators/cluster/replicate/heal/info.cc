@@ -1,4 +1,4 @@
-// What heal info tells of an object, by looking only. source  spec/cluster.md §3.13
+// Determines the state that heal info shows for an object, without changing it.
 #include "xlators/cluster/replicate/heal/healer.h"
 
 namespace ashlar::replicate {
@@ -6,7 +6,7 @@ namespace {
 
 constexpr std::string_view domain_count_prefix = "glusterfs.inodelk-dom-prefix:";
 
-/// The most locks in the domain that a brick tells of.
+/// The highest number of locks in the domain that a brick reports.
 std::int64_t locks_in(const Answers<Lookup>& answers, const std::string& domain) {
   std::int64_t most = 0;
   const std::string key = std::string(domain_count_prefix) + domain;
@@ -47,7 +47,7 @@ Result<std::string> Healer::describe_state(const Call& caller, const InodePtr& i
   if (is_pending)
     return fmt::format("{}{}", locks_in(found.answers, healers) > 0 ? "possibly-healing" : "heal",
                        suffix);
-  // Only marks of what is under way: under way it is, while somebody has the lock.
+  // The object is only dirty, which is normal while a client holds its lock.
   if (!has_many_dirty && locks_in(found.answers, group_.domain()) > 0)
     return std::string("no-heal");
   return std::string("heal");

@@ -1,12 +1,12 @@
-// Healing owner, mode and xattrs of an object. source  spec/cluster.md §3.9
+// Heals the owner, mode and xattrs of an object.
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 
 namespace ashlar::replicate {
 namespace {
 
-/// Where all copies are empty and have the mode of distribute's linkto files, nothing can be lost: any that leads somewhere will
-/// do, as distribute checks where it leads.
+/// If all replicas are empty and have the mode of a linkto file, nothing can be lost. Any replica
+/// with a linkto xattr will do, because distribute checks the target.
 std::optional<std::size_t> pick_linkto(const Answers<Lookup>& answers, ChildSet rivals) {
   std::optional<std::size_t> leading;
   for (const std::size_t child : rivals) {
@@ -55,8 +55,8 @@ Result<Healed> Healer::heal_metadata(const Call& caller, const InodePtr& inode,
   return outcome;
 }
 
-/// Those whose times are to be the source's. Clients may write meanwhile: times that are equal are
-/// left alone. An arbiter knows nothing of writes.
+/// The sinks that need the source's times. Equal times are left alone, because clients may be
+/// writing. An arbiter's times do not reflect writes.
 ChildSet Healer::outdated(const ReplicaStates& seen, const Plan& plan) const {
   const Iatt& right = seen[plan.source]->stat;
   ChildSet outdated;
@@ -67,7 +67,8 @@ ChildSet Healer::outdated(const ReplicaStates& seen, const Plan& plan) const {
   return outdated;
 }
 
-/// Under the lock. Empty: nothing to copy, and why.
+/// The caller holds the metadata lock. If there is nothing to copy, returns nothing and sets
+/// `outcome`.
 std::optional<Healer::Plan> Healer::plan_metadata(Call& call, const InodePtr& inode,
                                                   Inspection& found, const HealRequest& request,
                                                   Healed& outcome) {
@@ -90,7 +91,7 @@ std::optional<Healer::Plan> Healer::plan_metadata(Call& call, const InodePtr& in
     std::optional<std::size_t> winner;
     if (all_alike || group_.options().forced_metadata_heal) winner = rivals.front();
     if (!winner) winner = pick_linkto(found.answers, rivals);
-    // Sizes and times of data say nothing of attributes.
+    // File size and mtime do not show whose attributes are right.
     const bool may_ask = request.op == HealOp::none || request.op == HealOp::source_brick;
     if (!winner && may_ask)
       winner = pick_winner(group_.options().favorite_child, request, found.seen, group_.all(),
@@ -121,7 +122,7 @@ std::optional<Healer::Plan> Healer::plan_metadata(Call& call, const InodePtr& in
   }
   plan.healed = plan.sinks;
   if (has_counts) return plan;
-  // Nobody is blamed, and yet they differ: a mark first, in case that healing is cut short.
+  // The replicas differ without any blame. Record blame first, in case the heal is interrupted.
   if (!make_source(call, inode, ChangeType::metadata, plan.source, found.witnesses))
     return std::nullopt;
   found = look(call, Loc::of(inode), request_attributes(), plan.present);

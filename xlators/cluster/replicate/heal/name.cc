@@ -1,4 +1,4 @@
-// Healing one name of a directory: made, removed or replaced. source  spec/cluster.md §3.9
+// Heals one name of a directory by creating, removing or replacing it.
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/replicate/heal/healer.h"
@@ -37,8 +37,9 @@ Healer::Inspection Healer::look_at_name(Call& call, const Loc& place, ChildSet p
   return look(call, place, xdata, present);
 }
 
-/// Under a lock of the name. The sources of the directory are believed: what none of them has is to
-/// go. errors  a child's
+/// The caller has locked the name. The directory's sources are trusted: a name that none of them
+/// has is removed.
+/// errors  a child's
 Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Inspection& found,
                                         const Inspection& directory, const HealRequest& request) {
   const auto direction = this->direction(directory, ChangeType::entry);
@@ -79,12 +80,13 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
       TRY_VOID(remove_name(call, child, place, found.seen[child]->stat));
     return having.empty() ? Healed::clean : Healed::healed;
   }
-  // What a creation left that was cut short goes where another brick has more.
+  // The remains of an interrupted creation are removed if another brick has a complete object.
   ChildSet made;
   for (const std::size_t child : authorities& having)
     if (!found.seen[child]->stat.gfid.is_null()) made.add(child);
   if (made.empty()) {
-    if (present != group_.all()) return Healed::incomplete;  // who is away may know its gfid
+    // A child that is down may know its gfid.
+    if (present != group_.all()) return Healed::incomplete;
     TRY_VOID(give_gfid(call, place, found, request));
     return heal_locked_name(call, place, look_at_name(call, place, present), directory, request);
   }
@@ -95,7 +97,7 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
     if (is_removed) continue;
     report_conflict(place, directory,
                     "a brick has content without a gfid under this name; move it away");
-    // The copies with a gfid can still be served, unless even the type is in doubt.
+    // The replicas with a gfid can still be served, unless even the type is in doubt.
     return stat.type() == found.seen[made.front()]->stat.type() ? Healed::incomplete
                                                                 : Healed::split_brain;
   }
@@ -131,8 +133,9 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
   return with_object == present ? Healed::clean : Healed::healed;
 }
 
-/// Those outside `authorities` whose object must not be discarded, because no authority has it by any name and their blame
-/// does not show that it was removed. cost  none, or 3 round trips for each authority and such child. Suspends.
+/// Those outside `authorities` whose object must not be discarded, because no authority has it by
+/// any name and their blame does not show that it was removed.
+/// cost  0, or 3 round trips for each authority and such child. Suspends.
 ChildSet Healer::with_unique_object(Call& call, const Loc& place, const Inspection& found,
                                     const Inspection& directory, ChildSet authorities) {
   const ChildSet having = succeeded(found.answers);
@@ -157,8 +160,10 @@ ChildSet Healer::with_unique_object(Call& call, const Loc& place, const Inspecti
   return unique;
 }
 
-/// An interrupted creation leaves an empty object without a gfid. One with content was put there by other means.
-/// cost  0 or 1 round trip. Suspends. errors  the child's
+/// An interrupted creation leaves an empty object without a gfid. One with content was put there by
+/// other means.
+/// cost  0 or 1 round trip. Suspends.
+/// errors  the child's
 Result<bool> Healer::remove_if_empty(Call& call, std::size_t child, const Loc& place,
                                      const Iatt& stat) {
   if (stat.is_regular() && stat.size > 0) return false;
@@ -177,8 +182,10 @@ void Healer::report_conflict(const Loc& place, const Inspection& directory, std:
   mark_fault(group_, place.parent, ChangeType::entry, directory.witnesses);
 }
 
-/// A directory of distribute has one gfid on all its groups: only who sees them all can choose it.
-/// errors  io: it is a directory, and the request brings no gfid · a child's. Suspends; cost 1 round trip
+/// Assigns a gfid. A directory has one gfid on all subvolumes of distribute, so only a caller that
+/// sees them all can choose it.
+/// cost  1 round trip. Suspends.
+/// errors  io: it is a directory, and the request brings no gfid · a child's
 Result<Void> Healer::give_gfid(Call& call, const Loc& place, const Inspection& found,
                                const HealRequest& request) {
   const ChildSet having = succeeded(found.answers);
@@ -195,8 +202,11 @@ Result<Void> Healer::give_gfid(Call& call, const Loc& place, const Inspection& f
   return Void{};
 }
 
-/// Distribute's linkto file of a symbolic link, a device or a pipe is a regular file with its gfid: the one may have taken
-/// the other's place while the brick was away. errors  io: it has data. Suspends; cost 1 round trip
+/// Removes an object that has the right gfid but the wrong type. Distribute's linkto file for a
+/// symbolic link, device or pipe shares its gfid, and one may have replaced the other while the
+/// brick was down.
+/// cost  1 round trip. Suspends.
+/// errors  io: it has data
 Result<Void> Healer::remove_other_type(Call& call, std::size_t child, const Loc& place,
                                        const Iatt& stat) {
   if (stat.is_dir() || (stat.is_regular() && stat.size > 0))
@@ -206,9 +216,9 @@ Result<Void> Healer::remove_other_type(Call& call, std::size_t child, const Loc&
   return Void{};
 }
 
-/// Whether the name can be healed without those that are away. Different objects of one name are left
-/// to all. A file's last name is taken away only where the file stays nevertheless: none but its copy
-/// here may tell who lacks some of its data.
+/// Whether the name can be healed while children are down. A name with different objects waits for
+/// all. A file loses its name only if it can stay as an anonymous inode, because its replica here
+/// may be the only record of which child lacks data.
 bool Healer::may_heal_degraded(const Inspection& found, ChildSet right) const {
   for (const std::size_t child : succeeded(found.answers)) {
     const bool stays =
@@ -218,10 +228,10 @@ bool Healer::may_heal_degraded(const Inspection& found, ChildSet right) const {
   return true;
 }
 
-/// While others are away: a child had the object and has it no more, as after a removal that was cut short. With its copy went
-/// its word on who lacks what of it. That of one which never had it is not missed: it has been blamed since, for the object
-/// or for all that is in the directory.
-/// cost  none, or 1 round trip for each child without the object. Suspends.
+/// While children are down: whether a child had the object and lost it, as after an interrupted
+/// removal. Its changelog for the object went with it. A child that never had the object does not
+/// matter; it is blamed for the object or for the whole directory.
+/// cost  0, or 1 round trip for each child without the object. Suspends.
 bool Healer::has_lost_replica(Call& call, const Inspection& found, const Inspection& directory,
                               ChildSet right) {
   if (right.empty()) return false;
@@ -243,9 +253,10 @@ bool Healer::has_lost_replica(Call& call, const Inspection& found, const Inspect
   return false;
 }
 
-/// While others are away, a child gets the name that authorities have for its file before it loses the last one that it has. If
-/// it had none for a while, and the others came back then, two that lack either name would be most of them: a rename that
-/// only some know of would take the file along. cost  none, or 6 round trips for each file that loses its name. Suspends.
+/// While children are down, a child must get the authorities' name for its file before it loses its
+/// last one. Otherwise, if the others returned in between, a majority could lack each of the two
+/// names, and an interrupted rename would lose the file.
+/// cost  0, or 6 round trips for each file that loses its name. Suspends.
 bool Healer::awaits_other_name(Call& call, const Inspection& found, ChildSet authorities,
                                ChildSet right) {
   for (const std::size_t child : succeeded(found.answers) - authorities) {
@@ -259,8 +270,10 @@ bool Healer::awaits_other_name(Call& call, const Inspection& found, ChildSet aut
   return false;
 }
 
-/// For those that are away: what they lack was noted by the source, and is to be known by every brick
-/// that is healed from it. cost  none, or 1 round trip. Suspends. errors  a child's
+/// Copies the name into every present brick's index of changed names, on behalf of children that
+/// are down. So far only the source may have it.
+/// cost  0, or 1 round trip. Suspends.
+/// errors  a child's
 Result<Void> Healer::record_name(Call& call, const Loc& place, const Inspection& directory) {
   const ChildSet present = directory.present;
   const ChildSet need_index = accused(directory.witnesses, ChangeType::entry) -
@@ -273,7 +286,7 @@ Result<Void> Healer::record_name(Call& call, const Loc& place, const Inspection&
   return Void{};
 }
 
-/// One that has the object which the name shall lead to; empty in a split brain.
+/// A child that has the object to which the name must lead; nothing in a split brain.
 std::optional<std::size_t> Healer::choose_object(const Inspection& found, ChildSet having,
                                                  const HealRequest& request) const {
   const Iatt& first = found.seen[having.front()]->stat;
@@ -289,7 +302,7 @@ std::optional<std::size_t> Healer::choose_object(const Inspection& found, ChildS
   if (const auto winner =
           pick_object(group_.options().favorite_child, request, found.seen, candidates))
     return winner;
-  // Empty files that creations left which were never answered: nothing is lost with them.
+  // Empty files from unacknowledged creations can be discarded without loss.
   ChildSet with_data;
   for (const std::size_t child : candidates)
     if (!first.is_regular() || found.seen[child]->stat.size > 0) with_data.add(child);
@@ -298,7 +311,8 @@ std::optional<std::size_t> Healer::choose_object(const Inspection& found, ChildS
   return with_data.empty() ? candidates.front() : with_data.front();
 }
 
-/// cost  3 round trips, as many for what was set aside, 4 or 5 for what has another name. Suspends.
+/// cost  3 round trips, also for an anonymous inode; 4 or 5 for an object with another name.
+///       Suspends.
 Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, std::size_t source,
                               const Inspection& found, ChildSet having) {
   const Iatt& stat = found.seen[source]->stat;
@@ -307,7 +321,7 @@ Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, s
   if (there && there->stat.type() != stat.type()) {
     TRY_VOID(anonymous_.drop(call, child, stat.gfid));
     there = group_.wind(child, call, Lookup{.loc = Loc::of(inode)});
-    // Its other names are looked at first.
+    // The object's other names must be healed first.
     if (there) return group_.raise(Errno::io, "the brick has its gfid for another type of object");
   }
   const bool is_there = there.has_value();
@@ -315,7 +329,8 @@ Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, s
     TRY(const bool is_moved, anonymous_.restore(call, child, inode, place));
     if (is_moved) return advance_ctime(call, child, **found.answers[source]);
   }
-  // What is made is empty, whatever the brick has under another name of a directory.
+  // A new object is empty. So is a new directory, even if the brick has its gfid under another
+  // name.
   Dict counters;
   if (!is_there || stat.is_dir()) {
     counters = first_counters(child, found, having);
@@ -327,7 +342,8 @@ Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, s
   return is_there ? advance_ctime(call, child, **found.answers[source]) : Void{};
 }
 
-/// cost  as AnonymousInodes::remove; 2 round trips more for a file with other names. Suspends. errors  the children's
+/// cost  as AnonymousInodes::remove; 2 round trips more for a file with other names. Suspends.
+/// errors  the children's
 Result<Void> Healer::remove_name(Call& call, std::size_t child, const Loc& place,
                                  const Iatt& stat) {
   TRY_VOID(anonymous_.remove(call, child, place, stat));
@@ -341,8 +357,10 @@ Result<Void> Healer::remove_name(Call& call, std::size_t child, const Loc& place
   return Void{};
 }
 
-/// A link, unlink or rename changes the ctime of its object, but blames only the directory. So the heal of the name
-/// brings that time. cost  1 round trip. Suspends. errors  the child's
+/// A link, unlink or rename changes the ctime of its object, but blames only the directory. So the
+/// heal of the name brings that time.
+/// cost  1 round trip. Suspends.
+/// errors  the child's
 Result<Void> Healer::advance_ctime(Call& call, std::size_t child, const Lookup::Reply& right) {
   if (!right.xdata.contains(keys::mdata)) return Void{};  // each brick has times of its own
   const Setattr op{.loc = Loc::of(group_.inodes().intern(right.stat)),
@@ -355,9 +373,10 @@ Result<Void> Healer::advance_ctime(Call& call, std::size_t child, const Lookup::
   return Void{};
 }
 
-/// A new copy blames itself from its first moment: who asked the others before they blamed it, and asks it now, must not take
-/// it for a good copy that is empty. And it blames whom good copies blame: the one that the child had before may have said so,
-/// and a quorum must go on knowing it.
+/// The changelog with which heal creates a replica. The replica blames itself from the start, so
+/// that a client that asked the other children before they blamed it does not take it for a good,
+/// empty replica. It also repeats the good replicas' blame of others: the child's previous replica
+/// may have held that blame, and a quorum must keep it.
 Dict Healer::first_counters(std::size_t child, const Inspection& found, ChildSet having) const {
   Dict counters;
   const std::uint32_t type = found.seen[having.front()]->stat.type();
@@ -391,7 +410,7 @@ Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::
     TRY_VOID(
         group_.wind(child, owner, Symlink{.loc = place, .linkname = target.path, .xdata = xdata}));
   } else {
-    // The brick makes another name of the object, should it have it already.
+    // If the brick already has the object, it creates a link.
     xdata.set_int(keys::internal_fop, 1);
     if (!is_there) TRY_VOID(add_linkto(group_, call, source, stat, xdata));
     const Mknod mknod{

@@ -1,10 +1,11 @@
-// Healing the names that lead to an object, for who knows nothing of it but its gfid.
+// Heals the paths to an object that the caller knows only by its gfid.
 #include "xlators/cluster/replicate/heal/healer.h"
 
 namespace ashlar::replicate {
 namespace {
 
-/// The brick tells all paths of a file in one text, "/a/b:/a/c"; names may have that in them, too.
+/// The brick returns all paths of a file in one string, "/a/b:/a/c". A name may end in ":" too, so
+/// the whole string is also a candidate.
 std::vector<std::string_view> possible_paths(std::string_view text) {
   std::vector<std::string_view> paths = {text};
   for (std::size_t end; (end = text.find(":/")) != std::string_view::npos;) {
@@ -24,7 +25,7 @@ std::uint32_t Healer::heal_paths(const Call& caller, const InodePtr& object, std
   const auto reply =
       group_.wind(having, call, Getxattr{.loc = Loc::of(object), .name_ = std::string(paths_key)});
   const auto text = reply ? reply->dict.get_text(paths_key) : std::nullopt;
-  if (!text) return 0;  // a brick without such notes
+  if (!text) return 0;  // the brick keeps no gfid2path xattrs
   std::uint32_t missed = 0;
   for (const std::string_view path : possible_paths(*text)) {
     const Result<bool> is_missed = heal_path(caller, having, path);
@@ -34,7 +35,7 @@ std::uint32_t Healer::heal_paths(const Call& caller, const InodePtr& object, std
   return missed;
 }
 
-/// True: another child still lacks the last name, and may have missed that it was made.
+/// Returns true if another child still lacks the last name, and may have missed its creation.
 /// errors  noent: the child has no such path · those of heal_name()
 Result<bool> Healer::heal_path(const Call& caller, std::size_t having, std::string_view path) {
   Call call = own_call(caller);

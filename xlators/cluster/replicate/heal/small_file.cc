@@ -1,4 +1,5 @@
-// Healing a small file at once: data, owner, mode, xattrs and times, while nobody else changes any.
+// Heals the data, owner, mode, xattrs and times of a small file together, under a single set of
+// locks.
 #include <fcntl.h>
 
 #include "xlators/cluster/common/heal/copy_attributes.h"
@@ -11,7 +12,7 @@ constexpr std::uint64_t bytes_max = 128 << 10;
 
 }  // namespace
 
-/// Who gets what from whom.
+/// The source and the sinks of a small-file heal.
 struct Healer::SmallFilePlan {
   std::size_t source = 0;
   ChildSet data_sinks, attribute_sinks;
@@ -19,8 +20,9 @@ struct Healer::SmallFilePlan {
   ChildSet sinks() const { return data_sinks | attribute_sinks; }
 };
 
-/// Empty: it is not clear who is right, it is too much for one piece, or a copy failed, and the other heals must see to it.
-/// cost  4 round trips where nothing is to be done; else 5, and 5 for each copy. Suspends.
+/// Returns nothing if the ordinary heals must do the work: the source is unclear, the file is too
+/// large, or a sink failed.
+/// cost  4 round trips if nothing needs heal; else 5, and 5 for each sink. Suspends.
 std::optional<Healed> Healer::heal_small_file(const Call& caller, const InodePtr& inode,
                                               ChildSet present) {
   Call call = own_call(caller);
@@ -34,7 +36,8 @@ std::optional<Healed> Healer::heal_small_file(const Call& caller, const InodePtr
     unlock_all(locks[0], present);
     return Healed::incomplete;
   }
-  // One that heals piece by piece has this lock all the time. Who comes later takes it, and then has to wait for ours.
+  // A block-by-block heal holds the healers' lock throughout, so count its holders. One that starts
+  // later has to wait for our locks.
   Dict questions = request_attributes();
   questions.set_text(keys::inodelk_dom_count,
                      BrickLock::of_healers(group_, inode, locks[0].extent, call).domain);
@@ -62,7 +65,7 @@ std::optional<Healed> Healer::heal_small_file(const Call& caller, const InodePtr
   return outcome;
 }
 
-/// Where somebody is to be chosen, or blamed first, it is for the other heals.
+/// Returns nothing if a source must be chosen, or blame recorded first.
 std::optional<Healer::SmallFilePlan> Healer::plan_small_file(const Inspection& found) const {
   const auto data = direction(found, ChangeType::data);
   const auto attributes = direction(found, ChangeType::metadata);
@@ -98,7 +101,8 @@ std::optional<Healer::SmallFilePlan> Healer::plan_small_file(const Inspection& f
   return plan;
 }
 
-/// Gives who is well now. cost  up to 6 round trips. Suspends.
+/// Returns the sinks that are healed now.
+/// cost  up to 6 round trips. Suspends.
 ChildSet Healer::copy_small_file(Call& call, const InodePtr& inode, const Inspection& found,
                                  const SmallFilePlan& plan) {
   const Lookup::Reply& right = **found.answers[plan.source];

@@ -1,10 +1,10 @@
-// Whose copy wins when nobody knows who is right: functions of values.
+// Chooses the winning replica in a split brain. Sends no fops.
 #include "xlators/cluster/replicate/heal/split_brain.h"
 
 namespace ashlar::replicate {
 namespace {
 
-/// Those of `replicas` with the largest `value`.
+/// The replicas with the largest `value`.
 template <class Value>
 ChildSet largest(const ReplicaStates& seen, ChildSet replicas, Value value) {
   ChildSet best;
@@ -16,7 +16,7 @@ ChildSet largest(const ReplicaStates& seen, ChildSet replicas, Value value) {
   return best;
 }
 
-/// The first of `replicas` that more than half of the group is like, among `voters`.
+/// The first of `replicas` with which more than half of the set agrees, counting only `voters`.
 template <class IsAlike>
 std::optional<std::size_t> majority(const ReplicaStates& seen, ChildSet replicas, ChildSet voters,
                                     IsAlike is_alike) {
@@ -28,7 +28,7 @@ std::optional<std::size_t> majority(const ReplicaStates& seen, ChildSet replicas
   return std::nullopt;
 }
 
-/// The copies that the request, or else the policy, ranks first. There are several on a tie.
+/// The replicas that the request, or else the policy, ranks first. There are several on a tie.
 ChildSet rank_first(std::string_view policy, const HealRequest& request, const ReplicaStates& seen,
                     ChildSet replicas) {
   if (replicas.empty()) return {};
@@ -71,7 +71,7 @@ std::optional<std::size_t> pick_winner(std::string_view policy, const HealReques
              seen[a]->stat.size == seen[b]->stat.size;
     });
   }
-  // Copies that took the same changes rank alike. Only copies that blame each other make a tie.
+  // Replicas that took the same changes rank alike. Only replicas that blame each other make a tie.
   const ChildSet first = rank_first(policy, request, seen, replicas);
   for (const std::size_t child : first) {
     bool is_blamed = false;
@@ -88,7 +88,7 @@ std::optional<std::size_t> pick_object(std::string_view policy, const HealReques
   };
   if (request.op == HealOp::none && policy == "majority")
     return majority(seen, replicas, answered(seen), is_same);
-  // An arbiter that is named stands for the copies of its object.
+  // If the operator names the arbiter, a replica with the same object wins.
   if (request.op == HealOp::source_brick && request.child && seen[*request.child])
     for (const std::size_t child : replicas)
       if (is_same(child, *request.child)) return child;

@@ -1,5 +1,6 @@
-// Repairing blocks that a good copy cannot read. They are rewritten in place from the other good copies.
-// No copy is blamed for that, so copies with different bad blocks complete each other.
+// Repairing blocks that a good replica cannot read. They are rewritten in place from the other good
+// replicas. No replica is blamed for that, so replicas with different bad blocks complete each
+// other.
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 
@@ -13,13 +14,14 @@ constexpr std::uint64_t scanned_bytes = 1 << 20;
 
 struct Healer::Repair {
   ChildSet present;
-  ChildSet unwritable;        ///< Good copies that could not be repaired in place.
-  std::optional<Error> lost;  ///< No good copy could read some part.
+  ChildSet unwritable;        ///< Good replicas that could not be repaired in place.
+  std::optional<Error> lost;  ///< No good replica could read some part.
 };
 
-/// If the file has the fault mark, checks every block of every good copy. The caller holds the healers' lock.
+/// If the file has the fault mark, checks every block of every good replica. The caller holds the
+/// healers' lock.
 /// cost  1 round trip without the mark; else 1 more for each MiB, and as repair_block. Suspends.
-/// errors  io: some part cannot be read on any good copy, and the mark stays · a child's
+/// errors  io: some part cannot be read on any good replica, and the mark stays · a child's
 Result<Healed> Healer::repair_unreadable(Call& call, const FdPtr& fd, ChildSet present) {
   const InodePtr& inode = fd->inode();
   const Inspection found = look(call, Loc::of(inode), {}, present);
@@ -36,7 +38,8 @@ Result<Healed> Healer::repair_unreadable(Call& call, const FdPtr& fd, ChildSet p
       TRY_VOID(repair_block(call, fd, repair, bad, block));
   }
   if (repair.lost) return std::unexpected(*repair.lost);
-  // The ordinary heal takes these over. Under the lock, no writer blames the remaining copies meanwhile.
+  // The ordinary heal takes these over. Under the lock, no writer blames the remaining replicas
+  // meanwhile.
   if (!repair.unwritable.empty()) {
     BrickLock lock = BrickLock::make(group_, inode, Extent::whole(ChangeType::data), call);
     if (!lock_all(lock, present, false)) return Healed::incomplete;
@@ -44,14 +47,15 @@ Result<Healed> Healer::repair_unreadable(Call& call, const FdPtr& fd, ChildSet p
     unlock_all(lock, present);
     if (recorded.empty()) return Healed::incomplete;
   }
-  // The bad copy may be on a child that is down.
+  // The bad replica may be on a child that is down.
   if (present != group_.all()) return Healed::incomplete;
   TRY_VOID(clear_fault(group_, inode, ChangeType::data, found.witnesses));
   return repair.unwritable.empty() ? Healed::healed : Healed::incomplete;
 }
 
-/// The copies that may be unable to read the block. A brick of GlusterFS sums up what it could read and
-/// reports no error, so all are suspect where the checksums differ. cost  1 round trip. Suspends.
+/// The replicas that may be unable to read the block. A brick of GlusterFS sums up what it could
+/// read and reports no error, so all are suspect where the checksums differ.
+/// cost  1 round trip. Suspends.
 ChildSet Healer::suspects(Call& call, const FdPtr& fd, ChildSet replicas, Part block) {
   const auto answers = group_.wind_all(
       replicas, call, Rchecksum{.fd = fd, .offset = block.offset, .len = block.size});
@@ -61,8 +65,9 @@ ChildSet Healer::suspects(Call& call, const FdPtr& fd, ChildSet replicas, Part b
   return alike == summed ? replicas - summed : replicas;
 }
 
-/// Locks the whole file, because it restores the file's times. cost  about 25 round trips for one bad
-/// sector. Suspends. errors  a child's, other than damage
+/// Locks the whole file, because it restores the file's times.
+/// cost  about 25 round trips for one bad sector. Suspends.
+/// errors  a child's, other than damage
 Result<Void> Healer::repair_block(Call& call, const FdPtr& fd, Repair& repair, ChildSet suspects,
                                   Part block) {
   const InodePtr& inode = fd->inode();
@@ -123,8 +128,9 @@ Result<Void> Healer::find_unreadable(Call& call, const FdPtr& fd, std::size_t ch
   return Void{};
 }
 
-/// Reads all of `part`, or up to the end of the file, piecing it together from `replicas` if necessary.
-/// The caller holds a lock on it. Suspends. errors  io: some sector cannot be read on any copy · a child's
+/// Reads all of `part`, or up to the end of the file, piecing it together from `replicas` if
+/// necessary. The caller holds a lock on it. Suspends.
+/// errors  io: some sector cannot be read on any replica · a child's
 Result<Payload> Healer::read_from_any(Call& call, const FdPtr& fd, ChildSet replicas, Part part) {
   for (const std::size_t child : replicas) {
     Result<Read::Reply> read =

@@ -1,3 +1,4 @@
+// Classifies the fops that change an object, and determines what each must lock.
 #pragma once
 
 #include <fcntl.h>
@@ -5,7 +6,6 @@
 #include "protocol/unlink_keys.h"
 #include "xlators/cluster/replicate/transaction/lock_policy.h"
 
-// What the fops that change something have in common, and where they differ.
 namespace ashlar::replicate {
 
 template <class F>
@@ -15,14 +15,15 @@ concept MetadataChange =
     AnyOf<F, Setattr, Fsetattr, Setxattr, Fsetxattr, Removexattr, Fremovexattr, Xattrop, Fxattrop>;
 template <class F>
 concept Change = DataChange<F> || MetadataChange<F> || EntryWrite<F>;
-/// Changes whose outcome depends on what was there.
+/// Changes whose outcome depends on the previous value.
 template <class F>
 concept Counts = AnyOf<F, Xattrop, Fxattrop>;
-/// Changes that take a name away.
+/// Changes that remove a name.
 template <class F>
 concept RemovesName = AnyOf<F, Unlink, Rmdir, Rename>;
 
-/// Distribute's, of an unlink: only a linkto file, or none, may go.
+/// Set by distribute on an unlink: remove the file only if it is a linkto file. has_condition()
+/// also covers the opposite condition.
 inline constexpr KeyName only_linkto{"unlink-only-if-dht-linkto-file"};
 inline bool has_condition(const Dict& xdata) {
   return xdata.contains(only_linkto) || xdata.contains(unlink_keys::no_linkto);
@@ -37,7 +38,7 @@ constexpr ChangeType change_type = DataChange<F>       ? ChangeType::data
                                    : MetadataChange<F> ? ChangeType::metadata
                                                        : ChangeType::entry;
 
-/// The bytes, for a change of data.
+/// The byte range that a data change affects.
 template <DataChange F>
 Extent extent_of(const F& op) {
   if constexpr (std::same_as<F, Write>) {
@@ -69,7 +70,7 @@ inline Lockee of_removed_directory(const InodePtr& directory) {
 
 }  // namespace detail
 
-/// In the order in which every client takes them, so that none waits for another in a circle.
+/// The locks that the change needs, in the order that all clients use, which prevents deadlock.
 template <Change F>
 std::vector<Lockee> lockees_of(const F& op) {
   std::vector<Lockee> lockees;
@@ -109,7 +110,7 @@ std::vector<Lockee> lockees_of(const F& op) {
   return lockees;
 }
 
-/// Without it, there is nothing to change: for names, their directory.
+/// The object that must exist for the change; for an entry operation, the parent directory.
 template <Change F>
 InodePtr changed_object(const F& op) {
   if constexpr (FdFop<F>)
@@ -122,7 +123,7 @@ InodePtr changed_object(const F& op) {
     return op.loc.inode;
 }
 
-/// Refuses what names no object.
+/// Whether the fop identifies the objects that it changes.
 template <Change F>
 bool is_complete(const F& op) {
   if constexpr (FdFop<F>)

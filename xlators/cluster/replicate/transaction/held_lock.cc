@@ -1,4 +1,4 @@
-// One tenure: lock, mark, blame, unmark, unlock. Which changes go through it, transaction.h knows.
+// The life of one lock: lock, pre-op, blame, post-op, unlock. transaction.h sends the changes.
 #include "xlators/cluster/replicate/transaction/held_lock.h"
 
 #include "protocol/compound_keys.h"
@@ -28,7 +28,7 @@ void HeldLock::record_refusals(const Answers<Xattrop>& answers) {
   }
 }
 
-/// Where so many lack the object that it is gone, that is said: distribute looks for it elsewhere then.
+/// Returns ESTALE if a quorum lacks the object, so that distribute looks for it elsewhere.
 Result<Void> HeldLock::check_there(ChildSet lacking) const {
   Result<Void> enough = check_quorum();
   const bool is_gone = !lacking.empty() && group_.quorum().is_met(lacking);
@@ -36,7 +36,7 @@ Result<Void> HeldLock::check_there(ChildSet lacking) const {
   return enough;
 }
 
-/// Where the disks of so many are full or read-only that this alone leaves too few, that is said.
+/// Returns the bricks' own error if full or read-only disks alone have cost the quorum.
 Result<Void> HeldLock::check_pre_op(const Answers<Xattrop>& answers) const {
   const ChildSet lacking = without_object(answers);
   Result<Void> enough = check_there(lacking);
@@ -72,7 +72,7 @@ void HeldLock::adopt_created(const Answers<Create>& answers) {
     const Dict& xdata = (*answers[child])->xdata;
     if (xdata.get_int(joined_keys::lock).value_or(0) == 0) continue;
     locked_.add(child);
-    pre_op_replies_[child].emplace();  // nobody can have blamed anybody
+    pre_op_replies_[child].emplace();  // a new file has no blame yet
   }
   dirty_on_ = locked_;
   began_at_ = last_use = group_.lane().now();
@@ -101,7 +101,7 @@ Result<Void> HeldLock::begin() {
   return begun;
 }
 
-// --- Marks --------------------------------------------------------------------------------------
+// --- Pre-op and blame ----------------------------------------------------------------------------
 
 bool HeldLock::needs_pre_op() const {
   if (type() == ChangeType::data) return true;
@@ -122,7 +122,7 @@ Answers<Xattrop> HeldLock::xattrop(ChildSet targets, const Dict& counters, const
   return answers;
 }
 
-/// Those of `targets` that have noted all the names.
+/// Adds the names to the index of changed names, and returns the targets that recorded all of them.
 ChildSet HeldLock::add_names(ChildSet targets, std::span<const std::string> names) {
   for (const std::string& entry : names) {
     Dict xdata;
@@ -157,7 +157,7 @@ Result<bool> HeldLock::pre_op(const std::vector<std::string>& names) {
   if (!is_marked) {
     Dict counters = group_.names().zeros(), xdata;
     group_.names().set_dirty(counters, Counter::of(type(), 1));
-    // The first name goes with the mark.
+    // The first name is sent with the dirty count.
     if (!wanted.empty()) {
       xdata.set_text(index_keys::entry_create, wanted.front());
       names_.push_back(wanted.front());
@@ -176,7 +176,7 @@ Result<bool> HeldLock::pre_op(const std::vector<std::string>& names) {
   if (!is_marked) {
     dirty_on_ |= done;
     TRY_VOID(check_pre_op(answers));
-    // Children that take no part are blamed before the change, which is safe whatever comes.
+    // Absent children are blamed before the change, which is safe whatever happens next.
     const ChildSet blamed_before = blamed_;
     const Result<Void> blamed = blame_outsiders();
     if (!has_changes_) absent_ |= blamed_ - blamed_before;
@@ -192,7 +192,7 @@ bool HeldLock::finds_doubt() {
   return has_found_doubt_;
 }
 
-/// From the counters as they were before, but for our mark: who is good, and whether anybody is not.
+/// Determines the good replicas from the changelogs, disregarding this lock's own dirty count.
 void HeldLock::learn(const Answers<Xattrop>& answers, std::uint32_t own_dirty) {
   Witnesses witnesses(group_.size());
   for (const std::size_t child : succeeded(answers)) {
@@ -205,8 +205,9 @@ void HeldLock::learn(const Answers<Xattrop>& answers, std::uint32_t own_dirty) {
   had_pending_ = had_pending_ || has_pending(witnesses, type());
 }
 
-/// Another client, which reaches other children, may have blamed those that are good here meanwhile. Whoever is told so by a
-/// child that both reach gives up: each would leave the other's changes on nobody that is believed.
+/// Another client that reaches other children may meanwhile have blamed the replicas that are good
+/// here. A client that learns this from a common child must give up; otherwise each client would
+/// leave the other's changes only on blamed replicas.
 void HeldLock::apply_new_blame(const Answers<Xattrop>& answers) {
   Witnesses witnesses(group_.size());
   for (const std::size_t child : succeeded(answers))
@@ -214,7 +215,7 @@ void HeldLock::apply_new_blame(const Answers<Xattrop>& answers) {
   if (good_) *good_ -= accused(witnesses, type());
 }
 
-/// Where all that are good would be blamed, nobody would be right any more.
+/// Fails if no good replica is a member, because blaming the others would leave no good replica.
 Result<Void> HeldLock::check_good() const {
   if (!good_ || !((*good_ - group_.arbiters()) & members()).empty()) return Void{};
   if (!(*good_ & members()).empty())
@@ -222,11 +223,10 @@ Result<Void> HeldLock::check_good() const {
   return group_.raise(Errno::io, "no brick with a good copy takes part");
 }
 
-/// All that are no members, on all members, until enough have it. The arbiter is told first: should
-/// it miss the blame of one brick with data, and the other one be blamed later, only the arbiter
-/// would be left without blame, and it has nothing to heal from. cost  0, or 1 round trip; 1 more
-/// with an arbiter, and where there is no mark, for the counters are
-///       asked first then
+/// Blames all non-members on all members, and repeats if a member fails. The arbiter comes first.
+/// If it missed the blame of one data brick and the other were blamed later, only the arbiter would
+/// be unblamed, and it has no data to heal from.
+/// cost  0 or 1 round trip; 1 more with an arbiter, and 1 more if the changelogs were not read yet
 Result<Void> HeldLock::blame_outsiders() {
   for (;;) {
     TRY_VOID(check_quorum());
@@ -284,7 +284,7 @@ void HeldLock::leave_in_doubt() {
   dirty_on_ |= succeeded(xattrop(targets, counters, {}));
 }
 
-// --- End ----------------------------------------------------------------------------------------
+// --- Post-op -------------------------------------------------------------------------------------
 
 void HeldLock::set_unsynced(const FdPtr& fd) {
   is_unsynced_ = true;
@@ -299,8 +299,8 @@ void HeldLock::end() {
   locked_ = {};
 }
 
-/// A child whose disk may lack a change is blamed while the others still have the mark.
-/// Without a quorum, a disk error is kept for the application's next fsync.
+/// A child whose disk may lack a change is blamed while the others are still dirty. Without a
+/// quorum, a disk error is kept for the application's next fsync.
 void HeldLock::sync() {
   Dict xdata;
   xdata.set_int(keys::batch_fsync, 1);
@@ -323,7 +323,7 @@ void HeldLock::sync() {
 
 void HeldLock::post_op() {
   const ChildSet targets = members() & dirty_on_;
-  // Nothing came of it: those who took no part lack nothing.
+  // If no change took effect, the absent children have missed nothing.
   const bool is_void = !has_changes_;
   const bool withdraws_blame = is_void && !absent_.empty();
   Dict counters = withdraws_blame ? group_.names().zeros() : Dict();
@@ -331,7 +331,7 @@ void HeldLock::post_op() {
   if (withdraws_blame)
     for (const std::size_t child : absent_)
       group_.names().set_pending(counters, child, Counter::of(type(), 1).negated());
-  // A name may also be noted for what an earlier tenure did with it; then heal drops it.
+  // A name may also be indexed for a change under an earlier lock. Heal removes it in that case.
   const bool drops_names = (is_void || blamed_.empty()) && !had_pending_;
   Dict xdata;
   if (drops_names && !names_.empty()) {
@@ -339,7 +339,7 @@ void HeldLock::post_op() {
     names_.pop_back();
   }
   if (!is_awaited) xdata.set_int(joined_keys::no_hurry, 1);
-  // A brick that fails keeps its mark, and heal looks at it.
+  // A brick that fails stays dirty, so heal examines the object.
   const auto answers = xattrop(targets, counters, xdata, names_.empty());
   for (const std::size_t child : targets)
     if (is_unlocked(*answers[child])) locked_.remove(child);

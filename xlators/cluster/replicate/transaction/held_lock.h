@@ -1,3 +1,4 @@
+// A replicate lock, with the pre-op, blame and post-op of the changes under it.
 #pragma once
 
 #include <memory>
@@ -13,13 +14,13 @@ namespace ashlar::replicate {
 
 class GoodReplicas;
 
-/// Names that may be in a directory which nobody else changes meanwhile.
+/// A superset of the names in a directory that no other client can change.
 class KnownNames {
  public:
   void add(const std::vector<std::string>& names) {
     if (!is_too_large_) names_.insert(names.begin(), names.end());
   }
-  /// All that were there.
+  /// Adds a complete listing. From then on, other names are known to be absent.
   void complete(const std::vector<DirEntry>& entries) {
     for (const DirEntry& entry : entries) names_.insert(entry.name);
     is_complete_ = true;
@@ -29,7 +30,8 @@ class KnownNames {
     names_.clear();
   }
   bool lack(const std::string& name) const { return is_complete_ && !names_.contains(name); }
-  /// A name was looked for in vain. True once, when that has happened so often that listing them all pays.
+  /// Counts a lookup of an absent name. Returns true once, when listing the directory starts to pay
+  /// off.
   bool count_miss() { return ++misses_ == misses_until_listed; }
 
  private:
@@ -39,78 +41,86 @@ class KnownNames {
   bool is_complete_ = false, is_too_large_ = false;
 };
 
-/// The time for which this client has something of an inode for itself: locks it, marks on the
-/// bricks that changes are under way, lets changes through, takes the mark away, unlocks. One
-/// change may have a tenure of its own; with eager locks many share one, and what is done before
-/// and after them is done once.
+/// This client's lock on data, metadata or entries of an inode, from lock to unlock. It sets the
+/// dirty xattr before changes (pre-op) and clears it afterwards (post-op). An eager lock serves
+/// many changes, which then share one pre-op and one post-op.
 ///
-/// Promise  a member that may lack a change is blamed on enough others before fail() returns.
-///          A mark goes only when every member has every change, on disk where that is asked for.
+/// Promise  a member that may lack a change is blamed on a quorum before fail() returns. The dirty
+///          xattr is cleared only when every member has every change, on disk if the options
+///          require it.
 class HeldLock : public SharedLock {
  public:
   struct Plan {
     bool is_eager = false;  ///< Kept for further changes.
-    bool gives_up = false;  ///< When somebody else has the lock, instead of waiting.
+    bool gives_up = false;  ///< Fail on contention instead of waiting.
   };
   HeldLock(Group& group, GoodReplicas& replicas, BrickLock lock, Plan plan);
 
-  // --- In this order ----------------------------------------------------------------------------
+  // --- Operations, in calling order --------------------------------------------------------------
 
-  /// Locks, and marks data dirty where the bricks are ours. cost  1 round trip, with contention more. Suspends.
-  /// errors  again: somebody has it (gives_up) · notconn: too few children have it · stale: the object is gone · the bricks'
+  /// Locks. For data, Ashlar bricks do the pre-op in the same message.
+  /// cost  1 round trip, more with contention. Suspends.
+  /// errors  again: contention, with `gives_up` · notconn: no quorum · stale: the object is gone ·
+  ///         the bricks'
   Result<Void> begin();
-  /// The same for a file that `op` makes: asks for it all there. The bricks must know how, see ChildGroup::Child::joins.
-  /// cost  none
+  /// Replaces begin() for a new file: adds the lock and the pre-op to `op`. All bricks must have
+  /// ChildGroup::Child::supports_compound.
+  /// cost  0
   void request_with_create(Create& op);
-  /// What came of it. Where not every child is a member, end() is due. cost  none
+  /// Takes over the locks from the answers to that CREATE. Unless every child is a member, the
+  /// caller must call end().
+  /// cost  0
   void adopt_created(const Answers<Create>& answers);
-  /// Marks what must be marked before a change; `names` of the directory for the brick's index of
-  /// changed names. True when these are noted there: while nobody is away they are not.
-  /// cost  0, or 1 round trip where there is no mark yet and one is due; 2 when a child is away.
-  /// Suspends.
-  /// errors  notconn: too few children are left · stale: the object is gone · io: none of them is good
+  /// Sets the dirty xattr and blames absent children, as far as that is needed. Returns true if it
+  /// also added `names` to the index of changed names, which is not needed while all children are
+  /// up.
+  /// cost  0; 1 round trip if the dirty xattr must be set; 2 if a child is down. Suspends.
+  /// errors  notconn: no quorum · stale: the object is gone · io: no member is good
   Result<bool> pre_op(const std::vector<std::string>& names);
-  /// Whether a change of somebody else was cut short here, so that copies may differ that nobody blames.
+  /// Whether another client's change was interrupted here, so that unblamed replicas may differ.
   /// cost  0, or 1 round trip the first time. Suspends.
   bool finds_doubt();
-  /// Notes the names of a change that somebody lacks, should pre_op() not have done so.
-  /// cost  1 round trip for each where names are noted. Suspends. errors  notconn: as fail()
+  /// Adds the names of a change that a child missed to the index of changed names, if pre_op() did
+  /// not.
+  /// cost  1 round trip for each name with granular entry heal. Suspends. errors  notconn: as
+  ///       fail()
   Result<Void> record_names(const std::vector<std::string>& names);
-  /// These lack a change that others have: blames them on all others, until enough have the blame.
-  /// cost  1 round trip. Suspends. errors  notconn: too few are left; then nothing is sure
+  /// Blames `children`, which missed a change, on all members.
+  /// cost  1 round trip. Suspends. errors  notconn: no quorum is left, and the outcome is unknown
   Result<Void> fail(ChildSet children);
-  /// As fail(), but whoever looks after another inode blames them there.
+  /// Removes the children from the members and closes the lock, without blaming them.
   void exclude(ChildSet children);
   /// These children were blamed after the counters were read with the lock. They take part in
-  /// changes, but their copies are not good.
+  /// changes, but their replicas are not good.
   void distrust(ChildSet children);
-  /// Nobody knows which children have the change: the mark stays, and is made if there is none.
+  /// Leaves the object dirty, because it is unknown which children have a change.
   /// cost  0 or 1 round trip. Suspends.
   void leave_in_doubt();
-  /// Syncs, takes the mark away, unlocks. cost  1 to 3 round trips. Suspends.
+  /// Syncs, clears the dirty xattr, and unlocks.
+  /// cost  1 to 3 round trips. Suspends.
   void end();
 
-  // --- What is known ----------------------------------------------------------------------------
+  // --- State -------------------------------------------------------------------------------------
 
   ChangeType type() const { return lock_.extent.type; }
   const BrickLock& lock() const { return lock_; }
   bool is_eager() const { return plan_.is_eager; }
-  /// Those that still hold the lock and have every change so far.
+  /// The children that still hold the lock and have every change made under it.
   ChildSet members() const;
-  /// Somebody takes no part, or no more, and the others do not know.
+  /// Whether some child is not a member and is not blamed yet.
   bool has_unblamed() const { return !(group_.all() - members() - blamed_).empty(); }
-  /// Members whom no counter blamed, where the counters were asked.
+  /// The members that no changelog blames; nothing if the changelogs were not read.
   std::optional<ChildSet> good() const { return good_; }
   Nanos began_at() const { return began_at_; }
 
-  /// Some child made a change.
+  /// Records that a change took effect on some child.
   void record_change() { has_changes_ = true; }
   bool has_changes() const { return has_changes_; }
-  /// What was written is not on disk yet; `fd` is needed to sync it.
+  /// Records that written data is not on disk yet; `fd` is needed to sync it.
   void set_unsynced(const FdPtr& fd);
   void set_synced() { is_unsynced_ = false; }
 
-  KnownNames known_names;  ///< Of a directory that is locked as a whole.
+  KnownNames known_names;  ///< Used if the whole directory is locked.
 
  private:
   void prepare_request();
@@ -140,15 +150,15 @@ class HeldLock : public SharedLock {
   Error refusal_;
   Nanos began_at_{0};
 
-  Answers<Xattrop> pre_op_replies_;  // until pre_op() has learned from them
-  Mutex xattrop_mutex_;              // one xattrop that others must wait for at a time
-  ChildSet dirty_on_;                // have the dirty mark
-  ChildSet blamed_;                  // are blamed since this tenure began
-  ChildSet absent_;  // of these, those blamed before any change, as they took no part
-  std::vector<std::string> names_;  // in the bricks' index of changed names
+  Answers<Xattrop> pre_op_replies_;  // kept until pre_op() has evaluated them
+  Mutex xattrop_mutex_;              // serializes the xattrops that other changes depend on
+  ChildSet dirty_on_;                // the children with this lock's dirty count
+  ChildSet blamed_;                  // blamed under this lock
+  ChildSet absent_;                  // the part of `blamed_` that was blamed before any change
+  std::vector<std::string> names_;   // added to the bricks' index of changed names
   std::optional<ChildSet> good_;
   ChildSet distrusted_;
-  bool had_pending_ = false;  // a counter blamed somebody when this tenure looked first
+  bool had_pending_ = false;  // the changelogs had blame when this lock first read them
   bool has_found_doubt_ = false;
   bool has_changes_ = false;
   bool is_in_doubt_ = false;

@@ -1,4 +1,4 @@
-// Tenures that changes share, and when they end.
+// Acquires replicate's locks, eager or not, and decides when they are released.
 #include "xlators/cluster/replicate/transaction/lock_policy.h"
 
 #include <algorithm>
@@ -7,7 +7,7 @@
 
 namespace ashlar::replicate {
 
-// --- Joining ------------------------------------------------------------------------------------
+// --- Acquiring -----------------------------------------------------------------------------------
 
 bool EagerLocks::may_lock_eagerly(const LockState& lock_state, ChangeType type) const {
   if (!group_.options().eager_lock) return false;
@@ -18,7 +18,7 @@ bool EagerLocks::may_lock_eagerly(const LockState& lock_state, ChangeType type) 
 }
 
 bool EagerLocks::may_reuse(const HeldLock& held) const {
-  // Bricks need not tell that somebody waits for these; the next lock comes after his.
+  // Bricks need not report contention for these locks, so they are renewed, behind any waiter.
   return held.type() == ChangeType::data || group_.lane().now() - held.began_at() < delay();
 }
 
@@ -138,7 +138,7 @@ void EagerLocks::back_off(LockState& lock_state) {
   lock_state.eager_after = group_.lane().now() + lock_state.backoff;
 }
 
-// --- Leaving ------------------------------------------------------------------------------------
+// --- Releasing -----------------------------------------------------------------------------------
 
 void EagerLocks::release(LockRef ref, bool ends_now) {
   const HeldLockPtr held = std::move(ref.held);
@@ -160,7 +160,7 @@ Nanos EagerLocks::expiry(const HeldLock& held) const {
   return (held.type() == ChangeType::data ? held.last_use : held.began_at()) + delay();
 }
 
-// --- Giving back --------------------------------------------------------------------------------
+// --- Closing -------------------------------------------------------------------------------------
 
 void EagerLocks::on_contention(const Gfid& gfid, ChangeType type) {
   const InodePtr inode = group_.inodes().find(gfid);

@@ -1,61 +1,63 @@
+// Replicate's policy for the EagerLockTable: which locks are eager, and how long they are kept.
 #pragma once
 
 #include "xlators/cluster/replicate/inode_state.h"
 
 namespace ashlar::replicate {
 
-/// What a change needs of one inode.
+/// The lock that a change needs on one inode.
 struct Lockee {
   InodePtr inode;
   FdPtr fd;
   Extent extent;
-  bool uses_changelog = true;                 ///< False: only keeps others out.
+  bool uses_changelog = true;                 ///< False if the lock only keeps other clients out.
   std::vector<std::string> index_names = {};  ///< For the bricks' index of changed names.
 };
 
-/// Gives changes the tenures that they need: those that are there already, where that is right.
+/// Gives changes the locks that they need, and reuses a held lock where possible.
 ///
 /// data, metadata  the first change locks the whole file, or its attributes, and keeps the lock
-/// entry           a change locks its names. The second one in a directory within the delay locks
-///                 the whole directory and keeps the lock, if nobody has anything there.
+/// entry           a change locks its names. The second change in a directory within the delay
+///                 locks the whole directory and keeps the lock, unless it is contended.
 ///
-/// A kept lock is given back when a brick tells that somebody waits (InodelkContention,
-/// EntrylkContention), when a child comes or goes, after a failure, when the file is closed, and
-/// when it was not used for the delay (post-op-delay-secs). The lock of a directory or of
-/// attributes is given back after the delay in any case, for bricks need not tell. Where others
-/// wanted a directory, its lock is not kept for a while, twice as long each time.
+/// An eager lock is released when a brick reports contention, a child connects or disconnects, a
+/// change fails, the file is closed, or the lock has been idle for the delay (post-op-delay-secs).
+/// Entry and metadata locks are released after the delay even if they are in use, because bricks
+/// need not report contention for them. After contention, a directory is not locked eagerly for a
+/// time that doubles with each repetition.
 class EagerLocks final : public EagerLockTable<HeldLock> {
  public:
   EagerLocks(Group& group, GoodReplicas& replicas, Nursery& nursery)
       : EagerLockTable(group, nursery), group_(group), replicas_(replicas) {}
 
-  /// A change's share in a tenure, from join() to leave().
+  /// One change's use of a lock, from acquire() to release().
   struct LockRef {
     HeldLockPtr held;
     LockState* lock_state = nullptr;
     LocalOrder::Place place;
     bool uses_changelog = true;
     std::vector<std::string> index_names;
-    bool has_recorded_names = false;  ///< The bricks' index has these.
+    bool has_recorded_names = false;  ///< `index_names` are in the bricks' index.
   };
-  /// cost  warm none; cold 1 round trip. Suspends. errors  as HeldLock::begin
+  /// cost  0 if the lock is held already, else 1 round trip. Suspends. errors  as HeldLock::begin
   Result<LockRef> acquire(const Lockee& lockee, const Call& caller);
-  /// Unlocking, where it is due, happens behind the caller's back. `ends_now`: somebody waits for
-  /// the lock, or the mark must not stay.
+  /// Does not suspend: if the unlock is due, it happens in the background. `ends_now` closes the
+  /// lock, because another client waits or the post-op must not be delayed.
   void release(LockRef ref, bool ends_now);
 
-  /// The tenure that the first write to a new file will need, where `op` can bring it; else null.
+  /// Adds the lock for the file's first write to `op` and returns it; null if that is not possible
+  /// or useful.
   HeldLockPtr request_with_create(Create& op, ChildSet targets, const Call& caller);
-  /// Keeps what HeldLock::adopt_created() brought for the changes of the new file, which is open as `fd`; or, where not every child
-  /// has it, gives it back behind the caller's back.
+  /// Keeps that lock after HeldLock::adopt_created(), for the new file that is open as `fd`.
+  /// Releases it in the background unless every child granted it.
   void keep_created(const HeldLockPtr& held, const FdPtr& fd);
-  /// Where changes of this client share the whole of it just now; else null.
+  /// The inode's eager lock if it admits more users, else null.
   HeldLockPtr find_open(Inode& inode, ChangeType type) const;
 
-  /// A brick says that somebody waits for what we hold.
+  /// Called when a brick reports that another client waits for the lock.
   void on_contention(const Gfid& gfid, ChangeType type);
   void close(Inode& inode, ChangeType type);
-  /// A tenure is there that changes share.
+  /// Whether this client holds, or is acquiring, any lock of that type on the inode.
   bool is_locked(Inode& inode, ChangeType type) const;
 
  private:
@@ -69,7 +71,7 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
   void back_off(LockState& lock_state);
   BrickLock make_lock(const Lockee& lockee, const Call& caller, bool is_eager) const;
   Result<HeldLockPtr> begin_single(LockState& lock_state, const Lockee& lockee, const Call& caller);
-  /// Empty: another one took it from us; the caller looks again.
+  /// Returns null if the directory is contended; the caller then tries again.
   Result<HeldLockPtr> begin_eager(LockState& lock_state, const Lockee& lockee, const Call& caller);
 
   Group& group_;

@@ -1,4 +1,4 @@
-// What changes of names need beside the transaction.
+// Blames the replicas that lack a new object, on that object itself.
 #include "xlators/cluster/replicate/transaction/new_entry.h"
 
 #include "protocol/index_keys.h"
@@ -11,7 +11,7 @@ Counter counter_for_new(const Group& group, std::uint32_t type) {
   if (type == S_IFREG) counter[ChangeType::data] = 1;
   if (type == S_IFDIR) {
     counter[ChangeType::entry] = 1;
-    // To heal, this means that all names are to be looked at.
+    // On a directory, the data word makes heal compare all names.
     if (group.options().granular_entry_heal) counter[ChangeType::data] = 1;
   }
   return counter;

@@ -1,3 +1,4 @@
+// The order in which the replicas carry out an unlink or rename.
 #pragma once
 
 #include "xlators/cluster/common/last_link.h"
@@ -6,16 +7,17 @@
 
 namespace ashlar::replicate {
 
-/// Sends a change by which a file may go, in such an order that wherever it is cut short, heal finds what it needs to bring
-/// the file back whole. The names are locked. All of it suspends.
+/// Sends an unlink or rename that may remove a file. The order ensures that heal can restore the
+/// complete file wherever the operation is interrupted. The caller has locked the names. All
+/// functions may suspend.
 template <AnyOf<Unlink, Rename> F>
 class Removal {
  public:
-  /// Blames children for the change before it is made. False: it cannot be made without them.
+  /// Blames children for the change before it is made. Returns false if the change needs them.
   using LeaveOut = std::function<bool(ChildSet)>;
 
-  /// good_names  children with good copies of the directories
-  /// is_clean     all take part, and nothing waits for heal
+  /// good_names  the children with good replicas of the directories
+  /// is_clean    all children take part, and no heal is pending
   Removal(Group& group, GoodReplicas& replicas, Call& call, ChildSet good_names, bool is_clean,
           LeaveOut leave_out)
       : group_(group),
@@ -25,7 +27,8 @@ class Removal {
         is_clean_(is_clean),
         leave_out_(std::move(leave_out)) {}
 
-  /// `found`: what has the name that goes. Who lacks its other names does not lose the file.
+  /// `found` is the lookup of the name that is removed. A child that lacks the file's other names
+  /// keeps the file.
   Answers<F> send_keeping_file(F& op, ChildSet targets, const Answers<Lookup>& found) {
     if constexpr (std::same_as<F, Unlink>) {
       const ChildSet last_holders = cluster::with_last_link(found);
@@ -37,22 +40,23 @@ class Removal {
                                          [&] { return send_in_order(op, targets); });
   }
 
-  /// cost  1 round trip; where somebody is behind, up to 3
+  /// cost  1 round trip; up to 3 if a child is stale
   Answers<F> send_in_order(F& op, ChildSet targets) {
     if constexpr (std::same_as<F, Unlink>)
       if (needs_good_replicas(op, targets)) return send_by_good_replicas(op, targets);
     const Result<ChildSet> behind = with_old_copies(op, targets);
     if (!behind) return refused_by(targets, behind.error());
     if (!behind->empty()) return send_in_two_steps(op, *behind, op, targets - *behind);
-    // Where the directory's good copies keep the name, heal brings the file back out of theirs. So the others must not lose
-    // it before these if they are a quorum: they may answer changes of it.
+    // If the directory's good replicas keep the name, heal restores the file from them. If the
+    // other replicas are a quorum, they may acknowledge changes of the file, so they must not lose
+    // it first.
     const ChildSet first = good_names_ & targets;
     if (std::same_as<F, Unlink> && !first.empty() && is_quorum(targets - first))
       return send_in_two_steps(op, first, op, targets - first);
     return group_.wind_all(targets, call_, op);
   }
 
-  /// As if all of `targets` had answered so: none is asked.
+  /// Returns `why` as the answer of all `targets`, without asking them.
   Answers<F> refused_by(ChildSet targets, const Error& why) const {
     Answers<F> refused(group_.size());
     for (const std::size_t child : targets) refused[child] = std::unexpected(why);
@@ -69,7 +73,7 @@ class Removal {
            (has_condition(op.xdata) && (targets != group_.all() || has_old_attributes(op.loc)));
   }
 
-  /// `last` are asked only if those that were asked `first` were in reach, or are blamed.
+  /// Sends to `last` only if the children of the `first` step were reachable, or are blamed now.
   Answers<F> send_after(const Answers<F>& first, F& op, ChildSet last) {
     const ChildSet lost = failed_with(first, Errno::notconn);
     if (lost.empty() || leave_out_(lost)) return group_.wind_all(last, call_, op);
@@ -87,16 +91,18 @@ class Removal {
     return answers;
   }
 
-  /// Some child is known to be behind with the attributes of the file: distribute's marks are among them. Does not suspend.
+  /// Whether a child is known to have stale attributes of the file, which include distribute's
+  /// migration state. Does not suspend.
   bool has_old_attributes(const Loc& loc) const {
     const InodeState* known = loc.inode ? replicas_.find_state(*loc.inode) : nullptr;
     return known && replicas_.is_known(*known) &&
            !(group_.all() - group_.arbiters() - known->readable.metadata).empty();
   }
 
-  /// While somebody is away or behind, few may have good copies of a file that is to go. These go last: were the others lost
-  /// then, heal would bring the file back out of copies that lack answered changes, or all data, as an arbiter does.
-  /// cost  0, or 1 round trip. Suspends. errors  notconn: too few are left to tell
+  /// Returns the replicas that must lose the file first. While a child is down or stale, few may
+  /// have good replicas. These go last; otherwise, after a failure, heal would restore the file
+  /// from replicas that lack acknowledged changes, or from the arbiter, which has no data.
+  /// cost  0 or 1 round trip. Suspends. errors  notconn: no quorum
   Result<ChildSet> with_old_copies(const F& op, ChildSet targets) {
     InodePtr file;
     if constexpr (std::same_as<F, Rename>)
@@ -111,9 +117,11 @@ class Removal {
     return good.empty() ? ChildSet() : targets - good;
   }
 
-  /// Whether a file is a linkto file, a child does not know whose copy of it is behind, and with somebody away such ones can
-  /// be in the majority: the others are asked. Instead of a linkto file its copies that are behind go first: what blames
-  /// them goes with the good ones, and then heal would take them for a file. cost  1 round trip more, 2 where one is behind
+  /// Sends an unlink that depends on whether the file is a linkto file. A stale replica cannot
+  /// decide that, and with a child down the stale ones can be the majority, so the good replicas
+  /// decide. The stale replicas of a linkto file go first: their blame disappears with the good
+  /// ones, and heal would then take them for a data file.
+  /// cost  1 more round trip; 2 if a replica is stale
   Answers<F> send_by_good_replicas(F& op, ChildSet targets) {
     Lookup look{.loc = op.loc};
     look.loc.inode = {};
@@ -125,18 +133,18 @@ class Removal {
     const Readable readable = assess(seen, group_.arbiters());
     const ChildSet good = readable.metadata;
     if (succeeded(found).empty()) return group_.wind_all(targets, call_, op);
-    // Too few may all be behind.
+    // Less than a quorum may all be stale.
     if (!is_quorum(succeeded(found) | without_object(found)))
       return refused_by(targets, group_.raise(Errno::notconn).error());
-    // Where nobody is known to be right, or who changed the mode died before all had it, no copy goes: it could be the
-    // last one that is right.
+    // If no replica is good, or a client died while changing the mode, nothing is removed: it could
+    // be the last correct replica.
     bool may_go = !good.empty();
     for (const std::size_t child : good)
       may_go = may_go && (seen[child]->stat.mode & 07777) == S_ISVTX;
     if (good.empty() || (op.xdata.contains(only_linkto) && !may_go)) {
       return refused_by(targets, group_.raise(good.empty() ? Errno::io : Errno::busy).error());
     }
-    // No old copy goes ahead of good ones that will refuse.
+    // Do not remove stale replicas if the good ones will refuse.
     if (op.xdata.contains(unlink_keys::no_linkto))
       for (const std::size_t child : good)
         if ((*found[child])->xdata.contains(keys::dht_linkto))

@@ -1,3 +1,4 @@
+// The write transaction through which every change of data, metadata and entries goes.
 #pragma once
 
 #include "core/reply_attributes.h"
@@ -13,24 +14,23 @@
 
 namespace ashlar::replicate {
 
-/// What transactions work with.
+/// The parts of the translator that transactions use.
 struct Engine {
   Group& group;
   EagerLocks& locks;
   GoodReplicas& replicas;
-  ChildSet& pending_heal;  ///< Children whose bricks tell that something waits for heal.
+  ChildSet& pending_heal;  ///< The children that are known to have pending heals.
 };
 
-/// A change of all children, so that no failure that the quorum permits loses it once it is
-/// answered: every child that may lack it is blamed on enough of those that have it.
+/// One change on all children. Once it is acknowledged, it survives every failure that the quorum
+/// permits, because each child that may lack it is blamed on a quorum.
 ///
-/// order  lock, mark, change, blame, answer; unmark and unlock come later, see Tenure and
-/// EagerLocks
-/// cost   warm 1 round trip, and for the first write to a new file; cold 2 (lock, and the mark with it), for data on
-///        GlusterFS's bricks 3.
-///        While a child is away: cold +2, names in its index +1, a new object +1. When a child
-///        fails: +1. To remove a name while something waits for heal: +1.
-/// source `spec/cluster.md` §3.3; it differs in that absent children are blamed before the change
+/// order  lock, pre-op, change, blame, reply. The post-op and unlock follow later, see HeldLock and
+///        EagerLocks. Unlike GlusterFS, it blames absent children before the change.
+/// cost   1 round trip under a held lock, and for the first write to a new file. Otherwise 2, or 3
+///        for data on GlusterFS bricks. While a child is down: +2 without a held lock, +1 to index
+///        names, +1 for a new object. When a child fails: +1. To remove a name while a heal is
+///        pending: +1.
 template <Change F>
 class Transaction {
  public:
@@ -44,13 +44,13 @@ class Transaction {
         op_(op) {}
 
   /// Suspends; not interruptible.
-  /// errors  notconn: too few children are up, or hold it · io: split brain · what children say
+  /// errors  notconn: no quorum · io: split brain · the children's
   Result<Reply> run() {
     Result<Reply> reply = lock_and_change();
     if constexpr (AnyOf<F, Write, Fsync>)
       if (is_synchronous()) TRY_VOID(report_sync_error(reply.has_value()));
-    // Distribute looks elsewhere for what is gone, and not for what may be there. A brick that was away may still have a
-    // directory that others have removed, and make something in it.
+    // Distribute searches other subvolumes only for an object that is certainly gone. A brick that
+    // was down may still have a directory that the others have removed, and create an entry in it.
     if constexpr (!std::same_as<F, Rename>)
       if (!reply && (reply.error() == Errno::notconn || reply.error() == Errno::io) &&
           replicas_.is_gone(call_, changed_object(op_)))
@@ -61,7 +61,8 @@ class Transaction {
     return reply;
   }
 
-  /// As run(), for an fsync that was already sent without a lock. The failures among `answers` stand.
+  /// As run(), for an fsync that was already sent without a lock. The failures among `answers`
+  /// stand.
   Result<Reply> run_after(Answers<F> answers) {
     sync_failures_ = std::move(answers);
     return run();
@@ -76,7 +77,8 @@ class Transaction {
       return std::same_as<F, Fsync>;
   }
 
-  /// Records the disk errors of a sync that is not acknowledged, and returns what the fd has to report. Suspends.
+  /// Records the disk errors of a sync that is not acknowledged, and returns what the fd has to
+  /// report. Suspends.
   Result<Void> report_sync_error(bool is_acknowledged) {
     const ChildSet losers = with_disk_error(sync_failures_);
     if (!is_acknowledged && !losers.empty())
@@ -91,7 +93,7 @@ class Transaction {
     TRY_VOID(may_begin());
     Result<Void> locked = lock();
     Result<Reply> reply = locked ? change() : Result<Reply>(std::unexpected(locked.error()));
-    // Without an fd the mark could not be taken away any more once the file is removed.
+    // Without an fd, the post-op could not reach the file once it is unlinked.
     const bool ends_now = others_wait_ || std::same_as<F, Truncate>;
     for (EagerLocks::LockRef& ref : refs_) locks_.release(std::move(ref), ends_now);
     return reply;
@@ -116,7 +118,8 @@ class Transaction {
     return Void{};
   }
 
-  /// Whether a directory is empty, as many as a change needs must know. Suspends.
+  /// Heals a directory that is to be removed, until a quorum can tell whether it is empty.
+  /// Suspends.
   void heal_removed_directory(const InodePtr& directory) {
     constexpr int tries_max = 100;
     for (int i = 0; i < tries_max; ++i) {
@@ -135,7 +138,7 @@ class Transaction {
     return Void{};
   }
 
-  /// Those that hold every lock and have had every change under them.
+  /// The children that hold every lock and have every change made under them.
   ChildSet members() const {
     ChildSet members = group_.all();
     for (const auto& ref : refs_) members &= ref.held->members();
@@ -145,7 +148,7 @@ class Transaction {
     return !children.empty() && group_.quorum().is_met(children);
   }
 
-  /// A child that one tenure has lost takes no part for the others either.
+  /// A child that dropped out of one lock is excluded from the others too.
   void agree_on_members() {
     const ChildSet agreed = members();
     for (auto& ref : refs_) ref.held->exclude(ref.held->members() - agreed);
@@ -201,7 +204,7 @@ class Transaction {
                          [this](ChildSet lost) { return leave_out(lost).has_value(); });
       if (is_clean || op.xdata.contains(only_linkto)) return removal.send_in_order(op, targets);
       const Answers<Lookup> found = group_.wind_all(targets, call_, cluster::lookup_of_removed(op));
-      // What too few carry out is left in doubt.
+      // A change that reached less than a quorum would be left in doubt.
       is_sent_ = is_quorum(members());
       if (!is_sent_) return removal.refused_by(targets, group_.raise(Errno::notconn).error());
       return removal.send_keeping_file(op, targets, found);
@@ -210,8 +213,9 @@ class Transaction {
     }
   }
 
-  /// What is added to copies that differ makes each of them wrong in its own way, and heal takes one of them.
-  /// errors  again: they may differ, and can be healed
+  /// Adding to counters that differ would make each replica wrong in its own way, and heal would
+  /// then pick one of them.
+  /// errors  again: the replicas may differ, and can be healed
   Result<Void> check_copies_agree() {
     HeldLock& held = *refs_.front().held;
     if (!op_.xdata.contains(counter_keys::was_read) || !group_.quorum().may_heal(members()))
@@ -221,14 +225,15 @@ class Transaction {
     return group_.raise(Errno::again, "a change was cut short here; heal comes first");
   }
 
-  /// Whether a directory is empty, a child does not know whose copy of it is behind.
-  /// cost  0, or 1 round trip where somebody is away or seems behind: others may have been blamed meanwhile
-  /// errors  notconn: too few are left
+  /// Excludes the children with a stale replica of a directory that is removed, because they cannot
+  /// tell whether it is empty.
+  /// cost  0, or 1 round trip if a child is down or seems stale, since blame may have changed
+  /// errors  notconn: no quorum is left
   Result<Void> exclude_stale_for_rmdir() {
     for (const auto& ref : refs_) {
       if (ref.uses_changelog) continue;
       const InodePtr directory = ref.held->inode();
-      // Who lacked it while another client was making it is not behind.
+      // A child that lacked the directory while another client was creating it is not stale.
       const InodeState* known = replicas_.find_state(*directory);
       const bool seems_whole = !known || (known->readable.data | group_.arbiters()) == group_.all();
       if (members() != group_.all() || !seems_whole) replicas_.forget(*directory);
@@ -243,7 +248,8 @@ class Transaction {
     return Void{};
   }
 
-  /// They are blamed for the change, and take no part in it. errors  notconn: too few are left · io: none that is good
+  /// Blames the children for the change, and excludes them from it.
+  /// errors  notconn: no quorum is left · io: no good replica is left
   Result<Void> leave_out(ChildSet children) {
     for (const auto& ref : refs_) ref.held->exclude(children);
     if (!is_quorum(members())) return group_.raise(Errno::notconn);
@@ -253,8 +259,10 @@ class Transaction {
     return Void{};
   }
 
-  /// No copy of the directory is better than another: those that are empty must not go while others have something.
-  /// cost  2 round trips for each child. errors  notconn: they differ · a child's
+  /// For a directory without a good replica: the empty replicas must not be removed while others
+  /// have entries.
+  /// cost  2 round trips for each child.
+  /// errors  notconn: they differ · a child's
   Result<Void> check_alike_empty(const InodePtr& directory) {
     Call own{.pid = call_.pid};
     ChildSet empty, filled;
@@ -268,9 +276,10 @@ class Transaction {
     return group_.raise(Errno::notconn, "no brick that is there knows whether it is empty");
   }
 
-  /// Where too few children are known to be good, others may lack the name: then none may remove
-  /// it, as the change could be neither completed nor taken back.
-  /// cost  0, or 1 round trip. errors  notconn: too few have it
+  /// If too few children are known to be good, checks that a quorum has the name. Otherwise the
+  /// removal could be neither completed nor rolled back.
+  /// cost  0, or 1 round trip.
+  /// errors  notconn: too few have it
   Result<Void> find_names_to_remove() {
     const ChildSet targets = members();
     ChildSet known = targets - behind_;
@@ -292,7 +301,7 @@ class Transaction {
     return group_.raise(Errno::notconn, "too few of the bricks that are there have this name");
   }
 
-  /// The op as children get it.
+  /// The fop that is sent to the children.
   F request() const {
     F op = op_;
     if constexpr (Counts<F>) op.xdata.erase(counter_keys::was_read);
@@ -305,24 +314,25 @@ class Transaction {
     return op;
   }
 
-  /// Children with good copies, as far as that is known.
+  /// The children with a good replica, as far as is known.
   ChildSet good_of(const EagerLocks::LockRef& ref) const {
     const bool is_known = ref.uses_changelog && ref.held->good();
     return (is_known ? *ref.held->good() : group_.all()) - group_.arbiters();
   }
-  /// The same of all that is changed.
+  /// The children that are good for every locked inode.
   ChildSet good() const {
     ChildSet good = group_.all();
     for (const auto& ref : refs_) good &= good_of(ref);
     return good;
   }
-  /// Of each directory that is changed, another child may have the only good copy.
+  /// Whether a good replica of each locked inode has the change. Each may have its only good
+  /// replica on a different child.
   bool is_on_good_copies(ChildSet done) const {
     return std::ranges::none_of(refs_,
                                 [&](const auto& ref) { return (good_of(ref) & done).empty(); });
   }
 
-  // --- What the answers mean --------------------------------------------------------------------
+  // --- Evaluating the answers --------------------------------------------------------------------
 
   Result<Reply> evaluate(Answers<F>& answers) {
     const ChildSet ok = full_successes<F>(answers);
@@ -330,7 +340,8 @@ class Transaction {
     record_effects(answers, ok);
     if (ok.empty()) {
       const Error error = most_relevant_error(answers);
-      // All refused it alike: nothing has changed. Else somebody may have carried it out.
+      // If all refused with the same error, nothing has changed. Otherwise a child may have made
+      // the change.
       const bool is_certain =
           refused_as(answers, error.code) == failed(answers) && error != Errno::notconn;
       if (is_certain) return std::unexpected(error);
@@ -344,7 +355,7 @@ class Transaction {
       leave_in_doubt();
       return uncertain<F>(group_, answers, Errno::notconn);
     }
-    // All good copies lack the change: to blame them would leave no good copy at all.
+    // All good replicas lack the change: to blame them would leave no good replica at all.
     if (!is_on_good_copies(ok)) {
       roll_back(answers);
       leave_in_doubt();
@@ -365,8 +376,9 @@ class Transaction {
     return reply;
   }
 
-  /// Most refuse it alike, and one of them is good: the others are behind, and may have carried out what
-  /// must not be. Blames them. False: in doubt.
+  /// Called if a majority, including a good replica, refused the change alike. The `others` are
+  /// stale and may have carried it out, so they are blamed. Returns false if the outcome stays in
+  /// doubt.
   bool give_up(const Answers<F>& answers, ChildSet others, ChildSet refused) {
     roll_back(answers);
     forget_what_is_readable();
@@ -374,7 +386,7 @@ class Transaction {
     ChildSet left = refused;
     for (auto& ref : refs_) {
       const bool is_blamed = !ref.uses_changelog || (record_names(ref) && ref.held->fail(others));
-      // A directory that is gone needs no notes.
+      // A directory that is gone needs no changelog.
       if (is_blamed)
         left &= ref.held->members();
       else if (!replicas_.is_gone(call_, ref.held->inode()))
@@ -383,7 +395,7 @@ class Transaction {
     return is_quorum(left);
   }
 
-  /// What a change means for the tenure that it is part of.
+  /// Updates the locks' state after a change.
   void record_effects(const Answers<F>& answers, ChildSet ok) {
     if (ok.empty()) return;
     for (auto& ref : refs_) ref.held->record_change();
@@ -411,14 +423,14 @@ class Transaction {
     forget_what_is_readable();
     for (auto& ref : refs_) {
       if (!ref.uses_changelog) continue;
-      (void)record_names(ref);  // the caller is told of the doubt in any case
+      (void)record_names(ref);  // the caller gets an error in any case
       ref.held->leave_in_doubt();
     }
   }
 
-  /// A new object that too few children made goes again: another one may get its name, and two
-  /// objects of one name are a split brain. What cannot be taken back from all that may have made
-  /// it is left in doubt: others may see it by now, and must not lose it to the one that was asked.
+  /// Removes a new object that too few children created. Another object could get its name, which
+  /// would be a split brain. If a child that may have it is unreachable, the object is left in
+  /// doubt instead: other clients may be using it, and must not lose it.
   void roll_back(const Answers<F>& answers) {
     if constexpr (NewEntry<F>) {
       const ChildSet out_of_reach =
@@ -434,7 +446,7 @@ class Transaction {
     }
   }
 
-  /// Before the answer: every child that is behind is blamed on those that are not.
+  /// Before the reply, blames every child that missed the change on those that have it.
   Result<Void> record_failures(const Answers<F>& answers, ChildSet ok, ChildSet behind) {
     if (ok != group_.all()) pending_heal_ |= ok;
     bool has_unblamed = false;
@@ -454,7 +466,7 @@ class Transaction {
     return Void{};
   }
 
-  /// Heal looks only at names that were noted. While all were there, none was.
+  /// A granular heal examines only indexed names, and none are indexed while all children are up.
   Result<Void> record_names() {
     for (auto& ref : refs_) TRY_VOID(record_names(ref));
     return Void{};
@@ -464,8 +476,9 @@ class Transaction {
     return ref.held->record_names(ref.index_names);
   }
 
-  /// Distribute's linkto files have the gfid of a file that lies elsewhere. A brick that missed how the file went from here
-  /// has it still, and gives it the name.
+  /// The children that returned an old data file for a new linkto file. A linkto file has the gfid
+  /// of a file on another subvolume; a brick that missed the migration still has that file, and
+  /// links the name to it.
   ChildSet with_old_file(const Answers<F>& answers, ChildSet having) const {
     ChildSet old;
     if constexpr (std::same_as<F, Mknod>)
@@ -477,8 +490,8 @@ class Transaction {
     return (having - old - group_.arbiters()).empty() ? ChildSet() : old;
   }
 
-  /// A new object that some children lack: they are blamed on it too, for what it will need once
-  /// heal has made it there.
+  /// Blames the children that lack a new object on the object too, for what it will need once heal
+  /// has created it there.
   Result<Void> blame_on_new_entry(const Answers<F>& answers, ChildSet ok) {
     if constexpr (AnyOf<F, Create, Mknod, Mkdir>) {
       const ChildSet having = ok & members();
@@ -492,17 +505,18 @@ class Transaction {
     return Void{};
   }
 
-  // --- The answer -------------------------------------------------------------------------------
+  // --- The reply ---------------------------------------------------------------------------------
 
-  /// Whom to believe about the file's attributes, and about its size.
+  /// The children whose reply has the right attributes, and the right size.
   struct ReplySources {
     ChildSet attributes, size;
   };
-  /// Who has the names that it should have, or its mode, may still lack its data: heal fills files after it has made them.
-  /// cost  0, or 1 round trip when it is not known who has good copies. Suspends then.
+  /// A child with the right names or mode may still lack the data, because heal fills files after
+  /// creating them.
+  /// cost  0, or 1 round trip if the good replicas are not cached. May suspend.
   ReplySources reply_sources(const Answers<F>& answers, ChildSet good) {
     if constexpr (Counts<F>) {
-      // A copy whose xattrs heal has not brought yet has counted from nothing.
+      // A replica whose xattrs are not healed yet has counted from zero.
       const Result<Readable> replicas = replicas_.readable(call_, refs_.front().held->inode());
       const ChildSet good_metadata = replicas ? good & replicas->metadata : good;
       return good_metadata.empty() ? ReplySources(good, good)
@@ -530,7 +544,7 @@ class Transaction {
     if constexpr (NewEntry<F>) {
       const InodePtr made = group_.inodes().intern(reply.stat);
       const ChildSet replicas = good - group_.arbiters();
-      // A file that was there before may be behind on some of them.
+      // An existing file may be stale on some of the children.
       if (is_new_object(op_, reply.stat))
         replicas_.learn(*made, {.data = replicas, .metadata = replicas}, replicas_.epoch());
       if constexpr (std::same_as<F, Create>) {
@@ -552,10 +566,10 @@ class Transaction {
   Call& call_;
   F& op_;
   std::vector<EagerLocks::LockRef> refs_;
-  ChildSet behind_;           ///< Children whose copies lacked something when it was looked last.
+  ChildSet behind_;           ///< The children that were stale at the last assessment.
   Answers<F> sync_failures_;  ///< Of a synchronous change; only the failures among them matter.
   bool others_wait_ = false;
-  bool is_sent_ = false;  ///< The change itself; before it, nothing of it can have happened.
+  bool is_sent_ = false;  ///< Until the change itself is sent, it cannot have taken effect.
 };
 
 }  // namespace ashlar::replicate

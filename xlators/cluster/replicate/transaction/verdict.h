@@ -1,3 +1,4 @@
+// Derives the error of a failed change from the children's answers. Sends no fops.
 #pragma once
 
 #include "xlators/cluster/common/change_outcome.h"
@@ -5,11 +6,10 @@
 #include "xlators/cluster/replicate/keys.h"
 #include "xlators/cluster/replicate/transaction/changes.h"
 
-// What the children's answers to one change mean, taken together. Nothing here asks anybody.
 namespace ashlar::replicate {
 
-/// More than half of all `size` children, that say alike that the state of names forbids it; or
-/// none.
+/// The children that refused the change with the same error of state, if they are more than half of
+/// all `size`; else none.
 template <Change F>
 ChildSet refused_by_most(const Answers<F>& answers, std::size_t size) {
   for (const Errno code : errors_of_state)
@@ -17,8 +17,8 @@ ChildSet refused_by_most(const Answers<F>& answers, std::size_t size) {
   return {};
 }
 
-/// The error of a change that some children may have carried out: what a child says of the object's
-/// state is no answer then, what it says of itself is.
+/// The error for a change that some children may have carried out. A child's error about the
+/// object's state is not valid then, but one about the child itself is.
 template <Change F>
 std::unexpected<Error> uncertain(const Group& group, const Answers<F>& answers, Error otherwise) {
   Error error = most_relevant_error(answers);
@@ -27,14 +27,16 @@ std::unexpected<Error> uncertain(const Group& group, const Answers<F>& answers, 
   const bool is_denied = error == Errno::acces || error == Errno::perm;
   if (is_denied || std::ranges::find(errors_of_state, error.code) != errors_of_state.end())
     return group.raise(Errno::io, "the bricks disagree: " + describe_answers(group, answers));
-  // Who hears that the layout has changed looks for the name, and would take what too few have made for done.
+  // After a layout error the caller looks the name up, and would regard an entry on too few
+  // children as created.
   const bool is_left = !succeeded(answers).empty() && !failed_with(answers, Errno::notconn).empty();
   if (is_left && error.xdata.contains(keys::preop_check_failed)) return group.raise(Errno::notconn);
   return std::unexpected(std::move(error));
 }
 
-/// Why too few have done it. That the object is gone counts only when enough say so: one may have been away when it was
-/// made, and distribute would look for it elsewhere.
+/// The error for a fop that too few children carried out. ENOENT and ESTALE count only from a
+/// quorum: a child may have been down when the object was created, and distribute would search
+/// elsewhere.
 template <class A>
 Error shortfall(const Group& group, const A& answers) {
   const ChildSet lacking = without_object(answers);

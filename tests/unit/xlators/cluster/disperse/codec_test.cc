@@ -1,4 +1,4 @@
-// The code, against fragments that GlusterFS 10.3 wrote (spec/cluster.md §8.3).
+// The code, against fragments that GlusterFS 10.3 wrote.
 #include "xlators/cluster/disperse/coding/codec.h"
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// What counters on the bricks mean: tables after spec/cluster.md §3.5, and who makes a quorum.
+// What counters on the bricks mean: tables after docs/internals/self-heal.md, and who makes a quorum.
 #include "xlators/cluster/replicate/changelog.h"
 
 #include <gtest/gtest.h>
