@@ -52,7 +52,9 @@ Result<Void> check_counters(Group& group, HeldLock& held, Call& call, const F& o
   TRY_VOID(held.confirm(equal, ChangeType::metadata));
   held.has_compared_counters = true;
   if (right == members) return Void{};
-  return group.raise(Errno::again, "an addition was cut short here; read the counter again");
+  return group.raise(
+      Errno::again,
+      "the counter differed between bricks after an interrupted update; read it again");
 }
 
 }  // namespace
@@ -62,7 +64,7 @@ Result<Void> check_counters(Group& group, HeldLock& held, Call& call, const F& o
 template <AttributeChange F>
 Result<typename F::Reply> Disperse::change_attributes(Call& call, F& op) {
   const InodePtr inode(target_inode(op));
-  if (!inode) return raise(Errno::inval, "the request names no object");
+  if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   FdPtr fd;
   if constexpr (FdFop<F>) fd = op.fd;
   Shield shield;
@@ -101,7 +103,7 @@ template Result<Fxattrop::Reply> Disperse::change_attributes(Call&, Fxattrop&);
 template <ReadOfOne F>
 Result<typename F::Reply> Disperse::ask_one(Call& call, F& op) {
   const InodePtr inode(target_inode(op));
-  if (!inode) return raise(Errno::inval, "the request names no object");
+  if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   FdPtr fd;
   if constexpr (FdFop<F>) fd = op.fd;
   ChildSet tried;

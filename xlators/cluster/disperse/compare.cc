@@ -58,7 +58,7 @@ Result<Comparison> compare_fragments(Group& group, Call& call, const FdPtr& fd, 
       return result;
   return group.raise(
       Errno::inval,
-      fmt::format("<gfid:{}>: the fragments do not fit together after offset {}", gfid, offset));
+      fmt::format("<gfid:{}>: the fragments are inconsistent after offset {}", gfid, offset));
 }
 
 }  // namespace ashlar::disperse

@@ -42,7 +42,7 @@ Result<Read::Reply> Disperse::fop(Call& call, Read& op) {
 /// cost  see StripeIo::write; with O_SYNC or O_DSYNC also HeldLock::sync. Suspends.
 Result<Write::Reply> Disperse::fop(Call& call, Write& op) {
   if (!op.fd) return raise(Errno::badf);
-  if (op.data.empty()) return raise(Errno::inval, "a write of nothing");
+  if (op.data.empty()) return raise(Errno::inval, "a write of zero bytes");
   const FdPtr fd = op.fd;
   const InodePtr inode = fd->inode();
   Shield shield;
@@ -105,7 +105,7 @@ Result<PrePostReply> Disperse::resize(Call& call, const FdPtr& fd, std::uint64_t
 }
 
 Result<Truncate::Reply> Disperse::fop(Call& call, Truncate& op) {
-  if (!op.loc.inode) return raise(Errno::inval, "the request names no object");
+  if (!op.loc.inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   if (op.loc.inode->is_dir()) return raise(Errno::isdir);
   return resize(call, Fd::anonymous(op.loc.inode, O_RDWR), op.offset);
 }

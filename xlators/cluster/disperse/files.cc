@@ -25,7 +25,7 @@ template <class F>
 Result<typename F::Reply> Disperse::open(Call& call, F& op, std::int32_t flags,
                                          std::int32_t brick_flags) {
   const InodePtr inode = op.loc.inode;
-  if (!inode) return raise(Errno::inval, "the request names no object");
+  if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   Answers<F> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet opened = succeeded(answers);
   if (!group_.is_enough(opened)) return std::unexpected(group_.relevant_error(answers));

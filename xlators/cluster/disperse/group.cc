@@ -21,7 +21,7 @@ Result<Void> Group::configure(const Options& options) {
   const std::size_t width = size() - redundancy;
   if (width > width_max)
     return raise(Errno::inval,
-                 fmt::format("{} subvolumes with redundancy {} are {} for data: {} is the most",
+                 fmt::format("{} subvolumes with redundancy {} leave {} for data: {} is the most",
                              size(), redundancy, width, width_max));
   if (options_.redundancy != 0 && options_.redundancy != options.redundancy)
     return raise(Errno::inval, "option redundancy cannot change: files are written with it");

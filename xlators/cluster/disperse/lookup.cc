@@ -247,7 +247,8 @@ Result<ChildSet> Disperse::choose_trusted(Call& call, const Lookup& op, Answers<
   const ChildSet having = alike(answers, succeeded(answers));
   if (group_.is_enough(having)) return having;
   if (having.empty()) return std::unexpected(group_.relevant_error(answers));
-  return raise(Errno::io, fmt::format("{}: the bricks differ, and too few are there to settle it",
+  return raise(Errno::io, fmt::format("{}: the bricks differ, and too few are up to heal the name; "
+                                      "start the bricks that are down",
                                       describe(op.loc)));
 }
 
@@ -281,7 +282,7 @@ Result<Lookup::Reply> Disperse::ask_all(Call& call, const Lookup& op) {
   Answers<Lookup> answers = send_lookup(call, op);
   if (op.loc.is_named() && op.loc.parent && !without_gfid(answers).empty()) {
     if (const auto healed = healer_.heal_name(call, op.loc.parent, op.loc.name); !healed)
-      log_.info("a name is not healed: {}", describe(healed.error()));
+      log_.info("{} is not healed: {}", describe(op.loc), describe(healed.error()));
     answers = send_lookup(call, op);
   }
   Result<Lookup::Reply> reply = merge_replies(call, op, answers, asked_at);
@@ -412,7 +413,7 @@ Result<Lookup::Reply> Disperse::merge_replies(Call& call, const Lookup& op,
 
 /// cost  1 round trip; 3 when another client has the file locked. Suspends.
 Result<Stat::Reply> Disperse::fop(Call& call, Stat& op) {
-  if (!op.loc.inode) return raise(Errno::inval, "the request names no object");
+  if (!op.loc.inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   Lookup look{.loc = Loc::of(op.loc.inode), .xdata = op.xdata};
   TRY(Lookup::Reply found, fop(call, look));
   return Stat::Reply{.stat = found.stat, .xdata = std::move(found.xdata)};

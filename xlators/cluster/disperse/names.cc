@@ -156,8 +156,8 @@ void Disperse::index_recreated(const Call& call, const InodePtr& inode) {
     return held->prepare(inode->is_dir() ? ChangeType::entry : ChangeType::metadata);
   };
   if (const Result<Void> listed = list_for_heal(); !listed)
-    log_.info("<gfid:{}> is healed when a client comes across it: {}", inode->gfid().text(),
-              describe(listed.error()));
+    log_.info("<gfid:{}> could not be listed for heal, and will be healed on its next access: {}",
+              inode->gfid().text(), describe(listed.error()));
 }
 
 /// Distribute must know whether a rename that failed may have been carried out all the same.
@@ -181,7 +181,8 @@ Result<typename F::Reply> Disperse::change_names(Call& call, F& op) {
 ///       a removal while heals are pending, and for the attributes of an existing file. Suspends.
 template <EntryWrite F>
 Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_sent) {
-  if (!names_objects(op)) return raise(Errno::inval, "the request names no object");
+  if (!names_objects(op))
+    return raise(Errno::inval, "the request has no inode, fd or parent directory");
   Shield shield;
   const std::vector<LockedDirectory> directories = directories_of(op);
   std::list<LockRef> locks;

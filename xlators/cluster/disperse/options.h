@@ -49,7 +49,7 @@ struct Options {
       key("heal-timeout", &Options::heal_timeout, "Seconds between crawls of the heal daemon")
           .range(5, 2147483647),
       key("self-heal-daemon", &Options::heal_daemon_enabled,
-          "The heal daemon looks after the volume"),
+          "The self-heal daemon heals this volume"),
       key("iam-self-heal-daemon", &Options::is_heal_daemon, "This process is the heal daemon"),
       key("node-uuid", &Options::node_uuid,
           "The id of this node, for the heal daemon; unset: bricks of this host are its own"),
@@ -63,17 +63,16 @@ struct Options {
           "Instructions that the code may use: auto takes the best")
           .one_of("none|auto|x64|sse|avx"),
       key("self-heal-window-size", &Options::heal_window,
-          "Blocks of 128 KiB that a heal locks and mends at a time")
+          "Blocks of 128 KiB that a heal locks and rebuilds at a time")
           .range(1, 1024),
       key("ashlar.heal-at-once", &Options::heals_at_once,
-          "Small files, and directories that lack few names, are healed while they are locked "
-          "once"),
+          "Heal small files, and directories that lack few names, under a single lock"),
       key("optimistic-change-log", &Options::optimistic,
-          "Changes of names and attributes leave no mark while all bricks take part"),
+          "Entry and metadata changes skip the pre-op while all bricks take part"),
       key("parallel-writes", &Options::parallel_writes,
           "No effect: the writes of a file go one after the other"),
       key("stripe-cache", &Options::stripe_cache,
-          "Stripes written in part that are remembered, so that the next write need not read them")
+          "Partly written stripes that are cached, so that the next write need not read them")
           .range(0, 10),
       key("quorum-count", &Options::quorum_count,
           "Bricks that must have a change; 0: as many as are needed to read it")

@@ -15,7 +15,8 @@ constexpr std::uint64_t zeros_at_a_time = 1 << 20;
 Result<Fallocate::Reply> Disperse::fop(Call& call, Fallocate& op) {
   if (!op.fd) return raise(Errno::badf);
   if ((op.flags & ~std::uint32_t{FALLOC_FL_KEEP_SIZE}) != 0)
-    return raise(Errno::opnotsupp, "of fallocate's modes only KEEP_SIZE exists here");
+    return raise(Errno::opnotsupp,
+                 "dispersed volumes support no fallocate flag other than KEEP_SIZE");
   if (op.size == 0 || op.offset > Extent::infinity - op.size) return raise(Errno::inval);
   const FdPtr fd = op.fd;
   const InodePtr inode = fd->inode();

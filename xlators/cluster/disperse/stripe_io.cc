@@ -48,10 +48,10 @@ Result<StripeIo::ReadResult> StripeIo::read(Call& call, HeldLock& held, const Fd
       }
       const Read::Reply& reply = **answers[child];
       if (reply.data.size() != bytes) {
-        last =
-            Error(Errno::io, group_.domain(),
-                  fmt::format("<gfid:{}>: {} has {} of {} bytes from {}", gfid.text(),
-                              group_[child].xlator->name(), reply.data.size(), bytes, op.offset));
+        last = Error(Errno::io, group_.domain(),
+                     fmt::format("<gfid:{}>: {} returned only {} of {} bytes at fragment offset {}",
+                                 gfid.text(), group_[child].xlator->name(), reply.data.size(),
+                                 bytes, op.offset));
         group_.log().warning("{}", last.detail);
         held.report_unreadable(child);
         continue;

@@ -16,7 +16,7 @@ template <class F>
 Result<DictReply> Disperse::get_xattr(Call& call, F& op) {
   if (is_location_xattr(op.name_)) return gather_locations(group_, call, op, "EC");
   const InodePtr inode(target_inode(op));
-  if (!inode) return raise(Errno::inval, "the request names no object");
+  if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   if (auto answer = answer_heal_question(call, inode, op.name_)) return *std::move(answer);
   if (is_own_xattr(op.name_)) return raise(Errno::nodata);
   TRY(DictReply reply, ask_one(call, op));

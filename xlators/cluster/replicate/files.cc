@@ -13,7 +13,7 @@ namespace ashlar::replicate {
 template <class F>
 Result<typename F::Reply> Replicate::open(Call& call, F& op, std::int32_t flags) {
   const InodePtr inode = op.loc.inode;
-  if (!inode) return raise(Errno::inval, "the request names no object");
+  if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   TRY(const Readable readable, replicas_.readable(call, inode));
   Answers<F> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet opened = succeeded(answers);
@@ -67,7 +67,8 @@ Result<Create::Reply> Replicate::fop(Call& call, Create& op) {
 Result<Opendir::Reply> Replicate::fop(Call& call, Opendir& op) {
   if (call.pid == pids::rebalance && op.loc.inode)
     if (const auto healed = healer_.heal(call, op.loc.inode); !healed)
-      log_.info("{} is listed unhealed: {}", describe(op.loc), describe(healed.error()));
+      log_.info("{} could not be healed before the rebalance lists it: {}", describe(op.loc),
+                describe(healed.error()));
   return open(call, op, O_DIRECTORY);
 }
 

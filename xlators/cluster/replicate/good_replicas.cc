@@ -201,7 +201,8 @@ Result<Readable> GoodReplicas::readable(const Call& caller, const InodePtr& inod
   if (is_known(known)) return known.readable;
   TRY(const ReplicaStates seen, look_at_quorum(caller, inode));
   if (group_.arbiters().contains(answered(seen)))
-    return group_.raise(Errno::notconn, "only the arbiter is there, which has no data");
+    return group_.raise(Errno::notconn,
+                        "only the arbiter is reachable, and it has no data; start a data brick");
   return assess(seen, group_.arbiters());
 }
 

@@ -251,7 +251,9 @@ Result<Void> Replicate::confirm_absence(const Call& call, const InodePtr& direct
   TRY(const ReplicaStates seen, replicas_.look(call, directory));
   for (const std::size_t child : assess(seen, {}).data)
     if (seen[child] && seen[child]->witness.dirty[ChangeType::entry] == 0) return Void{};
-  return raise(Errno::notconn, "no brick is there that has every change of the directory");
+  return raise(
+      Errno::notconn,
+      "no reachable brick has every change of the directory; start the bricks that are down");
 }
 
 /// Returns the trusted children among those that have the name.
@@ -265,7 +267,7 @@ Result<ChildSet> Replicate::choose_trusted(Call& call, const Lookup& op,
   TRY(const ReplicaStates parent, replicas_.look_at_quorum(call, op.loc.parent));
   const ChildSet trusted = assess(parent, {}).data & good_before;
   if (trusted.empty())
-    return raise(Errno::io, "no brick with a good copy of the directory is there");
+    return raise(Errno::io, "no brick with a good replica of the directory is up");
   const bool is_trusted = !(trusted & having).empty();
   if (!(trusted & without_object(answers)).empty()) {
     if (!is_trusted) return raise(Errno::noent);
@@ -312,7 +314,8 @@ Result<Lookup::Reply> Replicate::merge_replies(Call& call, const Lookup& op,
   const bool is_root = op.loc.inode && op.loc.inode->is_root();
   if (!is_root && !group_.quorum().is_met(having | lacking)) return raise(Errno::notconn);
   if (group_.arbiters().contains(having) && lacking.empty())
-    return raise(Errno::notconn, "only the arbiter is there, which has no data");
+    return raise(Errno::notconn,
+                 "only the arbiter is reachable, and it has no data; start a data brick");
   if (differ(op, answers)) {
     TRY(having, choose_trusted(call, op, answers, good_before));
   } else if (!op.loc.is_named()) {
@@ -361,7 +364,8 @@ Result<Lookup::Reply> Replicate::reply_from(const Answers<Lookup>& answers,
   const ChildSet data = best.empty() ? readable.data : best;
   const bool is_blamed = attributes.empty() || (stat.is_regular() && data.empty());
   if (is_blamed && !sources.has_heard_all)
-    return raise(Errno::notconn, "all bricks that are there lack changes that others have");
+    return raise(Errno::notconn,
+                 "every reachable brick lacks changes; start the bricks that are down");
   if (!(attributes & sources.good_for_names).empty()) attributes &= sources.good_for_names;
   if (!attributes.empty()) chosen = replicas_.choose(attributes, stat.gfid, stat.is_dir());
   if (attributes.empty()) chosen = prefer_linkto(answers, answered(seen), chosen);

@@ -58,7 +58,8 @@ struct Options {
   }
 
   static constexpr auto keys = std::tuple{
-      key("read-subvolume", &Options::read_subvolume, "Brick to read from while it is good"),
+      key("read-subvolume", &Options::read_subvolume,
+          "Brick to read from while its replica is good"),
       key("read-subvolume-index", &Options::read_subvolume_index,
           "The same by number, from 0; -1: none")
           .range(-1, 15),
@@ -87,11 +88,11 @@ struct Options {
           "Blocks of 128 KiB that a heal locks and copies at a time")
           .range(1, 1024),
       key("optimistic-change-log", &Options::optimistic,
-          "Changes of names and attributes leave no mark while all bricks take part"),
+          "Entry and metadata changes skip the pre-op while all bricks take part"),
       key("pre-op-compat", &Options::pre_op_compat, "No effect"),
       key("eager-lock", &Options::eager_lock, "Keep locks between operations"),
       key("self-heal-daemon", &Options::heal_daemon_enabled,
-          "The heal daemon looks after the volume"),
+          "The self-heal daemon heals this volume"),
       key("iam-self-heal-daemon", &Options::is_heal_daemon, "This process is the heal daemon"),
       key("iam-nfs-daemon", &Options::is_nfs_daemon, "This process is an NFS server"),
       key("quorum-type", &Options::quorum_type, "none, auto: a majority, fixed: quorum-count")
@@ -102,12 +103,12 @@ struct Options {
           "How long a lock is kept for the next change")
           .range(0, 2147483647),
       key("ensure-durability", &Options::ensure_durability,
-          "Data is synced to disk before its mark is removed"),
-      key("afr-dirty-xattr", &Options::dirty_xattr, "Name of the mark of what is under way"),
+          "Data is synced to disk before the dirty xattr is cleared"),
+      key("afr-dirty-xattr", &Options::dirty_xattr, "Name of the dirty xattr"),
       key("afr-pending-xattr", &Options::pending_xattr,
-          "Names of the bricks in marks, with commas; unset: those of the subvolumes"),
+          "Comma-separated brick names for the pending xattrs; unset: the subvolumes' names"),
       key("metadata-splitbrain-forced-heal", &Options::forced_metadata_heal,
-          "Take the first brick's attributes when nobody knows whose are right"),
+          "Resolve a metadata split brain in favor of the first brick"),
       key("heal-timeout", &Options::heal_timeout, "Seconds between crawls of the heal daemon")
           .range(5, 2147483647),
       key("consistent-metadata", &Options::consistent_metadata,
@@ -120,14 +121,13 @@ struct Options {
       key("shd-wait-qlength", &Options::heal_queue_length, "Heals of a brick that may wait")
           .range(1, 655536),
       key("ashlar.heal-at-once", &Options::heals_at_once,
-          "Small files are healed while they are locked once"),
+          "Heal a small file's data and attributes under a single lock"),
       key("locking-scheme", &Options::locking_scheme, "full or granular").one_of("full|granular"),
       key("full-lock", &Options::full_lock, "Writes lock the whole file"),
       key("granular-entry-heal", &Options::granular_entry_heal,
-          "Bricks note the names that changed in a directory"),
+          "Bricks index the names that changed in a directory"),
 
-      key("favorite-child-policy", &Options::favorite_child,
-          "Whose copy wins when nobody knows who is right")
+      key("favorite-child-policy", &Options::favorite_child, "Which replica wins in a split brain")
           .one_of("none|size|ctime|mtime|majority"),
       key("use-anonymous-inode", &Options::use_anonymous_inode,
           "Heal sets renamed directories aside instead of removing them"),

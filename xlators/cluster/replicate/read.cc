@@ -7,7 +7,7 @@ namespace ashlar::replicate {
 template <InodeRead F>
 Result<typename F::Reply> Replicate::read(Call& call, F& op) {
   const InodePtr inode(target_inode(op));
-  if (!inode) return raise(Errno::inval, "the request names no object");
+  if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   constexpr ChangeType type = ReadsData<F> ? ChangeType::data : ChangeType::metadata;
   ChildSet tried;
   bool has_looked_again = false;

@@ -30,7 +30,7 @@ Result<DictReply> Replicate::get_xattr(Call& call, F& op) {
   const std::string& wanted = op.name_;
   if (is_own(wanted)) return raise(Errno::nodata);
   const InodePtr inode(target_inode(op));
-  if (!inode) return raise(Errno::inval, "the request names no object");
+  if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   if (auto answer = answer_heal_question(call, inode, wanted, op.xdata)) return *std::move(answer);
   if (is_location_xattr(wanted)) return gather_locations(group_, call, op, "REPLICATE");
   TRY(DictReply reply, read(call, op));
@@ -46,7 +46,7 @@ template <class F>
 Result<XdataReply> Replicate::set_xattr(Call& call, F& op) {
   if (has_own(op.dict)) return raise(Errno::perm);
   const InodePtr inode(target_inode(op));
-  if (!inode) return raise(Errno::inval, "the request names no object");
+  if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   if (auto answer = obey_heal_command(call, inode, op.dict)) return *std::move(answer);
   return change(call, op);
 }

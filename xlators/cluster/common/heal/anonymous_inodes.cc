@@ -33,7 +33,8 @@ Result<InodePtr> AnonymousInodes::find_or_make(Call& call, std::size_t child) {
   if (home) return home;
   const std::optional<Gfid> gfid = anonymous_directory_gfid(group_);
   if (!gfid)
-    return group_.raise(Errno::inval, fmt::format("\"{}\" is no UUID", group_.anonymous_id()));
+    return group_.raise(Errno::inval,
+                        fmt::format("volume id \"{}\" is not a UUID", group_.anonymous_id()));
   Mkdir make{.loc = Loc::of(group_.inodes().root(), name()), .mode = 0755};
   make.xdata.set_gfid(keys::gfid_req, *gfid);
   // Some children may have it already, for example from another healer.
@@ -41,7 +42,9 @@ Result<InodePtr> AnonymousInodes::find_or_make(Call& call, std::size_t child) {
   if (made[child] && !*made[child] && made[child]->error() != Errno::exist)
     return std::unexpected(made[child]->error());
   TRY(home, find(call, child));
-  if (!home) return group_.raise(Errno::again, "the directory for anonymous inodes cannot be made");
+  if (!home)
+    return group_.raise(Errno::again,
+                        "the directory for anonymous inodes is missing after its creation");
   return home;
 }
 

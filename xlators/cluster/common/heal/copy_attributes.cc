@@ -134,8 +134,8 @@ ChildSet restore_after_writes(ChildGroup& group, Call& call, const InodePtr& ino
     if (copied)
       done.add(sink);
     else
-      group.log().info("<gfid:{}>: its heal on {} begins anew later: {}", inode->gfid().text(),
-                       group[sink].xlator->name(), describe(copied.error()));
+      group.log().info("<gfid:{}>: cannot restore its capabilities on {}; heal will retry: {}",
+                       inode->gfid().text(), group[sink].xlator->name(), describe(copied.error()));
   }
   return set_times(group, call, loc, right, done);
 }

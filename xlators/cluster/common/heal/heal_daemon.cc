@@ -52,8 +52,8 @@ void HealDaemon::sweep_when_woken(std::size_t child) {
     for (std::size_t healed = 1; healed > 0 && may_run(child) && !this_fiber::stopping();) {
       const Result<std::size_t> swept = sweep(child);
       if (!swept)
-        group_.log().warning("the index of {} cannot be read: {}", group_[child].xlator->name(),
-                             describe(swept.error()));
+        group_.log().warning("cannot read the heal index of {}; the next sweep retries: {}",
+                             group_[child].xlator->name(), describe(swept.error()));
       healed = swept.value_or(0);
       if (swept && healed == 0) healed = clean_up();
       if (this_fiber::sleep_for(pause_between_sweeps) == Wake::canceled) return;
@@ -102,7 +102,7 @@ void HealDaemon::crawl_when_asked(std::size_t child) {
     if (!may_run(child) || !is_local(child)) continue;
     const Result<std::size_t> crawled = crawl_everything(child);
     if (!crawled)
-      group_.log().warning("the full crawl through {} was cut short: {}",
+      group_.log().warning("the full crawl of {} was interrupted; run heal full again: {}",
                            group_[child].xlator->name(), describe(crawled.error()));
   }
 }
@@ -129,7 +129,8 @@ Result<DictReply> HealDaemon::answer(std::string_view wanted) {
     for (std::size_t child = 0; child < group_.size(); ++child)
       reply.dict.set_text(DictKey(group_[child].xlator->name()), encode(crawls(child)));
   } else {
-    return group_.raise(Errno::opnotsupp, fmt::format("{} is no question", wanted));
+    return group_.raise(Errno::opnotsupp,
+                        fmt::format("{} is not a request that the self-heal daemon knows", wanted));
   }
   return reply;
 }
@@ -170,7 +171,7 @@ std::size_t HealDaemon::clean_up() {
   Call call = daemon_call();
   const Result<std::size_t> cleaned = work_.clean_up(call);
   if (!cleaned)
-    group_.log().info("what heal has set aside stays until the next sweep: {}",
+    group_.log().info("cannot clean up anonymous inodes; the next sweep retries: {}",
                       describe(cleaned.error()));
   is_cleaning_ = false;
   return cleaned.value_or(0);

@@ -68,10 +68,10 @@ Result<Void> Healer::plan_data(Call& call, HeldLock& held, const FdPtr& fd, Data
     if (plan.lengths[child] > due) too_long.add(child);
   }
   if (!group_.is_enough(sources))
-    return group_.raise(Errno::io,
-                        fmt::format("<gfid:{}>: only {} whole fragments are there, and "
-                                    "{} are needed",
-                                    held.inode()->gfid().text(), sources.size(), group_.needed()));
+    return group_.raise(
+        Errno::io,
+        fmt::format("<gfid:{}>: only {} complete fragments are available, and {} are needed",
+                    held.inode()->gfid().text(), sources.size(), group_.needed()));
   plan.sinks = (succeeded(stats) & held.answered()) - sources;
   plan.sessions = group_.sessions();
   plan.version = held.version().data;
@@ -102,7 +102,9 @@ Result<Void> Healer::plan_data(Call& call, HeldLock& held, const FdPtr& fd, Data
 Result<Void> Healer::rebuild_range(Call& call, HeldLock& held, const FdPtr& fd, DataPlan& plan,
                                    std::uint64_t begin, std::uint64_t end) {
   plan.sinks &= group_.same_session(held.healing(), plan.sessions);
-  if (plan.sinks.empty()) return group_.raise(Errno::again, "the bricks that are healed went away");
+  if (plan.sinks.empty())
+    return group_.raise(Errno::again,
+                        "all bricks that were being healed have disconnected or failed");
   TRY(const StripeIo::ReadResult got, io_.read(call, held, fd, begin, end));
   const std::uint64_t bytes = group_.in_fragment(end - begin);
   const std::uint64_t offset = group_.in_fragment(begin);

@@ -240,8 +240,8 @@ Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const 
       if (!down.empty()) return Healed::incomplete;
       is_kept = false;
       group_.log().error(
-          "{}: a removal or rename was cut short, and too few fragments of <gfid:{}> fit together: "
-          "it loses this name",
+          "{}: an interrupted unlink or rename left too few consistent fragments of <gfid:{}>; the "
+          "name is removed",
           describe(place), object->gfid().text());
     }
   }
@@ -298,10 +298,10 @@ Result<Void> Healer::remove_without_gfid(Call& call, std::size_t child, const Lo
     removed = std::unexpected(gone.error());
   }
   if (removed || removed.error() != Errno::notempty) return removed;
-  return group_.raise(
-      Errno::io, fmt::format("{}: what {} has there was not made by the volume, and holds data: "
-                             "move it away from the brick, and copy it to a mount",
-                             describe(place), group_[child].xlator->name()));
+  return group_.raise(Errno::io,
+                      fmt::format("{}: {} has data under this name that was not made by the "
+                                  "volume: move it away from the brick, and copy it to a mount",
+                                  describe(place), group_[child].xlator->name()));
 }
 
 /// Creates the name on `child`. A new object has no version, and is filled when heal reaches the

@@ -189,10 +189,10 @@ Result<Void> HeldLock::look(const Counters& dirty, Answers<Xattrop> answers) {
     }
     repair = std::find_if(repair, repairs.end(), [&](const auto& one) { return one(seen); });
     if (repair == repairs.end())
-      return group_.raise(Errno::io, fmt::format("<gfid:{}>: of {} bricks that are there, {} have "
-                                                 "parts that fit together, and {} are needed",
-                                                 lock_.inode->gfid().text(), answered_.size(),
-                                                 best.size(), group_.needed()));
+      return group_.raise(
+          Errno::io,
+          fmt::format("<gfid:{}>: {} bricks answered, {} of them are consistent, and {} are needed",
+                      lock_.inode->gfid().text(), answered_.size(), best.size(), group_.needed()));
     counters = query_counters({});
     answers = Answers<Xattrop>(group_.size());
   }
@@ -214,7 +214,7 @@ bool HeldLock::roll_back_last_change(const Replies& seen) {
   const ChildSet targets = seen.last_targets[newest.front()];
   const ChildSet unknown = targets - seen.answered;
   if (targets.empty() || group_.is_enough(newest | unknown)) return false;
-  group_.log().info("<gfid:{}>: a change that only {} of {} bricks had is taken back",
+  group_.log().info("<gfid:{}>: rolling back a change that reached only {} of {} bricks",
                     lock_.inode->gfid().text(), newest.size(), targets.size());
   return !send_roll_back(newest, version(newest.front())).empty();
 }
@@ -236,7 +236,8 @@ Result<Void> HeldLock::roll_back_write(ChildSet done, std::uint64_t step) {
   const Counters version{.data = version_.data + step, .metadata = version_.metadata};
   if (send_roll_back(done, version) == done) return Void{};
   leave_in_doubt(ChangeType::data);
-  return group_.raise(Errno::io, "too few bricks took a write, and it cannot be taken back");
+  return group_.raise(
+      Errno::io, "a write reached too few bricks, and its rollback failed; the file needs heal");
 }
 
 // --- Versions and dirty counters -----------------------------------------------------------------

@@ -36,7 +36,8 @@ void Replicate::heal_if_wanted(const Call& call, const InodePtr& inode, const Re
 Result<Void> Replicate::make_equal(const Call& call, const InodePtr& inode) {
   TRY(const Healed healed, healer_.heal_metadata(call, inode));
   if (healed == Healed::clean || healed == Healed::healed) return Void{};
-  return raise(Errno::notconn, "a change of attributes was cut short, and heal waits for a brick");
+  return raise(Errno::notconn,
+               "a change of attributes was interrupted, and its heal needs a brick that is down");
 }
 
 /// Heals metadata after a conditional unlink was refused. The condition depends on the file's mode,

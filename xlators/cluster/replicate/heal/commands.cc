@@ -98,7 +98,7 @@ std::optional<Result<XdataReply>> Replicate::obey_heal_command(Call& call, const
   if (const auto child = dict.get_text(choice)) {
     state.choice = *child == "none" ? std::nullopt : group_.find(*child);
     if (!state.choice && *child != "none")
-      return raise(Errno::inval, fmt::format("{} is no brick of {}", *child, name()));
+      return raise(Errno::inval, fmt::format("{} is not a brick of {}", *child, name()));
     if (state.choice_ends <= lane().now()) state.choice_ends = lane().now() + default_choice_time;
     return XdataReply{};
   }
@@ -109,7 +109,7 @@ std::optional<Result<XdataReply>> Replicate::obey_heal_command(Call& call, const
   if (const auto child = dict.get_text(finalize)) {
     const HealRequest request{.op = HealOp::source_brick, .child = group_.find(*child)};
     if (!request.child)
-      return raise(Errno::inval, fmt::format("{} is no brick of {}", *child, name()));
+      return raise(Errno::inval, fmt::format("{} is not a brick of {}", *child, name()));
     const Result<Healed> healed = healer_.heal(call, inode, request);
     if (!healed) return std::unexpected(healed.error());
     if (*healed > Healed::healed) return raise(Errno::io);

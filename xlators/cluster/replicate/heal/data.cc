@@ -89,8 +89,8 @@ Result<Healed> Healer::heal_data_of(Call& call, const FdPtr& fd, ChildSet presen
   const Result<Void> copied = copy_data(call, fd, *plan);
   if (!copied) {
     // The changelog stays, so a later heal starts over.
-    group_.log().info("<gfid:{}>: its heal begins anew later: {}", inode->gfid().text(),
-                      describe(copied.error()));
+    group_.log().info("<gfid:{}>: the data heal stopped and will be retried: {}",
+                      inode->gfid().text(), describe(copied.error()));
     return Healed::incomplete;
   }
   if (plan->unreadable) return std::unexpected(*plan->unreadable);
@@ -257,7 +257,7 @@ Result<Void> Healer::copy_block(Call& call, const FdPtr& fd, DataPlan& plan, Par
       plan.is_full ? std::vector{block} : parts_that_differ(call, fd, plan, block);
   Result<Void> copied = Void{};
   if (!parts.empty() && !still_good(call, fd, plan).contains(plan.source))
-    copied = group_.raise(Errno::again, "the source is blamed now");
+    copied = group_.raise(Errno::again, "a client has blamed the heal source meanwhile");
   for (std::size_t i = 0; i < parts.size() && copied; ++i)
     copied = copy_part(call, fd, plan, parts[i]);
   unlock_all(lock, plan.present);

@@ -197,7 +197,9 @@ Result<Healed> Healer::heal_batch(Call& call, const InodePtr& directory,
   Healed worst = Healed::clean;
   for (const Result<Healed>& outcome : outcomes) {
     if (!outcome && outcome.error() != Errno::io) return std::unexpected(outcome.error());
-    if (!outcome) group_.log().warning("not healed: {}", describe(outcome.error()));
+    if (!outcome)
+      group_.log().warning("an entry of <gfid:{}> is not healed: {}", directory->gfid().text(),
+                           describe(outcome.error()));
     worst = worse_for_names(worst, outcome.value_or(Healed::incomplete));
   }
   return worst;
@@ -234,7 +236,8 @@ Result<InodePtr> Healer::changed_names(Call& call, const InodePtr& directory, st
                   Getxattr{.loc = Loc::of(group_.inodes().root()),
                            .name_ = std::string(index_keys::changes_list.text)}));
   const auto gfid = found.dict.get_gfid(index_keys::changes_list);
-  if (!gfid || gfid->is_null()) return group_.raise(Errno::io, "the brick has no index of names");
+  if (!gfid || gfid->is_null())
+    return group_.raise(Errno::io, "the brick has no index of changed names");
   const InodePtr index = group_.inodes().intern(*gfid, S_IFDIR);
   const auto list =
       group_.wind(child, call, Lookup{.loc = Loc::of(index, directory->gfid().text())});

@@ -191,10 +191,11 @@ Result<Void> Healer::give_gfid(Call& call, const Loc& place, const Inspection& f
   const ChildSet having = succeeded(found.answers);
   const bool is_dir = found.seen[having.front()]->stat.is_dir();
   if (is_dir && !request.gfid)
-    return group_.raise(Errno::io,
-                        fmt::format("{}: this directory has no gfid on any brick: it gets "
-                                    "one when somebody lists it by a mount",
-                                    describe(place)));
+    return group_.raise(
+        Errno::io,
+        fmt::format(
+            "{}: this directory has no gfid on any brick: list it through a mount to assign one",
+            describe(place)));
   Lookup look{.loc = place};
   look.xdata.set_gfid(keys::gfid_req, request.gfid.value_or(group_.lane().new_gfid()));
   const Answers<Lookup> answers = group_.wind_all(having, call, look);
@@ -322,7 +323,8 @@ Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, s
     TRY_VOID(anonymous_.drop(call, child, stat.gfid));
     there = group_.wind(child, call, Lookup{.loc = Loc::of(inode)});
     // The object's other names must be healed first.
-    if (there) return group_.raise(Errno::io, "the brick has its gfid for another type of object");
+    if (there)
+      return group_.raise(Errno::io, "a brick uses the gfid for an object of another type");
   }
   const bool is_there = there.has_value();
   if (is_there && anonymous_.are_used()) {

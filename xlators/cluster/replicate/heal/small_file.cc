@@ -113,9 +113,9 @@ ChildSet Healer::copy_small_file(Call& call, const InodePtr& inode, const Inspec
   if (size > 0 && !written.empty()) {
     Result<Read::Reply> read = group_.wind(plan.source, call, Read{.fd = fd, .size = size});
     if (!read || read->data.size() != size) {
-      group_.log().warning("<gfid:{}> is not healed: brick {} gives not all of it: {}",
+      group_.log().warning("<gfid:{}> is not healed: cannot read the whole file from {}: {}",
                            inode->gfid().text(), group_[plan.source].xlator->name(),
-                           read ? "it is shorter now" : describe(read.error()));
+                           read ? "it has become shorter" : describe(read.error()));
       return {};
     }
     data = std::move(read->data);

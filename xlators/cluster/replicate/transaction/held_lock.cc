@@ -219,8 +219,10 @@ void HeldLock::apply_new_blame(const Answers<Xattrop>& answers) {
 Result<Void> HeldLock::check_good() const {
   if (!good_ || !((*good_ - group_.arbiters()) & members()).empty()) return Void{};
   if (!(*good_ & members()).empty())
-    return group_.raise(Errno::notconn, "only the arbiter is good, which has no data");
-  return group_.raise(Errno::io, "no brick with a good copy takes part");
+    return group_.raise(
+        Errno::notconn,
+        "only the arbiter has a good replica, and it has no data; start the other bricks");
+  return group_.raise(Errno::io, "no brick with a good replica is reachable");
 }
 
 /// Blames all non-members on all members, and repeats if a member fails. The arbiter comes first.

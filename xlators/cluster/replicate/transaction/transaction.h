@@ -89,7 +89,8 @@ class Transaction {
 
   Result<Reply> lock_and_change() {
     Shield shield;
-    if (!is_complete(op_)) return group_.raise(Errno::inval, "the request names no object");
+    if (!is_complete(op_))
+      return group_.raise(Errno::inval, "the request has no inode, fd or parent directory");
     TRY_VOID(may_begin());
     Result<Void> locked = lock();
     Result<Reply> reply = locked ? change() : Result<Reply>(std::unexpected(locked.error()));
@@ -222,7 +223,8 @@ class Transaction {
       return Void{};
     if (!held.finds_doubt()) return Void{};
     held.close();
-    return group_.raise(Errno::again, "a change was cut short here; heal comes first");
+    return group_.raise(Errno::again,
+                        "an earlier change was interrupted; the counter must be healed first");
   }
 
   /// Excludes the children with a stale replica of a directory that is removed, because they cannot
@@ -273,7 +275,9 @@ class Transaction {
       (names && !names->empty() ? filled : empty).add(child);
     }
     if (empty.empty() || filled.empty()) return Void{};
-    return group_.raise(Errno::notconn, "no brick that is there knows whether it is empty");
+    return group_.raise(
+        Errno::notconn,
+        "the reachable replicas disagree on whether the directory is empty; it needs heal");
   }
 
   /// If too few children are known to be good, checks that a quorum has the name. Otherwise the
@@ -298,7 +302,8 @@ class Transaction {
     for (const std::size_t child : succeeded(answers))
       if (wanted.is_null() || (*answers[child])->stat.gfid == wanted) having.add(child);
     if (having.empty() || is_quorum(having)) return Void{};
-    return group_.raise(Errno::notconn, "too few of the bricks that are there have this name");
+    return group_.raise(Errno::notconn,
+                        "too few of the reachable bricks have this name; it needs heal");
   }
 
   /// The fop that is sent to the children.
