@@ -5,7 +5,7 @@
 #include <array>
 
 #include "core/keys.h"
-#include "protocol/rename_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/cluster/common/answers.h"
 
 namespace ashlar::cluster {

@@ -10,10 +10,10 @@ namespace ashlar::cluster {
 /// child that missed a link or rename lacks the xattr for that name.
 inline void merge_gfid2path(const Lookup& op, const Answers<Lookup>& answers, ChildSet same,
                             Dict& xdata) {
-  if (!op.xdata.contains(lookup_keys::all_name_notes)) return;
+  if (!op.xdata.contains(lookup_keys::all_gfid2path)) return;
   for (const std::size_t child : same)
     for (const auto& [key, value] : (*answers[child])->xdata)
-      if (key.text().starts_with(lookup_keys::name_note)) xdata.set(key, value);
+      if (key.text().starts_with(lookup_keys::gfid2path_prefix)) xdata.set(key, value);
 }
 
 }  // namespace ashlar::cluster

@@ -1,7 +1,7 @@
 // Protects a file with several names on the children that know only the name being removed.
 #pragma once
 
-#include "protocol/unlink_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/cluster/common/heal/anonymous_inodes.h"
 
 namespace ashlar::cluster {

@@ -4,7 +4,7 @@
 #include <limits.h>
 #include <unistd.h>
 
-#include "protocol/inventory_keys.h"
+#include "protocol/rebalance_keys.h"
 #include "rpc/codec/xdr.h"
 #include "xlators/cluster/common/group_keys.h"
 
@@ -50,7 +50,7 @@ DictReply merged_lock_info(const Answers<F>& answers) {
 bool is_location_xattr(std::string_view name) {
   return is_pathinfo(name) || name == list_node_uuids || name == group_keys::node_uuid.text ||
          name == lock_info || name.starts_with(clear_locks_prefix) ||
-         name.starts_with(census_keys::prefix);
+         name.starts_with(inventory_keys::prefix);
 }
 
 template <class F>

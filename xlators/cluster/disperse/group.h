@@ -1,6 +1,7 @@
 // The bricks of a disperse set: geometry, quorum and capabilities.
 #pragma once
 
+#include "protocol/disperse_keys.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/cluster/common/child_group.h"
 #include "xlators/cluster/disperse/coding/codec.h"
@@ -64,7 +65,8 @@ class Group : public ChildGroup {
     constexpr std::chrono::milliseconds pause_max(256);
     for (std::chrono::milliseconds pause(1);; pause *= 4) {
       auto outcome = attempt();
-      if (outcome || !outcome.error().xdata.erase(undecided_key) || pause > pause_max)
+      if (outcome || !outcome.error().xdata.erase(disperse_keys::undecided_key) ||
+          pause > pause_max)
         return outcome;
       this_fiber::sleep_for(pause);
     }
@@ -119,9 +121,6 @@ class Group : public ChildGroup {
   void show_size(Iatt& stat, std::uint64_t size) const;
 
  private:
-  /// In the xdata of an error of relevant_error(), see retry_while_undecided().
-  static constexpr KeyName undecided_key{"ashlar.undecided"};
-
   Options options_;
   Codec codec_{2};
   std::size_t turn_ = 0;  ///< For read-policy round-robin.

@@ -6,8 +6,7 @@
 #include <functional>
 
 #include "protocol/caller_flags.h"
-#include "protocol/rename_keys.h"
-#include "protocol/victim_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/cluster/common/change_outcome.h"
 #include "xlators/cluster/common/last_link.h"
 #include "xlators/cluster/disperse/disperse.h"

@@ -9,7 +9,7 @@
 
 #include "core/reply_attributes.h"
 #include "protocol/caller_flags.h"
-#include "protocol/setattr_keys.h"
+#include "protocol/inode_keys.h"
 #include "xlators/cluster/common/location_xattrs.h"
 
 namespace ashlar::stripe {
@@ -225,7 +225,8 @@ Result<Statfs::Reply> Stripe::fop(Call& call, Statfs& op) {
 /// cost  1 round trip
 template <class F>
 Result<DictReply> Stripe::get_xattr(Call& call, F& op) {
-  if (cluster::is_location_xattr(op.name_)) return cluster::gather_locations(group_, call, op, "STRIPE");
+  if (cluster::is_location_xattr(op.name_))
+    return cluster::gather_locations(group_, call, op, "STRIPE");
   if (LayoutXattrs::is_one(op.name_)) return raise(Errno::nodata);
   TRY(DictReply reply, group_.wind(0, call, op));
   LayoutXattrs::drop_from(reply.dict);

@@ -2,9 +2,8 @@
 #include <array>
 
 #include "protocol/all_groups.h"
-#include "protocol/rename_check_keys.h"
-#include "protocol/victim_keys.h"
-#include "xlators/protocol/server/joined.h"
+#include "protocol/entry_keys.h"
+#include "xlators/protocol/server/compound.h"
 #include "xlators/protocol/server/server.h"
 
 namespace ashlar::server {
@@ -108,8 +107,8 @@ void add_victim(Server& server, F& op) {
 
 /// The root of a client that has mounted a subdirectory is that directory.
 void map_old_parent(const Session& session, Link& op) {
-  if (session.subdir && op.xdata.get_gfid(rename_check_keys::old_parent) == Gfid::root())
-    op.xdata.set_gfid(rename_check_keys::old_parent, session.subdir->gfid());
+  if (session.subdir && op.xdata.get_gfid(rename_keys::old_parent) == Gfid::root())
+    op.xdata.set_gfid(rename_keys::old_parent, session.subdir->gfid());
 }
 
 template <class F>
@@ -156,7 +155,7 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
   if (!op) return call.refuse(onc::AcceptStatus::garbage_arguments);
   if (may_wait_for_others(*op)) call.do_not_count();
   if constexpr (AnyOf<F, Xattrop, Fxattrop, Inodelk, Finodelk>)
-    if (op->xdata.contains(joined_keys::no_hurry)) call.take_time();
+    if (op->xdata.contains(compound_keys::deferrable)) call.take_time();
   Result<typename F::Reply> outcome = std::unexpected(fd_error);
   if (fd_error == Errno::ok) outcome = run(server, session, call.caller(), *op);
   std::int64_t number = glfs4::no_fd;

@@ -29,9 +29,9 @@ Result<XdataReply> send_inodelk(ChildGroup& group, std::size_t child, BrickLock&
   const Flock flock = flock_of(lock.extent, ask);
   Dict xdata;
   if (ask == LockAction::try_lock && !lock.counters.empty()) {
-    joined_keys::add(xdata, joined_keys::count, lock.counters);
-    joined_keys::add(xdata, joined_keys::along, lock.counter_xdata);
-    if (lock.width == XattropFlags::add64) xdata.set_int(joined_keys::wide, 1);
+    compound_keys::add(xdata, compound_keys::count, lock.counters);
+    compound_keys::add(xdata, compound_keys::along, lock.counter_xdata);
+    if (lock.width == XattropFlags::add64) xdata.set_int(compound_keys::wide, 1);
   }
   if (lock.fd)
     return group.wind(child, lock.call,
@@ -123,11 +123,11 @@ LockOutcome try_lock(ChildGroup& group, BrickLock& lock, ChildSet targets) {
                       .error = most_relevant_error(answers),
                       .counted = Answers<Xattrop>(group.size())};
   for (const std::size_t child : outcome.granted)
-    if (Dict counted = joined_keys::taken((*answers[child])->xdata, joined_keys::count);
+    if (Dict counted = compound_keys::extract((*answers[child])->xdata, compound_keys::count);
         !counted.empty()) {
-      outcome.counted[child].emplace(
-          DictReply{.dict = std::move(counted),
-                    .xdata = joined_keys::taken((*answers[child])->xdata, joined_keys::along)});
+      outcome.counted[child].emplace(DictReply{
+          .dict = std::move(counted),
+          .xdata = compound_keys::extract((*answers[child])->xdata, compound_keys::along)});
       group[child].supports_compound = true;
     }
   return outcome;
@@ -180,8 +180,8 @@ Result<DictReply> update_counters(ChildGroup& group, std::size_t child, BrickLoc
                                   const Dict& counters, Dict xdata, bool is_last) {
   const Flock range = flock_of(lock.extent, LockAction::unlock);
   if (is_last && lock.extent.type != ChangeType::entry && range.len == 0) {
-    xdata.set_text(joined_keys::unlock, lock.domain);
-    if (range.start != 0) xdata.set_int(joined_keys::unlock_start, range.start);
+    xdata.set_text(compound_keys::unlock, lock.domain);
+    if (range.start != 0) xdata.set_int(compound_keys::unlock_start, range.start);
   }
   if (lock.fd)
     return group.wind(
@@ -195,7 +195,7 @@ Result<DictReply> update_counters(ChildGroup& group, std::size_t child, BrickLoc
 }
 
 bool is_unlocked(const Result<DictReply>& reply) {
-  return reply && reply->xdata.get_int(joined_keys::unlock).value_or(0) != 0;
+  return reply && reply->xdata.get_int(compound_keys::unlock).value_or(0) != 0;
 }
 
 }  // namespace ashlar::cluster

@@ -274,7 +274,7 @@ Result<ChildSet> Healer::raise_versions(Call& call, const HeldLock& held, ChildS
   const auto answers = group_.ask_all<Xattrop>(updated, [&](std::size_t child) {
     Xattrop op{.loc = Loc::of(held.inode()), .flags = XattropFlags::add64};
     op.dict = counters[child];
-    op.xdata.set_int(keys::settled, 1);
+    op.xdata.set_int(keys::writes_committed, 1);
     if (content.filled.contains(child)) op.xdata.set_int(keys::rebuilt, 1);
     return group_.wind(child, call, op);
   });

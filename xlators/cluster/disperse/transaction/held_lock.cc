@@ -30,7 +30,7 @@ HeldLock::HeldLock(Group& group, const InodePtr& inode, const FdPtr& fd, const C
       group_(group) {
   remember_fd(fd);
   lock_.width = XattropFlags::add64;
-  lock_.counter_xdata.set_int(keys::whole_writes, 1);
+  lock_.counter_xdata.set_int(keys::atomic_writes, 1);
   recovery_keys::request(lock_.counter_xdata);
 }
 
@@ -65,10 +65,10 @@ void HeldLock::request_with_create(Create& op) {
   sessions_ = group_.sessions();
   generation_ = group_.generation();
   dirty_added_ = {.data = 1, .metadata = 0};
-  joined_keys::add_lock(op.xdata, lock_.domain, lock_.call.lk_owner);
+  compound_keys::add_lock(op.xdata, lock_.domain, lock_.call.lk_owner);
   Dict mark;
   mark.set_bytes(keys::dirty, encode(dirty_added_));
-  joined_keys::add(op.xdata, joined_keys::count, mark);
+  compound_keys::add(op.xdata, compound_keys::count, mark);
 }
 
 bool HeldLock::adopt_created(const Answers<Create>& answers, const Create& op) {
@@ -76,7 +76,7 @@ bool HeldLock::adopt_created(const Answers<Create>& answers, const Create& op) {
   for (const std::size_t child : succeeded(answers)) {
     const Create::Reply& reply = **answers[child];
     if (is_new_object(op, reply.stat)) marked.add(child);
-    if (reply.xdata.get_int(joined_keys::lock).value_or(0) != 0) locked_.add(child);
+    if (reply.xdata.get_int(compound_keys::lock).value_or(0) != 0) locked_.add(child);
   }
   last_use = group_.lane().now();
   if (locked_ == group_.all()) {
@@ -139,7 +139,7 @@ HeldLock::Replies HeldLock::read_answers(const Answers<Xattrop>& answers) {
     else if (!fragments_[child].is_sound())
       damaged_.add(child);
     if (fragments_[child].is_unreadable) unreadable_.add(child);
-    if (reply.xdata.get_int(keys::whole_writes).value_or(0) != 0) seen.atomic_writers.add(child);
+    if (reply.xdata.get_int(keys::atomic_writes).value_or(0) != 0) seen.atomic_writers.add(child);
     if (const auto targets = reply.xdata.get_int(keys::last_targets))
       seen.last_targets[child] = ChildSet::from_bits(static_cast<std::uint32_t>(*targets));
     if (!seen.last_targets[child].empty()) with_undo_record_.add(child);
@@ -223,7 +223,7 @@ bool HeldLock::roll_back_last_change(const Replies& seen) {
 /// cost  1 round trip
 ChildSet HeldLock::send_roll_back(ChildSet targets, const Counters& version) {
   Dict dict;
-  dict.set_bytes(keys::take_back, encode(version));
+  dict.set_bytes(keys::undo_last_write, encode(version));
   return succeeded(group_.ask_all<Setxattr>(targets, [&](std::size_t child) -> Result<XdataReply> {
     if (lock_.fd) return group_.wind(child, lock_.call, Fsetxattr{.fd = lock_.fd, .dict = dict});
     return group_.wind(child, lock_.call, Setxattr{.loc = Loc::of(lock_.inode), .dict = dict});
@@ -388,8 +388,8 @@ void HeldLock::end() {
                        encode(may_clear_dirty ? Counters{}.minus(dirty_added_) : Counters{}));
     // Without a quorum, the last change may be on too few bricks. The next lock holder decides.
     if (leaves_records_ && !is_in_doubt_ && group_.is_quorum(members()))
-      xdata.set_int(keys::settled, 1);
-    if (!is_awaited) xdata.set_int(joined_keys::no_hurry, 1);
+      xdata.set_int(keys::writes_committed, 1);
+    if (!is_awaited) xdata.set_int(compound_keys::deferrable, 1);
     // A brick that fails stays dirty, so heal examines the object.
     const ChildSet targets = members();
     const Answers<Xattrop> answers = xattrop(targets, counters, xdata, true);
@@ -404,7 +404,7 @@ Result<Void> HeldLock::end_healed(const Counters& kinds) {
   Shield shield;
   const ChildSet targets = locked();
   Dict xdata;
-  if (std::exchange(leaves_records_, false)) xdata.set_int(keys::settled, 1);
+  if (std::exchange(leaves_records_, false)) xdata.set_int(keys::writes_committed, 1);
   has_undo_log_ = false;  // end() runs without the lock
   const Answers<Xattrop> answers = group_.ask_all<Xattrop>(targets, [&](std::size_t child) {
     const Counters& had = seen_[child].dirty;

@@ -1,7 +1,7 @@
 // Heals the data of a file, block by block.
 #include <fcntl.h>
 
-#include "protocol/checksum_keys.h"
+#include "protocol/heal.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 

@@ -3,7 +3,7 @@
 
 #include <fcntl.h>
 
-#include "protocol/unlink_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/cluster/replicate/transaction/lock_policy.h"
 
 namespace ashlar::replicate {

@@ -60,17 +60,17 @@ void HeldLock::prepare_request() {
 
 void HeldLock::request_with_create(Create& op) {
   prepare_request();
-  joined_keys::add_lock(op.xdata, lock_.domain, lock_.call.lk_owner);
+  compound_keys::add_lock(op.xdata, lock_.domain, lock_.call.lk_owner);
   Dict mark;
   group_.names().set_dirty(mark, Counter::of(type(), 1));
-  joined_keys::add(op.xdata, joined_keys::count, mark);
+  compound_keys::add(op.xdata, compound_keys::count, mark);
 }
 
 void HeldLock::adopt_created(const Answers<Create>& answers) {
   pre_op_replies_ = Answers<Xattrop>(group_.size());
   for (const std::size_t child : succeeded(answers)) {
     const Dict& xdata = (*answers[child])->xdata;
-    if (xdata.get_int(joined_keys::lock).value_or(0) == 0) continue;
+    if (xdata.get_int(compound_keys::lock).value_or(0) == 0) continue;
     locked_.add(child);
     pre_op_replies_[child].emplace();  // a new file has no blame yet
   }
@@ -340,7 +340,7 @@ void HeldLock::post_op() {
     xdata.set_text(index_keys::entry_delete, names_.back());
     names_.pop_back();
   }
-  if (!is_awaited) xdata.set_int(joined_keys::no_hurry, 1);
+  if (!is_awaited) xdata.set_int(compound_keys::deferrable, 1);
   // A brick that fails stays dirty, so heal examines the object.
   const auto answers = xattrop(targets, counters, xdata, names_.empty());
   for (const std::size_t child : targets)

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "core/reply_attributes.h"
-#include "protocol/counter_keys.h"
-#include "protocol/victim_keys.h"
+#include "protocol/entry_keys.h"
+#include "protocol/inode_keys.h"
 #include "xlators/cluster/common/directory_removal.h"
 #include "xlators/cluster/common/mode_change.h"
 #include "xlators/cluster/replicate/failed_sync.h"
