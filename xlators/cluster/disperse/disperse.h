@@ -149,7 +149,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   /// Whether all heal indices were empty within the last second, so that any brick can be trusted.
   bool is_clean() const;
 
-  // lookup_few.cc
+  // lookup_subset.cc
   HeldLockPtr directory_lock(const Loc& loc);
   bool may_use_subset(const Call& call, const Lookup& op);
   std::optional<Result<Lookup::Reply>> lookup_on_subset(Call& call, const Lookup& op);
@@ -184,7 +184,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   template <class F>
   Result<DictReply> get_from_all(Call& call, F& op);
 
-  // heal_commands.cc
+  // heal/commands.cc
   std::optional<Result<DictReply>> answer_heal_question(Call& call, const InodePtr& inode,
                                                         std::string_view wanted);
   void heal_in_background(const InodePtr& inode);

@@ -18,8 +18,9 @@ disperse_sources = files(
   'heal/small_file.cc', 'heal/verify.cc',
   'transaction/held_lock.cc', 'transaction/lock_policy.cc', 'transaction/recovery.cc', 'transaction/sync.cc',
 )
-disperse_lib = static_library('disperse', disperse_sources, link_with: [cluster_common_lib, disperse_codec_lib],
+disperse_lib = static_library('disperse', disperse_sources, 'module.cc',
+  link_with: [cluster_common_lib, disperse_codec_lib],
   dependencies: rpc_dep, cpp_args: xlator_cpp_args, override_options: jumbo)
-shared_module('disperse', 'module.cc', link_whole: disperse_lib, name_prefix: '', dependencies: rpc_dep,
+shared_module('disperse', link_whole: disperse_lib, name_prefix: '', dependencies: rpc_dep,
   cpp_args: xlator_cpp_args, link_args: xlator_link_args,
   install: true, install_dir: xlator_dir / 'cluster')

@@ -1,4 +1,4 @@
-// The module's exported symbol. It has its own file so that tests can link the rest.
+// The module's exported symbol.
 #include "xlators/cluster/disperse/disperse.h"
 
 using ashlar::disperse::Disperse;

@@ -23,7 +23,6 @@ class StripeIo {
 
   /// Decodes into `data` the fragments of `bytes` bytes that `up_to_date` sent with a lookup.
   /// Returns false if too few came.
-  /// cost  0
   bool decode_inline(const Answers<Lookup>& answers, ChildSet up_to_date, std::uint64_t bytes,
                      std::byte* data) const;
 

@@ -6,8 +6,9 @@ replicate_sources = files(
   'heal/split_brain.cc', 'heal/unreadable.cc', 'heal/verify.cc',
   'transaction/held_lock.cc', 'transaction/lock_policy.cc', 'transaction/new_entry.cc',
 )
-replicate_lib = static_library('replicate', replicate_sources, link_with: cluster_common_lib,
+replicate_lib = static_library('replicate', replicate_sources, 'module.cc',
+  link_with: cluster_common_lib,
   dependencies: rpc_dep, cpp_args: xlator_cpp_args, override_options: jumbo)
-shared_module('replicate', 'module.cc', link_whole: replicate_lib, name_prefix: '', dependencies: rpc_dep,
+shared_module('replicate', link_whole: replicate_lib, name_prefix: '', dependencies: rpc_dep,
   cpp_args: xlator_cpp_args, link_args: xlator_link_args,
   install: true, install_dir: xlator_dir / 'cluster')

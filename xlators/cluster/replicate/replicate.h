@@ -127,14 +127,14 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   Result<Lookup::Reply> reply_from(const Answers<Lookup>& answers, const ReplicaStates& seen,
                                    const Readable& readable, const Sources& sources);
 
-  // lookup_one.cc
+  // lookup_subset.cc
   void record_index_state(const Answers<Lookup>& answers, const Sessions& sessions, Nanos asked_at);
   bool may_use_subset(const Call& call, const Lookup& op) const;
   HeldLockPtr directory_lock(const Loc& loc) const;
   void learn_names(Call& call, HeldLock& held, std::size_t child);
   std::optional<Result<Lookup::Reply>> lookup_on_subset(Call& call, const Lookup& op);
 
-  // background_heal.cc
+  // heal/client_heal.cc
   bool has_few_layouts(const Inode& inode, const ReplicaStates& seen) const;
   void heal_if_wanted(const Call& call, const InodePtr& inode, const ReplicaStates& seen);
   void heal_in_background(const InodePtr& inode, Needs needs);
@@ -166,7 +166,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   Result<XdataReply> set_xattr(Call& call, F& op);
   template <class F>
   Result<XdataReply> remove_xattr(Call& call, F& op);
-  // heal_commands.cc
+  // heal/commands.cc
   std::optional<Result<DictReply>> answer_heal_question(Call& call, const InodePtr& inode,
                                                         std::string_view wanted, const Dict& xdata);
   std::optional<Result<XdataReply>> obey_heal_command(Call& call, const InodePtr& inode,

@@ -69,7 +69,7 @@ class Healer final : public HealWork {
   struct RecreatedObject;
   struct DifferingNames;
 
-  // heal.cc
+  // healer.cc
   Call own_call(const Call& caller) const;
   Inspection inspect(Call& call, const InodePtr& inode);
   static ChildSet keeping_up(const Inspection& before, const Inspection& now);
@@ -88,14 +88,14 @@ class Healer final : public HealWork {
   Result<Healed> heal_all(Call& call, const InodePtr& inode);
   Result<Healed> heal_attributes(Call& call, const InodePtr& inode);
 
-  // heal_small_file.cc
+  // small_file.cc
   struct Fragments;
   Result<std::optional<Healed>> heal_small_file(Call& call, const InodePtr& inode,
                                                 const Inspection& found);
   Result<std::optional<Fragments>> look_at_fragments(Call& call, HeldLock& held);
   ChildSet fill(Call& call, const InodePtr& inode, const Fragments& there, ChildSet sinks);
 
-  // heal_data.cc
+  // data.cc
   std::uint64_t window() const;
   Result<Healed> heal_data(Call& call, const InodePtr& inode);
   Result<Void> plan_data(Call& call, HeldLock& held, const FdPtr& fd, DataPlan& plan);
@@ -103,7 +103,7 @@ class Healer final : public HealWork {
                              std::uint64_t begin, std::uint64_t end);
   Result<Healed> finish_data(Call& call, HeldLock& held, const FdPtr& fd, DataPlan& plan);
 
-  // heal_names.cc
+  // directory.cc
   Result<Healed> heal_names(Call& call, const InodePtr& directory, const Inspection& found);
   Result<DifferingNames> differing_names(Call& call, const InodePtr& directory, ChildSet bricks);
   Result<bool> has_differing_names(Call& call, const InodePtr& directory, ChildSet bricks);
@@ -121,7 +121,7 @@ class Healer final : public HealWork {
   Result<Void> make(Call& call, std::size_t child, const Loc& place, std::size_t source,
                     const Lookup::Reply& right, ChildSet having);
 
-  // heal_verify.cc
+  // verify.cc
   Result<Void> add_to_heal_index(Call& call, const InodePtr& inode, const Inspection& found);
   Result<Void> mark_differences(Call& call, HeldLock& held);
   Result<Void> verify_file(Call& call, const InodePtr& inode);
@@ -131,7 +131,7 @@ class Healer final : public HealWork {
                        const IoBuf& data);
   Result<Void> clear_unreadable(Call& call, HeldLock& held, ChildSet repaired);
 
-  // heal_new.cc
+  // recreated.cc
   Result<bool> is_empty(Call& call, const InodePtr& inode, const RecreatedObject& found);
   Result<Void> adopt_recreated(Call& call, const InodePtr& inode);
 

@@ -32,7 +32,6 @@ class HeldLock : public SharedLock {
   Result<Void> begin(bool writes);
   /// Replaces begin(true) for a new file: adds the lock and the pre-op to `op`. All bricks must be
   /// in Group::atomic_writers().
-  /// cost  0
   void request_with_create(Create& op);
   /// Takes over the locks from the answers to that CREATE. If a child did not grant one, undoes the
   /// locks and the pre-op, and returns false.
@@ -175,7 +174,7 @@ class HeldLock : public SharedLock {
   bool needs_version_bump(ChangeType type) const;
   Result<Void> bump_version(ChangeType type);
 
-  // tenure_sync.cc
+  // sync.cc
   SyncPoint current_point() const { return point_of(version_.data, size_); }
   SyncPoint point_of(std::uint64_t version, std::uint64_t size) const;
   FdPtr own_fd() const;
@@ -186,7 +185,7 @@ class HeldLock : public SharedLock {
   Result<Void> mark_failed(ChildSet children);
   void record_failed_sync(const Answers<Fsync>& answers);
 
-  // tenure_recovery.cc
+  // recovery.cc
   ChildSet sound() const;
   ChildSet unknown() const;
   std::uint64_t highest_data_version() const;

@@ -49,10 +49,8 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
                               bool writes);
   /// Adds the lock for the file's first write to `op` and returns it; null if that is not possible
   /// or useful.
-  /// cost  0
   HeldLockPtr request_with_create(Create& op, ChildSet targets, const Call& caller);
   /// Keeps a lock for which HeldLock::adopt_created() succeeded.
-  /// cost  0
   void keep_created(const HeldLockPtr& held);
   /// Does not suspend: if the unlock is due, it happens in the background.
   void release(const HeldLockPtr& held);

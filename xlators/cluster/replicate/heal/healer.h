@@ -106,7 +106,7 @@ class Healer final : public HealWork {
     std::uint32_t size = 0;
   };
 
-  // heal.cc
+  // healer.cc
   Call own_call(const Call& caller) const;
   ChildSet present(const HealRequest& request) const;
   bool lock_all(BrickLock& lock, ChildSet present, bool breaks_ties);
@@ -124,7 +124,7 @@ class Healer final : public HealWork {
   Result<Void> make_source(Call& call, const InodePtr& inode, ChangeType type, std::size_t source,
                            const Witnesses& before);
 
-  // heal_small_file.cc
+  // small_file.cc
   struct SmallFilePlan;
   std::optional<Healed> heal_small_file(const Call& caller, const InodePtr& inode,
                                         ChildSet present);
@@ -132,7 +132,7 @@ class Healer final : public HealWork {
   ChildSet copy_small_file(Call& call, const InodePtr& inode, const Inspection& found,
                            const SmallFilePlan& plan);
 
-  // heal_data.cc
+  // data.cc
   struct DataPlan;
   std::optional<DataPlan> plan_data(Call& call, const InodePtr& inode, ChildSet present,
                                     const HealRequest& request, Healed& outcome);
@@ -153,7 +153,7 @@ class Healer final : public HealWork {
   Result<Healed> heal_data_of(Call& call, const FdPtr& fd, ChildSet present,
                               const HealRequest& request);
 
-  // heal_unreadable.cc
+  // unreadable.cc
   struct Repair;
   Result<Healed> repair_unreadable(Call& call, const FdPtr& fd, ChildSet present);
   ChildSet suspects(Call& call, const FdPtr& fd, ChildSet replicas, Part block);
@@ -164,12 +164,12 @@ class Healer final : public HealWork {
   Result<Payload> read_from_any(Call& call, const FdPtr& fd, ChildSet replicas, Part part);
   static std::pair<Part, Part> halves_of(Part part);
 
-  // heal_metadata.cc
+  // metadata.cc
   std::optional<Plan> plan_metadata(Call& call, const InodePtr& inode, Inspection& inspection,
                                     const HealRequest& request, Healed& outcome);
   ChildSet outdated(const ReplicaStates& seen, const Plan& plan) const;
 
-  // heal_entry.cc
+  // directory.cc
   struct EntryPlan;
   std::optional<EntryPlan> plan_entries(Call& call, const InodePtr& directory, ChildSet present,
                                         Healed& outcome);
@@ -182,7 +182,7 @@ class Healer final : public HealWork {
   void clear_name_index(const Call& caller, const InodePtr& directory);
   void purge_name_index(Call& call, const InodePtr& directory, ChildSet present);
 
-  // heal_paths.cc
+  // paths.cc
   Result<bool> heal_path(const Call& caller, std::size_t having, std::string_view path);
 
   // in_doubt.cc
@@ -202,7 +202,7 @@ class Healer final : public HealWork {
   ChildSet failed_directories(Call& call, const Inspection& found, const Inspection& directory);
   std::optional<std::size_t> rename_survivor(const Inspection& found, ChildSet sources) const;
 
-  // heal_name.cc
+  // name.cc
   Inspection look_at_name(Call& call, const Loc& place, ChildSet present);
   Result<Healed> heal_locked_name(Call& call, const Loc& place, const Inspection& found,
                                   const Inspection& directory, const HealRequest& request);

@@ -65,11 +65,9 @@ class HeldLock : public SharedLock {
   Result<Void> begin();
   /// Replaces begin() for a new file: adds the lock and the pre-op to `op`. All bricks must have
   /// ChildGroup::Child::supports_compound.
-  /// cost  0
   void request_with_create(Create& op);
   /// Takes over the locks from the answers to that CREATE. Unless every child is a member, the
   /// caller must call end().
-  /// cost  0
   void adopt_created(const Answers<Create>& answers);
   /// Sets the dirty xattr and blames absent children, as far as that is needed. Returns true if it
   /// also added `names` to the index of changed names, which is not needed while all children are
@@ -82,8 +80,8 @@ class HeldLock : public SharedLock {
   bool finds_doubt();
   /// Adds the names of a change that a child missed to the index of changed names, if pre_op() did
   /// not.
-  /// cost  1 round trip for each name with granular entry heal. Suspends. errors  notconn: as
-  ///       fail()
+  /// cost  1 round trip for each name with granular entry heal. Suspends.
+  /// errors  notconn: as fail()
   Result<Void> record_names(const std::vector<std::string>& names);
   /// Blames `children`, which missed a change, on all members.
   /// cost  1 round trip. Suspends. errors  notconn: no quorum is left, and the outcome is unknown

@@ -44,7 +44,7 @@ class Removal {
   Answers<F> send_in_order(F& op, ChildSet targets) {
     if constexpr (std::same_as<F, Unlink>)
       if (needs_good_replicas(op, targets)) return send_by_good_replicas(op, targets);
-    const Result<ChildSet> behind = with_old_copies(op, targets);
+    const Result<ChildSet> behind = with_stale_replicas(op, targets);
     if (!behind) return refused_by(targets, behind.error());
     if (!behind->empty()) return send_in_two_steps(op, *behind, op, targets - *behind);
     // If the directory's good replicas keep the name, heal restores the file from them. If the
@@ -103,7 +103,7 @@ class Removal {
   /// have good replicas. These go last; otherwise, after a failure, heal would restore the file
   /// from replicas that lack acknowledged changes, or from the arbiter, which has no data.
   /// cost  0 or 1 round trip. Suspends. errors  notconn: no quorum
-  Result<ChildSet> with_old_copies(const F& op, ChildSet targets) {
+  Result<ChildSet> with_stale_replicas(const F& op, ChildSet targets) {
     InodePtr file;
     if constexpr (std::same_as<F, Rename>)
       file = op.to.inode;

@@ -164,7 +164,7 @@ class Transaction {
         TRY(ref.has_recorded_names, ref.held->pre_op(ref.index_names));
       }
     agree_on_members();
-    if constexpr (Counts<F>) TRY_VOID(check_copies_agree());
+    if constexpr (Counts<F>) TRY_VOID(check_replicas_agree());
     if constexpr (RemovesName<F>) {
       TRY_VOID(exclude_stale_for_rmdir());
       TRY_VOID(find_names_to_remove());
@@ -217,7 +217,7 @@ class Transaction {
   /// Adding to counters that differ would make each replica wrong in its own way, and heal would
   /// then pick one of them.
   /// errors  again: the replicas may differ, and can be healed
-  Result<Void> check_copies_agree() {
+  Result<Void> check_replicas_agree() {
     HeldLock& held = *refs_.front().held;
     if (!op_.xdata.contains(counter_keys::was_read) || !group_.quorum().may_heal(members()))
       return Void{};
@@ -332,7 +332,7 @@ class Transaction {
   }
   /// Whether a good replica of each locked inode has the change. Each may have its only good
   /// replica on a different child.
-  bool is_on_good_copies(ChildSet done) const {
+  bool is_on_good_replicas(ChildSet done) const {
     return std::ranges::none_of(refs_,
                                 [&](const auto& ref) { return (good_of(ref) & done).empty(); });
   }
@@ -361,7 +361,7 @@ class Transaction {
       return uncertain<F>(group_, answers, Errno::notconn);
     }
     // All good replicas lack the change: to blame them would leave no good replica at all.
-    if (!is_on_good_copies(ok)) {
+    if (!is_on_good_replicas(ok)) {
       roll_back(answers);
       leave_in_doubt();
       return uncertain<F>(group_, answers, Errno::io);
