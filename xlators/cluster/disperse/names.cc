@@ -189,9 +189,7 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
   for (const LockedDirectory& one : directories) {
     TRY(HeldLockPtr acquired, locks_.acquire(one.directory, {}, call, false));
     locks.emplace_back(locks_, std::move(acquired));
-    turns.emplace_back(
-        good_bricks_.state(*one.directory).names,
-        one.names.empty() ? Extent::whole(ChangeType::entry) : Extent::of_names(one.names));
+    turns.emplace_back(good_bricks_.state(*one.directory).names, Extent::of_names(one.names));
   }
   const auto members = [&] {
     ChildSet all = group_.all();
@@ -215,14 +213,13 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
   F request = op;
   add_initial_xattrs(group_, targets, request);
   if (removes_known_directory(op)) request.xdata.set_int(victim_keys::is_locked, 1);
-  HeldLockPtr new_file_lock;
+  HeldLockPtr created;
   if constexpr (std::same_as<F, Create>)
-    new_file_lock = locks_.request_with_create(request, targets, call);
+    created = locks_.request_with_create(request, targets, call);
   is_sent = true;
   Answers<F> answers = send(targets, call, request);
   if constexpr (std::same_as<F, Create>)
-    if (new_file_lock && new_file_lock->adopt_created(answers, op))
-      locks_.keep_created(new_file_lock);
+    if (created && created->adopt_created(answers, op)) locks_.keep_created(created);
   const ChildSet done = full_successes<F>(answers) & members();
   if (!group_.is_quorum(done)) {
     const Error error = group_.relevant_error(answers);
@@ -258,7 +255,7 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
     for (const std::size_t child : done)
       if (child != replier) fds[child] = std::move((*answers[child])->fd);
     reply.fd = group_.make_fd(inode, op.flags, call.pid, std::move(fds));
-    if (new_file_lock) new_file_lock->remember_fd(reply.fd);
+    if (created) created->remember_fd(reply.fd);
   }
   return reply;
 }

@@ -206,6 +206,8 @@ class Healer final : public HealWork {
   Inspection look_at_name(Call& call, const Loc& place, ChildSet present);
   Result<Healed> heal_locked_name(Call& call, const Loc& place, const Inspection& found,
                                   const Inspection& directory, const HealRequest& request);
+  Result<Healed> propagate_object(Call& call, const Loc& place, const Inspection& found,
+                                  std::size_t source, ChildSet present, ChildSet without_gfid);
   ChildSet with_unique_object(Call& call, const Loc& place, const Inspection& found,
                               const Inspection& directory, ChildSet authorities);
   Result<bool> remove_if_empty(Call& call, std::size_t child, const Loc& place, const Iatt& stat);

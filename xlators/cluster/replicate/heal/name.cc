@@ -10,6 +10,17 @@ bool is_absent(const Result<Lookup::Reply>& reply) {
   return !reply && (reply.error() == Errno::noent || reply.error() == Errno::stale);
 }
 
+/// Fails unless each of `present` has either found the name or reported it absent.
+Result<Void> check_name_known(const Group& group, const Answers<Lookup>& answers,
+                              ChildSet present) {
+  for (const std::size_t child : present) {
+    if (!answers[child]) return group.raise(Errno::notconn);
+    const Result<Lookup::Reply>& answer = *answers[child];
+    if (!answer && !is_absent(answer)) return std::unexpected(answer.error());
+  }
+  return Void{};
+}
+
 }  // namespace
 
 Result<Healed> Healer::heal_name(const Call& caller, const InodePtr& parent,
@@ -44,13 +55,8 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
                                         const Inspection& directory, const HealRequest& request) {
   const auto direction = this->direction(directory, ChangeType::entry);
   if (!direction) return Healed::incomplete;
-  const ChildSet present = directory.present;
-  const ChildSet having = succeeded(found.answers);
-  for (const std::size_t child : present) {
-    if (!found.answers[child]) return group_.raise(Errno::notconn);
-    const Result<Lookup::Reply>& answer = *found.answers[child];
-    if (!answer && !is_absent(answer)) return std::unexpected(answer.error());
-  }
+  const ChildSet present = directory.present, having = succeeded(found.answers);
+  TRY_VOID(check_name_known(group_, found.answers, present));
   ChildSet authorities = direction->sources.empty() ? present : direction->sources;
   const ChildSet most = carried_out_by_most(call, found, directory, authorities);
   if (!most.empty()) authorities = most;
@@ -59,10 +65,8 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
     if (!group_.quorum().may_heal(keepers)) return Healed::incomplete;
     authorities = keepers;
   }
-  if (const ChildSet removers =
-          removed_deciding_replica(call, found, directory, direction->sources);
-      !removers.empty())
-    authorities = removers;
+  const ChildSet removers = removed_deciding_replica(call, found, directory, direction->sources);
+  if (!removers.empty()) authorities = removers;
   ChildSet rivals;
   if (authorities == direction->sources && present == group_.all())
     rivals = with_unique_object(call, place, found, directory, authorities);
@@ -115,7 +119,17 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
     report_conflict(place, directory, "the bricks have different objects of this name");
     return Healed::split_brain;
   }
-  const Iatt stat = found.seen[*source]->stat;
+  return propagate_object(call, place, found, *source, present, without_gfid);
+}
+
+/// Makes the name lead to the object of `source` on all of `present`. `without_gfid` had an object
+/// without a gfid under this name, which is already removed. Suspends.
+/// errors  a child's
+Result<Healed> Healer::propagate_object(Call& call, const Loc& place, const Inspection& found,
+                                        std::size_t source, ChildSet present,
+                                        ChildSet without_gfid) {
+  const ChildSet having = succeeded(found.answers);
+  const Iatt stat = found.seen[source]->stat;
   ChildSet with_object;
   for (const std::size_t child : having) {
     const Iatt& other = found.seen[child]->stat;
@@ -128,7 +142,7 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
   for (const std::size_t child : present - with_object) {
     if ((having - without_gfid).contains(child) && found.seen[child]->stat.gfid != stat.gfid)
       TRY_VOID(remove_name(call, child, place, found.seen[child]->stat));
-    TRY_VOID(recreate(call, child, place, *source, found, with_object));
+    TRY_VOID(recreate(call, child, place, source, found, with_object));
   }
   return with_object == present ? Healed::clean : Healed::healed;
 }
