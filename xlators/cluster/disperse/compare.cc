@@ -1,3 +1,4 @@
+// Finds wrong fragments by decoding a range and encoding it again.
 #include "xlators/cluster/disperse/compare.h"
 
 #include <cstring>
@@ -5,7 +6,7 @@
 namespace ashlar::disperse {
 namespace {
 
-/// Decodes from the first of `sources`, and tells which of the fragments in `there` agree.
+/// Decodes from the first fragments of `sources`, and finds the fragments in `there` that agree.
 Comparison compare_with(const Group& group, const std::vector<std::string>& there,
                         ChildSet children, ChildSet sources, std::uint64_t bytes) {
   ChildSet used;
@@ -36,7 +37,7 @@ Result<Comparison> compare_fragments(Group& group, Call& call, const FdPtr& fd, 
   const Answers<Read> answers = group.wind_all(
       children, call, Read{.fd = fd, .offset = offset, .size = static_cast<std::uint32_t>(bytes)});
   if (failed(answers) != failed_with(answers, Errno::io))
-    return std::unexpected(group.telling(answers));
+    return std::unexpected(group.relevant_error(answers));
   std::vector<std::string> there(group.size());
   ChildSet readable;
   for (const std::size_t child : succeeded(answers)) {
@@ -57,7 +58,7 @@ Result<Comparison> compare_fragments(Group& group, Call& call, const FdPtr& fd, 
       return result;
   return group.raise(
       Errno::inval,
-      fmt::format("<gfid:{}>: the fragments do not fit together after offset {}", gfid, offset));
+      fmt::format("<gfid:{}>: the fragments are inconsistent after offset {}", gfid, offset));
 }
 
 }  // namespace ashlar::disperse

@@ -1,4 +1,4 @@
-// Open files and directories: opened on all bricks, listed from one.
+// Opens, syncs and lists files and directories. They are opened on all bricks and listed from one.
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -8,8 +8,9 @@
 namespace ashlar::disperse {
 namespace {
 
-/// Stripes are read before they are written in part, appended data has its place, and fragments are
-/// no multiples of a page. The client syncs after a synchronous write.
+/// The bricks need other open flags: a partial write must read its stripe, the client computes the
+/// offset of an append, and fragments are not page-aligned. The client itself syncs after a
+/// synchronous write.
 std::int32_t flags_on_bricks(std::int32_t flags) {
   flags &= ~(O_APPEND | O_TRUNC | O_DIRECT | O_SYNC);
   if ((flags & O_ACCMODE) == O_WRONLY) flags = (flags & ~O_ACCMODE) | O_RDWR;
@@ -24,10 +25,10 @@ template <class F>
 Result<typename F::Reply> Disperse::open(Call& call, F& op, std::int32_t flags,
                                          std::int32_t brick_flags) {
   const InodePtr inode = op.loc.inode;
-  if (!inode) return raise(Errno::inval, "the request names no object");
+  if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   Answers<F> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet opened = succeeded(answers);
-  if (!group_.is_enough(opened)) return std::unexpected(group_.telling(answers));
+  if (!group_.is_enough(opened)) return std::unexpected(group_.relevant_error(answers));
   typename F::Reply reply = std::move(**answers[opened.front()]);
   std::array<FdPtr, children_max> fds;
   fds[opened.front()] = std::move(reply.fd);
@@ -38,8 +39,8 @@ Result<typename F::Reply> Disperse::open(Call& call, F& op, std::int32_t flags,
   return reply;
 }
 
-/// cost  1 round trip; 1 more for who may only write, and is not root; truncating is a change of its
-/// own. Suspends.
+/// cost  1 round trip; 1 more for a write-only open by a user other than root. O_TRUNC is a
+///       separate change. Suspends.
 Result<Open::Reply> Disperse::fop(Call& call, Open& op) {
   Open request = op;
   request.flags = flags_on_bricks(op.flags);
@@ -55,7 +56,8 @@ Result<Open::Reply> Disperse::fop(Call& call, Open& op) {
   return reply;
 }
 
-/// Should the file be there already, truncating it is a change of its data. cost  see change_names
+/// If the file already exists, O_TRUNC is a separate change of its data.
+/// cost  see change_names
 Result<Create::Reply> Disperse::fop(Call& call, Create& op) {
   const std::int32_t flags = op.flags;
   op.flags = flags_on_bricks(flags);
@@ -74,7 +76,8 @@ Result<Opendir::Reply> Disperse::fop(Call& call, Opendir& op) {
 
 // --- Open on all bricks -------------------------------------------------------------------------
 
-/// For what concerns only bricks where the file is open. cost  1 round trip. Suspends.
+/// Sends the fop only to the bricks on which the file is open.
+/// cost  1 round trip. Suspends.
 template <class F>
 Result<typename F::Reply> Disperse::on_open_children(Call& call, F& op) {
   const FdPtr keep = op.fd;
@@ -84,48 +87,50 @@ Result<typename F::Reply> Disperse::on_open_children(Call& call, F& op) {
       if (!open->fds[child]) targets.remove(child);
   Answers<F> answers = group_.wind_all(targets, call, op);
   const ChildSet done = succeeded(answers);
-  if (!group_.is_enough(done)) return std::unexpected(group_.telling(answers));
+  if (!group_.is_enough(done)) return std::unexpected(group_.relevant_error(answers));
   return std::move(**answers[done.front()]);
 }
 
-/// The lock is given back soon, behind the caller's back. cost  1 round trip. Suspends.
+/// Closes the eager lock, which is then released in the background.
+/// cost  1 round trip. Suspends.
 Result<Flush::Reply> Disperse::fop(Call& call, Flush& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr fd = op.fd;
-  if (const TenurePtr current = tenures_.current(*fd->inode())) {
-    TRY_VOID(current->settle());
+  if (const HeldLockPtr current = locks_.current(*fd->inode())) {
+    TRY_VOID(current->store_size());
     current->close();
   }
   return on_open_children(call, op);
 }
 
-/// The caller holds `tenure.writing`. cost  see Tenure::sync. Suspends.
-Result<Fsync::Reply> Disperse::sync_under(Tenure& tenure, Call& call, const FdPtr& fd) {
-  TRY(Fsync::Reply reply, tenure.sync(call, fd));
-  if (!group_.is_quorum(tenure.members())) return raise(Errno::notconn);
+/// The caller holds `held.writing`. cost  see HeldLock::sync. Suspends.
+Result<Fsync::Reply> Disperse::sync_locked(HeldLock& held, Call& call, const FdPtr& fd) {
+  TRY(Fsync::Reply reply, held.sync(call, fd));
+  if (!group_.is_quorum(held.members())) return raise(Errno::notconn);
   return reply;
 }
 
 /// Fragments are useless without their version and size, so fdatasync is a full fsync too.
-/// cost  see Tenure::sync. Suspends.
+/// cost  see HeldLock::sync. Suspends.
 Result<Fsync::Reply> Disperse::fop(Call& call, Fsync& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr fd = op.fd;
   Shield shield;
-  TRY(TenurePtr joined, tenures_.join(fd->inode(), fd, call, false));
-  const Share tenure(tenures_, std::move(joined));
-  std::lock_guard no_writes(tenure->writing);
-  Result<Fsync::Reply> reply = sync_under(*tenure, call, fd);
-  if (auto earlier = std::exchange(tenures_.state(*fd->inode()).sync_error, std::nullopt))
+  TRY(HeldLockPtr acquired, locks_.acquire(fd->inode(), fd, call, false));
+  const LockRef held(locks_, std::move(acquired));
+  std::lock_guard no_writes(held->writing);
+  Result<Fsync::Reply> reply = sync_locked(*held, call, fd);
+  if (auto earlier = std::exchange(good_bricks_.state(*fd->inode()).sync_error, std::nullopt))
     return std::unexpected(*std::move(earlier));
   if (!reply) return reply;
-  if (auto earlier = tenure->take_sync_error()) return std::unexpected(*std::move(earlier));
-  group_.show_size(reply->prestat, tenure->size());
-  group_.show_size(reply->poststat, tenure->size());
+  if (auto earlier = held->take_sync_error()) return std::unexpected(*std::move(earlier));
+  group_.show_size(reply->prestat, held->size());
+  group_.show_size(reply->poststat, held->size());
   return reply;
 }
 
-/// A brick that cannot sync is behind from then on. cost  1 round trip; 3 more when a brick fails. Suspends.
+/// A brick that cannot sync is behind from then on.
+/// cost  1 round trip; 3 more when a brick fails. Suspends.
 Result<Fsyncdir::Reply> Disperse::fop(Call& call, Fsyncdir& op) {
   if (!op.fd) return raise(Errno::badf);
   const Fsyncdir full{.fd = op.fd};
@@ -134,37 +139,38 @@ Result<Fsyncdir::Reply> Disperse::fop(Call& call, Fsyncdir& op) {
   if (succeeded(answers) == group_.all()) return Fsyncdir::Reply{};
   const InodePtr directory = full.fd->inode();
   group_.log_disk_errors("a sync", directory->gfid(), answers);
-  Result<TenurePtr> joined = tenures_.join(directory, {}, call, false);
-  if (!joined) {
-    const bool is_removed = joined.error() == Errno::noent || joined.error() == Errno::stale;
+  Result<HeldLockPtr> acquired = locks_.acquire(directory, {}, call, false);
+  if (!acquired) {
+    const bool is_removed = acquired.error() == Errno::noent || acquired.error() == Errno::stale;
     if (is_removed && group_.is_enough(succeeded(answers))) return Fsyncdir::Reply{};
-    return std::unexpected(std::move(joined.error()));
+    return std::unexpected(std::move(acquired.error()));
   }
-  const Share tenure(tenures_, *std::move(joined));
+  const LockRef held(locks_, *std::move(acquired));
   for (;;) {
-    const ChildSet members = tenure->members(), done = succeeded(answers) & members;
+    const ChildSet members = held->members(), done = succeeded(answers) & members;
     if (!group_.is_quorum(done)) {
-      if (!with_disk_error(answers).empty()) tenure->leave_in_doubt(ChangeType::entry);
-      return std::unexpected(group_.telling(answers));
+      if (!with_disk_error(answers).empty()) held->leave_in_doubt(ChangeType::entry);
+      return std::unexpected(group_.relevant_error(answers));
     }
     if (done == members) return Fsyncdir::Reply{};
-    TRY_VOID(tenure->confirm(done, ChangeType::entry));
-    answers = group_.wind_all(tenure->members(), call, full);  // for the new version
+    TRY_VOID(held->confirm(done, ChangeType::entry));
+    answers = group_.wind_all(held->members(), call, full);  // for the new version
   }
 }
 
-// --- The volume ---------------------------------------------------------------------------------
+// --- Volume-wide fops ----------------------------------------------------------------------------
 
-/// As much as fits where there is least. cost  1 round trip. Suspends.
+/// Reports the capacity that the fullest brick allows.
+/// cost  1 round trip. Suspends.
 Result<Statfs::Reply> Disperse::fop(Call& call, Statfs& op) {
   Answers<Statfs> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet known = succeeded(answers);
-  if (!group_.is_enough(known)) return std::unexpected(group_.telling(answers));
+  if (!group_.is_enough(known)) return std::unexpected(group_.relevant_error(answers));
   Statfs::Reply reply = std::move(**answers[known.front()]);
   Statvfs& least = reply.statfs;
   for (const std::size_t child : known - ChildSet::of(known.front())) {
     const Statvfs& one = (*answers[child])->statfs;
-    // In the first one's units.
+    // Convert to the block size of the first reply.
     const auto fit = [&](std::uint64_t blocks) {
       return least.frsize == 0 ? blocks : blocks * one.frsize / least.frsize;
     };
@@ -185,38 +191,38 @@ Result<Statfs::Reply> Disperse::fop(Call& call, Statfs& op) {
 Result<Ipc::Reply> Disperse::fop(Call& call, Ipc& op) {
   Answers<Ipc> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet done = succeeded(answers);
-  if (done.empty()) return std::unexpected(group_.telling(answers));
+  if (done.empty()) return std::unexpected(group_.relevant_error(answers));
   return std::move(**answers[done.front()]);
 }
 
 // --- Listing ------------------------------------------------------------------------------------
 
-Result<ChildSet> Disperse::whole_listings(const Call& call, const InodePtr& directory) {
-  return whole(call, directory);
+Result<ChildSet> Disperse::good_listings(const Call& call, const InodePtr& directory) {
+  return good_children(call, directory);
 }
 
-std::size_t Disperse::choose_listing(ChildSet whole, const Inode& directory) const {
-  if (!(whole - group_.unverified()).empty()) whole -= group_.unverified();
-  return whole.contains(GfidHash()(directory.gfid()) % group_.size())
+std::size_t Disperse::choose_listing(ChildSet up_to_date, const Inode& directory) const {
+  if (!(up_to_date - group_.unverified()).empty()) up_to_date -= group_.unverified();
+  return up_to_date.contains(GfidHash()(directory.gfid()) % group_.size())
              ? GfidHash()(directory.gfid()) % group_.size()
-             : whole.front();
+             : up_to_date.front();
 }
 
-/// Attributes that this brick may not have right are looked up when somebody asks.
+/// Drops attributes that may be wrong on this brick, so that the caller looks them up.
 void Disperse::check_listing(const Inode& directory, const Call&, std::size_t child,
                              std::vector<DirEntry>& entries) {
   std::erase_if(entries, [&](const DirEntry& entry) { return is_private(directory, entry.name); });
   for (DirEntry& entry : entries) {
     if (!entry.stat.is_valid()) continue;
     const bool has_size = entry.dict.contains(keys::size);
-    const std::uint64_t size = Marks::read(entry.dict).size;
+    const std::uint64_t size = EcXattrs::read(entry.dict).size;
     drop_own_xattrs(entry.dict);
     const InodePtr inode = inodes().find(entry.stat.gfid);
     const auto* state = inode ? inode->slots().get<InodeState>(group_.index()) : nullptr;
-    const bool is_known = state && tenures_.is_known(*state);
+    const bool is_known = state && good_bricks_.is_known(*state);
     const bool is_right = !group_.unverified().contains(child) &&
-                          (is_known ? state->whole.contains(child) : is_calm());
-    if (!is_right || (entry.stat.is_regular() && (!has_size || (state && state->tenure))))
+                          (is_known ? state->up_to_date.contains(child) : is_clean());
+    if (!is_right || (entry.stat.is_regular() && (!has_size || (state && state->held))))
       entry.stat = {};
     else if (entry.stat.is_regular())
       group_.show_size(entry.stat, size);

@@ -1,7 +1,8 @@
+// Validates the geometry of a disperse set, and chooses the bricks to read from.
 #include "xlators/cluster/disperse/group.h"
 
-#include "xlators/cluster/disperse/marks.h"
-#include "xlators/cluster/disperse/tenures.h"
+#include "xlators/cluster/disperse/ec_xattrs.h"
+#include "xlators/cluster/disperse/inode_state.h"
 
 namespace ashlar::disperse {
 
@@ -20,7 +21,7 @@ Result<Void> Group::configure(const Options& options) {
   const std::size_t width = size() - redundancy;
   if (width > width_max)
     return raise(Errno::inval,
-                 fmt::format("{} subvolumes with redundancy {} are {} for data: {} is the most",
+                 fmt::format("{} subvolumes with redundancy {} leave {} for data: {} is the most",
                              size(), redundancy, width, width_max));
   if (options_.redundancy != 0 && options_.redundancy != options.redundancy)
     return raise(Errno::inval, "option redundancy cannot change: files are written with it");
@@ -48,10 +49,10 @@ ChildSet Group::choose(ChildSet children, std::size_t wanted, const Gfid& gfid) 
   return chosen;
 }
 
-void Group::note_whole_writers(ChildSet seen, const Sessions& sessions) {
+void Group::record_atomic_writers(ChildSet seen, const Sessions& sessions) {
   for (const std::size_t child : seen) {
-    if (!(*this)[child].joins) continue;
-    whole_writers_.add(child);
+    if (!(*this)[child].supports_compound) continue;
+    atomic_writers_.add(child);
     writer_sessions_[child] = sessions[child];
   }
 }
@@ -71,7 +72,7 @@ ChildSet* Group::missed_changes(Inode& inode) const {
   return &inode.slots().get_or_make<InodeState>(index()).missed_changes;
 }
 
-Error Group::telling(Error error, ChildSet lacking) const {
+Error Group::relevant_error(Error error, ChildSet lacking) const {
   const bool says_absent = error == Errno::noent || error == Errno::stale;
   if (!says_absent || !is_enough(all() - lacking)) return error;
   Error undecided =

@@ -1,29 +1,30 @@
-// What the bricks say of an object, made one answer; and who of them has every change of it.
+// Merges the bricks' answers to a lookup or stat, and learns from them which bricks are up to date.
 #include <algorithm>
 #include <map>
 
 #include "protocol/lookup_keys.h"
+#include "xlators/cluster/common/gfid2path.h"
 #include "xlators/cluster/common/group_keys.h"
 #include "xlators/cluster/common/identity.h"
-#include "xlators/cluster/common/name_notes.h"
-#include "xlators/cluster/common/whom_to_ask.h"
+#include "xlators/cluster/common/read_key.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
 namespace {
 
-/// Of those that have an object, the ones that have the same as most.
+/// The largest subset of `having` that has the same object.
 ChildSet alike(const Answers<Lookup>& answers, ChildSet having) {
   return most_alike(having,
                     [&](std::size_t child) { return identity_of((*answers[child])->stat); });
 }
 
-/// Of as many as are needed, one at least has every change that was answered.
+/// The bricks with the highest metadata version. Among `needed` bricks, at least one has every
+/// acknowledged change.
 ChildSet with_latest_attributes(const Answers<Lookup>& answers, ChildSet having) {
   std::uint64_t latest = 0;
   ChildSet best;
   for (const std::size_t child : having) {
-    const std::uint64_t version = Marks::read((*answers[child])->xdata).version.metadata;
+    const std::uint64_t version = EcXattrs::read((*answers[child])->xdata).version.metadata;
     if (version > latest) best = {};
     latest = std::max(latest, version);
     if (version == latest) best.add(child);
@@ -31,15 +32,16 @@ ChildSet with_latest_attributes(const Answers<Lookup>& answers, ChildSet having)
   return best;
 }
 
-/// Somebody has a lock on the file: its size may be about to change, or be known only to him.
+/// Whether a client holds the file's lock. The size may then be about to change, or be known only
+/// to that client.
 bool is_busy(const Answers<Lookup>& answers) {
   for (const std::size_t child : succeeded(answers))
     if ((*answers[child])->xdata.get_int(ashlar::keys::inodelk_count).value_or(0) > 0) return true;
   return false;
 }
 
-/// Bricks have found the name, and then its object no more.
-bool is_outrun(const Lookup& op, const Answers<Lookup>& answers,
+/// Whether the bricks found the name, but its object was removed before the lookup finished.
+bool lost_race(const Lookup& op, const Answers<Lookup>& answers,
                const Result<Lookup::Reply>& reply) {
   return !reply && reply.error() == Errno::stale && op.loc.is_named() &&
          !succeeded(answers).empty() && !reply.error().xdata.contains(group_keys::gfid_changed);
@@ -47,39 +49,40 @@ bool is_outrun(const Lookup& op, const Answers<Lookup>& answers,
 
 }  // namespace
 
-/// How long a file may be that comes whole with its lookup; 0: none does.
+/// The size up to which a file's content is returned with its lookup; 0 if the caller wants none.
 std::uint64_t Disperse::content_limit(const Lookup& op) const {
   const std::int64_t limit = op.xdata.get_int(ashlar::keys::content).value_or(0);
   return limit > 0 ? static_cast<std::uint64_t>(limit) : 0;
 }
 
-/// As many as a file needs.
-ChildSet Disperse::tellers_of_content(const Lookup& op) {
+/// The bricks that are to send their fragment with the lookup: as many as a file needs.
+ChildSet Disperse::content_senders(const Lookup& op) {
   if (content_limit(op) == 0 || !group_.is_enough(group_.up())) return {};
-  return group_.choose(group_.up(), group_.needed(), key_of(op.loc));
+  return group_.choose(group_.up(), group_.needed(), read_key(op.loc));
 }
 
-/// Makes the fragments that came with a lookup the file's content, if they are all of one version and nobody writes.
-/// Otherwise the reply has none, and the file is read.
-void Disperse::put_together(const Lookup& op, const Answers<Lookup>& answers, ChildSet whole,
-                            std::uint64_t size, Dict& reply) const {
+/// Decodes the fragments that came with a lookup into `reply`, if they have one version and no
+/// write is under way. Otherwise the reply has no content, and the caller reads the file.
+void Disperse::add_content(const Lookup& op, const Answers<Lookup>& answers, ChildSet up_to_date,
+                           std::uint64_t size, Dict& reply) const {
   if (size > content_limit(op)) return;
   // Only the answers to a lock tell whether the fragments of these are sound.
-  whole -= group_.unverified();
-  for (const std::size_t child : whole)
-    if (Marks::read((*answers[child])->xdata).dirty.data != 0) return;
+  up_to_date -= group_.unverified();
+  for (const std::size_t child : up_to_date)
+    if (EcXattrs::read((*answers[child])->xdata).dirty.data != 0) return;
   const std::uint64_t bytes = group_.fragment_bytes(size);
   std::string data(bytes * group_.needed(), '\0');
-  if (!io_.join(answers, whole, bytes, reinterpret_cast<std::byte*>(data.data()))) return;
+  if (!io_.decode_inline(answers, up_to_date, bytes, reinterpret_cast<std::byte*>(data.data())))
+    return;
   data.resize(size);
   reply.set_bytes(ashlar::keys::content, std::move(data));
 }
 
 Lookup Disperse::request_of(const Lookup& op) const {
   Lookup request = op;
-  // What the bricks have is compared first, and only then with what the caller expects.
+  // The bricks' answers are compared with each other first, and then with the caller's inode.
   if (op.loc.is_named()) request.loc.inode = {};
-  // A brick gives the object a gfid only when heal says so.
+  // Only heal may make a brick assign a gfid.
   request.xdata.erase(ashlar::keys::gfid_req);
   request.xdata.erase(ashlar::keys::content);
   request.xdata.erase(lookup_keys::may_be_old);
@@ -88,127 +91,129 @@ Lookup Disperse::request_of(const Lookup& op) const {
   request.xdata.set_text(ashlar::keys::inodelk_dom_count, name());
   request.xdata.set_text(ashlar::keys::link_count,
                          std::string(ashlar::keys::xattrop_index_count.text));
-  Marks::request(request.xdata);
+  EcXattrs::request(request.xdata);
   recovery_keys::request(request.xdata);
   request.xdata.set_int(ashlar::keys::mdata, 1);
   return request;
 }
 
-/// `tellers` send their fragment, should it be small. cost  1 round trip. Suspends.
-Answers<Lookup> Disperse::ask(Call& call, const Lookup& op, ChildSet children, ChildSet tellers) {
+/// Sends the lookup to `children`. `senders` include their fragment if it is small.
+/// cost  1 round trip. Suspends.
+Answers<Lookup> Disperse::ask(Call& call, const Lookup& op, ChildSet children, ChildSet senders) {
   const Lookup request = request_of(op);
   const std::uint64_t limit = content_limit(op);
   Answers<Lookup> answers = group_.ask_all<Lookup>(children, [&](std::size_t child) {
     Lookup part = request;
-    if (tellers.contains(child))
+    if (senders.contains(child))
       part.xdata.set_uint(ashlar::keys::content, group_.in_fragment(group_.align_up(limit)));
     return group_.wind(child, call, std::move(part));
   });
-  group_.note_unverified(answers);
+  group_.record_unverified(answers);
   return answers;
 }
 
 /// cost  1 round trip. Suspends.
-Answers<Lookup> Disperse::look_up(Call& call, const Lookup& op) {
-  const std::uint64_t asked_at = tenures_.epoch();
+Answers<Lookup> Disperse::send_lookup(Call& call, const Lookup& op) {
+  const std::uint64_t asked_at = good_bricks_.epoch();
   const Nanos began = lane().now();
-  Answers<Lookup> answers = ask(call, op, group_.up(), tellers_of_content(op));
-  note_index(answers, asked_at, began);
+  Answers<Lookup> answers = ask(call, op, group_.up(), content_senders(op));
+  record_index_state(answers, asked_at, began);
   if (op.loc.is_named()) finds_names_ = !succeeded(answers).empty();
   return answers;
 }
 
-/// Notes who has every change of the inode. `asked_at`: Tenures::epoch() before the bricks were asked.
+/// Caches which bricks are up to date. `asked_at` is GoodBricks::epoch() before they were asked.
 Disperse::Known Disperse::learn(Inode& inode, const Answers<Lookup>& answers, ChildSet having,
                                 std::uint64_t asked_at) {
-  std::vector<Marks> marks(group_.size());
-  for (const std::size_t child : having) marks[child] = Marks::read((*answers[child])->xdata);
-  Known known{.whole = most_that_fit(having, marks), .size = {}};
-  InodeState& state = tenures_.state(inode);
-  if (!group_.is_enough(known.whole)) {
-    state.epoch = 0;  // another client has changed it on bricks that are not all in reach
+  std::vector<EcXattrs> xattrs(group_.size());
+  for (const std::size_t child : having) xattrs[child] = EcXattrs::read((*answers[child])->xdata);
+  Known known{.up_to_date = most_that_fit(having, xattrs), .size = {}};
+  InodeState& state = good_bricks_.state(inode);
+  if (!group_.is_enough(known.up_to_date)) {
+    state.epoch = 0;  // another client changed it on bricks that are not all reachable
     return {};
   }
-  tenures_.learn(state, known.whole, asked_at);
-  if (const TenurePtr tenure = tenures_.present(inode)) known.size = tenure->size();
+  good_bricks_.learn(state, known.up_to_date, asked_at);
+  if (const HeldLockPtr held = locks_.present(inode)) known.size = held->size();
   // Without enough verified bricks the file may have to be rolled back, which takes the lock.
   else if (inode.type() != S_IFREG ||
-           (!is_busy(answers) && group_.is_enough(known.whole - group_.unverified())))
-    known.size = marks[known.whole.front()].size;
+           (!is_busy(answers) && group_.is_enough(known.up_to_date - group_.unverified())))
+    known.size = xattrs[known.up_to_date.front()].size;
   return known;
 }
 
-void Disperse::note_index(const Answers<Lookup>& answers, std::uint64_t asked_at, Nanos began) {
-  if (asked_at != tenures_.epoch()) return;
-  ChildSet calm;
+void Disperse::record_index_state(const Answers<Lookup>& answers, std::uint64_t asked_at,
+                                  Nanos began) {
+  if (asked_at != good_bricks_.epoch()) return;
+  ChildSet clean;
   for (const std::size_t child : group_.all())
     if (answers[child] && xdata_of(*answers[child]).get_int(ashlar::keys::link_count) == 0)
-      calm.add(child);
-  calm_epoch_ = calm == group_.all() ? asked_at : 0;
-  calm_at_ = began;
+      clean.add(child);
+  clean_epoch_ = clean == group_.all() ? asked_at : 0;
+  clean_at_ = began;
 }
 
-bool Disperse::is_calm() const {
-  return calm_epoch_ == tenures_.epoch() && lane().now() - calm_at_ < std::chrono::seconds(1);
+bool Disperse::is_clean() const {
+  return clean_epoch_ == good_bricks_.epoch() && lane().now() - clean_at_ < std::chrono::seconds(1);
 }
 
-Result<ChildSet> Disperse::whole(const Call& caller, const InodePtr& inode, const FdPtr& fd) {
-  if (const TenurePtr tenure = tenures_.present(*inode);
-      tenure && group_.is_enough(tenure->members()))
-    return tenure->members();
-  if (const InodeState& state = tenures_.state(*inode); tenures_.is_known(state))
-    return state.whole;
-  const std::uint64_t asked_at = tenures_.epoch();
+Result<ChildSet> Disperse::good_children(const Call& caller, const InodePtr& inode,
+                                         const FdPtr& fd) {
+  if (const HeldLockPtr held = locks_.present(*inode); held && group_.is_enough(held->members()))
+    return held->members();
+  if (const InodeState& state = good_bricks_.state(*inode); good_bricks_.is_known(state))
+    return state.up_to_date;
+  const std::uint64_t asked_at = good_bricks_.epoch();
   Call own{.pid = caller.pid};
-  const Answers<Lookup> answers = look_up(own, Lookup{.loc = Loc::of(inode)});
+  const Answers<Lookup> answers = send_lookup(own, Lookup{.loc = Loc::of(inode)});
   const Known known = learn(*inode, answers, succeeded(answers), asked_at);
-  if (!known.whole.empty() && asked_at == tenures_.epoch()) return known.whole;
+  if (!known.up_to_date.empty() && asked_at == good_bricks_.epoch()) return known.up_to_date;
   // Another client is changing it, or it has no name and only the descriptor reaches it.
-  TRY(TenurePtr joined, tenures_.join(inode, fd, own, false));
-  const Share tenure(tenures_, std::move(joined));
-  return tenure->members();
+  TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, own, false));
+  const LockRef held(locks_, std::move(acquired));
+  return held->members();
 }
 
 Result<StatReply> Disperse::attributes(const Call& caller, const InodePtr& inode, const FdPtr& fd,
                                        const Dict& xdata) {
-  TRY(TenurePtr joined, tenures_.join(inode, fd, caller, false));
-  const Share tenure(tenures_, std::move(joined));
-  return attributes_under(*tenure, fd, xdata);
+  TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, caller, false));
+  const LockRef held(locks_, std::move(acquired));
+  return attributes_locked(*held, fd, xdata);
 }
 
-Result<StatReply> Disperse::attributes_under(const Tenure& tenure, const FdPtr& fd,
-                                             const Dict& xdata) {
+Result<StatReply> Disperse::attributes_locked(const HeldLock& held, const FdPtr& fd,
+                                              const Dict& xdata) {
   Call own;
   Result<StatReply> reply = raise(Errno::notconn);
-  for (ChildSet left = tenure.members(); !left.empty();) {
-    const std::size_t child = group_.choose_one(left, tenure.inode()->gfid());
+  for (ChildSet left = held.members(); !left.empty();) {
+    const std::size_t child = group_.choose_one(left, held.inode()->gfid());
     left.remove(child);
     reply = fd ? group_.wind(child, own, Fstat{.fd = fd, .xdata = xdata})
-               : group_.wind(child, own, Stat{.loc = Loc::of(tenure.inode()), .xdata = xdata});
-    if (reply || !is_childs_own(reply.error().code)) break;
+               : group_.wind(child, own, Stat{.loc = Loc::of(held.inode()), .xdata = xdata});
+    if (reply || !is_child_failure(reply.error().code)) break;
   }
   if (!reply) return reply;
-  if (reply->stat.is_regular()) group_.show_size(reply->stat, tenure.size());
-  drop_answers(reply->xdata);
+  if (reply->stat.is_regular()) group_.show_size(reply->stat, held.size());
+  drop_internal_keys(reply->xdata);
   return reply;
 }
 
 // --- Lookup -------------------------------------------------------------------------------------
 
-/// Where bricks differ in whether there is an object of the name, or which: those that have every
-/// change of the directory are believed. Gives those of them that have it.
-/// cost  where somebody is just changing the name 3 round trips. Suspends.
+/// Resolves a name on whose existence or object the bricks differ. The bricks that have every
+/// change of the directory are trusted. Returns those of them that have the name.
+/// cost  3 round trips while the name is being changed. Suspends.
 /// errors  noent · io: the name waits for heal
-Result<ChildSet> Disperse::believe(Call& call, const Lookup& op, Answers<Lookup>& answers) {
+Result<ChildSet> Disperse::choose_trusted(Call& call, const Lookup& op, Answers<Lookup>& answers) {
   for (const bool is_last : {false, true}) {
-    TRY(ChildSet right, whole(call, op.loc.parent));
-    std::optional<Share> tenure;
+    TRY(ChildSet right, good_children(call, op.loc.parent));
+    std::optional<LockRef> held;
     if (is_last) {
       // A change of the name may have been under way.
-      TRY(TenurePtr joined, tenures_.join(op.loc.parent, {}, call, false));
-      tenure.emplace(tenures_, std::move(joined));
-      right = (*tenure)->members();
-      answers = look_up(call, op);
+      TRY(HeldLockPtr acquired, locks_.acquire(op.loc.parent, {}, call, false));
+      held.emplace(locks_, std::move(acquired));
+      right = (*held)->members();
+      answers = send_lookup(call, op);
     }
     right = group_.prefer_verified(right);
     const ChildSet having = succeeded(answers) & right;
@@ -218,43 +223,45 @@ Result<ChildSet> Disperse::believe(Call& call, const Lookup& op, Answers<Lookup>
       heal_name_in_background(op.loc);
       return same;
     }
-    // Without the lock a few may have answered before heal made it there, and have every change since.
+    // Without the lock, a few bricks may have answered before heal created the name there, and be
+    // up to date since.
     if (having.empty() && (is_last ? !lacking.empty() : group_.is_enough(lacking)))
-      return std::unexpected(telling_absence(answers));
+      return std::unexpected(lookup_error(answers));
     if (!is_last) continue;
-    // A change was cut short, or a brick has lost the name: what is on enough bricks counts.
+    // A change was interrupted, or a brick has lost the name. The state on enough bricks counts.
     if (group_.is_enough(same)) {
-      (*tenure)->request_heal(ChangeType::entry);
+      (*held)->request_heal(ChangeType::entry);
       heal_name_in_background(op.loc);
       return same;
     }
-    if (group_.is_enough(lacking)) return std::unexpected(telling_absence(answers));
+    if (group_.is_enough(lacking)) return std::unexpected(lookup_error(answers));
   }
-  // It is on too few bricks to stay, and on too many to be gone.
+  // Too few bricks have the name for it to exist, and too many for it to be gone.
   TRY_VOID(healer_.heal_name(call, op.loc.parent, op.loc.name));
-  answers = look_up(call, op);
+  answers = send_lookup(call, op);
   if (const ChildSet made = alike(answers, succeeded(answers)); group_.is_enough(made)) {
-    // What is new there is to count at once.
+    // Heal the object too, so that the bricks that just got it count at once.
     (void)healer_.heal(call, inodes().intern((*answers[made.front()])->stat));
-    answers = look_up(call, op);
+    answers = send_lookup(call, op);
   }
   const ChildSet having = alike(answers, succeeded(answers));
   if (group_.is_enough(having)) return having;
-  if (having.empty()) return std::unexpected(group_.telling(answers));
-  return raise(Errno::io, fmt::format("{}: the bricks differ, and too few are there to settle it",
+  if (having.empty()) return std::unexpected(group_.relevant_error(answers));
+  return raise(Errno::io, fmt::format("{}: the bricks differ, and too few are up to heal the name; "
+                                      "start the bricks that are down",
                                       describe(op.loc)));
 }
 
-/// Where the bricks differ, some are behind with names: they count one that is gone, or lack a new one. Most are right
-/// of those that have every change of the directory; of as many, those without an old name.
-/// cost  0, or where they differ that of whole(). Suspends.
+/// The link count. Bricks that missed an entry change count a removed link or lack a new one. The
+/// majority of the bricks with an up-to-date directory decides; on a tie, the lower count wins.
+/// cost  0, or if they differ that of good_children(). Suspends.
 std::uint32_t Disperse::count_links(const Call& call, const Loc& loc,
                                     const Answers<Lookup>& answers, ChildSet having) {
   const auto links = [&](std::size_t child) { return (*answers[child])->stat.nlink; };
   having = group_.prefer_verified(having);
   if (most_alike(having, links) == having) return links(having.front());
   if (loc.parent)
-    if (const auto right = whole(call, loc.parent); right && !(having & *right).empty())
+    if (const auto right = good_children(call, loc.parent); right && !(having & *right).empty())
       having &= *right;
   std::map<std::uint32_t, std::size_t> votes;
   for (const std::size_t child : having) ++votes[links(child)];
@@ -265,37 +272,39 @@ Result<Lookup::Reply> Disperse::fop(Call& call, Lookup& op) {
   if (!group_.is_enough(group_.up())) return raise(Errno::notconn);
   if (op.loc.is_named() && op.loc.parent && is_private(*op.loc.parent, op.loc.name))
     return raise(Errno::noent);
-  if (may_ask_few(call, op))
-    if (auto answered = ask_few(call, op)) return *std::move(answered);
+  if (may_use_subset(call, op))
+    if (auto answered = lookup_on_subset(call, op)) return *std::move(answered);
   return group_.retry_while_undecided([&] { return ask_all(call, op); });
 }
 
 Result<Lookup::Reply> Disperse::ask_all(Call& call, const Lookup& op) {
-  std::uint64_t asked_at = tenures_.epoch();
-  Answers<Lookup> answers = look_up(call, op);
+  std::uint64_t asked_at = good_bricks_.epoch();
+  Answers<Lookup> answers = send_lookup(call, op);
   if (op.loc.is_named() && op.loc.parent && !without_gfid(answers).empty()) {
     if (const auto healed = healer_.heal_name(call, op.loc.parent, op.loc.name); !healed)
-      log_.info("a name is not healed: {}", describe(healed.error()));
-    answers = look_up(call, op);
+      log_.info("{} is not healed: {}", describe(op.loc), describe(healed.error()));
+    answers = send_lookup(call, op);
   }
-  Result<Lookup::Reply> reply = unify(call, op, answers, asked_at);
-  // Its file went while it waited for the lock. That says nothing of the directory, nor of what has the name now.
+  Result<Lookup::Reply> reply = merge_replies(call, op, answers, asked_at);
+  // The file was removed while the lookup waited for its lock. The name may lead to another file
+  // now.
   constexpr int looks_max = 3;
-  for (int look = 1; look < looks_max && is_outrun(op, answers, reply); ++look) {
-    asked_at = tenures_.epoch();
-    answers = look_up(call, op);
-    reply = unify(call, op, answers, asked_at);
+  for (int look = 1; look < looks_max && lost_race(op, answers, reply); ++look) {
+    asked_at = good_bricks_.epoch();
+    answers = send_lookup(call, op);
+    reply = merge_replies(call, op, answers, asked_at);
   }
   return reply;
 }
 
-/// Fewer than are needed have the same attributes, and no lock is taken for those of a directory or a link.
+/// Whether too few bricks agree on the metadata version of an object other than a regular file, for
+/// which a lookup normally takes no lock.
 bool Disperse::has_undecided_attributes(const Answers<Lookup>& answers, ChildSet having) const {
   if ((*answers[having.front()])->stat.is_regular()) return false;
   const auto version = [&](std::size_t child) {
-    return Marks::read((*answers[child])->xdata).version;
+    return EcXattrs::read((*answers[child])->xdata).version;
   };
-  // What heal has just made lacks everything, and there is nothing to decide.
+  // An object that heal has just created has no version, and takes no part in the decision.
   ChildSet versioned;
   for (const std::size_t child : having)
     if (!version(child).is_zero()) versioned.add(child);
@@ -304,8 +313,8 @@ bool Disperse::has_undecided_attributes(const Answers<Lookup>& answers, ChildSet
   }));
 }
 
-/// Versions do not cover every difference: a brick may have lost a change, or an attribute may have been
-/// changed on the brick itself.
+/// Versions do not cover every difference: a brick may have lost a change, or an attribute may have
+/// been changed on the brick itself.
 ChildSet Disperse::with_common_attributes(const Answers<Lookup>& answers, ChildSet having) const {
   if (!(having - group_.unverified()).empty()) having -= group_.unverified();
   return with_latest_times(answers, most_alike(having, [&](std::size_t child) {
@@ -314,18 +323,19 @@ ChildSet Disperse::with_common_attributes(const Answers<Lookup>& answers, ChildS
                            }));
 }
 
-/// Bricks with the same version differ all the same. Nothing changes the object meanwhile.
-bool Disperse::has_stray_copy(const Answers<Lookup>& answers, ChildSet whole,
-                              std::uint64_t size) const {
-  for (const std::size_t child : whole) {
+/// Whether bricks with the same version differ nevertheless. The object must not be changing.
+bool Disperse::has_divergent_brick(const Answers<Lookup>& answers, ChildSet up_to_date,
+                                   std::uint64_t size) const {
+  for (const std::size_t child : up_to_date) {
     const Lookup::Reply& reply = **answers[child];
     if (reply.stat.is_regular() && reply.stat.size < group_.fragment_bytes(size)) return true;
-    if (!have_same_status(reply, **answers[whole.front()])) return true;
+    if (!have_same_status(reply, **answers[up_to_date.front()])) return true;
   }
   return false;
 }
 
-/// Turns the attributes of a fragment into those of the file. cost  0, or that of attributes(). Suspends.
+/// Turns the attributes of a fragment into those of the file.
+/// cost  0, or that of attributes(). Suspends.
 Result<Void> Disperse::complete_size(Call& call, const Lookup& op, const Known& known,
                                      std::uint64_t asked_at, Lookup::Reply& reply) {
   if (known.size) {
@@ -337,28 +347,28 @@ Result<Void> Disperse::complete_size(Call& call, const Lookup& op, const Known& 
     reply.stat = now->stat;
     return Void{};
   }
-  // A brick that was away, or has just come, may have more of the file.
-  const bool may_change = group_.up() != group_.all() || tenures_.epoch() != asked_at;
-  const bool has_agreed_size = !known.whole.empty() && now.error() == Errno::io;
+  // A brick that is down, or has just connected, may have more of the file.
+  const bool may_change = group_.up() != group_.all() || good_bricks_.epoch() != asked_at;
+  const bool has_agreed_size = !known.up_to_date.empty() && now.error() == Errno::io;
   if (may_change && !has_agreed_size) return std::unexpected(now.error());
   // The file can be seen and removed, though not read.
   log_.info("{}: {}", describe(op.loc), describe(now.error()));
-  group_.show_size(reply.stat, Marks::read(reply.xdata).size);
+  group_.show_size(reply.stat, EcXattrs::read(reply.xdata).size);
   return Void{};
 }
 
-Result<Lookup::Reply> Disperse::unify(Call& call, const Lookup& op, Answers<Lookup>& answers,
-                                      std::uint64_t asked_at) {
+Result<Lookup::Reply> Disperse::merge_replies(Call& call, const Lookup& op,
+                                              Answers<Lookup>& answers, std::uint64_t asked_at) {
   ChildSet having = succeeded(answers);
   const ChildSet lacking = without_object(answers);
-  if (!group_.is_enough(having | lacking)) return std::unexpected(group_.telling(answers));
-  if (having.empty()) return std::unexpected(telling_absence(answers));
+  if (!group_.is_enough(having | lacking)) return std::unexpected(group_.relevant_error(answers));
+  if (having.empty()) return std::unexpected(lookup_error(answers));
   const bool differ = !lacking.empty() || alike(answers, having) != having;
   if (differ && op.loc.is_named() && op.loc.parent) {
-    TRY(having, believe(call, op, answers));
+    TRY(having, choose_trusted(call, op, answers));
   } else {
     if (differ) having = alike(answers, having);
-    if (!group_.is_enough(having)) return std::unexpected(group_.telling(answers));
+    if (!group_.is_enough(having)) return std::unexpected(group_.relevant_error(answers));
   }
   const Iatt& first = (*answers[having.front()])->stat;
   if (op.loc.inode && op.loc.gfid() != first.gfid) {
@@ -368,33 +378,34 @@ Result<Lookup::Reply> Disperse::unify(Call& call, const Lookup& op, Answers<Look
   }
   const InodePtr inode = inodes().intern(first);
   if (has_undecided_attributes(answers, having)) {
-    // A change that was cut short may count as the latest. Whoever locks the object has it taken back; where that fails, the
-    // latest counts as before.
+    // An interrupted change may have the latest version. Taking the lock rolls it back; if that
+    // fails, the latest version still counts.
     (void)attributes(call, inode);
-    answers = look_up(call, op);
+    answers = send_lookup(call, op);
     having &= succeeded(answers);
-    if (!group_.is_enough(having)) return std::unexpected(group_.telling(answers));
+    if (!group_.is_enough(having)) return std::unexpected(group_.relevant_error(answers));
   }
   const Known known = learn(*inode, answers, having, asked_at);
-  const auto& [whole, size] = known;
-  const ChildSet best = size ? whole & having : with_latest_attributes(answers, having);
-  const bool is_behind = (size || whole.empty()) && whole != having;
-  const bool is_stray = size && !is_busy(answers) && has_stray_copy(answers, whole, *size);
-  if ((is_behind || is_stray) && !call.is_internal()) heal_in_background(inode);
-  const ChildSet tellers = with_common_attributes(answers, best.empty() ? having : best);
-  Lookup::Reply reply = **answers[group_.choose_one(tellers, inode->gfid())];
+  const auto& [up_to_date, size] = known;
+  const ChildSet best = size ? up_to_date & having : with_latest_attributes(answers, having);
+  const bool is_behind = (size || up_to_date.empty()) && up_to_date != having;
+  const bool is_divergent =
+      size && !is_busy(answers) && has_divergent_brick(answers, up_to_date, *size);
+  if ((is_behind || is_divergent) && !call.is_internal()) heal_in_background(inode);
+  const ChildSet senders = with_common_attributes(answers, best.empty() ? having : best);
+  Lookup::Reply reply = **answers[group_.choose_one(senders, inode->gfid())];
   const std::uint32_t links = count_links(call, op.loc, answers, having);
   if (reply.stat.is_regular()) TRY_VOID(complete_size(call, op, known, asked_at, reply));
   if (!reply.stat.is_dir()) reply.stat.nlink = links;
-  drop_answers(reply.xdata);
+  drop_internal_keys(reply.xdata);
   if (op.xdata.contains(lookup_keys::fewest_links)) {
     std::uint32_t fewest = links;
     for (const std::size_t child : having) fewest = std::min(fewest, (*answers[child])->stat.nlink);
     reply.xdata.set_uint(lookup_keys::fewest_links, fewest);
   }
-  add_noted_names(op, answers, having, reply.xdata);
-  if (reply.stat.is_regular() && size && !tenures_.present(*inode))
-    put_together(op, answers, whole, *size, reply.xdata);
+  merge_gfid2path(op, answers, having, reply.xdata);
+  if (reply.stat.is_regular() && size && !locks_.present(*inode))
+    add_content(op, answers, up_to_date, *size, reply.xdata);
   return reply;
 }
 
@@ -402,18 +413,18 @@ Result<Lookup::Reply> Disperse::unify(Call& call, const Lookup& op, Answers<Look
 
 /// cost  1 round trip; 3 when another client has the file locked. Suspends.
 Result<Stat::Reply> Disperse::fop(Call& call, Stat& op) {
-  if (!op.loc.inode) return raise(Errno::inval, "the request names no object");
+  if (!op.loc.inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   Lookup look{.loc = Loc::of(op.loc.inode), .xdata = op.xdata};
   TRY(Lookup::Reply found, fop(call, look));
   return Stat::Reply{.stat = found.stat, .xdata = std::move(found.xdata)};
 }
 
-/// As stat; a file that has no name any more is looked at under its lock.
+/// As stat. An unlinked file is examined under its lock.
 Result<Fstat::Reply> Disperse::fop(Call& call, Fstat& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr fd = op.fd;
   const InodePtr inode = fd->inode();
-  if (!tenures_.present(*inode)) {
+  if (!locks_.present(*inode)) {
     Lookup look{.loc = Loc::of(inode), .xdata = op.xdata};
     Result<Lookup::Reply> found = fop(call, look);
     if (found) return Fstat::Reply{.stat = found->stat, .xdata = std::move(found->xdata)};

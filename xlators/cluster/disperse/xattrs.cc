@@ -1,5 +1,5 @@
-// Xattrs: disperse's own are nobody else's business; some names ask all bricks.
-#include "xlators/cluster/common/places.h"
+// The xattr fops. Disperse's own xattrs are hidden from callers, and some names go to all bricks.
+#include "xlators/cluster/common/location_xattrs.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
@@ -14,9 +14,9 @@ bool has_own_xattr(const Dict& dict) {
 
 template <class F>
 Result<DictReply> Disperse::get_xattr(Call& call, F& op) {
-  if (asks_for_places(op.name_)) return gather_places(group_, call, op, "EC");
+  if (is_location_xattr(op.name_)) return gather_locations(group_, call, op, "EC");
   const InodePtr inode(target_inode(op));
-  if (!inode) return raise(Errno::inval, "the request names no object");
+  if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   if (auto answer = answer_heal_question(call, inode, op.name_)) return *std::move(answer);
   if (is_own_xattr(op.name_)) return raise(Errno::nodata);
   TRY(DictReply reply, ask_one(call, op));
@@ -36,7 +36,7 @@ Result<Fsetxattr::Reply> Disperse::fop(Call& call, Fsetxattr& op) {
   return change_attributes(call, op);
 }
 
-/// An empty name: all that are named in xdata.
+/// With an empty name, xdata lists the xattrs to remove.
 Result<Removexattr::Reply> Disperse::fop(Call& call, Removexattr& op) {
   if (is_own_xattr(op.name_) || (op.name_.empty() && has_own_xattr(op.xdata)))
     return raise(Errno::perm);

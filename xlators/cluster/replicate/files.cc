@@ -1,4 +1,5 @@
-// Open files and directories: opened on all children, listed from one.
+// Opens, flushes and lists files and directories. They are opened on all children and listed from
+// one.
 #include <fcntl.h>
 
 #include <algorithm>
@@ -12,11 +13,11 @@ namespace ashlar::replicate {
 template <class F>
 Result<typename F::Reply> Replicate::open(Call& call, F& op, std::int32_t flags) {
   const InodePtr inode = op.loc.inode;
-  if (!inode) return raise(Errno::inval, "the request names no object");
-  TRY(const Readable readable, copies_.readable(call, inode));
+  if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
+  TRY(const Readable readable, replicas_.readable(call, inode));
   Answers<F> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet opened = succeeded(answers);
-  // A child that is behind may lack the object: then one that is good is enough, for reading.
+  // A stale child may lack the object. One good child is then enough for reading.
   const bool is_enough =
       group_.quorum().is_met(opened) || !(opened & (readable.data | readable.metadata)).empty();
   if (opened.empty() || !is_enough) return std::unexpected(shortfall(group_, answers));
@@ -26,14 +27,14 @@ Result<typename F::Reply> Replicate::open(Call& call, F& op, std::int32_t flags)
   for (const std::size_t child : opened)
     if (child != opened.front()) fds[child] = std::move((*answers[child])->fd);
   reply.fd = group_.make_fd(inode, flags, call.pid, std::move(fds));
-  skip_reported_sync_errors(group_, copies_, *reply.fd);
+  skip_reported_sync_errors(group_, replicas_, *reply.fd);
   return reply;
 }
 
-/// cost  1 round trip; truncating is a change of its own. Suspends.
+/// cost  1 round trip; O_TRUNC is a separate change. Suspends.
 Result<Open::Reply> Replicate::fop(Call& call, Open& op) {
-  // Writers hear of a split brain here, as write-behind would hide the failure of their writes.
-  if (op.loc.inode) TRY_VOID(copies_.good_for(ChangeType::data, call, op.loc.inode));
+  // Report a split brain at open, because write-behind would hide the failure of the writes.
+  if (op.loc.inode) TRY_VOID(replicas_.good_for(ChangeType::data, call, op.loc.inode));
   Open request = op;
   request.flags &= ~O_TRUNC;
   TRY(Open::Reply reply, open(call, request, op.flags));
@@ -44,13 +45,13 @@ Result<Open::Reply> Replicate::fop(Call& call, Open& op) {
   return reply;
 }
 
-/// Should the file be there already, truncating it is a change of its data.
+/// If the file already exists, O_TRUNC is a separate change of its data.
 /// cost  see Transaction. Suspends.
 Result<Create::Reply> Replicate::fop(Call& call, Create& op) {
   Create request = op;
   request.flags &= ~O_TRUNC;
   TRY(Create::Reply reply, change(call, request));
-  skip_reported_sync_errors(group_, copies_, *reply.fd);
+  skip_reported_sync_errors(group_, replicas_, *reply.fd);
   if ((op.flags & O_TRUNC) && !is_new_object(op, reply.stat)) {
     Ftruncate truncate{.fd = reply.fd};
     TRY(const Ftruncate::Reply truncated, change(call, truncate));
@@ -59,20 +60,22 @@ Result<Create::Reply> Replicate::fop(Call& call, Create& op) {
   return reply;
 }
 
-/// What a rebalance does not list is not here, for all clients from then on: they may make the name on another subvolume. So
-/// it ends the doubt about names that one brick may have alone.
+/// Heals the directory before a rebalance lists it. Afterwards all clients regard a name that the
+/// rebalance did not see as absent, and may create it on another subvolume. So no name that only
+/// one brick has may stay in doubt.
 /// cost  1 round trip; for a rebalance 1 more, and that of heal. Suspends.
 Result<Opendir::Reply> Replicate::fop(Call& call, Opendir& op) {
   if (call.pid == pids::rebalance && op.loc.inode)
     if (const auto healed = healer_.heal(call, op.loc.inode); !healed)
-      log_.info("{} is listed unhealed: {}", describe(op.loc), describe(healed.error()));
+      log_.info("{} could not be healed before the rebalance lists it: {}", describe(op.loc),
+                describe(healed.error()));
   return open(call, op, O_DIRECTORY);
 }
 
 // --- Open on all children -----------------------------------------------------------------------
 
-/// The lock on the data is given back soon, behind the caller's back. All children are asked: a graph switch brings
-/// the caller's locks to those, too, where the file is not open yet.
+/// Closes the data lock, which is then released in the background. The flush goes to all children,
+/// because a graph switch also moves the caller's locks to those on which the file is not open yet.
 /// cost  1 round trip, to children that have locks. Suspends.
 Result<Flush::Reply> Replicate::fop(Call& call, Flush& op) {
   if (!op.fd) return raise(Errno::badf);
@@ -80,15 +83,17 @@ Result<Flush::Reply> Replicate::fop(Call& call, Flush& op) {
   locks_.close(*op.fd->inode(), ChangeType::data);
   Answers<Flush> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet done = succeeded(answers);
-  if (done.empty() || !group_.quorum().is_met(done)) return std::unexpected(telling_error(answers));
+  if (done.empty() || !group_.quorum().is_met(done))
+    return std::unexpected(most_relevant_error(answers));
   return std::move(**answers[done.front()]);
 }
 
-/// The child with the least space tells. cost  1 round trip. Suspends.
+/// Reports the child with the least free space.
+/// cost  1 round trip. Suspends.
 Result<Statfs::Reply> Replicate::fop(Call& call, Statfs& op) {
   Answers<Statfs> answers = group_.wind_all(group_.up() - group_.arbiters(), call, op);
   const ChildSet known = succeeded(answers);
-  if (known.empty()) return std::unexpected(telling_error(answers));
+  if (known.empty()) return std::unexpected(most_relevant_error(answers));
   std::size_t least = known.front();
   for (const std::size_t child : known)
     if ((*answers[child])->statfs.bavail < (*answers[least])->statfs.bavail) least = child;
@@ -99,7 +104,7 @@ Result<Statfs::Reply> Replicate::fop(Call& call, Statfs& op) {
 Result<Ipc::Reply> Replicate::fop(Call& call, Ipc& op) {
   Answers<Ipc> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet done = succeeded(answers);
-  if (done.empty()) return std::unexpected(telling_error(answers));
+  if (done.empty()) return std::unexpected(most_relevant_error(answers));
   return std::move(**answers[done.front()]);
 }
 
@@ -107,17 +112,17 @@ Result<Ipc::Reply> Replicate::fop(Call& call, Ipc& op) {
 
 bool Replicate::may_list() const { return group_.quorum().is_met(group_.up()); }
 
-Result<ChildSet> Replicate::whole_listings(const Call& call, const InodePtr& directory) {
-  return copies_.good_for(ChangeType::entry, call, directory);
+Result<ChildSet> Replicate::good_listings(const Call& call, const InodePtr& directory) {
+  return replicas_.good_for(ChangeType::entry, call, directory);
 }
 
-std::size_t Replicate::choose_listing(ChildSet whole, const Inode& directory) const {
-  return copies_.choose(whole, directory.gfid(), true);
+std::size_t Replicate::choose_listing(ChildSet good, const Inode& directory) const {
+  return replicas_.choose(good, directory.gfid(), true);
 }
 
-void Replicate::doubt_listings(Inode& directory) { copies_.forget(directory); }
+void Replicate::invalidate_listings(Inode& directory) { replicas_.forget(directory); }
 
-/// Takes away what is not to be seen, and attributes that may be old on this child.
+/// Removes hidden entries, and attributes that may be stale on this child.
 void Replicate::check_listing(const Inode& directory, const Call& call, std::size_t child,
                               std::vector<DirEntry>& entries) {
   std::erase_if(entries,
@@ -126,8 +131,8 @@ void Replicate::check_listing(const Inode& directory, const Call& call, std::siz
   for (DirEntry& entry : entries) {
     if (!entry.stat.is_valid()) continue;
     const InodePtr inode = inodes().find(entry.stat.gfid);
-    const InodeState* state = inode ? copies_.find_state(*inode) : nullptr;
-    const bool is_known = state && copies_.is_known(*state);
+    const InodeState* state = inode ? replicas_.find_state(*inode) : nullptr;
+    const bool is_known = state && replicas_.is_known(*state);
     const bool is_good =
         is_known ? state->readable.data.contains(child) && state->readable.metadata.contains(child)
                  : all_clean;

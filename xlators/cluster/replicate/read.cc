@@ -1,25 +1,26 @@
-// Reads: from one good child; from another one when that fails.
+// Serves reads from one good child, and fails over to another.
 #include "xlators/cluster/replicate/faults.h"
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {
-/// cost  1 round trip; 1 more when it is not known who is good. Suspends.
+/// cost  1 round trip; 1 more if the good replicas are not cached. Suspends.
 template <InodeRead F>
 Result<typename F::Reply> Replicate::read(Call& call, F& op) {
   const InodePtr inode(target_inode(op));
-  if (!inode) return raise(Errno::inval, "the request names no object");
+  if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   constexpr ChangeType type = ReadsData<F> ? ChangeType::data : ChangeType::metadata;
   ChildSet tried;
   bool has_looked_again = false;
   Error last(Errno::notconn);
   for (;;) {
-    TRY(ChildSet good, copies_.good_for(type, call, inode));
-    // Size and times come with the data.
+    TRY(ChildSet good, replicas_.good_for(type, call, inode));
+    // The size and times depend on the data, so prefer a child that is good for both.
     if constexpr (AnyOf<F, Stat, Fstat>)
-      if (const auto both = good & copies_.state(*inode).readable.data; !both.empty()) good = both;
+      if (const auto both = good & replicas_.state(*inode).readable.data; !both.empty())
+        good = both;
     good -= tried;
     if (good.empty()) return std::unexpected(std::move(last));
-    const std::size_t child = copies_.choose(good, inode->gfid(), inode->is_dir());
+    const std::size_t child = replicas_.choose(good, inode->gfid(), inode->is_dir());
     const Nanos began = lane().now();
     ++group_[child].reading;
     Result<typename F::Reply> reply = [&] {
@@ -33,41 +34,44 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
     latency += (lane().now() - began - latency) / 8;
     if constexpr (AnyOf<F, Stat, Fstat>)
       if (reply && reply->stat.is_regular()) TRY_VOID(add_size(call, op, child, *reply));
-    if (reply || !is_childs_own(reply.error().code)) return reply;
+    if (reply || !is_child_failure(reply.error().code)) return reply;
     if constexpr (ReadsData<F>)
       if (is_damage(reply.error().code)) report_unreadable(call, inode);
     if (!is_damage(last.code)) last = std::move(reply.error());
     tried.add(child);
-    if (!std::exchange(has_looked_again, true)) copies_.forget(*inode);
+    if (!std::exchange(has_looked_again, true)) replicas_.forget(*inode);
   }
 }
 
-/// Marks the file for heal. The copy is not blamed, because it has every change, and may be the only one
-/// from which another block can be read. cost  2 round trips. Suspends.
+/// Marks the file for heal. The replica is not blamed, because it has every change, and may be the
+/// only one from which another block can be read.
+/// cost  2 round trips. Suspends.
 void Replicate::report_unreadable(const Call& call, const InodePtr& file) {
   log_.warning("<gfid:{}>: a copy cannot be read, and is marked for heal", file->gfid().text());
-  const Result<SeenByAll> seen = copies_.look(call, file);
+  const Result<ReplicaStates> seen = replicas_.look(call, file);
   if (!seen) return;  // the next read that fails tries again
   mark_fault(group_, file, ChangeType::data, witnesses_of(*seen));
   if (group_.options().data_heal_on_lookup()) heal_in_background(file, {.data = true});
 }
 
-/// No child may have both the latest attributes and all data; then the size comes from another one than the rest.
-/// cost  0, or 1 round trip; 1 more for each that fails. Suspends. errors  those of the last one that has all data
+/// If no child has both the latest attributes and all data, takes the size from another child.
+/// cost  0 or 1 round trip; 1 more for each failure. Suspends.
+/// errors  that of the last child with good data
 template <class F>
 Result<Void> Replicate::add_size(Call& call, F& op, std::size_t child, typename F::Reply& reply) {
   Inode& inode = *target_inode(op);
-  ChildSet whole = copies_.state(inode).readable.data & group_.up();
-  if (whole.contains(child)) return Void{};
-  while (!whole.empty()) {
-    const std::size_t one = copies_.choose(whole, inode.gfid(), false);
+  ChildSet good_data = replicas_.state(inode).readable.data & group_.up();
+  if (good_data.contains(child)) return Void{};
+  while (!good_data.empty()) {
+    const std::size_t one = replicas_.choose(good_data, inode.gfid(), false);
     const Result<typename F::Reply> sized = group_.wind(one, call, op);
-    whole.remove(one);
+    good_data.remove(one);
     if (sized) {
       take_sizes(reply, *sized);
       return Void{};
     }
-    if (whole.empty() || !is_childs_own(sized.error().code)) return std::unexpected(sized.error());
+    if (good_data.empty() || !is_child_failure(sized.error().code))
+      return std::unexpected(sized.error());
   }
   return Void{};
 }

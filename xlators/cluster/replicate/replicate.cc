@@ -1,14 +1,13 @@
-// cluster/replicate: life, options, children coming and going, what bricks tell.
+// The life cycle of cluster/replicate: options, events from the children, and the statedump.
 #include "xlators/cluster/replicate/replicate.h"
 
-#include "xlators/cluster/common/places.h"
+#include "xlators/cluster/common/location_xattrs.h"
 
 namespace ashlar::replicate {
 namespace {
 
-/// More would not be of more use, and GlusterFS takes none.
+/// The same limit as in GlusterFS; more replicas would add nothing.
 constexpr std::size_t replicas_max = 16;
-constexpr Nanos patience_at_start = std::chrono::seconds(10);
 
 Result<Void> refuse_unbuilt(const std::string& name, const Options& options) {
   auto refuse = [&](std::string_view what, std::string_view remedy) -> Result<Void> {
@@ -30,12 +29,16 @@ Replicate::Replicate(Setup setup, Options options)
       DirectoryReader(group_),
       options_(std::move(options)),
       group_(*this, children()),
-      copies_(group_),
-      locks_(group_, copies_, nursery_),
-      engine_{group_, locks_, copies_, owing_},
+      replicas_(group_),
+      locks_(group_, replicas_, nursery_),
+      engine_{group_, locks_, replicas_, pending_heal_},
       healer_(engine_),
       daemon_(group_, healer_, nursery_),
-      heals_(nursery_) {}
+      heals_(nursery_),
+      status_(group_, {.is_available = [](ChildSet up) { return !up.empty(); },
+                       .child_changed = std::bind_front(&Replicate::child_changed, this),
+                       .start_heal = [this] { daemon_.wake(); },
+                       .notify_parents = [this](const Event& event) { notify_parents(event); }}) {}
 
 Result<Void> Replicate::init() {
   if (children().size() < 2 || children().size() > replicas_max)
@@ -43,8 +46,8 @@ Result<Void> Replicate::init() {
                                            children().size(), replicas_max));
   TRY_VOID(refuse_unbuilt(name(), options_));
   TRY_VOID(group_.configure(options_));
-  copies_.heal_first = std::bind_front(&Replicate::heal_first, this);
-  nursery_.spawn([this] { wait_for_children(); });
+  replicas_.heal_first = std::bind_front(&Replicate::heal_first, this);
+  status_.start(nursery_);
   if (!options_.is_heal_daemon) return Void{};
   if (options_.node_uuid.empty())
     return raise(Errno::inval,
@@ -55,7 +58,7 @@ Result<Void> Replicate::init() {
 
 void Replicate::catch_up() {
   locks_.close_all();
-  locks_.await_end();
+  locks_.await_released();
 }
 
 void Replicate::fini() { catch_up(); }
@@ -68,64 +71,33 @@ Result<Void> Replicate::reconfigure(const OptionMap& map) {
   return Void{};
 }
 
-// --- Coming and going ---------------------------------------------------------------------------
+// --- Events from the children --------------------------------------------------------------------
 
 void Replicate::notify(Xlator& from, const Event& event) {
   const std::optional<std::size_t> child = group_.find(from);
-  if (!child) return;
-  if (std::holds_alternative<ChildUp>(event)) return child_changed(*child, true);
-  // One that tries to come back has lost what was locked on it, just as one that is down.
-  if (std::holds_alternative<ChildDown>(event) || std::holds_alternative<ChildConnecting>(event))
-    return child_changed(*child, false);
-  if (const auto* refused = std::get_if<AuthFailed>(&event)) {
-    child_changed(*child, false);
-    if (group_.have_all_reported() && group_.up().empty()) notify_parents(*refused);
-    return;
-  }
+  if (!child || status_.handle(*child, event)) return;
   if (const auto* waits = std::get_if<InodelkContention>(&event)) {
     const bool is_metadata = waits->flock.start == std::numeric_limits<std::int64_t>::max() - 1;
     if (waits->domain == name() || waits->domain == name() + ":metadata")
-      return locks_.contended(waits->gfid, is_metadata ? ChangeType::metadata : ChangeType::data);
+      return locks_.on_contention(waits->gfid,
+                                  is_metadata ? ChangeType::metadata : ChangeType::data);
   }
   if (const auto* waits = std::get_if<EntrylkContention>(&event))
-    if (waits->domain == name()) return locks_.contended(waits->gfid, ChangeType::entry);
+    if (waits->domain == name()) return locks_.on_contention(waits->gfid, ChangeType::entry);
   if (const auto* changed = std::get_if<CacheInvalidation>(&event)) {
-    // Another client blames somebody.
+    // Another client has recorded blame.
     const InodePtr inode = inodes().find(changed->gfid);
     if (inode)
       for (const std::string& counter : group_.names().pending)
-        if (changed->xdata.contains(counter)) copies_.forget(*inode);
+        if (changed->xdata.contains(counter)) replicas_.forget(*inode);
   }
   notify_parents(event);
 }
 
 void Replicate::child_changed(std::size_t child, bool is_up) {
-  group_.note(child, is_up);
   clean_.remove(child);
   locks_.close_all();
   if (is_up) nursery_.spawn([this, child] { find_out_if_local(child); });
-  if (group_.have_all_reported()) waits_for_all_ = false;
-  if (is_up && !waits_for_all_) daemon_.wake();
-  tell_parents();
-}
-
-void Replicate::wait_for_children() {
-  if (this_fiber::sleep_for(patience_at_start) == Wake::canceled) return;
-  waits_for_all_ = false;
-  daemon_.wake();
-  tell_parents();
-}
-
-void Replicate::tell_parents() {
-  if (waits_for_all_) return;
-  const bool is_up = !group_.up().empty();
-  if (has_told_ && is_up == is_up_) return;
-  has_told_ = true;
-  is_up_ = is_up;
-  if (is_up)
-    notify_parents(ChildUp{});
-  else
-    notify_parents(ChildDown{});
 }
 
 /// For choose-local. cost  1 round trip

@@ -1,5 +1,6 @@
-// Xattrs: replicate's own are nobody else's business; some names ask all children.
-#include "xlators/cluster/common/places.h"
+// The xattr fops. Replicate's own xattrs are hidden from callers, and some names go to all
+// children.
+#include "xlators/cluster/common/location_xattrs.h"
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {
@@ -29,9 +30,9 @@ Result<DictReply> Replicate::get_xattr(Call& call, F& op) {
   const std::string& wanted = op.name_;
   if (is_own(wanted)) return raise(Errno::nodata);
   const InodePtr inode(target_inode(op));
-  if (!inode) return raise(Errno::inval, "the request names no object");
+  if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   if (auto answer = answer_heal_question(call, inode, wanted, op.xdata)) return *std::move(answer);
-  if (asks_for_places(wanted)) return gather_places(group_, call, op, "REPLICATE");
+  if (is_location_xattr(wanted)) return gather_locations(group_, call, op, "REPLICATE");
   TRY(DictReply reply, read(call, op));
   if (op.name_.empty()) drop_own(reply.dict);
   return reply;
@@ -45,7 +46,7 @@ template <class F>
 Result<XdataReply> Replicate::set_xattr(Call& call, F& op) {
   if (has_own(op.dict)) return raise(Errno::perm);
   const InodePtr inode(target_inode(op));
-  if (!inode) return raise(Errno::inval, "the request names no object");
+  if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   if (auto answer = obey_heal_command(call, inode, op.dict)) return *std::move(answer);
   return change(call, op);
 }
@@ -56,7 +57,7 @@ Result<Fsetxattr::Reply> Replicate::fop(Call& call, Fsetxattr& op) { return set_
 /// cost  see Transaction. Suspends.
 template <class F>
 Result<XdataReply> Replicate::remove_xattr(Call& call, F& op) {
-  // An empty name: all that are named in xdata.
+  // With an empty name, xdata lists the xattrs to remove.
   if (is_own(op.name_) || (op.name_.empty() && has_own(op.xdata))) return raise(Errno::perm);
   return change(call, op);
 }

@@ -1,0 +1,57 @@
+// Determines from the children's answers which of them carried out a change.
+#pragma once
+
+#include <algorithm>
+#include <array>
+
+#include "core/keys.h"
+#include "protocol/entry_keys.h"
+#include "xlators/cluster/common/answers.h"
+
+namespace ashlar::cluster {
+
+/// The errors that describe the state of a name or object, rather than a fault of the child.
+inline constexpr std::array errors_of_state = {Errno::noent,    Errno::stale,  Errno::exist,
+                                               Errno::notempty, Errno::nodata, Errno::notdir,
+                                               Errno::isdir,    Errno::busy};
+
+/// Whether `op` created the object, rather than finding an existing one.
+template <NewEntry F>
+bool is_new_object(const F& op, const Iatt& stat) {
+  return op.xdata.get_gfid(keys::gfid_req) == stat.gfid;
+}
+
+/// The children that carried out the change in full. A child counts as failed if it wrote less than
+/// another child, if it found, created or renamed another object than the majority, or if it kept
+/// the old name of an object that the others renamed.
+template <class F>
+ChildSet full_successes(const Answers<F>& answers) {
+  ChildSet ok = succeeded(answers);
+  const auto gfid = [&](auto child) { return (*answers[child])->stat.gfid; };
+  if constexpr (std::same_as<F, Write>) {
+    std::uint32_t most = 0;
+    for (const std::size_t child : ok) most = std::max(most, (*answers[child])->written);
+    for (const std::size_t child : ok)
+      if ((*answers[child])->written < most) ok.remove(child);
+  } else if constexpr (std::same_as<F, Rename>) {
+    ChildSet kept_both;
+    for (const std::size_t child : ok)
+      if ((*answers[child])->xdata.contains(rename_keys::kept_both)) kept_both.add(child);
+    if (kept_both != ok) ok -= kept_both;
+    ok = most_alike(ok, gfid);
+  } else if constexpr (NewEntry<F>) {
+    ok = most_alike(ok, gfid);
+  }
+  return ok;
+}
+
+/// Reports in `reply` that some children refused a new name because the parent's layout had already
+/// changed there. Distribute must learn this even though the other children created the name.
+template <class F>
+void report_layout_refusals(const Answers<F>& answers, typename F::Reply& reply) {
+  for (const std::size_t child : failed(answers))
+    if (answers[child]->error().xdata.contains(keys::preop_check_failed))
+      reply.xdata.set_int(keys::preop_check_failed, static_cast<std::int64_t>(1));
+}
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,48 @@
+// Heals owner, mode, xattrs and times. Xattrs that are specific to a brick are left alone.
+#pragma once
+
+#include "xlators/cluster/common/child_group.h"
+
+namespace ashlar::cluster {
+
+/// The lookup xdata that asks for the xattrs which these functions compare and copy.
+Dict request_attributes();
+/// Compares owner, mode and xattrs.
+bool have_same_attributes(const Lookup::Reply& a, const Lookup::Reply& b);
+/// Gives `sink`, whose attributes are `there`, the owner, mode and xattrs of `right`.
+/// cost  about 4 round trips. Suspends.
+Result<Void> copy_attributes(ChildGroup& group, Call& call, const InodePtr& inode,
+                             const Lookup::Reply& right, std::size_t sink,
+                             const Lookup::Reply& there);
+/// Combines copy_attributes() and copy_times(), for an object that cannot change meanwhile. Both
+/// lookups must have used request_attributes().
+/// cost  1 to 3 round trips. Suspends.
+Result<Void> copy_all_attributes(ChildGroup& group, Call& call, const InodePtr& inode,
+                                 const Lookup::Reply& right, std::size_t sink,
+                                 const Lookup::Reply& there);
+/// Copies the source's current times, including the mdata xattr. Returns the children that have
+/// them afterwards.
+/// cost  3 round trips. Suspends.
+ChildSet copy_times(ChildGroup& group, Call& call, const InodePtr& inode, std::size_t source,
+                    ChildSet on);
+/// The xdata of a lookup for restore_after_writes().
+Dict request_lost_by_writes();
+/// As finish_data(), but uses the reply of an earlier lookup.
+/// cost  2 round trips, 3 with capabilities. Suspends.
+ChildSet restore_after_writes(ChildGroup& group, Call& call, const InodePtr& inode,
+                              const Lookup::Reply& right, ChildSet written);
+/// Restores the times and capabilities that heal's writes have changed. Returns the children on
+/// which that succeeded.
+/// cost  as copy_times(). Suspends.
+ChildSet finish_data(ChildGroup& group, Call& call, const InodePtr& inode, std::size_t source,
+                     ChildSet written);
+
+/// Adds the source's linkto xattr to the xdata of a request that recreates its file. Distribute
+/// recognizes a linkto file by its mode and this xattr, and would list it as a regular file until
+/// the xattr arrived.
+/// cost  1 round trip for such a mode. Suspends.
+/// errors  the source's
+Result<Void> add_linkto(ChildGroup& group, Call& call, std::size_t source, const Iatt& stat,
+                        Dict& xdata);
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,140 @@
+// The self-heal daemon's crawler, and the interface through which it heals objects.
+#pragma once
+
+#include <algorithm>
+#include <list>
+
+#include "protocol/heal.h"
+#include "xlators/cluster/common/child_group.h"
+
+namespace ashlar::cluster {
+
+/// The outcome of a heal, from best to worst.
+enum class Healed : std::uint8_t {
+  clean,  ///< Nothing needed heal.
+  healed,
+  incomplete,  ///< Work is left: a child is down, another healer is active, or an error occurred.
+  split_brain,
+};
+/// The worse of two.
+inline Healed worse(Healed a, Healed b) { return std::max(a, b); }
+
+/// The heal operations of replicate or disperse that the daemon calls. All but heal_policy() and
+/// zeros() may suspend.
+class HealWork {
+ public:
+  struct Policy {
+    bool is_enabled = true;
+    std::int64_t timeout_s = 600;  ///< The interval between periodic sweeps.
+    std::size_t threads = 1;       ///< Concurrent heals for each child.
+    std::size_t children_min = 2;  ///< The number of children that must be up.
+    std::string node_uuid;
+    /// Each sweep heals the root first, because no index lists a replaced brick.
+    bool begins_at_root = false;
+  };
+  virtual Policy heal_policy() const = 0;
+  /// Heals everything that the object needs.
+  virtual Result<Healed> heal_object(const Call& call, const InodePtr& inode) = 0;
+  virtual Result<Healed> heal_entry_of(const Call& call, const InodePtr& directory,
+                                       const std::string& entry) = 0;
+  /// Called with all children up, for each object that changed since the last checkpoint of an
+  /// unverified brick (protocol/recovery_keys.h). On success the object's ordinary heal xattrs and
+  /// index entries cover whatever that brick may have lost, so the brick can be declared verified.
+  /// An object that no longer exists is a success. After an error the daemon retries later.
+  virtual Result<Void> verify_object(const Call&, const InodePtr&) { return Void{}; }
+  /// An xattrop that adds zero. A brick that then finds all counters zero drops the index entry.
+  virtual Xattrop zeros(const InodePtr& inode) const = 0;
+  /// Called after a sweep that healed nothing. Returns the number of objects removed.
+  virtual Result<std::size_t> clean_up(Call&) { return std::size_t{0}; }
+
+ protected:
+  ~HealWork() = default;
+};
+
+/// Drives heal for one group in the self-heal daemon. For each child on this node, it heals the
+/// objects in the brick's index when a child comes up, and every heal-timeout seconds. On command
+/// it crawls the child's whole tree. See docs/internals/self-heal.md.
+class HealDaemon {
+ public:
+  HealDaemon(ChildGroup& group, HealWork& work, Nursery& nursery)
+      : group_(group), work_(work), nursery_(nursery) {}
+
+  struct Counts {
+    std::uint64_t crawls = 0, healed = 0, failed = 0, split_brain = 0;
+  };
+
+  /// Starts two fibers for each child, and one that verifies bricks after an unclean stop.
+  void start();
+  /// Starts an index sweep, because a child came up or an operator asked for one.
+  void wake();
+  /// Starts a full crawl.
+  void wake_fully();
+  /// Heals the objects in the child's index, once. Returns the number of objects healed. Suspends.
+  /// errors  the child's
+  Result<std::size_t> sweep(std::size_t child);
+  /// Walks the whole tree through the child, healing names and objects. Suspends.
+  /// errors  the child's
+  Result<std::size_t> crawl_everything(std::size_t child);
+  /// Answers a request that glusterd sends as a getxattr on the root, see heal_names::of_daemon.
+  /// errors  opnotsupp: unknown request
+  Result<DictReply> answer(std::string_view wanted);
+  /// The totals of all finished crawls.
+  const Counts& counts() const { return counts_; }
+  /// The most recent crawls of the child, oldest first.
+  const std::list<HealCrawl>& crawls(std::size_t child) const { return crawls_[child]; }
+
+ private:
+  static constexpr std::size_t crawls_kept = 50;
+
+  void sweep_when_woken(std::size_t child);
+  void verify_when_woken();
+  Result<Void> verify_bricks();
+  void crawl_when_asked(std::size_t child);
+  HealCrawl& begin(std::size_t child, bool is_full);
+  void finish(std::size_t child, HealCrawl& crawl);
+  Result<Void> heal_index(std::size_t child, HealCrawl& crawl);
+  Result<Void> heal_tree(std::size_t child, HealCrawl& crawl);
+  bool is_local(std::size_t child);
+  std::size_t clean_up();
+  void record_outcome(const Gfid& gfid, const Result<Healed>& outcome, HealCrawl& crawl);
+  bool may_run(std::size_t child) const;
+  static Call daemon_call();
+  /// Calls `work` for each item on a fiber of its own, with the concurrency that the policy allows.
+  /// Stops early when may_run() turns false.
+  template <class Things, class Work>
+  void for_each_parallel(std::size_t child, Things& things, Work work) {
+    Semaphore slots(std::max<std::size_t>(work_.heal_policy().threads, 1));
+    Nursery fibers;
+    for (auto& thing : things) {
+      if (slots.acquire() == Wake::canceled || !may_run(child)) break;
+      fibers.spawn([&] {
+        work(thing);
+        slots.release();
+      });
+    }
+    fibers.join();
+  }
+
+  // heal_index.cc
+  struct Listed;
+  struct Index;
+  Result<Index> read_index(std::size_t child);
+  Result<InodePtr> index_directory(std::size_t child, std::string_view name);
+  void find_type(std::size_t child, const Index& index, Listed& listed);
+  void heal_listed(std::size_t child, const Index& index, Listed& listed, HealCrawl& crawl);
+  bool is_still_listed(std::size_t child, const Index& index, const Listed& listed);
+  void drop_from_index(std::size_t child, const Index& index, const Listed& listed);
+  void clear_index_entries(const InodePtr& inode);
+
+  ChildGroup& group_;
+  HealWork& work_;
+  Nursery& nursery_;
+  bool is_cleaning_ = false;
+  Mutex sweeping_, walking_;
+  std::uint64_t wakes_ = 0, full_wakes_ = 0;
+  Condition woken_;
+  Counts counts_;
+  std::array<std::list<HealCrawl>, children_max> crawls_;
+};
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,24 @@
+// The virtual xattrs, such as pathinfo, that all children of a group answer together.
+#pragma once
+
+#include "xlators/cluster/common/child_group.h"
+
+namespace ashlar::cluster {
+
+/// Whether all children answer this xattr together: pathinfo, node UUIDs, the file inventory, the
+/// command that clears locks, and lockinfo.
+bool is_location_xattr(std::string_view name);
+
+/// Concatenates the children's values; for node-uuid, returns the first. `label` names the
+/// translator in pathinfo. F is Getxattr or Fgetxattr.
+/// cost  1 round trip. Suspends.
+/// errors  the children's, when all fail
+template <class F>
+Result<DictReply> gather_locations(ChildGroup& group, Call& call, const F& op,
+                                   std::string_view label);
+
+/// Whether the child's pathinfo names this host.
+/// cost  1 round trip. Suspends.
+bool is_on_this_host(ChildGroup& group, Call& call, std::size_t child);
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,73 @@
+// The version, size and dirty xattrs that disperse keeps on the bricks.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/dict.h"
+#include "protocol/disperse_keys.h"
+#include "xlators/cluster/common/answers.h"
+
+namespace ashlar::disperse {
+
+namespace keys = disperse_keys;
+
+/// The value of a version or dirty xattr. On a directory, `data` counts entry changes.
+struct Counters {
+  std::uint64_t data = 0, metadata = 0;
+  bool is_zero() const { return data == 0 && metadata == 0; }
+  /// The amount to add to `other` to get this value.
+  Counters minus(const Counters& other) const {
+    return {.data = data - other.data, .metadata = metadata - other.metadata};
+  }
+  friend auto operator<=>(const Counters&, const Counters&) = default;
+};
+
+/// The version of a new object.
+inline constexpr Counters first_version{.data = 1, .metadata = 1};
+
+/// The big-endian form that the xattrs use.
+std::string encode(std::uint64_t number);
+std::string encode(const Counters& counters);
+
+/// Set in the data version of a brick that is being healed. Clients write to such a brick, but do
+/// not read from it.
+inline constexpr std::uint64_t healing_bit = std::uint64_t{1} << 62;
+
+/// The trusted.ec xattrs of an object on one brick. Bricks with equal version and size have
+/// consistent fragments. See docs/internals/erasure-coding.md.
+struct EcXattrs {
+  Counters version, dirty;
+  std::uint64_t size = 0;
+
+  /// A missing xattr counts as zero.
+  static EcXattrs read(const Dict& xattrs);
+  /// Adds the request for these xattrs to a lookup's xdata.
+  static void request(Dict& xdata);
+  bool is_healing() const { return (version.data & healing_bit) != 0; }
+  bool fits(const EcXattrs& other) const { return version == other.version && size == other.size; }
+};
+
+/// The largest subset of `having` with equal version and size; `xattrs` is indexed by child. A zero
+/// version means an empty object that heal has just created or that never changed; it does not
+/// count if another brick has a version. Bricks that are being healed never count.
+cluster::ChildSet most_that_fit(cluster::ChildSet having, const std::vector<EcXattrs>& xattrs);
+
+/// Compares owner and mode, and also mtime and ctime if both replies have the mdata xattr.
+bool have_same_status(const Lookup::Reply& a, const Lookup::Reply& b);
+
+/// The children with the latest ctime, or all of `children` if none has the mdata xattr. A brick
+/// that is killed loses the times that it had not stored, and one that is down misses the ctime of
+/// a new link.
+cluster::ChildSet with_latest_times(const cluster::Answers<Lookup>& answers,
+                                    cluster::ChildSet children);
+
+bool is_own_xattr(std::string_view name);
+void drop_own_xattrs(Dict& dict);
+/// Removes from a reply all keys that this translator requested for itself.
+void drop_internal_keys(Dict& dict);
+
+}  // namespace ashlar::disperse

@@ -1,0 +1,152 @@
+// Rebuilds the fragments of a file, one window at a time.
+#include <fcntl.h>
+
+#include "xlators/cluster/disperse/heal/healer.h"
+
+namespace ashlar::disperse {
+
+/// The state of a data heal. Sinks get the healing bit, and from then on also receive clients'
+/// writes.
+struct Healer::DataPlan {
+  ChildSet sinks;
+  Sessions sessions{};                  ///< A sink that reconnects may have lost what it was sent.
+  std::uint64_t version = 0;            ///< The sources' data version when the heal began.
+  std::vector<std::uint64_t> versions;  ///< The sinks' data versions when the heal began.
+  std::vector<std::uint64_t> lengths;   ///< The sinks' fragment lengths; beyond them is a hole.
+};
+
+/// The number of file bytes that are rebuilt under one lock.
+std::uint64_t Healer::window() const {
+  constexpr std::uint64_t unit = 128 << 10;
+  return std::max(group_.align_down(unit * group_.options().heal_window), group_.stripe_bytes());
+}
+
+/// Takes the lock once for each window, so that clients get their turn. Their writes also go to the
+/// sinks and raise the version there, so a sink that missed one ends with a different version.
+Result<Healed> Healer::heal_data(Call& call, const InodePtr& inode) {
+  return with_healer_lock(call, inode, [&]() -> Result<Healed> {
+    const FdPtr fd = Fd::anonymous(inode, O_RDWR);
+    DataPlan plan;
+    bool is_planned = false;
+    for (std::uint64_t offset = 0;;) {
+      if (this_fiber::stopping()) return group_.raise(Errno::canceled);
+      HeldLock held(group_, inode, {}, call);
+      TRY_VOID(held.begin(false));
+      Result<Void> done = Void{};
+      if (!std::exchange(is_planned, true)) {
+        done = plan_data(call, held, fd, plan);
+        if (done && !plan.sinks.empty()) {
+          held.end();  // the healing bits take effect with the next lock
+          continue;
+        }
+      }
+      const std::uint64_t end = plan.sinks.empty() ? 0 : group_.align_up(held.size());
+      if (done && offset >= end) {
+        const Result<Healed> outcome = finish_data(call, held, fd, plan);
+        held.end();
+        return outcome;
+      }
+      const std::uint64_t stop = std::min(end, offset + window());
+      if (done) done = rebuild_range(call, held, fd, plan, offset, stop);
+      held.end();
+      TRY_VOID(done);
+      offset = stop;
+    }
+  });
+}
+
+/// A fragment that is shorter than it should be is damaged, whatever its version says.
+Result<Void> Healer::plan_data(Call& call, HeldLock& held, const FdPtr& fd, DataPlan& plan) {
+  const std::uint64_t due = group_.in_fragment(group_.align_up(held.size()));
+  const Answers<Fstat> stats = group_.wind_all(held.locked(), call, Fstat{.fd = fd});
+  plan.versions.resize(group_.size());
+  plan.lengths.resize(group_.size());
+  ChildSet sources, too_long;
+  for (const std::size_t child : succeeded(stats)) {
+    plan.lengths[child] = (*stats[child])->stat.size;
+    if (with_data(held).contains(child) && plan.lengths[child] >= due) sources.add(child);
+    if (plan.lengths[child] > due) too_long.add(child);
+  }
+  if (!group_.is_enough(sources))
+    return group_.raise(
+        Errno::io,
+        fmt::format("<gfid:{}>: only {} complete fragments are available, and {} are needed",
+                    held.inode()->gfid().text(), sources.size(), group_.needed()));
+  plan.sinks = (succeeded(stats) & held.answered()) - sources;
+  plan.sessions = group_.sessions();
+  plan.version = held.version().data;
+  const Answers<Xattrop> marked =
+      group_.ask_all<Xattrop>(plan.sinks, [&](std::size_t sink) -> Result<DictReply> {
+        const EcXattrs& had = held.xattrs_of(sink);
+        const std::uint64_t step = had.is_healing() ? 0 : healing_bit;
+        plan.versions[sink] = had.version.data + step;
+        Xattrop op{.loc = Loc::of(held.inode()), .flags = XattropFlags::add64};
+        op.dict.set_bytes(keys::version, encode(Counters{.data = step}));
+        return group_.wind(sink, call, op);
+      });
+  plan.sinks = succeeded(marked);
+  // The old content of a damaged fragment is dropped, because a bad sector cannot be overwritten in
+  // part. The healing bit must be on disk before that.
+  const ChildSet damaged = plan.sinks & (held.damaged() | held.unreadable());
+  plan.sinks -= failed(group_.wind_all(damaged, call, Fsync{.fd = fd}));
+  plan.sinks -= failed(group_.wind_all(damaged & plan.sinks, call, Ftruncate{.fd = fd}));
+  for (const std::size_t sink : damaged) plan.lengths[sink] = 0;
+  const ChildSet cut = too_long | plan.sinks;
+  const Ftruncate op{.fd = fd, .offset = due};
+  plan.sinks -= failed(group_.wind_all(cut, call, op));
+  for (const std::size_t sink : plan.sinks) plan.lengths[sink] = std::min(plan.lengths[sink], due);
+  return Void{};
+}
+
+/// cost  2 round trips. Suspends. errors  again: no sink is left
+Result<Void> Healer::rebuild_range(Call& call, HeldLock& held, const FdPtr& fd, DataPlan& plan,
+                                   std::uint64_t begin, std::uint64_t end) {
+  plan.sinks &= group_.same_session(held.healing(), plan.sessions);
+  if (plan.sinks.empty())
+    return group_.raise(Errno::again,
+                        "all bricks that were being healed have disconnected or failed");
+  TRY(const StripeIo::ReadResult got, io_.read(call, held, fd, begin, end));
+  const std::uint64_t bytes = group_.in_fragment(end - begin);
+  const std::uint64_t offset = group_.in_fragment(begin);
+  const bool is_hole = is_all_zeros(got.data);
+  std::vector<IoBuf> fragments(group_.size());
+  std::vector<std::byte*> out(group_.size());
+  ChildSet targets;
+  for (const std::size_t sink : plan.sinks) {
+    if (is_hole && offset >= plan.lengths[sink]) continue;
+    targets.add(sink);
+    fragments[sink] = IoBuf::allocate(bytes);
+    out[sink] = fragments[sink].data();
+  }
+  group_.codec().encode(got.data.data(), bytes / chunk_bytes, targets, out);
+  const Answers<Write> answers = group_.ask_all<Write>(targets, [&](std::size_t sink) {
+    return group_.wind(sink, call,
+                       Write{.fd = fd, .offset = offset, .data = Payload(fragments[sink])});
+  });
+  group_.log_disk_errors("heal", held.inode()->gfid(), answers);
+  for (const std::size_t sink : targets)
+    if (!*answers[sink] || (*answers[sink])->written != bytes) plan.sinks.remove(sink);
+  return Void{};
+}
+
+/// A sink that missed a concurrent write stays behind.
+Result<Healed> Healer::finish_data(Call& call, HeldLock& held, const FdPtr& fd, DataPlan& plan) {
+  plan.sinks = group_.same_session(plan.sinks, plan.sessions);
+  const ChildSet all = plan.sinks;
+  const std::uint64_t written = held.version().data - plan.version;
+  for (const std::size_t sink : all)
+    if (!held.healing().contains(sink) ||
+        held.xattrs_of(sink).version.data - plan.versions[sink] != written)
+      plan.sinks.remove(sink);
+  if (!plan.sinks.empty()) {
+    const Ftruncate cut{.fd = fd, .offset = group_.in_fragment(group_.align_up(held.size()))};
+    plan.sinks &= succeeded(group_.wind_all(plan.sinks, call, cut));
+    const Answers<Fsync> synced = group_.wind_all(plan.sinks, call, Fsync{.fd = fd});
+    group_.log_disk_errors("heal", held.inode()->gfid(), synced);
+    plan.sinks &= succeeded(synced);
+  }
+  return finish(call, held, ask_attributes(call, held),
+                {.right = with_data(held) | plan.sinks, .filled = plan.sinks});
+}
+
+}  // namespace ashlar::disperse

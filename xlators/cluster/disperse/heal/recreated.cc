@@ -1,0 +1,77 @@
+// Heals an object on which too few bricks agree because heal has recreated it empty on the others.
+#include "xlators/cluster/common/heal/copy_attributes.h"
+#include "xlators/cluster/common/listing.h"
+#include "xlators/cluster/disperse/heal/healer.h"
+
+namespace ashlar::disperse {
+
+/// The state of such an object on the bricks.
+struct Healer::RecreatedObject {
+  ChildSet answered;  ///< The bricks that reported their xattrs.
+  ChildSet right;     ///< These have the latest version.
+  ChildSet fresh;     ///< These have only the empty object that heal created.
+  std::uint64_t size = 0;
+};
+
+/// Whether the object is empty in its latest version and where heal created it; heal may have begun
+/// to fill a directory. If all bricks answered, the latest version of a directory may have entries:
+/// a brick removes a directory only when it is empty there, so entries that too few other bricks
+/// have were never acknowledged. The heal of those names decides by which bricks have their
+/// objects.
+Result<bool> Healer::is_empty(Call& call, const InodePtr& inode, const RecreatedObject& found) {
+  // A brick that did not answer may have a later version.
+  if (inode->type() == S_IFREG) return found.size == 0 && found.answered == group_.all();
+  if (!inode->is_dir()) return true;
+  const bool may_have_names = found.answered == group_.all();
+  for (const std::size_t child : may_have_names ? found.fresh : found.right | found.fresh) {
+    TRY(const std::vector<std::string> names, names_on(group_, call, inode, child));
+    if (!names.empty()) return false;
+  }
+  return true;
+}
+
+/// After an interrupted creation or removal, a few bricks have the object, and heal has given the
+/// others an empty one. If the object is empty, the latter get its attributes and version, and
+/// count as up to date.
+/// cost  3 round trips, and about 10 if there is something to do. Suspends.
+/// errors  the bricks'
+Result<Void> Healer::adopt_recreated(Call& call, const InodePtr& inode) {
+  Shield shield;
+  BrickLock lock = BrickLock::make(group_, inode, Extent::whole(ChangeType::data), call);
+  const LockOutcome got = wait_lock(group_, lock, group_.up());
+  const auto work = [&]() -> Result<Void> {
+    Lookup look{.loc = Loc::of(inode), .xdata = request_attributes()};
+    EcXattrs::request(look.xdata);
+    const Answers<Lookup> answers = group_.wind_all(got.granted, call, look);
+    const ChildSet answered = succeeded(answers);
+    if (!group_.is_enough(answered)) return Void{};
+    const auto xattrs = [&](std::size_t child) { return EcXattrs::read((*answers[child])->xdata); };
+    EcXattrs latest;
+    for (const std::size_t child : answered)
+      if (xattrs(child).version > latest.version) latest = xattrs(child);
+    RecreatedObject found{.answered = answered, .right = {}, .fresh = {}, .size = latest.size};
+    for (const std::size_t child : answered) {
+      if (xattrs(child).fits(latest)) found.right.add(child);
+      if (xattrs(child).version.is_zero()) found.fresh.add(child);
+    }
+    const bool can_help =
+        !group_.is_enough(found.right) && group_.is_enough(found.right | found.fresh);
+    if (!can_help || latest.is_healing()) return Void{};
+    TRY(const bool has_nothing, is_empty(call, inode, found));
+    if (!has_nothing) return Void{};
+    const std::size_t source = found.right.front();
+    Xattrop count{.loc = Loc::of(inode), .flags = XattropFlags::add64};
+    count.dict.set_bytes(keys::version, encode(latest.version));
+    for (const std::size_t child : found.fresh) {
+      TRY_VOID(
+          copy_all_attributes(group_, call, inode, **answers[source], child, **answers[child]));
+      TRY_VOID(group_.wind(child, call, count));
+    }
+    return Void{};
+  };
+  const Result<Void> outcome = work();
+  unlock(group_, lock, got.granted);
+  return outcome;
+}
+
+}  // namespace ashlar::disperse

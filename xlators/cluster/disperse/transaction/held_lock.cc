@@ -1,0 +1,424 @@
+// The life of one lock: acquiring it, finding the up-to-date bricks, pre-op, versions, post-op.
+#include "xlators/cluster/disperse/transaction/held_lock.h"
+
+#include <functional>
+
+#include "protocol/compound_keys.h"
+#include "xlators/cluster/common/change_outcome.h"
+
+namespace ashlar::disperse {
+namespace {
+
+/// An entry change counts in both words.
+Counters words_of(ChangeType type, std::uint64_t step) {
+  return {.data = type == ChangeType::metadata ? 0 : step,
+          .metadata = type == ChangeType::data ? 0 : step};
+}
+
+}  // namespace
+
+/// The decoded replies of the locked bricks.
+struct HeldLock::Replies {
+  std::vector<std::optional<EcXattrs>> xattrs;
+  ChildSet answered, atomic_writers;
+  /// The targets of each brick's last change; empty if it has no record.
+  std::vector<ChildSet> last_targets;
+};
+
+HeldLock::HeldLock(Group& group, const InodePtr& inode, const FdPtr& fd, const Call& caller)
+    : SharedLock(BrickLock::make(group, inode, Extent::whole(ChangeType::data), caller)),
+      group_(group) {
+  remember_fd(fd);
+  lock_.width = XattropFlags::add64;
+  lock_.counter_xdata.set_int(keys::atomic_writes, 1);
+  recovery_keys::request(lock_.counter_xdata);
+}
+
+Result<Void> HeldLock::begin(bool writes) {
+  Shield shield;
+  sessions_ = group_.sessions();
+  generation_ = group_.generation();
+  const bool has_bricks = writes ? group_.is_quorum(group_.up()) : group_.is_enough(group_.up());
+  if (!has_bricks) return group_.raise(Errno::notconn);
+  const Counters dirty{.data = writes ? 1u : 0u, .metadata = 0};
+  lock_.counters = query_counters(dirty);
+  lock_.undo.set_bytes(keys::dirty, encode(Counters{}.minus(dirty)));
+  LockOutcome outcome = wait_lock(group_, lock_, group_.up());
+  locked_ = outcome.granted;
+  lacking_ = outcome.lacking;
+  last_use = group_.lane().now();
+  if (!group_.is_enough(locked_)) {
+    cluster::undo_lock(group_, lock_, outcome);
+    locked_ = {};
+    return std::unexpected(group_.relevant_error(outcome.error, outcome.lacking));
+  }
+  const Result<Void> begun = look(dirty, std::move(outcome.counted));
+  // A writer has left its undo logs behind. Reading does not depend on the outcome.
+  if (begun && has_undo_log_) (void)sync_internally();
+  if (begun) return begun;
+  unlock(group_, lock_, locked_);
+  locked_ = {};
+  return begun;
+}
+
+void HeldLock::request_with_create(Create& op) {
+  sessions_ = group_.sessions();
+  generation_ = group_.generation();
+  dirty_added_ = {.data = 1, .metadata = 0};
+  compound_keys::add_lock(op.xdata, lock_.domain, lock_.call.lk_owner);
+  Dict mark;
+  mark.set_bytes(keys::dirty, encode(dirty_added_));
+  compound_keys::add(op.xdata, compound_keys::count, mark);
+}
+
+bool HeldLock::adopt_created(const Answers<Create>& answers, const Create& op) {
+  ChildSet marked;
+  for (const std::size_t child : succeeded(answers)) {
+    const Create::Reply& reply = **answers[child];
+    if (is_new_object(op, reply.stat)) marked.add(child);
+    if (reply.xdata.get_int(compound_keys::lock).value_or(0) != 0) locked_.add(child);
+  }
+  last_use = group_.lane().now();
+  if (locked_ == group_.all()) {
+    members_ = locked_;
+    version_ = first_version;
+    seen_.assign(group_.size(), EcXattrs{.version = version_, .dirty = dirty_added_, .size = 0});
+    fragments_.resize(group_.size());
+    has_atomic_writes_ = true;
+    base_ = current_point();
+    is_synced_ = true;
+    return true;
+  }
+  Dict counters;
+  counters.set_bytes(keys::dirty, encode(Counters{}.minus(dirty_added_)));
+  parallel(marked | locked_, [&](std::size_t child) {
+    // A brick that fails stays dirty, so heal examines the file.
+    if (!is_unlocked(cluster::update_counters(group_, child, lock_, counters, {},
+                                              locked_.contains(child))) &&
+        locked_.contains(child))
+      unlock(group_, lock_, ChildSet::of(child));
+    return Void{};
+  });
+  locked_ = {};
+  return false;
+}
+
+Answers<Xattrop> HeldLock::xattrop(ChildSet targets, const Dict& counters, const Dict& xdata,
+                                   bool is_last) {
+  return group_.ask_all<Xattrop>(targets, [&](std::size_t child) {
+    return cluster::update_counters(group_, child, lock_, counters, xdata, is_last);
+  });
+}
+
+// --- Finding the up-to-date bricks ---------------------------------------------------------------
+
+/// The xattrop counters that read version, size and dirty, and add `dirty` in the same step.
+Dict HeldLock::query_counters(const Counters& dirty) const {
+  Dict counters;
+  counters.set_bytes(keys::version, encode(Counters{}));
+  if (!is_dir()) counters.set_bytes(keys::size, encode(std::uint64_t{0}));
+  counters.set_bytes(keys::dirty, encode(dirty));
+  return counters;
+}
+
+HeldLock::Replies HeldLock::read_answers(const Answers<Xattrop>& answers) {
+  group_.record_unverified(answers);
+  Replies seen{
+      .xattrs = {}, .answered = succeeded(answers), .atomic_writers = {}, .last_targets = {}};
+  seen.xattrs.resize(group_.size());
+  seen.last_targets.resize(group_.size());
+  answered_ = seen.answered;
+  healing_ = with_undo_record_ = damaged_ = unreadable_ = {};
+  for (const std::size_t child : answered_) {
+    const Xattrop::Reply& reply = **answers[child];
+    const EcXattrs& xattrs = seen_[child] = EcXattrs::read(reply.dict);
+    seen.xattrs[child] = xattrs;
+    fragments_[child] = Fragment::read(reply.xdata, point_of(xattrs.version.data, xattrs.size));
+    if (xattrs.is_healing())
+      healing_.add(child);
+    else if (!fragments_[child].is_sound())
+      damaged_.add(child);
+    if (fragments_[child].is_unreadable) unreadable_.add(child);
+    if (reply.xdata.get_int(keys::atomic_writes).value_or(0) != 0) seen.atomic_writers.add(child);
+    if (const auto targets = reply.xdata.get_int(keys::last_targets))
+      seen.last_targets[child] = ChildSet::from_bits(static_cast<std::uint32_t>(*targets));
+    if (!seen.last_targets[child].empty()) with_undo_record_.add(child);
+  }
+  return seen;
+}
+
+void HeldLock::admit(ChildSet members, const Replies& seen) {
+  const EcXattrs& xattrs = seen_[members.front()];
+  members_ = members;
+  version_ = xattrs.version;
+  size_ = stored_size_ = xattrs.size;
+  has_atomic_writes_ = seen.atomic_writers.contains(members);
+  has_stale_tail_ = xattrs.dirty.data > dirty_added_.data;
+  for (const std::size_t child : members) {
+    has_found_dirty_ |=
+        seen_[child].dirty.metadata != 0 || seen_[child].dirty.data > dirty_added_.data;
+    has_stale_tail_ |= fragments_[child].is_long;
+  }
+  group_.record_atomic_writers(seen.atomic_writers, sessions_);
+  find_base();
+}
+
+/// Determines the members. `answers` came with the lock; the other bricks are asked now.
+Result<Void> HeldLock::look(const Counters& dirty, Answers<Xattrop> answers) {
+  Dict counters = query_counters(dirty);
+  answers.resize(group_.size());
+  seen_.resize(group_.size());
+  fragments_.resize(group_.size());
+  dirty_added_.data += dirty.data;
+  // Each repair is tried once, and those that discard less come first.
+  const std::array<std::function<bool(const Replies&)>, 4> repairs = {
+      [this](const Replies&) { return roll_forward(); },
+      [this](const Replies& seen) { return roll_back_last_change(seen); },
+      [this](const Replies&) { return roll_back(); },
+      [this](const Replies&) { return align_versions(); }};
+  for (auto repair = repairs.begin();; ++repair) {
+    const ChildSet silent = locked_ - succeeded(answers);
+    Answers<Xattrop> others = xattrop(silent, counters, lock_.counter_xdata);
+    for (const std::size_t child : silent) answers[child] = std::move(others[child]);
+    const Replies seen = read_answers(answers);
+    if (!group_.is_enough(answered_)) return std::unexpected(group_.relevant_error(answers));
+    const ChildSet best = most_that_fit(sound(), seen_);
+    if (group_.is_enough(best)) {
+      admit(best, seen);
+      return Void{};
+    }
+    repair = std::find_if(repair, repairs.end(), [&](const auto& one) { return one(seen); });
+    if (repair == repairs.end())
+      return group_.raise(
+          Errno::io,
+          fmt::format("<gfid:{}>: {} bricks answered, {} of them are consistent, and {} are needed",
+                      lock_.inode->gfid().text(), answered_.size(), best.size(), group_.needed()));
+    counters = query_counters({});
+    answers = Answers<Xattrop>(group_.size());
+  }
+}
+
+/// Rolls back a change that a dead client left on too few bricks. The change stays if, counting the
+/// bricks that are down, it may have been acknowledged.
+bool HeldLock::roll_back_last_change(const Replies& seen) {
+  const auto version = [&](std::size_t child) { return seen.xattrs[child]->version; };
+  // The result would not be enough either, and could only be rolled back further.
+  if (!damaged_.empty() && !group_.is_enough(sound())) return false;
+  ChildSet newest;
+  for (const std::size_t child : seen.answered - damaged_) {
+    if (seen.xattrs[child]->is_healing()) continue;
+    if (newest.empty() || version(child) > version(newest.front())) newest = {};
+    if (newest.empty() || version(child) == version(newest.front())) newest.add(child);
+  }
+  if (newest.empty()) return false;
+  const ChildSet targets = seen.last_targets[newest.front()];
+  const ChildSet unknown = targets - seen.answered;
+  if (targets.empty() || group_.is_enough(newest | unknown)) return false;
+  group_.log().info("<gfid:{}>: rolling back a change that reached only {} of {} bricks",
+                    lock_.inode->gfid().text(), newest.size(), targets.size());
+  return !send_roll_back(newest, version(newest.front())).empty();
+}
+
+/// Returns the bricks that rolled back.
+/// cost  1 round trip
+ChildSet HeldLock::send_roll_back(ChildSet targets, const Counters& version) {
+  Dict dict;
+  dict.set_bytes(keys::undo_last_write, encode(version));
+  return succeeded(group_.ask_all<Setxattr>(targets, [&](std::size_t child) -> Result<XdataReply> {
+    if (lock_.fd) return group_.wind(child, lock_.call, Fsetxattr{.fd = lock_.fd, .dict = dict});
+    return group_.wind(child, lock_.call, Setxattr{.loc = Loc::of(lock_.inode), .dict = dict});
+  }));
+}
+
+Result<Void> HeldLock::roll_back_write(ChildSet done, std::uint64_t step) {
+  // A brick that is down may have the write, so no other write may reach the same version.
+  has_written_ = false;
+  const Counters version{.data = version_.data + step, .metadata = version_.metadata};
+  if (send_roll_back(done, version) == done) return Void{};
+  leave_in_doubt(ChangeType::data);
+  return group_.raise(
+      Errno::io, "a write reached too few bricks, and its rollback failed; the file needs heal");
+}
+
+// --- Versions and dirty counters -----------------------------------------------------------------
+
+std::uint64_t HeldLock::next_step() {
+  leaves_records_ = true;
+  return std::exchange(has_written_, true) ? 1 : group_.random_step();
+}
+
+void HeldLock::wrote(ChildSet done, std::uint64_t size, std::uint64_t step) {
+  size_ = size;
+  if (!has_atomic_writes_) return;
+  stored_size_ = size;
+  version_.data += step;
+  behind_data_ = group_.all() - done;
+  if (size > 0) return;
+  // Every brick can return to an empty file without a sync.
+  base_ = current_point();
+  unsynced_since_.reset();
+}
+
+Result<Void> HeldLock::prepare_writes() {
+  std::lock_guard turn(xattrop_mutex_);
+  if (dirty_added_.data == 0) {
+    Dict counters;
+    counters.set_bytes(keys::dirty, encode(Counters{.data = 1}));
+    const ChildSet targets = members();
+    exclude(targets - succeeded(xattrop(targets | healing(), counters, {})));
+    dirty_added_.data = 1;
+  }
+  if (!group_.is_quorum(members())) return group_.raise(Errno::notconn);
+  // An atomic write raises the version itself.
+  if (!has_atomic_writes_ && needs_version_bump(ChangeType::data))
+    return bump_version(ChangeType::data);
+  return Void{};
+}
+
+/// Version zero is reserved for objects that heal has just created, so it must be raised too.
+bool HeldLock::needs_version_bump(ChangeType type) const {
+  const Counters words = words_of(type, 1);
+  const ChildSet outsiders = group_.all() - members();
+  const bool always_dirty = !group_.options().optimistic;
+  const auto lacks = [&](std::uint64_t version, std::uint64_t mark, ChildSet behind) {
+    return version == 0 || (always_dirty && mark == 0) || !behind.contains(outsiders);
+  };
+  return (words.data != 0 && lacks(version_.data, dirty_added_.data, behind_data_)) ||
+         (words.metadata != 0 && lacks(version_.metadata, dirty_added_.metadata, behind_metadata_));
+}
+
+Result<Void> HeldLock::prepare(ChangeType type) {
+  std::lock_guard turn(xattrop_mutex_);
+  if (!group_.is_quorum(members())) return group_.raise(Errno::notconn);
+  while (needs_version_bump(type)) TRY_VOID(bump_version(type));
+  return Void{};
+}
+
+/// Raises the members' version, which leaves all other bricks behind, and sets the dirty counter if
+/// needed. A member that fails may have raised its version, so another bump must follow.
+/// cost  1 round trip. Suspends.
+/// errors  notconn: too few members are left
+Result<Void> HeldLock::bump_version(ChangeType type) {
+  const Counters step = words_of(type, group_.random_step());
+  const Counters wanted = words_of(type, is_complete() && group_.options().optimistic ? 0 : 1);
+  const Counters dirty{.data = dirty_added_.data == 0 ? wanted.data : 0,
+                       .metadata = dirty_added_.metadata == 0 ? wanted.metadata : 0};
+  Dict counters, xdata;
+  counters.set_bytes(keys::version, encode(step));
+  if (!dirty.is_zero()) counters.set_bytes(keys::dirty, encode(dirty));
+  const ChildSet targets = members();
+  xdata.set_uint(keys::write_targets, targets.bits());
+  leaves_records_ = true;
+  // Bricks that are being healed receive data, but no changes of attributes.
+  const ChildSet counting = type == ChangeType::data ? targets | healing() : targets;
+  const ChildSet updated = succeeded(xattrop(counting, counters, xdata));
+  exclude(targets - updated);
+  for (const std::size_t child : updated) {
+    seen_[child].version.data += step.data;
+    seen_[child].version.metadata += step.metadata;
+  }
+  version_.data += step.data;
+  version_.metadata += step.metadata;
+  if (step.data != 0) is_synced_ = false;
+  const ChildSet behind = group_.all() - targets;
+  if (step.data != 0) behind_data_ = behind;
+  if (step.metadata != 0) behind_metadata_ = behind;
+  dirty_added_.data += dirty.data;
+  dirty_added_.metadata += dirty.metadata;
+  if (!group_.is_quorum(members())) return group_.raise(Errno::notconn);
+  return Void{};
+}
+
+void HeldLock::exclude(ChildSet children) {
+  if (children.empty()) return;
+  failed_ |= children;
+  close();
+}
+
+Result<Void> HeldLock::confirm(ChildSet done, ChangeType type) {
+  exclude(members() - done);
+  if (done == group_.all()) return Void{};
+  std::lock_guard turn(xattrop_mutex_);
+  while (needs_version_bump(type)) TRY_VOID(bump_version(type));
+  if (!group_.is_quorum(done & members())) return group_.raise(Errno::notconn);
+  return Void{};
+}
+
+void HeldLock::leave_in_doubt(ChangeType type) {
+  is_in_doubt_ = true;
+  close();
+  std::lock_guard turn(xattrop_mutex_);
+  const Counters wanted = words_of(type, 1);
+  const Counters dirty{.data = dirty_added_.data == 0 ? wanted.data : 0,
+                       .metadata = dirty_added_.metadata == 0 ? wanted.metadata : 0};
+  if (dirty.is_zero()) return;
+  Dict counters;
+  counters.set_bytes(keys::dirty, encode(dirty));
+  // A brick that fails here is down, which leads to heal too.
+  (void)xattrop(members(), counters, {});
+  dirty_added_.data += dirty.data;
+  dirty_added_.metadata += dirty.metadata;
+}
+
+// --- Post-op -------------------------------------------------------------------------------------
+
+Result<Void> HeldLock::store_size() {
+  std::lock_guard turn(xattrop_mutex_);
+  if (size_ == stored_size_) return Void{};
+  Dict counters;
+  counters.set_bytes(keys::size, encode(size_ - stored_size_));
+  const ChildSet targets = members();
+  const std::uint64_t new_size = size_;
+  const ChildSet updated = succeeded(xattrop(targets | healing(), counters, {}));
+  exclude(targets - updated);
+  stored_size_ = new_size;
+  if (!group_.is_quorum(members())) return group_.raise(Errno::notconn);
+  return Void{};
+}
+
+void HeldLock::end() {
+  Shield shield;
+  // Bricks can drop their undo logs only when a later state is durable.
+  if (has_undo_log_ && !is_in_doubt_ && !sync_internally()) is_in_doubt_ = true;
+  if (!store_size()) is_in_doubt_ = true;
+  const bool may_clear_dirty = is_complete() && !is_in_doubt_ && !dirty_added_.is_zero();
+  if (may_clear_dirty || leaves_records_) {
+    Dict counters, xdata;
+    counters.set_bytes(keys::dirty,
+                       encode(may_clear_dirty ? Counters{}.minus(dirty_added_) : Counters{}));
+    // Without a quorum, the last change may be on too few bricks. The next lock holder decides.
+    if (leaves_records_ && !is_in_doubt_ && group_.is_quorum(members()))
+      xdata.set_int(keys::writes_committed, 1);
+    if (!is_awaited) xdata.set_int(compound_keys::deferrable, 1);
+    // A brick that fails stays dirty, so heal examines the object.
+    const ChildSet targets = members();
+    const Answers<Xattrop> answers = xattrop(targets, counters, xdata, true);
+    for (const std::size_t child : targets)
+      if (is_unlocked(*answers[child])) locked_.remove(child);
+  }
+  unlock(group_, lock_, locked_);
+  locked_ = {};
+}
+
+Result<Void> HeldLock::end_healed(const Counters& kinds) {
+  Shield shield;
+  const ChildSet targets = locked();
+  Dict xdata;
+  if (std::exchange(leaves_records_, false)) xdata.set_int(keys::writes_committed, 1);
+  has_undo_log_ = false;  // end() runs without the lock
+  const Answers<Xattrop> answers = group_.ask_all<Xattrop>(targets, [&](std::size_t child) {
+    const Counters& had = seen_[child].dirty;
+    const Counters gone{.data = kinds.data != 0 ? had.data : 0,
+                        .metadata = kinds.metadata != 0 ? had.metadata : 0};
+    Dict counters;
+    counters.set_bytes(keys::dirty, encode(Counters{}.minus(gone)));
+    return cluster::update_counters(group_, child, lock_, counters, xdata, true);
+  });
+  for (const std::size_t child : targets)
+    if (is_unlocked(*answers[child])) locked_.remove(child);
+  end();
+  if (succeeded(answers) != targets) return std::unexpected(group_.relevant_error(answers));
+  return Void{};
+}
+
+}  // namespace ashlar::disperse

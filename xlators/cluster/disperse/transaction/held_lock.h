@@ -1,0 +1,226 @@
+// A disperse lock, with the pre-op, version updates and post-op of the changes under it.
+#pragma once
+
+#include <list>
+#include <memory>
+
+#include "xlators/cluster/common/lock/eager_lock_table.h"
+#include "xlators/cluster/disperse/ec_xattrs.h"
+#include "xlators/cluster/disperse/fragment.h"
+#include "xlators/cluster/disperse/group.h"
+
+namespace ashlar::disperse {
+
+/// This client's exclusive lock on an inode, from lock to unlock. It tracks the members: the bricks
+/// that hold the lock and have every change.
+///
+/// Promise  before a change that some brick lacks is acknowledged, the version is higher on all
+///          bricks that have it. Before the first write, and before any change that some brick will
+///          miss, the bricks set the dirty counter; it is cleared only when every brick has every
+///          change. The members' fragments match their version, also after a power loss, and can be
+///          rolled back to the last sync.
+class HeldLock : public SharedLock {
+ public:
+  HeldLock(Group& group, const InodePtr& inode, const FdPtr& fd, const Call& caller);
+
+  // --- Operations, in calling order --------------------------------------------------------------
+
+  /// Locks, and reads the bricks' versions. With `writes`, also sets the dirty counter. Bricks that
+  /// lack the object hold no lock.
+  /// cost  1 round trip; more with contention or GlusterFS bricks. Suspends.
+  /// errors  notconn: too few bricks are up · io: too few are consistent · noent, stale: it is gone
+  Result<Void> begin(bool writes);
+  /// Replaces begin(true) for a new file: adds the lock and the pre-op to `op`. All bricks must be
+  /// in Group::atomic_writers().
+  void request_with_create(Create& op);
+  /// Takes over the locks from the answers to that CREATE. If a child did not grant one, undoes the
+  /// locks and the pre-op, and returns false.
+  /// cost  0; 1 round trip when some child does not take part. Suspends.
+  bool adopt_created(const Answers<Create>& answers, const Create& op);
+  /// The pre-op of a write, unless begin() has done it.
+  /// cost  0, or 1 round trip. Suspends.
+  Result<Void> prepare_writes();
+  /// The pre-op of a change of entries or attributes.
+  /// cost  0, or 1 round trip while a brick is down, or for the first change ever. Suspends.
+  /// errors  notconn: too few bricks are left
+  Result<Void> prepare(ChangeType type);
+  /// Records that exactly `done` have a change, so that all other bricks are behind.
+  /// cost  0, or 1 round trip if a brick was lost since prepare(). Suspends.
+  /// errors  notconn: too few bricks have the change, and its outcome is unknown
+  Result<Void> confirm(ChildSet done, ChangeType type);
+  /// Removes the children from the members, and closes the lock.
+  void exclude(ChildSet children);
+  /// Leaves the object dirty for heal, because it is unknown which bricks have a change.
+  /// cost  0 or 1 round trip. Suspends.
+  void leave_in_doubt(ChangeType type);
+  /// Stores the size on bricks without atomic writes.
+  /// cost  0 or 1 round trip. Suspends. errors  notconn: too few bricks stored it
+  Result<Void> store_size();
+  /// Clears the dirty counters if every brick has every change, and unlocks.
+  /// cost  1 round trip, with bricks of GlusterFS 2. Suspends.
+  void end();
+  /// As end(), after a heal. Also clears the dirty counts that begin() found, in each word that is
+  /// not zero in `kinds`.
+  /// cost  1 round trip, with GlusterFS bricks 2. Suspends. errors  notconn: a brick did not clear
+  ///       them
+  Result<Void> end_healed(const Counters& kinds);
+  /// Whether a write or another change under this lock has left undo records on the bricks.
+  bool has_changes() const { return leaves_records_; }
+
+  // --- State -------------------------------------------------------------------------------------
+
+  /// The bricks that hold the lock and have every change.
+  ChildSet members() const { return group_.same_session(members_ - failed_, sessions_); }
+  /// The bricks that heal is rebuilding. They receive writes, but do not count for the quorum.
+  ChildSet healing() const { return group_.same_session(healing_ - failed_, sessions_); }
+  bool is_complete() const { return members() == group_.all(); }
+  /// Whether an entry change was interrupted, now or earlier. Members may then differ despite equal
+  /// versions.
+  bool has_doubt() const {
+    return is_in_doubt_ ||
+           std::ranges::any_of(seen_, [](const EcXattrs& one) { return one.dirty.data != 0; });
+  }
+  /// Whether an earlier change may have been interrupted, so that members may differ in attributes.
+  bool has_found_dirty() const { return has_found_dirty_; }
+  /// Whether a member has dropped out since begin().
+  bool has_lost_members() const { return members() != members_; }
+  /// The bricks that hold the lock, up to date or not. xattrs_of() gives the xattrs that they
+  /// reported.
+  ChildSet locked() const { return group_.same_session(locked_, sessions_); }
+  const EcXattrs& xattrs_of(std::size_t child) const { return seen_[child]; }
+  /// The bricks that can roll back their last change.
+  ChildSet with_undo_record() const { return with_undo_record_; }
+  /// The bricks that reported their xattrs. Valid even if begin() failed because too few agreed.
+  ChildSet answered() const { return answered_; }
+  const Counters& version() const { return version_; }
+  std::uint64_t size() const { return size_; }
+  /// Whether all members support atomic writes.
+  bool has_atomic_writes() const { return has_atomic_writes_; }
+  /// Whether the fragments may extend beyond the file, because a writer died before truncating
+  /// them.
+  bool has_stale_tail() const { return has_stale_tail_; }
+
+  // --- Writing ----------------------------------------------------------------------------------
+
+  /// The amount that the next atomic write adds to the data version. The first is random, so that
+  /// an interrupted write from the same version cannot have reached the same result.
+  std::uint64_t next_step();
+  /// Records a write that `done` have, after which the file has `size` bytes.
+  void wrote(ChildSet done, std::uint64_t size, std::uint64_t step);
+  /// Records a new size without a write. store_size() sends it to the bricks.
+  void resized(std::uint64_t size) { size_ = size; }
+  void clear_stale_tail() { has_stale_tail_ = false; }
+  /// Rolls back an atomic write that only `done`, too few bricks, have.
+  /// cost  1 round trip. Suspends. errors  io: a brick could not roll back
+  Result<Void> roll_back_write(ChildSet done, std::uint64_t step);
+  /// A cache of the stripes that were last written in part, the latest first.
+  struct Stripe {
+    std::uint64_t offset;
+    IoBuf data;
+  };
+  std::list<Stripe> stripes;
+  /// Held during a write. Writes run one at a time, so that a brick that misses one is behind.
+  Mutex writing;
+
+  // --- Durability (sync.cc); the caller holds `writing` ------------------------------------------
+
+  /// Makes the file durable on the members, with its version and size. A member that fails is
+  /// behind from then on.
+  /// cost  2 round trips, 1 if nothing was written since the last sync. Suspends.
+  /// errors  the bricks', when fewer than are needed succeed; unsynced writes are then rolled back
+  Result<Fsync::Reply> sync(Call& call, const FdPtr& fd);
+  /// Returns the state to which the bricks must be able to roll back after a write at fragment
+  /// offset `offset`.
+  /// cost  0, or that of sync() when there is no such state or it is old. Suspends.
+  Result<std::optional<SyncPoint>> base_for_write(std::uint64_t offset, std::uint64_t bytes,
+                                                  std::uint64_t new_size);
+  /// Must precede a truncation of the fragments to `length`.
+  /// cost  0, or that of sync() if synced bytes go. Suspends.
+  Result<Void> prepare_truncate(std::uint64_t length);
+  /// Returns, once, the error of a sync that no application asked for.
+  std::optional<Error> take_sync_error() { return std::exchange(sync_error_, std::nullopt); }
+
+  // --- Damage -----------------------------------------------------------------------------------
+
+  /// Bricks whose fragment is short, or may not be what its version says. They are no members.
+  ChildSet damaged() const { return damaged_; }
+  /// Bricks on which a read has failed. They stay members, because other parts may be needed.
+  ChildSet unreadable() const { return unreadable_; }
+  /// Marks the fragment for heal. cost  1 or 2 round trips, once. Suspends.
+  void report_unreadable(std::size_t child);
+  /// Lists the object for heal, unless it is listed. cost  0 or 1 round trip. Suspends.
+  void request_heal(ChangeType type);
+  /// Fragments that are suspect after a power loss stay out of use until heal or a rollback has
+  /// repaired them, even when their brick is verified.
+  /// cost  0 or 1 round trip. Suspends.
+  /// errors  the bricks'
+  Result<Void> mark_suspects();
+  /// As mark_suspects(), for fragments that no rollback can repair.
+  Result<Void> mark_unrecoverable(ChildSet children);
+
+  bool has_compared_counters = false;  ///< See check_counters() in attributes.cc.
+
+ private:
+  struct Replies;
+  bool is_dir() const { return lock_.inode->is_dir(); }
+  Answers<Xattrop> xattrop(ChildSet targets, const Dict& counters, const Dict& xdata,
+                           bool is_last = false);
+  Dict query_counters(const Counters& dirty) const;
+  Result<Void> look(const Counters& dirty, Answers<Xattrop> answers);
+  Replies read_answers(const Answers<Xattrop>& answers);
+  void admit(ChildSet members, const Replies& seen);
+  bool roll_back_last_change(const Replies& seen);
+  ChildSet send_roll_back(ChildSet targets, const Counters& version);
+  bool needs_version_bump(ChangeType type) const;
+  Result<Void> bump_version(ChangeType type);
+
+  // sync.cc
+  SyncPoint current_point() const { return point_of(version_.data, size_); }
+  SyncPoint point_of(std::uint64_t version, std::uint64_t size) const;
+  FdPtr own_fd() const;
+  Answers<Fxattrop> request(ChildSet targets, const Dict& xdata, const Counters& dirty = {});
+  void find_base();
+  Result<Void> sync_internally();
+  Result<Void> record_sync(Call& call, const FdPtr& fd);
+  Result<Void> mark_failed(ChildSet children);
+  void record_failed_sync(const Answers<Fsync>& answers);
+
+  // recovery.cc
+  ChildSet sound() const;
+  ChildSet unknown() const;
+  std::uint64_t highest_data_version() const;
+  bool roll_forward();
+  std::optional<SyncPoint> choose_rollback() const;
+  ChildSet able_to_reach(const SyncPoint& point) const;
+  bool roll_back();
+  bool align_versions();
+
+  Group& group_;
+  Sessions sessions_{};
+  ChildSet locked_, answered_, members_, healing_, failed_, with_undo_record_;
+  ChildSet lacking_, damaged_, unreadable_;
+  std::vector<EcXattrs> seen_;
+  std::vector<Fragment> fragments_;
+
+  Mutex xattrop_mutex_;   // serializes the xattrops that other fops depend on
+  Counters version_;      // of the members
+  Counters dirty_added_;  // what this lock has added to the bricks' dirty counters
+  ChildSet behind_data_, behind_metadata_;  // members have a higher version than these
+  std::uint64_t size_ = 0, stored_size_ = 0;
+  bool has_atomic_writes_ = false;
+  bool has_stale_tail_ = false;
+  bool has_found_dirty_ = false;
+  bool has_written_ = false;     // an atomic write has used the random step
+  bool leaves_records_ = false;  // the bricks keep an undo record of the last change
+  bool is_in_doubt_ = false;
+
+  std::optional<SyncPoint> base_;        // durable on all members
+  std::optional<Nanos> unsynced_since_;  // the first write after base_
+  bool is_synced_ = false;               // members are marked as synced in the current state
+  bool has_undo_log_ = false;            // a write since base_ has replaced synced bytes
+  std::optional<Error> sync_error_;
+};
+
+using HeldLockPtr = std::shared_ptr<HeldLock>;
+
+}  // namespace ashlar::disperse

@@ -1,0 +1,113 @@
+// Acquires disperse's eager locks, and decides how long they are kept.
+#include "xlators/cluster/disperse/transaction/lock_policy.h"
+
+namespace ashlar::disperse {
+
+Result<HeldLockPtr> EagerLocks::acquire(const InodePtr& inode, const FdPtr& fd, const Call& caller,
+                                        bool writes) {
+  return group_.retry_while_undecided([&] { return acquire_once(inode, fd, caller, writes); });
+}
+
+Result<HeldLockPtr> EagerLocks::acquire_once(const InodePtr& inode, const FdPtr& fd,
+                                             const Call& caller, bool writes) {
+  Shield shield;
+  InodeState& state = good_bricks_.state(*inode);
+  HeldLockPtr held = await_usable(state, Unlock::at_once);
+  if (held) {
+    held->remember_fd(fd);
+  } else {
+    held = std::make_shared<HeldLock>(group_, inode, fd, caller);
+    reserve(state, held, writes);
+    const std::uint64_t asked_at = good_bricks_.epoch();
+    const Result<Void> begun = held->begin(writes);
+    state.epoch = 0;  // the cache was filled without the lock, and is older
+    if (auto error = held->take_sync_error()) state.sync_error = std::move(error);
+    if (!begun) {
+      clear(state);
+      return std::unexpected(begun.error());
+    }
+    good_bricks_.learn(state, held->members(), asked_at);
+    keep(state, held);
+  }
+  // A new lock is used once even if it is already contended. Otherwise no client would progress.
+  ++held->users;
+  if (writes)
+    if (Result<Void> ready = held->prepare_writes(); !ready) {
+      release(held);
+      return std::unexpected(ready.error());
+    }
+  return held;
+}
+
+HeldLockPtr EagerLocks::request_with_create(Create& op, ChildSet targets, const Call& caller) {
+  const std::optional<Gfid> gfid = op.xdata.get_gfid(ashlar::keys::gfid_req);
+  if (!expects_write(op) || !gfid || targets != group_.all() || group_.atomic_writers() != targets)
+    return {};
+  const InodePtr inode = group_.inodes().intern(*gfid, S_IFREG);
+  if (idle_timeout(*inode) == Nanos(0)) return {};
+  good_bricks_.state(*inode).is_wanted = false;
+  auto held = std::make_shared<HeldLock>(group_, inode, FdPtr(), caller);
+  held->request_with_create(op);
+  return held;
+}
+
+void EagerLocks::keep_created(const HeldLockPtr& held) {
+  InodeState& state = good_bricks_.state(*held->inode());
+  // Another fop or client has found the new name and requested the lock.
+  if (state.held || state.is_wanted) return release_in_background(held);
+  keep_from_create(state, held);
+}
+
+void EagerLocks::release(const HeldLockPtr& held) {
+  remove_user(*held, idle_timeout(*held->inode()) == Nanos(0));
+}
+
+Nanos EagerLocks::idle_timeout(const Inode& inode) const {
+  const Options& options = group_.options();
+  const bool is_file = inode.type() == S_IFREG;
+  if (!(is_file ? options.eager_lock : options.other_eager_lock)) return Nanos(0);
+  return std::chrono::seconds(is_file ? options.eager_lock_timeout.count
+                                      : options.other_eager_lock_timeout.count);
+}
+
+Nanos EagerLocks::expiry(const HeldLock& held) const {
+  return held.last_use + idle_timeout(*held.inode());
+}
+
+void EagerLocks::on_released(HeldLock& held) {
+  if (auto error = held.take_sync_error())
+    good_bricks_.state(*held.inode()).sync_error = std::move(error);
+  if (held.has_lost_members()) good_bricks_.forget(*held.inode());
+}
+
+HeldLockPtr EagerLocks::current(Inode& inode) const {
+  const auto* state = inode.slots().get<InodeState>(group_.index());
+  return state && state->held && is_open(*state->held) ? state->held : HeldLockPtr();
+}
+
+HeldLockPtr EagerLocks::present(Inode& inode) const {
+  const auto* state = inode.slots().get<InodeState>(group_.index());
+  return state && state->held && state->held->is_ready ? state->held : HeldLockPtr();
+}
+
+void EagerLocks::on_contention(const Gfid& gfid) {
+  const InodePtr inode = group_.inodes().find(gfid);
+  if (!inode) return;
+  if (const HeldLockPtr held = present(*inode)) held->is_awaited = true;
+  good_bricks_.state(*inode).is_wanted = true;
+  close(*inode);
+}
+
+void EagerLocks::close(Inode& inode) {
+  const auto* state = inode.slots().get<InodeState>(group_.index());
+  if (state && state->held) state->held->close();
+}
+
+void EagerLocks::close_and_wait(Inode& inode) {
+  InodeState& state = good_bricks_.state(inode);
+  const HeldLockPtr there = state.held;
+  close(inode);
+  if (there) state.changed.wait_until([&] { return state.held != there; });
+}
+
+}  // namespace ashlar::disperse

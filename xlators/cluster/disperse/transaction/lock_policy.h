@@ -1,0 +1,83 @@
+// Disperse's policy for the EagerLockTable: one lock for each inode, kept while it is in use.
+#pragma once
+
+#include "xlators/cluster/disperse/inode_state.h"
+
+namespace ashlar::disperse {
+
+class EagerLocks;
+
+/// One fop's use of a lock from EagerLocks::acquire(). The destructor releases it.
+class LockRef {
+ public:
+  LockRef(EagerLocks& locks, HeldLockPtr held) : locks_(locks), held_(std::move(held)) {}
+  ~LockRef();
+  LockRef(const LockRef&) = delete;
+  LockRef& operator=(const LockRef&) = delete;
+  HeldLock& operator*() const { return *held_; }
+  HeldLock* operator->() const { return held_.get(); }
+
+ private:
+  EagerLocks& locks_;
+  const HeldLockPtr held_;
+};
+
+/// Excludes this client's conflicting fops during its lifetime. The constructor suspends.
+class Turn {
+ public:
+  Turn(LocalOrder& order, Extent extent) : order_(order), place_(order.enter(std::move(extent))) {}
+  ~Turn() { order_.leave(place_); }
+  Turn(const Turn&) = delete;
+  Turn& operator=(const Turn&) = delete;
+
+ private:
+  LocalOrder& order_;
+  const LocalOrder::Place place_;
+};
+
+/// Gives fops the lock of an inode. The lock is kept until it has been idle for eager-lock-timeout,
+/// a brick reports contention, a child connects or disconnects, a change fails, or the file is
+/// closed.
+class EagerLocks final : public EagerLockTable<HeldLock> {
+ public:
+  EagerLocks(Group& group, GoodBricks& good_bricks, Nursery& nursery)
+      : EagerLockTable(group, nursery), group_(group), good_bricks_(good_bricks) {}
+
+  /// Returns the inode's lock; the caller must release() it.
+  /// cost  0 if it is held already, else 1 round trip. Suspends. errors  as HeldLock::begin
+  Result<HeldLockPtr> acquire(const InodePtr& inode, const FdPtr& fd, const Call& caller,
+                              bool writes);
+  /// Adds the lock for the file's first write to `op` and returns it; null if that is not possible
+  /// or useful.
+  HeldLockPtr request_with_create(Create& op, ChildSet targets, const Call& caller);
+  /// Keeps a lock for which HeldLock::adopt_created() succeeded.
+  void keep_created(const HeldLockPtr& held);
+  /// Does not suspend: if the unlock is due, it happens in the background.
+  void release(const HeldLockPtr& held);
+
+  /// The inode's lock if it admits more users, else null.
+  HeldLockPtr current(Inode& inode) const;
+  /// The inode's lock, even if it is closing: until its release no other client changes the inode.
+  HeldLockPtr present(Inode& inode) const;
+
+  /// Called when a brick reports that another client waits for the lock.
+  void on_contention(const Gfid& gfid);
+  void close(Inode& inode);
+  /// As close(), and suspends until that lock has been released.
+  void close_and_wait(Inode& inode);
+
+ private:
+  Result<HeldLockPtr> acquire_once(const InodePtr& inode, const FdPtr& fd, const Call& caller,
+                                   bool writes);
+  /// How long an unused lock is kept.
+  Nanos idle_timeout(const Inode& inode) const;
+  Nanos expiry(const HeldLock& held) const override;
+  void on_released(HeldLock& held) override;
+
+  Group& group_;
+  GoodBricks& good_bricks_;
+};
+
+inline LockRef::~LockRef() { locks_.release(held_); }
+
+}  // namespace ashlar::disperse

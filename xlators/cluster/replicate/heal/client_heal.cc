@@ -1,0 +1,103 @@
+// The heals that a client runs itself: in the background if the options ask for it, and before a
+// fop that needs one.
+#include "xlators/cluster/replicate/replicate.h"
+
+namespace ashlar::replicate {
+
+/// Whether too few replicas of a directory have good attributes. These include the layout, against
+/// which new names are checked.
+bool Replicate::has_few_layouts(const Inode& inode, const ReplicaStates& seen) const {
+  return inode.is_dir() && !group_.quorum().is_met(assess(seen, {}).metadata);
+}
+
+/// Starts the heals that a lookup found necessary. Metadata is healed before the lookup returns,
+/// the rest in the background.
+void Replicate::heal_if_wanted(const Call& call, const InodePtr& inode, const ReplicaStates& seen) {
+  const Options& options = group_.options();
+  const bool wants_attributes = options.metadata_heal || has_few_layouts(*inode, seen);
+  if (!wants_attributes && !options.entry_heal && !options.data_heal_on_lookup()) return;
+  if (!healer_.can_begin() || call.pid == pids::heal_info) return;
+  Needs needs = healer_.needs(seen, group_.up());
+  if (needs.metadata && wants_attributes) {
+    if (const auto healed = healer_.heal_metadata(call, inode); !healed)
+      log_.warning("<gfid:{}>: attributes are not healed: {}", inode->gfid().text(),
+                   describe(healed.error()));
+  }
+  needs.metadata = false;
+  needs.data = needs.data && options.data_heal_on_lookup();
+  needs.entry = needs.entry && options.entry_heal;
+  heal_in_background(inode, needs);
+}
+
+/// Heals metadata after an xattrop was refused because an earlier one was interrupted. The caller
+/// then reads the counter again and repeats the xattrop.
+/// cost  as heal_metadata. Suspends.
+/// errors  notconn: heal waits for a brick
+Result<Void> Replicate::make_equal(const Call& call, const InodePtr& inode) {
+  TRY(const Healed healed, healer_.heal_metadata(call, inode));
+  if (healed == Healed::clean || healed == Healed::healed) return Void{};
+  return raise(Errno::notconn,
+               "a change of attributes was interrupted, and its heal needs a brick that is down");
+}
+
+/// Heals metadata after a conditional unlink was refused. The condition depends on the file's mode,
+/// on which the replicas disagree if a client died while changing it. Returns true if they agree
+/// now.
+/// cost  2 round trips, and as heal_metadata. Suspends.
+bool Replicate::heal_file_mode(const Call& call, const Loc& name) {
+  Call own{.pid = call.pid};
+  const auto found =
+      group_.wind_all(group_.up(), own, Lookup{.loc = Loc::of(name.parent, name.name)});
+  if (succeeded(found).empty()) return false;
+  const InodePtr file = inodes().intern((*found[succeeded(found).front()])->stat);
+  const Result<Needs> needs = healer_.inspect(call, file);
+  if (!needs || !needs->metadata) return false;
+  const Result<Healed> healed = healer_.heal_metadata(call, file);
+  return healed && *healed == Healed::healed;
+}
+
+void Replicate::heal_in_background(const InodePtr& inode, Needs needs) {
+  InodeState& state = replicas_.state(*inode);
+  const Options& options = group_.options();
+  if (!needs.any() || state.waits_for_heal) return;
+  state.waits_for_heal =
+      heals_.add({.running = options.background_heals_max, .waiting = options.waiting_heals_max},
+                 [this, inode, needs] {
+                   const Call call{.pid = pids::self_heal};
+                   Result<Healed> healed = Healed::clean;
+                   if (needs.data) healed = healer_.heal_data(call, inode);
+                   if (needs.entry) healed = healer_.heal_entries(call, inode);
+                   if (needs.metadata && healed) healed = healer_.heal_metadata(call, inode);
+                   if (!healed)
+                     log_.warning("<gfid:{}> is not healed: {}", inode->gfid().text(),
+                                  describe(healed.error()));
+                   InodeState& after = replicas_.state(*inode);
+                   after.is_split_brain = !healed || *healed == Healed::split_brain;
+                   after.waits_for_heal = false;
+                 });
+}
+
+/// Heals an object that has a quorum but no good replica, as when one brick returned and another
+/// missed a change before the first was healed. The caller waits rather than fails. For file data
+/// only a split brain gets here, and only a favorite-child policy resolves it.
+/// cost  as the heal, and a round trip for each `pause`. Suspends.
+bool Replicate::heal_first(ChangeType type, const Call& call, const InodePtr& inode) {
+  constexpr Nanos timeout = std::chrono::seconds(10), pause = std::chrono::milliseconds(10);
+  const InodePtr keep = inode;
+  const bool is_metadata = type == ChangeType::metadata;
+  const bool is_data = !is_metadata && !keep->is_dir();
+  if (is_data && group_.options().favorite_child == "none") return false;
+  if (call.pid == pids::heal_info || call.pid == pids::self_heal) return false;
+  const Needs needs{.data = is_data, .metadata = is_metadata, .entry = !is_metadata && !is_data};
+  const Nanos end = lane().now() + timeout;
+  while (lane().now() < end && group_.quorum().may_heal(group_.up())) {
+    heal_in_background(keep, needs);
+    if (this_fiber::sleep_for(pause) == Wake::canceled) return false;
+    if (replicas_.good_now(type, call, keep)) return true;
+    const InodeState& state = replicas_.state(*keep);
+    if (!state.waits_for_heal && state.is_split_brain) return false;
+  }
+  return false;
+}
+
+}  // namespace ashlar::replicate

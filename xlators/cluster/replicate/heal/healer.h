@@ -1,0 +1,239 @@
+// Self-heal for replicated volumes.
+#pragma once
+
+#include <functional>
+#include <span>
+
+#include "xlators/cluster/common/heal/anonymous_inodes.h"
+#include "xlators/cluster/common/heal/heal_daemon.h"
+#include "xlators/cluster/replicate/faults.h"
+#include "xlators/cluster/replicate/heal/split_brain.h"
+#include "xlators/cluster/replicate/transaction/transaction.h"
+
+namespace ashlar::replicate {
+
+/// The kinds of heal that an object needs.
+struct Needs {
+  bool data = false, metadata = false, entry = false;
+  bool any() const { return data || metadata || entry; }
+};
+
+/// Makes replicas equal, as their changelogs direct. Clients and the self-heal daemon use it.
+///
+/// While children are down, the others are healed if Quorum::may_heal() permits; GlusterFS waits
+/// for all. These rules make that safe (see also docs/internals/self-heal.md):
+/// - Every acknowledged change is on a quorum. A replica that lacks one is therefore blamed by a
+///   present child, and is no source (find_direction_among). If all are blamed, heal waits.
+/// - Only the source may know what an absent child lacks. So all present children blame that child
+///   before heal withdraws any blame (blame_absent). They also do if a dirty xattr shows that it
+///   may have more than the others.
+/// - The absent child may return after the source has failed, and meet a half-written replica. Such
+///   a replica blames itself until it is complete.
+/// - A file that heal removes may carry the last reachable blame of other replicas. It is kept as
+///   an anonymous inode until all children are up.
+/// - A minority must not decide. Split brains, names with different objects and operators' requests
+///   wait for all children.
+/// - The absent child may still blame a child that was healed without it. When it returns, heal
+///   finds equal replicas and clears that blame.
+class Healer final : public HealWork {
+ public:
+  explicit Healer(Engine& engine)
+      : group_(engine.group),
+        locks_(engine.locks),
+        replicas_(engine.replicas),
+        anonymous_(engine.group) {}
+
+  /// Whether enough children are up for the heals that do not need all of them.
+  bool can_begin() const { return !present({}).empty(); }
+  /// Heals everything that the object needs.
+  /// cost  1 round trip if it needs nothing. Suspends. errors  the children's
+  Result<Healed> heal(const Call& caller, const InodePtr& inode, const HealRequest& request = {});
+  Result<Healed> heal_data(const Call& caller, const InodePtr& inode,
+                           const HealRequest& request = {});
+  Result<Healed> heal_metadata(const Call& caller, const InodePtr& inode,
+                               const HealRequest& request = {});
+  Result<Healed> heal_entries(const Call& caller, const InodePtr& directory);
+  /// Creates, removes or replaces one name on the children where it is wrong. Suspends.
+  /// errors  a child's
+  Result<Healed> heal_name(const Call& caller, const InodePtr& parent, const std::string& entry,
+                           const HealRequest& request = {});
+  /// Heals the paths to an object that is known only by its gfid and that some children lack. The
+  /// child `having` supplies the paths. This keeps open files usable when a volume gets more
+  /// replicas. Returns the number of its names that other children may have missed and cannot get
+  /// yet.
+  /// cost  2 round trips, and for each directory on the path 1, or as heal_name(). Suspends.
+  std::uint32_t heal_paths(const Call& caller, const InodePtr& object, std::size_t having);
+  /// Finds the heals that the object needs, and changes nothing.
+  /// cost  1 round trip. Suspends.
+  Result<Needs> inspect(const Call& caller, const InodePtr& inode);
+  /// Blame counts only if it is against one of `whom`.
+  Needs needs(const ReplicaStates& seen, ChildSet whom) const;
+  /// For heal info: "no-heal", "heal", "possibly-healing", "split-brain", with "-pending" or not.
+  /// cost  1 round trip. Suspends.
+  Result<std::string> describe_state(const Call& caller, const InodePtr& inode);
+
+  // For the heal daemon.
+  Policy heal_policy() const override;
+  Result<Healed> heal_object(const Call& call, const InodePtr& inode) override;
+  Result<Healed> heal_entry_of(const Call& call, const InodePtr& directory,
+                               const std::string& entry) override {
+    return heal_name(call, directory, entry);
+  }
+  Result<Void> verify_object(const Call& caller, const InodePtr& inode) override;
+  Xattrop zeros(const InodePtr& inode) const override;
+  Result<std::size_t> clean_up(Call& call) override { return anonymous_.clean(call); }
+
+ private:
+  /// The children's answers about an object, read under a lock.
+  struct Inspection {
+    ChildSet present;  ///< The children that take part in the heal.
+    Answers<Lookup> answers;
+    ReplicaStates seen;
+    Witnesses witnesses;
+    bool is_complete() const { return answered(seen) == present; }
+  };
+  /// The source and the sinks of a heal.
+  struct Plan {
+    ChildSet present;
+    std::size_t source = 0;
+    ChildSet sources, sinks;
+    ChildSet healed;  ///< The sinks that have not failed so far.
+  };
+
+  /// A byte range of a file.
+  struct Part {
+    std::uint64_t offset = 0;
+    std::uint32_t size = 0;
+  };
+
+  // healer.cc
+  Call own_call(const Call& caller) const;
+  ChildSet present(const HealRequest& request) const;
+  bool lock_all(BrickLock& lock, ChildSet present, bool breaks_ties);
+  void unlock_all(BrickLock& lock, ChildSet present);
+  Inspection look_once(Call& call, const Loc& loc, const Dict& more, ChildSet present);
+  Inspection look(Call& call, const Loc& loc, const Dict& more, ChildSet present);
+  std::optional<Direction> direction(const Inspection& found, ChangeType type) const;
+  ChildSet readable_by_mistake(ChildSet torn, const Witnesses& witnesses, ChangeType type) const;
+  Result<Void> blame_absent(Call& call, const InodePtr& inode, ChangeType type, Witnesses& before,
+                            ChildSet torn);
+  ChildSet make_durable(Call& call, const InodePtr& inode, std::uint32_t type, ChildSet children);
+  using Words = std::initializer_list<ChangeType>;
+  Result<ChildSet> undo(Call& call, const InodePtr& inode, Words words, const Witnesses& before,
+                        ChildSet unhealed, BrickLock* last = nullptr);
+  Result<Void> make_source(Call& call, const InodePtr& inode, ChangeType type, std::size_t source,
+                           const Witnesses& before);
+
+  // small_file.cc
+  struct SmallFilePlan;
+  std::optional<Healed> heal_small_file(const Call& caller, const InodePtr& inode,
+                                        ChildSet present);
+  std::optional<SmallFilePlan> plan_small_file(const Inspection& found) const;
+  ChildSet copy_small_file(Call& call, const InodePtr& inode, const Inspection& found,
+                           const SmallFilePlan& plan);
+
+  // data.cc
+  struct DataPlan;
+  std::optional<DataPlan> plan_data(Call& call, const InodePtr& inode, ChildSet present,
+                                    const HealRequest& request, Healed& outcome);
+  bool commit_source(Call& call, const InodePtr& inode, std::size_t winner, DataPlan& plan);
+  void choose_data_source(DataPlan& plan) const;
+  Result<Ftruncate::Reply> truncate_sink(Call& call, const FdPtr& fd, DataPlan& plan,
+                                         std::size_t sink);
+  Result<Void> truncate_sinks(Call& call, const FdPtr& fd, DataPlan& plan);
+  Result<Void> copy_data(Call& call, const FdPtr& fd, DataPlan& plan);
+  ChildSet still_good(Call& call, const FdPtr& fd, const DataPlan& plan);
+  Result<Payload> read_good(Call& call, const FdPtr& fd, const DataPlan& plan, Part part);
+  Result<Void> copy_block(Call& call, const FdPtr& fd, DataPlan& plan, Part block);
+  std::vector<Part> parts_that_differ(Call& call, const FdPtr& fd, DataPlan& plan, Part block);
+  static std::vector<Part> chunks_that_differ(std::string_view right,
+                                              std::span<const std::string_view> sums,
+                                              const DataPlan& plan, Part block);
+  Result<Void> copy_part(Call& call, const FdPtr& fd, DataPlan& plan, Part part);
+  Result<Healed> heal_data_of(Call& call, const FdPtr& fd, ChildSet present,
+                              const HealRequest& request);
+
+  // unreadable.cc
+  struct Repair;
+  Result<Healed> repair_unreadable(Call& call, const FdPtr& fd, ChildSet present);
+  ChildSet suspects(Call& call, const FdPtr& fd, ChildSet replicas, Part block);
+  Result<Void> repair_block(Call& call, const FdPtr& fd, Repair& repair, ChildSet suspects,
+                            Part block);
+  Result<Void> find_unreadable(Call& call, const FdPtr& fd, std::size_t child, Part part,
+                               std::vector<Part>& found);
+  Result<Payload> read_from_any(Call& call, const FdPtr& fd, ChildSet replicas, Part part);
+  static std::pair<Part, Part> halves_of(Part part);
+
+  // metadata.cc
+  std::optional<Plan> plan_metadata(Call& call, const InodePtr& inode, Inspection& inspection,
+                                    const HealRequest& request, Healed& outcome);
+  ChildSet outdated(const ReplicaStates& seen, const Plan& plan) const;
+
+  // directory.cc
+  struct EntryPlan;
+  std::optional<EntryPlan> plan_entries(Call& call, const InodePtr& directory, ChildSet present,
+                                        Healed& outcome);
+  Result<Void> crawl(Call& call, const InodePtr& directory, EntryPlan& plan, std::size_t child,
+                     Healed& outcome);
+  Result<InodePtr> changed_names(Call& call, const InodePtr& directory, std::size_t child);
+  Result<Healed> heal_batch(Call& call, const InodePtr& directory,
+                            std::span<const std::string> names, ChildSet present,
+                            const std::function<void(const std::string&)>& when_healed);
+  void clear_name_index(const Call& caller, const InodePtr& directory);
+  void purge_name_index(Call& call, const InodePtr& directory, ChildSet present);
+
+  // paths.cc
+  Result<bool> heal_path(const Call& caller, std::size_t having, std::string_view path);
+
+  // in_doubt.cc
+  static ChildSet in_doubt(const Inspection& found, const Inspection& directory);
+  ChildSet carried_out_by_most(Call& call, const Inspection& found, const Inspection& directory,
+                               ChildSet sources);
+  ChildSet keep_directory(Call& call, const Inspection& found, const Inspection& directory,
+                          ChildSet authorities);
+  ChildSet removed_deciding_replica(Call& call, const Inspection& found,
+                                    const Inspection& directory, ChildSet sources);
+  ChildSet decisive(const Inspection& found, const Inspection& directory) const;
+  ChildSet first_present(Call& call, const Inspection& found, const Inspection& directory);
+  bool may_be_carried_out(Call& call, const Loc& place, const Inspection& found,
+                          const Inspection& directory, ChildSet right);
+  bool is_name_indexed(Call& call, std::size_t child, const Loc& place);
+  std::optional<std::size_t> majority_object(const Inspection& found, ChildSet sources) const;
+  ChildSet failed_directories(Call& call, const Inspection& found, const Inspection& directory);
+  std::optional<std::size_t> rename_survivor(const Inspection& found, ChildSet sources) const;
+
+  // name.cc
+  Inspection look_at_name(Call& call, const Loc& place, ChildSet present);
+  Result<Healed> heal_locked_name(Call& call, const Loc& place, const Inspection& found,
+                                  const Inspection& directory, const HealRequest& request);
+  Result<Healed> propagate_object(Call& call, const Loc& place, const Inspection& found,
+                                  std::size_t source, ChildSet present, ChildSet without_gfid);
+  ChildSet with_unique_object(Call& call, const Loc& place, const Inspection& found,
+                              const Inspection& directory, ChildSet authorities);
+  Result<bool> remove_if_empty(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
+  void report_conflict(const Loc& place, const Inspection& directory, std::string_view what);
+  Result<Void> record_name(Call& call, const Loc& place, const Inspection& directory);
+  Result<Void> give_gfid(Call& call, const Loc& place, const Inspection& found,
+                         const HealRequest& request);
+  Result<Void> remove_other_type(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
+  bool may_heal_degraded(const Inspection& found, ChildSet right) const;
+  bool has_lost_replica(Call& call, const Inspection& found, const Inspection& directory,
+                        ChildSet right);
+  bool awaits_other_name(Call& call, const Inspection& found, ChildSet authorities, ChildSet right);
+  std::optional<std::size_t> choose_object(const Inspection& found, ChildSet having,
+                                           const HealRequest& request) const;
+  Result<Void> recreate(Call& call, std::size_t child, const Loc& place, std::size_t source,
+                        const Inspection& found, ChildSet having);
+  Result<Void> remove_name(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
+  Result<Void> advance_ctime(Call& call, std::size_t child, const Lookup::Reply& right);
+  Dict first_counters(std::size_t child, const Inspection& found, ChildSet having) const;
+  Result<Void> make(Call& call, std::size_t child, const Loc& place, std::size_t source,
+                    const Iatt& stat, bool is_there, Dict xdata);
+
+  Group& group_;
+  EagerLocks& locks_;
+  GoodReplicas& replicas_;
+  AnonymousInodes anonymous_;
+};
+
+}  // namespace ashlar::replicate

@@ -1,0 +1,238 @@
+// Resolves entries left by an interrupted operation: matching replicas decide whether to roll
+// forward or back.
+#include "xlators/cluster/common/identity.h"
+#include "xlators/cluster/common/listing.h"
+#include "xlators/cluster/replicate/heal/healer.h"
+
+namespace ashlar::replicate {
+namespace {
+
+/// The object that the name leads to on the child; null if there is none.
+Identity object_on(const ReplicaStates& seen, std::size_t child) {
+  return seen[child] ? identity_of(seen[child]->stat) : Identity{};
+}
+
+}  // namespace
+
+/// The children that may have carried out an interrupted change.
+ChildSet Healer::in_doubt(const Inspection& found, const Inspection& directory) {
+  ChildSet doubting;
+  const ChildSet new_ones = accused(directory.witnesses, ChangeType::data);
+  for (const std::size_t child : directory.present) {
+    const Witness& witness = *directory.witnesses[child];
+    const bool is_whole =
+        !new_ones.contains(child) && witness.pending[child][ChangeType::entry] == 0;
+    // A directory that heal is still filling may lack any name, but a name that it has counts.
+    if (!is_whole && !found.seen[child]) continue;
+    // An interrupted creation leaves an object without a gfid.
+    const bool is_made = !found.seen[child] || !found.seen[child]->stat.gfid.is_null();
+    if (witness.dirty[ChangeType::entry] != 0 && is_made) doubting.add(child);
+  }
+  return doubting;
+}
+
+/// Returns the children that carried out an interrupted change alike, if they are so many that one
+/// of them has each acknowledged change. That change stays, even if they are stale for other names
+/// of the directory. Otherwise this directory's sources could undo one name of a rename, and the
+/// other directory's sources the other name. A name that they lack is removed only if they have its
+/// object under another name. While children are down, see first_present().
+/// cost  0, or 3 round trips for each child that lacks the name. Suspends.
+ChildSet Healer::carried_out_by_most(Call& call, const Inspection& found,
+                                     const Inspection& directory, ChildSet sources) {
+  if (directory.present != group_.all()) return first_present(call, found, directory);
+  const ChildSet doubting = in_doubt(found, directory);
+  ChildSet most =
+      most_alike(doubting, [&](std::size_t child) { return object_on(found.seen, child); });
+  if (!group_.quorum().may_heal(most))
+    most = doubting.empty() ? ChildSet() : decisive(found, directory);
+  if (most.empty() || found.seen[most.front()]) return most;
+  const ChildSet having = sources & succeeded(found.answers);
+  if (having.empty()) return {};
+  const InodePtr object = group_.inodes().intern(found.seen[having.front()]->stat);
+  for (const std::size_t child : most)
+    if (!anonymous_.has_name(call, child, object)) return {};
+  return most;
+}
+
+/// Returns the children that have a directory which `authorities` can have lost only through an
+/// interrupted change. With the children that are down they are so many that no removal was
+/// acknowledged, and clients may have filled the directory since. Empty if there is no such
+/// directory.
+/// cost  0, or 3 round trips for each authority. Suspends.
+ChildSet Healer::keep_directory(Call& call, const Inspection& found, const Inspection& directory,
+                                ChildSet authorities) {
+  const ChildSet having = succeeded(found.answers);
+  if (having.empty() || !(having & authorities).empty()) return {};
+  if (!in_doubt(found, directory).contains(authorities)) return {};
+  const ChildSet alike =
+      most_alike(having, [&](std::size_t child) { return object_on(found.seen, child); });
+  const Iatt& stat = found.seen[alike.front()]->stat;
+  const ChildSet down = group_.all() - directory.present;
+  if (!stat.is_dir() || stat.gfid.is_null() || !group_.quorum().may_heal(alike | down)) return {};
+  for (const std::size_t child : authorities)
+    if (anonymous_.has_name(call, child, group_.inodes().intern(stat))) return {};
+  return alike;
+}
+
+/// Returns the children on which an interrupted change removed or replaced a file, if every
+/// remaining replica is blamed. Only the removed replica could show which blame is left over, and a
+/// restored file might lack an acknowledged change, so the removal is completed. This does not
+/// apply if those children are blamed for the file, because they may never have had it.
+/// cost  0, or 1 round trip. Suspends.
+ChildSet Healer::removed_deciding_replica(Call& call, const Inspection& found,
+                                          const Inspection& directory, ChildSet sources) {
+  const ChildSet having = succeeded(found.answers);
+  if (directory.present != group_.all() || having.empty()) return {};
+  const ChildSet keepers =
+      most_alike(having, [&](std::size_t child) { return object_on(found.seen, child); });
+  const ChildSet removers = group_.all() - keepers;
+  if (removers.empty() || !(sources & in_doubt(found, directory)).contains(removers)) return {};
+  Witnesses witnesses(group_.size());
+  for (const std::size_t child : keepers) {
+    const Iatt& stat = found.seen[child]->stat;
+    if (stat.is_dir() || stat.nlink != 1) return {};
+    witnesses[child] = found.witnesses[child];
+  }
+  const ChildSet old_data = accused(witnesses, ChangeType::data);
+  const ChildSet old_attributes = accused(witnesses, ChangeType::metadata);
+  if (!((old_data | old_attributes) & removers).empty()) return {};
+  const bool has_no_good_data = !old_data.empty() && old_data.contains(keepers - group_.arbiters());
+  if (!has_no_good_data && !old_attributes.contains(keepers)) return {};
+  const Lookup look{.loc = Loc::of(group_.inodes().intern(found.seen[keepers.front()]->stat))};
+  return without_object(group_.wind_all(removers, call, look)) == removers ? removers : ChildSet();
+}
+
+/// Returns children that agree and that every quorum needs, such as the first of two. If no child
+/// is blamed, they have every acknowledged change, and decide both names of a rename the same way.
+/// Empty if there are none.
+ChildSet Healer::decisive(const Inspection& found, const Inspection& directory) const {
+  const Witnesses& witnesses = directory.witnesses;
+  if (!(accused(witnesses, ChangeType::entry) | accused(witnesses, ChangeType::data)).empty())
+    return {};
+  for (const std::size_t child : directory.present) {
+    ChildSet alike;
+    for (const std::size_t other : directory.present)
+      if (object_on(found.seen, other) == object_on(found.seen, child)) alike.add(other);
+    // An interrupted creation leaves an object without a gfid.
+    const bool is_made = !found.seen[child] || !found.seen[child]->stat.gfid.is_null();
+    if (is_made && group_.quorum().is_needed(alike)) return alike;
+  }
+  return {};
+}
+
+/// If no present child is blamed, each has every acknowledged change, and they differ by an
+/// interrupted one. The first child then decides both names of a rename. The others first get its
+/// name for the file, and lose theirs only once they have more links than it has. The file thus
+/// keeps a name on each child, whichever children fail in between. Empty if the first child cannot
+/// decide yet.
+/// cost  0, or 3 round trips for each child. Suspends.
+ChildSet Healer::first_present(Call& call, const Inspection& found, const Inspection& directory) {
+  const Witnesses& witnesses = directory.witnesses;
+  const ChildSet behind =
+      accused(witnesses, ChangeType::entry) | accused(witnesses, ChangeType::data);
+  const ChildSet having = succeeded(found.answers);
+  if (!(behind & directory.present).empty() || !has_dirty(witnesses, ChangeType::entry) ||
+      having.empty())
+    return {};
+  const Identity wanted = object_on(found.seen, having.front());
+  for (const std::size_t child : having)
+    if (object_on(found.seen, child) != wanted) return {};
+  const std::size_t first = directory.present.front();
+  if (wanted.gfid.is_null() || found.seen[first])
+    return wanted.gfid.is_null() ? ChildSet() : ChildSet::of(first);
+  const InodePtr object = group_.inodes().intern(found.seen[having.front()]->stat);
+  const std::size_t names = anonymous_.count_names(call, first, object).value_or(0);
+  if (names == 0) return {};
+  for (const std::size_t child : having)
+    if (anonymous_.count_names(call, child, object).value_or(0) <= names) return {};
+  return ChildSet::of(first);
+}
+
+/// Whether, counting the children that are down, a majority may have carried out an interrupted
+/// change that `right` lack. The name must then wait for them, or a renamed file could lose both
+/// names.
+/// cost  0; if a child in doubt differs up to 7 round trips. Suspends.
+bool Healer::may_be_carried_out(Call& call, const Loc& place, const Inspection& found,
+                                const Inspection& directory, ChildSet right) {
+  const Identity wanted = right.empty() ? Identity{} : object_on(found.seen, right.front());
+  const ChildSet doubting = in_doubt(found, directory);
+  for (const std::size_t child : doubting) {
+    const Identity here = object_on(found.seen, child);
+    ChildSet alike = group_.all() - directory.present;
+    for (const std::size_t other : doubting)
+      if (object_on(found.seen, other) == here) alike.add(other);
+    if (here == wanted || !group_.quorum().may_heal(alike) || !is_name_indexed(call, child, place))
+      continue;
+    if (!here.gfid.is_null()) return true;
+    const InodePtr object = group_.inodes().intern(found.seen[right.front()]->stat);
+    if (anonymous_.has_name(call, child, object)) return true;
+  }
+  return false;
+}
+
+/// Whether the child's index of changed names lists the name.
+/// cost  3 round trips. Suspends.
+bool Healer::is_name_indexed(Call& call, std::size_t child, const Loc& place) {
+  if (!group_.options().granular_entry_heal) return true;
+  const Result<InodePtr> index = changed_names(call, place.parent, child);
+  if (!index || !*index) return !index;
+  return group_.wind(child, call, Lookup{.loc = Loc::of(*index, place.name)}).has_value();
+}
+
+/// Sources that do not blame each other have different objects only after an interrupted,
+/// unacknowledged change. Either outcome is valid, and the majority decides. Returns nothing
+/// without a majority, and for directories, whose contents would be lost.
+std::optional<std::size_t> Healer::majority_object(const Inspection& found,
+                                                   ChildSet sources) const {
+  const ChildSet having = succeeded(found.answers);
+  for (const std::size_t child : sources& having) {
+    std::size_t alike = 0;
+    for (const std::size_t other : having) {
+      if (found.seen[other]->stat.is_dir()) return std::nullopt;
+      alike += object_on(found.seen, other) == object_on(found.seen, child);
+    }
+    if (alike * 2 > group_.size() && !group_.arbiters().contains(child)) return child;
+  }
+  return std::nullopt;
+}
+
+/// Returns the children with an empty directory from an interrupted mkdir, which too few have for
+/// it to have been acknowledged. Another change of the name may have reached other bricks, and
+/// nothing is lost if that one wins. All children must be up.
+/// cost  0, or 2 round trips for each such child. Suspends.
+ChildSet Healer::failed_directories(Call& call, const Inspection& found,
+                                    const Inspection& directory) {
+  ChildSet failed;
+  if (directory.present != group_.all()) return failed;
+  const ChildSet having = succeeded(found.answers);
+  for (const std::size_t child : having& in_doubt(found, directory)) {
+    const Iatt& stat = found.seen[child]->stat;
+    ChildSet alike;
+    for (const std::size_t other : having)
+      if (object_on(found.seen, other) == identity_of(stat)) alike.add(other);
+    if (!stat.is_dir() || group_.quorum().is_met(alike)) continue;
+    const auto names = names_on(group_, call, group_.inodes().intern(stat), child);
+    if (names && names->empty()) failed.add(child);
+  }
+  return failed;
+}
+
+/// As majority_object(), without a majority. A rename to this name was interrupted while a child
+/// was down, and each source has either the renamed or the replaced file. The file without another
+/// name wins, and the other survives under its other name. Returns nothing unless exactly one file
+/// has no other name.
+std::optional<std::size_t> Healer::rename_survivor(const Inspection& found,
+                                                   ChildSet sources) const {
+  if (found.present != group_.all()) return std::nullopt;
+  std::optional<std::size_t> only_here;
+  for (const std::size_t child : (sources & succeeded(found.answers)) - group_.arbiters()) {
+    const Iatt& stat = found.seen[child]->stat;
+    if (stat.is_dir()) return std::nullopt;
+    if (stat.nlink > 1) continue;
+    if (only_here && found.seen[*only_here]->stat.gfid != stat.gfid) return std::nullopt;
+    only_here = child;
+  }
+  return only_here;
+}
+
+}  // namespace ashlar::replicate

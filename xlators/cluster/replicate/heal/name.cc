@@ -1,0 +1,439 @@
+// Heals one name of a directory by creating, removing or replacing it.
+#include "xlators/cluster/common/as_owner.h"
+#include "xlators/cluster/common/heal/copy_attributes.h"
+#include "xlators/cluster/replicate/heal/healer.h"
+
+namespace ashlar::replicate {
+namespace {
+
+bool is_absent(const Result<Lookup::Reply>& reply) {
+  return !reply && (reply.error() == Errno::noent || reply.error() == Errno::stale);
+}
+
+/// Fails unless each of `present` has either found the name or reported it absent.
+Result<Void> check_name_known(const Group& group, const Answers<Lookup>& answers,
+                              ChildSet present) {
+  for (const std::size_t child : present) {
+    if (!answers[child]) return group.raise(Errno::notconn);
+    const Result<Lookup::Reply>& answer = *answers[child];
+    if (!answer && !is_absent(answer)) return std::unexpected(answer.error());
+  }
+  return Void{};
+}
+
+}  // namespace
+
+Result<Healed> Healer::heal_name(const Call& caller, const InodePtr& parent,
+                                 const std::string& entry, const HealRequest& request) {
+  const InodePtr keep = parent;
+  const ChildSet present = this->present(request);
+  if (present.empty()) return Healed::incomplete;
+  locks_.close(*parent, ChangeType::entry);
+  Call call = own_call(caller);
+  BrickLock lock = BrickLock::make(group_, parent, Extent::of_names({entry}), call);
+  if (!lock_all(lock, present, false)) return Healed::incomplete;
+  const Inspection directory = look(call, Loc::of(parent), {}, present);
+  const Loc place = Loc::of(parent, entry);
+  const Result<Healed> outcome =
+      heal_locked_name(call, place, look_at_name(call, place, present), directory, request);
+  unlock_all(lock, present);
+  return outcome;
+}
+
+/// cost  1 round trip. Suspends.
+Healer::Inspection Healer::look_at_name(Call& call, const Loc& place, ChildSet present) {
+  Dict xdata;
+  xdata.set_int(keys::gfidless_lookup, 1);
+  xdata.set_int(keys::mdata, 1);
+  return look(call, place, xdata, present);
+}
+
+/// The caller has locked the name. The directory's sources are trusted: a name that none of them
+/// has is removed.
+/// errors  a child's
+Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Inspection& found,
+                                        const Inspection& directory, const HealRequest& request) {
+  const auto direction = this->direction(directory, ChangeType::entry);
+  if (!direction) return Healed::incomplete;
+  const ChildSet present = directory.present, having = succeeded(found.answers);
+  TRY_VOID(check_name_known(group_, found.answers, present));
+  ChildSet authorities = direction->sources.empty() ? present : direction->sources;
+  const ChildSet most = carried_out_by_most(call, found, directory, authorities);
+  if (!most.empty()) authorities = most;
+  if (const ChildSet keepers = keep_directory(call, found, directory, authorities);
+      !keepers.empty()) {
+    if (!group_.quorum().may_heal(keepers)) return Healed::incomplete;
+    authorities = keepers;
+  }
+  const ChildSet removers = removed_deciding_replica(call, found, directory, direction->sources);
+  if (!removers.empty()) authorities = removers;
+  ChildSet rivals;
+  if (authorities == direction->sources && present == group_.all())
+    rivals = with_unique_object(call, place, found, directory, authorities);
+  authorities |= rivals;
+  if (present != group_.all()) {
+    const ChildSet right = authorities & having;
+    if (!may_heal_degraded(found, right) || has_lost_replica(call, found, directory, right) ||
+        awaits_other_name(call, found, authorities, right) ||
+        (most.empty() && may_be_carried_out(call, place, found, directory, right)))
+      return Healed::incomplete;
+    TRY_VOID(record_name(call, place, directory));
+  }
+  if ((authorities & having).empty()) {
+    for (const std::size_t child : having)
+      TRY_VOID(remove_name(call, child, place, found.seen[child]->stat));
+    return having.empty() ? Healed::clean : Healed::healed;
+  }
+  // The remains of an interrupted creation are removed if another brick has a complete object.
+  ChildSet made;
+  for (const std::size_t child : authorities& having)
+    if (!found.seen[child]->stat.gfid.is_null()) made.add(child);
+  if (made.empty()) {
+    // A child that is down may know its gfid.
+    if (present != group_.all()) return Healed::incomplete;
+    TRY_VOID(give_gfid(call, place, found, request));
+    return heal_locked_name(call, place, look_at_name(call, place, present), directory, request);
+  }
+  const ChildSet without_gfid = (authorities & having) - made;
+  for (const std::size_t child : without_gfid) {
+    const Iatt& stat = found.seen[child]->stat;
+    TRY(const bool is_removed, remove_if_empty(call, child, place, stat));
+    if (is_removed) continue;
+    report_conflict(place, directory,
+                    "a brick has content without a gfid under this name; move it away");
+    // The replicas with a gfid can still be served, unless even the type is in doubt.
+    return stat.type() == found.seen[made.front()]->stat.type() ? Healed::incomplete
+                                                                : Healed::split_brain;
+  }
+  authorities -= having - made;
+  auto source = choose_object(found, made, request);
+  if (!source && direction->has_witness(direction->sources))
+    source = majority_object(found, authorities);
+  if (!source && !direction->sources.empty())
+    source = rename_survivor(found, direction->sources | rivals);
+  if (!source && !direction->sources.empty()) {
+    const ChildSet rest = made - failed_directories(call, found, directory);
+    source = rest.empty() ? made.front() : choose_object(found, rest, request);
+  }
+  if (!source) {
+    report_conflict(place, directory, "the bricks have different objects of this name");
+    return Healed::split_brain;
+  }
+  return propagate_object(call, place, found, *source, present, without_gfid);
+}
+
+/// Makes the name lead to the object of `source` on all of `present`. `without_gfid` had an object
+/// without a gfid under this name, which is already removed. Suspends.
+/// errors  a child's
+Result<Healed> Healer::propagate_object(Call& call, const Loc& place, const Inspection& found,
+                                        std::size_t source, ChildSet present,
+                                        ChildSet without_gfid) {
+  const ChildSet having = succeeded(found.answers);
+  const Iatt stat = found.seen[source]->stat;
+  ChildSet with_object;
+  for (const std::size_t child : having) {
+    const Iatt& other = found.seen[child]->stat;
+    if (other.gfid != stat.gfid) continue;
+    if (other.type() == stat.type())
+      with_object.add(child);
+    else
+      TRY_VOID(remove_other_type(call, child, place, other));
+  }
+  for (const std::size_t child : present - with_object) {
+    if ((having - without_gfid).contains(child) && found.seen[child]->stat.gfid != stat.gfid)
+      TRY_VOID(remove_name(call, child, place, found.seen[child]->stat));
+    TRY_VOID(recreate(call, child, place, source, found, with_object));
+  }
+  return with_object == present ? Healed::clean : Healed::healed;
+}
+
+/// Those outside `authorities` whose object must not be discarded, because no authority has it by
+/// any name and their blame does not show that it was removed.
+/// cost  0, or 3 round trips for each authority and such child. Suspends.
+ChildSet Healer::with_unique_object(Call& call, const Loc& place, const Inspection& found,
+                                    const Inspection& directory, ChildSet authorities) {
+  const ChildSet having = succeeded(found.answers);
+  const ChildSet contesters = contesting(directory.witnesses, authorities);
+  // A known split brain is not decided by the blame for other names.
+  const bool may_be_split =
+      has_fault(directory.witnesses, ChangeType::entry) && !(having & authorities).empty();
+  const ChildSet wholly_blamed = accused(directory.witnesses, ChangeType::data);
+  ChildSet unique;
+  for (const std::size_t child : having - authorities - group_.arbiters()) {
+    const bool is_contesting = contesters.contains(child);
+    if (!is_contesting && (!may_be_split || wholly_blamed.contains(child))) continue;
+    const Iatt& stat = found.seen[child]->stat;
+    bool is_accounted_for = false;
+    for (const std::size_t authority : authorities)
+      is_accounted_for = is_accounted_for ||
+                         (!is_contesting && is_name_indexed(call, authority, place)) ||
+                         (!stat.gfid.is_null() &&
+                          anonymous_.has_name(call, authority, group_.inodes().intern(stat)));
+    if (!is_accounted_for) unique.add(child);
+  }
+  return unique;
+}
+
+/// An interrupted creation leaves an empty object without a gfid. One with content was put there by
+/// other means.
+/// cost  0 or 1 round trip. Suspends.
+/// errors  the child's
+Result<bool> Healer::remove_if_empty(Call& call, std::size_t child, const Loc& place,
+                                     const Iatt& stat) {
+  if (stat.is_regular() && stat.size > 0) return false;
+  if (!stat.is_dir()) {
+    TRY_VOID(group_.wind(child, call, Unlink{.loc = place}));
+    return true;
+  }
+  const Result<Rmdir::Reply> removed = group_.wind(child, call, Rmdir{.loc = place});
+  if (!removed && removed.error() != Errno::notempty) return std::unexpected(removed.error());
+  return removed.has_value();
+}
+
+/// Makes heal info list the directory as in split brain. cost  0 or 1 round trip. Suspends.
+void Healer::report_conflict(const Loc& place, const Inspection& directory, std::string_view what) {
+  group_.log().warning("{} is in split brain: {}", describe(place), what);
+  mark_fault(group_, place.parent, ChangeType::entry, directory.witnesses);
+}
+
+/// Assigns a gfid. A directory has one gfid on all subvolumes of distribute, so only a caller that
+/// sees them all can choose it.
+/// cost  1 round trip. Suspends.
+/// errors  io: it is a directory, and the request brings no gfid · a child's
+Result<Void> Healer::give_gfid(Call& call, const Loc& place, const Inspection& found,
+                               const HealRequest& request) {
+  const ChildSet having = succeeded(found.answers);
+  const bool is_dir = found.seen[having.front()]->stat.is_dir();
+  if (is_dir && !request.gfid)
+    return group_.raise(
+        Errno::io,
+        fmt::format(
+            "{}: this directory has no gfid on any brick: list it through a mount to assign one",
+            describe(place)));
+  Lookup look{.loc = place};
+  look.xdata.set_gfid(keys::gfid_req, request.gfid.value_or(group_.lane().new_gfid()));
+  const Answers<Lookup> answers = group_.wind_all(having, call, look);
+  if (succeeded(answers) != having) return std::unexpected(most_relevant_error(answers));
+  return Void{};
+}
+
+/// Removes an object that has the right gfid but the wrong type. Distribute's linkto file for a
+/// symbolic link, device or pipe shares its gfid, and one may have replaced the other while the
+/// brick was down.
+/// cost  1 round trip. Suspends.
+/// errors  io: it has data
+Result<Void> Healer::remove_other_type(Call& call, std::size_t child, const Loc& place,
+                                       const Iatt& stat) {
+  if (stat.is_dir() || (stat.is_regular() && stat.size > 0))
+    return group_.raise(
+        Errno::io, fmt::format("{}: the bricks have objects of different types", describe(place)));
+  TRY_VOID(group_.wind(child, call, Unlink{.loc = place}));
+  return Void{};
+}
+
+/// Whether the name can be healed while children are down. A name with different objects waits for
+/// all. A file loses its name only if it can stay as an anonymous inode, because its replica here
+/// may be the only record of which child lacks data.
+bool Healer::may_heal_degraded(const Inspection& found, ChildSet right) const {
+  for (const std::size_t child : succeeded(found.answers)) {
+    const bool stays =
+        !right.empty() && found.seen[child]->stat.gfid == found.seen[right.front()]->stat.gfid;
+    if (!stays && (right.contains(child) || !anonymous_.are_used())) return false;
+  }
+  return true;
+}
+
+/// While children are down: whether a child had the object and lost it, as after an interrupted
+/// removal. Its changelog for the object went with it. A child that never had the object does not
+/// matter; it is blamed for the object or for the whole directory.
+/// cost  0, or 1 round trip for each child without the object. Suspends.
+bool Healer::has_lost_replica(Call& call, const Inspection& found, const Inspection& directory,
+                              ChildSet right) {
+  if (right.empty()) return false;
+  const ChildSet empty_ones =
+      accused(directory.witnesses,
+              group_.options().granular_entry_heal ? ChangeType::data : ChangeType::entry);
+  const Iatt& stat = found.seen[right.front()]->stat;
+  for (const std::size_t child : found.present) {
+    if (found.seen[child] && found.seen[child]->stat.gfid == stat.gfid) continue;
+    const auto blames_it = [&](std::size_t one) {
+      return found.seen[one]->witness.pending[child][ChangeType::metadata] != 0;
+    };
+    bool never_had_it = empty_ones.contains(child);
+    for (const std::size_t one : right) never_had_it = never_had_it || blames_it(one);
+    if (never_had_it) continue;
+    Lookup look{.loc = Loc::of(group_.inodes().intern(stat))};
+    if (!group_.wind(child, call, look)) return true;
+  }
+  return false;
+}
+
+/// While children are down, a child must get the authorities' name for its file before it loses its
+/// last one. Otherwise, if the others returned in between, a majority could lack each of the two
+/// names, and an interrupted rename would lose the file.
+/// cost  0, or 6 round trips for each file that loses its name. Suspends.
+bool Healer::awaits_other_name(Call& call, const Inspection& found, ChildSet authorities,
+                               ChildSet right) {
+  for (const std::size_t child : succeeded(found.answers) - authorities) {
+    const Iatt& stat = found.seen[child]->stat;
+    if (!right.empty() && found.seen[right.front()]->stat.gfid == stat.gfid) continue;
+    const InodePtr object = group_.inodes().intern(stat);
+    if (anonymous_.count_names(call, child, object).value_or(0) > 1) continue;
+    for (const std::size_t authority : authorities)
+      if (anonymous_.has_name(call, authority, object)) return true;
+  }
+  return false;
+}
+
+/// Copies the name into every present brick's index of changed names, on behalf of children that
+/// are down. So far only the source may have it.
+/// cost  0, or 1 round trip. Suspends.
+/// errors  a child's
+Result<Void> Healer::record_name(Call& call, const Loc& place, const Inspection& directory) {
+  const ChildSet present = directory.present;
+  const ChildSet need_index = accused(directory.witnesses, ChangeType::entry) -
+                              accused(directory.witnesses, ChangeType::data) - present;
+  if (!group_.options().granular_entry_heal || need_index.empty()) return Void{};
+  Xattrop op{.loc = Loc::of(place.parent), .dict = group_.names().zeros()};
+  op.xdata.set_text(index_keys::entry_create, place.name);
+  const auto answers = group_.wind_all(present, call, op);
+  if (succeeded(answers) != present) return std::unexpected(most_relevant_error(answers));
+  return Void{};
+}
+
+/// A child that has the object to which the name must lead; nothing in a split brain.
+std::optional<std::size_t> Healer::choose_object(const Inspection& found, ChildSet having,
+                                                 const HealRequest& request) const {
+  const Iatt& first = found.seen[having.front()]->stat;
+  bool same_gfid = true;
+  for (const std::size_t child : having) {
+    if (found.seen[child]->stat.type() != first.type()) return std::nullopt;
+    same_gfid = same_gfid && found.seen[child]->stat.gfid == first.gfid;
+  }
+  if (same_gfid)
+    return (having - group_.arbiters()).empty() ? having.front()
+                                                : (having - group_.arbiters()).front();
+  const ChildSet candidates = having - group_.arbiters();
+  if (const auto winner =
+          pick_object(group_.options().favorite_child, request, found.seen, candidates))
+    return winner;
+  // Empty files from unacknowledged creations can be discarded without loss.
+  ChildSet with_data;
+  for (const std::size_t child : candidates)
+    if (!first.is_regular() || found.seen[child]->stat.size > 0) with_data.add(child);
+  const auto gfid = [&](std::size_t child) { return found.seen[child]->stat.gfid; };
+  if (most_alike(with_data, gfid) != with_data || candidates.empty()) return std::nullopt;
+  return with_data.empty() ? candidates.front() : with_data.front();
+}
+
+/// cost  3 round trips, also for an anonymous inode; 4 or 5 for an object with another name.
+///       Suspends.
+Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, std::size_t source,
+                              const Inspection& found, ChildSet having) {
+  const Iatt& stat = found.seen[source]->stat;
+  const InodePtr inode = group_.inodes().intern(stat);
+  Result<Lookup::Reply> there = group_.wind(child, call, Lookup{.loc = Loc::of(inode)});
+  if (there && there->stat.type() != stat.type()) {
+    TRY_VOID(anonymous_.drop(call, child, stat.gfid));
+    there = group_.wind(child, call, Lookup{.loc = Loc::of(inode)});
+    // The object's other names must be healed first.
+    if (there)
+      return group_.raise(Errno::io, "a brick uses the gfid for an object of another type");
+  }
+  const bool is_there = there.has_value();
+  if (is_there && anonymous_.are_used()) {
+    TRY(const bool is_moved, anonymous_.restore(call, child, inode, place));
+    if (is_moved) return advance_ctime(call, child, **found.answers[source]);
+  }
+  // A new object is empty. So is a new directory, even if the brick has its gfid under another
+  // name.
+  Dict counters;
+  if (!is_there || stat.is_dir()) {
+    counters = first_counters(child, found, having);
+    const ChildSet recorded = blame_for_new(group_, stat, having, ChildSet::of(child));
+    if (recorded != having) return group_.raise(Errno::notconn);
+  }
+  replicas_.forget(*inode);
+  TRY_VOID(make(call, child, place, source, stat, is_there, std::move(counters)));
+  return is_there ? advance_ctime(call, child, **found.answers[source]) : Void{};
+}
+
+/// cost  as AnonymousInodes::remove; 2 round trips more for a file with other names. Suspends.
+/// errors  the children's
+Result<Void> Healer::remove_name(Call& call, std::size_t child, const Loc& place,
+                                 const Iatt& stat) {
+  TRY_VOID(anonymous_.remove(call, child, place, stat));
+  if (stat.is_dir() || stat.nlink < 2 || stat.gfid.is_null()) return Void{};
+  Lookup look{.loc = Loc::of(group_.inodes().intern(stat))};
+  look.xdata.set_int(keys::mdata, 1);
+  const auto others = group_.wind_all(group_.up() - ChildSet::of(child), call, look);
+  for (const std::size_t other : succeeded(others))
+    if ((*others[other])->stat.ctime > stat.ctime)
+      TRY_VOID(advance_ctime(call, child, **others[other]));
+  return Void{};
+}
+
+/// A link, unlink or rename changes the ctime of its object, but blames only the directory. So the
+/// heal of the name brings that time.
+/// cost  1 round trip. Suspends.
+/// errors  the child's
+Result<Void> Healer::advance_ctime(Call& call, std::size_t child, const Lookup::Reply& right) {
+  if (!right.xdata.contains(keys::mdata)) return Void{};  // each brick has times of its own
+  const Setattr op{.loc = Loc::of(group_.inodes().intern(right.stat)),
+                   .stbuf = right.stat,
+                   .valid = setattr_valid::ctime};
+  const Result<Setattr::Reply> set = group_.wind(child, call, op);
+  // The name that was removed may have been the last one by then.
+  if (!set && set.error() != Errno::noent && set.error() != Errno::stale)
+    return std::unexpected(set.error());
+  return Void{};
+}
+
+/// The changelog with which heal creates a replica. The replica blames itself from the start, so
+/// that a client that asked the other children before they blamed it does not take it for a good,
+/// empty replica. It also repeats the good replicas' blame of others: the child's previous replica
+/// may have held that blame, and a quorum must keep it.
+Dict Healer::first_counters(std::size_t child, const Inspection& found, ChildSet having) const {
+  Dict counters;
+  const std::uint32_t type = found.seen[having.front()]->stat.type();
+  group_.names().set_pending(counters, child, counter_for_new(group_, type));
+  Witnesses witnesses(group_.size());
+  for (const std::size_t one : having) witnesses[one] = found.witnesses[one];
+  for (const std::size_t other : having) {
+    Counter blame;
+    for (const ChangeType word : all_types)
+      for (const std::size_t good : having - accused(witnesses, word))
+        if (witnesses[good]->pending[other][word] != 0) blame[word] = 1;
+    if (!blame.is_zero()) group_.names().set_pending(counters, other, blame);
+  }
+  return counters;
+}
+
+Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::size_t source,
+                          const Iatt& stat, bool is_there, Dict xdata) {
+  xdata.set_gfid(keys::gfid_req, stat.gfid);
+  Call owner = cluster::as_owner(call, stat);
+  if (stat.is_dir()) {
+    TRY_VOID(
+        group_.wind(child, owner, Mkdir{.loc = place, .mode = stat.mode & 07777, .xdata = xdata}));
+  } else if (stat.is_link() && is_there) {
+    TRY_VOID(
+        group_.wind(child, call, Link{.from = Loc::of(group_.inodes().intern(stat)), .to = place}));
+  } else if (stat.is_link()) {
+    TRY(const Readlink::Reply target,
+        group_.wind(source, call,
+                    Readlink{.loc = Loc::of(group_.inodes().intern(stat)), .size = 4096}));
+    TRY_VOID(
+        group_.wind(child, owner, Symlink{.loc = place, .linkname = target.path, .xdata = xdata}));
+  } else {
+    // If the brick already has the object, it creates a link.
+    xdata.set_int(keys::internal_fop, 1);
+    if (!is_there) TRY_VOID(add_linkto(group_, call, source, stat, xdata));
+    const Mknod mknod{
+        .loc = place, .dev = stat.device(), .mode = stat.mode, .xdata = std::move(xdata)};
+    TRY_VOID(group_.wind(child, owner, mknod));
+  }
+  return Void{};
+}
+
+}  // namespace ashlar::replicate

@@ -1,0 +1,355 @@
+// The life of one lock: lock, pre-op, blame, post-op, unlock. transaction.h sends the changes.
+#include "xlators/cluster/replicate/transaction/held_lock.h"
+
+#include "protocol/compound_keys.h"
+#include "xlators/cluster/replicate/failed_sync.h"
+#include "xlators/cluster/replicate/keys.h"
+#include "xlators/cluster/replicate/transaction/new_entry.h"
+
+namespace ashlar::replicate {
+
+HeldLock::HeldLock(Group& group, GoodReplicas& replicas, BrickLock lock, Plan plan)
+    : SharedLock(std::move(lock)), group_(group), replicas_(replicas), plan_(plan) {}
+
+ChildSet HeldLock::members() const { return group_.same_session(locked_ - failed_, sessions_); }
+
+Result<Void> HeldLock::check_quorum() const {
+  const ChildSet left = members();
+  if (!left.empty() && group_.quorum().is_met(left)) return Void{};
+  const ChildSet willing = group_.all() - refusing_;
+  if (willing.empty() || !group_.quorum().is_met(willing)) return std::unexpected(refusal_);
+  return group_.raise(Errno::notconn);
+}
+
+void HeldLock::record_refusals(const Answers<Xattrop>& answers) {
+  for (const std::size_t child : with_disk_error(answers)) {
+    refusing_.add(child);
+    refusal_ = answers[child]->error();
+  }
+}
+
+/// Returns ESTALE if a quorum lacks the object, so that distribute looks for it elsewhere.
+Result<Void> HeldLock::check_there(ChildSet lacking) const {
+  Result<Void> enough = check_quorum();
+  const bool is_gone = !lacking.empty() && group_.quorum().is_met(lacking);
+  if (!enough && is_gone) return group_.raise(Errno::stale);
+  return enough;
+}
+
+/// Returns the bricks' own error if full or read-only disks alone have cost the quorum.
+Result<Void> HeldLock::check_pre_op(const Answers<Xattrop>& answers) const {
+  const ChildSet lacking = without_object(answers);
+  Result<Void> enough = check_there(lacking);
+  const Error error = most_relevant_error(answers);
+  const ChildSet refusing = failed_with(answers, error.code) - lacking;
+  if (!enough && error != Errno::notconn && !group_.quorum().is_met(group_.all() - refusing))
+    return std::unexpected(error);
+  return enough;
+}
+
+// --- Lock ---------------------------------------------------------------------------------------
+
+void HeldLock::prepare_request() {
+  sessions_ = group_.sessions();
+  generation_ = group_.generation();
+  if (type() != ChangeType::data) return;
+  lock_.counters = lock_.undo = group_.names().zeros();
+  group_.names().set_dirty(lock_.counters, Counter::of(type(), 1));
+  group_.names().set_dirty(lock_.undo, Counter::of(type(), 1).negated());
+}
+
+void HeldLock::request_with_create(Create& op) {
+  prepare_request();
+  compound_keys::add_lock(op.xdata, lock_.domain, lock_.call.lk_owner);
+  Dict mark;
+  group_.names().set_dirty(mark, Counter::of(type(), 1));
+  compound_keys::add(op.xdata, compound_keys::count, mark);
+}
+
+void HeldLock::adopt_created(const Answers<Create>& answers) {
+  pre_op_replies_ = Answers<Xattrop>(group_.size());
+  for (const std::size_t child : succeeded(answers)) {
+    const Dict& xdata = (*answers[child])->xdata;
+    if (xdata.get_int(compound_keys::lock).value_or(0) == 0) continue;
+    locked_.add(child);
+    pre_op_replies_[child].emplace();  // a new file has no blame yet
+  }
+  dirty_on_ = locked_;
+  began_at_ = last_use = group_.lane().now();
+}
+
+Result<Void> HeldLock::begin() {
+  prepare_request();
+  LockOutcome outcome =
+      plan_.gives_up ? try_lock(group_, lock_, group_.up()) : wait_lock(group_, lock_, group_.up());
+  locked_ = outcome.granted;
+  began_at_ = last_use = group_.lane().now();
+  Result<Void> begun = check_there(outcome.lacking);
+  if (!begun && begun.error() == Errno::notconn && is_disk_error(outcome.error.code))
+    begun = std::unexpected(outcome.error);
+  if (!outcome.refused.empty()) begun = group_.raise(Errno::again);
+  if (outcome.error == Errno::nosys)
+    begun =
+        group_.raise(Errno::nosys, "a brick has no features/locks: add it to the brick's graph");
+  if (begun) {
+    dirty_on_ = succeeded(outcome.counted);
+    pre_op_replies_ = std::move(outcome.counted);
+    return begun;
+  }
+  undo_lock(group_, lock_, outcome);
+  locked_ = {};
+  return begun;
+}
+
+// --- Pre-op and blame ----------------------------------------------------------------------------
+
+bool HeldLock::needs_pre_op() const {
+  if (type() == ChangeType::data) return true;
+  return !group_.options().optimistic || members() != group_.all();
+}
+
+bool HeldLock::indexes_names() const {
+  return type() == ChangeType::entry && group_.options().granular_entry_heal;
+}
+
+Answers<Xattrop> HeldLock::xattrop(ChildSet targets, const Dict& counters, const Dict& xdata,
+                                   bool is_last) {
+  Answers<Xattrop> answers = group_.ask_all<Xattrop>(targets, [&](std::size_t child) {
+    return cluster::update_counters(group_, child, lock_, counters,
+                                    keeping_name_index(*inode(), xdata), is_last);
+  });
+  record_refusals(answers);
+  return answers;
+}
+
+/// Adds the names to the index of changed names, and returns the targets that recorded all of them.
+ChildSet HeldLock::add_names(ChildSet targets, std::span<const std::string> names) {
+  for (const std::string& entry : names) {
+    Dict xdata;
+    xdata.set_text(index_keys::entry_create, entry);
+    targets &= succeeded(xattrop(targets, group_.names().zeros(), xdata));
+  }
+  names_.insert(names_.end(), names.begin(), names.end());
+  return targets;
+}
+
+Result<Void> HeldLock::record_names(const std::vector<std::string>& names) {
+  if (!indexes_names()) return Void{};
+  std::lock_guard turn(xattrop_mutex_);
+  const ChildSet targets = members();
+  exclude(targets - add_names(targets, names));
+  return check_quorum();
+}
+
+Result<bool> HeldLock::pre_op(const std::vector<std::string>& names) {
+  TRY_VOID(check_quorum());
+  if (!needs_pre_op()) return false;
+  std::lock_guard turn(xattrop_mutex_);
+  TRY_VOID(check_quorum());
+  const ChildSet targets = members();
+  const bool is_marked = dirty_on_.contains(targets) && pre_op_replies_.empty();
+  std::span<const std::string> wanted;
+  if (indexes_names()) wanted = names;
+  if (is_marked) TRY_VOID(check_good());
+  if (is_marked && wanted.empty()) return false;
+  ChildSet done = targets;
+  Answers<Xattrop> answers;
+  if (!is_marked) {
+    Dict counters = group_.names().zeros(), xdata;
+    group_.names().set_dirty(counters, Counter::of(type(), 1));
+    // The first name is sent with the dirty count.
+    if (!wanted.empty()) {
+      xdata.set_text(index_keys::entry_create, wanted.front());
+      names_.push_back(wanted.front());
+      wanted = wanted.subspan(1);
+    }
+    answers = std::exchange(pre_op_replies_, {});
+    answers.resize(group_.size());
+    const ChildSet unmarked = targets - succeeded(answers);
+    Answers<Xattrop> others = xattrop(unmarked, counters, xdata);
+    for (const std::size_t child : unmarked) answers[child] = std::move(others[child]);
+    done &= succeeded(answers);
+    learn(answers, 1);
+  }
+  done = add_names(done, wanted);
+  exclude(targets - done);
+  if (!is_marked) {
+    dirty_on_ |= done;
+    TRY_VOID(check_pre_op(answers));
+    // Absent children are blamed before the change, which is safe whatever happens next.
+    const ChildSet blamed_before = blamed_;
+    const Result<Void> blamed = blame_outsiders();
+    if (!has_changes_) absent_ |= blamed_ - blamed_before;
+    TRY_VOID(blamed);
+  }
+  TRY_VOID(check_quorum());
+  return indexes_names();
+}
+
+bool HeldLock::finds_doubt() {
+  std::lock_guard turn(xattrop_mutex_);
+  if (!good_) learn(xattrop(members(), group_.names().zeros(), {}), 0);
+  return has_found_doubt_;
+}
+
+/// Determines the good replicas from the changelogs, disregarding this lock's own dirty count.
+void HeldLock::learn(const Answers<Xattrop>& answers, std::uint32_t own_dirty) {
+  Witnesses witnesses(group_.size());
+  for (const std::size_t child : succeeded(answers)) {
+    witnesses[child] = Witness::read(group_.names(), (*answers[child])->dict);
+    if (witnesses[child]->dirty[type()] > own_dirty) has_found_doubt_ = true;
+  }
+  good_ = members() - accused(witnesses, type()) - distrusted_;
+  if (good_->empty() && type() == ChangeType::entry && replicas_.is_merged(*inode()))
+    good_ = members();
+  had_pending_ = had_pending_ || has_pending(witnesses, type());
+}
+
+/// Another client that reaches other children may meanwhile have blamed the replicas that are good
+/// here. A client that learns this from a common child must give up; otherwise each client would
+/// leave the other's changes only on blamed replicas.
+void HeldLock::apply_new_blame(const Answers<Xattrop>& answers) {
+  Witnesses witnesses(group_.size());
+  for (const std::size_t child : succeeded(answers))
+    witnesses[child] = Witness::read(group_.names(), (*answers[child])->dict);
+  if (good_) *good_ -= accused(witnesses, type());
+}
+
+/// Fails if no good replica is a member, because blaming the others would leave no good replica.
+Result<Void> HeldLock::check_good() const {
+  if (!good_ || !((*good_ - group_.arbiters()) & members()).empty()) return Void{};
+  if (!(*good_ & members()).empty())
+    return group_.raise(
+        Errno::notconn,
+        "only the arbiter has a good replica, and it has no data; start the other bricks");
+  return group_.raise(Errno::io, "no brick with a good replica is reachable");
+}
+
+/// Blames all non-members on all members, and repeats if a member fails. The arbiter comes first.
+/// If it missed the blame of one data brick and the other were blamed later, only the arbiter would
+/// be unblamed, and it has no data to heal from.
+/// cost  0 or 1 round trip; 1 more with an arbiter, and 1 more if the changelogs were not read yet
+Result<Void> HeldLock::blame_outsiders() {
+  for (;;) {
+    TRY_VOID(check_quorum());
+    const ChildSet targets = members();
+    const ChildSet guilty = (group_.all() - targets) - blamed_;
+    if (guilty.empty()) return check_good();
+    if (!good_) learn(xattrop(targets, group_.names().zeros(), {}), 0);
+    TRY_VOID(check_good());
+    Dict counters = group_.names().zeros();
+    for (const std::size_t child : guilty)
+      group_.names().set_pending(counters, child, Counter::of(type(), 1));
+    const ChildSet arbiters = targets & group_.arbiters();
+    if (!arbiters.empty()) {
+      const Answers<Xattrop> answers = xattrop(arbiters, counters, {});
+      apply_new_blame(answers);
+      if (succeeded(answers) != arbiters) {
+        failed_ |= arbiters;
+        continue;
+      }
+    }
+    const Answers<Xattrop> answers = xattrop(targets - arbiters, counters, {});
+    apply_new_blame(answers);
+    const ChildSet recorded = arbiters | succeeded(answers);
+    if (!recorded.empty()) blamed_ |= guilty;
+    failed_ |= targets - recorded;
+  }
+}
+
+void HeldLock::exclude(ChildSet children) {
+  if (children.empty()) return;
+  failed_ |= children;
+  close();
+}
+
+void HeldLock::distrust(ChildSet children) {
+  distrusted_ |= children;
+  if (good_) *good_ -= children;
+}
+
+Result<Void> HeldLock::fail(ChildSet children) {
+  exclude(children);
+  close();
+  std::lock_guard turn(xattrop_mutex_);
+  return blame_outsiders();
+}
+
+void HeldLock::leave_in_doubt() {
+  is_in_doubt_ = true;
+  close();
+  std::lock_guard turn(xattrop_mutex_);
+  const ChildSet targets = members() - dirty_on_;
+  if (targets.empty()) return;
+  Dict counters = group_.names().zeros();
+  group_.names().set_dirty(counters, Counter::of(type(), 1));
+  dirty_on_ |= succeeded(xattrop(targets, counters, {}));
+}
+
+// --- Post-op -------------------------------------------------------------------------------------
+
+void HeldLock::set_unsynced(const FdPtr& fd) {
+  is_unsynced_ = true;
+  remember_fd(fd);
+}
+
+void HeldLock::end() {
+  Shield shield;
+  if (is_unsynced_ && group_.options().ensure_durability && !dirty_on_.empty()) sync();
+  if (!dirty_on_.empty() && !is_in_doubt_) post_op();
+  unlock(group_, lock_, locked_);
+  locked_ = {};
+}
+
+/// A child whose disk may lack a change is blamed while the others are still dirty. Without a
+/// quorum, a disk error is kept for the application's next fsync.
+void HeldLock::sync() {
+  Dict xdata;
+  xdata.set_int(keys::batch_fsync, 1);
+  xdata.set_text(keys::internal_fop, "yes");
+  const FdPtr fd = lock_.fd ? lock_.fd : Fd::anonymous(lock_.inode, 0);
+  const ChildSet targets = members();
+  const auto answers = group_.wind_all<Fsync>(targets, lock_.call,
+                                              Fsync{.fd = fd, .datasync = true, .xdata = xdata});
+  const ChildSet unsynced = (locked_ - failed_) - succeeded(answers);
+  if (unsynced.empty()) return;
+  group_.log().warning("<gfid:{}>: {} of {} bricks did not sync it: {}", lock_.inode->gfid().text(),
+                       unsynced.size(), group_.size(), describe(most_relevant_error(answers)));
+  const bool is_blamed = fail(unsynced).has_value();
+  replicas_.forget(*inode());
+  if (is_blamed) return;
+  is_in_doubt_ = true;
+  if (const ChildSet losers = with_disk_error(answers); !losers.empty())
+    record_failed_sync(group_, replicas_, inode(), losers, answers[losers.front()]->error());
+}
+
+void HeldLock::post_op() {
+  const ChildSet targets = members() & dirty_on_;
+  // If no change took effect, the absent children have missed nothing.
+  const bool is_void = !has_changes_;
+  const bool withdraws_blame = is_void && !absent_.empty();
+  Dict counters = withdraws_blame ? group_.names().zeros() : Dict();
+  group_.names().set_dirty(counters, Counter::of(type(), 1).negated());
+  if (withdraws_blame)
+    for (const std::size_t child : absent_)
+      group_.names().set_pending(counters, child, Counter::of(type(), 1).negated());
+  // A name may also be indexed for a change under an earlier lock. Heal removes it in that case.
+  const bool drops_names = (is_void || blamed_.empty()) && !had_pending_;
+  Dict xdata;
+  if (drops_names && !names_.empty()) {
+    xdata.set_text(index_keys::entry_delete, names_.back());
+    names_.pop_back();
+  }
+  if (!is_awaited) xdata.set_int(compound_keys::deferrable, 1);
+  // A brick that fails stays dirty, so heal examines the object.
+  const auto answers = xattrop(targets, counters, xdata, names_.empty());
+  for (const std::size_t child : targets)
+    if (is_unlocked(*answers[child])) locked_.remove(child);
+  while (drops_names && !names_.empty()) {
+    xdata.set_text(index_keys::entry_delete, names_.back());
+    names_.pop_back();
+    (void)xattrop(targets, group_.names().zeros(), xdata);
+  }
+}
+
+}  // namespace ashlar::replicate

@@ -1,0 +1,187 @@
+// Acquires replicate's locks, eager or not, and decides when they are released.
+#include "xlators/cluster/replicate/transaction/lock_policy.h"
+
+#include <algorithm>
+
+#include "xlators/cluster/replicate/keys.h"
+
+namespace ashlar::replicate {
+
+// --- Acquiring -----------------------------------------------------------------------------------
+
+bool EagerLocks::may_lock_eagerly(const LockState& lock_state, ChangeType type) const {
+  if (!group_.options().eager_lock) return false;
+  const Nanos now = group_.lane().now();
+  if (delay() == Nanos(0) || now < lock_state.eager_after) return type == ChangeType::data;
+  if (type != ChangeType::entry) return true;
+  return lock_state.last_acquired != Nanos(0) && now - lock_state.last_acquired < delay();
+}
+
+bool EagerLocks::may_reuse(const HeldLock& held) const {
+  // Bricks need not report contention for these locks, so they are renewed, behind any waiter.
+  return held.type() == ChangeType::data || group_.lane().now() - held.began_at() < delay();
+}
+
+Result<EagerLocks::LockRef> EagerLocks::acquire(const Lockee& lockee, const Call& caller) {
+  const ChangeType type = lockee.extent.type;
+  auto& state = lockee.inode->slots().get_or_make<InodeState>(group_.index());
+  LockState& lock_state = state.lock_state(type);
+  LockRef ref{.held = {},
+              .lock_state = &lock_state,
+              .place = lock_state.order.enter(lockee.extent),
+              .uses_changelog = lockee.uses_changelog,
+              .index_names = lockee.index_names};
+  Result<HeldLockPtr> held = HeldLockPtr();
+  while (held && !*held) {
+    if (HeldLockPtr shared = await_usable(lock_state, Unlock::deferred)) {
+      held = std::move(shared);
+    } else if (may_lock_eagerly(lock_state, type)) {
+      held = begin_eager(lock_state, lockee, caller);
+    } else {
+      held = begin_single(lock_state, lockee, caller);
+    }
+  }
+  lock_state.last_acquired = group_.lane().now();
+  if (!held) {
+    lock_state.order.leave(ref.place);
+    return std::unexpected(held.error());
+  }
+  ref.held = *held;
+  ++ref.held->users;
+  ref.held->remember_fd(lockee.fd);
+  if (type == ChangeType::entry && ref.held->is_eager())
+    ref.held->known_names.add(lockee.extent.names);
+  return ref;
+}
+
+BrickLock EagerLocks::make_lock(const Lockee& lockee, const Call& caller, bool is_eager) const {
+  const bool is_whole = is_eager || (lockee.extent.type == ChangeType::data &&
+                                     (group_.options().full_lock || !group_.arbiters().empty()));
+  BrickLock lock = BrickLock::make(
+      group_, lockee.inode, is_whole ? Extent::whole(lockee.extent.type) : lockee.extent, caller);
+  if (lockee.fd && !lockee.fd->is_anonymous()) lock.fd = lockee.fd;
+  return lock;
+}
+
+Result<HeldLockPtr> EagerLocks::begin_single(LockState& lock_state, const Lockee& lockee,
+                                             const Call& caller) {
+  auto held = std::make_shared<HeldLock>(group_, replicas_, make_lock(lockee, caller, false),
+                                         HeldLock::Plan{});
+  ++lock_state.single_count;
+  if (Result<Void> begun = held->begin(); !begun) {
+    --lock_state.single_count;
+    lock_state.changed.notify_all();
+    return std::unexpected(begun.error());
+  }
+  held->is_ready = true;
+  return held;
+}
+
+Result<HeldLockPtr> EagerLocks::begin_eager(LockState& lock_state, const Lockee& lockee,
+                                            const Call& caller) {
+  const bool is_entry = lockee.extent.type == ChangeType::entry;
+  auto held = std::make_shared<HeldLock>(group_, replicas_, make_lock(lockee, caller, true),
+                                         HeldLock::Plan{.is_eager = true, .gives_up = is_entry});
+  reserve(lock_state, held, lockee.extent.type == ChangeType::data);
+  {
+    Shield shield;
+    lock_state.changed.wait_until([&] { return lock_state.single_count == 0; });
+  }
+  const Result<Void> begun = held->begin();
+  if (!begun) {
+    clear(lock_state);
+    if (is_entry && begun.error() == Errno::again) {
+      back_off(lock_state);
+      return HeldLockPtr();
+    }
+    return std::unexpected(begun.error());
+  }
+  keep(lock_state, held);
+  return held;
+}
+
+// --- New files ----------------------------------------------------------------------------------
+
+HeldLockPtr EagerLocks::request_with_create(Create& op, ChildSet targets, const Call& caller) {
+  if (!expects_write(op) || !group_.options().eager_lock || delay() == Nanos(0)) return {};
+  const std::optional<Gfid> gfid = op.xdata.get_gfid(keys::gfid_req);
+  if (!gfid || targets != group_.all()) return {};
+  for (const std::size_t child : targets)
+    if (!group_[child].supports_compound) return {};
+  BrickLock lock = BrickLock::make(group_, group_.inodes().intern(*gfid, S_IFREG),
+                                   Extent::whole(ChangeType::data), caller);
+  auto held = std::make_shared<HeldLock>(group_, replicas_, std::move(lock),
+                                         HeldLock::Plan{.is_eager = true});
+  held->request_with_create(op);
+  return held;
+}
+
+void EagerLocks::keep_created(const HeldLockPtr& held, const FdPtr& fd) {
+  if (held->members().empty()) return;
+  held->remember_fd(fd);
+  auto& state = held->inode()->slots().get_or_make<InodeState>(group_.index());
+  LockState& lock_state = state.lock_state(ChangeType::data);
+  const bool is_free = !lock_state.held && lock_state.single_count == 0;
+  if (!fd || !is_free || held->members() != group_.all()) return release_in_background(held);
+  keep_from_create(lock_state, held);
+}
+
+HeldLockPtr EagerLocks::find_open(Inode& inode, ChangeType type) const {
+  auto* state = inode.slots().get<InodeState>(group_.index());
+  const LockState* lock_state = state ? state->find_lock_state(type) : nullptr;
+  return lock_state && lock_state->held && is_open(*lock_state->held) ? lock_state->held
+                                                                      : HeldLockPtr();
+}
+
+void EagerLocks::back_off(LockState& lock_state) {
+  lock_state.backoff = std::clamp(lock_state.backoff * 2, backoff_min, backoff_max);
+  lock_state.eager_after = group_.lane().now() + lock_state.backoff;
+}
+
+// --- Releasing -----------------------------------------------------------------------------------
+
+void EagerLocks::release(LockRef ref, bool ends_now) {
+  const HeldLockPtr held = std::move(ref.held);
+  if (held->is_eager()) {
+    ref.lock_state->order.leave(ref.place);
+    held->is_awaited |= ends_now;
+    return remove_user(*held, ends_now || delay() == Nanos(0));
+  }
+  remove_user(*held, false);
+  release_in_background(held, [&lock_state = *ref.lock_state, place = ref.place] {
+    // The next change may start only now, because its lock has another owner.
+    lock_state.order.leave(place);
+    --lock_state.single_count;
+    lock_state.changed.notify_all();
+  });
+}
+
+Nanos EagerLocks::expiry(const HeldLock& held) const {
+  return (held.type() == ChangeType::data ? held.last_use : held.began_at()) + delay();
+}
+
+// --- Closing -------------------------------------------------------------------------------------
+
+void EagerLocks::on_contention(const Gfid& gfid, ChangeType type) {
+  const InodePtr inode = group_.inodes().find(gfid);
+  auto* state = inode ? inode->slots().get<InodeState>(group_.index()) : nullptr;
+  LockState* lock_state = state ? state->find_lock_state(type) : nullptr;
+  if (!lock_state || !lock_state->held) return;
+  lock_state->held->is_awaited = true;
+  lock_state->held->close();
+  if (type == ChangeType::entry) back_off(*lock_state);
+}
+
+void EagerLocks::close(Inode& inode, ChangeType type) {
+  auto* state = inode.slots().get<InodeState>(group_.index());
+  LockState* lock_state = state ? state->find_lock_state(type) : nullptr;
+  if (lock_state && lock_state->held && lock_state->held->is_ready) lock_state->held->close();
+}
+
+bool EagerLocks::is_locked(Inode& inode, ChangeType type) const {
+  auto* state = inode.slots().get<InodeState>(group_.index());
+  const LockState* lock_state = state ? state->find_lock_state(type) : nullptr;
+  return lock_state && (lock_state->held || lock_state->single_count > 0);
+}
+
+}  // namespace ashlar::replicate

@@ -1,0 +1,580 @@
+// The write transaction through which every change of data, metadata and entries goes.
+#pragma once
+
+#include "core/reply_attributes.h"
+#include "protocol/entry_keys.h"
+#include "protocol/inode_keys.h"
+#include "xlators/cluster/common/directory_removal.h"
+#include "xlators/cluster/common/mode_change.h"
+#include "xlators/cluster/replicate/failed_sync.h"
+#include "xlators/cluster/replicate/good_replicas.h"
+#include "xlators/cluster/replicate/transaction/new_entry.h"
+#include "xlators/cluster/replicate/transaction/removal.h"
+#include "xlators/cluster/replicate/transaction/verdict.h"
+
+namespace ashlar::replicate {
+
+/// The parts of the translator that transactions use.
+struct Engine {
+  Group& group;
+  EagerLocks& locks;
+  GoodReplicas& replicas;
+  ChildSet& pending_heal;  ///< The children that are known to have pending heals.
+};
+
+/// One change on all children. Once it is acknowledged, it survives every failure that the quorum
+/// permits, because each child that may lack it is blamed on a quorum.
+///
+/// order  lock, pre-op, change, blame, reply. The post-op and unlock follow later, see HeldLock and
+///        EagerLocks. Unlike GlusterFS, it blames absent children before the change.
+/// cost   1 round trip under a held lock, and for the first write to a new file. Otherwise 2, or 3
+///        for data on GlusterFS bricks. While a child is down: +2 without a held lock, +1 to index
+///        names, +1 for a new object. When a child fails: +1. To remove a name while a heal is
+///        pending: +1.
+template <Change F>
+class Transaction {
+ public:
+  using Reply = typename F::Reply;
+  Transaction(Engine& engine, Call& call, F& op)
+      : group_(engine.group),
+        locks_(engine.locks),
+        replicas_(engine.replicas),
+        pending_heal_(engine.pending_heal),
+        call_(call),
+        op_(op) {}
+
+  /// Suspends; not interruptible.
+  /// errors  notconn: no quorum · io: split brain · the children's
+  Result<Reply> run() {
+    Result<Reply> reply = lock_and_change();
+    if constexpr (AnyOf<F, Write, Fsync>)
+      if (is_synchronous()) TRY_VOID(report_sync_error(reply.has_value()));
+    // Distribute searches other subvolumes only for an object that is certainly gone. A brick that
+    // was down may still have a directory that the others have removed, and create an entry in it.
+    if constexpr (!std::same_as<F, Rename>)
+      if (!reply && (reply.error() == Errno::notconn || reply.error() == Errno::io) &&
+          replicas_.is_gone(call_, changed_object(op_)))
+        return group_.raise(Errno::stale);
+    // Distribute must know whether a rename that failed may have been carried out all the same.
+    if constexpr (std::same_as<F, Rename>)
+      if (!reply && !is_sent_) reply.error().xdata.set_int(rename_keys::not_sent, 1);
+    return reply;
+  }
+
+  /// As run(), for an fsync that was already sent without a lock. The failures among `answers`
+  /// stand.
+  Result<Reply> run_after(Answers<F> answers) {
+    sync_failures_ = std::move(answers);
+    return run();
+  }
+
+ private:
+  /// The caller expects the file's data to be on disk afterwards.
+  bool is_synchronous() const {
+    if constexpr (std::same_as<F, Write>)
+      return op_.fd && ((static_cast<std::int32_t>(op_.flag) | op_.fd->flags()) & O_DSYNC) != 0;
+    else
+      return std::same_as<F, Fsync>;
+  }
+
+  /// Records the disk errors of a sync that is not acknowledged, and returns what the fd has to
+  /// report. Suspends.
+  Result<Void> report_sync_error(bool is_acknowledged) {
+    const ChildSet losers = with_disk_error(sync_failures_);
+    if (!is_acknowledged && !losers.empty())
+      record_failed_sync(group_, replicas_, op_.fd->inode(), losers,
+                         sync_failures_[losers.front()]->error());
+    return take_sync_error(group_, replicas_, *op_.fd);
+  }
+
+  Result<Reply> lock_and_change() {
+    Shield shield;
+    if (!is_complete(op_))
+      return group_.raise(Errno::inval, "the request has no inode, fd or parent directory");
+    TRY_VOID(may_begin());
+    Result<Void> locked = lock();
+    Result<Reply> reply = locked ? change() : Result<Reply>(std::unexpected(locked.error()));
+    // Without an fd, the post-op could not reach the file once it is unlinked.
+    const bool ends_now = others_wait_ || std::same_as<F, Truncate>;
+    for (EagerLocks::LockRef& ref : refs_) locks_.release(std::move(ref), ends_now);
+    return reply;
+  }
+
+  static constexpr ChangeType type = change_type<F>;
+
+  Result<Void> may_begin() {
+    const ChildSet up = group_.up();
+    if (up.empty() || !group_.quorum().is_met(up)) return group_.raise(Errno::notconn);
+    if (group_.options().consistent_io && up != group_.all())
+      return group_.raise(Errno::notconn, "consistent-io is on and a brick is down");
+    if constexpr (!DataChange<F>)
+      for (const Lockee& lockee : lockees_of(op_)) {
+        if (lockee.uses_changelog) {
+          TRY(const ChildSet good, replicas_.good_for(type, call_, lockee.inode));
+          behind_ |= up - good - group_.arbiters();
+        } else if (!pending_heal_.empty()) {
+          heal_removed_directory(lockee.inode);
+        }
+      }
+    return Void{};
+  }
+
+  /// Heals a directory that is to be removed, until a quorum can tell whether it is empty.
+  /// Suspends.
+  void heal_removed_directory(const InodePtr& directory) {
+    constexpr int tries_max = 100;
+    for (int i = 0; i < tries_max; ++i) {
+      const auto good = replicas_.good_now(ChangeType::entry, call_, directory);
+      if (!good || is_quorum((*good | group_.arbiters()) & group_.up())) return;
+      if (!replicas_.heal_first || !replicas_.heal_first(ChangeType::entry, call_, directory))
+        return;
+    }
+  }
+
+  Result<Void> lock() {
+    for (const Lockee& lockee : lockees_of(op_)) {
+      TRY(EagerLocks::LockRef ref, locks_.acquire(lockee, call_));
+      refs_.push_back(std::move(ref));
+    }
+    return Void{};
+  }
+
+  /// The children that hold every lock and have every change made under them.
+  ChildSet members() const {
+    ChildSet members = group_.all();
+    for (const auto& ref : refs_) members &= ref.held->members();
+    return members;
+  }
+  bool is_quorum(ChildSet children) const {
+    return !children.empty() && group_.quorum().is_met(children);
+  }
+
+  /// A child that dropped out of one lock is excluded from the others too.
+  void agree_on_members() {
+    const ChildSet agreed = members();
+    for (auto& ref : refs_) ref.held->exclude(ref.held->members() - agreed);
+  }
+
+  Result<Reply> change() {
+    agree_on_members();
+    for (auto& ref : refs_)
+      if (ref.uses_changelog) {
+        TRY(const ChildSet stale, replicas_.distrust_unverified(type, call_, ref.held->inode()));
+        ref.held->distrust(stale);
+        TRY(ref.has_recorded_names, ref.held->pre_op(ref.index_names));
+      }
+    agree_on_members();
+    if constexpr (Counts<F>) TRY_VOID(check_replicas_agree());
+    if constexpr (RemovesName<F>) {
+      TRY_VOID(exclude_stale_for_rmdir());
+      TRY_VOID(find_names_to_remove());
+    }
+    const ChildSet targets = members();
+    if (!is_quorum(targets)) return group_.raise(Errno::notconn);
+    is_sent_ = true;
+    F op = request();
+    if constexpr (std::same_as<F, Create>) {
+      const HeldLockPtr held = locks_.request_with_create(op, targets, call_);
+      Answers<F> answers = group_.wind_all(targets, call_, op);
+      if (held) held->adopt_created(answers);
+      Result<Reply> reply = evaluate(answers);
+      if (held) locks_.keep_created(held, reply ? reply->fd : FdPtr());
+      return reply;
+    } else {
+      if constexpr (AnyOf<F, Write, Fsync>)
+        if (is_synchronous()) return change_durably(op, targets);
+      Answers<F> answers = send(op, targets);
+      return evaluate(answers);
+    }
+  }
+
+  /// A child that failed before is not asked again, because it would succeed without the data.
+  Result<Reply> change_durably(F& op, ChildSet targets) {
+    const ChildSet failed_before = failed(sync_failures_) & targets;
+    Answers<F> answers = send(op, targets - failed_before);
+    sync_failures_.resize(group_.size());
+    for (const std::size_t child : failed(answers)) sync_failures_[child] = answers[child];
+    for (const std::size_t child : failed_before) answers[child] = sync_failures_[child];
+    return evaluate(answers);
+  }
+
+  Answers<F> send(F& op, ChildSet targets) {
+    if constexpr (AnyOf<F, Unlink, Rename>) {
+      const bool is_clean = pending_heal_.empty() && targets == group_.all();
+      Removal<F> removal(group_, replicas_, call_, good() - behind_, is_clean,
+                         [this](ChildSet lost) { return leave_out(lost).has_value(); });
+      if (is_clean || op.xdata.contains(only_linkto)) return removal.send_in_order(op, targets);
+      const Answers<Lookup> found = group_.wind_all(targets, call_, cluster::lookup_of_removed(op));
+      // A change that reached less than a quorum would be left in doubt.
+      is_sent_ = is_quorum(members());
+      if (!is_sent_) return removal.refused_by(targets, group_.raise(Errno::notconn).error());
+      return removal.send_keeping_file(op, targets, found);
+    } else {
+      return cluster::wind_attribute_change(group_, targets, good() - behind_, call_, op);
+    }
+  }
+
+  /// Adding to counters that differ would make each replica wrong in its own way, and heal would
+  /// then pick one of them.
+  /// errors  again: the replicas may differ, and can be healed
+  Result<Void> check_replicas_agree() {
+    HeldLock& held = *refs_.front().held;
+    if (!op_.xdata.contains(counter_keys::was_read) || !group_.quorum().may_heal(members()))
+      return Void{};
+    if (!held.finds_doubt()) return Void{};
+    held.close();
+    return group_.raise(Errno::again,
+                        "an earlier change was interrupted; the counter must be healed first");
+  }
+
+  /// Excludes the children with a stale replica of a directory that is removed, because they cannot
+  /// tell whether it is empty.
+  /// cost  0, or 1 round trip if a child is down or seems stale, since blame may have changed
+  /// errors  notconn: no quorum is left
+  Result<Void> exclude_stale_for_rmdir() {
+    for (const auto& ref : refs_) {
+      if (ref.uses_changelog) continue;
+      const InodePtr directory = ref.held->inode();
+      // A child that lacked the directory while another client was creating it is not stale.
+      const InodeState* known = replicas_.find_state(*directory);
+      const bool seems_whole = !known || (known->readable.data | group_.arbiters()) == group_.all();
+      if (members() != group_.all() || !seems_whole) replicas_.forget(*directory);
+      const auto good = replicas_.good_now(ChangeType::entry, call_, directory);
+      if (!good) {
+        TRY_VOID(check_alike_empty(directory));
+        continue;
+      }
+      const ChildSet behind = members() - *good - group_.arbiters();
+      if (!behind.empty()) TRY_VOID(leave_out(behind));
+    }
+    return Void{};
+  }
+
+  /// Blames the children for the change, and excludes them from it.
+  /// errors  notconn: no quorum is left · io: no good replica is left
+  Result<Void> leave_out(ChildSet children) {
+    for (const auto& ref : refs_) ref.held->exclude(children);
+    if (!is_quorum(members())) return group_.raise(Errno::notconn);
+    TRY_VOID(record_names());
+    for (const auto& ref : refs_)
+      if (ref.uses_changelog) TRY_VOID(ref.held->fail(children));
+    return Void{};
+  }
+
+  /// For a directory without a good replica: the empty replicas must not be removed while others
+  /// have entries.
+  /// cost  2 round trips for each child.
+  /// errors  notconn: they differ · a child's
+  Result<Void> check_alike_empty(const InodePtr& directory) {
+    Call own{.pid = call_.pid};
+    ChildSet empty, filled;
+    for (const std::size_t child : members()) {
+      const auto names = names_on(group_, own, directory, child);
+      if (!names && names.error() != Errno::noent && names.error() != Errno::stale)
+        return std::unexpected(names.error());
+      (names && !names->empty() ? filled : empty).add(child);
+    }
+    if (empty.empty() || filled.empty()) return Void{};
+    return group_.raise(
+        Errno::notconn,
+        "the reachable replicas disagree on whether the directory is empty; it needs heal");
+  }
+
+  /// If too few children are known to be good, checks that a quorum has the name. Otherwise the
+  /// removal could be neither completed nor rolled back.
+  /// cost  0, or 1 round trip.
+  /// errors  notconn: too few have it
+  Result<Void> find_names_to_remove() {
+    const ChildSet targets = members();
+    ChildSet known = targets - behind_;
+    for (const auto& ref : refs_)
+      if (ref.uses_changelog && ref.held->good()) known &= *ref.held->good();
+    if (is_quorum(known)) return Void{};
+    Lookup look;
+    if constexpr (std::same_as<F, Rename>)
+      look.loc = op_.from;
+    else
+      look.loc = op_.loc;
+    const Gfid wanted = look.loc.inode ? look.loc.gfid() : Gfid::null();
+    look.loc.inode = {};
+    const auto answers = group_.wind_all(targets, call_, look);
+    ChildSet having;
+    for (const std::size_t child : succeeded(answers))
+      if (wanted.is_null() || (*answers[child])->stat.gfid == wanted) having.add(child);
+    if (having.empty() || is_quorum(having)) return Void{};
+    return group_.raise(Errno::notconn,
+                        "too few of the reachable bricks have this name; it needs heal");
+  }
+
+  /// The fop that is sent to the children.
+  F request() const {
+    F op = op_;
+    if constexpr (Counts<F>) op.xdata.erase(counter_keys::was_read);
+    if (removes_known_directory(op)) op.xdata.set_int(victim_keys::is_locked, 1);
+    if constexpr (std::same_as<F, Write>) {
+      op.xdata.set_uint(keys::open_active_fd_count, 4);
+      op.xdata.set_text(keys::inodelk_dom_count, group_.domain());
+      op.xdata.set_uint(keys::write_is_append, 4);
+    }
+    return op;
+  }
+
+  /// The children with a good replica, as far as is known.
+  ChildSet good_of(const EagerLocks::LockRef& ref) const {
+    const bool is_known = ref.uses_changelog && ref.held->good();
+    return (is_known ? *ref.held->good() : group_.all()) - group_.arbiters();
+  }
+  /// The children that are good for every locked inode.
+  ChildSet good() const {
+    ChildSet good = group_.all();
+    for (const auto& ref : refs_) good &= good_of(ref);
+    return good;
+  }
+  /// Whether a good replica of each locked inode has the change. Each may have its only good
+  /// replica on a different child.
+  bool is_on_good_replicas(ChildSet done) const {
+    return std::ranges::none_of(refs_,
+                                [&](const auto& ref) { return (good_of(ref) & done).empty(); });
+  }
+
+  // --- Evaluating the answers --------------------------------------------------------------------
+
+  Result<Reply> evaluate(Answers<F>& answers) {
+    const ChildSet ok = full_successes<F>(answers);
+    ChildSet behind = (succeeded(answers) - ok) | failed(answers);
+    record_effects(answers, ok);
+    if (ok.empty()) {
+      const Error error = most_relevant_error(answers);
+      // If all refused with the same error, nothing has changed. Otherwise a child may have made
+      // the change.
+      const bool is_certain =
+          refused_as(answers, error.code) == failed(answers) && error != Errno::notconn;
+      if (is_certain) return std::unexpected(error);
+    }
+    if constexpr (EntryWrite<F> || AnyOf<F, Setxattr, Fsetxattr>)
+      if (const ChildSet refused = refused_by_most<F>(answers, group_.size());
+          is_quorum(refused) && !((good() - behind_) & refused).empty() &&
+          give_up(answers, (ok | behind) - refused, refused))
+        return std::unexpected(answers[refused.front()]->error());
+    if (ok.empty()) {
+      leave_in_doubt();
+      return uncertain<F>(group_, answers, Errno::notconn);
+    }
+    // All good replicas lack the change: to blame them would leave no good replica at all.
+    if (!is_on_good_replicas(ok)) {
+      roll_back(answers);
+      leave_in_doubt();
+      return uncertain<F>(group_, answers, Errno::io);
+    }
+    if (Result<Void> safe = record_failures(answers, ok, behind); !safe) {
+      roll_back(answers);
+      leave_in_doubt();
+      return uncertain<F>(group_, answers, safe.error());
+    }
+    if constexpr (!std::same_as<F, Fsync>)
+      for (auto& ref : refs_)
+        if (ref.held->type() != ChangeType::metadata)
+          *group_.missed_changes(*ref.held->inode()) |= group_.all() - (ok - behind_);
+    Result<Reply> reply = merge(answers, ok & members());
+    if constexpr (NewEntry<F> || std::same_as<F, Link>)
+      if (reply) report_layout_refusals<F>(answers, *reply);
+    return reply;
+  }
+
+  /// Called if a majority, including a good replica, refused the change alike. The `others` are
+  /// stale and may have carried it out, so they are blamed. Returns false if the outcome stays in
+  /// doubt.
+  bool give_up(const Answers<F>& answers, ChildSet others, ChildSet refused) {
+    roll_back(answers);
+    forget_what_is_readable();
+    for (auto& ref : refs_) ref.held->exclude(group_.all() - refused);
+    ChildSet left = refused;
+    for (auto& ref : refs_) {
+      const bool is_blamed = !ref.uses_changelog || (record_names(ref) && ref.held->fail(others));
+      // A directory that is gone needs no changelog.
+      if (is_blamed)
+        left &= ref.held->members();
+      else if (!replicas_.is_gone(call_, ref.held->inode()))
+        return false;
+    }
+    return is_quorum(left);
+  }
+
+  /// Updates the locks' state after a change.
+  void record_effects(const Answers<F>& answers, ChildSet ok) {
+    if (ok.empty()) return;
+    for (auto& ref : refs_) ref.held->record_change();
+    HeldLock& held = *refs_.front().held;
+    if constexpr (std::same_as<F, Write>) {
+      bool is_append = true;
+      for (const std::size_t child : ok) {
+        const Dict& xdata = (*answers[child])->xdata;
+        is_append = is_append && xdata.get_int(keys::write_is_append).value_or(0) != 0;
+        others_wait_ = others_wait_ || xdata.get_int(keys::inodelk_count).value_or(0) > 1;
+      }
+      if (!is_append && !is_synchronous()) held.set_unsynced(op_.fd);
+    } else if constexpr (AnyOf<F, Fallocate, Discard, Zerofill>) {
+      held.set_unsynced(op_.fd);
+    } else if constexpr (std::same_as<F, Fsync>) {
+      held.set_synced();
+    }
+  }
+
+  void forget_what_is_readable() {
+    for (auto& ref : refs_) replicas_.forget(*ref.held->inode());
+  }
+
+  void leave_in_doubt() {
+    forget_what_is_readable();
+    for (auto& ref : refs_) {
+      if (!ref.uses_changelog) continue;
+      (void)record_names(ref);  // the caller gets an error in any case
+      ref.held->leave_in_doubt();
+    }
+  }
+
+  /// Removes a new object that too few children created. Another object could get its name, which
+  /// would be a split brain. If a child that may have it is unreachable, the object is left in
+  /// doubt instead: other clients may be using it, and must not lose it.
+  void roll_back(const Answers<F>& answers) {
+    if constexpr (NewEntry<F>) {
+      const ChildSet out_of_reach =
+          failed_with(answers, Errno::notconn) | (succeeded(answers) - members());
+      if (!out_of_reach.empty()) return;
+      ChildSet made;
+      for (const std::size_t child : succeeded(answers) & members())
+        if (is_new_object(op_, (*answers[child])->stat)) made.add(child);
+      if constexpr (std::same_as<F, Mkdir>)
+        (void)group_.wind_all(made, call_, Rmdir{.loc = op_.loc});
+      else
+        (void)group_.wind_all(made, call_, Unlink{.loc = op_.loc});
+    }
+  }
+
+  /// Before the reply, blames every child that missed the change on those that have it.
+  Result<Void> record_failures(const Answers<F>& answers, ChildSet ok, ChildSet behind) {
+    if (ok != group_.all()) pending_heal_ |= ok;
+    bool has_unblamed = false;
+    for (const auto& ref : refs_)
+      has_unblamed = has_unblamed || (ref.uses_changelog && ref.held->has_unblamed());
+    if (!behind.empty() || has_unblamed) {
+      forget_what_is_readable();
+      for (auto& ref : refs_) ref.held->exclude(behind);
+      if (!is_quorum(ok & members())) return group_.raise(Errno::notconn);
+    }
+    TRY_VOID(blame_on_new_entry(answers, ok - with_old_file(answers, ok & members())));
+    if (ok != group_.all()) TRY_VOID(record_names());
+    if (!behind.empty() || has_unblamed)
+      for (auto& ref : refs_)
+        if (ref.uses_changelog) TRY_VOID(ref.held->fail(behind));
+    if (!is_quorum(ok & members())) return group_.raise(Errno::notconn);
+    return Void{};
+  }
+
+  /// A granular heal examines only indexed names, and none are indexed while all children are up.
+  Result<Void> record_names() {
+    for (auto& ref : refs_) TRY_VOID(record_names(ref));
+    return Void{};
+  }
+  static Result<Void> record_names(EagerLocks::LockRef& ref) {
+    if (!ref.uses_changelog || std::exchange(ref.has_recorded_names, true)) return Void{};
+    return ref.held->record_names(ref.index_names);
+  }
+
+  /// The children that returned an old data file for a new linkto file. A linkto file has the gfid
+  /// of a file on another subvolume; a brick that missed the migration still has that file, and
+  /// links the name to it.
+  ChildSet with_old_file(const Answers<F>& answers, ChildSet having) const {
+    ChildSet old;
+    if constexpr (std::same_as<F, Mknod>)
+      if (op_.xdata.contains(keys::internal_fop))
+        for (const std::size_t child : having) {
+          const Iatt& stat = (*answers[child])->stat;
+          if (stat.size > 0 || (stat.mode & 07777) != (op_.mode & 07777)) old.add(child);
+        }
+    return (having - old - group_.arbiters()).empty() ? ChildSet() : old;
+  }
+
+  /// Blames the children that lack a new object on the object too, for what it will need once heal
+  /// has created it there.
+  Result<Void> blame_on_new_entry(const Answers<F>& answers, ChildSet ok) {
+    if constexpr (AnyOf<F, Create, Mknod, Mkdir>) {
+      const ChildSet having = ok & members();
+      const ChildSet lacking = group_.all() - having;
+      if (lacking.empty()) return Void{};
+      const Iatt& stat = (*answers[having.front()])->stat;
+      if (!is_new_object(op_, stat)) return Void{};
+      const ChildSet recorded = blame_for_new(group_, stat, having, lacking);
+      for (auto& ref : refs_) ref.held->exclude(having - recorded);
+    }
+    return Void{};
+  }
+
+  // --- The reply ---------------------------------------------------------------------------------
+
+  /// The children whose reply has the right attributes, and the right size.
+  struct ReplySources {
+    ChildSet attributes, size;
+  };
+  /// A child with the right names or mode may still lack the data, because heal fills files after
+  /// creating them.
+  /// cost  0, or 1 round trip if the good replicas are not cached. May suspend.
+  ReplySources reply_sources(const Answers<F>& answers, ChildSet good) {
+    if constexpr (Counts<F>) {
+      // A replica whose xattrs are not healed yet has counted from zero.
+      const Result<Readable> replicas = replicas_.readable(call_, refs_.front().held->inode());
+      const ChildSet good_metadata = replicas ? good & replicas->metadata : good;
+      return good_metadata.empty() ? ReplySources(good, good)
+                                   : ReplySources(good_metadata, good_metadata);
+    }
+    const Iatt* stat = attributes_in(std::as_const(**answers[good.front()]));
+    if (!stat || !stat->is_valid() || !stat->is_regular()) return {good, good};
+    if constexpr (NewEntry<F>)
+      if (is_new_object(op_, *stat)) return {good, good};
+    const Result<Readable> readable = replicas_.readable(call_, group_.inodes().intern(*stat));
+    if (!readable) return {good, good};
+    const ChildSet good_data = good & readable->data, good_metadata = good & readable->metadata;
+    if (const ChildSet best = good_data & good_metadata; !best.empty()) return {best, best};
+    return {good_metadata.empty() ? good : good_metadata, good_data.empty() ? good : good_data};
+  }
+
+  Result<Reply> merge(Answers<F>& answers, ChildSet good) {
+    good = good - with_old_file(answers, good);
+    const Inode& about = *refs_.front().held->inode();
+    const auto [attributes, size] = reply_sources(answers, good);
+    const std::size_t child = replicas_.choose(attributes, about.gfid(), about.is_dir());
+    Reply reply = std::move(**answers[child]);
+    if (!size.contains(child))
+      take_sizes(reply, **answers[replicas_.choose(size, about.gfid(), about.is_dir())]);
+    if constexpr (NewEntry<F>) {
+      const InodePtr made = group_.inodes().intern(reply.stat);
+      const ChildSet replicas = good - group_.arbiters();
+      // An existing file may be stale on some of the children.
+      if (is_new_object(op_, reply.stat))
+        replicas_.learn(*made, {.data = replicas, .metadata = replicas}, replicas_.epoch());
+      if constexpr (std::same_as<F, Create>) {
+        if (!reply.fd) return group_.raise(Errno::io, "the brick's reply has no fd");
+        std::array<FdPtr, children_max> fds;
+        fds[child] = std::move(reply.fd);
+        for (const std::size_t other : good)
+          if (other != child) fds[other] = std::move((*answers[other])->fd);
+        reply.fd = group_.make_fd(made, op_.flags, call_.pid, std::move(fds));
+      }
+    }
+    return reply;
+  }
+
+  Group& group_;
+  EagerLocks& locks_;
+  GoodReplicas& replicas_;
+  ChildSet& pending_heal_;
+  Call& call_;
+  F& op_;
+  std::vector<EagerLocks::LockRef> refs_;
+  ChildSet behind_;           ///< The children that were stale at the last assessment.
+  Answers<F> sync_failures_;  ///< Of a synchronous change; only the failures among them matter.
+  bool others_wait_ = false;
+  bool is_sent_ = false;  ///< Until the change itself is sent, it cannot have taken effect.
+};
+
+}  // namespace ashlar::replicate

@@ -1,0 +1,49 @@
+// Derives the error of a failed change from the children's answers. Sends no fops.
+#pragma once
+
+#include "xlators/cluster/common/change_outcome.h"
+#include "xlators/cluster/replicate/group.h"
+#include "xlators/cluster/replicate/keys.h"
+#include "xlators/cluster/replicate/transaction/changes.h"
+
+namespace ashlar::replicate {
+
+/// The children that refused the change with the same error of state, if they are more than half of
+/// all `size`; else none.
+template <Change F>
+ChildSet refused_by_most(const Answers<F>& answers, std::size_t size) {
+  for (const Errno code : errors_of_state)
+    if (const ChildSet alike = refused_as(answers, code); alike.size() * 2 > size) return alike;
+  return {};
+}
+
+/// The error for a change that some children may have carried out. A child's error about the
+/// object's state is not valid then, but one about the child itself is.
+template <Change F>
+std::unexpected<Error> uncertain(const Group& group, const Answers<F>& answers, Error otherwise) {
+  Error error = most_relevant_error(answers);
+  if (failed(answers).empty() || error == Errno::notconn)
+    return std::unexpected(std::move(otherwise));
+  const bool is_denied = error == Errno::acces || error == Errno::perm;
+  if (is_denied || std::ranges::find(errors_of_state, error.code) != errors_of_state.end())
+    return group.raise(Errno::io, "the bricks disagree: " + describe_answers(group, answers));
+  // After a layout error the caller looks the name up, and would regard an entry on too few
+  // children as created.
+  const bool is_left = !succeeded(answers).empty() && !failed_with(answers, Errno::notconn).empty();
+  if (is_left && error.xdata.contains(keys::preop_check_failed)) return group.raise(Errno::notconn);
+  return std::unexpected(std::move(error));
+}
+
+/// The error for a fop that too few children carried out. ENOENT and ESTALE count only from a
+/// quorum: a child may have been down when the object was created, and distribute would search
+/// elsewhere.
+template <class A>
+Error shortfall(const Group& group, const A& answers) {
+  const ChildSet lacking = without_object(answers);
+  Error error = most_relevant_error(answers);
+  const bool is_absence = error == Errno::noent || error == Errno::stale;
+  if (!is_absence || group.quorum().is_met(lacking)) return error;
+  return group.raise(Errno::notconn, "too few bricks that have the object can be reached").error();
+}
+
+}  // namespace ashlar::replicate
