@@ -7,8 +7,8 @@
 
 #include "tests/sim/copies.h"
 #include "xlators/cluster/disperse/codec.h"
-#include "xlators/cluster/distribute/layout.h"
-#include "xlators/cluster/distribute/name_rules.h"
+#include "xlators/cluster/distribute/layout/layout.h"
+#include "xlators/cluster/distribute/layout/name_rules.h"
 
 namespace ashlar::sim {
 namespace {

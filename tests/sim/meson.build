@@ -5,8 +5,8 @@ system_calls = static_library('system_calls', 'system_calls.cc', include_directo
 cluster_sim = executable('cluster_sim', 'check.cc', 'cluster.cc', 'copies.cc', 'faults.cc', 'file_system.cc',
   'main.cc', 'model.cc', 'operator.cc', 'run.cc', 'session.cc', 'synced_file.cc', 'syncing_worker.cc',
   'tree_image.cc', 'volume.cc', 'worker.cc', 'worker_files.cc',
-  '../../xlators/cluster/distribute/hash.cc', '../../xlators/cluster/distribute/layout.cc',
-  '../../xlators/cluster/distribute/name_rules.cc',
+  '../../xlators/cluster/distribute/layout/hash.cc', '../../xlators/cluster/distribute/layout/layout.cc',
+  '../../xlators/cluster/distribute/layout/name_rules.cc',
   override_options: jumbo, link_with: disperse_codec_lib, link_whole: system_calls,
   dependencies: [rpc_dep, places_dep, gtest_dep, allocator_dep])
 is_sanitized = get_option('b_sanitize') != 'none'

@@ -7,7 +7,7 @@
 
 #include "core/leaf_offset.h"
 #include "protocol/caller_flags.h"
-#include "xlators/cluster/distribute/rebalance.h"
+#include "xlators/cluster/distribute/rebalance/rebalance.h"
 
 namespace ashlar::distribute {
 namespace {

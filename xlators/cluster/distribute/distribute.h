@@ -7,10 +7,10 @@
 
 #include "core/graph.h"
 #include "core/xlator.h"
-#include "xlators/cluster/distribute/lock_set.h"
-#include "xlators/cluster/distribute/name_hints.h"
+#include "xlators/cluster/distribute/namespace/lock_set.h"
+#include "xlators/cluster/distribute/namespace/name_hints.h"
 #include "xlators/cluster/distribute/options.h"
-#include "xlators/cluster/distribute/space.h"
+#include "xlators/cluster/distribute/layout/space.h"
 #include "xlators/cluster/distribute/state.h"
 
 namespace ashlar::distribute {

@@ -8,7 +8,7 @@
 #include <algorithm>
 
 #include "protocol/sync_keys.h"
-#include "xlators/cluster/distribute/directory_fops.h"
+#include "xlators/cluster/distribute/directory/directory_fops.h"
 
 namespace ashlar::distribute {
 

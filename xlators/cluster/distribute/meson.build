@@ -1,8 +1,8 @@
-distribute_sources = files('directory.cc', 'distribute.cc', 'durability.cc', 'file_fops.cc', 'hash.cc', 'heal.cc', 'layout.cc',
-  'file_mover.cc', 'last_copy.cc', 'link.cc', 'lock_set.cc', 'lookup.cc', 'make.cc', 'move_at_once.cc', 'move_names.cc',
-  'move_special.cc', 'move_twins.cc', 'moving.cc', 'name_rules.cc', 'outlived.cc', 'readdir.cc', 'rebalance.cc',
-  'rebalance_leaving.cc', 'rebalance_share.cc', 'remove.cc', 'rename.cc',
-  'rename_directory.cc', 'replaced.cc', 'settle.cc', 'single.cc', 'space.cc', 'subdirectories.cc', 'xattr.cc')
+distribute_sources = files('directory/directories.cc', 'distribute.cc', 'durability.cc', 'migration/client_fops.h', 'layout/hash.cc', 'directory/heal.cc', 'layout/layout.cc',
+  'migration/migrator.cc', 'namespace/last_copy.cc', 'namespace/link.cc', 'namespace/lock_set.cc', 'namespace/lookup.cc', 'namespace/create.cc', 'migration/small_files.cc', 'migration/hard_links.cc',
+  'migration/special_files.cc', 'migration/duplicates.cc', 'migration/steps.cc', 'layout/name_rules.cc', 'directory/orphaned_copies.cc', 'directory/readdir.cc', 'rebalance/rebalance.cc',
+  'rebalance/decommission.cc', 'rebalance/node_job.cc', 'namespace/remove.cc', 'namespace/rename.cc',
+  'namespace/rename_directory.cc', 'namespace/reply_evaluator.cc', 'namespace/linkto_repair.cc', 'single_subvolume.cc', 'layout/space.cc', 'directory/subdirectories.cc', 'virtual_xattrs.cc')
 # Meson 1.0 gives the tests one object too many where the number of sources is a multiple of unity_size.
 distribute_module = shared_module('distribute', distribute_sources, 'module.cc', name_prefix: '',
   dependencies: core_dep, override_options: jumbo + ['unity_size=7'], cpp_args: xlator_cpp_args,

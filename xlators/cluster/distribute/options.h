@@ -4,7 +4,7 @@
 #include <tuple>
 
 #include "core/options.h"
-#include "xlators/cluster/distribute/name_rules.h"
+#include "xlators/cluster/distribute/layout/name_rules.h"
 
 namespace ashlar::distribute {
 

@@ -4,10 +4,10 @@
 #include <vector>
 
 #include "core/fops.h"
-#include "xlators/cluster/distribute/layout.h"
-#include "xlators/cluster/distribute/marks.h"
-#include "xlators/cluster/distribute/read_ahead.h"
-#include "xlators/cluster/distribute/shown_names.h"
+#include "xlators/cluster/distribute/layout/layout.h"
+#include "xlators/cluster/distribute/xattr_names.h"
+#include "xlators/cluster/distribute/directory/read_ahead.h"
+#include "xlators/cluster/distribute/directory/listed_names.h"
 
 namespace ashlar::distribute {
 

@@ -1,7 +1,7 @@
 // The order of syncs across subvolumes, and disks that fail to read or to sync.
 #include "tests/unit/xlators/cluster/distribute/move_test.h"
 #include "tests/unit/xlators/disk_faults.h"
-#include "xlators/cluster/distribute/rebalance.h"
+#include "xlators/cluster/distribute/rebalance/rebalance.h"
 
 namespace ashlar::distribute {
 namespace {

@@ -1,10 +1,10 @@
-#include "xlators/cluster/distribute/hash.h"
+#include "xlators/cluster/distribute/layout/hash.h"
 
 #include <gtest/gtest.h>
 
 #include <string>
 
-#include "xlators/cluster/distribute/name_rules.h"
+#include "xlators/cluster/distribute/layout/name_rules.h"
 
 namespace ashlar::distribute {
 namespace {

@@ -2,7 +2,7 @@
 #include <fstream>
 
 #include "tests/unit/xlators/cluster/distribute/move_test.h"
-#include "xlators/cluster/distribute/rebalance.h"
+#include "xlators/cluster/distribute/rebalance/rebalance.h"
 
 namespace ashlar::distribute {
 namespace {

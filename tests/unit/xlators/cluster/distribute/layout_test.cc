@@ -1,10 +1,10 @@
-#include "xlators/cluster/distribute/layout.h"
+#include "xlators/cluster/distribute/layout/layout.h"
 
 #include <gtest/gtest.h>
 
 #include <random>
 
-#include "xlators/cluster/distribute/hash.h"
+#include "xlators/cluster/distribute/layout/hash.h"
 
 namespace ashlar::distribute {
 namespace {

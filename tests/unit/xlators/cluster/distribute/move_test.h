@@ -6,7 +6,7 @@
 
 #include "tests/unit/xlators/cluster/distribute/volume_test.h"
 #include "xlators/cluster/distribute/distribute.h"
-#include "xlators/cluster/distribute/file_mover.h"
+#include "xlators/cluster/distribute/migration/migrator.h"
 
 namespace ashlar::distribute {
 

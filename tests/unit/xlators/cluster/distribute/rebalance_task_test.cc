@@ -1,6 +1,6 @@
 // What a task as a whole promises: shares of several nodes, and bricks that are empty when they leave.
 #include "tests/unit/xlators/cluster/distribute/move_test.h"
-#include "xlators/cluster/distribute/rebalance.h"
+#include "xlators/cluster/distribute/rebalance/rebalance.h"
 
 namespace ashlar::distribute {
 namespace {

@@ -1,5 +1,5 @@
 // A whole volume is rebalanced while two clients work on it, in many orders.
-#include "xlators/cluster/distribute/rebalance.h"
+#include "xlators/cluster/distribute/rebalance/rebalance.h"
 
 #include <map>
 #include <numeric>

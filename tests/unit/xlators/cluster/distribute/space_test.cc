@@ -1,4 +1,4 @@
-#include "xlators/cluster/distribute/space.h"
+#include "xlators/cluster/distribute/layout/space.h"
 
 #include <gtest/gtest.h>
 

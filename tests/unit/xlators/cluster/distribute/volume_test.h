@@ -14,8 +14,8 @@
 
 #include "tests/lib/places.h"
 #include "tests/unit/sim/sim_brick.h"
-#include "xlators/cluster/distribute/layout.h"
-#include "xlators/cluster/distribute/name_rules.h"
+#include "xlators/cluster/distribute/layout/layout.h"
+#include "xlators/cluster/distribute/layout/name_rules.h"
 
 namespace ashlar::distribute {
 

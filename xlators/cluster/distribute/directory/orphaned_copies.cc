@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <ranges>
 
-#include "xlators/cluster/distribute/directory_fops.h"
+#include "xlators/cluster/distribute/directory/directory_fops.h"
 
 namespace ashlar::distribute {
 

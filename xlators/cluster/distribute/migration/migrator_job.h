@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "xlators/cluster/distribute/distribute.h"
-#include "xlators/cluster/distribute/file_mover.h"
+#include "xlators/cluster/distribute/migration/migrator.h"
 
 namespace ashlar::distribute {
 

@@ -1,4 +1,4 @@
-#include "xlators/cluster/distribute/hash.h"
+#include "xlators/cluster/distribute/layout/hash.h"
 
 #include <array>
 #include <cstddef>

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <span>
 
-#include "xlators/cluster/distribute/directory_fops.h"
+#include "xlators/cluster/distribute/directory/directory_fops.h"
 
 namespace ashlar::distribute {
 

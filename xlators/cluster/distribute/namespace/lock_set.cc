@@ -1,5 +1,5 @@
 // Locks on subvolumes, and the one helper that holds names (spec/cluster.md §2.10).
-#include "xlators/cluster/distribute/lock_set.h"
+#include "xlators/cluster/distribute/namespace/lock_set.h"
 
 #include <algorithm>
 #include <tuple>

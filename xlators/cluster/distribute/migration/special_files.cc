@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "xlators/cluster/common/as_owner.h"
-#include "xlators/cluster/distribute/move_job.h"
+#include "xlators/cluster/distribute/migration/migrator_job.h"
 
 namespace ashlar::distribute {
 

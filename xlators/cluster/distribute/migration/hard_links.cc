@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "protocol/lookup_keys.h"
-#include "xlators/cluster/distribute/move_job.h"
+#include "xlators/cluster/distribute/migration/migrator_job.h"
 
 namespace ashlar::distribute {
 

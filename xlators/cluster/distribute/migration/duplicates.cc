@@ -2,7 +2,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 
-#include "xlators/cluster/distribute/move_job.h"
+#include "xlators/cluster/distribute/migration/migrator_job.h"
 
 namespace ashlar::distribute {
 

@@ -14,7 +14,7 @@
 
 #include "core/leaf_offset.h"
 #include "protocol/caller_flags.h"
-#include "xlators/cluster/distribute/directory_fops.h"
+#include "xlators/cluster/distribute/directory/directory_fops.h"
 
 namespace ashlar::distribute {
 namespace {

@@ -1,4 +1,4 @@
-#include "xlators/cluster/distribute/layout.h"
+#include "xlators/cluster/distribute/layout/layout.h"
 
 #include <algorithm>
 #include <limits>

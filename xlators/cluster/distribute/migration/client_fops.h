@@ -12,9 +12,9 @@
 
 #include "core/reply_attributes.h"
 #include "protocol/counter_keys.h"
-#include "xlators/cluster/distribute/directory_fops.h"
-#include "xlators/cluster/distribute/moving_fops.h"
-#include "xlators/cluster/distribute/rebalance.h"
+#include "xlators/cluster/distribute/directory/directory_fops.h"
+#include "xlators/cluster/distribute/migration/client_mirror.h"
+#include "xlators/cluster/distribute/rebalance/rebalance.h"
 
 namespace ashlar::distribute {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "protocol/setattr_keys.h"
 #include "xlators/cluster/common/whole_read.h"
-#include "xlators/cluster/distribute/moving_fops.h"
+#include "xlators/cluster/distribute/migration/client_mirror.h"
 
 namespace ashlar::distribute {
 namespace {

@@ -1,5 +1,5 @@
 // Where new files go when their own subvolume is full (spec/cluster.md §2.9).
-#include "xlators/cluster/distribute/space.h"
+#include "xlators/cluster/distribute/layout/space.h"
 
 #include "core/options.h"
 #include "xlators/cluster/distribute/distribute.h"

@@ -1,8 +1,8 @@
-#include "xlators/cluster/distribute/name_rules.h"
+#include "xlators/cluster/distribute/layout/name_rules.h"
 
 #include <regex.h>
 
-#include "xlators/cluster/distribute/hash.h"
+#include "xlators/cluster/distribute/layout/hash.h"
 
 namespace ashlar::distribute {
 

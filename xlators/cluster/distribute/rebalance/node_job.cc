@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "xlators/cluster/distribute/distribute.h"
-#include "xlators/cluster/distribute/rebalance.h"
+#include "xlators/cluster/distribute/rebalance/rebalance.h"
 
 namespace ashlar::distribute {
 

@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "xlators/cluster/distribute/lock_set.h"
+#include "xlators/cluster/distribute/namespace/lock_set.h"
 
 namespace ashlar::distribute {
 

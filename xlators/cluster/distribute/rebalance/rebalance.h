@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "core/sync.h"
-#include "xlators/cluster/distribute/file_mover.h"
+#include "xlators/cluster/distribute/migration/migrator.h"
 
 namespace ashlar::distribute {
 

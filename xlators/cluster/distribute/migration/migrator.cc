@@ -17,7 +17,7 @@
 #include <array>
 
 #include "protocol/lookup_keys.h"
-#include "xlators/cluster/distribute/move_job.h"
+#include "xlators/cluster/distribute/migration/migrator_job.h"
 
 namespace ashlar::distribute {
 namespace {

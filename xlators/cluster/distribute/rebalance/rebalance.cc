@@ -5,7 +5,7 @@
 // old places. A name that the crawl passed by before it was made, or renamed, is at home or has its
 // linkto file. Only then does a directory get the volume's commit hash, which lets clients take a
 // miss for an answer.
-#include "xlators/cluster/distribute/rebalance.h"
+#include "xlators/cluster/distribute/rebalance/rebalance.h"
 
 #include <fmt/format.h>
 

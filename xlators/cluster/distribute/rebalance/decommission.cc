@@ -3,7 +3,7 @@
 
 #include "protocol/inventory_keys.h"
 #include "xlators/cluster/distribute/distribute.h"
-#include "xlators/cluster/distribute/rebalance.h"
+#include "xlators/cluster/distribute/rebalance/rebalance.h"
 
 namespace ashlar::distribute {
 

@@ -8,7 +8,7 @@
 
 #include "protocol/lookup_keys.h"
 #include "xlators/cluster/common/as_owner.h"
-#include "xlators/cluster/distribute/move_job.h"
+#include "xlators/cluster/distribute/migration/migrator_job.h"
 
 namespace ashlar::distribute {
 namespace {
