@@ -3,20 +3,19 @@
 // Each brick has its own journal, so a later change on one subvolume can survive while an earlier
 // change on another is lost. Whenever a step destroys something that only an earlier step on another
 // subvolume replaces, the earlier step is synced first (docs/internals/migration.md, "Power loss").
+#include "xlators/cluster/distribute/durability.h"
+
 #include <fcntl.h>
 
 #include <algorithm>
 
 #include "protocol/sync_keys.h"
-#include "xlators/cluster/distribute/directory/directory_fops.h"
 
 namespace ashlar::distribute {
 
-// --- Names --------------------------------------------------------------------------------------
-
 /// Syncs a directory on one subvolume. A brick commits all its earlier metadata changes with it, which
 /// is the only way to sync a symbolic link or a device. Suspends; cost 1 round trip
-Result<Void> Distribute::commit_names(const Call& caller, const InodePtr& directory, Child child) {
+Result<Void> Durability::commit_names(const Call& caller, const InodePtr& directory, Child child) {
   Call call = as_root(caller);
   Fsyncdir sync{.fd = Fd::anonymous(directory, O_RDONLY)};
   TRY_VOID(at(child, call, sync));
@@ -25,7 +24,7 @@ Result<Void> Distribute::commit_names(const Call& caller, const InodePtr& direct
 
 /// Syncs a name that the subvolume has just given to the file `gfid`.
 /// errors  notconn, io: the name may or may not be there. Suspends; cost 1 round trip
-Result<Void> Distribute::sync_new_name(const Call& caller, const Loc& name, const Gfid& gfid,
+Result<Void> Durability::sync_new_name(const Call& caller, const Loc& name, const Gfid& gfid,
                                        Child child) {
   const std::uint64_t connection = connections_[child];
   const auto sync = [&]() -> Result<Void> {
@@ -47,7 +46,7 @@ Result<Void> Distribute::sync_new_name(const Call& caller, const Loc& name, cons
 
 /// Sends an unlink to the subvolume that has the data, and syncs it if the request asks for that.
 /// Suspends; cost 1 round trip, 2 with the sync
-Result<Unlink::Reply> Distribute::unlink_on(Child child, Call& call, Unlink& op) {
+Result<Unlink::Reply> Durability::unlink_on(Child child, Call& call, Unlink& op) {
   if (!op.xdata.contains(sync_keys::durable_unlink)) return at(child, call, op);
   Unlink plain = op;
   plain.xdata.erase(sync_keys::durable_unlink);
@@ -68,7 +67,7 @@ Result<Unlink::Reply> Distribute::unlink_on(Child child, Call& call, Unlink& op)
 /// above the file; here a lookup needs their copies on the other subvolumes, too. A subvolume that is
 /// down does not fail the sync of a file that lies elsewhere.
 /// Suspends; cost 0, or 1 round trip for the first file that is synced in a new directory
-Result<Void> Distribute::sync_new_parent(const Call& call, Inode& file, Child cached) {
+Result<Void> Durability::sync_new_parent(const Call& call, Inode& file, Child cached) {
   const Gfid gfid = state_of(file).unsynced_parent;
   if (gfid.is_null()) return Void{};
   const InodePtr known = inodes().find(gfid);
@@ -85,31 +84,8 @@ Result<Void> Distribute::sync_new_parent(const Call& call, Inode& file, Child ca
   return Void{};
 }
 
-/// All subvolumes hold names of the directory, or linkto files that lead to them.
-/// errors  those of any subvolume · io: one has lost its copy. cost  1 round trip
-Result<Fsyncdir::Reply> Distribute::fop(Call& call, Fsyncdir& op) {
-  if (is_single() || !op.fd) return next(call, op);
-  const InodePtr inode = op.fd->inode();
-  const LayoutPtr layout = state_of(*inode).layout;
-  Answers<Fsyncdir> answers =
-      at_some<Fsyncdir>(all_, call, [&](Child child) { return on_child(child, op); });
-  for (const auto& answer : answers)
-    if (!answer && !is_absent(answer.error().code)) return answer;
-  const auto synced = std::ranges::find_if(answers, [](const auto& one) { return bool(one); });
-  if (synced == answers.end()) return answers.front();
-  for (const Child child : all_) {
-    if (answers[child] || !layout || !(*layout)[child].range.takes_part()) continue;
-    state_of(*inode).await_heal();
-    return raise(Errno::io, child_name(child) + " has lost its copy of the directory");
-  }
-  state_of(*inode).is_unsynced = false;
-  return std::move(*synced);
-}
-
-// --- Migrations ---------------------------------------------------------------------------------
-
 /// Syncs the data, attributes and xattrs of a regular file on one subvolume. Suspends; cost 1 round trip
-Result<Void> Distribute::sync_file(const Call& caller, const FdPtr& fd, Child child) {
+Result<Void> Durability::sync_file(const Call& caller, const FdPtr& fd, Child child) {
   if (!options_.ensure_durability) return Void{};
   Call call = as_root(caller);
   Fsync sync{.fd = fd};
@@ -117,31 +93,13 @@ Result<Void> Distribute::sync_file(const Call& caller, const FdPtr& fd, Child ch
   return Void{};
 }
 
-Result<Void> Distribute::sync_file(const Call& call, const InodePtr& inode, Child child) {
+Result<Void> Durability::sync_file(const Call& call, const InodePtr& inode, Child child) {
   return sync_file(call, Fd::anonymous(inode, O_RDWR), child);
 }
 
 /// Syncs the names that a migration has made or removed, and the layout. Suspends; cost 1 round trip
-Result<Void> Distribute::sync_directory(const Call& call, const InodePtr& inode, Child child) {
+Result<Void> Durability::sync_directory(const Call& call, const InodePtr& inode, Child child) {
   return options_.ensure_durability ? commit_names(call, inode, child) : Void{};
-}
-
-/// Records that the data in one end of a migration does not count, so that it is never recovered
-/// (last_copy.cc). The other end must be durable. Suspends; cost 1 round trip
-Result<Void> Distribute::mark_disposable(const Call& caller, const InodePtr& inode, Child child) {
-  Call call = as_root(caller);
-  Setxattr mark{.loc = Loc::of(inode)};
-  mark.dict.set_text(DictKey(xattrs_.move), std::string(Moving::disposable_mark));
-  TRY_VOID(at(child, call, mark));
-  return Void{};
-}
-
-/// Turns one end of a migration into a linkto file that power loss cannot turn back into the file.
-/// The other end must be durable. Suspends; cost 3 round trips
-Result<Void> Distribute::discard_copy(Call& call, const InodePtr& inode, Child child) {
-  TRY_VOID(give_linkto_mode(call, inode, child));
-  TRY_VOID(mark_disposable(call, inode, child));
-  return sync_file(call, inode, child);
 }
 
 }  // namespace ashlar::distribute

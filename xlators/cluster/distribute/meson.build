@@ -1,8 +1,15 @@
-distribute_sources = files('directory/directories.cc', 'distribute.cc', 'durability.cc', 'migration/client_fops.h', 'layout/hash.cc', 'directory/heal.cc', 'layout/layout.cc',
-  'migration/migrator.cc', 'namespace/last_copy.cc', 'namespace/link.cc', 'namespace/lock_set.cc', 'namespace/lookup.cc', 'namespace/create.cc', 'migration/small_files.cc', 'migration/hard_links.cc',
-  'migration/special_files.cc', 'migration/duplicates.cc', 'migration/steps.cc', 'layout/name_rules.cc', 'directory/orphaned_copies.cc', 'directory/readdir.cc', 'rebalance/rebalance.cc',
-  'rebalance/decommission.cc', 'rebalance/node_job.cc', 'namespace/remove.cc', 'namespace/rename.cc',
-  'namespace/rename_directory.cc', 'namespace/reply_evaluator.cc', 'namespace/linkto_repair.cc', 'single_subvolume.cc', 'layout/space.cc', 'directory/subdirectories.cc', 'virtual_xattrs.cc')
+distribute_sources = files(
+  'component.cc', 'distribute.cc', 'durability.cc', 'fops.cc', 'single_subvolume.cc', 'virtual_xattrs.cc',
+  'layout/hash.cc', 'layout/layout.cc', 'layout/name_rules.cc', 'layout/placement.cc', 'layout/space.cc',
+  'directory/directories.cc', 'directory/directory_fops.cc', 'directory/heal.cc', 'directory/orphaned_copies.cc',
+  'directory/readdir.cc', 'directory/subdirectories.cc',
+  'namespace/create.cc', 'namespace/last_copy.cc', 'namespace/link.cc', 'namespace/linkto_repair.cc',
+  'namespace/lock_set.cc', 'namespace/lookup.cc', 'namespace/name_locks.cc', 'namespace/remove.cc',
+  'namespace/rename.cc', 'namespace/rename_directory.cc', 'namespace/reply_evaluator.cc',
+  'migration/client.cc', 'migration/duplicates.cc', 'migration/hard_links.cc', 'migration/migrator.cc',
+  'migration/small_files.cc', 'migration/special_files.cc', 'migration/state.cc', 'migration/steps.cc',
+  'rebalance/decommission.cc', 'rebalance/node_job.cc', 'rebalance/rebalance.cc',
+)
 # Meson 1.0 gives the tests one object too many where the number of sources is a multiple of unity_size.
 distribute_module = shared_module('distribute', distribute_sources, 'module.cc', name_prefix: '',
   dependencies: core_dep, override_options: jumbo + ['unity_size=7'], cpp_args: xlator_cpp_args,

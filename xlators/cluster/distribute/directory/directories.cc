@@ -1,8 +1,13 @@
 // One directory as the sum of its copies on all subvolumes (spec/cluster.md §2.5, §2.8).
+#include "xlators/cluster/distribute/directory/directories.h"
+
 #include <algorithm>
 #include <tuple>
 
-#include "xlators/cluster/distribute/distribute.h"
+#include "xlators/cluster/distribute/directory/heal.h"
+#include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/namespace/lookup.h"
+#include "xlators/cluster/distribute/retry_limits.h"
 
 namespace ashlar::distribute {
 namespace {
@@ -23,13 +28,6 @@ Presence presence_of(const Result<Lookup::Reply>& answer, const Gfid& gfid) {
   return answer.error() == Errno::notconn ? Presence::down : Presence::failed;
 }
 
-/// Chooses between two copies of one file. At the end of GlusterFS's moves the target looks like a file
-/// before the source is none. Lookups by name lead to the target by then, and the source lacks what
-/// they changed. So does a source that a power loss has brought back.
-bool takes_precedence(const Iatt& copy, const Iatt& other) {
-  return !is_migrating(copy) && (is_migrating(other) || copy.ctime >= other.ctime);
-}
-
 /// The copies are as a rename from this name leaves them that has come too far to go back (Distribute::name_after).
 bool may_be_renamed(const DirectoryView& view, Child hashed) {
   const std::size_t missing = view.layout.anomalies().missing;
@@ -41,14 +39,14 @@ bool may_be_renamed(const DirectoryView& view, Child hashed) {
 
 /// The layout of a directory, read when it is not known. errors  notdir · as discover. Suspends;
 /// cost 0 when known, else 1 round trip
-Result<LayoutPtr> Distribute::layout_of(Call& call, const InodePtr& inode) {
+Result<LayoutPtr> Directories::layout_of(Call& call, const InodePtr& inode) {
   const InodeState& known = state_of(*inode);
   if (known.layout && !known.may_be_old(is_up_)) return known.layout;
   return refresh_layout(call, inode);
 }
 
 /// The same for who holds names in it: it is not healed, as that takes locks which would wait for those.
-Result<Layout> Distribute::layout_as_it_is(Call& call, const InodePtr& inode) {
+Result<Layout> Directories::layout_as_it_is(Call& call, const InodePtr& inode) {
   const InodeState& known = state_of(*inode);
   if (known.layout && !known.may_be_old(is_up_)) return *known.layout;
   Call own = as_root(call);
@@ -70,11 +68,11 @@ bool is_half_made(const Layout& layout) {
 /// As layout_of(), for who holds no lock. A layout with holes is one that somebody writes just now, or died over: that is
 /// awaited, and mended. So is a directory that some do not have yet.
 /// cost  with holes 2 round trips, and 1 for each subvolume; with copies missing those of heal_path()
-Result<LayoutPtr> Distribute::whole_layout(Call& call, const InodePtr& inode) {
-  constexpr Nanos pause_first = std::chrono::milliseconds(1),
-                  pause_max = std::chrono::milliseconds(256);
+Result<LayoutPtr> Directories::whole_layout(Call& call, const InodePtr& inode) {
+  constexpr Nanos pause_first = std::chrono::milliseconds(1);
   TRY(LayoutPtr layout, layout_of(call, inode));
-  for (Nanos pause = pause_first; is_half_made(*layout) && pause <= pause_max; pause *= 2) {
+  for (Nanos pause = pause_first; is_half_made(*layout) && pause <= retry_limits::mkdir_pause_max;
+       pause *= 2) {
     if (this_fiber::sleep_for(pause) == Wake::canceled) return raise(Errno::canceled);
     TRY(layout, refresh_layout(call, inode));
   }
@@ -82,7 +80,7 @@ Result<LayoutPtr> Distribute::whole_layout(Call& call, const InodePtr& inode) {
   if (!anomalies.needs_ranges() || anomalies.forbids_heal()) return layout;
   Call own = as_root(call);
   const Result<Void> healed =
-      anomalies.missing > 0 ? heal_path(own, inode) : heal_ranges(own, inode);
+      anomalies.missing > 0 ? heal_.heal_path(own, inode) : heal_.heal_ranges(own, inode);
   if (!healed) {
     log_.debug("<gfid:{}> keeps its layout: {}", inode->gfid().text(), describe(healed.error()));
     return layout;
@@ -90,16 +88,16 @@ Result<LayoutPtr> Distribute::whole_layout(Call& call, const InodePtr& inode) {
   return refresh_layout(call, inode);
 }
 
-Result<LayoutPtr> Distribute::refresh_layout(Call& call, const InodePtr& inode) {
+Result<LayoutPtr> Directories::refresh_layout(Call& call, const InodePtr& inode) {
   Call own = as_root(call);
   Lookup op{.loc = Loc::of(inode)};
-  TRY_VOID(discover(own, op));
+  TRY_VOID(lookup_.discover(own, op));
   if (const LayoutPtr& known = state_of(*inode).layout) return known;
   return raise(Errno::notdir);
 }
 
 /// errors  notconn, io: no subvolume that is there takes the name
-Result<Child> Distribute::hashed_child(const Layout& layout, std::string_view entry_name) const {
+Result<Child> Directories::hashed_child(const Layout& layout, std::string_view entry_name) const {
   if (const auto child = layout.child_at(rules_.hash(entry_name))) return *child;
   const bool is_partial = layout.anomalies().forbids_heal();
   return raise(is_partial ? Errno::notconn : Errno::io,
@@ -107,7 +105,7 @@ Result<Child> Distribute::hashed_child(const Layout& layout, std::string_view en
 }
 
 /// What the copies of the directory `gfid` say together. Copies with another gfid count as failed.
-DirectoryView Distribute::merge(const Gfid& gfid, const Answers<Lookup>& answers) const {
+DirectoryView Directories::merge(const Gfid& gfid, const Answers<Lookup>& answers) const {
   DirectoryView view(answers.size());
   std::optional<Child> source;
   for (Child child = 0; child < answers.size(); ++child) {
@@ -145,7 +143,7 @@ DirectoryView Distribute::merge(const Gfid& gfid, const Answers<Lookup>& answers
   return view;
 }
 
-void Distribute::note_directory(const DirectoryView& view) {
+void Directories::note_directory(const DirectoryView& view) {
   InodeState& state = state_of(*inodes().intern(view.stat));
   state.learn(view.layout);
   state.mds = view.mds;
@@ -153,14 +151,14 @@ void Distribute::note_directory(const DirectoryView& view) {
 
 /// A directory was found under the name: merges the copies, and heals what they lack.
 /// Suspends; cost 0, or that of heal
-Result<Place> Distribute::directory(Call& call, const Loc& loc, Child hashed,
-                                    const Answers<Lookup>& answers) {
+Result<Place> Directories::directory(Call& call, const Loc& loc, Child hashed,
+                                     const Answers<Lookup>& answers) {
   auto is_copy = [&](Child child) { return answers[child] && answers[child]->stat.is_dir(); };
   const auto first = std::ranges::find_if(all_, is_copy);
   if (first == all_.end()) return raise(Errno::noent);
   const Child source = is_copy(hashed) ? hashed : *first;
   const Gfid gfid = answers[source]->stat.gfid;
-  const std::vector<Child> outlived = may_have_outlived(hashed, answers);
+  const std::vector<Child> outlived = heal_.may_have_outlived(hashed, answers);
   for (const Child child : all_)
     if (is_copy(child) && answers[child]->stat.gfid != gfid &&
         std::ranges::count(outlived, child) == 0)
@@ -169,8 +167,8 @@ Result<Place> Distribute::directory(Call& call, const Loc& loc, Child hashed,
                  child_name(child));
   DirectoryView view = merge(gfid, answers);
   Dict reply_xdata = view.xdata;
-  if (needs_heal(view) || !outlived.empty()) {
-    Result<DirectoryView> healed = heal(call, loc, gfid);
+  if (heal_.needs_heal(view) || !outlived.empty()) {
+    Result<DirectoryView> healed = heal_.heal(call, loc, gfid);
     if (healed)
       view = *std::move(healed);
     else if (is_absent(healed.error().code))
@@ -188,82 +186,16 @@ Result<Place> Distribute::directory(Call& call, const Loc& loc, Child hashed,
                .xdata = std::move(reply_xdata)};
 }
 
-bool Distribute::has_only_linktos(const Answers<Lookup>& answers) const {
-  bool has_linkto = false;
-  for (const auto& answer : answers) {
-    if (is_linkto(answer))
-      has_linkto = true;
-    else if (answer || !is_absent(answer.error().code))
-      return false;
-  }
-  return has_linkto;
-}
-
-bool Distribute::is_nowhere(const Answers<Lookup>& answers) {
-  return std::ranges::all_of(
-      answers, [](const auto& answer) { return !answer && is_absent(answer.error().code); });
-}
-
-/// An object by its gfid, wherever it is. Directories that lack copies are healed by their name
-/// only, at the next lookup that has it.
-/// errors  stale or noent: no subvolume has it · notconn: none of those that are there has it
-/// Suspends; cost 1 round trip, and heal
-Result<Lookup::Reply> Distribute::discover(Call& call, Lookup& op) {
-  if (!op.loc.inode) return raise(Errno::inval);
-  const InodePtr inode = op.loc.inode;
-  const Dict wanted = with_own_keys(op.xdata, inode->is_root());
-  Answers<Lookup> answers = ask_all(call, Loc::of(inode), wanted);
-  // A file that took its new place while the subvolumes were asked one sees on neither.
-  constexpr int attempts_max = 5;
-  for (int attempt = 1; attempt < attempts_max; ++attempt) {
-    if (!has_only_linktos(answers) && !(attempt == 1 && is_nowhere(answers))) break;
-    answers = ask_all(call, Loc::of(inode), wanted);
-  }
-  if (inode->is_root()) note_commit_hash(answers);
-  std::optional<Child> file, any_directory;
-  Errno failure = Errno::noent;
-  for (const Child child : all_) {
-    const auto& answer = answers[child];
-    if (!answer) {
-      const Errno code = answer.error().code;
-      if (failure == Errno::noent || !is_absent(code)) failure = code;
-    } else if (answer->stat.is_dir()) {
-      any_directory = child;
-    } else if (!is_linkto(answer) && !is_abandoned(answers, child) &&
-               (!file || takes_precedence(answer->stat, answers[*file]->stat))) {
-      file = child;
-    }
-  }
-  Lookup::Reply reply;
-  if (file && any_directory) return raise(Errno::io);
-  if (const auto source = file ? source_of(answers, *file) : std::nullopt;
-      source && !answers[*source] && !is_absent(answers[*source].error().code))
-    return raise(answers[*source].error().code);
-  if (file) {
-    reply = {.stat = answers[*file]->stat, .xdata = answers[*file]->xdata};
-    note_file(reply.stat, *file);
-    hide_migration(reply.stat);
-  } else if (any_directory) {
-    DirectoryView view = merge(inode->gfid(), answers);
-    reply.xdata = view.xdata;
-    reply.stat = note_healed(call, inode, std::move(view));
-  } else {
-    return raise(failure);
-  }
-  xattrs_.drop_from(reply.xdata);
-  return reply;
-}
-
 /// Heals what can be healed without the directory's name, and keeps its layout. The root has no name: only here is it healed.
 /// Suspends; cost 0, or that of heal
-Iatt Distribute::note_healed(Call& call, const InodePtr& inode, DirectoryView view) {
+Iatt Directories::note_healed(Call& call, const InodePtr& inode, DirectoryView view) {
   const Anomalies anomalies = view.layout.anomalies();
   const bool has_new_root = inode->is_root() && view.layout.has(Presence::no_range);
   const bool is_incomplete =
       anomalies.needs_ranges() || has_new_root || (inode->is_root() && view.attributes_differ);
   bool is_put_off = anomalies.forbids_heal();
   if (is_incomplete && anomalies.missing == 0 && !anomalies.forbids_heal()) {
-    if (Result<DirectoryView> healed = heal(call, Loc::of(inode), inode->gfid())) {
+    if (Result<DirectoryView> healed = heal_.heal(call, Loc::of(inode), inode->gfid())) {
       view = *std::move(healed);
     } else {
       log_.warning("cannot heal <gfid:{}>: {}", inode->gfid().text(), describe(healed.error()));
@@ -271,7 +203,7 @@ Iatt Distribute::note_healed(Call& call, const InodePtr& inode, DirectoryView vi
     }
   } else if (has_new_root && view.attributes_differ) {
     Call own = as_root(call);
-    if (const Result<Void> healed = heal_root(own, inode); !healed)
+    if (const Result<Void> healed = heal_.heal_root(own, inode); !healed)
       log_.debug("the root is not healed on all subvolumes: {}", describe(healed.error()));
   }
   note_directory(view);
@@ -281,14 +213,73 @@ Iatt Distribute::note_healed(Call& call, const InodePtr& inode, DirectoryView vi
 }
 
 /// Of a lookup of the root: the volume's commit hash, as decimal text.
-void Distribute::note_commit_hash(const Answers<Lookup>& answers) {
+void Directories::note_commit_hash(const Answers<Lookup>& answers) {
   for (const auto& answer : answers) {
     if (!answer) continue;
     if (const auto number = answer->xdata.get_int(xattrs_.commit)) {
-      commit_hash_ = static_cast<std::uint32_t>(*number);
+      context_.commit_hash = static_cast<std::uint32_t>(*number);
       return;
     }
   }
+}
+
+/// Does the subvolume still have the range that led there? Suspends; cost 1 round trip
+Result<bool> Directories::has_range(Call& call, const InodePtr& directory, Child child,
+                                    const Range& expected) {
+  Lookup op{.loc = Loc::of(directory)};
+  op.xdata.set_int(DictKey(xattrs_.layout), static_cast<std::int64_t>(16));
+  Call own = as_root(call);
+  TRY(const Lookup::Reply reply, at(child, own, op));
+  const auto bytes = reply.xdata.get_bytes(xattrs_.layout);
+  return bytes && Range::parse(*bytes) == expected;
+}
+
+Result<Void> Directories::check_there(const DirectoryView& view) const {
+  if (view.stat.is_valid()) return Void{};
+  if (view.layout.anomalies().down > 0)
+    return raise(Errno::notconn, "a subvolume is down, and none of the others has the directory");
+  return raise(Errno::noent);
+}
+
+Setxattr Directories::range_write(const InodePtr& inode, const Range& range) const {
+  Setxattr write{.loc = Loc::of(inode)};
+  write.dict.set_bytes(DictKey(xattrs_.layout), range.bytes());
+  write.xdata.set_text(keys::internal_fop, "yes");
+  return write;
+}
+
+/// Who has the attributes of a directory that count; nothing for the root and for directories
+/// without an MDS. Suspends; cost 0 when known
+Result<std::optional<Child>> Directories::mds_of(Call& call, const InodePtr& inode) {
+  TRY_VOID(layout_of(call, inode));
+  return state_of(*inode).mds;
+}
+
+/// What one subvolume lists, without the dots and without attributes. Suspends; cost 2 round trips, and 1 for each 128 KiB
+Result<Void> Directories::for_each_name(Call& call, Child child, const InodePtr& directory,
+                                        const std::function<void(const DirEntry&)>& visit) {
+  Opendir open{.loc = Loc::of(directory)};
+  TRY(const Opendir::Reply opened, at(child, call, open));
+  for (std::uint64_t offset = 0;;) {
+    Readdir read{.fd = opened.fd, .offset = offset, .size = 128 * 1024};
+    TRY(const Readdir::Reply batch, at(child, call, read));
+    for (const DirEntry& entry : batch.entries)
+      if (!is_dot(entry.name)) visit(entry);
+    if (batch.at_end || batch.entries.empty()) return Void{};
+    offset = batch.entries.back().d_off;
+  }
+}
+
+/// Adds to the counter of changes on the MDS. Suspends; cost 1 round trip
+Result<Void> Directories::count(Call& call, const InodePtr& inode, Child mds, std::int32_t change) {
+  std::string bytes;
+  for (int shift = 24; shift >= 0; shift -= 8)
+    bytes += static_cast<char>(static_cast<std::uint32_t>(change) >> shift);
+  Xattrop op{.loc = Loc::of(inode), .flags = XattropFlags::add32};
+  op.dict.set_bytes(DictKey(xattrs_.mds), std::move(bytes));
+  Call own = as_root(call);
+  TRY_VOID(at(mds, own, op));
+  return Void{};
 }
 
 }  // namespace ashlar::distribute

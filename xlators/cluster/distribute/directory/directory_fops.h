@@ -1,6 +1,8 @@
 #pragma once
 
-#include "xlators/cluster/distribute/distribute.h"
+#include "xlators/cluster/distribute/component.h"
+#include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/directory/view.h"
 
 // Fops on directories: a copy on every subvolume, of which one, the MDS, has the attributes that
 // count (spec/cluster.md §2.13).
@@ -21,26 +23,60 @@ template <class F>
 concept NeedsOnePlace = AnyOf<F, Inodelk, Finodelk, Entrylk, Fentrylk, Lk, Lease, Getactivelk,
                               Setactivelk, Xattrop, Fxattrop>;
 
+class Directories;
+
+class DirectoryFops : Component {
+ public:
+  DirectoryFops(Context& context, Directories& directories)
+      : Component(context), directories_(directories) {}
+
+  template <class F>
+  Result<typename F::Reply> on_directory(Call& call, F& op);
+  Result<Fsyncdir::Reply> fop(Call& call, Fsyncdir& op);
+  template <class F>
+  F on_child(Child child, const F& op);
+
+ private:
+  /// Where translators above lock directories: it stays when layouts change, which clients learn one by one.
+  static constexpr Child inner_lock_child = 0;
+
+  template <class F>
+  static bool changes_counted(const F& op);
+  template <class F>
+  Result<typename F::Reply> merge_all(Call& call, F& op);
+  template <class F>
+  Result<typename F::Reply> mds_first(Call& call, F& op, Child mds);
+  template <class F>
+  Result<typename F::Reply> change_counted(Call& call, F& op, Child mds);
+  template <class F>
+  Result<typename F::Reply> from_one(Call& call, F& op, std::optional<Child> mds);
+  Result<Void> check_mds(Call& call, const InodePtr& inode, Child mds, const Error& why);
+  Child lock_child(const InodePtr& inode);
+  FdPtr directory_fd_on(Child child, const FdPtr& fd);
+
+  Directories& directories_;
+};
+
 template <class F>
-Result<typename F::Reply> Distribute::on_directory(Call& call, F& op) {
+Result<typename F::Reply> DirectoryFops::on_directory(Call& call, F& op) {
   const InodePtr inode(target_inode(op));
   if constexpr (AnyOf<F, Stat, Fstat>) {
     return merge_all(call, op);
   } else if constexpr (SetsAttributes<F> || ChangesXattrs<F>) {
-    TRY(const std::optional<Child> mds, mds_of(call, inode));
+    TRY(const std::optional<Child> mds, directories_.mds_of(call, inode));
     if (!mds) return merge_all(call, op);
     if constexpr (ChangesXattrs<F>)
       return changes_counted(op) ? change_counted(call, op, *mds) : merge_all(call, op);
     else
       return mds_first(call, op, *mds);
   } else if constexpr (AnyOf<F, Getxattr, Fgetxattr, Access>) {
-    TRY(const std::optional<Child> mds, mds_of(call, inode));
+    TRY(const std::optional<Child> mds, directories_.mds_of(call, inode));
     return from_one(call, op, mds);
   } else if constexpr (NeedsOnePlace<F>) {
     Child child = inner_lock_child;
     if constexpr (std::same_as<F, Lk>) {
       // A lock is given back also where the layout cannot be read just then.
-      const Result<LayoutPtr> layout = layout_of(call, inode);
+      const Result<LayoutPtr> layout = directories_.layout_of(call, inode);
       if (!layout && op.flock.type != Flock::unlock) return std::unexpected(layout.error());
       child = lock_child(inode);
     }
@@ -53,7 +89,7 @@ Result<typename F::Reply> Distribute::on_directory(Call& call, F& op) {
 
 /// The request with the fd that is open on that subvolume.
 template <class F>
-F Distribute::on_child(Child child, const F& op) {
+F DirectoryFops::on_child(Child child, const F& op) {
   F copy = op;
   if constexpr (FdFop<F>) copy.fd = directory_fd_on(child, op.fd);
   return copy;
@@ -61,7 +97,7 @@ F Distribute::on_child(Child child, const F& op) {
 
 /// Touches xattrs that the MDS counts changes of.
 template <class F>
-bool Distribute::changes_counted(const F& op) {
+bool DirectoryFops::changes_counted(const F& op) {
   if constexpr (SetsXattrs<F>) {
     for (const auto& [key, value] : op.dict)
       if (is_counted_name(key.text())) return true;
@@ -85,7 +121,7 @@ void merge_reply(Reply& merged, const Reply& copy) {
 /// The same on all copies at once. errors  the first one, but where a copy is missing
 /// cost  1 round trip
 template <class F>
-Result<typename F::Reply> Distribute::merge_all(Call& call, F& op) {
+Result<typename F::Reply> DirectoryFops::merge_all(Call& call, F& op) {
   Answers<F> answers = at_some<F>(all_, call, [&](Child child) { return on_child(child, op); });
   Result<typename F::Reply> merged = raise(Errno::noent);
   constexpr bool is_change = !AnyOf<F, Stat, Fstat>;
@@ -114,7 +150,7 @@ Result<typename F::Reply> Distribute::merge_all(Call& call, F& op) {
 
 /// cost  2 round trips
 template <class F>
-Result<typename F::Reply> Distribute::mds_first(Call& call, F& op, Child mds) {
+Result<typename F::Reply> DirectoryFops::mds_first(Call& call, F& op, Child mds) {
   F first = on_child(mds, op);
   Call own = call;
   TRY(typename F::Reply reply, at(mds, own, first));
@@ -140,9 +176,9 @@ Result<typename F::Reply> Distribute::mds_first(Call& call, F& op, Child mds) {
 
 /// Between two changes of the counter. cost  4 round trips
 template <class F>
-Result<typename F::Reply> Distribute::change_counted(Call& call, F& op, Child mds) {
+Result<typename F::Reply> DirectoryFops::change_counted(Call& call, F& op, Child mds) {
   const InodePtr inode(target_inode(op));
-  TRY_VOID(count(call, inode, mds, -1));
+  TRY_VOID(directories_.count(call, inode, mds, -1));
   F first = on_child(mds, op);
   Call own = call;
   Result<typename F::Reply> reply = at(mds, own, first);
@@ -158,7 +194,7 @@ Result<typename F::Reply> Distribute::change_counted(Call& call, F& op, Child md
   }
   // Otherwise the counter stays below zero, and the next lookup copies what the MDS has.
   if (is_everywhere)
-    if (Result<Void> counted = count(call, inode, mds, 1); !counted)
+    if (Result<Void> counted = directories_.count(call, inode, mds, 1); !counted)
       log_.warning("<gfid:{}>: cannot count the change: {}; the next lookup heals it",
                    inode->gfid().text(), describe(counted.error()));
   return reply;
@@ -166,7 +202,7 @@ Result<typename F::Reply> Distribute::change_counted(Call& call, F& op, Child md
 
 /// What the MDS says, or when there is none the first that answers. cost  1 round trip
 template <class F>
-Result<typename F::Reply> Distribute::from_one(Call& call, F& op, std::optional<Child> mds) {
+Result<typename F::Reply> DirectoryFops::from_one(Call& call, F& op, std::optional<Child> mds) {
   Result<typename F::Reply> reply = raise(Errno::notconn);
   for (const Child child : all_) {
     if (mds && child != *mds) continue;

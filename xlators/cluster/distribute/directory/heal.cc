@@ -7,12 +7,18 @@
 // left. Ranges are written under write locks on all subvolumes, after a new look as well: of two
 // healers the second finds the work done. Ashlar's mkdir gives each copy its range in the call that
 // makes it, so a directory without ranges is an older one, or one that GlusterFS is making.
+#include "xlators/cluster/distribute/directory/heal.h"
+
 #include <algorithm>
 #include <array>
 #include <functional>
 
 #include "xlators/cluster/common/as_owner.h"
-#include "xlators/cluster/distribute/distribute.h"
+#include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/layout/placement.h"
+#include "xlators/cluster/distribute/namespace/name_locks.h"
+#include "xlators/cluster/distribute/retry_limits.h"
 
 namespace ashlar::distribute {
 namespace {
@@ -32,28 +38,21 @@ bool is_counted_name(std::string_view name) {
   return name.starts_with("user.") || std::ranges::find(healed_names, name) != healed_names.end();
 }
 
-bool Distribute::needs_heal(const DirectoryView& view) const {
+bool DirectoryHeal::needs_heal(const DirectoryView& view) const {
   const Anomalies anomalies = view.layout.anomalies();
   if (anomalies.forbids_heal()) return false;
   const bool lacks_mds = !view.stat.gfid.is_root() && (!view.mds || view.mds_value != 0);
   return anomalies.needs_ranges() || anomalies.missing > 0 || view.attributes_differ || lacks_mds;
 }
 
-Result<Void> Distribute::check_there(const DirectoryView& view) const {
-  if (view.stat.is_valid()) return Void{};
-  if (view.layout.anomalies().down > 0)
-    return raise(Errno::notconn, "a subvolume is down, and none of the others has the directory");
-  return raise(Errno::noent);
-}
-
 /// Mends the directory. With a name also what needs one: missing copies. They need their parent: after a brick
 /// was added, a client may come to a directory whose own parents it has not looked up since.
 /// errors  noent: it has gone from the name meanwhile, or has another one · those of subvolumes
 /// Suspends; cost about 6 round trips, and one for each subvolume when ranges are written
-Result<DirectoryView> Distribute::heal(Call& caller, const Loc& loc, const Gfid& gfid) {
+Result<DirectoryView> DirectoryHeal::heal(Call& caller, const Loc& loc, const Gfid& gfid) {
   if (loc.is_named() && !loc.parent->is_root()) {
     Call call = as_root(caller);
-    TRY(const LayoutPtr parent, refresh_layout(call, loc.parent));
+    TRY(const LayoutPtr parent, directories_.refresh_layout(call, loc.parent));
     if (parent->has(Presence::missing))
       if (const Result<Void> healed = heal_path(call, loc.parent); !healed)
         log_.warning("cannot heal what leads to {}: {}", describe(loc), describe(healed.error()));
@@ -63,7 +62,7 @@ Result<DirectoryView> Distribute::heal(Call& caller, const Loc& loc, const Gfid&
 
 /// Makes the missing copies of a directory and of those above it, from the top. Suspends; cost 2 round trips and
 /// those of heal for each level
-Result<Void> Distribute::heal_path(Call& call, const InodePtr& inode) {
+Result<Void> DirectoryHeal::heal_path(Call& call, const InodePtr& inode) {
   const auto child = std::ranges::find_if(all_, [&](Child one) {
     Lookup look{.loc = Loc::of(inode)};
     return bool(at(one, call, look));
@@ -76,20 +75,20 @@ Result<Void> Distribute::heal_path(Call& call, const InodePtr& inode) {
     Lookup look{.loc = loc};
     TRY(const Lookup::Reply found, at(*child, call, look));
     TRY(const DirectoryView view, heal_one(call, loc, found.stat.gfid));
-    note_directory(view);
+    directories_.note_directory(view);
     parent = inodes().intern(found.stat);
   }
   return Void{};
 }
 
 /// is_renamed  the name is the one that a rename has led to, and counts in any case
-Result<DirectoryView> Distribute::heal_one(Call& caller, const Loc& loc, const Gfid& gfid,
-                                           bool is_renamed) {
+Result<DirectoryView> DirectoryHeal::heal_one(Call& caller, const Loc& loc, const Gfid& gfid,
+                                              bool is_renamed) {
   Call call = as_root(caller);
   const InodePtr inode = inodes().intern(gfid, S_IFDIR);
-  refresh_space(call, inode);
+  placement_.refresh_space(call, inode);
   if (loc.is_named()) {
-    TRY(NamespaceLock lock, lock_names(call, {Loc::of(loc.parent, loc.name)}));
+    TRY(NamespaceLock lock, name_locks_.lock_names(call, {Loc::of(loc.parent, loc.name)}));
     std::optional<Loc> renamed;
     if (!is_renamed) {
       TRY(renamed, name_after(call, loc, inode, lock.hashed[0]));
@@ -110,16 +109,16 @@ Result<DirectoryView> Distribute::heal_one(Call& caller, const Loc& loc, const G
   // Ranges last: they mark a copy as complete.
   TRY_VOID(heal_ranges(call, inode));
   const Answers<Lookup> answers = ask_all(call, Loc::of(inode), with_own_keys({}));
-  DirectoryView view = merge(gfid, answers);
-  TRY_VOID(check_there(view));
+  DirectoryView view = directories_.merge(gfid, answers);
+  TRY_VOID(directories_.check_there(view));
   return view;
 }
 
 /// Where the directory is instead, if its rename from this name came to its end: the subvolume where a name hashes to is the
 /// last to lose it. A client that does not know yet of a new brick leaves the old name there. Suspends; cost 1 round trip, 3
 /// or more when that subvolume lacks the name
-Result<std::optional<Loc>> Distribute::name_after(Call& call, const Loc& loc, const InodePtr& inode,
-                                                  Child hashed) {
+Result<std::optional<Loc>> DirectoryHeal::name_after(Call& call, const Loc& loc,
+                                                     const InodePtr& inode, Child hashed) {
   const auto has = [&](Child child, const Loc& name) -> Result<bool> {
     Lookup look{.loc = Loc::of(name.parent, name.name)};
     const Result<Lookup::Reply> found = at(child, call, look);
@@ -133,8 +132,8 @@ Result<std::optional<Loc>> Distribute::name_after(Call& call, const Loc& loc, co
   TRY(std::optional<Loc> other, is_still_there ? name_of_all_others(call, inode, hashed, answers)
                                                : other_name(call, hashed, inode));
   if (!other) return std::nullopt;
-  TRY(const LayoutPtr layout, whole_layout(call, other->parent));
-  TRY(const Child home, hashed_child(*layout, other->name));
+  TRY(const LayoutPtr layout, directories_.whole_layout(call, other->parent));
+  TRY(const Child home, directories_.hashed_child(*layout, other->name));
   if (home == hashed && !is_still_there) return other;
   TRY(const bool is_there, has(home, *other));
   return is_there ? std::move(other) : std::nullopt;
@@ -142,9 +141,9 @@ Result<std::optional<Loc>> Distribute::name_after(Call& call, const Loc& loc, co
 
 /// `lone` has the directory under the name that `answers` are of. If no other subvolume has, and several have it under another
 /// one, a rename was cut short when `lone` was lost: clients have gone on with that other name. Suspends; cost 0, or 3 and more
-Result<std::optional<Loc>> Distribute::name_of_all_others(Call& call, const InodePtr& inode,
-                                                          Child lone,
-                                                          const Answers<Lookup>& answers) {
+Result<std::optional<Loc>> DirectoryHeal::name_of_all_others(Call& call, const InodePtr& inode,
+                                                             Child lone,
+                                                             const Answers<Lookup>& answers) {
   const auto lacks = [](const auto& answer) { return !answer && is_absent(answer.error().code); };
   const std::vector<Child> others = others_than(lone);
   if (others.size() < 2 ||
@@ -165,9 +164,9 @@ Result<std::optional<Loc>> Distribute::name_of_all_others(Call& call, const Inod
 /// gets the xattrs and ACLs of one that has its range, or of the first one where none has. Once it has a range it is believed
 /// as any other, so this comes first, under the same locks.
 /// errors  notconn: a subvolume is away; new bricks that are there have got what the others tell, and must get no range
-Result<Void> Distribute::heal_root(Call& call, const InodePtr& inode) {
+Result<Void> DirectoryHeal::heal_root(Call& call, const InodePtr& inode) {
   const Answers<Lookup> answers = ask_all(call, Loc::of(inode), with_own_keys({}));
-  const DirectoryView view = merge(inode->gfid(), answers);
+  const DirectoryView view = directories_.merge(inode->gfid(), answers);
   const bool is_partial = view.layout.anomalies().forbids_heal();
   const auto some_are_away = [&] { return raise(Errno::notconn, "a subvolume is down"); };
   if (is_partial && !view.layout.has(Presence::present)) return some_are_away();
@@ -196,11 +195,11 @@ Result<Void> Distribute::heal_root(Call& call, const InodePtr& inode) {
 }
 
 /// The namespace lock is held.
-Result<DirectoryView> Distribute::heal_locked(Call& call, const Loc& loc, const Gfid& gfid,
-                                              Child hashed) {
+Result<DirectoryView> DirectoryHeal::heal_locked(Call& call, const Loc& loc, const Gfid& gfid,
+                                                 Child hashed) {
   TRY(const Answers<Lookup> answers, ask_all_locked(call, loc, hashed, {}));
-  DirectoryView view = merge(gfid, answers);
-  TRY_VOID(check_there(view));
+  DirectoryView view = directories_.merge(gfid, answers);
+  TRY_VOID(directories_.check_there(view));
   if (view.layout.anomalies().forbids_heal())
     return raise(Errno::notconn, "a subvolume is down, or has something else under the name");
   const Child source = view.model();
@@ -218,16 +217,15 @@ Result<DirectoryView> Distribute::heal_locked(Call& call, const Loc& loc, const 
     clean.xdata.set_text(keys::internal_fop, "yes");
     TRY_VOID(at(source, call, clean));
   }
-  return merge(gfid, ask_all(call, loc, with_own_keys({})));
+  return directories_.merge(gfid, ask_all(call, loc, with_own_keys({})));
 }
 
 /// All other copies get the xattrs of the MDS, and no others. Clients change them without a lock, at the MDS first: what one
 /// did meanwhile may be undone by this, so it is done again until the MDS has what was copied.
 /// errors  again: they change all the time. Suspends; cost 3 round trips
-Result<Void> Distribute::copy_xattrs(Call& call, const InodePtr& inode, Child mds) {
-  constexpr int attempts_max = 8;
+Result<Void> DirectoryHeal::copy_xattrs(Call& call, const InodePtr& inode, Child mds) {
   TRY(Dict xattrs, user_xattrs(call, inode, mds));
-  for (int attempt = 0; attempt < attempts_max; ++attempt) {
+  for (int attempt = 0; attempt < retry_limits::directory_xattrs; ++attempt) {
     Setxattr set{.loc = Loc::of(inode), .dict = xattrs};
     set.xdata.set_int(words::sync_xattrs, static_cast<std::int64_t>(1));
     for (const auto& answer : at_some<Setxattr>(others_than(mds), call, [&](Child) { return set; }))
@@ -243,7 +241,7 @@ Result<Void> Distribute::copy_xattrs(Call& call, const InodePtr& inode, Child md
 
 /// The MDS has left the volume, and any copy may take its place: also one whose maker died before it had all xattrs. All
 /// get what any has, as a replica can differ from the one that was asked. cost  1 round trip, with xattrs 2
-Result<Void> Distribute::share_xattrs(Call& call, const InodePtr& inode) {
+Result<Void> DirectoryHeal::share_xattrs(Call& call, const InodePtr& inode) {
   const auto found = parallel(all_, [&](Child child) { return user_xattrs(call, inode, child); });
   Dict together;
   for (const Result<Dict>& xattrs : found) {
@@ -260,8 +258,8 @@ Result<Void> Distribute::share_xattrs(Call& call, const InodePtr& inode) {
 }
 
 /// Makes the copies that subvolumes lack, as the source has them. The namespace lock is held.
-Result<Void> Distribute::make_missing(Call& call, const Loc& loc, const DirectoryView& view,
-                                      Child source) {
+Result<Void> DirectoryHeal::make_missing(Call& call, const Loc& loc, const DirectoryView& view,
+                                         Child source) {
   const InodePtr inode = inodes().intern(view.stat);
   TRY(const Dict xattrs, user_xattrs(call, inode, source));
   std::vector<Child> missing;
@@ -283,8 +281,8 @@ Result<Void> Distribute::make_missing(Call& call, const Loc& loc, const Director
 
 /// One copy of a directory, complete. Where the subvolume has the directory under another name, a
 /// rename stopped half way: it is finished.
-Result<Void> Distribute::make_copy(Call& call, const Loc& loc, Child child,
-                                   const DirectoryView& view, const Dict& xattrs) {
+Result<Void> DirectoryHeal::make_copy(Call& call, const Loc& loc, Child child,
+                                      const DirectoryView& view, const Dict& xattrs) {
   const Loc place = Loc::of(loc.parent, loc.name);
   const InodePtr inode = inodes().intern(view.stat);
   TRY(const std::optional<Loc> elsewhere, other_name(call, child, inode));
@@ -322,7 +320,7 @@ Result<Void> Distribute::make_copy(Call& call, const Loc& loc, Child child,
 }
 
 /// Of the copies that are there.
-std::uint32_t Distribute::common_commit(const DirectoryView& view) {
+std::uint32_t DirectoryHeal::common_commit(const DirectoryView& view) {
   std::optional<std::uint32_t> common;
   for (std::size_t child = 0; child < view.layout.size(); ++child) {
     const Layout::Entry& entry = view.layout[child];
@@ -334,8 +332,8 @@ std::uint32_t Distribute::common_commit(const DirectoryView& view) {
 }
 
 /// The names that lead to a directory on the subvolume, from the root. Suspends; cost 1 round trip
-Result<std::vector<std::string>> Distribute::path_on(Call& call, Child child,
-                                                     const InodePtr& inode) {
+Result<std::vector<std::string>> DirectoryHeal::path_on(Call& call, Child child,
+                                                        const InodePtr& inode) {
   constexpr KeyName path_key{"glusterfs.ancestry.path"};
   Getxattr ask{.loc = Loc::of(inode), .name_ = std::string(path_key.text)};
   TRY(const Getxattr::Reply reply, at(child, call, ask));
@@ -352,7 +350,8 @@ Result<std::vector<std::string>> Distribute::path_on(Call& call, Child child,
 
 /// Where the subvolume has the directory, if it has it at all. cost 1 round trip; when it has it, 1
 /// for each level of its path and 1 more
-Result<std::optional<Loc>> Distribute::other_name(Call& call, Child child, const InodePtr& inode) {
+Result<std::optional<Loc>> DirectoryHeal::other_name(Call& call, Child child,
+                                                     const InodePtr& inode) {
   Lookup look{.loc = Loc::of(inode)};
   if (Result<Lookup::Reply> seen = at(child, call, look); !seen) {
     if (is_absent(seen.error().code)) return std::nullopt;
@@ -378,8 +377,8 @@ Result<std::optional<Loc>> Distribute::other_name(Call& call, Child child, const
 }
 
 /// The owner and mode that the view shows, for the copies on these subvolumes.
-Result<Void> Distribute::heal_attributes(Call& call, const DirectoryView& view,
-                                         std::vector<Child> copies) {
+Result<Void> DirectoryHeal::heal_attributes(Call& call, const DirectoryView& view,
+                                            std::vector<Child> copies) {
   Setattr op{.loc = Loc::of(inodes().intern(view.stat)),
              .stbuf = view.stat,
              .valid = setattr_valid::uid | setattr_valid::gid | setattr_valid::mode};
@@ -391,7 +390,7 @@ Result<Void> Distribute::heal_attributes(Call& call, const DirectoryView& view,
 }
 
 /// What applications and quota keep on a directory, as the subvolume has it.
-Result<Dict> Distribute::user_xattrs(Call& call, const InodePtr& inode, Child child) {
+Result<Dict> DirectoryHeal::user_xattrs(Call& call, const InodePtr& inode, Child child) {
   Call own = call;
   own.pid = pids::self_heal;  // ordinary callers do not see all of it
   Getxattr list{.loc = Loc::of(inode)};
@@ -402,35 +401,11 @@ Result<Dict> Distribute::user_xattrs(Call& call, const InodePtr& inode, Child ch
   return xattrs;
 }
 
-Assignment Distribute::assignment_for(const Gfid& gfid, std::uint32_t commit) const {
-  // GlusterFS takes the path. A Loc has none here, and a key that both ends know alike is as good:
-  // whoever reads a layout takes the ranges that are on the disk.
-  Assignment how{.spread = options_.spread,
-                 .start = rules_.hash(gfid.is_root() ? std::string("/") : gfid.text()),
-                 .commit = commit};
-  for (const Child child : all_) {
-    how.names.push_back(child_name(child));
-    if (options_.weighted_rebalance) how.weights.push_back(space_[child].weight);
-  }
-  return how;
-}
-
-/// Takes those out that shall get no new names.
-void Distribute::mark_usable(Layout& layout) const {
-  for (const Child child : all_) {
-    Layout::Entry& entry = layout[child];
-    if (entry.presence != Presence::no_range) continue;
-    if (is_decommissioned_[child])
-      entry.presence = Presence::excluded;
-    else if (is_full(child))
-      entry.presence = Presence::no_space;
-  }
-}
-
 /// A directory of the time when the volume had one brick has no ranges, and all its names lie there. With ranges
 /// for all, most of them would be looked for elsewhere: only subvolumes with names get some, if there are any.
 /// New ones join when an operator has the layout fixed. Suspends; cost 2 round trips
-Result<Void> Distribute::leave_names_in_place(Call& call, const InodePtr& inode, Layout& layout) {
+Result<Void> DirectoryHeal::leave_names_in_place(Call& call, const InodePtr& inode,
+                                                 Layout& layout) {
   const auto has_names = parallel(all_, [&](Child child) -> Result<bool> {
     Call own = call;
     Opendir open{.loc = Loc::of(inode)};
@@ -452,8 +427,8 @@ Result<Void> Distribute::leave_names_in_place(Call& call, const InodePtr& inode,
 
 /// Writes ranges where the layout on the disk has holes or overlaps, or copies without a range.
 /// Under write locks on all subvolumes, in the order of their names.
-Result<Void> Distribute::heal_ranges(Call& call, const InodePtr& inode) {
-  LockSet locks(*this, call);
+Result<Void> DirectoryHeal::heal_ranges(Call& call, const InodePtr& inode) {
+  LockSet locks(context_, call);
   std::vector<Child> order = all_;
   std::ranges::sort(order, {},
                     [&](Child child) -> const std::string& { return child_name(child); });
@@ -461,7 +436,7 @@ Result<Void> Distribute::heal_ranges(Call& call, const InodePtr& inode) {
     TRY_VOID(locks.lock_inode(child, inode, words::layout_domain, Flock::write));
   if (inode->is_root()) TRY_VOID(heal_root(call, inode));
   const Answers<Lookup> answers = ask_all(call, Loc::of(inode), with_own_keys({}));
-  DirectoryView view = merge(inode->gfid(), answers);
+  DirectoryView view = directories_.merge(inode->gfid(), answers);
   const Anomalies anomalies = view.layout.anomalies();
   if (anomalies.forbids_heal() || anomalies.missing > 0)
     return raise(Errno::notconn, "not all subvolumes have the directory");
@@ -469,10 +444,10 @@ Result<Void> Distribute::heal_ranges(Call& call, const InodePtr& inode) {
   if (anomalies.needs_ranges()) {
     const bool is_first = !view.layout.has(Presence::present);
     view.layout.drop_ranges();
-    mark_usable(view.layout);
+    placement_.mark_usable(view.layout);
     if (is_first) TRY_VOID(leave_names_in_place(call, inode, view.layout));
-    assign_ranges(view.layout,
-                  assignment_for(inode->gfid(), is_first ? Range::no_commit : Range::changed));
+    assign_ranges(view.layout, placement_.assignment_for(
+                                   inode->gfid(), is_first ? Range::no_commit : Range::changed));
     writes = all_;
     log_.info("gives directory <gfid:{}> new ranges; its layout had {} holes and {} overlaps",
               inode->gfid().text(), anomalies.holes, anomalies.overlaps);
@@ -484,18 +459,46 @@ Result<Void> Distribute::heal_ranges(Call& call, const InodePtr& inode) {
       writes.push_back(child);
     }
   }
-  const Answers<Setxattr> written = at_some<Setxattr>(
-      writes, call, [&](Child child) { return range_write(inode, view.layout[child].range); });
+  const Answers<Setxattr> written = at_some<Setxattr>(writes, call, [&](Child child) {
+    return directories_.range_write(inode, view.layout[child].range);
+  });
   for (const auto& answer : written)
     if (!answer) return std::unexpected(answer.error());
   return Void{};
 }
 
-Setxattr Distribute::range_write(const InodePtr& inode, const Range& range) const {
-  Setxattr write{.loc = Loc::of(inode)};
-  write.dict.set_bytes(DictKey(xattrs_.layout), range.bytes());
-  write.xdata.set_text(keys::internal_fop, "yes");
-  return write;
+/// The hashed subvolume has just made the directory, so the name was free: a file that has it here
+/// is a linkto file, or one more name of a file, which a rename that stopped half way left; an empty
+/// directory is what a client left that died in the middle of its rmdir.
+/// Suspends; cost 1 round trip, 3 more then
+Result<Mkdir::Reply> DirectoryHeal::make_next_copy(const Call& caller, Mkdir op, Child child) {
+  Call call = caller;
+  Result<Mkdir::Reply> made = at(child, call, op);
+  if (made || made.error() != Errno::exist) return made;
+  Call root = as_root(caller);
+  const Loc name = Loc::of(op.loc.parent, op.loc.name);
+  Lookup look{.loc = name, .xdata = with_own_keys({})};
+  const Result<Lookup::Reply> present = at(child, root, look);
+  if (!present && !is_absent(present.error().code)) return std::unexpected(present.error());
+  if (!present) return made;
+  if (present->stat.is_dir()) {
+    if (present->stat.gfid == op.xdata.get_gfid(keys::gfid_req)) return made;
+    Rmdir left{.loc = name};
+    if (const Result<Rmdir::Reply> removed = at(child, root, left); !removed) return made;
+    return at(child, call, op);
+  }
+  if (!is_linkto(present) && present->stat.nlink < 2) return made;
+  Unlink left{.loc = name};
+  left.xdata.set_text(keys::internal_fop, "yes");
+  if (const Result<Unlink::Reply> removed = at(child, root, left); !removed) return made;
+  return at(child, call, op);
+}
+
+/// Once a subvolume is back that did not answer: all copies get one of the two names.
+Result<Void> DirectoryHeal::heal_if_there(Call& call, const Loc& loc, const Gfid& gfid) {
+  const Result<DirectoryView> healed = heal(call, loc, gfid);
+  if (!healed && !is_absent(healed.error().code)) return std::unexpected(healed.error());
+  return Void{};
 }
 
 }  // namespace ashlar::distribute

@@ -6,20 +6,21 @@
 #include <algorithm>
 #include <ranges>
 
-#include "xlators/cluster/distribute/directory/directory_fops.h"
+#include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/directory/heal.h"
 
 namespace ashlar::distribute {
 
 /// A copy that takes no names, and does not keep the attributes that count: nothing is lost with it.
-bool Distribute::is_spare(const Result<Lookup::Reply>& copy) const {
+bool DirectoryHeal::is_spare(const Result<Lookup::Reply>& copy) const {
   if (!copy || !copy->stat.is_dir() || copy->xdata.contains(xattrs_.mds)) return false;
   const auto range = Range::parse(copy->xdata.get_bytes(xattrs_.layout).value_or(""));
   return range && !range->takes_part();
 }
 
 /// The subvolumes with a directory under the name that `hashed` does not have there, and of which all copies are spare.
-std::vector<Child> Distribute::may_have_outlived(Child hashed,
-                                                 const Answers<Lookup>& answers) const {
+std::vector<Child> DirectoryHeal::may_have_outlived(Child hashed,
+                                                    const Answers<Lookup>& answers) const {
   std::vector<Child> found;
   if (!answers[hashed] && !is_absent(answers[hashed].error().code)) return found;
   for (const Child child : all_) {
@@ -35,8 +36,8 @@ std::vector<Child> Distribute::may_have_outlived(Child hashed,
 /// What all subvolumes have under a name whose namespace lock is held, once the copies are gone that outlived their directory.
 /// errors  notconn: one may be such a copy, and a subvolume that could tell is down · those of subvolumes
 /// Suspends; cost 1 round trip; with such a copy 2 more, and 4 for each directory in it
-Result<Answers<Lookup>> Distribute::ask_all_locked(Call& call, const Loc& loc, Child hashed,
-                                                   const Dict& xdata) {
+Result<Answers<Lookup>> DirectoryHeal::ask_all_locked(Call& call, const Loc& loc, Child hashed,
+                                                      const Dict& xdata) {
   Answers<Lookup> answers = ask_all(call, loc, with_own_keys(xdata));
   const std::vector<Child> suspects = may_have_outlived(hashed, answers);
   if (suspects.empty()) return answers;
@@ -53,7 +54,7 @@ Result<Answers<Lookup>> Distribute::ask_all_locked(Call& call, const Loc& loc, C
 }
 
 /// Under whatever name. Suspends; cost 1 round trip
-Result<bool> Distribute::lives_on(Call& call, const InodePtr& directory) {
+Result<bool> DirectoryHeal::lives_on(Call& call, const InodePtr& directory) {
   const Answers<Lookup> copies = ask_all(call, Loc::of(directory), with_own_keys({}));
   for (const auto& copy : copies)
     if (copy && !is_spare(copy)) return true;
@@ -63,7 +64,7 @@ Result<bool> Distribute::lives_on(Call& call, const InodePtr& directory) {
 }
 
 /// Removes nothing unless there are only spare copies in it, all the way down.
-Result<Void> Distribute::remove_spare_tree(Call& call, const Loc& top, Child child) {
+Result<Void> DirectoryHeal::remove_spare_tree(Call& call, const Loc& top, Child child) {
   std::vector<Loc> tree = {top};
   for (std::size_t i = 0; i < tree.size(); ++i) {
     Lookup look{.loc = tree[i], .xdata = with_own_keys({})};
@@ -72,7 +73,7 @@ Result<Void> Distribute::remove_spare_tree(Call& call, const Loc& top, Child chi
     if (!copy) return std::unexpected(copy.error());
     if (!is_spare(copy)) return Void{};
     const InodePtr inode = tree[i].inode = inodes().intern(copy->stat);
-    TRY_VOID(for_each_name(call, child, inode, [&](const DirEntry& entry) {
+    TRY_VOID(directories_.for_each_name(call, child, inode, [&](const DirEntry& entry) {
       tree.push_back(Loc::of(inode, entry.name));
     }));
   }

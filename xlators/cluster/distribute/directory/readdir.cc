@@ -8,13 +8,21 @@
 // A subvolume that cannot be asked leaves a hole in the listing. What the others have is shown, and then the
 // listing ends with that subvolume's error instead of its end: a program that copies or deletes by what it sees
 // must not take the rest for all there is. Only a copy of the directory that does not exist is empty.
+#include "xlators/cluster/distribute/directory/readdir.h"
+
 #include <dirent.h>
 
 #include <algorithm>
 
+#include "core/graph.h"
 #include "core/leaf_offset.h"
 #include "protocol/caller_flags.h"
+#include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/directory_fops.h"
+#include "xlators/cluster/distribute/directory/heal.h"
+#include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/namespace/linkto_repair.h"
+#include "xlators/cluster/distribute/namespace/lookup.h"
 
 namespace ashlar::distribute {
 namespace {
@@ -30,11 +38,8 @@ std::size_t cost_of(const std::vector<DirEntry>& entries) {
 
 }  // namespace
 
-bool is_dot(std::string_view name) { return name == "." || name == ".."; }
-
 /// cost  1 round trip
-Result<Opendir::Reply> Distribute::fop(Call& call, Opendir& op) {
-  if (is_single()) return next(call, op);
+Result<Opendir::Reply> ReaddirFops::fop(Call& call, Opendir& op) {
   if (!op.loc.inode) return raise(Errno::inval);
   Answers<Opendir> answers = at_all(call, op);
   const auto first = std::ranges::find_if(answers, [](const auto& answer) { return bool(answer); });
@@ -53,20 +58,7 @@ Result<Opendir::Reply> Distribute::fop(Call& call, Opendir& op) {
   return reply;
 }
 
-/// cost  1 round trip, and 1 for each further subvolume that its entries do not fill
-Result<Readdirp::Reply> Distribute::fop(Call& call, Readdirp& op) {
-  if (is_single()) return read_single(call, op);
-  return read_directory(call, op);
-}
-
-/// Attributes are needed to tell linkto files from others, so all are read with them.
-Result<Readdir::Reply> Distribute::fop(Call& call, Readdir& op) {
-  if (is_single()) return next(call, op);
-  Readdirp read{.fd = op.fd, .offset = op.offset, .size = op.size, .xdata = op.xdata};
-  return read_directory(call, read);
-}
-
-Result<Readdirp::Reply> Distribute::read_directory(Call& call, Readdirp& op) {
+Result<Readdirp::Reply> ReaddirFops::read_directory(Call& call, Readdirp& op) {
   if (!op.fd) return raise(Errno::badf);
   ShownNames& shown = op.fd->slots().get_or_make<FdState>(index()).shown;
   shown.begin(op.offset);
@@ -75,9 +67,9 @@ Result<Readdirp::Reply> Distribute::read_directory(Call& call, Readdirp& op) {
   return reply;
 }
 
-Result<Readdirp::Reply> Distribute::read_subvolumes(Call& call, Readdirp& op) {
+Result<Readdirp::Reply> ReaddirFops::read_subvolumes(Call& call, Readdirp& op) {
   const InodePtr inode = op.fd->inode();
-  TRY_VOID(layout_of(call, inode));
+  TRY_VOID(directories_.layout_of(call, inode));
   const LeafOffsets offsets(0, leaf_count_);
   Child child = 0;
   std::uint64_t offset = op.offset;
@@ -91,7 +83,7 @@ Result<Readdirp::Reply> Distribute::read_subvolumes(Call& call, Readdirp& op) {
   FdState& state = fd->slots().get_or_make<FdState>(index());
   ReadAhead& ahead = state.ahead;
   if (op.offset == 0) {
-    prepare_listing(call, inode);
+    heal_.prepare_listing(call, inode);
     read_ahead(call, op, ahead);
     state.missed.reset();
     state.was_up = is_up_;
@@ -126,7 +118,7 @@ Result<Readdirp::Reply> Distribute::read_subvolumes(Call& call, Readdirp& op) {
 }
 
 /// Asks the following subvolumes for their first entries, in the background.
-void Distribute::read_ahead(const Call& call, const Readdirp& op, ReadAhead& ahead) {
+void ReaddirFops::read_ahead(const Call& call, const Readdirp& op, ReadAhead& ahead) {
   constexpr Child window = 4;
   ahead.begin(lane().now());
   for (Child child = 1; child < all_.size() && child <= window; ++child) {
@@ -139,9 +131,9 @@ void Distribute::read_ahead(const Call& call, const Readdirp& op, ReadAhead& ahe
 
 /// The entries of one subvolume from the offset on, read ahead or now, filtered.
 /// room  0: any; else, more than this does not fit
-Result<Distribute::Batch> Distribute::take_batch(Call& call, const Readdirp& op, Child child,
-                                                 std::uint64_t offset, ReadAhead& ahead,
-                                                 std::size_t room) {
+Result<ReaddirFops::Batch> ReaddirFops::take_batch(Call& call, const Readdirp& op, Child child,
+                                                   std::uint64_t offset, ReadAhead& ahead,
+                                                   std::size_t room) {
   Result<Readdirp::Reply> read = raise(Errno::canceled);
   if (const auto slot = offset == 0 ? ahead.find(child, lane().now()) : nullptr) {
     Readdirp::Reply* ready = slot->wait();
@@ -159,9 +151,9 @@ Result<Distribute::Batch> Distribute::take_batch(Call& call, const Readdirp& op,
 }
 
 /// cost  1 round trip
-Result<Readdirp::Reply> Distribute::read_one(Call& call, const Readdirp& op, Child child,
-                                             std::uint64_t offset) {
-  Readdirp one = on_child(child, op);
+Result<Readdirp::Reply> ReaddirFops::read_one(Call& call, const Readdirp& op, Child child,
+                                              std::uint64_t offset) {
+  Readdirp one = directory_fops_.on_child(child, op);
   one.offset = offset;
   one.xdata.set_int(DictKey(xattrs_.linkto), static_cast<std::int64_t>(256));
   const auto first_up = std::ranges::find(is_up_, true) - is_up_.begin();
@@ -172,7 +164,7 @@ Result<Readdirp::Reply> Distribute::read_one(Call& call, const Readdirp& op, Chi
 }
 
 /// Takes out what is not the volume's, and notes what was learnt of the rest.
-void Distribute::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& entries) {
+void ReaddirFops::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& entries) {
   const InodePtr directory = fd->inode();
   FdState& state = fd->slots().get_or_make<FdState>(index());
   const bool is_known = state.was_up.size() == is_up_.size();
@@ -192,7 +184,8 @@ void Distribute::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& ent
       return true;
     }
     // What a rename replaces has a mark; what replaces it is a second link, elsewhere than where the name hashes to.
-    const bool is_marked = entry.dict.contains(xattrs_.linkto) && !is_migrating(entry.stat);
+    const MigrationState listed = migration_state(entry.stat, entry.dict);
+    const bool is_marked = listed.has_linkto_xattr && listed.phase != Phase::migrating;
     if (is_marked ||
         (entry.stat.nlink != 1 && layout && layout->child_at(rules_.hash(entry.name)) != child))
       state.shown.add(entry.name, child);
@@ -223,39 +216,52 @@ void Distribute::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& ent
 /// cost  1 round trip for a file with the mark of a linkto file that came without attributes, as
 ///       replicate takes away those that may be old, and 1 for a linkto file that holds data
 /// errors  notconn, io: it may be a file that moves, or the linkto file of one that is listed elsewhere
-Result<bool> Distribute::is_listed_linkto(const InodePtr& directory, Child child, DirEntry& entry) {
-  if (!entry.dict.contains(xattrs_.linkto)) return false;
+Result<bool> ReaddirFops::is_listed_linkto(const InodePtr& directory, Child child,
+                                           DirEntry& entry) {
+  const MigrationState listed = migration_state(entry.stat, entry.dict);
+  if (!listed.has_linkto_xattr) return false;
   Call own = caller_flags::for_housekeeping();
   Lookup look{.loc = Loc::of(directory, entry.name), .xdata = with_own_keys({})};
   if (!entry.stat.is_valid()) {
     const Result<Lookup::Reply> found = at(child, own, look);
     if (!found && may_pass(found.error().code)) return std::unexpected(found.error());
     if (!may_be_last_copy(found)) return is_linkto(found);
-  } else if (!looks_like_linkto(entry.stat) || entry.stat.size == 0) {
-    return looks_like_linkto(entry.stat);
+  } else if (!listed.is_linkto() || entry.stat.size == 0) {
+    return listed.is_linkto();
   }
-  TRY(const bool is_recovered, recover_if_last_copy(own, look.loc, child));
+  TRY(const bool is_recovered, linkto_.recover_if_last_copy(own, look.loc, child));
   entry.stat = {};
   return !is_recovered;
 }
 
 /// A rename of this client has left it there, and the name leads elsewhere. Suspends; cost 0, or that of finding the name
-Result<bool> Distribute::is_left_link(const InodePtr& directory, Child child,
-                                      const DirEntry& entry) {
-  if (left_links_.empty() || !left_links_.contains({directory->gfid(), entry.name})) return false;
+Result<bool> ReaddirFops::is_left_link(const InodePtr& directory, Child child,
+                                       const DirEntry& entry) {
+  if (context_.left_links.empty() || !context_.left_links.contains({directory->gfid(), entry.name}))
+    return false;
   Call own = caller_flags::for_housekeeping();
-  TRY(const Place place, find(own, Loc::of(directory, entry.name), {}));
+  TRY(const Place place, lookup_.find(own, Loc::of(directory, entry.name), {}));
   return place.is_dir() ? entry.d_type != DT_DIR : place.cached != child;
 }
 
 /// Every copy has the name; that of the hashed subvolume shows it, or the first when that is out of
 /// sight.
-bool Distribute::shows_directory(const std::vector<bool>& is_up, const LayoutPtr& layout,
-                                 std::string_view name, Child child) const {
+bool ReaddirFops::shows_directory(const std::vector<bool>& is_up, const LayoutPtr& layout,
+                                  std::string_view name, Child child) const {
   const Child first = static_cast<Child>(std::ranges::find(is_up, true) - is_up.begin());
   if (is_dot(name) || options_.readdir_optimize) return child == first;
   const auto hashed = layout ? layout->child_at(rules_.hash(name)) : std::nullopt;
   return child == (hashed && is_up[*hashed] ? *hashed : first);
+}
+
+void ReaddirFops::map_leaves() {
+  const auto leaves = leaves_below(xlator().graph().top());
+  leaf_count_ = leaves.size();
+  child_of_leaf_.resize(leaves.size());
+  for (const Child child : all_)
+    for (const Xlator* leaf : leaves_below(*xlator().children()[child]))
+      child_of_leaf_[static_cast<std::size_t>(std::ranges::find(leaves, leaf) - leaves.begin())] =
+          child;
 }
 
 }  // namespace ashlar::distribute

@@ -5,32 +5,19 @@
 #include <algorithm>
 #include <span>
 
-#include "xlators/cluster/distribute/directory/directory_fops.h"
+#include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/directory/heal.h"
+#include "xlators/cluster/distribute/namespace/lookup.h"
 
 namespace ashlar::distribute {
 
-/// What one subvolume lists, without the dots and without attributes. Suspends; cost 2 round trips, and 1 for each 128 KiB
-Result<Void> Distribute::for_each_name(Call& call, Child child, const InodePtr& directory,
-                                       const std::function<void(const DirEntry&)>& visit) {
-  Opendir open{.loc = Loc::of(directory)};
-  TRY(const Opendir::Reply opened, at(child, call, open));
-  for (std::uint64_t offset = 0;;) {
-    Readdir read{.fd = opened.fd, .offset = offset, .size = 128 * 1024};
-    TRY(const Readdir::Reply batch, at(child, call, read));
-    for (const DirEntry& entry : batch.entries)
-      if (!is_dot(entry.name)) visit(entry);
-    if (batch.at_end || batch.entries.empty()) return Void{};
-    offset = batch.entries.back().d_off;
-  }
-}
-
 /// Gives all subvolumes the directories that any of them has in `parent`. For callers without locks of names.
 /// errors  as complete_directories. Suspends; cost a listing of names, and that of complete_directories
-Result<Void> Distribute::complete_subdirectories(const Call& caller, const InodePtr& parent) {
+Result<Void> DirectoryHeal::complete_subdirectories(const Call& caller, const InodePtr& parent) {
   std::set<std::string> names;
   const auto listed = parallel(all_, [&](Child child) -> Result<Void> {
     Call call = as_root(caller);
-    return for_each_name(call, child, parent, [&](const DirEntry& entry) {
+    return directories_.for_each_name(call, child, parent, [&](const DirEntry& entry) {
       if (entry.d_type == DT_DIR || entry.d_type == DT_UNKNOWN) names.insert(entry.name);
     });
   });
@@ -42,14 +29,14 @@ Result<Void> Distribute::complete_subdirectories(const Call& caller, const Inode
 
 /// Looking for them makes them. errors  notconn, at once · else the last one, when all others are done.
 /// Suspends; cost 2 round trips each, and their heal, 16 at a time
-Result<Void> Distribute::complete_directories(const Call& caller, const InodePtr& parent,
-                                              const std::set<std::string>& wanted) {
+Result<Void> DirectoryHeal::complete_directories(const Call& caller, const InodePtr& parent,
+                                                 const std::set<std::string>& wanted) {
   constexpr std::size_t at_once = 16;
   const auto complete = [&](const std::string& entry) -> Result<Void> {
     Call call = as_root(caller);
-    TRY(const Place place, find(call, Loc::of(parent, entry), {}));
+    TRY(const Place place, lookup_.find(call, Loc::of(parent, entry), {}));
     if (!place.is_dir()) return Void{};
-    TRY(const LayoutPtr layout, layout_of(call, inodes().intern(place.stat)));
+    TRY(const LayoutPtr layout, directories_.layout_of(call, inodes().intern(place.stat)));
     if (!layout->has(Presence::missing)) return Void{};
     return raise(Errno::io, "not all subvolumes can be given the directory " + entry);
   };
@@ -67,7 +54,7 @@ Result<Void> Distribute::complete_directories(const Call& caller, const InodePtr
 
 /// A rebalance sees to it before it writes ranges. Heal holds locks then, and leaves it to who lists the directory.
 /// Suspends; cost 0, or once that of complete_subdirectories
-void Distribute::prepare_listing(const Call& call, const InodePtr& directory) {
+void DirectoryHeal::prepare_listing(const Call& call, const InodePtr& directory) {
   const InodeState& known = state_of(*directory);
   if (!known.layout || known.layout->commit() != Range::changed || known.has_all_subdirectories)
     return;

@@ -3,7 +3,9 @@
 #include <fcntl.h>
 
 #include "protocol/setattr_keys.h"
-#include "xlators/cluster/distribute/distribute.h"
+#include "xlators/cluster/distribute/durability.h"
+#include "xlators/cluster/distribute/migration/client.h"
+#include "xlators/cluster/distribute/migration/steps.h"
 
 // What clients do about a file that moves (docs/internals/migration.md): the source has the data that counts,
 // and everything that changes it is brought to the target before the application hears of it.
@@ -19,7 +21,7 @@ concept ChangesData = AnyOf<F, Write, Truncate, Ftruncate, Fallocate, Discard, Z
 
 /// With the fd that is open there.
 template <class F>
-Result<typename F::Reply> Distribute::send_to(Child child, Call& call, F& op) {
+Result<typename F::Reply> MigrationClient::send_to(Child child, Call& call, F& op) {
   if constexpr (FdFop<F>) {
     TRY(op.fd, fd_on(child, call, op.fd));
   }
@@ -39,35 +41,36 @@ inline Extent extent_of(const Write& op, const Write::Reply& reply) {
 /// written  by a write
 /// lock     the copy lock, when it is held already. Suspends; cost 4 to 6 round trips, what was written is read once more
 template <class F>
-Result<Kept> Distribute::keep_up(Call& call, const F& op, const Extent& written,
-                                 const InodePtr& inode, Child child, std::optional<LockSet>& lock) {
+Result<Kept> MigrationClient::keep_up(Call& call, const F& op, const Extent& written,
+                                      const InodePtr& inode, Child child,
+                                      std::optional<LockSet>& lock) {
   const auto gone = [](const Error& error) -> Result<Kept> {
     if (is_absent(error.code)) return Kept::moved;
     return std::unexpected(error);
   };
-  Result<Moving> seen = moving_of(call, inode, child);
+  Result<MigrationState> seen = steps_.moving_of(call, inode, child);
   if (!seen) return gone(seen.error());
-  if (looks_like_linkto(seen->stat)) return Kept::moved;
-  if (!is_migrating(seen->stat) || !seen->peer)
+  if (seen->phase == Phase::linkto) return Kept::moved;
+  if (seen->phase != Phase::migrating || !seen->peer)
     return Kept::done;  // it was, or its mode just looks so
-  if (seen->role == Moving::Role::target) {
-    TRY(const bool is_file, await_switch(call, inode, child, *seen->peer));
+  if (seen->role == MigrationState::Role::target) {
+    TRY(const bool is_file, steps_.await_switch(call, inode, child, *seen->peer));
     return is_file ? Kept::done : Kept::dropped;
   }
-  if (seen->role == Moving::Role::foreign) {
+  if (!seen->is_ashlar_migration()) {
     TRY_VOID(repeat_at_target(call, op, written, *seen->peer));
     return Kept::done;
   }
   if (!lock || lock->is_empty()) {
-    lock.emplace(*this, call);
+    lock.emplace(context_, call);
     if (Result<Void> locked = lock->lock_inode(child, inode, words::copy_domain, Flock::write);
         !locked)
       return gone(locked.error());
   }
-  seen = moving_of(call, inode, child);
+  seen = steps_.moving_of(call, inode, child);
   if (!seen) return gone(seen.error());
-  if (looks_like_linkto(seen->stat)) return Kept::moved;
-  if (!is_migrating(seen->stat) || !seen->peer) return Kept::done;
+  if (seen->phase == Phase::linkto) return Kept::moved;
+  if (seen->phase != Phase::migrating || !seen->peer) return Kept::done;
   Result<Void> kept = mirror(call, op, written, inode, child, *seen->peer);
   if (!kept && !lock->is_lost()) kept = break_off(call, inode, child, *seen, kept.error());
   if (!lock->is_lost()) return kept ? Kept::done : gone(kept.error());
@@ -79,26 +82,26 @@ Result<Kept> Distribute::keep_up(Call& call, const F& op, const Extent& written,
 /// Brings the target in line with the source, as far as the change went. Attributes and xattrs are
 /// taken over at the end; a target that has them already has lost its mover. The copy lock is held. Suspends
 template <class F>
-Result<Void> Distribute::mirror(Call& call, const F& op, const Extent& written,
-                                const InodePtr& inode, Child source, Child target) {
+Result<Void> MigrationClient::mirror(Call& call, const F& op, const Extent& written,
+                                     const InodePtr& inode, Child source, Child target) {
   Call own = as_root(call);
   if constexpr (AnyOf<F, Setattr, Fsetattr>) {
     Setxattr note{.loc = Loc::of(inode)};
     const bool has_mode = op.valid & setattr_valid::mode;
-    note.dict.set_text(DictKey(xattrs_.move), Moving::mark_source(op.stbuf.mode & 07777));
+    note.dict.set_text(DictKey(xattrs_.move), MigrationState::encode_source(op.stbuf.mode & 07777));
     if (has_mode) TRY_VOID(at(source, own, note));
-    TRY(const Moving there, moving_of(call, inode, target));
-    if (!is_migrating(there.stat) || there.role != Moving::Role::target) return Void{};
-    note.dict.set_text(DictKey(xattrs_.move),
-                       Moving::mark_target(op.stbuf.mode & 07777, there.size.value_or(0)));
+    TRY(const MigrationState there, steps_.moving_of(call, inode, target));
+    if (!there.is_complete_target()) return Void{};
+    note.dict.set_text(DictKey(xattrs_.move), MigrationState::encode_target(
+                                                  op.stbuf.mode & 07777, there.size.value_or(0)));
     if (has_mode) TRY_VOID(at(target, own, note));
     Setattr again{.loc = Loc::of(inode), .stbuf = op.stbuf, .valid = op.valid};
-    again.stbuf.mode |= both_bits;
+    again.stbuf.mode |= migration_bits;
     TRY_VOID(at(target, own, again));
     return Void{};
   } else if constexpr (AnyOf<F, Setxattr, Fsetxattr, Removexattr, Fremovexattr>) {
-    TRY(const Moving there, moving_of(call, inode, target));
-    if (!is_migrating(there.stat) || there.role != Moving::Role::target) return Void{};
+    TRY(const MigrationState there, steps_.moving_of(call, inode, target));
+    if (!there.is_complete_target()) return Void{};
     F again = op;
     if constexpr (FdFop<F>) again.fd = Fd::anonymous(inode, O_RDWR);
     if constexpr (requires { again.flags; }) again.flags = {};
@@ -106,8 +109,8 @@ Result<Void> Distribute::mirror(Call& call, const F& op, const Extent& written,
     if (!done && done.error() != Errno::nodata) return std::unexpected(done.error());
     return Void{};
   } else if constexpr (AnyOf<F, Xattrop, Fxattrop>) {
-    TRY(const Moving there, moving_of(call, inode, target));
-    if (!is_migrating(there.stat) || there.role != Moving::Role::target) return Void{};
+    TRY(const MigrationState there, steps_.moving_of(call, inode, target));
+    if (!there.is_complete_target()) return Void{};
     // Counters are copied: the target may have counted this already.
     Lookup look{.loc = Loc::of(inode)};
     for (const auto& [key, value] : op.dict) look.xdata.set_int(key, 256);
@@ -126,19 +129,19 @@ Result<Void> Distribute::mirror(Call& call, const F& op, const Extent& written,
                           .to = Fd::anonymous(inode, O_RDWR)};
     std::uint64_t end = UINT64_MAX;
     if constexpr (std::same_as<F, Write>) {
-      return copy_written(call, copying, written.offset, written.size);
+      return steps_.copy_written(call, copying, written.offset, written.size);
     } else {
       F again = op;
       if constexpr (FdFop<F>) again.fd = copying.to;
       TRY(const PrePostReply changed, at(target, own, again));
-      TRY_VOID(sync_if_complete(call, copying, changed.poststat));
+      TRY_VOID(steps_.sync_if_complete(call, copying, changed.poststat));
       if constexpr (AnyOf<F, Fallocate, Discard, Zerofill>) end = op.offset + op.size;
     }
-    return copy_range(call, copying, op.offset, end);
+    return steps_.copy_range(call, copying, op.offset, end);
   } else if constexpr (std::same_as<F, Fsync>) {
     // The migrator syncs an incomplete target later.
-    TRY(const Moving there, moving_of(call, inode, target));
-    return is_migrating(there.stat) ? sync_file(call, inode, target) : Void{};
+    TRY(const MigrationState there, steps_.moving_of(call, inode, target));
+    return there.phase == Phase::migrating ? durability_.sync_file(call, inode, target) : Void{};
   } else {
     return Void{};
   }
@@ -162,48 +165,50 @@ bool changes_mode(const F& op) {
 /// What a file has left behind must keep its mode, as nothing else tells those who have it open. `op` gets that condition.
 /// errors  nobody can tell whether the file moves. Suspends; cost 1 round trip for a change of mode, 2 to 3 more while it does
 template <class F>
-Result<bool> Distribute::keep_migration_mode(Call& call, F& op, const InodePtr& inode, Child child,
-                                             std::optional<LockSet>& lock) {
+Result<bool> MigrationClient::keep_migration_mode(Call& call, F& op, const InodePtr& inode,
+                                                  Child child, std::optional<LockSet>& lock) {
   // Whatever is wrong, the change itself will meet it.
-  Result<Moving> now = moving_of(call, inode, child);
+  Result<MigrationState> now = steps_.moving_of(call, inode, child);
   const auto has_left = [&] {
-    return now ? now->peer && looks_like_linkto(now->stat) : is_absent(now.error().code);
+    return now ? now->peer && now->phase == Phase::linkto : is_absent(now.error().code);
   };
-  const auto moves = [&] { return now && now->peer && is_migrating(now->stat); };
+  const auto moves = [&] { return now && now->peer && now->phase == Phase::migrating; };
   if constexpr (AnyOf<F, Setattr, Fsetattr>) {
     // With this mode, what a move or a rename left of its marks would make a linkto file of it.
     const bool has_marks = now && now->peer && !moves() && !has_left();
-    if (has_marks && (op.stbuf.mode & 07777) == S_ISVTX) TRY_VOID(drop_marks(call, inode, child));
+    if (has_marks && (op.stbuf.mode & 07777) == linkto_bits)
+      TRY_VOID(steps_.drop_marks(call, inode, child));
     const bool may_look_so =  // it is the file's own mode, or the file has been removed
-        now ? !now->peer && looks_like_linkto(now->stat) : is_absent(now.error().code);
+        now ? !now->peer && now->phase == Phase::linkto : is_absent(now.error().code);
     if (!may_look_so) op.xdata.set_int(setattr_keys::no_linkto, static_cast<std::int64_t>(1));
   }
   if (!moves()) return !has_left();
-  if (now->role == Moving::Role::target) return await_switch(call, inode, child, *now->peer);
-  if (now->role == Moving::Role::source) {
+  if (now->role == MigrationState::Role::target)
+    return steps_.await_switch(call, inode, child, *now->peer);
+  if (now->role == MigrationState::Role::source) {
     // Waiting takes long, and the connection may be another one by then.
     for (bool is_again = false;; is_again = true) {
-      lock.emplace(*this, call);
+      lock.emplace(context_, call);
       const Result<Void> locked = lock->lock_inode(child, inode, words::copy_domain, Flock::write);
       if (locked || is_absent(locked.error().code)) break;
       if (is_again || locked.error() != Errno::notconn || !is_up_[child])
         return std::unexpected(locked.error());
     }
-    now = moving_of(call, inode, child);
+    now = steps_.moving_of(call, inode, child);
     if (!moves()) return !has_left();
   }
   // Who is not in the file's group gets no set-group-id from a brick. Both bits go then, which breaks the move off.
   const bool may_keep_bits = call.uid == 0 || call.gid == now->stat.gid ||
                              std::ranges::find(call.groups, now->stat.gid) != call.groups.end();
   if constexpr (AnyOf<F, Setattr, Fsetattr>)
-    if (may_keep_bits) op.stbuf.mode |= both_bits;
+    if (may_keep_bits) op.stbuf.mode |= migration_bits;
   return true;
 }
 
 /// GlusterFS moves the file: the same at the target, marked as newer than what is copied.
 template <class F>
-Result<Void> Distribute::repeat_at_target(Call& call, const F& op, const Extent& written,
-                                          Child target) {
+Result<Void> MigrationClient::repeat_at_target(Call& call, const F& op, const Extent& written,
+                                               Child target) {
   F copy = op;
   if constexpr (std::same_as<F, Write>) {
     copy.xdata.set_int(words::protect_writes, static_cast<std::int64_t>(1));

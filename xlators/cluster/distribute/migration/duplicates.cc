@@ -2,7 +2,9 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 
+#include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/migrator_job.h"
+#include "xlators/cluster/distribute/migration/steps.h"
 
 namespace ashlar::distribute {
 
@@ -12,28 +14,28 @@ namespace ashlar::distribute {
 Result<Void> FileMover::check_single(Job& job, Child other) {
   Call call = call_;
   const Loc name = Loc::of(job.name.parent, job.name.name);
-  Lookup look{.loc = name, .xdata = dht_.with_own_keys({})};
-  const Result<Lookup::Reply> left = dht_.at(job.source, call, look);
+  Lookup look{.loc = name, .xdata = with_own_keys({})};
+  const Result<Lookup::Reply> left = at(job.source, call, look);
   if (!left && is_absent(left.error().code)) return Void{};
   if (!left) return std::unexpected(left.error());
-  if (dht_.is_linkto(left) || is_migrating(left->stat)) return Void{};
+  if (is_linkto(left) || phase_of(left->stat) == Phase::migrating) return Void{};
   TRY(const bool is_twin, is_same(left->stat, job.source, other));
   if (is_twin) {
-    TRY_VOID(dht_.sync_file(call, dht_.inodes().intern(left->stat), other));
-    TRY_VOID(dht_.sync_directory(call, name.parent, other));
+    TRY_VOID(durability_.sync_file(call, inodes().intern(left->stat), other));
+    TRY_VOID(durability_.sync_directory(call, name.parent, other));
     Unlink leave{.loc = name};
     leave.xdata.set_text(keys::internal_fop, "yes");
-    TRY_VOID(dht_.at(job.source, call, leave));
-    dht_.log_.info("{}: removed from {}, as {} has the same", describe(name),
-                   dht_.child_name(job.source), dht_.child_name(other));
+    TRY_VOID(at(job.source, call, leave));
+    log_.info("{}: removed from {}, as {} has the same", describe(name), child_name(job.source),
+              child_name(other));
     return Void{};
   }
-  return dht_.raise(
+  return raise(
       Errno::exist,
       fmt::format(
           "it has data on {} and on {}, and clients see that on {}; compare them, and remove the "
           "wrong one from its bricks",
-          dht_.child_name(job.source), dht_.child_name(other), dht_.child_name(other)));
+          child_name(job.source), child_name(other), child_name(other)));
 }
 
 /// The name leads to another object. A create that failed can have left this one on a replica, which heal brought to light when
@@ -41,11 +43,11 @@ Result<Void> FileMover::check_single(Job& job, Child other) {
 /// The names are locked. Suspends; cost 1 to 3 round trips
 Result<Void> FileMover::drop_if_blank(Job& job) {
   Call call = call_;
-  Lookup look{.loc = Loc::of(job.name.parent, job.name.name), .xdata = dht_.with_own_keys({})};
-  const Result<Lookup::Reply> left = dht_.at(job.source, call, look);
+  Lookup look{.loc = Loc::of(job.name.parent, job.name.name), .xdata = with_own_keys({})};
+  const Result<Lookup::Reply> left = at(job.source, call, look);
   if (!left && !is_absent(left.error().code)) return std::unexpected(left.error());
   if (!left || left->stat.gfid != job.inode->gfid() || !left->stat.is_regular() ||
-      left->stat.size > 0 || left->stat.nlink != 1 || left->xdata.contains(dht_.xattrs_.linkto))
+      left->stat.size > 0 || left->stat.nlink != 1 || migration_state(*left).has_linkto_xattr)
     return Void{};
   TRY(const Dict xattrs, xattrs_at(job, job.source));
   for (const auto& [key, value] : xattrs)
@@ -53,30 +55,30 @@ Result<Void> FileMover::drop_if_blank(Job& job) {
   Unlink leave{.loc = look.loc};
   leave.xdata.set_text(keys::internal_fop, "yes");
   leave.xdata.set_int(words::not_while_open, static_cast<std::int64_t>(1));
-  const Result<Unlink::Reply> removed = dht_.at(job.source, call, leave);
+  const Result<Unlink::Reply> removed = at(job.source, call, leave);
   if (!removed)
     return removed.error() == Errno::busy ? Result<Void>() : std::unexpected(removed.error());
-  dht_.log_.info("{}: removed an empty file of that name from {}, which nobody could reach",
-                 describe(leave.loc), dht_.child_name(job.source));
+  log_.info("{}: removed an empty file of that name from {}, which nobody could reach",
+            describe(leave.loc), child_name(job.source));
   return Void{};
 }
 
 /// Has `hidden`, which `child` has, the same data as the copy of the file that `other` has?
 Result<bool> FileMover::is_same(const Iatt& hidden, Child child, Child other) {
   constexpr std::uint32_t block_bytes = 1 << 20;
-  const InodePtr inode = dht_.inodes().intern(hidden);
+  const InodePtr inode = inodes().intern(hidden);
   Call call = call_;
   Stat ask{.loc = Loc::of(inode)};
-  const Result<Stat::Reply> seen = dht_.at(other, call, ask);
+  const Result<Stat::Reply> seen = at(other, call, ask);
   if (!seen && is_absent(seen.error().code)) return false;  // it is another file
   if (!seen) return std::unexpected(seen.error());
   if (!hidden.is_regular() || !seen->stat.is_regular() || hidden.nlink != 1) return false;
   // A linkto file, or an end of a move, may go at any time.
-  if (looks_like_linkto(seen->stat) || is_migrating(seen->stat)) return false;
+  if (phase_of(seen->stat) != Phase::normal) return false;
   if (hidden.size != seen->stat.size) return false;
   for (std::uint64_t offset = 0; offset < hidden.size; offset += block_bytes) {
     const auto blocks = parallel(std::vector{child, other}, [&](Child one) {
-      return dht_.read_block(call, Fd::anonymous(inode, O_RDONLY), one, offset, block_bytes);
+      return steps_.read_block(call, Fd::anonymous(inode, O_RDONLY), one, offset, block_bytes);
     });
     for (const Result<Payload>& block : blocks)
       if (!block) return std::unexpected(block.error());

@@ -3,6 +3,8 @@
 
 #include "protocol/lookup_keys.h"
 #include "xlators/cluster/distribute/migration/migrator_job.h"
+#include "xlators/cluster/distribute/migration/steps.h"
+#include "xlators/cluster/distribute/namespace/lock_set.h"
 
 namespace ashlar::distribute {
 
@@ -21,25 +23,25 @@ Result<std::vector<Loc>> FileMover::names_on(Job& job, Child child, const std::v
   Call call = call_;
   Lookup look{.loc = Loc::of(job.inode)};
   look.xdata.set_int(lookup_keys::all_name_notes, static_cast<std::int64_t>(0));
-  TRY(const Lookup::Reply reply, dht_.at(child, call, look));
+  TRY(const Lookup::Reply reply, at(child, call, look));
   return those_there(job, child, noted_names(reply.xdata, known));
 }
 
 Result<std::vector<Loc>> FileMover::find_names(Child child, const Gfid& gfid) {
   Call call = call_;
-  Job job{.inode = dht_.inodes().intern(gfid), .copy_lock = LockSet(dht_, call_)};
-  LockSet file(dht_, call_);
+  Job job{.inode = inodes().intern(gfid), .copy_lock = LockSet(context_, call_)};
+  LockSet file(context_, call_);
   TRY_VOID(file.lock_inode(child, job.inode, words::migrate_domain, Flock::write));
-  Lookup look{.loc = Loc::of(job.inode), .xdata = dht_.with_own_keys({})};
+  Lookup look{.loc = Loc::of(job.inode), .xdata = with_own_keys({})};
   look.xdata.set_int(lookup_keys::all_name_notes, static_cast<std::int64_t>(0));
-  const Result<Lookup::Reply> found = dht_.at(child, call, look);
+  const Result<Lookup::Reply> found = at(child, call, look);
   if (!found) return std::unexpected(found.error());
-  if (dht_.is_linkto(found) || found->stat.nlink == 0) return std::vector<Loc>{};
+  if (is_linkto(found) || found->stat.nlink == 0) return std::vector<Loc>{};
   const std::vector<Loc> noted = noted_names(found->xdata, {});
   if (noted.empty())
-    return dht_.raise(Errno::nodata,
-                      "no directory shows it, and its bricks note no name; 'find "
-                      "BRICK -samefile' with its handle in .glusterfs tells where it is");
+    return raise(Errno::nodata,
+                 "no directory shows it, and its bricks note no name; 'find "
+                 "BRICK -samefile' with its handle in .glusterfs tells where it is");
   return those_there(job, child, noted);
 }
 
@@ -54,7 +56,7 @@ std::vector<Loc> FileMover::noted_names(const Dict& notes, const std::vector<Loc
     if (slash == std::string::npos || !parent) continue;
     std::string name = place.substr(slash + 1);
     if (!name.empty() && name.back() == '\0') name.pop_back();
-    Loc loc = Loc::of(dht_.inodes().intern(*parent, S_IFDIR), name);
+    Loc loc = Loc::of(inodes().intern(*parent, S_IFDIR), name);
     const bool is_known = std::ranges::any_of(
         known, [&](const Loc& one) { return one.parent == loc.parent && one.name == loc.name; });
     if (!is_known) names.push_back(std::move(loc));
@@ -70,7 +72,7 @@ Result<std::vector<Loc>> FileMover::those_there(Job& job, Child child,
   const auto answers = parallel(names, [&](const Loc& name) {
     Call call = call_;
     Lookup look{.loc = name};
-    return dht_.at(child, call, look);
+    return at(child, call, look);
   });
   std::vector<Loc> there;
   for (std::size_t i = 0; i < names.size(); ++i) {
@@ -85,12 +87,12 @@ Result<std::vector<Loc>> FileMover::those_there(Job& job, Child child,
 /// file again: it is settled first. errors  again: there was one. Suspends; cost 1 round trip, 2 when there is one
 Result<Void> FileMover::check_target(Job& job, std::size_t names_expected) {
   Call call = call_;
-  const Result<Moving> there = dht_.moving_of(call, job.inode, job.target);
+  const Result<MigrationState> there = steps_.moving_of(call, job.inode, job.target);
   if (!there && is_absent(there.error().code)) return Void{};
   if (!there) return std::unexpected(there.error());
   if (there->stat.nlink <= names_expected) return Void{};
   TRY(job.strays, names_on(job, job.target, job.names));
-  return dht_.raise(Errno::again, "the target has a linkto file of a name that the file has lost");
+  return raise(Errno::again, "the target has a linkto file of a name that the file has lost");
 }
 
 }  // namespace ashlar::distribute

@@ -17,7 +17,14 @@
 #include <array>
 
 #include "protocol/lookup_keys.h"
+#include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/durability.h"
+#include "xlators/cluster/distribute/layout/placement.h"
 #include "xlators/cluster/distribute/migration/migrator_job.h"
+#include "xlators/cluster/distribute/migration/steps.h"
+#include "xlators/cluster/distribute/namespace/linkto_repair.h"
+#include "xlators/cluster/distribute/namespace/lookup.h"
+#include "xlators/cluster/distribute/namespace/name_locks.h"
 
 namespace ashlar::distribute {
 namespace {
@@ -49,20 +56,29 @@ bool FileMover::is_acl(std::string_view name) {
   return name == keys::acl_access.text || name == keys::acl_default.text;
 }
 
-FileMover::FileMover(Distribute& owner, const Call& call, Rules rules)
-    : dht_(owner), call_(Distribute::as_root(call)), rules_(rules) {}
+FileMover::FileMover(const MigratorParts& parts, const Call& call, Policy policy)
+    : Component(parts.context),
+      lookup_(parts.lookup),
+      name_locks_(parts.name_locks),
+      linkto_(parts.linkto),
+      directories_(parts.directories),
+      placement_(parts.placement),
+      steps_(parts.steps),
+      durability_(parts.durability),
+      call_(as_root(call)),
+      policy_(policy) {}
 
 Result<FileMover::Outcome> FileMover::move(const Loc& name) {
   Call call = call_;
-  TRY(Place seen, dht_.find(call, name, {}));
+  TRY(Place seen, lookup_.find(call, name, {}));
   if (!seen.exists() || seen.is_dir()) return Outcome{};
-  if (is_migrating(seen.stat)) {
+  if (phase_of(seen.stat) == Phase::migrating) {
     // Who moved it here may have died just before the end.
-    const InodePtr inode = dht_.inodes().intern(seen.stat);
-    TRY(const Moving end, dht_.moving_of(call, inode, *seen.cached));
-    if (end.role == Moving::Role::target && end.peer) {
-      TRY_VOID(dht_.await_switch(call, inode, *seen.cached, *end.peer));
-      TRY(seen, dht_.find(call, name, {}));
+    const InodePtr inode = inodes().intern(seen.stat);
+    TRY(const MigrationState end, steps_.moving_of(call, inode, *seen.cached));
+    if (end.role == MigrationState::Role::target && end.peer) {
+      TRY_VOID(steps_.await_switch(call, inode, *seen.cached, *end.peer));
+      TRY(seen, lookup_.find(call, name, {}));
       if (!seen.exists() || seen.is_dir()) return Outcome{};
     }
   }
@@ -72,9 +88,9 @@ Result<FileMover::Outcome> FileMover::move(const Loc& name) {
 Result<FileMover::Outcome> FileMover::move_from(const Loc& name, Child source, const Iatt& stat) {
   const Call any_time = call_;
   // Without its locks, another process may have moved the file, and clients may have changed it at its new place.
-  call_.locks_since = dht_.lane().now();
-  Job job{.name = name, .copy_lock = LockSet(dht_, call_), .lock_call = any_time};
-  job.inode = dht_.inodes().intern(stat);
+  call_.locks_since = lane().now();
+  Job job{.name = name, .copy_lock = LockSet(context_, call_), .lock_call = any_time};
+  job.inode = inodes().intern(stat);
   job.source = source;
   job.stat = stat;
   Result<Outcome> outcome = lock_and_move(job);
@@ -86,9 +102,9 @@ Result<FileMover::Outcome> FileMover::lock_and_move(Job& job) {
   Call call = call_;
   TRY(job.names, names_of(job));
   const bool may_have_copies = !job.stat.is_regular();
-  const bool stays = job.names.size() > 1 && !rules_.with_hard_links && !may_have_copies;
-  if (stays && !is_migrating(job.stat)) return stay(job);
-  LockSet file(dht_, call_);
+  const bool stays = job.names.size() > 1 && !policy_.with_hard_links && !may_have_copies;
+  if (stays && phase_of(job.stat) != Phase::migrating) return stay(job);
+  LockSet file(context_, call_);
   if (Result<Void> locked =
           file.lock_inode(job.source, job.inode, words::migrate_domain, Flock::write);
       !locked) {
@@ -96,7 +112,7 @@ Result<FileMover::Outcome> FileMover::lock_and_move(Job& job) {
     return std::unexpected(locked.error());
   }
   job.file_lock = &file;
-  TRY(NamespaceLock names, dht_.lock_names(call, job.names));
+  TRY(NamespaceLock names, name_locks_.lock_names(call, job.names));
   job.hashed = names.hashed;
   if (stays) {
     TRY_VOID(end_dead_move(job));
@@ -112,9 +128,9 @@ Result<FileMover::Outcome> FileMover::lock_and_move(Job& job) {
   if (may_have_copies) {
     TRY(const bool is_left, drop_copies(job));
     if (is_left) return Outcome{.verdict = Verdict::moved};
-    if (job.names.size() > 1 && !rules_.with_hard_links) {
+    if (job.names.size() > 1 && !policy_.with_hard_links) {
       for (std::size_t i = 0; i < job.names.size(); ++i)
-        TRY_VOID(dht_.settle_locked(call, job.names[i], job.hashed[i], {}));
+        TRY_VOID(linkto_.settle_locked(call, job.names[i], job.hashed[i], {}));
       return Outcome{.verdict = Verdict::skipped, .why = "it has several names"};
     }
   }
@@ -122,46 +138,46 @@ Result<FileMover::Outcome> FileMover::lock_and_move(Job& job) {
   if (job.strays.empty()) return outcome;
   names.locks.release();
   file.release();
-  for (const Loc& stray : job.strays) TRY_VOID(dht_.settle(call, stray, {}));
+  for (const Loc& stray : job.strays) TRY_VOID(linkto_.settle(call, stray, {}));
   return outcome;
 }
 
 /// What stays is found by its linkto file.
 Result<FileMover::Outcome> FileMover::stay(const Job& job) {
   Call call = call_;
-  TRY_VOID(dht_.settle(call, job.name, {}));
+  TRY_VOID(linkto_.settle(call, job.name, {}));
   return Outcome{.verdict = Verdict::skipped, .why = "it has several names"};
 }
 
 /// A mover died before the file got another name, with which it stays where it is. The locks are held.
 Result<Void> FileMover::end_dead_move(Job& job) {
   Call call = call_;
-  TRY(const Moving left, dht_.moving_of(call, job.inode, job.source));
-  if (!is_migrating(left.stat) || left.role == Moving::Role::target) return Void{};
-  if (!left.peer) return left.is_marked() ? unmark_source(job, left, true) : Void{};
+  TRY(const MigrationState left, steps_.moving_of(call, job.inode, job.source));
+  if (left.phase != Phase::migrating || left.role == MigrationState::Role::target) return Void{};
+  if (!left.peer) return left.has_migration_xattrs() ? unmark_source(job, left, true) : Void{};
   job.target = *left.peer;
   job.has_begun = true;
-  give_up(job, Error(Errno::again, dht_.name()));
+  give_up(job, Error(Errno::again, name()));
   return Void{};
 }
 
 /// Only the source's marks lead to the target of a move that was cut short. They stay as long as that may be complete: it would
 /// become a second file. errors  those of its subvolume · again: it was complete. Suspends; cost 0, or 1 round trip
-Result<Void> FileMover::check_last_target(const Job& job, const Moving& source) {
-  if (source.role != Moving::Role::source || !source.peer) return Void{};
+Result<Void> FileMover::check_last_target(const Job& job, const MigrationState& source) {
+  if (source.role != MigrationState::Role::source || !source.peer) return Void{};
   Call call = call_;
-  const Result<Moving> target = dht_.moving_of(call, job.inode, *source.peer);
+  const Result<MigrationState> target = steps_.moving_of(call, job.inode, *source.peer);
   if (!target && !is_absent(target.error().code)) return std::unexpected(target.error());
-  if (!target || !is_migrating(target->stat)) return Void{};
-  TRY_VOID(dht_.await_switch(call, job.inode, *source.peer, job.source));
-  return dht_.raise(Errno::again, "an earlier move had to be ended first");
+  if (!target || target->phase != Phase::migrating) return Void{};
+  TRY_VOID(steps_.await_switch(call, job.inode, *source.peer, job.source));
+  return raise(Errno::again, "an earlier move had to be ended first");
 }
 
 /// Nothing: go on. The locks are held.
 Result<std::optional<FileMover::Outcome>> FileMover::prepare(Job& job) {
   Call call = call_;
   const Child hashed = job.hashed[0];
-  TRY(const Place place, dht_.settle_locked(call, job.names[0], hashed, {}));
+  TRY(const Place place, linkto_.settle_locked(call, job.names[0], hashed, {}));
   if (!place.exists()) return Outcome{};
   if (place.stat.gfid != job.inode->gfid()) {
     const bool is_agreed = place.is_dir() || place.cached == hashed || place.has_linkto;
@@ -173,12 +189,12 @@ Result<std::optional<FileMover::Outcome>> FileMover::prepare(Job& job) {
     return Outcome{};
   }
   // The marks that a rename gave it would go, and only they tell which of the two counts.
-  TRY_VOID(dht_.check_no_stray(job.names[0], place));
-  TRY(const LayoutPtr layout, dht_.layout_of(call, job.name.parent));
-  TRY(job.target, dht_.place_for(call, job.name.parent, *layout, hashed));
+  TRY_VOID(linkto_.check_no_stray(job.names[0], place));
+  TRY(const LayoutPtr layout, directories_.layout_of(call, job.name.parent));
+  TRY(job.target, placement_.place_for(call, job.name.parent, *layout, hashed));
   if (job.target == job.source) {
     if (hashed == job.source) {
-      TRY(const Moving left, dht_.moving_of(call, job.inode, job.source));
+      TRY(const MigrationState left, steps_.moving_of(call, job.inode, job.source));
       // A mover died, and meanwhile the name hashes to here again.
       TRY_VOID(check_last_target(job, left));
       TRY_VOID(unmark_source(job, left, true));
@@ -190,13 +206,13 @@ Result<std::optional<FileMover::Outcome>> FileMover::prepare(Job& job) {
       .loc = job.names[0]};  // by its directory replicas know which of them count the names right
   look.xdata.set_int(keys::posixlk_count, static_cast<std::int64_t>(0));
   look.xdata.set_int(lookup_keys::all_name_notes, static_cast<std::int64_t>(0));
-  TRY(const Lookup::Reply now, dht_.at(job.source, call, look));
+  TRY(const Lookup::Reply now, at(job.source, call, look));
   job.stat = now.stat;
   TRY(const std::vector<Loc> others,
       those_there(job, job.source, noted_names(now.xdata, job.names)));
   if (!others.empty()) {
     doubts_count_ = true;
-    return dht_.raise(Errno::again, "it has more names than were counted");
+    return raise(Errno::again, "it has more names than were counted");
   }
   if (now.stat.nlink != job.names.size())
     return Outcome{.verdict = Verdict::skipped, .why = "its names change"};
@@ -208,13 +224,13 @@ Result<std::optional<FileMover::Outcome>> FileMover::prepare(Job& job) {
 }
 
 std::optional<std::string> FileMover::objection(Job& job, const Iatt& stat, Child target) const {
-  if (rules_.even_to_fuller || dht_.is_decommissioned_[job.source]) return std::nullopt;
-  const Space &from = dht_.space_[job.source], &to = dht_.space_[target];
+  if (policy_.even_to_fuller || is_decommissioned_[job.source]) return std::nullopt;
+  const Space &from = placement_.space()[job.source], &to = placement_.space()[target];
   if (!from.is_known || !to.is_known) return std::nullopt;
   const double bytes = static_cast<double>(stat.blocks) * 512;
   if (percent_left(to, -bytes) >= percent_left(from, bytes)) return std::nullopt;
-  return fmt::format("{} would have less space left than {}", dht_.child_name(target),
-                     dht_.child_name(job.source));
+  return fmt::format("{} would have less space left than {}", child_name(target),
+                     child_name(job.source));
 }
 
 Result<FileMover::Outcome> FileMover::move_locked(Job& job) {
@@ -247,22 +263,21 @@ Result<FileMover::Outcome> FileMover::move_regular(Job& job) {
 /// target's data goes.
 Result<Void> FileMover::begin(Job& job) {
   Call call = call_;
-  TRY(Moving before, dht_.moving_of(call, job.inode, job.source));
-  if (is_migrating(before.stat) && !before.is_marked())
-    return dht_.raise(
-        Errno::opnotsupp,
-        "its mode has both the sticky and the set-group-id bit, which say that a file "
-        "moves; take one of them away");
+  TRY(MigrationState before, steps_.moving_of(call, job.inode, job.source));
+  if (before.phase == Phase::migrating && !before.has_migration_xattrs())
+    return raise(Errno::opnotsupp,
+                 "its mode has both the sticky and the set-group-id bit, which say that a file "
+                 "moves; take one of them away");
   if (before.peer != job.target) TRY_VOID(check_last_target(job, before));
   for (const Loc& name : job.names)
-    TRY_VOID(dht_.make_linkto(call, name, job.target, job.source, job.stat));
+    TRY_VOID(linkto_.make_linkto(call, name, job.target, job.source, job.stat));
   // For as long as this process can write to the target, a lock there keeps other movers away.
   if (std::ranges::count(job.hashed, job.target) == 0)
     TRY_VOID(job.file_lock->lock_inode(job.target, job.inode, words::turn_domain, Flock::write));
   TRY_VOID(check_target(job, job.names.size()));
   Open open{.loc = Loc::of(job.inode), .flags = O_RDWR};
-  TRY(const Open::Reply source, dht_.at(job.source, call, open));
-  TRY(const Open::Reply target, dht_.at(job.target, call, open));
+  TRY(const Open::Reply source, at(job.source, call, open));
+  TRY(const Open::Reply target, at(job.target, call, open));
   job.copying = {.inode = job.inode,
                  .source = job.source,
                  .target = job.target,
@@ -270,18 +285,18 @@ Result<Void> FileMover::begin(Job& job) {
                  .to = target.fd};
   TRY_VOID(job.copy_lock.lock_inode(job.source, job.inode, words::copy_domain, Flock::write));
   // An earlier move has left a mark. Before the lock was ours a client may have put a new mode there, or ended that move.
-  if (is_migrating(before.stat)) {
-    TRY(before, dht_.moving_of(call, job.inode, job.source));
+  if (before.phase == Phase::migrating) {
+    TRY(before, steps_.moving_of(call, job.inode, job.source));
   }
-  if (looks_like_linkto(before.stat)) return dht_.raise(Errno::again, "a client ended the move");
+  if (before.phase == Phase::linkto) return raise(Errno::again, "a client ended the move");
   job.has_begun = true;
   // A mover that died may have given either end its next mode on some bricks only. The source is the file on all of them before
   // the target is none; but a target that has not followed clients is emptied before anything leads to it.
-  const bool has_followed = is_migrating(before.stat) && before.peer == job.target;
+  const bool has_followed = before.phase == Phase::migrating && before.peer == job.target;
   if (has_followed) TRY_VOID(mark_source(job, before));
-  TRY_VOID(dht_.discard_copy(call, job.inode, job.target));
+  TRY_VOID(steps_.discard_copy(call, job.inode, job.target));
   Ftruncate empty{.fd = target.fd};
-  TRY_VOID(dht_.at(job.target, call, empty));
+  TRY_VOID(at(job.target, call, empty));
   if (!has_followed) TRY_VOID(mark_source(job, before));
   job.copy_lock.release();
   return Void{};
@@ -289,24 +304,22 @@ Result<Void> FileMover::begin(Job& job) {
 
 /// From here on clients know that the file moves. The copy lock is held. Suspends; cost 2 round
 /// trips, one more when a client changes the mode just then
-Result<Void> FileMover::mark_source(Job& job, const Moving& before) {
+Result<Void> FileMover::mark_source(Job& job, const MigrationState& before) {
   Call call = call_;
-  const XattrNames& xattrs = dht_.xattrs_;
   // Last time's mark has the mode without the bits, if there was a last time.
-  const bool is_again = is_migrating(before.stat) && before.role != Moving::Role::foreign;
+  const bool is_again = before.phase == Phase::migrating && before.is_ashlar_migration();
   const std::uint32_t mode = is_again ? before.mode : before.stat.mode & 07777;
   Setxattr mark{.loc = Loc::of(job.inode)};
-  mark.dict.set_text(DictKey(xattrs.linkto), dht_.child_name(job.target));
-  mark.dict.set_text(DictKey(xattrs.move), Moving::mark_source(mode));
-  TRY_VOID(dht_.at(job.source, call, mark));
+  mark.dict.set_text(DictKey(xattrs_.linkto), child_name(job.target));
+  mark.dict.set_text(DictKey(xattrs_.move), MigrationState::encode_source(mode));
+  TRY_VOID(at(job.source, call, mark));
   TRY(const std::uint32_t was,
-      dht_.exchange_mode(call, job.inode, job.source, before.stat.mode,
-                         [](std::uint32_t now) { return now | both_bits; }));
-  const bool is_noted =
-      (was & both_bits) == both_bits;  // by a client that has changed it meanwhile
+      steps_.exchange_mode(call, job.inode, job.source, before.stat.mode,
+                           [](std::uint32_t now) { return now | migration_bits; }));
+  const bool is_noted = has_migration_bits(was);  // by a client that has changed it meanwhile
   if (is_again || is_noted || (was & 07777) == mode) return Void{};
-  mark.dict.set_text(DictKey(xattrs.move), Moving::mark_source(was));
-  TRY_VOID(dht_.at(job.source, call, mark));
+  mark.dict.set_text(DictKey(xattrs_.move), MigrationState::encode_source(was));
+  TRY_VOID(at(job.source, call, mark));
   return Void{};
 }
 
@@ -314,40 +327,40 @@ Result<Void> FileMover::mark_source(Job& job, const Moving& before) {
 Result<Void> FileMover::copy(Job& job) {
   Call call = call_;
   for (std::uint64_t offset = 0;;) {
-    job.copy_lock = LockSet(dht_, call_);
+    job.copy_lock = LockSet(context_, call_);
     TRY_VOID(job.copy_lock.lock_inode(job.source, job.inode, words::copy_domain, Flock::write));
-    TRY(const Moving now, dht_.moving_of(call, job.inode, job.source));
-    if (!is_migrating(now.stat)) return dht_.raise(Errno::again, "a client broke the move off");
+    TRY(const MigrationState now, steps_.moving_of(call, job.inode, job.source));
+    if (now.phase != Phase::migrating) return raise(Errno::again, "a client broke the move off");
     Seek seek{.fd = job.copying.from, .offset = offset, .what = SeekWhat::data};
-    const Result<Seek::Reply> found = dht_.at(job.source, call, seek);
+    const Result<Seek::Reply> found = at(job.source, call, seek);
     if (found) offset = std::max(offset, found->offset);
     const bool is_done = offset >= now.stat.size || (!found && found.error() == Errno::nxio);
-    if (!is_done) TRY_VOID(dht_.copy_range(call, job.copying, offset, offset + burst_bytes));
+    if (!is_done) TRY_VOID(steps_.copy_range(call, job.copying, offset, offset + burst_bytes));
     TRY_VOID(check_lock(job));
     job.copy_lock.release();
     if (is_done) break;
     offset += burst_bytes;
   }
   // Most of the data reaches the disk now, while clients need not wait.
-  return dht_.sync_file(call, job.copying.to, job.target);
+  return durability_.sync_file(call, job.copying.to, job.target);
 }
 
 /// Syncs the target, which shows by now that it is complete, and its names. Suspends; cost 1 round trip
 Result<Void> FileMover::sync_target(Job& job) {
   Result<Void> names;
   Nursery nursery;
-  nursery.spawn([&] { names = dht_.sync_directory(call_, job.name.parent, job.target); });
-  const Result<Void> file = dht_.sync_file(call_, job.copying.to, job.target);
+  nursery.spawn([&] { names = durability_.sync_directory(call_, job.name.parent, job.target); });
+  const Result<Void> file = durability_.sync_file(call_, job.copying.to, job.target);
   nursery.join();
   return file ? names : file;
 }
 
 Result<FileMover::Outcome> FileMover::switch_over(Job& job) {
   Call call = call_;
-  job.copy_lock = LockSet(dht_, call_);
+  job.copy_lock = LockSet(context_, call_);
   TRY_VOID(job.copy_lock.lock_inode(job.source, job.inode, words::copy_domain, Flock::write));
   if (Result<Void> locked = lock_out(job); !locked) return skip_if_locked(job, locked.error());
-  TRY(const Moving seen, dht_.moving_of(call, job.inode, job.source));
+  TRY(const MigrationState seen, steps_.moving_of(call, job.inode, job.source));
   TRY_VOID(complete_target(job, seen));
   return change_places(job, seen);
 }
@@ -355,10 +368,10 @@ Result<FileMover::Outcome> FileMover::switch_over(Job& job) {
 /// Nobody gets a lock at a place that the file leaves; a client that has one keeps the file here.
 /// errors  again, acces: an application has one. Suspends; cost 1 round trip
 Result<Void> FileMover::lock_out(Job& job) {
-  job.lock_call.lk_owner = LkOwner::from_number(dht_.lane().random());
+  job.lock_call.lk_owner = LkOwner::from_number(lane().random());
   Lk everything{.fd = job.copying.from, .cmd = LockCmd::setlk, .flock = {.type = Flock::write}};
   everything.flock.lk_owner = job.lock_call.lk_owner;
-  TRY_VOID(dht_.at(job.source, job.lock_call, everything));
+  TRY_VOID(at(job.source, job.lock_call, everything));
   job.is_locked_out = true;
   return Void{};
 }
@@ -373,31 +386,30 @@ void FileMover::let_in(Job& job) {
   if (!std::exchange(job.is_locked_out, false)) return;
   Lk everything{.fd = job.copying.from, .cmd = LockCmd::setlk, .flock = {.type = Flock::unlock}};
   everything.flock.lk_owner = job.lock_call.lk_owner;
-  if (auto done = dht_.at(job.source, job.lock_call, everything);
-      !done && !is_absent(done.error().code))
-    dht_.log_.warning("<gfid:{}>: cannot unlock the range on {}: {}", job.inode->gfid().text(),
-                      dht_.child_name(job.source), describe(done.error()));
+  if (auto done = at(job.source, job.lock_call, everything); !done && !is_absent(done.error().code))
+    log_.warning("<gfid:{}>: cannot unlock the range on {}: {}", job.inode->gfid().text(),
+                 child_name(job.source), describe(done.error()));
 }
 
 /// errors  again: the copy lock was lost with its connection, and a client may have brought something newer to the target
 /// before it got what this process had read
 Result<Void> FileMover::check_lock(const Job& job) {
-  if (job.copy_lock.is_lost()) return dht_.raise(Errno::again, "the connection was lost");
+  if (job.copy_lock.is_lost()) return raise(Errno::again, "the connection was lost");
   return Void{};
 }
 
 /// Both are complete, and show that they move: the source becomes the linkto file and goes, the
 /// target is the file. `seen` is what the source was when the target was completed. Suspends; cost 9
 /// round trips
-Result<FileMover::Outcome> FileMover::change_places(Job& job, const Moving& seen) {
+Result<FileMover::Outcome> FileMover::change_places(Job& job, const MigrationState& seen) {
   Call call = call_;
   TRY_VOID(sync_target(job));
   TRY_VOID(check_lock(job));
   Fsetattr leave{.fd = job.copying.from, .stbuf = seen.stat, .valid = setattr_valid::mode};
-  leave.stbuf.mode = S_IFREG | S_ISVTX;
-  Result<Fsetattr::Reply> left = dht_.at(job.source, call, leave);
-  if (left && looks_like_linkto(left->prestat))
-    left = dht_.raise(Errno::again);  // it was sent twice
+  leave.stbuf.mode = S_IFREG | linkto_bits;
+  Result<Fsetattr::Reply> left = at(job.source, call, leave);
+  if (left && phase_of(left->prestat) == Phase::linkto)
+    left = raise(Errno::again);  // it was sent twice
   if (!left) {
     // Nobody knows how the source was just before, or whether it is still so. What is there stays, as if this process
     // had died.
@@ -408,33 +420,34 @@ Result<FileMover::Outcome> FileMover::change_places(Job& job, const Moving& seen
   // A client that changed one of these just before this: all it knows of is the source. What else it
   // changed it makes again at the target.
   const bool has_grown = left->prestat.size != seen.stat.size;
-  if (has_grown || !is_migrating(left->prestat) || left->poststat.nlink != job.names.size()) {
+  if (has_grown || phase_of(left->prestat) != Phase::migrating ||
+      left->poststat.nlink != job.names.size()) {
     TRY_VOID(take_back(job, left->prestat));
-    if (has_grown) return dht_.raise(Errno::again, "clients change its length");
+    if (has_grown) return raise(Errno::again, "clients change its length");
     return Outcome{.verdict = Verdict::skipped, .why = "it changed while it moved"};
   }
   job.has_begun = false;  // there is no way back
   // Before the target takes changes: a source that came back after a power loss would lack them.
-  Result<Void> retired = dht_.mark_disposable(call, job.inode, job.source);
-  if (retired) retired = dht_.sync_file(call, job.copying.from, job.source);
+  Result<Void> retired = steps_.mark_disposable(call, job.inode, job.source);
+  if (retired) retired = durability_.sync_file(call, job.copying.from, job.source);
   if (!retired && !is_absent(retired.error().code)) return std::unexpected(retired.error());
-  Moving target = seen;
+  MigrationState target = seen;
   // The request may have waited for a new connection, and a client may have changed the mode meanwhile.
   if (job.copy_lock.is_lost()) {
-    TRY(target, dht_.moving_of(call, job.inode, job.target));
+    TRY(target, steps_.moving_of(call, job.inode, job.target));
   }
-  const Result<Void> settled = dht_.settle_target(call, job.inode, job.target, target);
+  const Result<Void> settled = steps_.settle_target(call, job.inode, job.target, target);
   let_in(job);
   // Gone: a client removed it, which is the file now. Else the next who changes it ends the move.
   if (!settled && !is_absent(settled.error().code)) return std::unexpected(settled.error());
   remove_source(job);
-  dht_.note_file(seen.stat, job.target);
+  note_file(seen.stat, job.target);
   return Outcome{.verdict = Verdict::moved, .bytes = seen.stat.size};
 }
 
-bool FileMover::is_on_its_way(const Job& job, const Moving& source) {
-  return is_migrating(source.stat) && source.role == Moving::Role::source &&
-         source.peer == job.target && source.stat.nlink == job.names.size();
+bool FileMover::is_on_its_way(const Job& job, const MigrationState& source) {
+  return source.is_active_source() && source.peer == job.target &&
+         source.stat.nlink == job.names.size();
 }
 
 /// The source, which just became a linkto file, is the file again, as `before`. At every instant one of the two
@@ -443,43 +456,43 @@ Result<Void> FileMover::take_back(Job& job, const Iatt& before) {
   Call call = call_;
   const bool has_name = before.nlink > 0;
   Setattr back{.loc = Loc::of(job.inode), .stbuf = before, .valid = setattr_valid::mode};
-  back.stbuf.mode |= both_bits;
-  if (has_name) TRY_VOID(dht_.at(job.source, call, back));
-  if (!is_migrating(before)) job.new_bits = before.mode & both_bits;
-  give_up(job, Error(Errno::again, dht_.name()));
+  back.stbuf.mode |= migration_bits;
+  if (has_name) TRY_VOID(at(job.source, call, back));
+  if (phase_of(before) != Phase::migrating) job.new_bits = before.mode & migration_bits;
+  give_up(job, Error(Errno::again, name()));
   return Void{};
 }
 
 /// All that the source has and the copying left out. At the end the target shows that it is about
 /// to be the file: a client that comes upon it awaits the switch. errors  again: the source, or a
 /// name, is not as it was
-Result<Void> FileMover::complete_target(Job& job, const Moving& seen) {
+Result<Void> FileMover::complete_target(Job& job, const MigrationState& seen) {
   Call call = call_;
-  if (!is_on_its_way(job, seen))
-    return dht_.raise(Errno::again, "clients changed what the file is");
+  if (!is_on_its_way(job, seen)) return raise(Errno::again, "clients changed what the file is");
   for (const Loc& name : job.names) {
     Lookup look{.loc = name};
-    TRY(const Lookup::Reply there, dht_.at(job.target, call, look));
-    if (there.stat.gfid != job.inode->gfid() || !looks_like_linkto(there.stat))
-      return dht_.raise(Errno::again, "somebody changed the name at the target");
+    TRY(const Lookup::Reply there, at(job.target, call, look));
+    if (there.stat.gfid != job.inode->gfid() || phase_of(there.stat) != Phase::linkto)
+      return raise(Errno::again, "somebody changed the name at the target");
   }
   Ftruncate cut{.fd = job.copying.to, .offset = seen.stat.size};
-  TRY_VOID(dht_.at(job.target, call, cut));
+  TRY_VOID(at(job.target, call, cut));
   Setattr dress{.loc = Loc::of(job.inode),
                 .stbuf = seen.stat,
                 .valid = setattr_valid::uid | setattr_valid::gid};
-  TRY_VOID(dht_.at(job.target, call, dress));
+  TRY_VOID(at(job.target, call, dress));
   TRY_VOID(copy_xattrs(job, false));  // after the owner, who takes capabilities away
   // A journal can commit the mark before the data.
-  TRY_VOID(dht_.sync_file(call, job.copying.to, job.target));
+  TRY_VOID(durability_.sync_file(call, job.copying.to, job.target));
   Setxattr mark{.loc = Loc::of(job.inode)};
-  mark.dict.set_text(DictKey(dht_.xattrs_.move), Moving::mark_target(seen.mode, seen.stat.size));
-  TRY_VOID(dht_.at(job.target, call, mark));
+  mark.dict.set_text(DictKey(xattrs_.move),
+                     MigrationState::encode_target(seen.mode, seen.stat.size));
+  TRY_VOID(at(job.target, call, mark));
   // A brick takes the ctime alone; where that is new to it, the other times become the same.
   dress.valid = setattr_valid::ctime;
-  TRY_VOID(dht_.at(job.target, call, dress));
+  TRY_VOID(at(job.target, call, dress));
   dress.valid = setattr_valid::mode | setattr_valid::atime | setattr_valid::mtime;
-  TRY_VOID(dht_.at(job.target, call, dress));
+  TRY_VOID(at(job.target, call, dress));
   // Bricks take no ACL of what has the mode of a linkto file.
   return copy_xattrs(job, true);
 }
@@ -488,7 +501,7 @@ Result<Dict> FileMover::xattrs_at(Job& job, Child child) {
   Call call = call_;
   call.pid = pids::self_heal;  // ordinary callers do not see all of it
   Getxattr list{.loc = Loc::of(job.inode)};
-  TRY(Getxattr::Reply reply, dht_.at(child, call, list));
+  TRY(Getxattr::Reply reply, at(child, call, list));
   return std::move(reply.dict);
 }
 
@@ -503,12 +516,11 @@ Result<Void> FileMover::copy_xattrs(Job& job, bool acls) {
   Setxattr set{.loc = Loc::of(job.inode)};
   for (const auto& [key, value] : source)
     if (is_meant(key.text())) set.dict.set(key, value);
-  if (!set.dict.empty()) TRY_VOID(dht_.at(job.target, call, set));
+  if (!set.dict.empty()) TRY_VOID(at(job.target, call, set));
   for (const auto& [key, value] : target) {
     if (!is_meant(key.text()) || source.contains(key.text())) continue;
     Removexattr drop{.loc = Loc::of(job.inode), .name_ = std::string(key.text())};
-    if (auto dropped = dht_.at(job.target, call, drop);
-        !dropped && dropped.error() != Errno::nodata)
+    if (auto dropped = at(job.target, call, drop); !dropped && dropped.error() != Errno::nodata)
       return std::unexpected(dropped.error());
   }
   return Void{};
@@ -524,68 +536,65 @@ void FileMover::remove_source(Job& job) {
       is_left = true;
       continue;
     }
-    Result<Void> removed = dht_.remove_linkto(call, job.names[i], job.source, true);
+    Result<Void> removed = linkto_.remove_linkto(call, job.names[i], job.source, true);
     if (!removed)
-      dht_.log_.warning("{}: the linkto file that its move left on {} cannot be removed: {}",
-                        describe(job.names[i]), dht_.child_name(job.source),
-                        describe(removed.error()));
+      log_.warning("{}: the linkto file that its move left on {} cannot be removed: {}",
+                   describe(job.names[i]), child_name(job.source), describe(removed.error()));
     if (job.hashed[i] == job.target) continue;
-    if (auto mended = dht_.settle_locked(call, job.names[i], job.hashed[i], {}); !mended)
-      dht_.log_.warning("{}: its linkto file is not mended: {}; the next lookup does it",
-                        describe(job.names[i]), describe(mended.error()));
+    if (auto mended = linkto_.settle_locked(call, job.names[i], job.hashed[i], {}); !mended)
+      log_.warning("{}: its linkto file is not mended: {}; the next lookup does it",
+                   describe(job.names[i]), describe(mended.error()));
   }
   if (!is_left) return;
   Ftruncate empty{.fd = job.copying.from};
   // It stays marked as disposable, because a client with an old fd can still write to it.
-  if (!dht_.at(job.source, call, empty))
-    dht_.log_.info("<gfid:{}>: the linkto file on {} keeps what it had of the data",
-                   job.inode->gfid().text(), dht_.child_name(job.source));
+  if (!at(job.source, call, empty))
+    log_.info("<gfid:{}>: the linkto file on {} keeps what it had of the data",
+              job.inode->gfid().text(), child_name(job.source));
 }
 
 /// The file does not move any more. The mode first, also where it seems to be there already: on a replicated subvolume not all
 /// copies may have it, and without its marks the other one would be the file's own. Suspends; cost 1 to 3 round trips
-Result<Void> FileMover::unmark_source(Job& job, const Moving& source, bool drops_marks) {
+Result<Void> FileMover::unmark_source(Job& job, const MigrationState& source, bool drops_marks) {
   Call call = call_;
-  if (source.is_marked()) {
-    const std::uint32_t bits = job.new_bits.value_or(source.mode & both_bits);
-    TRY_VOID(
-        dht_.exchange_mode(call, job.inode, job.source, source.stat.mode, [&](std::uint32_t now) {
-          return (now & both_bits) == both_bits ? (now & ~both_bits) | bits : now;
-        }));
+  if (source.has_migration_xattrs()) {
+    const std::uint32_t bits = job.new_bits.value_or(source.mode & migration_bits);
+    TRY_VOID(steps_.exchange_mode(call, job.inode, job.source, source.stat.mode,
+                                  [&](std::uint32_t now) { return restore_own_bits(now, bits); }));
     // The target may still be complete, and must not win after a power loss here.
-    if (!drops_marks) return dht_.sync_file(call, job.inode, job.source);
+    if (!drops_marks) return durability_.sync_file(call, job.inode, job.source);
   }
   if (!drops_marks) return Void{};
-  return dht_.drop_marks(call, job.inode, job.source);
+  return steps_.drop_marks(call, job.inode, job.source);
 }
 
 /// The source is the file again, the target a linkto file. A client that has an operation under way
 /// finds one or the other. What fails here is mended by the next move; clients go on.
 void FileMover::give_up(Job& job, const Error& why) {
   Call call = call_;
-  dht_.log_.debug("{}: not moved: {}", describe(job.name), describe(why));
+  log_.debug("{}: not moved: {}", describe(job.name), describe(why));
   let_in(job);
   if (!job.has_begun) return;
   const auto check = [&](const auto& outcome, const char* what) {
     const bool is_done =
         outcome || is_absent(outcome.error().code) || outcome.error() == Errno::nodata;
     if (!is_done)
-      dht_.log_.warning("{}: after a move that was given up, cannot {}: {}", describe(job.name),
-                        what, describe(outcome.error()));
+      log_.warning("{}: after a move that was given up, cannot {}: {}", describe(job.name), what,
+                   describe(outcome.error()));
     return is_done;
   };
-  LockSet own(dht_, call_);
+  LockSet own(context_, call_);
   const bool is_lost = job.file_lock->is_lost();
   if (is_lost) job.copy_lock.release();
   if (job.copy_lock.is_empty())
     check(own.lock_inode(job.source, job.inode, words::copy_domain, Flock::write),
           "lock the source");
-  const Result<Moving> source = dht_.moving_of(call, job.inode, job.source);
+  const Result<MigrationState> source = steps_.moving_of(call, job.inode, job.source);
   bool is_unsure =
-      source ? looks_like_linkto(source->stat) : is_lost || !is_absent(source.error().code);
+      source ? source->phase == Phase::linkto : is_lost || !is_absent(source.error().code);
   if (source && !is_unsure)
     is_unsure =
-        !check(dht_.confirm_source(call, job.inode, job.source, *source), "keep the source");
+        !check(steps_.confirm_source(call, job.inode, job.source, *source), "keep the source");
   if (is_unsure) {
     // The target may be all there is: a client may have ended the move when the locks were lost, and removed the source.
     // Who comes next finds what a process leaves that dies here.
@@ -594,10 +603,10 @@ void FileMover::give_up(Job& job, const Error& why) {
     return;
   }
   const bool is_undone =
-      check(dht_.discard_copy(call, job.inode, job.target), "make the target a linkto file");
+      check(steps_.discard_copy(call, job.inode, job.target), "make the target a linkto file");
   if (job.copying.to) {
     Ftruncate empty{.fd = job.copying.to};
-    check(dht_.at(job.target, call, empty), "empty the target");
+    check(at(job.target, call, empty), "empty the target");
   }
   // A target that is still complete would bring the file back when that is removed: who removes it goes by the marks.
   if (source) check(unmark_source(job, *source, is_undone), "unmark the source");
@@ -605,7 +614,7 @@ void FileMover::give_up(Job& job, const Error& why) {
   job.copying = {};
   for (std::size_t i = 0; i < job.names.size(); ++i)
     if (job.hashed[i] != job.target)
-      check(dht_.remove_linkto(call, job.names[i], job.target, true), "remove a linkto file");
+      check(linkto_.remove_linkto(call, job.names[i], job.target, true), "remove a linkto file");
   job.copy_lock.release();
 }
 

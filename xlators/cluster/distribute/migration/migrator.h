@@ -6,6 +6,27 @@
 
 namespace ashlar::distribute {
 
+class Directories;
+class Durability;
+class LinktoRepair;
+class MigrationSteps;
+class NameLocks;
+class NameLookup;
+class Placement;
+
+/// Everything that a Migrator uses of the translator. It works below the fops: it sends its
+/// requests straight to the subvolumes, and has no access to MigrationClient or to open fds.
+struct MigratorParts {
+  Context& context;          ///< The subvolumes and the options.
+  NameLookup& lookup;        ///< Finds the file that a name leads to.
+  NameLocks& name_locks;     ///< Keeps rename and unlink away from the file's names.
+  LinktoRepair& linkto;      ///< Creates, repairs and removes linkto files.
+  Directories& directories;  ///< The layout of the parent directory.
+  Placement& placement;      ///< Chooses the target; reports free space.
+  MigrationSteps& steps;     ///< The protocol steps that clients also perform.
+  Durability& durability;    ///< Syncs one end before the other end depends on it.
+};
+
 /// What became of a file that was to move.
 enum class Verdict : std::uint8_t {
   stays,  ///< It is where its name hashes to, or went while it was looked at.
@@ -18,9 +39,9 @@ enum class Verdict : std::uint8_t {
 /// promise  whatever clients do meanwhile, and wherever this process or a client stops: each name
 ///          leads to the file, with all that was acknowledged; no name leads to two.
 /// source   docs/internals/migration.md; `spec/cluster.md` §2.15
-class FileMover {
+class FileMover : Component {
  public:
-  struct Rules {
+  struct Policy {
     bool even_to_fuller = false;  ///< Also where less space is left than on the source.
     bool with_hard_links = false;
   };
@@ -30,7 +51,7 @@ class FileMover {
     std::uint64_t bytes = 0;
   };
 
-  FileMover(Distribute& owner, const Call& call, Rules rules);
+  FileMover(const MigratorParts& parts, const Call& call, Policy policy);
 
   /// errors  what kept the file from moving; it is where it was. Suspends
   Result<Outcome> move(const Loc& name);
@@ -47,11 +68,11 @@ class FileMover {
   Result<Outcome> lock_and_move(Job& job);
   Result<Outcome> stay(const Job& job);
   Result<Void> end_dead_move(Job& job);
-  Result<Void> check_last_target(const Job& job, const Moving& source);
+  Result<Void> check_last_target(const Job& job, const MigrationState& source);
   Result<Outcome> move_locked(Job& job);
   Result<std::optional<Outcome>> move_at_once(Job& job);
   Result<bool> make_target(Job& job);
-  Result<Void> fill_target(Job& job, const Lookup::Reply& source, const Moving& seen);
+  Result<Void> fill_target(Job& job, const Lookup::Reply& source, const MigrationState& seen);
   Result<std::optional<Outcome>> prepare(Job& job);
   Result<Void> check_single(Job& job, Child other);
   Result<Void> drop_if_blank(Job& job);
@@ -63,22 +84,22 @@ class FileMover {
   Result<Void> add_name(Job& job, const Loc& name, Child child);
   Result<bool> drop_copies(Job& job);
   Result<Void> begin(Job& job);
-  Result<Void> mark_source(Job& job, const Moving& before);
+  Result<Void> mark_source(Job& job, const MigrationState& before);
   Result<Void> copy(Job& job);
   Result<Void> sync_target(Job& job);
   Result<Outcome> switch_over(Job& job);
   Result<Void> lock_out(Job& job);
   Result<Outcome> skip_if_locked(Job& job, const Error& refusal);
   void let_in(Job& job);
-  static bool is_on_its_way(const Job& job, const Moving& source);
+  static bool is_on_its_way(const Job& job, const MigrationState& source);
   Result<Void> check_lock(const Job& job);
-  Result<Outcome> change_places(Job& job, const Moving& seen);
+  Result<Outcome> change_places(Job& job, const MigrationState& seen);
   Result<Void> take_back(Job& job, const Iatt& before);
-  Result<Void> complete_target(Job& job, const Moving& seen);
+  Result<Void> complete_target(Job& job, const MigrationState& seen);
   Result<Void> copy_xattrs(Job& job, bool acls);
   Result<Dict> xattrs_at(Job& job, Child child);
   void give_up(Job& job, const Error& why);
-  Result<Void> unmark_source(Job& job, const Moving& source, bool drops_marks);
+  Result<Void> unmark_source(Job& job, const MigrationState& source, bool drops_marks);
   void remove_source(Job& job);
   Result<std::vector<Loc>> names_of(Job& job);
   std::vector<Loc> noted_names(const Dict& notes, const std::vector<Loc>& known) const;
@@ -87,9 +108,15 @@ class FileMover {
   Result<Void> check_target(Job& job, std::size_t names_expected);
   std::optional<std::string> objection(Job& job, const Iatt& stat, Child target) const;
 
-  Distribute& dht_;
+  NameLookup& lookup_;
+  NameLocks& name_locks_;
+  LinktoRepair& linkto_;
+  Directories& directories_;
+  Placement& placement_;
+  MigrationSteps& steps_;
+  Durability& durability_;
   Call call_;
-  const Rules rules_;
+  const Policy policy_;
   bool doubts_count_ = false;  ///< The file has more names than were counted.
 };
 

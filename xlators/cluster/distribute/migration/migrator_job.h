@@ -2,8 +2,8 @@
 
 #include <vector>
 
-#include "xlators/cluster/distribute/distribute.h"
 #include "xlators/cluster/distribute/migration/migrator.h"
+#include "xlators/cluster/distribute/migration/steps.h"
 
 namespace ashlar::distribute {
 

@@ -8,7 +8,11 @@
 
 #include "protocol/lookup_keys.h"
 #include "xlators/cluster/common/as_owner.h"
+#include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/durability.h"
+#include "xlators/cluster/distribute/layout/placement.h"
 #include "xlators/cluster/distribute/migration/migrator_job.h"
+#include "xlators/cluster/distribute/migration/steps.h"
 
 namespace ashlar::distribute {
 namespace {
@@ -34,21 +38,19 @@ Result<std::optional<FileMover::Outcome>> FileMover::move_at_once(Job& job) {
   Call call = call_;
   const Child hashed = job.hashed[0];
   if (job.names.size() > 1 || hashed == job.source || !job.stat.is_regular()) return long_way;
-  Lookup look{.loc = job.names[0], .xdata = dht_.with_own_keys({})};
-  look.xdata.set_int(DictKey(dht_.xattrs_.move), static_cast<std::int64_t>(64));
+  Lookup look{.loc = job.names[0], .xdata = with_own_keys({})};
+  look.xdata.set_int(DictKey(xattrs_.move), static_cast<std::int64_t>(64));
   look.xdata.set_int(keys::posixlk_count, static_cast<std::int64_t>(0));
   look.xdata.set_int(lookup_keys::all_name_notes, static_cast<std::int64_t>(0));
-  const Result<Lookup::Reply> now = dht_.at(job.source, call, look);
-  const bool is_plain =
-      now && now->stat.gfid == job.inode->gfid() && now->stat.nlink == 1 &&
-      now->stat.size <= bytes_max && !is_migrating(now->stat) && !looks_like_linkto(now->stat) &&
-      !now->xdata.contains(dht_.xattrs_.linkto) && !now->xdata.contains(dht_.xattrs_.move) &&
-      now->xdata.get_int(keys::posixlk_count).value_or(0) == 0 &&
-      noted_names(now->xdata, job.names).empty();
+  const Result<Lookup::Reply> now = at(job.source, call, look);
+  const bool is_plain = now && now->stat.gfid == job.inode->gfid() && now->stat.nlink == 1 &&
+                        now->stat.size <= bytes_max && migration_state(*now).is_ordinary() &&
+                        now->xdata.get_int(keys::posixlk_count).value_or(0) == 0 &&
+                        noted_names(now->xdata, job.names).empty();
   if (!is_plain) return long_way;
   job.stat = now->stat;
-  TRY(const LayoutPtr layout, dht_.layout_of(call, job.name.parent));
-  TRY(job.target, dht_.place_for(call, job.name.parent, *layout, hashed));
+  TRY(const LayoutPtr layout, directories_.layout_of(call, job.name.parent));
+  TRY(job.target, placement_.place_for(call, job.name.parent, *layout, hashed));
   if (job.target != hashed || objection(job, job.stat, hashed)) return long_way;
   TRY(const bool is_made, make_target(job));
   if (!is_made) return long_way;
@@ -60,18 +62,17 @@ Result<std::optional<FileMover::Outcome>> FileMover::move_at_once(Job& job) {
                  .to = Fd::anonymous(job.inode, O_RDWR)};
   TRY_VOID(job.copy_lock.lock_inode(job.source, job.inode, words::copy_domain, Flock::write));
   job.has_begun = true;
-  TRY_VOID(mark_source(job, dht_.moving_from(*now)));
+  TRY_VOID(mark_source(job, migration_state(*now)));
   if (Result<Void> locked = lock_out(job); !locked) return skip_if_locked(job, locked.error());
   Lookup all{.loc = job.names[0]};
-  for (const std::string& name : {dht_.xattrs_.linkto, dht_.xattrs_.move})
+  for (const std::string& name : {xattrs_.linkto, xattrs_.move})
     all.xdata.set_int(DictKey(name), static_cast<std::int64_t>(256));
   all.xdata.set_int(keys::list_xattr, static_cast<std::int64_t>(1));
   all.xdata.set_int(DictKey("security.selinux"), static_cast<std::int64_t>(256));
   all.xdata.set_uint(keys::content, content_bytes_max);
-  TRY(const Lookup::Reply source, dht_.at(job.source, call, all));
-  const Moving seen = dht_.moving_from(source);
-  if (!is_on_its_way(job, seen))
-    return dht_.raise(Errno::again, "clients changed what the file is");
+  TRY(const Lookup::Reply source, at(job.source, call, all));
+  const MigrationState seen = migration_state(source);
+  if (!is_on_its_way(job, seen)) return raise(Errno::again, "clients changed what the file is");
   TRY_VOID(fill_target(job, source, seen));
   return change_places(job, seen);
 }
@@ -80,48 +81,49 @@ Result<std::optional<FileMover::Outcome>> FileMover::move_at_once(Job& job) {
 /// trip, 3 when there is one
 Result<bool> FileMover::make_target(Job& job) {
   Call call = call_;
-  Mknod make{.loc = job.names[0], .mode = S_IFREG | S_ISVTX};
+  Mknod make{.loc = job.names[0], .mode = S_IFREG | linkto_bits};
   make.xdata.set_gfid(keys::gfid_req, job.inode->gfid());
-  make.xdata.set_text(DictKey(dht_.xattrs_.linkto), dht_.child_name(job.source));
-  make.xdata.set_text(DictKey(dht_.xattrs_.move), std::string(Moving::disposable_mark));
+  make.xdata.set_text(DictKey(xattrs_.linkto), child_name(job.source));
+  make.xdata.set_text(DictKey(xattrs_.move), MigrationState::encode_disposable());
   make.xdata.set_text(keys::internal_fop, "yes");
   Call owner = cluster::as_owner(call_, job.stat);
-  const Result<Mknod::Reply> made = dht_.at(job.target, owner, make);
+  const Result<Mknod::Reply> made = at(job.target, owner, make);
   if (made) job.made_for = {made->stat.uid, made->stat.gid};
   if (made) return made->stat.nlink == 1;
   if (made.error() != Errno::exist) return std::unexpected(made.error());
-  Lookup look{.loc = job.names[0], .xdata = dht_.with_own_keys({})};
+  Lookup look{.loc = job.names[0], .xdata = with_own_keys({})};
   look.xdata.set_int(keys::list_xattr, static_cast<std::int64_t>(1));
-  const Result<Lookup::Reply> there = dht_.at(job.target, call, look);
-  if (!dht_.is_linkto(there) || there->stat.gfid != job.inode->gfid()) return false;
+  const Result<Lookup::Reply> there = at(job.target, call, look);
+  if (!is_linkto(there) || there->stat.gfid != job.inode->gfid()) return false;
   // An earlier move may have left data and xattrs.
   const bool is_blank = there->stat.size == 0 && there->stat.nlink == 1 &&
-                        dht_.linkto_of(there->stat, there->xdata) == job.source &&
+                        migration_state(*there).linkto_target() == job.source &&
                         std::ranges::none_of(there->xdata, [](const Dict::Entry& entry) {
                           return is_xattr(entry.first.text()) && !stays_behind(entry.first.text());
                         });
-  if (is_blank) TRY_VOID(dht_.mark_disposable(call, job.inode, job.target));
+  if (is_blank) TRY_VOID(steps_.mark_disposable(call, job.inode, job.target));
   return is_blank;
 }
 
 /// Everything that the source has. At the end the target shows that it is about to be the file.
 /// Suspends; cost 5 round trips, up to 4 more for files that are not small, or have holes or ACLs
-Result<Void> FileMover::fill_target(Job& job, const Lookup::Reply& source, const Moving& seen) {
+Result<Void> FileMover::fill_target(Job& job, const Lookup::Reply& source,
+                                    const MigrationState& seen) {
   Call call = call_;
   const auto content = source.xdata.get_bytes(keys::content);
   bool is_copied = seen.stat.size == 0;
   if (!is_copied && content && content->size() == seen.stat.size && !has_holes(seen.stat)) {
     Write write{.fd = job.copying.to, .data = Payload(IoBuf::copy_of(*content))};
     write.xdata.set_int(words::avoid_overwrite, static_cast<std::int64_t>(1));
-    const Result<Write::Reply> written = dht_.at(job.target, call, write);
+    const Result<Write::Reply> written = at(job.target, call, write);
     // Busy: a client of GlusterFS was there first.
     if (!written && written.error() != Errno::busy) return std::unexpected(written.error());
     is_copied = written && written->written == content->size();
   }
   if (!is_copied) {
-    TRY_VOID(dht_.copy_range(call, job.copying, 0, seen.stat.size));
+    TRY_VOID(steps_.copy_range(call, job.copying, 0, seen.stat.size));
     Ftruncate cut{.fd = job.copying.to, .offset = seen.stat.size};  // it may end in a hole
-    TRY_VOID(dht_.at(job.target, call, cut));
+    TRY_VOID(at(job.target, call, cut));
   }
   Setxattr set{.loc = Loc::of(job.inode)};
   bool has_acl = false;
@@ -136,22 +138,22 @@ Result<Void> FileMover::fill_target(Job& job, const Lookup::Reply& source, const
   // Not later: it would take capabilities away, and some bricks could be without it when one shows that the target is complete.
   dress.valid = setattr_valid::uid | setattr_valid::gid;
   if (job.made_for != std::pair(seen.stat.uid, seen.stat.gid))
-    TRY_VOID(dht_.at(job.target, call, dress));
+    TRY_VOID(at(job.target, call, dress));
   // A journal can commit the mark before the data.
-  if (seen.stat.size > 0) TRY_VOID(dht_.sync_file(call, job.copying.to, job.target));
-  set.dict.set_text(DictKey(dht_.xattrs_.move), Moving::mark_target(seen.mode, seen.stat.size));
-  TRY_VOID(dht_.at(job.target, call, set));
+  if (seen.stat.size > 0) TRY_VOID(durability_.sync_file(call, job.copying.to, job.target));
+  set.dict.set_text(DictKey(xattrs_.move),
+                    MigrationState::encode_target(seen.mode, seen.stat.size));
+  TRY_VOID(at(job.target, call, set));
   // A brick takes the ctime alone; where that is new to it, the other times become the same.
   dress.valid = setattr_valid::ctime;
-  TRY_VOID(dht_.at(job.target, call, dress));
+  TRY_VOID(at(job.target, call, dress));
   dress.valid = setattr_valid::mode | setattr_valid::atime | setattr_valid::mtime;
-  for (const std::string& name : {dht_.xattrs_.linkto, std::string(keys::acl_access.text)})
+  for (const std::string& name : {xattrs_.linkto, std::string(keys::acl_access.text)})
     dress.xdata.set_int(DictKey(name), static_cast<std::int64_t>(256));
-  TRY(const Setattr::Reply dressed, dht_.at(job.target, call, dress));
+  TRY(const Setattr::Reply dressed, at(job.target, call, dress));
   // It may have got an ACL of its directory when it was made. A brick that says nothing of the linkto xattr has not
   // listened. ACLs come last, as none is taken for what has the mode of a linkto file.
-  has_acl |=
-      !dressed.xdata.contains(dht_.xattrs_.linkto) || dressed.xdata.contains(keys::acl_access);
+  has_acl |= !dressed.xdata.contains(xattrs_.linkto) || dressed.xdata.contains(keys::acl_access);
   return has_acl ? copy_xattrs(job, true) : Void{};
 }
 

@@ -2,7 +2,12 @@
 #include <algorithm>
 
 #include "xlators/cluster/common/as_owner.h"
+#include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/migrator_job.h"
+#include "xlators/cluster/distribute/migration/steps.h"
+#include "xlators/cluster/distribute/namespace/linkto_repair.h"
+#include "xlators/cluster/distribute/retry_limits.h"
 
 namespace ashlar::distribute {
 
@@ -13,41 +18,40 @@ Result<FileMover::Outcome> FileMover::move_special(Job& job) {
   for (std::size_t i = 0; i < job.names.size(); ++i) TRY_VOID(clear_name(job, i, job.target));
   TRY_VOID(check_target(job, 0));
   Setxattr mark{.loc = Loc::of(job.inode)};
-  mark.dict.set_text(DictKey(dht_.xattrs_.linkto), dht_.child_name(job.target));
-  TRY_VOID(dht_.at(job.source, call, mark));
+  mark.dict.set_text(DictKey(xattrs_.linkto), child_name(job.target));
+  TRY_VOID(at(job.source, call, mark));
   TRY_VOID(make_special(job));
   for (std::size_t i = 1; i < job.names.size(); ++i)
     TRY_VOID(add_name(job, job.names[i], job.target));
-  constexpr int attempts_max = 8;
-  for (int attempt = 0; attempt < attempts_max; ++attempt) {
+  for (int attempt = 0; attempt < retry_limits::special_file_attributes; ++attempt) {
     Stat ask{.loc = Loc::of(job.inode)};
-    TRY(const Stat::Reply before, dht_.at(job.source, call, ask));
+    TRY(const Stat::Reply before, at(job.source, call, ask));
     TRY_VOID(copy_xattrs(job, false));
     Setattr dress{.loc = Loc::of(job.inode),
                   .stbuf = before.stat,
                   .valid = setattr_valid::uid | setattr_valid::gid | setattr_valid::atime |
                            setattr_valid::mtime};
     if (!job.stat.is_link()) dress.valid |= setattr_valid::mode;
-    TRY_VOID(dht_.at(job.target, call, dress));
+    TRY_VOID(at(job.target, call, dress));
     TRY_VOID(copy_xattrs(job, true));
-    TRY(const Stat::Reply after, dht_.at(job.source, call, ask));
+    TRY(const Stat::Reply after, at(job.source, call, ask));
     if (before.stat == after.stat) break;
   }
-  TRY_VOID(dht_.sync_directory(call, job.name.parent, job.target));
+  TRY_VOID(durability_.sync_directory(call, job.name.parent, job.target));
   // Others may have renamed it. Both copies are marked, as if this process had died.
-  if (job.file_lock->is_lost()) return dht_.raise(Errno::again, "the connection was lost");
+  if (job.file_lock->is_lost()) return raise(Errno::again, "the connection was lost");
   for (const Loc& name : job.names) {
     Unlink leave{.loc = name};
     leave.xdata.set_text(keys::internal_fop, "yes");
-    TRY_VOID(dht_.at(job.source, call, leave));
+    TRY_VOID(at(job.source, call, leave));
   }
   // The names must not return to the source once the target has lost the mark that leads there.
-  TRY_VOID(dht_.sync_directory(call, job.name.parent, job.source));
-  TRY_VOID(dht_.drop_marks(call, job.inode, job.target));
+  TRY_VOID(durability_.sync_directory(call, job.name.parent, job.source));
+  TRY_VOID(steps_.drop_marks(call, job.inode, job.target));
   for (std::size_t i = 0; i < job.names.size(); ++i)
     if (job.hashed[i] != job.target)
-      TRY_VOID(dht_.settle_locked(call, job.names[i], job.hashed[i], {}));
-  dht_.note_file(job.stat, job.target);
+      TRY_VOID(linkto_.settle_locked(call, job.names[i], job.hashed[i], {}));
+  note_file(job.stat, job.target);
   return Outcome{.verdict = Verdict::moved};
 }
 
@@ -58,16 +62,16 @@ Result<Void> FileMover::clear_name(Job& job, std::size_t index, Child child) {
   Call call = call_;
   const Loc& name = job.names[index];
   if (job.hashed[index] == child) {
-    Lookup look{.loc = Loc::of(name.parent), .xdata = dht_.with_own_keys({})};
-    TRY(const Lookup::Reply directory, dht_.at(child, call, look));
-    auto range = Range::parse(directory.xdata.get_bytes(dht_.xattrs_.layout).value_or(""));
+    Lookup look{.loc = Loc::of(name.parent), .xdata = with_own_keys({})};
+    TRY(const Lookup::Reply directory, at(child, call, look));
+    auto range = Range::parse(directory.xdata.get_bytes(xattrs_.layout).value_or(""));
     if (range && range->commit != Range::no_commit && range->commit != Range::changed) {
       range->commit = Range::changed;
-      Setxattr write = dht_.range_write(name.parent, *range);
-      TRY_VOID(dht_.at(child, call, write));
+      Setxattr write = directories_.range_write(name.parent, *range);
+      TRY_VOID(at(child, call, write));
     }
   }
-  return dht_.remove_linkto(call, name, child, true);
+  return linkto_.remove_linkto(call, name, child, true);
 }
 
 /// The copy at `child` gets another name, under which nothing is there. Suspends; cost 1 round trip
@@ -75,7 +79,7 @@ Result<Void> FileMover::add_name(Job& job, const Loc& name, Child child) {
   Call call = call_;
   Link link{.from = Loc::of(job.inode), .to = name};
   link.xdata.set_text(keys::internal_fop, "yes");
-  TRY_VOID(dht_.at(child, call, link));
+  TRY_VOID(at(child, call, link));
   return Void{};
 }
 
@@ -90,7 +94,7 @@ Result<bool> FileMover::drop_copies(Job& job) {
     for (const Loc& name : names) {
       Unlink leave{.loc = name};
       leave.xdata.set_text(keys::internal_fop, "yes");
-      if (auto left = dht_.at(child, call, leave); !left && !is_absent(left.error().code))
+      if (auto left = at(child, call, leave); !left && !is_absent(left.error().code))
         return std::unexpected(left.error());
     }
     return Void{};
@@ -99,12 +103,12 @@ Result<bool> FileMover::drop_copies(Job& job) {
     return std::ranges::any_of(
         names, [&](const Loc& one) { return one.parent == name.parent && one.name == name.name; });
   };
-  const Answers<Lookup> copies = dht_.ask_all(call, Loc::of(job.inode), dht_.with_own_keys({}));
+  const Answers<Lookup> copies = ask_all(call, Loc::of(job.inode), with_own_keys({}));
   if (!copies[job.source]) return std::unexpected(copies[job.source].error());
   // Before the locks were there, another mover may have put a linkto file in the place of what this one saw.
   if (copies[job.source]->stat.is_regular())
-    return dht_.raise(Errno::again, "it is no longer where it was seen");
-  for (const Child child : dht_.all_) {
+    return raise(Errno::again, "it is no longer where it was seen");
+  for (const Child child : all_) {
     if (child == job.source) continue;
     if (!copies[child] && is_absent(copies[child].error().code)) continue;
     if (!copies[child]) return std::unexpected(copies[child].error());
@@ -114,7 +118,7 @@ Result<bool> FileMover::drop_copies(Job& job) {
       TRY(const std::vector<Loc> spare,
           those_there(job, child, job.names));  // GlusterFS may have noted none
       // The copy that stays may be the target of a migrator that died before it synced it.
-      TRY_VOID(dht_.sync_directory(call, job.name.parent, job.source));
+      TRY_VOID(durability_.sync_directory(call, job.name.parent, job.source));
       TRY_VOID(remove(spare, child));
       continue;
     }
@@ -123,13 +127,13 @@ Result<bool> FileMover::drop_copies(Job& job) {
       TRY_VOID(clear_name(job, i, child));
       TRY_VOID(add_name(job, job.names[i], child));
     }
-    TRY_VOID(dht_.sync_directory(call, job.name.parent, child));
+    TRY_VOID(durability_.sync_directory(call, job.name.parent, child));
     TRY_VOID(remove(job.names, job.source));
-    TRY_VOID(dht_.sync_directory(call, job.name.parent, job.source));
-    TRY_VOID(dht_.drop_marks(call, job.inode, child));
+    TRY_VOID(durability_.sync_directory(call, job.name.parent, job.source));
+    TRY_VOID(steps_.drop_marks(call, job.inode, child));
     for (std::size_t i = 0; i < job.names.size(); ++i)
       if (job.hashed[i] != child)
-        TRY_VOID(dht_.settle_locked(call, job.names[i], job.hashed[i], {}));
+        TRY_VOID(linkto_.settle_locked(call, job.names[i], job.hashed[i], {}));
     return true;
   }
   return false;
@@ -145,19 +149,19 @@ Result<Void> FileMover::make_special(Job& job) {
   for (const auto& [key, value] : xattrs)
     if (!stays_behind(key.text()) || key.text() == keys::mdata.text) xdata.set(key, value);
   xdata.set_gfid(keys::gfid_req, job.inode->gfid());
-  xdata.set_text(DictKey(dht_.xattrs_.linkto), dht_.child_name(job.source));
+  xdata.set_text(DictKey(xattrs_.linkto), child_name(job.source));
   xdata.set_text(keys::internal_fop, "yes");
   if (job.stat.is_link()) {
     Readlink read{.loc = Loc::of(job.inode), .size = 4096};
-    TRY(const Readlink::Reply link, dht_.at(job.source, call, read));
+    TRY(const Readlink::Reply link, at(job.source, call, read));
     Symlink make{.loc = job.names[0], .linkname = link.path, .xdata = std::move(xdata)};
-    TRY_VOID(dht_.at(job.target, owner, make));
+    TRY_VOID(at(job.target, owner, make));
   } else {
     Mknod make{.loc = job.names[0],
                .dev = job.stat.device(),
                .mode = job.stat.mode,
                .xdata = std::move(xdata)};
-    TRY_VOID(dht_.at(job.target, owner, make));
+    TRY_VOID(at(job.target, owner, make));
   }
   return Void{};
 }

@@ -8,35 +8,33 @@
 // and data: under the namespace lock, linkto first, so that a name never has data that a lookup
 // cannot find; a client that dies between leaves a linkto file to nothing, which the next lookup
 // removes.
+#include "xlators/cluster/distribute/namespace/create.h"
+
 #include <fcntl.h>
 
 #include "protocol/create_keys.h"
-#include "xlators/cluster/distribute/distribute.h"
+#include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/directory/heal.h"
+#include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/durability.h"
+#include "xlators/cluster/distribute/layout/placement.h"
+#include "xlators/cluster/distribute/migration/client.h"
+#include "xlators/cluster/distribute/namespace/linkto_repair.h"
+#include "xlators/cluster/distribute/namespace/lookup.h"
+#include "xlators/cluster/distribute/namespace/name_locks.h"
+#include "xlators/cluster/distribute/retry_limits.h"
 
 namespace ashlar::distribute {
-namespace {
-
-constexpr int creations_max = 8;
-
-}  // namespace
-
-/// cost  1 round trip; where the hashed subvolume is full, 8
-Result<Create::Reply> Distribute::fop(Call& call, Create& op) { return make(call, op); }
-/// cost  as create
-Result<Mknod::Reply> Distribute::fop(Call& call, Mknod& op) { return make(call, op); }
-/// cost  1 round trip
-Result<Symlink::Reply> Distribute::fop(Call& call, Symlink& op) { return make(call, op); }
 
 template <class F>
-Result<typename F::Reply> Distribute::make(Call& call, F& op) {
-  if (is_single()) return make_single(call, op);
+Result<typename F::Reply> CreateFops::make(Call& call, F& op) {
   if (!op.loc.parent) return raise(Errno::inval);
-  for (int attempt = 0; attempt < creations_max; ++attempt) {
-    TRY(const LayoutPtr layout, whole_layout(call, op.loc.parent));
-    TRY(const Child hashed, hashed_child(*layout, op.loc.name));
+  for (int attempt = 0; attempt < retry_limits::create; ++attempt) {
+    TRY(const LayoutPtr layout, directories_.whole_layout(call, op.loc.parent));
+    TRY(const Child hashed, directories_.hashed_child(*layout, op.loc.name));
     Child target = hashed;
     if constexpr (!std::same_as<F, Symlink>) {
-      TRY(target, place_for(call, op.loc.parent, *layout, hashed));
+      TRY(target, placement_.place_for(call, op.loc.parent, *layout, hashed));
     }
     F copy = op;
     Result<typename F::Reply> made = target == hashed ? make_at(call, copy, hashed, *layout)
@@ -44,25 +42,26 @@ Result<typename F::Reply> Distribute::make(Call& call, F& op) {
     bool is_taken = !made && made.error() == Errno::exist;
     if (!made && is_stale_layout(made.error())) {
       // Somebody may have taken the name when it belonged elsewhere.
-      TRY_VOID(refresh_layout(call, op.loc.parent));
+      TRY_VOID(directories_.refresh_layout(call, op.loc.parent));
       is_taken = true;
     }
     // Without O_EXCL a brick opens what has the name, be it a linkto file; and the file may have moved before a request that
     // was sent again found it.
-    if constexpr (AnyOf<F, Create, Mknod>) is_taken |= made && looks_like_linkto(made->stat);
+    if constexpr (AnyOf<F, Create, Mknod>)
+      is_taken |= made && phase_of(made->stat) == Phase::linkto;
     if (!is_taken) {
       if (!made) return made;
       note_file(made->stat, target);
       if (state_of(*op.loc.parent).is_unsynced)
         state_of(*inodes().intern(made->stat)).unsynced_parent = op.loc.pargfid();
       hints_.note(op.loc, target == hashed ? NameHints::Kind::at_hashed : NameHints::Kind::linked);
-      if constexpr (std::same_as<F, Create>) note_first(made->fd, target);
+      if constexpr (std::same_as<F, Create>) migration_.note_first(made->fd, target);
       normalise(made->preparent);
       normalise(made->postparent);
       return made;
     }
     made = raise(Errno::exist);
-    TRY(const Place place, find(call, op.loc, {}));
+    TRY(const Place place, lookup_.find(call, op.loc, {}));
     if (!place.exists()) continue;  // it was a linkto file to nothing, or nothing
     // Its brick had made it when the connection was lost, and it has moved since.
     const bool is_own = place.stat.gfid == op.xdata.get_gfid(keys::gfid_req);
@@ -78,14 +77,14 @@ Result<typename F::Reply> Distribute::make(Call& call, F& op) {
 }
 
 /// The brick makes the name only if its directory has this range still.
-void Distribute::demand_range(Dict& xdata, const Range& range) const {
+void CreateFops::demand_range(Dict& xdata, const Range& range) const {
   xdata.set_text(keys::preop_parent_key, xattrs_.layout);
   xdata.set_bytes(DictKey(xattrs_.layout), range.bytes());
 }
 
 /// cost  1 round trip
 template <class F>
-Result<typename F::Reply> Distribute::make_at(Call& call, F& op, Child hashed,
+Result<typename F::Reply> CreateFops::make_at(Call& call, F& op, Child hashed,
                                               const Layout& layout) {
   if constexpr (std::same_as<F, Create>) {
     demand_range(op.xdata, layout[hashed].range);
@@ -98,36 +97,36 @@ Result<typename F::Reply> Distribute::make_at(Call& call, F& op, Child hashed,
 }
 
 template <class F>
-Result<typename F::Reply> Distribute::make_elsewhere(Call& call, F& op, Child target) {
+Result<typename F::Reply> CreateFops::make_elsewhere(Call& call, F& op, Child target) {
   const Iatt file{.gfid = op.xdata.get_gfid(keys::gfid_req).value_or(Gfid::null()),
                   .uid = call.uid,
                   .gid = call.gid,
                   .mode = S_IFREG};
   if (file.gfid.is_null()) return raise(Errno::inval, "a new file without gfid-req");
-  TRY(NamespaceLock lock, lock_names(call, {op.loc}));
-  TRY(const Place place, settle_locked(call, op.loc, lock.hashed[0], {}));
+  TRY(NamespaceLock lock, name_locks_.lock_names(call, {op.loc}));
+  TRY(const Place place, linkto_.settle_locked(call, op.loc, lock.hashed[0], {}));
   if (place.exists()) return raise(Errno::exist);
-  TRY_VOID(check_held(lock));
+  TRY_VOID(name_locks_.check_held(lock));
   if (target == lock.hashed[0]) return at(target, call, op);
-  TRY_VOID(make_linkto(call, op.loc, lock.hashed[0], target, file));
+  TRY_VOID(linkto_.make_linkto(call, op.loc, lock.hashed[0], target, file));
   // An fsync of the file will not reach its linkto file, without which a lookup may miss it.
-  const Result<Void> synced = sync_new_name(call, op.loc, file.gfid, lock.hashed[0]);
+  const Result<Void> synced = durability_.sync_new_name(call, op.loc, file.gfid, lock.hashed[0]);
   Result<typename F::Reply> made = synced ? at(target, call, op) : std::unexpected(synced.error());
   if (!made)
-    if (Result<Void> undone = remove_linkto(call, op.loc, lock.hashed[0], true); !undone)
+    if (Result<Void> undone = linkto_.remove_linkto(call, op.loc, lock.hashed[0], true); !undone)
       log_.warning("{}: cannot remove the linkto file of a failed {}: {}; the next lookup does",
                    describe(op.loc), F::name, describe(undone.error()));
-  if (made) TRY_VOID(confirm_name(call, op.loc, lock));
+  if (made) TRY_VOID(linkto_.confirm_name(call, op.loc, lock));
   return made;
 }
 
-Result<Create::Reply> Distribute::open_existing(Call& call, Create& op, const Place& place) {
+Result<Create::Reply> CreateFops::open_existing(Call& call, Create& op, const Place& place) {
   if (place.stat.is_dir()) return raise(Errno::isdir);
   note_file(place.stat, *place.cached);
   Open open{.loc = Loc::of(inodes().intern(place.stat)), .flags = op.flags & ~O_CREAT};
-  TRY(Open::Reply opened, fop(call, open));
+  TRY(Open::Reply opened, xlator().fop(call, open));
   Fstat ask{.fd = opened.fd};
-  TRY(const Fstat::Reply now, every(call, ask));
+  TRY(const Fstat::Reply now, xlator().fop(call, ask));
   return Create::Reply{.fd = std::move(opened.fd),
                        .stat = now.stat,
                        .preparent = place.postparent,
@@ -135,9 +134,9 @@ Result<Create::Reply> Distribute::open_existing(Call& call, Create& op, const Pl
 }
 
 /// The layout changed while a name was made, by the old one. Rebalance may not have seen it. Suspends; cost 5 round trips
-void Distribute::place_anew(Call& call, const Loc& loc) {
-  const Result<LayoutPtr> refreshed = refresh_layout(call, loc.parent);
-  const Result<Place> settled = settle(call, Loc::of(loc.parent, loc.name), {});
+void CreateFops::place_anew(Call& call, const Loc& loc) {
+  const Result<LayoutPtr> refreshed = directories_.refresh_layout(call, loc.parent);
+  const Result<Place> settled = linkto_.settle(call, Loc::of(loc.parent, loc.name), {});
   if (!refreshed || !settled)
     log_.warning("{}: the layout changed, and its linkto file cannot be made: {}", describe(loc),
                  describe(refreshed ? settled.error() : refreshed.error()));
@@ -145,11 +144,11 @@ void Distribute::place_anew(Call& call, const Loc& loc) {
 
 /// Suspends; cost 1 round trip
 template <class F>
-Result<typename F::Reply> Distribute::at_checked(Child hashed, Call& call, F& op, const Loc& loc,
+Result<typename F::Reply> CreateFops::at_checked(Child hashed, Call& call, F& op, const Loc& loc,
                                                  const Range& range) {
   Result<bool> is_current = true;
   Nursery nursery;
-  nursery.spawn([&] { is_current = has_range(call, loc.parent, hashed, range); });
+  nursery.spawn([&] { is_current = directories_.has_range(call, loc.parent, hashed, range); });
   Call own = call;
   op.xdata.set_bytes(create_keys::parent_xattr, xattrs_.layout + '\0' + range.bytes());
   Result<typename F::Reply> reply = at(hashed, own, op);
@@ -161,7 +160,10 @@ Result<typename F::Reply> Distribute::at_checked(Child hashed, Call& call, F& op
   return reply;
 }
 
-template Result<Link::Reply> Distribute::at_checked(Child, Call&, Link&, const Loc&, const Range&);
+template Result<Link::Reply> CreateFops::at_checked(Child, Call&, Link&, const Loc&, const Range&);
+template Result<Create::Reply> CreateFops::make(Call&, Create&);
+template Result<Mknod::Reply> CreateFops::make(Call&, Mknod&);
+template Result<Symlink::Reply> CreateFops::make(Call&, Symlink&);
 
 // --- mkdir --------------------------------------------------------------------------------------
 
@@ -170,65 +172,32 @@ template Result<Link::Reply> Distribute::at_checked(Child, Call&, Link&, const L
 /// either no directory, or one that is complete, or, when this client dies, one that the hashed
 /// subvolume has and the next lookup completes.
 /// cost  one child: 1 round trip; several: 4
-Result<Mkdir::Reply> Distribute::fop(Call& call, Mkdir& op) {
-  const std::uint32_t commit = options_.lookup_optimize ? commit_hash_ : Range::no_commit;
-  if (is_single()) {
-    const Range everything{.commit = commit, .stop = ~std::uint32_t{0}};
-    op.xdata.set_bytes(DictKey(xattrs_.layout), everything.bytes());
-    return make_single(call, op);
-  }
+Result<Mkdir::Reply> CreateFops::fop(Call& call, Mkdir& op) {
   if (!op.loc.parent) return raise(Errno::inval);
-  refresh_space(call, op.loc.parent);
-  for (int attempt = 0; attempt < creations_max; ++attempt) {
+  placement_.refresh_space(call, op.loc.parent);
+  for (int attempt = 0; attempt < retry_limits::create; ++attempt) {
     Result<Mkdir::Reply> made = raise(Errno::io);
     {
-      TRY(const NamespaceLock lock, lock_names(call, {op.loc}));
+      TRY(const NamespaceLock lock, name_locks_.lock_names(call, {op.loc}));
       made = make_directory(call, op, lock.hashed[0]);
     }
     if (made || made.error() != Errno::exist) return made;
-    TRY(const Place place, find(call, op.loc, {}));
+    TRY(const Place place, lookup_.find(call, op.loc, {}));
     if (place.exists()) return made;
   }
   return raise(Errno::io, "the name changes again and again");
 }
 
-/// The hashed subvolume has just made the directory, so the name was free: a file that has it here
-/// is a linkto file, or one more name of a file, which a rename that stopped half way left; an empty
-/// directory is what a client left that died in the middle of its rmdir.
-/// Suspends; cost 1 round trip, 3 more then
-Result<Mkdir::Reply> Distribute::make_next_copy(const Call& caller, Mkdir op, Child child) {
-  Call call = caller;
-  Result<Mkdir::Reply> made = at(child, call, op);
-  if (made || made.error() != Errno::exist) return made;
-  Call root = as_root(caller);
-  const Loc name = Loc::of(op.loc.parent, op.loc.name);
-  Lookup look{.loc = name, .xdata = with_own_keys({})};
-  const Result<Lookup::Reply> present = at(child, root, look);
-  if (!present && !is_absent(present.error().code)) return std::unexpected(present.error());
-  if (!present) return made;
-  if (present->stat.is_dir()) {
-    if (present->stat.gfid == op.xdata.get_gfid(keys::gfid_req)) return made;
-    Rmdir left{.loc = name};
-    if (const Result<Rmdir::Reply> removed = at(child, root, left); !removed) return made;
-    return at(child, call, op);
-  }
-  if (!is_linkto(present) && present->stat.nlink < 2) return made;
-  Unlink left{.loc = name};
-  left.xdata.set_text(keys::internal_fop, "yes");
-  if (const Result<Unlink::Reply> removed = at(child, root, left); !removed) return made;
-  return at(child, call, op);
-}
-
 /// The namespace lock is held.
-Result<Mkdir::Reply> Distribute::make_directory(Call& call, Mkdir& op, Child hashed) {
+Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, Child hashed) {
   const Gfid gfid = op.xdata.get_gfid(keys::gfid_req).value_or(Gfid::null());
   if (gfid.is_null()) return raise(Errno::inval, "a new directory without gfid-req");
   Layout layout(all_.size());
   for (const Child child : all_)
     layout[child].presence = is_up_[child] ? Presence::no_range : Presence::down;
-  mark_usable(layout);
-  const std::uint32_t commit = options_.lookup_optimize ? commit_hash_ : Range::no_commit;
-  assign_ranges(layout, assignment_for(gfid, commit));
+  placement_.mark_usable(layout);
+  const std::uint32_t commit = commit_for_new_directory();
+  assign_ranges(layout, placement_.assignment_for(gfid, commit));
   auto copy_for = [&](Child child) {
     Mkdir copy = op;
     copy.xdata.set_bytes(DictKey(xattrs_.layout), layout[child].range.bytes());
@@ -239,8 +208,8 @@ Result<Mkdir::Reply> Distribute::make_directory(Call& call, Mkdir& op, Child has
   Call own = call;
   TRY(Mkdir::Reply made, at(hashed, own, first));
   const std::vector<Child> others = others_than(hashed);
-  const Answers<Mkdir> answers =
-      parallel(others, [&](Child child) { return make_next_copy(call, copy_for(child), child); });
+  const Answers<Mkdir> answers = parallel(
+      others, [&](Child child) { return heal_.make_next_copy(call, copy_for(child), child); });
   layout[hashed].presence = Presence::present;
   bool is_complete = true, is_sure = true;
   for (std::size_t i = 0; i < others.size(); ++i) {
@@ -261,14 +230,15 @@ Result<Mkdir::Reply> Distribute::make_directory(Call& call, Mkdir& op, Child has
   if (!is_complete && is_sure) {
     // Names must find a place: those that have the directory share the ring among them.
     layout.drop_ranges();
-    mark_usable(layout);
-    assign_ranges(layout, assignment_for(gfid, Range::no_commit));
+    placement_.mark_usable(layout);
+    assign_ranges(layout, placement_.assignment_for(gfid, Range::no_commit));
     std::vector<Child> copies;
     for (const Child child : all_)
       if (layout[child].presence != Presence::down) copies.push_back(child);
     Call root = as_root(call);
-    const Answers<Setxattr> written = at_some<Setxattr>(
-        copies, root, [&](Child child) { return range_write(inode, layout[child].range); });
+    const Answers<Setxattr> written = at_some<Setxattr>(copies, root, [&](Child child) {
+      return directories_.range_write(inode, layout[child].range);
+    });
     for (std::size_t i = 0; i < copies.size(); ++i)
       layout[copies[i]].presence = written[i] ? Presence::present : Presence::down;
   }

@@ -8,7 +8,10 @@
 #include <tuple>
 
 #include "protocol/setattr_keys.h"
-#include "xlators/cluster/distribute/distribute.h"
+#include "xlators/cluster/distribute/durability.h"
+#include "xlators/cluster/distribute/migration/steps.h"
+#include "xlators/cluster/distribute/namespace/linkto_repair.h"
+#include "xlators/cluster/distribute/namespace/lookup.h"
 
 namespace ashlar::distribute {
 namespace {
@@ -18,22 +21,12 @@ constexpr std::uint32_t private_mode = 0600;
 
 }  // namespace
 
-/// Whether the answer shows a linkto file that may be a complete copy of its file.
-bool Distribute::may_be_last_copy(const Result<Lookup::Reply>& answer) const {
-  if (!is_linkto(answer) || answer->xdata.get_text(xattrs_.move) == Moving::disposable_mark)
-    return false;
-  const Moving end = moving_from(*answer);
-  // The target of this source is a subvolume that this client has not heard of yet.
-  if (end.role == Moving::Role::source && !end.peer) return false;
-  return end.role != Moving::Role::foreign || answer->stat.size > 0;
-}
-
 /// `answers` are those of all subvolumes for a name whose namespace lock is held. Returns true if the
 /// name leads to a file again.
 /// errors  those of a subvolume that may have the file; the copy must then be kept
 /// Suspends; cost 0, or 1 round trip when a linkto file holds data, and 3 more to recover it
-Result<bool> Distribute::recover_last_copy(Call& caller, const Loc& loc,
-                                           const Answers<Lookup>& answers) {
+Result<bool> LinktoRepair::recover_last_copy(Call& caller, const Loc& loc,
+                                             const Answers<Lookup>& answers) {
   const auto is_object = [&](const auto& answer) { return answer && !is_linkto(answer); };
   const auto named =
       std::ranges::find_if(answers, [&](const auto& answer) { return may_be_last_copy(answer); });
@@ -45,8 +38,8 @@ Result<bool> Distribute::recover_last_copy(Call& caller, const Loc& loc,
   if (std::ranges::any_of(copies, is_object)) return false;
   // A source was the file itself. A target with its mark was complete.
   const auto rank = [&](Child child) {
-    const Moving::Role role = moving_from(*copies[child]).role;
-    return std::tuple(role == Moving::Role::source, role == Moving::Role::target,
+    const MigrationState::Role role = migration_state(*copies[child]).role;
+    return std::tuple(role == MigrationState::Role::source, role == MigrationState::Role::target,
                       copies[child]->stat.size);
   };
   std::optional<Child> best;
@@ -57,14 +50,14 @@ Result<bool> Distribute::recover_last_copy(Call& caller, const Loc& loc,
     if (may_be_last_copy(copies[child]) && (!best || rank(child) > rank(*best))) best = child;
   }
   if (!best) return false;
-  const Moving end = moving_from(*copies[*best]);
-  const bool has_mode = end.role != Moving::Role::foreign;
+  const MigrationState end = migration_state(*copies[*best]);
+  const bool has_mode = end.is_ashlar_migration();
   Setattr restore{.loc = Loc::of(inode), .valid = setattr_valid::mode};
   restore.stbuf.mode = S_IFREG | (has_mode ? end.mode : private_mode);
-  restore.xdata.set_uint(setattr_keys::only_from_mode, S_ISVTX);
+  restore.xdata.set_uint(setattr_keys::only_from_mode, linkto_bits);
   TRY_VOID(at(*best, call, restore));
-  TRY_VOID(drop_marks(call, inode, *best));
-  TRY_VOID(sync_file(call, inode, *best));
+  TRY_VOID(steps_.drop_marks(call, inode, *best));
+  TRY_VOID(durability_.sync_file(call, inode, *best));
   log_.warning("{}: recovered from an interrupted migration: {} has the only copy ({} bytes){}",
                describe(loc), child_name(*best), end.stat.size,
                has_mode ? "" : "; its mode was lost and is now 0600; check its content and mode");
@@ -73,7 +66,7 @@ Result<bool> Distribute::recover_last_copy(Call& caller, const Loc& loc,
 
 /// The same for one linkto file that a caller without locks has found. Returns true if `child` has the
 /// file under that name afterwards. Suspends; cost 1 round trip, and that of `find` if it holds data
-Result<bool> Distribute::recover_if_last_copy(const Call& caller, const Loc& loc, Child child) {
+Result<bool> LinktoRepair::recover_if_last_copy(const Call& caller, const Loc& loc, Child child) {
   Call call = as_root(caller);
   Lookup look{.loc = Loc::of(loc.parent, loc.name), .xdata = with_own_keys({})};
   const Result<Lookup::Reply> seen = at(child, call, look);
@@ -84,8 +77,18 @@ Result<bool> Distribute::recover_if_last_copy(const Call& caller, const Loc& loc
     return is_alone ? recover_last_copy(call, look.loc, {seen}) : false;
   }
   hints_.note(look.loc, NameHints::Kind::linked);  // so that a miss is not believed
-  TRY(const Place place, find(call, look.loc, {}));
+  TRY(const Place place, lookup_.find(call, look.loc, {}));
   return place.cached == child;
+}
+
+/// False if the directory gives a part of its names to other subvolumes, which are only unknown yet to
+/// this client. Suspends; cost 1 round trip
+Result<bool> LinktoRepair::has_all_names(Call& call, const InodePtr& directory) {
+  Lookup look{.loc = Loc::of(directory), .xdata = with_own_keys({})};
+  TRY(const Lookup::Reply found, xlator().next(call, look));
+  const auto bytes = found.xdata.get_bytes(xattrs_.layout);
+  const std::optional<Range> range = bytes ? Range::parse(*bytes) : std::nullopt;
+  return !range || (range->start == 0 && range->stop == ~std::uint32_t{0});
 }
 
 }  // namespace ashlar::distribute

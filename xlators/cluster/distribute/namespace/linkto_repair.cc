@@ -4,17 +4,25 @@
 // which hold the same lock, so none is in the middle of its steps here. A create or a link to where
 // the name hashes to takes no lock: its brick answers EEXIST to it once a linkto file is there, and
 // our mknod gets EEXIST when it came first. A migration holds the entry lock too.
+#include "xlators/cluster/distribute/namespace/linkto_repair.h"
+
 #include "protocol/setattr_keys.h"
 #include "xlators/cluster/common/as_owner.h"
-#include "xlators/cluster/distribute/distribute.h"
+#include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/directory/heal.h"
+#include "xlators/cluster/distribute/durability.h"
+#include "xlators/cluster/distribute/migration/steps.h"
+#include "xlators/cluster/distribute/namespace/lookup.h"
+#include "xlators/cluster/distribute/namespace/name_locks.h"
+#include "xlators/cluster/distribute/namespace/reply_evaluator.h"
+#include "xlators/cluster/distribute/retry_limits.h"
 
 namespace ashlar::distribute {
 
 /// Mends what `find` saw. Suspends; cost 3 round trips and those of the repair
-Result<Place> Distribute::settle(Call& call, const Loc& loc, const Dict& xdata) {
-  constexpr int attempts_max = 8;
-  for (int attempt = 0; attempt < attempts_max; ++attempt) {
-    TRY(NamespaceLock lock, lock_names(call, {loc}));
+Result<Place> LinktoRepair::settle(Call& call, const Loc& loc, const Dict& xdata) {
+  for (int attempt = 0; attempt < retry_limits::repair; ++attempt) {
+    TRY(NamespaceLock lock, name_locks_.lock_names(call, {loc}));
     Result<Place> place = settle_locked(call, loc, lock.hashed[0], xdata);
     // A file may have moved while its subvolumes were asked one after the other.
     if (place && !place->exists() && lock.locks.is_lost()) continue;
@@ -22,9 +30,9 @@ Result<Place> Distribute::settle(Call& call, const Loc& loc, const Dict& xdata) 
     // A directory that came here by a rename is healed without this lock held.
     if (!place || !place->is_dir()) return place;
     const Answers<Lookup> answers = ask_all(call, loc, with_own_keys(xdata));
-    if (is_mixed(answers)) continue;
-    TRY(Place seen, judge(loc, lock.hashed[0], answers));
-    if (seen.is_dir()) return directory(call, loc, lock.hashed[0], answers);
+    if (evaluator_.is_mixed(answers)) continue;
+    TRY(Place seen, evaluator_.judge(loc, lock.hashed[0], answers));
+    if (seen.is_dir()) return directories_.directory(call, loc, lock.hashed[0], answers);
     return seen;
   }
   return raise(Errno::io, "the name changes again and again");
@@ -32,24 +40,23 @@ Result<Place> Distribute::settle(Call& call, const Loc& loc, const Dict& xdata) 
 
 /// The namespace lock is held: looks everywhere, removes linkto files that lead nowhere, and makes
 /// the one that is missing. A directory is returned as it is. Suspends
-Result<Place> Distribute::settle_locked(Call& call, const Loc& loc, Child hashed,
-                                        const Dict& xdata) {
-  constexpr int attempts_max = 8;
+Result<Place> LinktoRepair::settle_locked(Call& call, const Loc& loc, Child hashed,
+                                          const Dict& xdata) {
   for (int attempt = 1;; ++attempt) {
     bool is_moving = false;
     TRY(Place place, settle_once(call, loc, hashed, xdata, is_moving));
-    if (place.exists() || !is_moving || attempt == attempts_max) return place;
+    if (place.exists() || !is_moving || attempt == retry_limits::repair) return place;
   }
 }
 
 /// Who moves a file holds its names: a move that is found half done under their lock has lost its mover. It is ended,
 /// or undone if the source went on alone. True: there was one. Suspends; cost 0, or 6 round trips for each
-Result<bool> Distribute::end_moves(Call& call, const Answers<Lookup>& answers) {
+Result<bool> LinktoRepair::end_moves(Call& call, const Answers<Lookup>& answers) {
   bool has_changed = false;
   for (const Child child : all_) {
-    const auto source = source_of(answers, child);
+    const auto source = evaluator_.source_of(answers, child);
     if (!source) continue;
-    TRY_VOID(await_switch(call, inodes().intern(answers[child]->stat), child, *source));
+    TRY_VOID(steps_.await_switch(call, inodes().intern(answers[child]->stat), child, *source));
     has_changed = true;
   }
   return has_changed;
@@ -58,19 +65,19 @@ Result<bool> Distribute::end_moves(Call& call, const Answers<Lookup>& answers) {
 /// `is_moving`: what was a linkto file is the data by now, or a move has it open. One that does not
 /// hold the namespace lock, as GlusterFS's, can be at its end while the subvolumes are asked one by
 /// one: seen on none. Suspends
-Result<Place> Distribute::settle_once(Call& call, const Loc& loc, Child hashed, const Dict& xdata,
-                                      bool& is_moving) {
-  TRY(Answers<Lookup> answers, ask_all_locked(call, loc, hashed, xdata));
+Result<Place> LinktoRepair::settle_once(Call& call, const Loc& loc, Child hashed, const Dict& xdata,
+                                        bool& is_moving) {
+  TRY(Answers<Lookup> answers, heal_.ask_all_locked(call, loc, hashed, xdata));
   TRY(const bool has_moved, end_moves(call, answers));
   TRY(const bool is_clear, clear_way(call, loc, hashed, answers));
   if (has_moved || is_clear) answers = ask_all(call, loc, with_own_keys(xdata));
   TRY(const bool is_recovered, recover_last_copy(call, loc, answers));
   if (is_recovered) answers = ask_all(call, loc, with_own_keys(xdata));
-  TRY(Place place, judge(loc, hashed, answers));
+  TRY(Place place, evaluator_.judge(loc, hashed, answers));
   if (place.is_dir()) return place;
   if (place.is_partial) {
-    TRY(const Layout layout, layout_as_it_is(call, loc.parent));
-    TRY_VOID(check_sight(place, layout[hashed].range));
+    TRY(const Layout layout, directories_.layout_as_it_is(call, loc.parent));
+    TRY_VOID(lookup_.check_sight(place, layout[hashed].range));
   }
   remove_strays(call, loc, place, answers);
   for (Child child = 0; child < answers.size(); ++child) {
@@ -91,7 +98,7 @@ Result<Place> Distribute::settle_once(Call& call, const Loc& loc, Child hashed, 
       (answers[hashed] || is_absent(answers[hashed].error().code))) {
     TRY(const Iatt made, make_linkto(call, loc, hashed, *place.cached, place.stat));
     // It has joined the linkto file of another name, which may point to where the data was, or by a name that the subvolume had.
-    if (made.nlink > 1 && looks_like_linkto(made)) {
+    if (made.nlink > 1 && phase_of(made) == Phase::linkto) {
       Call own = as_root(call);
       Setxattr point{.loc = Loc::of(inodes().intern(made))};
       point.dict.set_text(DictKey(xattrs_.linkto), child_name(*place.cached));
@@ -108,8 +115,8 @@ Result<Place> Distribute::settle_once(Call& call, const Loc& loc, Child hashed, 
 /// Where the name is a directory, links elsewhere are what a rename left that stopped half way, while their subvolume was
 /// out of sight of who made the directory. Not the last one of a file: somebody may want it. True: there was one. Suspends;
 /// cost 1 round trip for each
-Result<bool> Distribute::clear_way(Call& caller, const Loc& loc, Child hashed,
-                                   const Answers<Lookup>& answers) {
+Result<bool> LinktoRepair::clear_way(Call& caller, const Loc& loc, Child hashed,
+                                     const Answers<Lookup>& answers) {
   if (!answers[hashed] || !answers[hashed]->stat.is_dir()) return false;
   Call call = as_root(caller);
   bool has_changed = false;
@@ -127,7 +134,7 @@ Result<bool> Distribute::clear_way(Call& caller, const Loc& loc, Child hashed,
 }
 
 /// errors  notconn: `settle_locked` could not remove all else that has the name. Does not suspend
-Result<Void> Distribute::check_no_stray(const Loc& loc, const Place& place) const {
+Result<Void> LinktoRepair::check_no_stray(const Loc& loc, const Place& place) const {
   if (!place.stray_at) return Void{};
   return raise(Errno::notconn,
                fmt::format("{}: {} may have the name, too, and cannot remove it; is a brick down?",
@@ -137,21 +144,22 @@ Result<Void> Distribute::check_no_stray(const Loc& loc, const Place& place) cons
 /// Removes what renames and moves that stopped half way left under a name that leads to another file. Data
 /// that has no other name stays: somebody may want it. The namespace lock is held. Suspends; cost 1
 /// round trip for each
-void Distribute::remove_strays(Call& caller, const Loc& loc, Place& place,
-                               const Answers<Lookup>& answers) {
+void LinktoRepair::remove_strays(Call& caller, const Loc& loc, Place& place,
+                                 const Answers<Lookup>& answers) {
   Call call = as_root(caller);
-  if (place.exists()) place.stray_at = unseen_successor(answers, *place.cached);
+  if (place.exists()) place.stray_at = evaluator_.unseen_successor(answers, *place.cached);
   for (Child child = 0; child < answers.size(); ++child) {
     if (!answers[child] || is_linkto(answers[child])) continue;
     const Iatt& found = answers[child]->stat;
     if (!place.is_stray(child, found) && !place.is_origin(child, found) &&
-        !is_left_by_rename(answers, place, child))
+        !evaluator_.is_left_by_rename(answers, place, child))
       continue;
     Unlink op{.loc = Loc::of(loc.parent, loc.name)};
     op.xdata.set_text(keys::internal_fop, "yes");
     // The migrator may have died before it synced the copy that stays.
-    Result<Void> removed =
-        place.is_origin(child, found) ? sync_directory(call, loc.parent, *place.cached) : Void{};
+    Result<Void> removed = place.is_origin(child, found)
+                               ? durability_.sync_directory(call, loc.parent, *place.cached)
+                               : Void{};
     if (removed)
       if (const Result<Unlink::Reply> gone = at(child, call, op); !gone)
         removed = std::unexpected(gone.error());
@@ -164,7 +172,7 @@ void Distribute::remove_strays(Call& caller, const Loc& loc, Place& place,
     log_.info("{}: removed the link to {} on {}, which was left", describe(loc),
               answers[child]->stat.gfid.text(), child_name(child));
     if (!place.is_origin(child, found)) continue;
-    if (const Result<Void> dropped = drop_marks(call, inodes().intern(found), *place.cached);
+    if (const Result<Void> dropped = steps_.drop_marks(call, inodes().intern(found), *place.cached);
         !dropped)
       log_.info("{}: keeps the marks of its move: {}", describe(loc), describe(dropped.error()));
   }
@@ -173,10 +181,10 @@ void Distribute::remove_strays(Call& caller, const Loc& loc, Place& place,
 /// Makes the file that says on subvolume `child` that the data of the name is on `target`.
 /// errors  exist: something else has the name · those of the subvolume. Suspends; cost 1 round
 ///         trip, 2 where it does not come with the file's owner and group
-Result<Iatt> Distribute::make_linkto(Call& call, const Loc& loc, Child child, Child target,
-                                     const Iatt& file) {
+Result<Iatt> LinktoRepair::make_linkto(Call& call, const Loc& loc, Child child, Child target,
+                                       const Iatt& file) {
   Call own = as_root(call);
-  Mknod op{.loc = Loc::of(loc.parent, loc.name), .mode = S_IFREG | S_ISVTX};
+  Mknod op{.loc = Loc::of(loc.parent, loc.name), .mode = S_IFREG | linkto_bits};
   op.xdata.set_gfid(keys::gfid_req, file.gfid);
   op.xdata.set_text(DictKey(xattrs_.linkto), child_name(target));
   op.xdata.set_text(keys::internal_fop, "yes");
@@ -187,14 +195,14 @@ Result<Iatt> Distribute::make_linkto(Call& call, const Loc& loc, Child child, Ch
     Result<Lookup::Reply> present = at(child, own, look);
     if (!present && !is_absent(present.error().code)) return std::unexpected(present.error());
     if (!is_linkto(present) || present->stat.gfid != file.gfid ||
-        linkto_of(present->stat, present->xdata) != target)
+        migration_state(*present).linkto_target() != target)
       return std::unexpected(made.error());
     return present->stat;
   }
   if (!made) return std::unexpected(made.error());
   const bool is_owners = made->stat.uid == file.uid && made->stat.gid == file.gid;
   // Another one's does as well; quota counts it for the wrong user until the next lookup.
-  if (!is_owners && looks_like_linkto(made->stat))
+  if (!is_owners && phase_of(made->stat) == Phase::linkto)
     if (const Result<Void> given = give_linkto(call, child, file); !given)
       log_.warning("{}: cannot give the linkto file on {} to its owner: {}", describe(loc),
                    child_name(child), describe(given.error()));
@@ -203,12 +211,12 @@ Result<Iatt> Distribute::make_linkto(Call& call, const Loc& loc, Child child, Ch
 
 /// Gives the linkto file on `child` the owner of `file`, unless a mover is making it the file itself: a new owner would take
 /// set-group-id and capabilities from that. Suspends; cost 1 round trip
-Result<Void> Distribute::give_linkto(const Call& caller, Child child, const Iatt& file) {
+Result<Void> LinktoRepair::give_linkto(const Call& caller, Child child, const Iatt& file) {
   Call call = as_root(caller);
   Setattr op{.loc = Loc::of(inodes().intern(file)),
              .stbuf = file,
              .valid = setattr_valid::uid | setattr_valid::gid};
-  op.xdata.set_uint(setattr_keys::only_from_mode, S_ISVTX);
+  op.xdata.set_uint(setattr_keys::only_from_mode, linkto_bits);
   TRY_VOID(at(child, call, op));
   return Void{};
 }
@@ -216,7 +224,7 @@ Result<Void> Distribute::give_linkto(const Call& caller, Child child, const Iatt
 /// Removes a linkto file, and nothing but a linkto file; none there is fine, too.
 /// even_open  also when a migration fills it; its name is to go with the source's
 /// errors  busy: it is none, or open. Suspends; cost 1 round trip
-Result<Void> Distribute::remove_linkto(Call& call, const Loc& loc, Child child, bool even_open) {
+Result<Void> LinktoRepair::remove_linkto(Call& call, const Loc& loc, Child child, bool even_open) {
   Call own = as_root(call);
   Unlink op{.loc = Loc::of(loc.parent, loc.name)};
   op.xdata.set_int(words::only_if_linkto, static_cast<std::int64_t>(1));
@@ -229,7 +237,7 @@ Result<Void> Distribute::remove_linkto(Call& call, const Loc& loc, Child child, 
 
 /// Removes the linkto file of a name whose data has gone. One that stays is no name; but replicas that disagree about it may
 /// have a file there, which a rename in doubt was to replace. errors  io: so the name may come back. Suspends; cost 1 round trip
-Result<Void> Distribute::remove_last_trace(Call& call, const Loc& loc, Child hashed) {
+Result<Void> LinktoRepair::remove_last_trace(Call& call, const Loc& loc, Child hashed) {
   const Result<Void> removed = remove_linkto(call, loc, hashed, true);
   if (removed) return Void{};
   if (removed.error() == Errno::busy || removed.error() == Errno::io)
@@ -245,7 +253,7 @@ Result<Void> Distribute::remove_last_trace(Call& call, const Loc& loc, Child has
 
 /// Removes a linkto file from where the name does not hash to, now or when the subvolume lets go of it: no lookup would find it,
 /// and who makes the name again would have two files of it. The namespace lock is held. Suspends; cost 1 round trip
-void Distribute::drop_linkto(Call& call, const Loc& loc, Child child) {
+void LinktoRepair::drop_linkto(Call& call, const Loc& loc, Child child) {
   const Result<Void> removed = remove_linkto(call, loc, child, true);
   if (removed) return;
   log_.warning("{}: cannot remove a linkto file on {} yet: {}", describe(loc), child_name(child),
@@ -255,10 +263,20 @@ void Distribute::drop_linkto(Call& call, const Loc& loc, Child child) {
   });
 }
 
-Result<Void> Distribute::drop_linkto_unless_needed(Call& call, const Loc& loc, Child child) {
-  TRY(const NamespaceLock lock, lock_names(call, {loc}));
+Result<Void> LinktoRepair::drop_linkto_unless_needed(Call& call, const Loc& loc, Child child) {
+  TRY(const NamespaceLock lock, name_locks_.lock_names(call, {loc}));
   if (lock.hashed[0] == child) return Void{};  // the next lookup sees whether it leads anywhere
   return remove_linkto(call, loc, child);
+}
+
+/// A name was made elsewhere than where it hashes to. If the lock was lost with a connection, a rebalance may have written
+/// another layout by then, by which the name has no linkto file yet. Suspends; cost 0, or that of settle
+Result<Void> LinktoRepair::confirm_name(Call& call, const Loc& loc, NamespaceLock& lock) {
+  if (!lock.locks.is_lost()) return Void{};
+  lock.locks.release();
+  TRY_VOID(directories_.refresh_layout(call, loc.parent));
+  TRY_VOID(settle(call, Loc::of(loc.parent, loc.name), {}));
+  return Void{};
 }
 
 }  // namespace ashlar::distribute

@@ -22,16 +22,27 @@
 // a second link, which becomes a name of it when nothing else has the name, or is removed by who
 // looks at the name after a listing; after it the new name leads to the file, and the old one
 // perhaps, too. Nothing is lost. When DH is lost at the moment, the client mends so itself.
+#include "xlators/cluster/distribute/namespace/rename.h"
+
+#include <sys/xattr.h>
+
 #include <algorithm>
 
 #include "protocol/rename_check_keys.h"
-#include "protocol/rename_keys.h"
-#include "xlators/cluster/distribute/distribute.h"
+#include "xlators/cluster/distribute/directory/heal.h"
+#include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/durability.h"
+#include "xlators/cluster/distribute/migration/steps.h"
+#include "xlators/cluster/distribute/namespace/linkto_repair.h"
+#include "xlators/cluster/distribute/namespace/lookup.h"
+#include "xlators/cluster/distribute/namespace/name_locks.h"
+#include "xlators/cluster/distribute/namespace/remove.h"
+#include "xlators/cluster/distribute/retry_limits.h"
 
 namespace ashlar::distribute {
 
 /// One rename under its locks.
-struct Distribute::Move {
+struct RenameFops::Move {
   const Rename& op;
   const Place& from;
   const Place& to;
@@ -68,29 +79,21 @@ Rename::Reply unchanged(const Place& from, const Place& to) {
 
 }  // namespace
 
-/// Nobody knows whether a lost request was carried out, or one that replicas disagree about.
-bool may_have_happened(const Error& failure) {
-  const bool is_unsure = failure == Errno::notconn || failure == Errno::io;
-  return is_unsure && !failure.xdata.contains(rename_keys::not_sent);
-}
-
 /// errors  as rename(2) · notconn: a subvolume that takes part is down. cost  one child: 1 round
 ///         trip; several: about 9 where all is on one subvolume, else about 15
-Result<Rename::Reply> Distribute::fop(Call& call, Rename& op) {
-  if (is_single()) return rename_single(call, op);
+Result<Rename::Reply> RenameFops::fop(Call& call, Rename& op) {
   if (!op.from.parent || !op.to.parent) return raise(Errno::inval);
-  constexpr int attempts_max = 8;
   const Loc old_name = Loc::of(op.from.parent, op.from.name);
   const Loc new_name = Loc::of(op.to.parent, op.to.name);
   bool is_parent_healed = false;
-  for (int attempt = 0; attempt < attempts_max; ++attempt) {
+  for (int attempt = 0; attempt < retry_limits::rename; ++attempt) {
     Result<Place> from = raise(Errno::io), to = raise(Errno::io);
     Nursery nursery;
     nursery.spawn([&] {
       Call own = call;
-      from = find(own, old_name, {});
+      from = lookup_.find(own, old_name, {});
     });
-    to = find(call, new_name, {});
+    to = lookup_.find(call, new_name, {});
     nursery.join();
     if (!from) return std::unexpected(std::move(from).error());
     if (!to) return std::unexpected(std::move(to).error());
@@ -103,7 +106,7 @@ Result<Rename::Reply> Distribute::fop(Call& call, Rename& op) {
       // Its new parent may not be made on all subvolumes yet.
       if (!reply && is_absent(reply.error().code) && old_name.parent != new_name.parent &&
           !std::exchange(is_parent_healed, true)) {
-        TRY_VOID(heal_path(call, new_name.parent));
+        TRY_VOID(heal_.heal_path(call, new_name.parent));
         continue;
       }
       if (reply || reply.error() != Errno::again) return reply;
@@ -116,16 +119,16 @@ Result<Rename::Reply> Distribute::fop(Call& call, Rename& op) {
     // Where one name leads to, the directory of the other is not made yet.
     if (is_absent(reply.error().code))
       for (const InodePtr& parent : {old_name.parent, new_name.parent})
-        TRY_VOID(heal_path(call, parent));
+        TRY_VOID(heal_.heal_path(call, parent));
   }
   return raise(Errno::io, "the names change again and again");
 }
 
 /// `is_moved_on`: what the names lead to changed before the locks were there; begin anew.
-Result<Rename::Reply> Distribute::rename_file(Call& call, Rename& op, const Place& seen_from,
+Result<Rename::Reply> RenameFops::rename_file(Call& call, Rename& op, const Place& seen_from,
                                               const Place& seen_to, bool& is_moved_on) {
   const InodePtr inode = inodes().intern(seen_from.stat);
-  LockSet files(*this, call);
+  LockSet files(context_, call);
   std::vector<std::pair<Child, InodePtr>> moving = {{*seen_from.cached, inode}};
   if (seen_to.exists() && seen_to.stat.gfid != seen_from.stat.gfid)
     moving.emplace_back(*seen_to.cached, inodes().intern(seen_to.stat));
@@ -139,9 +142,9 @@ Result<Rename::Reply> Distribute::rename_file(Call& call, Rename& op, const Plac
   }
   const Loc old_name = Loc::of(op.from.parent, op.from.name);
   const Loc new_name = Loc::of(op.to.parent, op.to.name);
-  TRY(NamespaceLock lock, lock_names(call, {old_name, new_name}));
-  TRY(const Place from, settle_locked(call, old_name, lock.hashed[0], {}));
-  TRY(const Place to, settle_locked(call, new_name, lock.hashed[1], {}));
+  TRY(NamespaceLock lock, name_locks_.lock_names(call, {old_name, new_name}));
+  TRY(const Place from, linkto_.settle_locked(call, old_name, lock.hashed[0], {}));
+  TRY(const Place to, linkto_.settle_locked(call, new_name, lock.hashed[1], {}));
   // Without the lock on the file a mover may be at work on it.
   is_moved_on = files.is_lost() || ((!from.exists() || !to.exists()) && lock.locks.is_lost());
   if (is_moved_on) return raise(Errno::again);
@@ -152,8 +155,8 @@ Result<Rename::Reply> Distribute::rename_file(Call& call, Rename& op, const Plac
   };
   is_moved_on = differs(seen_from, from) || differs(seen_to, to);
   if (is_moved_on) return raise(Errno::again);
-  TRY_VOID(make_alone(call, old_name, from));
-  if (to.exists()) TRY_VOID(make_alone(call, new_name, to));
+  TRY_VOID(remove_.make_alone(call, old_name, from));
+  if (to.exists()) TRY_VOID(remove_.make_alone(call, new_name, to));
   // Two names of one file: POSIX leaves both.
   if (to.exists() && to.stat.gfid == from.stat.gfid) return unchanged(from, to);
   const Move move{.op = op,
@@ -179,7 +182,7 @@ Result<Rename::Reply> Distribute::rename_file(Call& call, Rename& op, const Plac
   is_moved_on = !carried && is_absent(carried.error().code);
   TRY(Rename::Reply reply, std::move(carried));
   TRY_VOID(clean_up(call, move));
-  TRY_VOID(confirm_name(call, new_name, lock));
+  TRY_VOID(linkto_.confirm_name(call, new_name, lock));
   reply.stat = from.stat;
   hide_migration(reply.stat);
   for (Iatt* parent :
@@ -192,23 +195,24 @@ Result<Rename::Reply> Distribute::rename_file(Call& call, Rename& op, const Plac
 
 /// Renames on one subvolume, and syncs that if others take part. After a failed sync the outcome is
 /// unknown, as after a lost reply. Suspends; cost 1 or 2 round trips
-Result<Rename::Reply> Distribute::rename_and_sync(Call& call, const Move& move, Rename& op,
+Result<Rename::Reply> RenameFops::rename_and_sync(Call& call, const Move& move, Rename& op,
                                                   Child child) {
   TRY(Rename::Reply reply, at(child, call, op));
   const bool is_alone =
       move.source == move.hashed && move.source_hashed == move.hashed && !move.replaces_elsewhere();
-  if (!is_alone) TRY_VOID(sync_new_name(call, move.new_name, move.from.stat.gfid, child));
+  if (!is_alone)
+    TRY_VOID(durability_.sync_new_name(call, move.new_name, move.from.stat.gfid, child));
   return reply;
 }
 
 /// What must be done for the new name to lead to the file. On an error all is as it was.
-Result<Rename::Reply> Distribute::carry_out(Call& call, const Move& move) {
+Result<Rename::Reply> RenameFops::carry_out(Call& call, const Move& move) {
   if (move.source != move.hashed) return carry_over(call, move);
   Rename data = move.data();
   Result<Rename::Reply> reply = rename_and_sync(call, move, data, move.source);
   if (!reply && reply.error() == Errno::acces && move.replaces_elsewhere()) {
     // In a sticky directory a GlusterFS brick goes by the owner of the linkto file: a mover's, or the file's former one.
-    TRY_VOID(give_linkto(call, move.source, move.to.stat));
+    TRY_VOID(linkto_.give_linkto(call, move.source, move.to.stat));
     data = move.data();
     reply = rename_and_sync(call, move, data, move.source);
   }
@@ -219,27 +223,28 @@ Result<Rename::Reply> Distribute::carry_out(Call& call, const Move& move) {
 
 /// Where the data will stay on another subvolume than the new name's, DH gets a linkto file of the old name, if it has none.
 /// What is replaced elsewhere gets its mark. On an error all is as it was. Suspends; cost 0 to 1 round trip
-Result<Void> Distribute::prepare_names(Call& call, const Move& move) {
+Result<Void> RenameFops::prepare_names(Call& call, const Move& move) {
   Result<Void> marked, made;
   Nursery nursery;
   if (move.replaces_elsewhere())
     nursery.spawn([&] { marked = mark_replaced(call, move.to, move.from); });
   if (move.needs_linkto())
     if (const Result<Iatt> linkto =
-            make_linkto(call, move.old_name, move.hashed, move.source, move.from.stat);
+            linkto_.make_linkto(call, move.old_name, move.hashed, move.source, move.from.stat);
         !linkto)
       made = std::unexpected(linkto.error());
   nursery.join();
   // Some replicas may have made it.
-  if (move.needs_linkto() && (!made || !marked)) drop_linkto(call, move.old_name, move.hashed);
+  if (move.needs_linkto() && (!made || !marked))
+    linkto_.drop_linkto(call, move.old_name, move.hashed);
   return made ? marked : made;
 }
 
 /// The data stays on another subvolume than the new name's.
-Result<Rename::Reply> Distribute::carry_over(Call& call, const Move& move) {
+Result<Rename::Reply> RenameFops::carry_over(Call& call, const Move& move) {
   Call root = as_root(call);
   auto undo_linkto = [&] {
-    if (move.needs_linkto()) drop_linkto(call, move.old_name, move.hashed);
+    if (move.needs_linkto()) linkto_.drop_linkto(call, move.old_name, move.hashed);
   };
   Rename data = move.data();
   Rename linkto = move.data();
@@ -274,7 +279,9 @@ Result<Rename::Reply> Distribute::carry_over(Call& call, const Move& move) {
     if (!present && !is_absent(present.error().code)) linked = std::unexpected(present.error());
   }
   if (linked)
-    if (auto synced = sync_new_name(call, move.new_name, move.from.stat.gfid, move.source); !synced)
+    if (auto synced =
+            durability_.sync_new_name(call, move.new_name, move.from.stat.gfid, move.source);
+        !synced)
       linked = std::unexpected(std::move(synced).error());
   if (!linked) {
     undo_linkto();
@@ -301,9 +308,9 @@ Result<Rename::Reply> Distribute::carry_over(Call& call, const Move& move) {
 
 /// Removes a name that a subvolume has no more right to. Where it does not let go of it now, applications wait a while: what
 /// stays would take the place of what has the name, once that goes. Nobody else may change the name meanwhile. Suspends
-Result<Void> Distribute::drop_name(Call& call, const Move& move, const Loc& name, Child child) {
-  constexpr Nanos patience = std::chrono::seconds(10), pause_max = std::chrono::seconds(1);
-  const Nanos end = lane().now() + patience;
+Result<Void> RenameFops::drop_name(Call& call, const Move& move, const Loc& name, Child child) {
+  constexpr Nanos pause_max = std::chrono::seconds(1);
+  const Nanos end = lane().now() + retry_limits::rename_cleanup_timeout;
   Unlink op{.loc = name};
   op.xdata.set_text(keys::internal_fop, "yes");
   for (Nanos pause = std::chrono::milliseconds(1);; pause = std::min(2 * pause, pause_max)) {
@@ -317,19 +324,19 @@ Result<Void> Distribute::drop_name(Call& call, const Move& move, const Loc& name
 
 /// Under the new name `child` has, or may have, a file that the name does not lead to, and does not let go of it yet. Should
 /// what has the name be removed before, that file would take its place.
-void Distribute::drop_later(const Call& caller, const Move& move, Child child, const Gfid& gfid) {
-  const auto noted = left_links_.emplace(move.new_name.pargfid(), move.new_name.name);
+void RenameFops::drop_later(const Call& caller, const Move& move, Child child, const Gfid& gfid) {
+  const auto noted = context_.left_links.emplace(move.new_name.pargfid(), move.new_name.name);
   later(caller, {move.hashed, child}, [this, name = move.new_name, child, gfid, noted](Call& call) {
     const Result<Void> dropped = drop_link(call, name, child, gfid);
-    if (dropped || !may_pass(dropped.error().code)) left_links_.erase(noted);
+    if (dropped || !may_pass(dropped.error().code)) context_.left_links.erase(noted);
     return dropped;
   });
 }
 
 /// Removes the file that `child` has under the name, if that leads to another one: the link that a rename made which did not
 /// happen, or what one has replaced. The link may be the last name of its file by now, whose old name was removed since.
-Result<Void> Distribute::drop_link(Call& call, const Loc& name, Child child, const Gfid& gfid) {
-  TRY(const NamespaceLock lock, lock_names(call, {name}));
+Result<Void> RenameFops::drop_link(Call& call, const Loc& name, Child child, const Gfid& gfid) {
+  TRY(const NamespaceLock lock, name_locks_.lock_names(call, {name}));
   Lookup look{.loc = name};
   const Result<Lookup::Reply> left = at(child, call, look);
   if (!left && !is_absent(left.error().code)) return std::unexpected(left.error());
@@ -338,7 +345,7 @@ Result<Void> Distribute::drop_link(Call& call, const Loc& name, Child child, con
   const Result<Lookup::Reply> holder = at(lock.hashed[0], call, ask);
   // Somebody made a directory of the name while the subvolume was away.
   if (!holder || !holder->stat.is_dir()) {
-    TRY(const Place place, settle_locked(call, name, lock.hashed[0], {}));
+    TRY(const Place place, linkto_.settle_locked(call, name, lock.hashed[0], {}));
     if (!place.exists() || place.stat.gfid == gfid) return Void{};
   }
   Unlink op{.loc = name};
@@ -349,8 +356,8 @@ Result<Void> Distribute::drop_link(Call& call, const Loc& name, Child child, con
 
 /// The old name of a file that was renamed leads nowhere any more, but `child` has it still, and counts it among the file's
 /// names. Should somebody have found it there meanwhile, it is one.
-Result<Void> Distribute::drop_old_link(Call& call, const Loc& name, Child child, const Gfid& gfid) {
-  TRY(const NamespaceLock lock, lock_names(call, {name}));
+Result<Void> RenameFops::drop_old_link(Call& call, const Loc& name, Child child, const Gfid& gfid) {
+  TRY(const NamespaceLock lock, name_locks_.lock_names(call, {name}));
   if (lock.hashed[0] == child) return Void{};
   Lookup ask{.loc = name};
   const Result<Lookup::Reply> holder = at(lock.hashed[0], call, ask);
@@ -369,7 +376,7 @@ Result<Void> Distribute::drop_old_link(Call& call, const Loc& name, Child child,
 /// Removes what the replaced file and the old name left.
 /// errors  those of the subvolume that keeps the old name: who is told that a rename is done must
 ///         not find it there. Others are logged
-Result<Void> Distribute::clean_up(Call& call, const Move& move) {
+Result<Void> RenameFops::clean_up(Call& call, const Move& move) {
   Call root = as_root(call);
   auto remove_data = [&](const Loc& loc, Child child) {
     const Result<Void> outcome = drop_name(root, move, loc, child);
@@ -393,12 +400,29 @@ Result<Void> Distribute::clean_up(Call& call, const Move& move) {
     TRY_VOID(removed);
   }
   if (move.source_hashed != move.source && move.source_hashed != move.hashed)
-    TRY_VOID(remove_last_trace(call, move.old_name, move.source_hashed));
+    TRY_VOID(linkto_.remove_last_trace(call, move.old_name, move.source_hashed));
   // Other names keep the one that was replaced, and nothing more will replace it. The marks of a move stay with its mode.
-  if (move.replaces_elsewhere() && move.to.stat.nlink > 1 && !is_migrating(move.to.stat))
-    if (const Result<Void> dropped = drop_marks(call, move.victim_inode, move.victim()); !dropped)
+  if (move.replaces_elsewhere() && move.to.stat.nlink > 1 &&
+      phase_of(move.to.stat) != Phase::migrating)
+    if (const Result<Void> dropped = steps_.drop_marks(call, move.victim_inode, move.victim());
+        !dropped)
       log_.info("{}: what it led to keeps a mark until a rebalance: {}", describe(move.new_name),
                 describe(dropped.error()));
+  return Void{};
+}
+
+/// With the mode of a linkto file, or of a file that moves, the mark would mean something else: such files get none. One that is
+/// there already stays, as a move may have made it. For that reason the request is not sent again when its connection is
+/// lost, and with it the lock on the file.
+/// errors  notconn: begin anew. Suspends; cost 1 round trip
+Result<Void> RenameFops::mark_replaced(Call& caller, const Place& old, const Place& by) {
+  if (phase_of(old.stat) != Phase::normal) return Void{};
+  Call call = as_root(caller);
+  Setxattr mark{.loc = Loc::of(inodes().intern(old.stat)), .flags = XATTR_CREATE};
+  mark.dict.set_text(DictKey(xattrs_.linkto), child_name(*by.cached));
+  mark.dict.set_text(DictKey(xattrs_.move), MigrationState::encode_replaced(by.stat.gfid));
+  const Result<Setxattr::Reply> marked = at(*old.cached, call, mark);
+  if (!marked && marked.error() != Errno::exist) return std::unexpected(marked.error());
   return Void{};
 }
 

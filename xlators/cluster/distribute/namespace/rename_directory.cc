@@ -9,26 +9,32 @@
 // once it is there again. A client that dies half way leaves copies under both names; the
 // next lookup of either finishes the rename (Distribute::make_copy): towards the name that it looks
 // for, unless the subvolume where that hashes to has the other one, or is alone with this one (Distribute::name_after).
-#include "xlators/cluster/distribute/distribute.h"
+#include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/directory/heal.h"
+#include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/namespace/lookup.h"
+#include "xlators/cluster/distribute/namespace/name_locks.h"
+#include "xlators/cluster/distribute/namespace/remove.h"
+#include "xlators/cluster/distribute/namespace/rename.h"
 
 namespace ashlar::distribute {
 
 /// errors  notconn: a subvolume is down · notempty. cost  about 10 round trips
-Result<Rename::Reply> Distribute::rename_directory(Call& call, Rename& op) {
+Result<Rename::Reply> RenameFops::rename_directory(Call& call, Rename& op) {
   const Loc old_name = Loc::of(op.from.parent, op.from.name);
   const Loc new_name = Loc::of(op.to.parent, op.to.name);
-  TRY(const Place target, find(call, new_name, {}));
-  if (target.is_dir()) TRY_VOID(check_empty(call, inodes().intern(target.stat)));
-  TRY(NamespaceLock lock, lock_names(call, {old_name, new_name}));
+  TRY(const Place target, lookup_.find(call, new_name, {}));
+  if (target.is_dir()) TRY_VOID(remove_.check_empty(call, inodes().intern(target.stat)));
+  TRY(NamespaceLock lock, name_locks_.lock_names(call, {old_name, new_name}));
   const Child old_home = lock.hashed[0], new_home = lock.hashed[1];
   auto view_of = [&](const Loc& loc, Child home) -> Result<std::optional<DirectoryView>> {
-    TRY(const Answers<Lookup> answers, ask_all_locked(call, loc, home, {}));
+    TRY(const Answers<Lookup> answers, heal_.ask_all_locked(call, loc, home, {}));
     Gfid gfid;
     for (const auto& answer : answers) {
       if (answer && !answer->stat.is_dir()) return raise(Errno::notdir);
       if (answer) gfid = answer->stat.gfid;
     }
-    DirectoryView view = merge(gfid, answers);
+    DirectoryView view = directories_.merge(gfid, answers);
     if (view.layout.anomalies().forbids_heal())
       return raise(Errno::notconn, "a directory can be renamed when all bricks are up");
     if (gfid.is_null()) return std::nullopt;
@@ -43,7 +49,7 @@ Result<Rename::Reply> Distribute::rename_directory(Call& call, Rename& op) {
   Dict victim_xattrs;
   if (victim) {
     Call root = as_root(call);
-    TRY(victim_xattrs, user_xattrs(root, inodes().intern(victim->stat), victim->model()));
+    TRY(victim_xattrs, heal_.user_xattrs(root, inodes().intern(victim->stat), victim->model()));
   }
   std::vector<std::vector<Child>> stages(1);
   for (const Child child : all_)
@@ -81,18 +87,18 @@ Result<Rename::Reply> Distribute::rename_directory(Call& call, Rename& op) {
       later(call, all_, [=, this, gfid = source->stat.gfid](Call& own) -> Result<Void> {
         // Clients may be using the new name by now. Where something else has that, the old one counts.
         if (goes_on && !victim)
-          if (const Result<Void> finished = heal_if_there(own, new_name, gfid); !finished)
+          if (const Result<Void> finished = heal_.heal_if_there(own, new_name, gfid); !finished)
             log_.info("{}: its rename cannot be finished: {}", describe(new_name),
                       describe(finished.error()));
-        TRY_VOID(heal_if_there(own, old_name, gfid));
-        return victim ? heal_if_there(own, new_name, victim->stat.gfid) : Void{};
+        TRY_VOID(heal_.heal_if_there(own, old_name, gfid));
+        return victim ? heal_.heal_if_there(own, new_name, victim->stat.gfid) : Void{};
       });
     return std::unexpected(*failure);
   }
   if (lock.locks.is_lost()) {
     // Whoever had the names meanwhile took this client for dead, and may have renamed copies back.
     lock.locks.release();
-    if (const auto healed = heal_one(call, new_name, source->stat.gfid, true); !healed)
+    if (const auto healed = heal_.heal_one(call, new_name, source->stat.gfid, true); !healed)
       return raise(Errno::notconn, "a connection was lost, and the rename may not last: " +
                                        describe(healed.error()));
   }
@@ -105,16 +111,9 @@ Result<Rename::Reply> Distribute::rename_directory(Call& call, Rename& op) {
   return reply;
 }
 
-/// Once a subvolume is back that did not answer: all copies get one of the two names.
-Result<Void> Distribute::heal_if_there(Call& call, const Loc& loc, const Gfid& gfid) {
-  const Result<DirectoryView> healed = heal(call, loc, gfid);
-  if (!healed && !is_absent(healed.error().code)) return std::unexpected(healed.error());
-  return Void{};
-}
-
 /// The copies that moved get their old name again, and an empty directory that they replaced is
 /// made anew. The namespace locks are held. False: some could not be reached.
-bool Distribute::rename_back(Call& call, const Rename& op, const std::vector<Child>& moved,
+bool RenameFops::rename_back(Call& call, const Rename& op, const std::vector<Child>& moved,
                              const std::optional<DirectoryView>& victim,
                              const Dict& victim_xattrs) {
   Call root = as_root(call);
@@ -125,7 +124,7 @@ bool Distribute::rename_back(Call& call, const Rename& op, const std::vector<Chi
     Rename back{.from = new_name, .to = old_name};
     Result<Rename::Reply> undone = at(child, root, back);
     Result<Void> restored = Void{};
-    if (undone && victim) restored = make_copy(root, new_name, child, *victim, victim_xattrs);
+    if (undone && victim) restored = heal_.make_copy(root, new_name, child, *victim, victim_xattrs);
     if (undone && restored) continue;
     is_done = false;
     log_.warning("{}: a failed rename cannot be undone on {}: {}; heal mends it when it is back",

@@ -5,44 +5,37 @@
 // the xattr move says by which file it is replaced ("r GFID"), and linkto keeps a brick from removing the name alone.
 // Where the old file stays by another name, the mark goes after the rename. What stays because the rename failed, or its client
 // died, keeps it until a rebalance: it is removed in more steps, no more.
-#include <sys/xattr.h>
+#include "xlators/cluster/distribute/namespace/reply_evaluator.h"
 
 #include <algorithm>
 
-#include "xlators/cluster/distribute/distribute.h"
-
 namespace ashlar::distribute {
-namespace {
-
-constexpr std::string_view replaced_by = "r ";
-
-}  // namespace
 
 /// Under the name that the answers are of: who has the file by which that of `child` is, or was to be, replaced.
-std::optional<Child> Distribute::successor_of(const Answers<Lookup>& answers, Child child) const {
-  if (!answers[child] || looks_like_linkto(answers[child]->stat)) return std::nullopt;
-  const auto mark = answers[child]->xdata.get_text(xattrs_.move);
-  if (!mark || !mark->starts_with(replaced_by)) return std::nullopt;
-  const std::string_view gfid = mark->substr(replaced_by.size());
+std::optional<Child> ReplyEvaluator::successor_of(const Answers<Lookup>& answers,
+                                                  Child child) const {
+  if (!answers[child]) return std::nullopt;
+  const MigrationState old = migration_state(*answers[child]);
+  if (old.phase == Phase::linkto || old.role != MigrationState::Role::replaced) return std::nullopt;
   for (const Child other : all_)
     if (other != child && answers[other] && !is_linkto(answers[other]) &&
-        answers[other]->stat.gfid.text() == gfid)
+        answers[other]->stat.gfid == old.replaced_by)
       return other;
   return std::nullopt;
 }
 
 /// The subvolume that would have that file, if it has not answered.
-std::optional<Child> Distribute::unseen_successor(const Answers<Lookup>& answers,
-                                                  Child child) const {
-  const Dict& marks = answers[child]->xdata;
-  if (!marks.get_text(xattrs_.move).value_or("").starts_with(replaced_by)) return std::nullopt;
-  const std::optional<Child> other = child_named(marks.get_text(xattrs_.linkto).value_or(""));
+std::optional<Child> ReplyEvaluator::unseen_successor(const Answers<Lookup>& answers,
+                                                      Child child) const {
+  const MigrationState old = migration_state(*answers[child]);
+  if (old.role != MigrationState::Role::replaced) return std::nullopt;
+  const std::optional<Child> other = old.peer;
   if (!other || answers[*other] || is_absent(answers[*other].error().code)) return std::nullopt;
   return other;
 }
 
 /// Is there a linkto file of this file under the name that the answers are of?
-bool Distribute::has_linkto_to(const Answers<Lookup>& answers, const Gfid& gfid) const {
+bool ReplyEvaluator::has_linkto_to(const Answers<Lookup>& answers, const Gfid& gfid) const {
   return std::ranges::any_of(
       answers, [&](const auto& answer) { return is_linkto(answer) && answer->stat.gfid == gfid; });
 }
@@ -50,8 +43,8 @@ bool Distribute::has_linkto_to(const Answers<Lookup>& answers, const Gfid& gfid)
 /// Of a name that leads to `place`: has `child` what a rename left there that was cut short? The file that was replaced; or the one
 /// that was to replace it, if the subvolume that the name hashes to says so. That goes even if it has lost its old name since:
 /// somebody removed it.
-bool Distribute::is_left_by_rename(const Answers<Lookup>& answers, const Place& place,
-                                   Child child) const {
+bool ReplyEvaluator::is_left_by_rename(const Answers<Lookup>& answers, const Place& place,
+                                       Child child) const {
   if (!place.exists() || child == place.cached || !answers[child]) return false;
   if (successor_of(answers, child) == place.cached) return true;
   const bool is_agreed = place.cached == place.hashed || place.has_linkto;
@@ -59,19 +52,122 @@ bool Distribute::is_left_by_rename(const Answers<Lookup>& answers, const Place& 
          !has_linkto_to(answers, answers[child]->stat.gfid);
 }
 
-/// With the mode of a linkto file, or of a file that moves, the mark would mean something else: such files get none. One that is
-/// there already stays, as a move may have made it. For that reason the request is not sent again when its connection is
-/// lost, and with it the lock on the file.
-/// errors  notconn: begin anew. Suspends; cost 1 round trip
-Result<Void> Distribute::mark_replaced(Call& caller, const Place& old, const Place& by) {
-  if (looks_like_linkto(old.stat) || is_migrating(old.stat)) return Void{};
-  Call call = as_root(caller);
-  Setxattr mark{.loc = Loc::of(inodes().intern(old.stat)), .flags = XATTR_CREATE};
-  mark.dict.set_text(DictKey(xattrs_.linkto), child_name(*by.cached));
-  mark.dict.set_text(DictKey(xattrs_.move), std::string(replaced_by) + by.stat.gfid.text());
-  const Result<Setxattr::Reply> marked = at(*old.cached, call, mark);
-  if (!marked && marked.error() != Errno::exist) return std::unexpected(marked.error());
-  return Void{};
+/// A file here and a directory there: without the namespace lock that may be a name that changed
+/// while the subvolumes were asked.
+bool ReplyEvaluator::is_mixed(const Answers<Lookup>& answers) const {
+  bool has_file = false, has_directory = false;
+  for (const auto& answer : answers) {
+    if (!answer || is_linkto(answer)) continue;
+    (answer->stat.is_dir() ? has_directory : has_file) = true;
+  }
+  return has_file && has_directory;
+}
+
+/// Where the source of a move is whose target, complete, `child` has. Nothing: it has no such.
+std::optional<Child> ReplyEvaluator::source_of(const Answers<Lookup>& answers, Child child) const {
+  if (!answers[child] || phase_of(answers[child]->stat) != Phase::migrating) return std::nullopt;
+  const MigrationState target = migration_state(*answers[child]);
+  return target.is_complete_target() ? target.peer : std::nullopt;
+}
+
+/// The move was broken off when its target was complete: the source went on alone, and what the target has is old.
+bool ReplyEvaluator::is_abandoned(const Answers<Lookup>& answers, Child child) const {
+  const auto source = source_of(answers, child);
+  if (!source || !answers[*source]) return false;
+  const Iatt& file = answers[*source]->stat;
+  return file.gfid == answers[child]->stat.gfid && file.is_regular() &&
+         phase_of(file) == Phase::normal;
+}
+
+/// What the answers of all subvolumes mean for one name.
+///
+/// errors  notconn: only a subvolume that is down knows whether a move has ended · io: a file and a directory · those of
+///         the hashed subvolume, or notconn, when nothing was found and the name may exist all the same
+Result<Place> ReplyEvaluator::judge(const Loc& loc, std::optional<Child> hashed,
+                                    const Answers<Lookup>& answers) const {
+  Place place{.hashed = hashed.value_or(0)};
+  std::vector<Child> files, directories;
+  bool has_linktos = false;
+  std::optional<Errno> failure;
+  for (Child child = 0; child < answers.size(); ++child) {
+    const auto& answer = answers[child];
+    if (!answer) {
+      if (!is_absent(answer.error().code) && (!failure || child == hashed))
+        failure = answer.error().code;
+    } else if (answer->stat.is_dir()) {
+      directories.push_back(child);
+    } else if (is_linkto(answer) || is_abandoned(answers, child)) {
+      has_linktos = true;
+    } else {
+      const auto source = source_of(answers, child);
+      if (source && !answers[*source] && !is_absent(answers[*source].error().code))
+        return raise(answers[*source].error().code);
+      files.push_back(child);
+    }
+  }
+  if (!files.empty() && !directories.empty()) {
+    log_.error("{} is a file on {} and a directory on {}; remove one of them on its brick",
+               describe(loc), child_name(files[0]), child_name(directories[0]));
+    return raise(Errno::io);
+  }
+  const bool hashed_knows =
+      hashed && (answers[*hashed] || is_absent(answers[*hashed].error().code));
+  if (files.empty() && directories.empty()) {
+    // A linkto file may lead to data that is only out of sight.
+    if (failure && (!hashed_knows || has_linktos)) return raise(*failure);
+    place.is_settled = !has_linktos;
+    place.is_unconfirmed = true;
+    place.is_partial = failure.has_value();
+    return place;
+  }
+  const std::vector<Child>& found = files.empty() ? directories : files;
+  place.cached = found.front();
+  if (hashed && std::ranges::find(found, *hashed) != found.end()) place.cached = *hashed;
+  const std::optional<Child> linked = hashed && is_linkto(answers[*hashed])
+                                          ? migration_state(*answers[*hashed]).linkto_target()
+                                          : std::nullopt;
+  if (linked && std::ranges::find(files, *linked) != files.end() &&
+      answers[*linked]->stat.gfid == answers[*hashed]->stat.gfid) {
+    place.cached = *linked;
+    place.has_linkto = true;
+  }
+  if (files.size() > 1 && !place.has_linkto && place.cached != hashed) {
+    // The layout has changed since a rename stopped half way: what the hashed subvolume of then has tells whether it happened.
+    for (const Child child : files)
+      if (const auto successor = successor_of(answers, child))
+        place.cached = has_linkto_to(answers, answers[*successor]->stat.gfid) ? *successor : child;
+  }
+  if (files.size() > 1)
+    log_.warning("{} has data on {} subvolumes; that on {} counts", describe(loc), files.size(),
+                 child_name(*place.cached));
+  place.stat = answers[*place.cached]->stat;
+  place.xdata = answers[*place.cached]->xdata;
+  place.postparent = answers[*place.cached]->postparent;
+  place.is_settled =
+      !directories.empty() || !hashed_knows || place.cached == hashed || place.has_linkto;
+  for (const Child child : files)
+    if (hashed_knows &&
+        (place.is_stray(child, answers[child]->stat) || is_left_by_rename(answers, place, child)))
+      place.is_settled = false;
+  for (const Child child : all_)
+    if (is_abandoned(answers, child)) place.is_settled = false;
+  return place;
+}
+
+bool ReplyEvaluator::has_only_linktos(const Answers<Lookup>& answers) const {
+  bool has_linkto = false;
+  for (const auto& answer : answers) {
+    if (is_linkto(answer))
+      has_linkto = true;
+    else if (answer || !is_absent(answer.error().code))
+      return false;
+  }
+  return has_linkto;
+}
+
+bool ReplyEvaluator::is_nowhere(const Answers<Lookup>& answers) {
+  return std::ranges::all_of(
+      answers, [](const auto& answer) { return !answer && is_absent(answer.error().code); });
 }
 
 }  // namespace ashlar::distribute

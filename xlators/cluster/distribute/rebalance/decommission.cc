@@ -2,8 +2,12 @@
 #include <set>
 
 #include "protocol/inventory_keys.h"
-#include "xlators/cluster/distribute/distribute.h"
+#include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/directory/heal.h"
+#include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/namespace/name_locks.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
+#include "xlators/cluster/distribute/retry_limits.h"
 
 namespace ashlar::distribute {
 
@@ -12,14 +16,14 @@ namespace ashlar::distribute {
 /// have none. So they are read until nothing is found there twice in a row, or nothing of it can be moved. A file that was
 /// found and neither moved nor failed got another name just then: it is there still.
 Result<Void> Rebalance::crawl_again() {
-  constexpr int idle_max = 10, empty_wanted = 2;
+  constexpr int empty_wanted = 2;
   int empty = found_on_leaving_ == 0 ? 1 : 0;
   for (int idle = 0; empty < empty_wanted && !is_ending();) {
     const std::uint64_t moved_before = counters_.files;
     if (found_on_leaving_ > 0) counters_.failures = counters_.skipped = 0;  // they are found again
     found_on_leaving_ = 0;
     is_again_ = true;
-    TRY_VOID(crawl(dht_.inodes().root()));
+    TRY_VOID(crawl(inodes().root()));
     if (found_on_leaving_ == 0 && empty + 1 == empty_wanted) TRY_VOID(crawl_by_handles());
     empty = found_on_leaving_ == 0 ? empty + 1 : 0;
     if (empty > 0) continue;
@@ -28,9 +32,9 @@ Result<Void> Rebalance::crawl_again() {
       continue;
     }
     if (counters_.failures > 0 || counters_.skipped > 0) break;
-    if (++idle == idle_max) {
+    if (++idle == retry_limits::idle_crawls) {
       counters_.failures = found_on_leaving_;
-      dht_.log_.error(
+      log_.error(
           "{} files stay on bricks that are to leave, as clients rename them again and again",
           found_on_leaving_);
       break;
@@ -43,14 +47,14 @@ Result<Void> Rebalance::crawl_again() {
 /// Renames can take a file, or a whole tree, past any number of crawls. Its handle stays where it is: so the bricks that leave
 /// are asked what they have, and the crawl goes to the directories of that, whatever their names are. Suspends
 Result<Void> Rebalance::crawl_by_handles() {
-  for (const Child child : dht_.all_) {
-    if (!dht_.is_decommissioned_[child]) continue;
+  for (const Child child : all_) {
+    if (!is_decommissioned_[child]) continue;
     for (const char digit : census_keys::digits) {
       if (is_ending()) return Void{};
       TRY(const std::vector<std::string> gfids,
           ask_bricks(child, std::string(census_keys::gfids) + digit));
       for (const Gfid& directory : directories_of(child, gfids))
-        TRY_VOID(crawl(dht_.inodes().intern(directory, S_IFDIR)));
+        TRY_VOID(crawl(inodes().intern(directory, S_IFDIR)));
     }
   }
   return Void{};
@@ -59,7 +63,7 @@ Result<Void> Rebalance::crawl_by_handles() {
 /// Of those files that the subvolume has, and not only a brick of it that missed their removal. Suspends
 std::set<Gfid> Rebalance::directories_of(Child child, const std::vector<std::string>& gfids) {
   std::set<Gfid> directories;
-  FileMover mover(dht_, call_, {});
+  FileMover mover(migrator_parts_, call_, {});
   for (const std::string& word : std::set(gfids.begin(), gfids.end())) {
     const auto gfid = Gfid::parse(word);
     if (!gfid) continue;
@@ -71,8 +75,7 @@ std::set<Gfid> Rebalance::directories_of(Child child, const std::vector<std::str
       continue;
     }
     ++counters_.failures;
-    dht_.log_.error("<gfid:{}>: stays on {}: {}", word, dht_.child_name(child),
-                    describe(names.error()));
+    log_.error("<gfid:{}>: stays on {}: {}", word, child_name(child), describe(names.error()));
   }
   return directories;
 }
@@ -81,32 +84,32 @@ std::set<Gfid> Rebalance::directories_of(Child child, const std::vector<std::str
 /// then a copy that was out of reach when they changed could be taken for the right one later.
 /// errors  again: clients change them all the time. Suspends; cost 0, or about 10 round trips
 Result<Void> Rebalance::keep_attributes(const Loc& name, const InodePtr& inode) {
-  constexpr int attempts_max = 8;
-  for (int attempt = 0; attempt < attempts_max; ++attempt) {
+  for (int attempt = 0; attempt < retry_limits::reassign_mds; ++attempt) {
     Call call = call_;
-    TRY(const std::optional<Child> mds, dht_.mds_of(call, inode));
-    if (!mds || !dht_.is_decommissioned_[*mds] || !name.is_named()) return Void{};
+    TRY(const std::optional<Child> mds, directories_.mds_of(call, inode));
+    if (!mds || !is_decommissioned_[*mds] || !name.is_named()) return Void{};
     if (attempt > 0) this_fiber::sleep_for(std::chrono::milliseconds(1 << attempt));
     {
       // Nobody heals the directory while its name is locked.
-      TRY(const NamespaceLock lock, dht_.lock_names(call, {Loc::of(name.parent, name.name)}));
+      TRY(const NamespaceLock lock,
+          name_locks_.lock_names(call, {Loc::of(name.parent, name.name)}));
       const Child heir = lock.hashed[0];
       // As if a change were under way: so heal writes owner, mode and all xattrs, whatever the copies seem to have.
-      TRY_VOID(dht_.count(call, inode, *mds, -1));
-      TRY(const DirectoryView view, dht_.heal_locked(call, name, inode->gfid(), lock.hashed[0]));
+      TRY_VOID(directories_.count(call, inode, *mds, -1));
+      TRY(const DirectoryView view, heal_.heal_locked(call, name, inode->gfid(), lock.hashed[0]));
       const bool is_quiet = !view.attributes_differ && view.mds == mds && view.mds_value == 0;
-      if (is_quiet && !dht_.is_decommissioned_[heir]) {
+      if (is_quiet && !is_decommissioned_[heir]) {
         Setxattr mark{.loc = Loc::of(inode)};
-        mark.dict.set_bytes(DictKey(dht_.xattrs_.mds), std::string(4, '\0'));
+        mark.dict.set_bytes(DictKey(xattrs_.mds), std::string(4, '\0'));
         mark.xdata.set_text(keys::internal_fop, "yes");
-        TRY_VOID(dht_.at(heir, call, mark));
-        Removexattr unmark{.loc = Loc::of(inode), .name_ = dht_.xattrs_.mds};
-        TRY_VOID(dht_.at(*mds, call, unmark));
+        TRY_VOID(at(heir, call, mark));
+        Removexattr unmark{.loc = Loc::of(inode), .name_ = xattrs_.mds};
+        TRY_VOID(at(*mds, call, unmark));
       }
     }
-    TRY_VOID(dht_.refresh_layout(call, inode));
+    TRY_VOID(directories_.refresh_layout(call, inode));
   }
-  return dht_.raise(Errno::again, "clients change the directory's attributes all the time");
+  return raise(Errno::again, "clients change the directory's attributes all the time");
 }
 
 }  // namespace ashlar::distribute

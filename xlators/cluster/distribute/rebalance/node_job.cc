@@ -5,14 +5,15 @@
 // stop learns that its idea of the volume is old.
 #include <algorithm>
 
-#include "xlators/cluster/distribute/distribute.h"
+#include "xlators/cluster/distribute/namespace/lock_set.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
+#include "xlators/cluster/distribute/retry_limits.h"
 
 namespace ashlar::distribute {
 
 /// Suspends; cost 1 round trip for each group of bricks, 2 for each plain brick
 Result<Void> Rebalance::find_nodes() {
-  for (const Child child : dht_.all_) {
+  for (const Child child : all_) {
     TRY(std::vector<std::string> nodes, ask_bricks(child, "trusted.glusterfs.list-node-uuids"));
     if (nodes.empty()) {
       TRY(nodes, ask_bricks(child, "trusted.glusterfs.node-uuid"));
@@ -28,7 +29,7 @@ Result<Void> Rebalance::find_nodes() {
 double Rebalance::part_of(Child child) const {
   if (!is_share()) return 1;
   const std::vector<std::string>& nodes = nodes_[child];
-  const auto mine = std::ranges::count(nodes, dht_.options_.node_uuid);
+  const auto mine = std::ranges::count(nodes, options_.node_uuid);
   return mine == 0 ? 0 : static_cast<double>(mine) / static_cast<double>(nodes.size());
 }
 
@@ -36,26 +37,26 @@ double Rebalance::part_of(Child child) const {
 bool Rebalance::is_mine(Child child, const Gfid& gfid) const {
   if (!is_share()) return true;
   const std::vector<std::string>& nodes = nodes_[child];
-  return nodes[dht_.rules_.hash(gfid.text()) % nodes.size()] == dht_.options_.node_uuid;
+  return nodes[rules_.hash(gfid.text()) % nodes.size()] == options_.node_uuid;
 }
 
 /// The volume's commit hash is that of this task's shares. Suspends; cost 1 round trip
 Result<bool> Rebalance::is_current() {
   Call call = call_;
   Dict wanted;
-  wanted.set_int(DictKey(dht_.xattrs_.commit), static_cast<std::int64_t>(4));
+  wanted.set_int(DictKey(xattrs_.commit), static_cast<std::int64_t>(4));
   bool is_ours = true;
-  for (const auto& answer : dht_.ask_all(call, Loc::of(dht_.inodes().root()), wanted)) {
+  for (const auto& answer : ask_all(call, Loc::of(inodes().root()), wanted)) {
     if (!answer) return std::unexpected(answer.error());
-    is_ours &= answer->xdata.get_int(dht_.xattrs_.commit) == dht_.options_.commit_hash;
+    is_ours &= answer->xdata.get_int(xattrs_.commit) == options_.commit_hash;
   }
   return is_ours;
 }
 
 /// Suspends, for half a minute at most.
 Result<Void> Rebalance::await_first_share() {
-  const Nanos deadline = dht_.lane().now() + std::chrono::seconds(30);
-  while (!is_ending() && dht_.lane().now() < deadline) {
+  const Nanos deadline = lane().now() + retry_limits::first_job_timeout;
+  while (!is_ending() && lane().now() < deadline) {
     TRY(const bool has_begun, is_current());
     if (has_begun) return Void{};
     this_fiber::sleep_for(std::chrono::milliseconds(100));
@@ -67,7 +68,7 @@ Result<Void> Rebalance::await_first_share() {
 Result<Void> Rebalance::stop_if_superseded() {
   TRY(const bool goes_on, is_current());
   if (goes_on || is_stopping_) return Void{};
-  dht_.log_.info("the volume has the commit hash of another rebalance: this share ends");
+  log_.info("the volume has the commit hash of another rebalance: this share ends");
   stop();
   return Void{};
 }
@@ -77,7 +78,7 @@ Result<Void> Rebalance::stop_if_superseded() {
 Result<bool> Rebalance::fix_layout_in_turn(const InodePtr& inode) {
   TRY_VOID(stop_if_superseded());
   if (is_stopping_) return false;
-  LockSet turn(dht_, call_);
+  LockSet turn(context_, call_);
   TRY_VOID(turn.lock_inode(by_name().front(), inode, words::turn_domain, Flock::write));
   return fix_layout(inode);
 }

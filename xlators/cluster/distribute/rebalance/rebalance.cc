@@ -14,7 +14,15 @@
 #include <set>
 
 #include "protocol/inventory_keys.h"
-#include "xlators/cluster/distribute/distribute.h"
+#include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/directory/heal.h"
+#include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/durability.h"
+#include "xlators/cluster/distribute/layout/placement.h"
+#include "xlators/cluster/distribute/namespace/linkto_repair.h"
+#include "xlators/cluster/distribute/namespace/lock_set.h"
+#include "xlators/cluster/distribute/namespace/lookup.h"
+#include "xlators/cluster/distribute/retry_limits.h"
 
 namespace ashlar::distribute {
 namespace {
@@ -40,16 +48,18 @@ struct Rebalance::Directory {
   bool is_settled = true;  ///< Every name is where it hashes to, or has a linkto file there.
 };
 
-Rebalance::Rebalance(Distribute& owner, Command command)
-    : dht_(owner),
+Rebalance::Rebalance(const RebalanceParts& parts, Command command)
+    : Component(parts.migrator.context),
+      migrator_parts_(parts.migrator),
+      heal_(parts.heal),
       command_(command),
-      is_share_(owner.options_.rebalance_share != "off"),
+      is_share_(options_.rebalance_share != "off"),
       call_{.pid = pids::rebalance} {}
 
 Rebalance::Counters Rebalance::counters() const {
   Counters now = counters_;
   if (status_ == Status::not_started) return now;
-  now.run_time = (status_ == Status::in_progress ? dht_.lane().now() : ended_at_) - began_at_;
+  now.run_time = (status_ == Status::in_progress ? lane().now() : ended_at_) - began_at_;
   if (status_ == Status::in_progress && now.scanned > 0 && files_expected_ > now.scanned)
     now.time_left = std::chrono::duration_cast<Nanos>(
         now.run_time *
@@ -58,44 +68,44 @@ Rebalance::Counters Rebalance::counters() const {
 }
 
 bool Rebalance::is_ending() const {
-  return is_stopping_ || dht_.nursery_.is_closing() || !failure_.empty();
+  return is_stopping_ || nursery_.is_closing() || !failure_.empty();
 }
 
 void Rebalance::run() {
   status_ = Status::in_progress;
-  began_at_ = dht_.lane().now();
-  dht_.log_.info("rebalance begins");
+  began_at_ = lane().now();
+  log_.info("rebalance begins");
   Result<Void> done = prepare();
-  if (done) done = crawl(dht_.inodes().root());
+  if (done) done = crawl(inodes().root());
   if (done && removes_bricks_ && !is_share()) done = crawl_again();
-  if (done && !is_share()) done = sync_all(dht_.inodes().root());
+  if (done && !is_share()) done = sync_all(inodes().root());
   if (!done && failure_.empty()) failure_ = describe(done.error());
-  ended_at_ = dht_.lane().now();
+  ended_at_ = lane().now();
   status_ = !failure_.empty() ? Status::failed : is_stopping_ ? Status::stopped : Status::completed;
-  if (!failure_.empty()) dht_.log_.error("rebalance failed: {}", failure_);
-  dht_.log_.info("rebalance ends: {} files of {} bytes moved, {} looked at, {} failed, {} skipped",
-                 counters_.files, counters_.bytes, counters_.scanned, counters_.failures,
-                 counters_.skipped);
+  if (!failure_.empty()) log_.error("rebalance failed: {}", failure_);
+  log_.info("rebalance ends: {} files of {} bytes moved, {} looked at, {} failed, {} skipped",
+            counters_.files, counters_.bytes, counters_.scanned, counters_.failures,
+            counters_.skipped);
 }
 
 /// The volume's new commit hash: from now on a miss in a directory that has an older one is no
 /// answer.
 Result<Void> Rebalance::prepare() {
   Call call = call_;
-  const InodePtr root = dht_.inodes().root();
-  removes_bricks_ = std::ranges::count(dht_.is_decommissioned_, true) > 0;
-  if (dht_.options_.rebalance_share == "other") {
+  const InodePtr root = inodes().root();
+  removes_bricks_ = std::ranges::count(is_decommissioned_, true) > 0;
+  if (options_.rebalance_share == "other") {
     TRY_VOID(await_first_share());
-  } else if (dht_.options_.commit_hash != 0) {
+  } else if (options_.commit_hash != 0) {
     Setxattr hash{.loc = Loc::of(root)};
-    hash.dict.set_text(DictKey(dht_.xattrs_.commit), std::to_string(dht_.options_.commit_hash));
-    for (const auto& answer : dht_.at_all(call, hash))
+    hash.dict.set_text(DictKey(xattrs_.commit), std::to_string(options_.commit_hash));
+    for (const auto& answer : at_all(call, hash))
       if (!answer) return std::unexpected(answer.error());
   }
-  dht_.refresh_space(call, root);
+  placement_.refresh_space(call, root);
   if (is_share()) TRY_VOID(find_nodes());
   if (command_ != Command::fix_layout)
-    for (const auto& files : parallel(dht_.all_, [&](Child child) { return files_to_scan(child); }))
+    for (const auto& files : parallel(all_, [&](Child child) { return files_to_scan(child); }))
       files_expected_ += files.value_or(0);  // nothing but the time that is left depends on it
   return Void{};
 }
@@ -104,8 +114,8 @@ Result<Void> Rebalance::prepare() {
 /// Suspends; cost 1 round trip
 Result<std::vector<std::string>> Rebalance::ask_bricks(Child child, std::string_view question) {
   Call call = call_;
-  Getxattr ask{.loc = Loc::of(dht_.inodes().root()), .name_ = std::string(question)};
-  const Result<Getxattr::Reply> reply = dht_.at(child, call, ask);
+  Getxattr ask{.loc = Loc::of(inodes().root()), .name_ = std::string(question)};
+  const Result<Getxattr::Reply> reply = at(child, call, ask);
   if (reply) return words_of(reply->dict.get_text(question).value_or(std::string_view()));
   if (reply.error() == Errno::nodata || reply.error() == Errno::opnotsupp)
     return std::vector<std::string>{};
@@ -114,8 +124,8 @@ Result<std::vector<std::string>> Rebalance::ask_bricks(Child child, std::string_
 
 /// Syncs a directory on every subvolume that stays in the volume. Suspends; cost 1 round trip
 Result<Void> Rebalance::sync_all(const InodePtr& directory) {
-  const auto outcomes = parallel(dht_.all_, [&](Child child) -> Result<Void> {
-    return dht_.is_decommissioned_[child] ? Void{} : dht_.sync_directory(call_, directory, child);
+  const auto outcomes = parallel(all_, [&](Child child) -> Result<Void> {
+    return is_decommissioned_[child] ? Void{} : durability_.sync_directory(call_, directory, child);
   });
   for (const Result<Void>& outcome : outcomes) TRY_VOID(outcome);
   return Void{};
@@ -130,8 +140,8 @@ Result<std::uint64_t> Rebalance::files_to_scan(Child child) {
     files = std::max(files, static_cast<double>(option_text::parse_int(count).value_or(0)));
   if (counts.empty()) {
     Call call = call_;
-    Statfs ask{.loc = Loc::of(dht_.inodes().root())};
-    TRY(const Statfs::Reply disk, dht_.at(child, call, ask));
+    Statfs ask{.loc = Loc::of(inodes().root())};
+    TRY(const Statfs::Reply disk, at(child, call, ask));
     files = static_cast<double>(disk.statfs.files - std::min(disk.statfs.files, disk.statfs.ffree));
   }
   return static_cast<std::uint64_t>(files * part_of(child));
@@ -146,7 +156,7 @@ Result<Void> Rebalance::crawl(const InodePtr& top) {
     if (visited || is_absent(visited.error().code)) continue;
     if (visited.error() == Errno::notconn) return visited;
     ++counters_.failures;
-    dht_.log_.error("{}: not rebalanced: {}", describe(name), describe(visited.error()));
+    log_.error("{}: not rebalanced: {}", describe(name), describe(visited.error()));
   }
   return Void{};
 }
@@ -156,28 +166,27 @@ Result<Void> Rebalance::visit(const Loc& name, std::vector<Loc>& found) {
   Call call = call_;
   Directory directory{.inode = name.inode};
   if (name.is_named()) {
-    TRY(const Place place, dht_.find(call, name, {}));
+    TRY(const Place place, lookup_.find(call, name, {}));
     if (!place.is_dir()) return Void{};
-    directory.inode = dht_.inodes().intern(place.stat);
+    directory.inode = inodes().intern(place.stat);
   } else {
     Lookup look{.loc = name};
-    TRY_VOID(dht_.fop(call, look));
+    TRY_VOID(xlator().fop(call, look));
   }
-  dht_.refresh_space(call, directory.inode);
+  placement_.refresh_space(call, directory.inode);
   TRY(const bool is_new,
       is_share() ? fix_layout_in_turn(directory.inode) : fix_layout(directory.inode));
-  TRY_VOID(dht_.refresh_layout(call, directory.inode));
-  TRY(directory.layout, dht_.layout_of(call, directory.inode));
+  TRY_VOID(directories_.refresh_layout(call, directory.inode));
+  TRY(directory.layout, directories_.layout_of(call, directory.inode));
   if (!is_share()) TRY_VOID(keep_attributes(name, directory.inode));
   // The directory and its ranges are durable before a file depends on them.
   TRY_VOID(sync_all(directory.inode));
   // The crawl before this one may have left files where no lookup that believes the commit hash would find them.
-  const std::uint32_t hash = dht_.options_.commit_hash;
+  const std::uint32_t hash = options_.commit_hash;
   const bool reads_all = !is_again_ || is_new || (hash != 0 && directory.layout->commit() != hash);
   std::vector<Child> places;
-  for (const Child child : dht_.all_)
-    if (part_of(child) > 0 && (reads_all || dht_.is_decommissioned_[child]))
-      places.push_back(child);
+  for (const Child child : all_)
+    if (part_of(child) > 0 && (reads_all || is_decommissioned_[child])) places.push_back(child);
   const auto outcomes = parallel(places, [&](Child child) { return read(child, directory); });
   movers_.join();
   // A listing that fails on one subvolume does not keep the crawl from the sub-directories that it has seen.
@@ -188,7 +197,7 @@ Result<Void> Rebalance::visit(const Loc& name, std::vector<Loc>& found) {
   // With the commit hash a miss where a name hashes to is believed, so directories must be there, too,
   // and all names must be durable.
   if (command_ != Command::fix_layout && !is_share() && directory.is_settled && !is_ending() &&
-      dht_.complete_directories(call, directory.inode, directory.subdirectories)) {
+      heal_.complete_directories(call, directory.inode, directory.subdirectories)) {
     TRY_VOID(sync_all(directory.inode));
     settle_commit(directory.inode, *directory.layout);
   }
@@ -197,8 +206,8 @@ Result<Void> Rebalance::visit(const Loc& name, std::vector<Loc>& found) {
 
 /// In this order subvolumes are locked.
 std::vector<Child> Rebalance::by_name() const {
-  std::vector<Child> order = dht_.all_;
-  std::ranges::sort(order, {}, [&](Child child) { return dht_.child_name(child); });
+  std::vector<Child> order = all_;
+  std::ranges::sort(order, {}, [&](Child child) { return child_name(child); });
   return order;
 }
 
@@ -206,28 +215,29 @@ std::vector<Child> Rebalance::by_name() const {
 /// Suspends; cost 1 round trip
 Result<std::optional<Layout>> Rebalance::plan_layout(const InodePtr& inode) {
   Call call = call_;
-  const Answers<Lookup> answers = dht_.ask_all(call, Loc::of(inode), dht_.with_own_keys({}));
-  const DirectoryView view = dht_.merge(inode->gfid(), answers);
+  const Answers<Lookup> answers = ask_all(call, Loc::of(inode), with_own_keys({}));
+  const DirectoryView view = directories_.merge(inode->gfid(), answers);
   const Anomalies anomalies = view.layout.anomalies();
-  TRY_VOID(dht_.check_there(view));
+  TRY_VOID(directories_.check_there(view));
   if (anomalies.down > 0)
-    return dht_.raise(Errno::notconn, "a subvolume is down; its layouts cannot be written");
+    return raise(Errno::notconn, "a subvolume is down; its layouts cannot be written");
   if (anomalies.failed > 0 || anomalies.missing > 0)
-    return dht_.raise(Errno::io, "a subvolume does not have the directory, or something else");
-  for (const Child child : dht_.all_)
+    return raise(Errno::io, "a subvolume does not have the directory, or something else");
+  for (const Child child : all_)
     if (view.layout[child].range.type != 0) return std::nullopt;  // the operator's
   Layout fresh = view.layout;
   fresh.drop_ranges();
-  dht_.mark_usable(fresh);
-  assign_ranges(fresh, dht_.assignment_for(inode->gfid(), Range::no_commit));
-  const bool are_equal = std::ranges::all_of(
-      dht_.space_, [&](const Space& space) { return space.weight == dht_.space_.front().weight; });
-  if (!dht_.options_.weighted_rebalance || are_equal) keep_in_place(fresh, view.layout, by_name());
+  placement_.mark_usable(fresh);
+  assign_ranges(fresh, placement_.assignment_for(inode->gfid(), Range::no_commit));
+  const bool are_equal = std::ranges::all_of(placement_.space(), [&](const Space& space) {
+    return space.weight == placement_.space().front().weight;
+  });
+  if (!options_.weighted_rebalance || are_equal) keep_in_place(fresh, view.layout, by_name());
   const auto same = [&](Child child) {
     return view.layout[child].presence == Presence::present &&
            fresh[child].range.has_bounds_of(view.layout[child].range);
   };
-  if (std::ranges::all_of(dht_.all_, same)) return std::nullopt;
+  if (std::ranges::all_of(all_, same)) return std::nullopt;
   return fresh;
 }
 
@@ -238,23 +248,23 @@ Result<bool> Rebalance::fix_layout(const InodePtr& inode) {
   const auto first_look = plan_layout(inode);
   if (!first_look || *first_look) {
     // A sub-directory that is broken counts as a failure when the crawl comes to it.
-    const Result<Void> complete = dht_.complete_subdirectories(call, inode);
+    const Result<Void> complete = heal_.complete_subdirectories(call, inode);
     if (!complete && complete.error() == Errno::notconn) return std::unexpected(complete.error());
   } else if (is_share()) {
     return false;
   }
-  if (is_share()) call.locks_since = dht_.lane().now();
-  LockSet locks(dht_, call);
+  if (is_share()) call.locks_since = lane().now();
+  LockSet locks(context_, call);
   for (const Child child : by_name())
     TRY_VOID(locks.lock_inode(child, inode, words::layout_domain, Flock::write));
   TRY(const std::optional<Layout> planned, plan_layout(inode));
   if (!planned) return false;
   if (is_share()) TRY_VOID(stop_if_superseded());
   if (is_stopping_) return false;
-  if (inode->is_root()) TRY_VOID(dht_.heal_root(call, inode));
+  if (inode->is_root()) TRY_VOID(heal_.heal_root(call, inode));
   const Layout& fresh = *planned;
-  const Answers<Setxattr> written = dht_.at_some<Setxattr>(
-      dht_.all_, call, [&](Child child) { return dht_.range_write(inode, fresh[child].range); });
+  const Answers<Setxattr> written = at_some<Setxattr>(
+      all_, call, [&](Child child) { return directories_.range_write(inode, fresh[child].range); });
   for (const auto& answer : written)
     if (!answer) return std::unexpected(answer.error());
   return true;
@@ -263,12 +273,12 @@ Result<bool> Rebalance::fix_layout(const InodePtr& inode) {
 Result<Void> Rebalance::read(Child child, Directory& directory) {
   Call call = call_;
   Opendir open{.loc = Loc::of(directory.inode)};
-  TRY(const Opendir::Reply opened, dht_.at(child, call, open));
+  TRY(const Opendir::Reply opened, at(child, call, open));
   std::uint64_t offset = 0;
   for (bool at_end = false; !at_end && !is_ending();) {
     Readdirp read{.fd = opened.fd, .offset = offset, .size = readdir_bytes};
-    read.xdata.set_int(DictKey(dht_.xattrs_.linkto), static_cast<std::int64_t>(256));
-    TRY(const Readdirp::Reply batch, dht_.at(child, call, read));
+    read.xdata.set_int(DictKey(xattrs_.linkto), static_cast<std::int64_t>(256));
+    TRY(const Readdirp::Reply batch, at(child, call, read));
     for (DirEntry entry : batch.entries) {
       offset = entry.d_off;
       if (entry.name == "." || entry.name == "..") continue;
@@ -289,8 +299,8 @@ Result<Void> Rebalance::read(Child child, Directory& directory) {
 /// False: it has gone, or cannot be told, which counts as a failure. Suspends; cost 1 round trip
 bool Rebalance::look_at(Child child, Directory& directory, DirEntry& entry) {
   Call call = call_;
-  Lookup look{.loc = Loc::of(directory.inode, entry.name), .xdata = dht_.with_own_keys({})};
-  Result<Lookup::Reply> found = dht_.at(child, call, look);
+  Lookup look{.loc = Loc::of(directory.inode, entry.name), .xdata = with_own_keys({})};
+  Result<Lookup::Reply> found = at(child, call, look);
   if (found) {
     entry.stat = found->stat;
     entry.dict = std::move(found->xdata);
@@ -299,21 +309,22 @@ bool Rebalance::look_at(Child child, Directory& directory, DirEntry& entry) {
   if (is_absent(found.error().code)) return false;
   ++counters_.failures;
   directory.is_settled = false;
-  dht_.log_.error("{}: not moved: {}", describe(look.loc), describe(found.error()));
+  log_.error("{}: not moved: {}", describe(look.loc), describe(found.error()));
   return false;
 }
 
 /// Moves the file if it is this node's to move; waits while enough others move. Suspends
 void Rebalance::consider(Child child, Directory& directory, const DirEntry& entry) {
   if (!is_mine(child, entry.stat.gfid)) return;
-  const bool has_mark = entry.dict.contains(dht_.xattrs_.linkto);
-  const bool is_linkto = looks_like_linkto(entry.stat) && has_mark;
-  const auto hashed = directory.layout->child_at(dht_.rules_.hash(entry.name));
+  const MigrationState listed = migration_state(entry.stat, entry.dict);
+  const bool is_linkto = listed.is_linkto();
+  const auto hashed = directory.layout->child_at(rules_.hash(entry.name));
   if (!is_linkto && !is_again_) ++counters_.scanned;
-  if (!is_linkto && dht_.is_decommissioned_[child]) ++found_on_leaving_;
+  if (!is_linkto && is_decommissioned_[child]) ++found_on_leaving_;
   // One with a mark and no mode of a move: its mover died before it was done.
   // A linkto file with data may be the last copy of a file.
-  const bool is_done = is_linkto ? entry.stat.size == 0 : !is_migrating(entry.stat) && !has_mark;
+  const bool is_done = is_linkto ? entry.stat.size == 0
+                                 : listed.phase != Phase::migrating && !listed.has_linkto_xattr;
   if (hashed == child && is_done) return;
   while (movers_.size() >= width() && !is_ending())
     this_fiber::sleep_for(std::chrono::microseconds(200));
@@ -329,8 +340,8 @@ void Rebalance::consider(Child child, Directory& directory, const DirEntry& entr
 void Rebalance::settle_linkto(Directory& directory, const Loc& name, Child child,
                               const Iatt& stat) {
   Call call = call_;
-  const Result<Place> place = dht_.settle(call, name, {});
-  const bool is_leaving = dht_.is_decommissioned_[child];
+  const Result<Place> place = linkto_.settle(call, name, {});
+  const bool is_leaving = is_decommissioned_[child];
   if (place && place->cached == child && place->hashed != child && stat.size > 0) {
     found_on_leaving_ += is_leaving;
     return move(directory, name, child, place->stat);  // it was the last copy
@@ -339,31 +350,30 @@ void Rebalance::settle_linkto(Directory& directory, const Loc& name, Child child
   directory.is_settled = false;
   if (stat.size == 0 || is_absent(place.error().code)) return;
   counters_.failures += !removes_bricks_ || is_leaving;
-  dht_.log_.error("{}: its linkto file on {} holds data and cannot be checked: {}", describe(name),
-                  dht_.child_name(child), describe(place.error()));
+  log_.error("{}: its linkto file on {} holds data and cannot be checked: {}", describe(name),
+             child_name(child), describe(place.error()));
 }
 
 /// Whether the subvolume still has the file under that name. Suspends; cost 1 round trip
 bool Rebalance::is_still_on(Child child, const Loc& name, const Gfid& gfid) {
   Call call = call_;
   Lookup look{.loc = name};
-  const Result<Lookup::Reply> found = dht_.at(child, call, look);
+  const Result<Lookup::Reply> found = at(child, call, look);
   if (!found) return !is_absent(found.error().code);
-  return found->stat.gfid == gfid && !looks_like_linkto(found->stat);
+  return found->stat.gfid == gfid && phase_of(found->stat) != Phase::linkto;
 }
 
 /// Clients that change the file can break a move off; each new attempt leaves them more time to finish.
 void Rebalance::move(Directory& directory, const Loc& name, Child child, const Iatt& stat) {
-  constexpr int attempts_max = 10, attempts_after_loss = 3;
   // Elsewhere each name would take the file to where it hashes to, in turn.
-  const bool must_leave = dht_.is_decommissioned_[child];
+  const bool must_leave = is_decommissioned_[child];
   // Of a removal it is told whether anything stays on the bricks that leave.
   const bool counts = !removes_bricks_ || must_leave;
-  FileMover mover(dht_, call_,
+  FileMover mover(migrator_parts_, call_,
                   {.even_to_fuller = command_ == Command::start_force || removes_bricks_,
                    .with_hard_links = must_leave});
   for (int attempt = 1;; ++attempt) {
-    const bool is_as_listed = attempt == 1 && !is_migrating(stat);
+    const bool is_as_listed = attempt == 1 && phase_of(stat) != Phase::migrating;
     const Result<FileMover::Outcome> outcome =
         is_as_listed ? mover.move_from(name, child, stat) : mover.move(name);
     if (outcome) {
@@ -372,7 +382,7 @@ void Rebalance::move(Directory& directory, const Loc& name, Child child, const I
         counters_.bytes += outcome->bytes;
       } else if (outcome->verdict == Verdict::skipped) {
         counters_.skipped += counts;
-        dht_.log_.info("{}: skipped: {}", describe(name), outcome->why);
+        log_.info("{}: skipped: {}", describe(name), outcome->why);
       }
       return;
     }
@@ -380,9 +390,9 @@ void Rebalance::move(Directory& directory, const Loc& name, Child child, const I
     const bool is_missing = is_absent(outcome.error().code);
     if (is_missing && !is_still_on(child, name, stat.gfid)) return;
     const bool is_busy = outcome.error() == Errno::again;
-    const bool may_be_back =
-        (is_missing || outcome.error() == Errno::notconn) && attempt < attempts_after_loss;
-    if ((is_busy || may_be_back) && attempt < attempts_max && !is_ending()) {
+    const bool may_be_back = (is_missing || outcome.error() == Errno::notconn) &&
+                             attempt < retry_limits::migration_after_loss;
+    if ((is_busy || may_be_back) && attempt < retry_limits::migration && !is_ending()) {
       this_fiber::sleep_for(std::chrono::milliseconds(1 << attempt));
       continue;
     }
@@ -390,11 +400,11 @@ void Rebalance::move(Directory& directory, const Loc& name, Child child, const I
     const std::string why = describe(outcome.error());
     if (is_busy) {
       counters_.skipped += counts;
-      dht_.log_.info("{}: skipped: clients go on changing it: {}", describe(name), why);
+      log_.info("{}: skipped: clients go on changing it: {}", describe(name), why);
     } else {
       // It may be half moved, and its marks name subvolumes, which get other names when one leaves.
       counters_.failures += counts || outcome.error() == Errno::notconn;
-      dht_.log_.error("{}: not moved: {}", describe(name), why);
+      log_.error("{}: not moved: {}", describe(name), why);
     }
     return;
   }
@@ -402,39 +412,39 @@ void Rebalance::move(Directory& directory, const Loc& name, Child child, const I
 
 /// The directory is as `crawled` says; but a client's heal may have given it another layout since.
 void Rebalance::settle_commit(const InodePtr& inode, const Layout& crawled) {
-  if (dht_.options_.commit_hash == 0) return;
+  if (options_.commit_hash == 0) return;
   Call call = call_;
-  LockSet locks(dht_, call);
+  LockSet locks(context_, call);
   const std::vector<Child> order = by_name();
   for (const Child child : order)
     if (!locks.lock_inode(child, inode, words::layout_domain, Flock::write)) return;
   const DirectoryView view =
-      dht_.merge(inode->gfid(), dht_.ask_all(call, Loc::of(inode), dht_.with_own_keys({})));
+      directories_.merge(inode->gfid(), ask_all(call, Loc::of(inode), with_own_keys({})));
   std::vector<Child> behind;
   for (const Child child : order) {
     if (view.layout[child].presence != Presence::present) return;
     if (!view.layout[child].range.has_bounds_of(crawled[child].range)) {
       ++counters_.failures;
-      dht_.log_.error("<gfid:{}>: its layout changed while its files moved; start the task again",
-                      inode->gfid().text());
+      log_.error("<gfid:{}>: its layout changed while its files moved; start the task again",
+                 inode->gfid().text());
       return;
     }
-    if (view.layout[child].range.commit != dht_.options_.commit_hash) behind.push_back(child);
+    if (view.layout[child].range.commit != options_.commit_hash) behind.push_back(child);
   }
-  const Answers<Setxattr> written = dht_.at_some<Setxattr>(behind, call, [&](Child child) {
+  const Answers<Setxattr> written = at_some<Setxattr>(behind, call, [&](Child child) {
     Range range = view.layout[child].range;
-    range.commit = dht_.options_.commit_hash;
-    return dht_.range_write(inode, range);
+    range.commit = options_.commit_hash;
+    return directories_.range_write(inode, range);
   });
   for (const auto& answer : written)
     if (!answer)
-      dht_.log_.warning("<gfid:{}>: its commit hash is not written: {}; lookups there look further",
-                        inode->gfid().text(), describe(answer.error()));
+      log_.warning("<gfid:{}>: its commit hash is not written: {}; lookups there look further",
+                   inode->gfid().text(), describe(answer.error()));
 }
 
 /// Files that move at once.
 std::size_t Rebalance::width() const {
-  const std::string& word = dht_.options_.rebal_throttle;
+  const std::string& word = options_.rebal_throttle;
   if (word == "lazy") return 2;
   if (word == "aggressive") return 64;
   if (const auto number = option_text::parse_int(word); number && *number > 0)

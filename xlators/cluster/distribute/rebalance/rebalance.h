@@ -10,11 +10,21 @@
 
 namespace ashlar::distribute {
 
+class DirectoryHeal;
+
+/// Everything that a Rebalance uses of the translator.
+struct RebalanceParts {
+  /// For its migrators. The crawl itself uses these to look up and lock directories, to write
+  /// layouts, to repair linkto files and to sync.
+  MigratorParts migrator;
+  DirectoryHeal& heal;  ///< Creates missing directories on new subvolumes.
+};
+
 /// The work of a rebalance process: gives every directory its new layout, and moves every file to
 /// where its name hashes to then. It can be stopped, or die, at any moment: begun again it goes by
 /// what it finds, and what is in its place already costs a look.
 /// source  docs/internals/migration.md; `spec/cluster.md` §2.15
-class Rebalance {
+class Rebalance : Component {
  public:
   enum class Command { none = 0, start = 1, fix_layout = 4, start_force = 5 };
   /// Numbers and words are glusterd's. source  `spec/cli.md` §14
@@ -25,7 +35,7 @@ class Rebalance {
     Nanos time_left{0};
   };
 
-  Rebalance(Distribute& owner, Command command);
+  Rebalance(const RebalanceParts& parts, Command command);
 
   /// Does all of it. Suspends until it is done, stopped, or cannot go on.
   void run();
@@ -73,7 +83,14 @@ class Rebalance {
   Result<Void> stop_if_superseded();
   Result<bool> fix_layout_in_turn(const InodePtr& directory);
 
-  Distribute& dht_;
+  const MigratorParts migrator_parts_;
+  NameLookup& lookup_ = migrator_parts_.lookup;
+  NameLocks& name_locks_ = migrator_parts_.name_locks;
+  LinktoRepair& linkto_ = migrator_parts_.linkto;
+  Directories& directories_ = migrator_parts_.directories;
+  Placement& placement_ = migrator_parts_.placement;
+  Durability& durability_ = migrator_parts_.durability;
+  DirectoryHeal& heal_;
   const Command command_;
   const bool is_share_;
   const Call call_;

@@ -73,7 +73,7 @@ TEST_F(LastCopy, ItLeavesABrickThatIsRemoved) {
     auto& distribute = static_cast<Distribute&>(*graph_of_last_client().find(dht));
     ASSERT_TRUE(distribute.reconfigure(
         {{"rebalance-cmd", "5"}, {"decommissioned-bricks", "vol-client-1"}}));
-    Rebalance task(distribute, Rebalance::Command::start_force);
+    Rebalance task(distribute.rebalance_parts(), Rebalance::Command::start_force);
     task.run();
     EXPECT_EQ(task.counters().failures, 0u);
     EXPECT_EQ(client({0}).content(name).value_or(""), "precious");
@@ -109,7 +109,7 @@ TEST_F(LastCopy, ADisposableCopyIsRemoved) {
     PathClient user = client();
     const std::string name = name_on(0, "", "f");
     ASSERT_TRUE(user.make_file(name, "out of date"));
-    disguise(0, name, 1, Moving::disposable_mark);
+    disguise(0, name, 1, MigrationState::encode_disposable());
     EXPECT_EQ(client().stat(name).error().code, Errno::noent);
     EXPECT_FALSE(is_on(0, name));
   });

@@ -60,7 +60,7 @@ class MoveTest : public VolumeTest {
   static Result<FileMover::Outcome> move(PathClient& user, Graph& graph, const std::string& name,
                                          bool with_hard_links = false) {
     Call call{.pid = pids::rebalance};
-    FileMover mover(static_cast<Distribute&>(*graph.find(dht)), call,
+    FileMover mover(static_cast<Distribute&>(*graph.find(dht)).migrator_parts(), call,
                     {.even_to_fuller = true, .with_hard_links = with_hard_links});
     return mover.move(Loc::of(user.root(), name));
   }

@@ -17,7 +17,7 @@ class WholeTask : public MoveTest {
     options.insert({{"rebalance-cmd", "5"}, {"commit-hash", "4242"}});
     options.insert(dht_options.begin(), dht_options.end());
     EXPECT_TRUE(distribute.reconfigure(options));
-    return std::make_unique<Rebalance>(distribute, Rebalance::Command::start_force);
+    return std::make_unique<Rebalance>(distribute.rebalance_parts(), Rebalance::Command::start_force);
   }
   std::unique_ptr<Rebalance> share(int node) {
     return process({{"rebalance-share", node == 0 ? "first" : "other"},

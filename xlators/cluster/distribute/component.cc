@@ -1,0 +1,52 @@
+// TODO
+#include "xlators/cluster/distribute/component.h"
+
+#include <algorithm>
+
+namespace ashlar::distribute {
+
+Dict Component::with_own_keys(const Dict& xdata, bool is_root) const {
+  Dict keyed = xdata;
+  keyed.erase(keys::gfid_req);
+  keyed.set_int(DictKey(xattrs_.layout), static_cast<std::int64_t>(16));
+  keyed.set_int(DictKey(xattrs_.mds), static_cast<std::int64_t>(4));
+  keyed.set_int(DictKey(xattrs_.linkto), static_cast<std::int64_t>(256));
+  keyed.set_int(DictKey(xattrs_.move), static_cast<std::int64_t>(64));
+  if (is_root) keyed.set_int(DictKey(xattrs_.commit), static_cast<std::int64_t>(4));
+  return keyed;
+}
+
+Answers<Lookup> Component::ask_all(Call& call, const Loc& loc, const Dict& xdata) {
+  Lookup op{.loc = loc, .xdata = xdata};
+  // What should be there is for the caller to compare.
+  if (op.loc.is_named()) op.loc.inode = {};
+  return at_all(call, op);
+}
+
+void Component::note_file(const Iatt& stat, Child cached) {
+  state_of(*inodes().intern(stat)).cached = cached;
+}
+
+void Component::later(const Call& caller, std::vector<Child> needed,
+                      std::function<Result<Void>(Call&)> work) {
+  nursery_.spawn([this, call = as_root(caller), needed = std::move(needed),
+                  work = std::move(work)]() mutable {
+    call.locks_since = never;
+    constexpr Nanos pause_max = std::chrono::seconds(5);
+    for (Nanos pause = std::chrono::milliseconds(1); this_fiber::sleep_for(pause) != Wake::canceled;
+         pause = std::min(2 * pause, pause_max)) {
+      if (!std::ranges::all_of(needed, [&](Child child) { return bool(is_up_[child]); })) continue;
+      const Result<Void> done = work(call);
+      if (done || !may_pass(done.error().code)) return;
+    }
+  });
+}
+
+std::vector<Child> Component::others_than(Child child) const {
+  std::vector<Child> others;
+  for (const Child other : all_)
+    if (other != child) others.push_back(other);
+  return others;
+}
+
+}  // namespace ashlar::distribute

@@ -1,0 +1,131 @@
+// The base of the classes that make up cluster/distribute, and the state that they have in common.
+#pragma once
+
+#include <functional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/xlator.h"
+#include "protocol/caller_flags.h"
+#include "xlators/cluster/distribute/errors.h"
+#include "xlators/cluster/distribute/migration/state.h"
+#include "xlators/cluster/distribute/namespace/local_names.h"
+#include "xlators/cluster/distribute/namespace/name_hints.h"
+#include "xlators/cluster/distribute/options.h"
+#include "xlators/cluster/distribute/state.h"
+#include "xlators/cluster/distribute/xattr_names.h"
+
+namespace ashlar::distribute {
+
+/// The state of one translator instance that more than one component needs. `Distribute` keeps the
+/// options and the status of the subvolumes current. Vectors are indexed by Child.
+struct Context {
+  Xlator& xlator;
+  const Log& log;
+  Nursery& nursery;  ///< For work that continues after a fop has returned.
+
+  Options options;
+  XattrNames xattrs{"trusted.glusterfs.dht"};
+  NameRules rules;
+
+  std::vector<Child> all;
+  std::vector<bool> is_up, is_decommissioned;
+  /// Incremented whenever a connection is lost or made. Locks taken at a lower value are gone.
+  std::vector<std::uint64_t> connections;
+
+  /// The volume's commit hash (docs/internals/distribution.md), as last read from the root.
+  std::uint32_t commit_hash = 0;
+  NameHints hints;
+  LocalNames names_in_use;
+  /// The names (parent, name) under which a rename by this client has left a link to be removed.
+  std::multiset<std::pair<Gfid, std::string>> left_links;
+};
+
+/// The caller's context for a request that distribute makes on its own behalf.
+inline Call as_root(const Call& call) { return caller_flags::for_housekeeping(call); }
+
+/// Gives a component what Xlator gives a translator: the subvolumes, the log and the options.
+class Component {
+ protected:
+  explicit Component(Context& context) : context_(context) {}
+
+  Xlator& xlator() const { return context_.xlator; }
+  const std::string& name() const { return xlator().name(); }
+  std::size_t index() const { return xlator().index(); }
+  Lane& lane() const { return xlator().lane(); }
+  InodeTable& inodes() const { return xlator().inodes(); }
+  std::unexpected<Error> raise(Errno code, std::string detail = {}) const {
+    return fail(code, name(), std::move(detail));
+  }
+
+  bool is_single() const { return xlator().children().size() == 1; }
+  const std::string& child_name(Child child) const { return xlator().children()[child]->name(); }
+  std::vector<Child> others_than(Child child) const;
+
+  /// Sends the request to one subvolume. Suspends
+  template <class F>
+  Result<typename F::Reply> at(Child child, Call& call, F& op) {
+    return xlator().children()[child]->fop(call, op);
+  }
+  /// Sends `make_op(child)` to each of the subvolumes in parallel. Suspends
+  template <class F, class MakeOp>
+  Answers<F> at_some(const std::vector<Child>& which, Call& call, MakeOp make_op) {
+    return parallel(which, [&](Child child) {
+      Call own = call;
+      F op = make_op(child);
+      return at(child, own, op);
+    });
+  }
+  /// Sends a copy of the request to every subvolume in parallel. Suspends
+  template <class F>
+  Answers<F> at_all(Call& call, const F& op) {
+    return at_some<F>(all_, call, [&](Child) { return op; });
+  }
+  /// Looks up a name or a gfid on every subvolume in parallel. Suspends
+  Answers<Lookup> ask_all(Call& call, const Loc& loc, const Dict& xdata);
+  /// A copy of `xdata` that also asks a lookup for distribute's own xattrs.
+  Dict with_own_keys(const Dict& xdata, bool is_root = false) const;
+  /// Runs `work` in the background once all subvolumes in `needed` are up, and repeats it for as
+  /// long as it fails with a transient error. Does not suspend
+  void later(const Call& caller, std::vector<Child> needed,
+             std::function<Result<Void>(Call&)> work);
+
+  InodeState& state_of(Inode& inode) { return inode.slots().get_or_make<InodeState>(index()); }
+  /// Remembers which subvolume has the file's data.
+  void note_file(const Iatt& stat, Child cached);
+  /// The commit hash that a new directory gets.
+  std::uint32_t commit_for_new_directory() const {
+    return options_.lookup_optimize ? context_.commit_hash : Range::no_commit;
+  }
+
+  /// Decodes a reply or a directory entry. The request must have asked for the xattrs.
+  MigrationState migration_state(const Iatt& stat, const Dict& xattrs) const {
+    return MigrationState::decode(stat, xattrs, xattrs_, xlator());
+  }
+  MigrationState migration_state(const Lookup::Reply& reply) const {
+    return migration_state(reply.stat, reply.xdata);
+  }
+  /// The predicates of MigrationState for a lookup that may have failed.
+  bool is_linkto(const Result<Lookup::Reply>& answer) const {
+    return answer && phase_of(answer->stat) == Phase::linkto &&
+           migration_state(*answer).is_linkto();
+  }
+  bool may_be_last_copy(const Result<Lookup::Reply>& answer) const {
+    return answer && migration_state(*answer).may_be_last_copy();
+  }
+
+  Context& context_;
+  const Log& log_ = context_.log;
+  Nursery& nursery_ = context_.nursery;
+  const Options& options_ = context_.options;
+  const XattrNames& xattrs_ = context_.xattrs;
+  const NameRules& rules_ = context_.rules;
+  const std::vector<Child>& all_ = context_.all;
+  const std::vector<bool>& is_up_ = context_.is_up;
+  const std::vector<bool>& is_decommissioned_ = context_.is_decommissioned;
+  const std::vector<std::uint64_t>& connections_ = context_.connections;
+  NameHints& hints_ = context_.hints;
+};
+
+}  // namespace ashlar::distribute

@@ -1,0 +1,67 @@
+// TODO
+#include "xlators/cluster/distribute/directory/directory_fops.h"
+
+#include <fcntl.h>
+
+#include <algorithm>
+#include <tuple>
+
+#include "xlators/cluster/distribute/directory/directories.h"
+
+namespace ashlar::distribute {
+
+/// All subvolumes hold names of the directory, or linkto files that lead to them.
+/// errors  those of any subvolume · io: one has lost its copy. cost  1 round trip
+Result<Fsyncdir::Reply> DirectoryFops::fop(Call& call, Fsyncdir& op) {
+  const InodePtr inode = op.fd->inode();
+  const LayoutPtr layout = state_of(*inode).layout;
+  Answers<Fsyncdir> answers =
+      at_some<Fsyncdir>(all_, call, [&](Child child) { return on_child(child, op); });
+  for (const auto& answer : answers)
+    if (!answer && !is_absent(answer.error().code)) return answer;
+  const auto synced = std::ranges::find_if(answers, [](const auto& one) { return bool(one); });
+  if (synced == answers.end()) return answers.front();
+  for (const Child child : all_) {
+    if (answers[child] || !layout || !(*layout)[child].range.takes_part()) continue;
+    state_of(*inode).await_heal();
+    return raise(Errno::io, child_name(child) + " has lost its copy of the directory");
+  }
+  state_of(*inode).is_unsynced = false;
+  return std::move(*synced);
+}
+
+/// A change that another copy lacks is healed from that of the MDS. When a rebalance has made another one the MDS meanwhile,
+/// which may be the one that lacks it, the application must know. errors  notconn: nobody knows whether the change stays.
+/// Suspends; cost 1 round trip
+Result<Void> DirectoryFops::check_mds(Call& call, const InodePtr& inode, Child mds,
+                                      const Error& why) {
+  const Result<LayoutPtr> seen = directories_.refresh_layout(call, inode);
+  if (seen && state_of(*inode).mds == mds) return Void{};
+  return raise(Errno::notconn, "a copy of the directory lacks the change: " + describe(why));
+}
+
+/// Where applications lock a directory: at the subvolume that has the first range, so that all clients
+/// agree. While it is away none can be had: a client that knew its range would look there.
+Child DirectoryFops::lock_child(const InodePtr& inode) {
+  const LayoutPtr& layout = state_of(*inode).layout;
+  if (!layout) return 0;
+  const Child first = *std::ranges::min_element(all_, {}, [&](Child child) {
+    const auto& entry = (*layout)[child];
+    return std::tuple(entry.presence != Presence::present, entry.range.start, entry.range.stop);
+  });
+  if ((*layout)[first].presence == Presence::present && (*layout)[first].range.start == 0)
+    return first;
+  const auto away = std::ranges::find_if(
+      all_, [&](Child child) { return (*layout)[child].presence == Presence::down; });
+  return away == all_.end() ? first : *away;
+}
+
+/// The open copy of a directory on that subvolume; where it is not open the fd is anonymous.
+FdPtr DirectoryFops::directory_fd_on(Child child, const FdPtr& fd) {
+  const FdState* state = fd->slots().get<FdState>(index());
+  if (fd->is_anonymous() || !state || state->first == child) return fd;
+  if (child < state->others.size() && state->others[child]) return state->others[child];
+  return Fd::anonymous(fd->inode(), O_RDONLY);
+}
+
+}  // namespace ashlar::distribute

@@ -1,0 +1,28 @@
+// How distribute classifies the errors of its subvolumes.
+#pragma once
+
+#include "core/keys.h"
+#include "core/result.h"
+#include "protocol/rename_keys.h"
+
+namespace ashlar::distribute {
+
+/// The subvolume does not have the object.
+inline bool is_absent(Errno code) { return code == Errno::noent || code == Errno::stale; }
+
+/// The error can end when a brick reconnects or self-heal runs.
+inline bool may_pass(Errno code) { return code == Errno::notconn || code == Errno::io; }
+
+/// A brick refused a new name because the layout of the parent directory has changed.
+inline bool is_stale_layout(const Error& error) {
+  return error.xdata.contains(keys::preop_check_failed);
+}
+
+/// The request may have been carried out despite the error: its reply was lost, or the replicas
+/// disagree about it.
+inline bool may_have_happened(const Error& failure) {
+  const bool is_unsure = failure == Errno::notconn || failure == Errno::io;
+  return is_unsure && !failure.xdata.contains(rename_keys::not_sent);
+}
+
+}  // namespace ashlar::distribute

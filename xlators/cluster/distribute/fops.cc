@@ -1,0 +1,150 @@
+// Dispatches each fop to the component that implements it. A volume with a single subvolume takes
+// a shorter path, because it has nothing to distribute.
+#include "xlators/cluster/distribute/directory/directory_fops.h"
+#include "xlators/cluster/distribute/distribute.h"
+#include "xlators/cluster/distribute/migration/client_fops.h"
+#include "xlators/cluster/distribute/rebalance/rebalance.h"
+
+namespace ashlar::distribute {
+namespace {
+
+/// Fops that create a file in other ways than create and mknod. No client sends them.
+template <class F>
+concept Unsupported = AnyOf<F, Put, Icreate, Namelink>;
+
+}  // namespace
+
+// Defined here because the constructor instantiates `every` for all fops.
+Distribute::Distribute(Setup setup, Options options)
+    : EveryFopXlator<Distribute>(std::move(setup)) {
+  use(std::move(options));
+}
+
+Distribute::~Distribute() = default;
+
+template <class F>
+Result<typename F::Reply> Distribute::every(Call& call, F& op) {
+  if constexpr (!FdFop<F> && !LocFop<F>) {
+    return next(call, op);
+  } else if constexpr (Unsupported<F>) {
+    if (is_single()) return next(call, op);
+    return raise(Errno::opnotsupp, "distribute creates files only with create and mknod");
+  } else {
+    const InodePtr inode = inode_of(op);
+    if (!inode) return raise(FdFop<F> ? Errno::badf : Errno::inval);
+    if constexpr (AnyOf<F, Setxattr, Fsetxattr, Removexattr, Fremovexattr>)
+      TRY_VOID(parts_.virtual_xattrs.refuse_own(call, op));
+    if constexpr (AnyOf<F, Getxattr, Fgetxattr>) {
+      if (op.name_ == rebalance_status || op.name_ == rebalance_stop)
+        return tell_rebalance(op.name_);
+      if (auto answer = parts_.virtual_xattrs.answer_xattr(call, op.name_, inode))
+        return *std::move(answer);
+    }
+    if (is_single()) return next(call, op);
+    if (inode->type() == 0) {
+      Call own = as_root(call);
+      Lookup look{.loc = Loc::of(inode)};
+      TRY(const Lookup::Reply found, parts_.lookup.discover(own, look));
+      inode->set_type(found.stat.mode);
+    }
+    return inode->is_dir() ? parts_.directory_fops.on_directory(call, op)
+                           : parts_.migration.on_file(call, op);
+  }
+}
+
+// --- Names ---------------------------------------------------------------------------------------
+
+Result<Lookup::Reply> Distribute::fop(Call& call, Lookup& op) {
+  return is_single() ? parts_.single.lookup_single(call, op) : parts_.lookup.fop(call, op);
+}
+
+Result<Create::Reply> Distribute::fop(Call& call, Create& op) {
+  return is_single() ? parts_.single.make_single(call, op) : parts_.create.make(call, op);
+}
+
+Result<Mknod::Reply> Distribute::fop(Call& call, Mknod& op) {
+  return is_single() ? parts_.single.make_single(call, op) : parts_.create.make(call, op);
+}
+
+Result<Symlink::Reply> Distribute::fop(Call& call, Symlink& op) {
+  return is_single() ? parts_.single.make_single(call, op) : parts_.create.make(call, op);
+}
+
+Result<Mkdir::Reply> Distribute::fop(Call& call, Mkdir& op) {
+  return is_single() ? parts_.single.mkdir_single(call, op) : parts_.create.fop(call, op);
+}
+
+Result<Link::Reply> Distribute::fop(Call& call, Link& op) {
+  return is_single() ? parts_.single.make_single(call, op) : parts_.create.fop(call, op);
+}
+
+Result<Unlink::Reply> Distribute::fop(Call& call, Unlink& op) {
+  return is_single() ? parts_.durability.unlink_on(0, call, op) : parts_.remove.fop(call, op);
+}
+
+Result<Rmdir::Reply> Distribute::fop(Call& call, Rmdir& op) {
+  return is_single() ? parts_.single.rmdir_single(call, op) : parts_.remove.fop(call, op);
+}
+
+Result<Rename::Reply> Distribute::fop(Call& call, Rename& op) {
+  return is_single() ? parts_.single.rename_single(call, op) : parts_.rename.fop(call, op);
+}
+
+// --- Files ---------------------------------------------------------------------------------------
+
+Result<Open::Reply> Distribute::fop(Call& call, Open& op) {
+  return is_single() ? next(call, op) : parts_.migration.fop(call, op);
+}
+
+Result<CopyFileRange::Reply> Distribute::fop(Call& call, CopyFileRange& op) {
+  return is_single() ? next(call, op) : parts_.migration.fop(call, op);
+}
+
+Result<Flush::Reply> Distribute::fop(Call& call, Flush& op) {
+  if (is_single() || !op.fd) return next(call, op);
+  TRY_VOID(parts_.migration.flush_other_fds(call, op.fd));
+  return every(call, op);
+}
+
+// --- Directories ---------------------------------------------------------------------------------
+
+Result<Opendir::Reply> Distribute::fop(Call& call, Opendir& op) {
+  return is_single() ? next(call, op) : parts_.readdir.fop(call, op);
+}
+
+Result<Readdirp::Reply> Distribute::fop(Call& call, Readdirp& op) {
+  return is_single() ? parts_.single.read_single(call, op)
+                     : parts_.readdir.read_directory(call, op);
+}
+
+/// Sent as readdirp, because only the attributes distinguish linkto files from other files.
+Result<Readdir::Reply> Distribute::fop(Call& call, Readdir& op) {
+  if (is_single()) return next(call, op);
+  Readdirp read{.fd = op.fd, .offset = op.offset, .size = op.size, .xdata = op.xdata};
+  return parts_.readdir.read_directory(call, read);
+}
+
+Result<Fsyncdir::Reply> Distribute::fop(Call& call, Fsyncdir& op) {
+  return is_single() || !op.fd ? next(call, op) : parts_.directory_fops.fop(call, op);
+}
+
+// --- The whole volume ----------------------------------------------------------------------------
+
+Result<Statfs::Reply> Distribute::fop(Call& call, Statfs& op) {
+  return is_single() ? next(call, op) : parts_.placement.fop(call, op);
+}
+
+/// Goes to every subvolume, because it registers the xattrs of interest with all bricks.
+Result<Ipc::Reply> Distribute::fop(Call& call, Ipc& op) {
+  if (is_single()) return next(call, op);
+  Answers<Ipc> answers = parallel(children(), [&](Xlator* child) {
+    Call own = call;
+    Ipc copy = op;
+    return child->fop(own, copy);
+  });
+  for (auto& answer : answers)
+    if (!answer && answer.error() != Errno::notconn) return std::move(answer);
+  return std::move(answers.front());
+}
+
+}  // namespace ashlar::distribute

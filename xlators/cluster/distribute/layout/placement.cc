@@ -1,0 +1,100 @@
+// TODO
+#include "xlators/cluster/distribute/layout/placement.h"
+
+#include <algorithm>
+
+namespace ashlar::distribute {
+
+bool Placement::is_full(Child child) const { return !limits_.has_room(space_[child]); }
+
+/// Asks all subvolumes for their space when what is known is old, or one may have got full since: a shard
+/// that is made on such a one has no room to grow. Suspends; cost 1 round trip in du-refresh-interval-sec,
+/// near the limit in 20 ms; others go on with the old numbers meanwhile.
+void Placement::refresh_space(Call& call, const InodePtr& parent) {
+  constexpr Nanos age_min = std::chrono::milliseconds(20);
+  Nanos age_max = std::chrono::seconds(options_.du_refresh_interval.count);
+  for (const Space& space : space_)
+    if (const auto left = limits_.time_left(space))
+      age_max = std::min(age_max, std::max(age_min, *left));
+  if (space_is_read_ && lane().now() - space_read_at_ < age_max) return;
+  space_is_read_ = true;
+  space_read_at_ = lane().now();
+  Statfs op{.loc = Loc::of(parent)};
+  op.xdata.set_int(words::ignore_quota, 1);
+  Call own = as_root(call);
+  const Answers<Statfs> answers = at_all(own, op);
+  for (const Child child : all_)
+    space_[child] = answers[child] ? Space::of(answers[child]->statfs) : Space{};
+}
+
+/// Where a new file goes: to its hashed subvolume unless that is full or about to leave.
+/// Suspends; cost as refresh_space
+Result<Child> Placement::place_for(Call& call, const InodePtr& parent, const Layout& layout,
+                                   Child hashed) {
+  refresh_space(call, parent);
+  if (!is_full(hashed) && !is_decommissioned_[hashed]) return hashed;
+  const auto chosen = limits_.best(space_, [&](Child child) {
+    return is_up_[child] && !is_decommissioned_[child] &&
+           layout[child].presence == Presence::present;
+  });
+  return chosen.value_or(hashed);
+}
+
+Assignment Placement::assignment_for(const Gfid& gfid, std::uint32_t commit) const {
+  // GlusterFS takes the path. A Loc has none here, and a key that both ends know alike is as good:
+  // whoever reads a layout takes the ranges that are on the disk.
+  Assignment how{.spread = options_.spread,
+                 .start = rules_.hash(gfid.is_root() ? std::string("/") : gfid.text()),
+                 .commit = commit};
+  for (const Child child : all_) {
+    how.names.push_back(child_name(child));
+    if (options_.weighted_rebalance) how.weights.push_back(space_[child].weight);
+  }
+  return how;
+}
+
+/// Takes those out that shall get no new names.
+void Placement::mark_usable(Layout& layout) const {
+  for (const Child child : all_) {
+    Layout::Entry& entry = layout[child];
+    if (entry.presence != Presence::no_range) continue;
+    if (is_decommissioned_[child])
+      entry.presence = Presence::excluded;
+    else if (is_full(child))
+      entry.presence = Presence::no_space;
+  }
+}
+
+/// The sum of all, counted in the largest block. errors  of the first, when none answers
+/// cost  1 round trip
+Result<Statfs::Reply> Placement::fop(Call& call, Statfs& op) {
+  const Answers<Statfs> answers = at_all(call, op);
+  Statfs::Reply sum;
+  std::uint64_t unit = 0;
+  for (const auto& answer : answers)
+    if (answer) unit = std::max(unit, answer->statfs.frsize);
+  for (const auto& answer : answers) {
+    if (!answer) continue;
+    const Statvfs& one = answer->statfs;
+    const std::uint64_t scale = unit ? one.frsize : 1;
+    auto add = [&](std::uint64_t& total, std::uint64_t blocks) {
+      total += blocks * scale / std::max<std::uint64_t>(unit, 1);
+    };
+    add(sum.statfs.blocks, one.blocks);
+    add(sum.statfs.bfree, one.bfree);
+    add(sum.statfs.bavail, one.bavail);
+    sum.statfs.files += one.files;
+    sum.statfs.ffree += one.ffree;
+    sum.statfs.favail += one.favail;
+    sum.statfs.bsize = std::max(sum.statfs.bsize, one.bsize);
+    sum.statfs.fsid = one.fsid;
+    sum.statfs.flag = one.flag;
+    sum.statfs.namemax = one.namemax;
+  }
+  sum.statfs.frsize = unit;
+  if (unit == 0 && std::ranges::none_of(answers, [](const auto& answer) { return bool(answer); }))
+    return std::unexpected(answers.front().error());
+  return sum;
+}
+
+}  // namespace ashlar::distribute

@@ -1,0 +1,74 @@
+// TODO
+#include "xlators/cluster/distribute/namespace/name_locks.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/retry_limits.h"
+
+namespace ashlar::distribute {
+
+/// Takes the namespace lock of one name, or of two, and makes sure that the parents' layouts send
+/// the names to where the locks are: a layout that changed meanwhile is read again.
+///
+/// order   each name: read lock of the parent's layout, then the entry; the names in the order of
+///         (subvolume, parent, name), on all clients, so that none waits in a circle. No other lock
+///         of this graph is asked for while one of these is held.
+/// errors  notconn: a hashed subvolume is down · io: the layout changes again and again
+/// Suspends; cost  2 round trips for each name
+Result<NamespaceLock> NameLocks::lock_names(Call& call, const std::vector<Loc>& names) {
+  for (int attempt = 0; attempt < retry_limits::layout_changes; ++attempt) {
+    NamespaceLock lock{LockSet(context_, call), {}};
+    TRY(const bool is_current, lock_and_check(call, names, lock));
+    if (is_current) return lock;
+    lock.locks.release();
+    for (const Loc& loc : names) TRY_VOID(directories_.refresh_layout(call, loc.parent));
+  }
+  return raise(Errno::io, "the layout of the directory changes again and again");
+}
+
+Result<bool> NameLocks::lock_and_check(Call& call, const std::vector<Loc>& names,
+                                       NamespaceLock& out) {
+  std::vector<std::size_t> order;
+  std::vector<Range> ranges;
+  for (const Loc& loc : names) {
+    TRY(const LayoutPtr layout, directories_.whole_layout(call, loc.parent));
+    TRY(const Child hashed, directories_.hashed_child(*layout, loc.name));
+    order.push_back(out.hashed.size());
+    out.hashed.push_back(hashed);
+    ranges.push_back((*layout)[hashed].range);
+  }
+  std::ranges::sort(order, {}, [&](std::size_t i) {
+    return std::tuple(child_name(out.hashed[i]), names[i].pargfid(), names[i].name);
+  });
+  const bool are_same =
+      names.size() == 2 && names[0].parent == names[1].parent && names[0].name == names[1].name;
+  if (are_same) order.pop_back();
+  for (const std::size_t i : order) {
+    const Child hashed = out.hashed[i];
+    TRY_VOID(out.locks.lock_inode(hashed, names[i].parent, words::layout_domain, Flock::read));
+    // From here on nobody writes this layout; is it still the one that led here?
+    bool is_current = false;
+    Result<Void> locked = raise(Errno::canceled);
+    Result<bool> checked = false;
+    Nursery nursery;
+    nursery.spawn(
+        [&] { checked = directories_.has_range(call, names[i].parent, hashed, ranges[i]); });
+    locked = out.locks.lock_entry(hashed, names[i].parent, names[i].name);
+    nursery.join();
+    TRY_VOID(std::move(locked));
+    TRY(is_current, std::move(checked));
+    if (!is_current) return false;
+  }
+  return true;
+}
+
+/// For who saw no file under the name, and is to make one. errors  notconn: the lock was lost with a connection, and a file
+/// may have moved while the subvolumes were asked. Does not suspend
+Result<Void> NameLocks::check_held(const NamespaceLock& lock) {
+  if (lock.locks.is_lost()) return raise(Errno::notconn, "the lock of the name was lost");
+  return Void{};
+}
+
+}  // namespace ashlar::distribute

@@ -1,0 +1,64 @@
+// TODO
+#pragma once
+
+#include "xlators/cluster/distribute/component.h"
+#include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/namespace/place.h"
+
+namespace ashlar::distribute {
+
+class Directories;
+class DirectoryHeal;
+class Durability;
+class LinktoRepair;
+class MigrationSteps;
+class NameLocks;
+class NameLookup;
+class RemoveFops;
+
+class RenameFops : Component {
+ public:
+  RenameFops(Context& context, Durability& durability, Directories& directories,
+             DirectoryHeal& heal, NameLocks& name_locks, NameLookup& lookup, LinktoRepair& linkto,
+             MigrationSteps& steps, RemoveFops& remove)
+      : Component(context),
+        durability_(durability),
+        directories_(directories),
+        heal_(heal),
+        name_locks_(name_locks),
+        lookup_(lookup),
+        linkto_(linkto),
+        steps_(steps),
+        remove_(remove) {}
+
+  Result<Rename::Reply> fop(Call& call, Rename& op);
+
+ private:
+  struct Move;
+  Result<Rename::Reply> rename_file(Call& call, Rename& op, const Place& from, const Place& to,
+                                    bool& is_moved_on);
+  Result<Rename::Reply> carry_out(Call& call, const Move& move);
+  Result<Rename::Reply> rename_and_sync(Call& call, const Move& move, Rename& op, Child child);
+  Result<Void> prepare_names(Call& call, const Move& move);
+  Result<Void> mark_replaced(Call& call, const Place& old, const Place& by);
+  Result<Rename::Reply> carry_over(Call& call, const Move& move);
+  Result<Void> drop_name(Call& call, const Move& move, const Loc& name, Child child);
+  void drop_later(const Call& caller, const Move& move, Child child, const Gfid& gfid);
+  Result<Void> drop_link(Call& call, const Loc& name, Child child, const Gfid& gfid);
+  Result<Void> drop_old_link(Call& call, const Loc& name, Child child, const Gfid& gfid);
+  Result<Void> clean_up(Call& call, const Move& move);
+  Result<Rename::Reply> rename_directory(Call& call, Rename& op);
+  bool rename_back(Call& call, const Rename& op, const std::vector<Child>& moved,
+                   const std::optional<DirectoryView>& victim, const Dict& victim_xattrs);
+
+  Durability& durability_;
+  Directories& directories_;
+  DirectoryHeal& heal_;
+  NameLocks& name_locks_;
+  NameLookup& lookup_;
+  LinktoRepair& linkto_;
+  MigrationSteps& steps_;
+  RemoveFops& remove_;
+};
+
+}  // namespace ashlar::distribute
