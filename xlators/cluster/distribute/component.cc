@@ -23,12 +23,12 @@ Answers<Lookup> Component::ask_all(Call& call, const Loc& loc, const Dict& xdata
   return at_all(call, op);
 }
 
-void Component::note_file(const Iatt& stat, Child cached) {
+void Component::cache_location(const Iatt& stat, Child cached) {
   state_of(*inodes().intern(stat)).cached = cached;
 }
 
-void Component::later(const Call& caller, std::vector<Child> needed,
-                      std::function<Result<Void>(Call&)> work) {
+void Component::retry_in_background(const Call& caller, std::vector<Child> needed,
+                                    std::function<Result<Void>(Call&)> work) {
   nursery_.spawn([this, call = as_root(caller), needed = std::move(needed),
                   work = std::move(work)]() mutable {
     call.locks_since = never;
@@ -37,7 +37,7 @@ void Component::later(const Call& caller, std::vector<Child> needed,
          pause = std::min(2 * pause, pause_max)) {
       if (!std::ranges::all_of(needed, [&](Child child) { return bool(is_up_[child]); })) continue;
       const Result<Void> done = work(call);
-      if (done || !may_pass(done.error().code)) return;
+      if (done || !is_transient(done.error().code)) return;
     }
   });
 }

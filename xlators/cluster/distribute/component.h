@@ -39,7 +39,7 @@ struct Context {
   NameHints hints;
   LocalNames names_in_use;
   /// The names (parent, name) under which a rename by this client has left a link to be removed.
-  std::multiset<std::pair<Gfid, std::string>> left_links;
+  std::multiset<std::pair<Gfid, std::string>> pending_links;
 };
 
 /// The caller's context for a request that distribute makes on its own behalf.
@@ -88,12 +88,12 @@ class Component {
   Dict with_own_keys(const Dict& xdata, bool is_root = false) const;
   /// Runs `work` in the background once all subvolumes in `needed` are up, and repeats it for as
   /// long as it fails with a transient error. Does not suspend
-  void later(const Call& caller, std::vector<Child> needed,
-             std::function<Result<Void>(Call&)> work);
+  void retry_in_background(const Call& caller, std::vector<Child> needed,
+                           std::function<Result<Void>(Call&)> work);
 
   InodeState& state_of(Inode& inode) { return inode.slots().get_or_make<InodeState>(index()); }
   /// Remembers which subvolume has the file's data.
-  void note_file(const Iatt& stat, Child cached);
+  void cache_location(const Iatt& stat, Child cached);
   /// The commit hash that a new directory gets.
   std::uint32_t commit_for_new_directory() const {
     return options_.lookup_optimize ? context_.commit_hash : Range::no_commit;

@@ -98,16 +98,16 @@ void Distribute::notify(Xlator& from, const Event& event) {
   if (is_down) {
     log_.warning("subvolume {} is down", children()[child]->name());
     if (context_.options.assert_no_child_down) {
-      told_up_ = false;
+      reported_up_ = false;
       return notify_parents(event);
     }
   }
   const bool any_up = std::ranges::count(context_.is_up, true) > 0;
-  if (any_up && all_reported && !told_up_) {
-    told_up_ = true;
+  if (any_up && all_reported && !reported_up_) {
+    reported_up_ = true;
     notify_parents(ChildUp{});
   } else if (!any_up && all_reported) {
-    told_up_ = false;
+    reported_up_ = false;
     notify_parents(ChildDown{});
   }
 }
@@ -141,7 +141,7 @@ void Distribute::fini() {
 }
 
 /// What glusterd asks of a rebalance process, as numbers with their names.
-DictReply Distribute::tell_rebalance(const std::string& name) const {
+DictReply Distribute::rebalance_report(const std::string& name) const {
   DictReply reply;
   if (!rebalance_) return reply;
   if (name == rebalance_stop) rebalance_->stop();

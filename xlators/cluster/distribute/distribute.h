@@ -67,12 +67,12 @@ class Distribute final : public EveryFopXlator<Distribute> {
   void use(Options options);
   Result<Void> apply_options();
   void start_rebalance();
-  DictReply tell_rebalance(const std::string& name) const;
+  DictReply rebalance_report(const std::string& name) const;
 
   Context context_{.xlator = *this, .log = log_, .nursery = nursery_};
   Components parts_{context_};
   std::vector<bool> has_reported_;        ///< By child: it has sent its first up or down event.
-  bool told_up_ = false;                  ///< The last event sent to the parents was ChildUp.
+  bool reported_up_ = false;              ///< The last event sent to the parents was ChildUp.
   std::unique_ptr<Rebalance> rebalance_;  ///< Only in a rebalance process.
 };
 

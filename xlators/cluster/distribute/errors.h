@@ -11,7 +11,7 @@ namespace ashlar::distribute {
 inline bool is_absent(Errno code) { return code == Errno::noent || code == Errno::stale; }
 
 /// The error can end when a brick reconnects or self-heal runs.
-inline bool may_pass(Errno code) { return code == Errno::notconn || code == Errno::io; }
+inline bool is_transient(Errno code) { return code == Errno::notconn || code == Errno::io; }
 
 /// A brick refused a new name because the layout of the parent directory has changed.
 inline bool is_stale_layout(const Error& error) {

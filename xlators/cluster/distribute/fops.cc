@@ -36,7 +36,7 @@ Result<typename F::Reply> Distribute::every(Call& call, F& op) {
       TRY_VOID(parts_.virtual_xattrs.refuse_own(call, op));
     if constexpr (AnyOf<F, Getxattr, Fgetxattr>) {
       if (op.name_ == rebalance_status || op.name_ == rebalance_stop)
-        return tell_rebalance(op.name_);
+        return rebalance_report(op.name_);
       if (auto answer = parts_.virtual_xattrs.answer_xattr(call, op.name_, inode))
         return *std::move(answer);
     }

@@ -33,14 +33,14 @@ struct InodeState final : Slot {
   /// What is incomplete is looked at again, but not for subvolumes that are still away.
   bool may_be_old(const std::vector<bool>& is_up) const {
     if (!is_incomplete_) return false;
-    bool are_all_away = true, has_unseen = false;
+    bool are_all_down = true, has_unseen = false;
     for (Child child = 0; child < layout->size(); ++child) {
       const Presence presence = (*layout)[child].presence;
       if (presence != Presence::down && presence != Presence::failed) continue;
       has_unseen = true;
-      are_all_away &= !is_up[child];
+      are_all_down &= !is_up[child];
     }
-    return !has_unseen || !are_all_away;
+    return !has_unseen || !are_all_down;
   }
 
  private:
@@ -59,7 +59,7 @@ struct FdState final : Slot {
   /// could be reached. Empty: nobody has listed it from the beginning.
   LayoutPtr listed_by;
   std::vector<bool> was_up;
-  ShownNames shown;
+  ListedNames shown;
   /// Why entries are missing from what was listed since the last start from the beginning.
   std::optional<Error> missed;
 

@@ -10,7 +10,7 @@
 namespace ashlar::distribute {
 
 /// Keys of xdata that distribute and bricks know.
-namespace words {
+namespace dht_keys {
 inline constexpr KeyName only_if_linkto{"unlink-only-if-dht-linkto-file"};
 inline constexpr KeyName not_while_open{"dont-unlink-for-open-fd"};
 inline constexpr KeyName force_replace{"force-replace"};
@@ -27,7 +27,7 @@ using unlink_keys::copy_domain;
 /// Ashlar's own: which of the processes of a rebalance looks at a directory's layout, or fills a target.
 inline constexpr const char* turn_domain = "ashlar.rebalance.turn";
 inline constexpr KeyName avoid_overwrite{"glusterfs.avoid.overwrite"};
-}  // namespace words
+}  // namespace dht_keys
 
 /// Asked of the root by the process that serves glusterd: how the rebalance stands.
 inline constexpr const char* rebalance_status = "ashlar.rebalance.status";

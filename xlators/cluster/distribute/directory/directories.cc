@@ -46,7 +46,7 @@ Result<LayoutPtr> Directories::layout_of(Call& call, const InodePtr& inode) {
 }
 
 /// The same for who holds names in it: it is not healed, as that takes locks which would wait for those.
-Result<Layout> Directories::layout_as_it_is(Call& call, const InodePtr& inode) {
+Result<Layout> Directories::unhealed_layout(Call& call, const InodePtr& inode) {
   const InodeState& known = state_of(*inode);
   if (known.layout && !known.may_be_old(is_up_)) return *known.layout;
   Call own = as_root(call);
@@ -68,7 +68,7 @@ bool is_half_made(const Layout& layout) {
 /// As layout_of(), for who holds no lock. A layout with holes is one that somebody writes just now, or died over: that is
 /// awaited, and mended. So is a directory that some do not have yet.
 /// cost  with holes 2 round trips, and 1 for each subvolume; with copies missing those of heal_path()
-Result<LayoutPtr> Directories::whole_layout(Call& call, const InodePtr& inode) {
+Result<LayoutPtr> Directories::complete_layout(Call& call, const InodePtr& inode) {
   constexpr Nanos pause_first = std::chrono::milliseconds(1);
   TRY(LayoutPtr layout, layout_of(call, inode));
   for (Nanos pause = pause_first; is_half_made(*layout) && pause <= retry_limits::mkdir_pause_max;
@@ -143,7 +143,7 @@ DirectoryView Directories::merge(const Gfid& gfid, const Answers<Lookup>& answer
   return view;
 }
 
-void Directories::note_directory(const DirectoryView& view) {
+void Directories::cache_view(const DirectoryView& view) {
   InodeState& state = state_of(*inodes().intern(view.stat));
   state.learn(view.layout);
   state.mds = view.mds;
@@ -158,27 +158,27 @@ Result<Place> Directories::directory(Call& call, const Loc& loc, Child hashed,
   if (first == all_.end()) return raise(Errno::noent);
   const Child source = is_copy(hashed) ? hashed : *first;
   const Gfid gfid = answers[source]->stat.gfid;
-  const std::vector<Child> outlived = heal_.may_have_outlived(hashed, answers);
+  const std::vector<Child> orphans = heal_.suspected_orphans(hashed, answers);
   for (const Child child : all_)
     if (is_copy(child) && answers[child]->stat.gfid != gfid &&
-        std::ranges::count(outlived, child) == 0)
+        std::ranges::count(orphans, child) == 0)
       log_.error("{} is directory {} on {} and {} on {}; move one of them away on its brick",
                  describe(loc), gfid.text(), child_name(source), answers[child]->stat.gfid.text(),
                  child_name(child));
   DirectoryView view = merge(gfid, answers);
   Dict reply_xdata = view.xdata;
-  if (heal_.needs_heal(view) || !outlived.empty()) {
+  if (heal_.needs_heal(view) || !orphans.empty()) {
     Result<DirectoryView> healed = heal_.heal(call, loc, gfid);
     if (healed)
       view = *std::move(healed);
     else if (is_absent(healed.error().code))
-      return Place{.hashed = hashed, .is_settled = true};
+      return Place{.hashed = hashed, .is_consistent = true};
     else if (healed.error() == Errno::notconn && may_be_renamed(view, hashed))
       return std::unexpected(std::move(healed).error());
     else
       log_.warning("cannot heal {}: {}", describe(loc), describe(healed.error()));
   }
-  note_directory(view);
+  cache_view(view);
   return Place{.hashed = hashed,
                .cached = source,
                .stat = view.stat,
@@ -188,7 +188,7 @@ Result<Place> Directories::directory(Call& call, const Loc& loc, Child hashed,
 
 /// Heals what can be healed without the directory's name, and keeps its layout. The root has no name: only here is it healed.
 /// Suspends; cost 0, or that of heal
-Iatt Directories::note_healed(Call& call, const InodePtr& inode, DirectoryView view) {
+Iatt Directories::heal_and_cache(Call& call, const InodePtr& inode, DirectoryView view) {
   const Anomalies anomalies = view.layout.anomalies();
   const bool has_new_root = inode->is_root() && view.layout.has(Presence::no_range);
   const bool is_incomplete =
@@ -199,21 +199,21 @@ Iatt Directories::note_healed(Call& call, const InodePtr& inode, DirectoryView v
       view = *std::move(healed);
     } else {
       log_.warning("cannot heal <gfid:{}>: {}", inode->gfid().text(), describe(healed.error()));
-      is_put_off = may_pass(healed.error().code);
+      is_put_off = is_transient(healed.error().code);
     }
   } else if (has_new_root && view.attributes_differ) {
     Call own = as_root(call);
     if (const Result<Void> healed = heal_.heal_root(own, inode); !healed)
       log_.debug("the root is not healed on all subvolumes: {}", describe(healed.error()));
   }
-  note_directory(view);
+  cache_view(view);
   // The root of a new brick keeps users out until it is healed.
   if (inode->is_root() && is_put_off) state_of(*inode).await_heal();
   return view.stat;
 }
 
 /// Of a lookup of the root: the volume's commit hash, as decimal text.
-void Directories::note_commit_hash(const Answers<Lookup>& answers) {
+void Directories::cache_commit_hash(const Answers<Lookup>& answers) {
   for (const auto& answer : answers) {
     if (!answer) continue;
     if (const auto number = answer->xdata.get_int(xattrs_.commit)) {

@@ -51,9 +51,9 @@ Child DirectoryFops::lock_child(const InodePtr& inode) {
   });
   if ((*layout)[first].presence == Presence::present && (*layout)[first].range.start == 0)
     return first;
-  const auto away = std::ranges::find_if(
+  const auto down = std::ranges::find_if(
       all_, [&](Child child) { return (*layout)[child].presence == Presence::down; });
-  return away == all_.end() ? first : *away;
+  return down == all_.end() ? first : *down;
 }
 
 /// The open copy of a directory on that subvolume; where it is not open the fd is anonymous.

@@ -75,7 +75,7 @@ Result<Void> DirectoryHeal::heal_path(Call& call, const InodePtr& inode) {
     Lookup look{.loc = loc};
     TRY(const Lookup::Reply found, at(*child, call, look));
     TRY(const DirectoryView view, heal_one(call, loc, found.stat.gfid));
-    directories_.note_directory(view);
+    directories_.cache_view(view);
     parent = inodes().intern(found.stat);
   }
   return Void{};
@@ -132,7 +132,7 @@ Result<std::optional<Loc>> DirectoryHeal::name_after(Call& call, const Loc& loc,
   TRY(std::optional<Loc> other, is_still_there ? name_of_all_others(call, inode, hashed, answers)
                                                : other_name(call, hashed, inode));
   if (!other) return std::nullopt;
-  TRY(const LayoutPtr layout, directories_.whole_layout(call, other->parent));
+  TRY(const LayoutPtr layout, directories_.complete_layout(call, other->parent));
   TRY(const Child home, directories_.hashed_child(*layout, other->name));
   if (home == hashed && !is_still_there) return other;
   TRY(const bool is_there, has(home, *other));
@@ -168,8 +168,8 @@ Result<Void> DirectoryHeal::heal_root(Call& call, const InodePtr& inode) {
   const Answers<Lookup> answers = ask_all(call, Loc::of(inode), with_own_keys({}));
   const DirectoryView view = directories_.merge(inode->gfid(), answers);
   const bool is_partial = view.layout.anomalies().forbids_heal();
-  const auto some_are_away = [&] { return raise(Errno::notconn, "a subvolume is down"); };
-  if (is_partial && !view.layout.has(Presence::present)) return some_are_away();
+  const auto some_are_down = [&] { return raise(Errno::notconn, "a subvolume is down"); };
+  if (is_partial && !view.layout.has(Presence::present)) return some_are_down();
   std::vector<Child> fresh;
   std::optional<Child> source;
   for (const Child child : all_) {
@@ -190,7 +190,7 @@ Result<Void> DirectoryHeal::heal_root(Call& call, const InodePtr& inode) {
     }
   }
   if (view.attributes_differ) TRY_VOID(heal_attributes(call, view, is_partial ? fresh : all_));
-  if (is_partial) return some_are_away();
+  if (is_partial) return some_are_down();
   return Void{};
 }
 
@@ -211,7 +211,7 @@ Result<DirectoryView> DirectoryHeal::heal_locked(Call& call, const Loc& loc, con
   const bool lacks_mds = !view.mds || view.mds_value != 0;
   if (lacks_mds) {
     // Copies may lack xattrs that the one of the MDS has.
-    TRY_VOID(view.mds ? copy_xattrs(call, inode, source) : share_xattrs(call, inode));
+    TRY_VOID(view.mds ? copy_xattrs(call, inode, source) : merge_xattrs(call, inode));
     Setxattr clean{.loc = Loc::of(inode)};
     clean.dict.set_bytes(DictKey(xattrs_.mds), std::string(4, '\0'));
     clean.xdata.set_text(keys::internal_fop, "yes");
@@ -227,7 +227,7 @@ Result<Void> DirectoryHeal::copy_xattrs(Call& call, const InodePtr& inode, Child
   TRY(Dict xattrs, user_xattrs(call, inode, mds));
   for (int attempt = 0; attempt < retry_limits::directory_xattrs; ++attempt) {
     Setxattr set{.loc = Loc::of(inode), .dict = xattrs};
-    set.xdata.set_int(words::sync_xattrs, static_cast<std::int64_t>(1));
+    set.xdata.set_int(dht_keys::sync_xattrs, static_cast<std::int64_t>(1));
     for (const auto& answer : at_some<Setxattr>(others_than(mds), call, [&](Child) { return set; }))
       if (!answer) return std::unexpected(answer.error());
     TRY(xattrs, user_xattrs(call, inode, mds));
@@ -241,7 +241,7 @@ Result<Void> DirectoryHeal::copy_xattrs(Call& call, const InodePtr& inode, Child
 
 /// The MDS has left the volume, and any copy may take its place: also one whose maker died before it had all xattrs. All
 /// get what any has, as a replica can differ from the one that was asked. cost  1 round trip, with xattrs 2
-Result<Void> DirectoryHeal::share_xattrs(Call& call, const InodePtr& inode) {
+Result<Void> DirectoryHeal::merge_xattrs(Call& call, const InodePtr& inode) {
   const auto found = parallel(all_, [&](Child child) { return user_xattrs(call, inode, child); });
   Dict together;
   for (const Result<Dict>& xattrs : found) {
@@ -309,10 +309,10 @@ Result<Void> DirectoryHeal::make_copy(Call& call, const Loc& loc, Child child,
   for (const auto& [key, value] : xattrs) make.xdata.set(key, value);
   const Result<Mkdir::Reply> made = make_next_copy(cluster::as_owner(call, view.stat), make, child);
   if (!made && made.error() != Errno::exist) return std::unexpected(made.error());
-  Setattr dress{.loc = Loc::of(inode),
-                .stbuf = view.stat,
-                .valid = setattr_valid::uid | setattr_valid::gid | setattr_valid::mode};
-  TRY_VOID(at(child, call, dress));
+  Setattr attributes{.loc = Loc::of(inode),
+                     .stbuf = view.stat,
+                     .valid = setattr_valid::uid | setattr_valid::gid | setattr_valid::mode};
+  TRY_VOID(at(child, call, attributes));
   if (xattrs.empty()) return Void{};
   Setxattr set{.loc = Loc::of(inode), .dict = xattrs};
   TRY_VOID(at(child, call, set));
@@ -433,7 +433,7 @@ Result<Void> DirectoryHeal::heal_ranges(Call& call, const InodePtr& inode) {
   std::ranges::sort(order, {},
                     [&](Child child) -> const std::string& { return child_name(child); });
   for (const Child child : order)
-    TRY_VOID(locks.lock_inode(child, inode, words::layout_domain, Flock::write));
+    TRY_VOID(locks.lock_inode(child, inode, dht_keys::layout_domain, Flock::write));
   if (inode->is_root()) TRY_VOID(heal_root(call, inode));
   const Answers<Lookup> answers = ask_all(call, Loc::of(inode), with_own_keys({}));
   DirectoryView view = directories_.merge(inode->gfid(), answers);
@@ -444,7 +444,7 @@ Result<Void> DirectoryHeal::heal_ranges(Call& call, const InodePtr& inode) {
   if (anomalies.needs_ranges()) {
     const bool is_first = !view.layout.has(Presence::present);
     view.layout.drop_ranges();
-    placement_.mark_usable(view.layout);
+    placement_.exclude_unusable(view.layout);
     if (is_first) TRY_VOID(leave_names_in_place(call, inode, view.layout));
     assign_ranges(view.layout, placement_.assignment_for(
                                    inode->gfid(), is_first ? Range::no_commit : Range::changed));

@@ -34,7 +34,7 @@ class DirectoryHeal : Component {
   Result<Void> heal_root(Call& call, const InodePtr& inode);
   Result<Void> heal_ranges(Call& call, const InodePtr& inode);
   Result<Dict> user_xattrs(Call& call, const InodePtr& inode, Child child);
-  std::vector<Child> may_have_outlived(Child hashed, const Answers<Lookup>& answers) const;
+  std::vector<Child> suspected_orphans(Child hashed, const Answers<Lookup>& answers) const;
   Result<Answers<Lookup>> ask_all_locked(Call& call, const Loc& loc, Child hashed,
                                          const Dict& xdata);
   Result<Void> complete_subdirectories(const Call& caller, const InodePtr& parent);
@@ -49,14 +49,14 @@ class DirectoryHeal : Component {
   Result<Void> heal_attributes(Call& call, const DirectoryView& view, std::vector<Child> copies);
   Result<Void> leave_names_in_place(Call& call, const InodePtr& inode, Layout& layout);
   Result<Void> copy_xattrs(Call& call, const InodePtr& inode, Child mds);
-  Result<Void> share_xattrs(Call& call, const InodePtr& inode);
+  Result<Void> merge_xattrs(Call& call, const InodePtr& inode);
   Result<std::vector<std::string>> path_on(Call& call, Child child, const InodePtr& inode);
   Result<std::optional<Loc>> name_of_all_others(Call& call, const InodePtr& inode, Child lone,
                                                 const Answers<Lookup>& answers);
   Result<std::optional<Loc>> other_name(Call& call, Child child, const InodePtr& inode);
   static std::uint32_t common_commit(const DirectoryView& view);
   bool is_spare(const Result<Lookup::Reply>& copy) const;
-  Result<bool> lives_on(Call& call, const InodePtr& directory);
+  Result<bool> exists_elsewhere(Call& call, const InodePtr& directory);
   Result<Void> remove_spare_tree(Call& call, const Loc& top, Child child);
 
   Placement& placement_;

@@ -11,7 +11,7 @@ namespace ashlar::distribute {
 
 /// Names that a listing has shown, and that another subvolume may have, too: a rename that is under way or was cut short has
 /// its new name on two.
-class ShownNames {
+class ListedNames {
  public:
   /// A caller that does not go on where the last answer ended may not have taken all of it: no name counts as shown then.
   void begin(std::uint64_t offset) {

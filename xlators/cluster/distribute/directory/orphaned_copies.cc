@@ -19,7 +19,7 @@ bool DirectoryHeal::is_spare(const Result<Lookup::Reply>& copy) const {
 }
 
 /// The subvolumes with a directory under the name that `hashed` does not have there, and of which all copies are spare.
-std::vector<Child> DirectoryHeal::may_have_outlived(Child hashed,
+std::vector<Child> DirectoryHeal::suspected_orphans(Child hashed,
                                                     const Answers<Lookup>& answers) const {
   std::vector<Child> found;
   if (!answers[hashed] && !is_absent(answers[hashed].error().code)) return found;
@@ -39,13 +39,13 @@ std::vector<Child> DirectoryHeal::may_have_outlived(Child hashed,
 Result<Answers<Lookup>> DirectoryHeal::ask_all_locked(Call& call, const Loc& loc, Child hashed,
                                                       const Dict& xdata) {
   Answers<Lookup> answers = ask_all(call, loc, with_own_keys(xdata));
-  const std::vector<Child> suspects = may_have_outlived(hashed, answers);
+  const std::vector<Child> suspects = suspected_orphans(hashed, answers);
   if (suspects.empty()) return answers;
   Call root = as_root(call);
   for (const Child child : suspects) {
     // The copies of one that was renamed are heal's, unless they are in the way.
     if (!answers[hashed]) {
-      TRY(const bool is_renamed, lives_on(root, inodes().intern(answers[child]->stat)));
+      TRY(const bool is_renamed, exists_elsewhere(root, inodes().intern(answers[child]->stat)));
       if (is_renamed) continue;
     }
     TRY_VOID(remove_spare_tree(root, Loc::of(loc.parent, loc.name), child));
@@ -54,7 +54,7 @@ Result<Answers<Lookup>> DirectoryHeal::ask_all_locked(Call& call, const Loc& loc
 }
 
 /// Under whatever name. Suspends; cost 1 round trip
-Result<bool> DirectoryHeal::lives_on(Call& call, const InodePtr& directory) {
+Result<bool> DirectoryHeal::exists_elsewhere(Call& call, const InodePtr& directory) {
   const Answers<Lookup> copies = ask_all(call, Loc::of(directory), with_own_keys({}));
   for (const auto& copy : copies)
     if (copy && !is_spare(copy)) return true;

@@ -60,7 +60,7 @@ Result<Opendir::Reply> ReaddirFops::fop(Call& call, Opendir& op) {
 
 Result<Readdirp::Reply> ReaddirFops::read_directory(Call& call, Readdirp& op) {
   if (!op.fd) return raise(Errno::badf);
-  ShownNames& shown = op.fd->slots().get_or_make<FdState>(index()).shown;
+  ListedNames& shown = op.fd->slots().get_or_make<FdState>(index()).shown;
   shown.begin(op.offset);
   TRY(Readdirp::Reply reply, read_subvolumes(call, op));
   shown.end(reply.entries);
@@ -174,19 +174,19 @@ void ReaddirFops::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& en
     const Result<bool> is_linkto = is_listed_linkto(directory, child, entry);
     if (!is_linkto) state.missed = is_linkto.error();
     if (!is_linkto || *is_linkto) return true;
-    const Result<bool> is_left = is_left_link(directory, child, entry);
+    const Result<bool> is_left = is_pending_link(directory, child, entry);
     if (!is_left) state.missed = is_left.error();
     if (!is_left || *is_left) return true;
     const bool is_dir = entry.d_type == DT_DIR || entry.stat.is_dir();
     if (is_dir) return !shows_directory(is_up, layout, entry.name, child);
     if (state.shown.has_before(entry.name, child)) {
-      hints_.note(Loc::of(directory, entry.name), NameHints::Kind::linked);  // a lookup mends it
+      hints_.record(Loc::of(directory, entry.name), NameHints::Kind::linked);  // a lookup mends it
       return true;
     }
     // What a rename replaces has a mark; what replaces it is a second link, elsewhere than where the name hashes to.
     const MigrationState listed = migration_state(entry.stat, entry.dict);
-    const bool is_marked = listed.has_linkto_xattr && listed.phase != Phase::migrating;
-    if (is_marked ||
+    const bool is_replaced = listed.has_linkto_xattr && listed.phase != Phase::migrating;
+    if (is_replaced ||
         (entry.stat.nlink != 1 && layout && layout->child_at(rules_.hash(entry.name)) != child))
       state.shown.add(entry.name, child);
     return false;
@@ -200,7 +200,7 @@ void ReaddirFops::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& en
       entry.stat = {};
       continue;
     }
-    note_file(entry.stat, child);
+    cache_location(entry.stat, child);
     hide_migration(entry.stat);
     // What is listed elsewhere has a linkto file, or had a client that died before it made it: a
     // lookup that expects one looks everywhere, and makes it.
@@ -208,7 +208,7 @@ void ReaddirFops::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& en
     const Loc loc = Loc::of(directory, entry.name);
     const bool is_home = layout && layout->child_at(rules_.hash(entry.name)) == child;
     if (!is_home || hints_.find(loc) != NameHints::Kind::linked)
-      hints_.note(loc, is_home ? NameHints::Kind::at_hashed : NameHints::Kind::linked);
+      hints_.record(loc, is_home ? NameHints::Kind::at_hashed : NameHints::Kind::linked);
   }
 }
 
@@ -224,7 +224,7 @@ Result<bool> ReaddirFops::is_listed_linkto(const InodePtr& directory, Child chil
   Lookup look{.loc = Loc::of(directory, entry.name), .xdata = with_own_keys({})};
   if (!entry.stat.is_valid()) {
     const Result<Lookup::Reply> found = at(child, own, look);
-    if (!found && may_pass(found.error().code)) return std::unexpected(found.error());
+    if (!found && is_transient(found.error().code)) return std::unexpected(found.error());
     if (!may_be_last_copy(found)) return is_linkto(found);
   } else if (!listed.is_linkto() || entry.stat.size == 0) {
     return listed.is_linkto();
@@ -235,9 +235,10 @@ Result<bool> ReaddirFops::is_listed_linkto(const InodePtr& directory, Child chil
 }
 
 /// A rename of this client has left it there, and the name leads elsewhere. Suspends; cost 0, or that of finding the name
-Result<bool> ReaddirFops::is_left_link(const InodePtr& directory, Child child,
-                                       const DirEntry& entry) {
-  if (context_.left_links.empty() || !context_.left_links.contains({directory->gfid(), entry.name}))
+Result<bool> ReaddirFops::is_pending_link(const InodePtr& directory, Child child,
+                                          const DirEntry& entry) {
+  if (context_.pending_links.empty() ||
+      !context_.pending_links.contains({directory->gfid(), entry.name}))
     return false;
   Call own = caller_flags::for_housekeeping();
   TRY(const Place place, lookup_.find(own, Loc::of(directory, entry.name), {}));

@@ -41,7 +41,7 @@ class ReaddirFops : Component {
   Result<Readdirp::Reply> read_one(Call& call, const Readdirp& op, Child child,
                                    std::uint64_t offset);
   Result<bool> is_listed_linkto(const InodePtr& directory, Child child, DirEntry& entry);
-  Result<bool> is_left_link(const InodePtr& directory, Child child, const DirEntry& entry);
+  Result<bool> is_pending_link(const InodePtr& directory, Child child, const DirEntry& entry);
   void filter(const FdPtr& fd, Child child, std::vector<DirEntry>& entries);
   bool shows_directory(const std::vector<bool>& is_up, const LayoutPtr& layout,
                        std::string_view entry_name, Child child) const;

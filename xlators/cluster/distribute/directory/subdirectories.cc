@@ -31,7 +31,7 @@ Result<Void> DirectoryHeal::complete_subdirectories(const Call& caller, const In
 /// Suspends; cost 2 round trips each, and their heal, 16 at a time
 Result<Void> DirectoryHeal::complete_directories(const Call& caller, const InodePtr& parent,
                                                  const std::set<std::string>& wanted) {
-  constexpr std::size_t at_once = 16;
+  constexpr std::size_t batch_size = 16;
   const auto complete = [&](const std::string& entry) -> Result<Void> {
     Call call = as_root(caller);
     TRY(const Place place, lookup_.find(call, Loc::of(parent, entry), {}));
@@ -42,8 +42,9 @@ Result<Void> DirectoryHeal::complete_directories(const Call& caller, const Inode
   };
   const std::vector<std::string> names(wanted.begin(), wanted.end());
   Result<Void> all = Void{};
-  for (std::size_t first = 0; first < names.size(); first += at_once) {
-    const std::span some = std::span(names).subspan(first, std::min(at_once, names.size() - first));
+  for (std::size_t first = 0; first < names.size(); first += batch_size) {
+    const std::span some =
+        std::span(names).subspan(first, std::min(batch_size, names.size() - first));
     for (const Result<Void>& one : parallel(some, complete)) {
       if (!one && one.error() == Errno::notconn) return one;
       if (!one) all = one;

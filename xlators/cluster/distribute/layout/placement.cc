@@ -20,7 +20,7 @@ void Placement::refresh_space(Call& call, const InodePtr& parent) {
   space_is_read_ = true;
   space_read_at_ = lane().now();
   Statfs op{.loc = Loc::of(parent)};
-  op.xdata.set_int(words::ignore_quota, 1);
+  op.xdata.set_int(dht_keys::ignore_quota, 1);
   Call own = as_root(call);
   const Answers<Statfs> answers = at_all(own, op);
   for (const Child child : all_)
@@ -54,7 +54,7 @@ Assignment Placement::assignment_for(const Gfid& gfid, std::uint32_t commit) con
 }
 
 /// Takes those out that shall get no new names.
-void Placement::mark_usable(Layout& layout) const {
+void Placement::exclude_unusable(Layout& layout) const {
   for (const Child child : all_) {
     Layout::Entry& entry = layout[child];
     if (entry.presence != Presence::no_range) continue;

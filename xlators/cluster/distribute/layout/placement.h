@@ -15,7 +15,7 @@ class Placement : Component {
   void refresh_space(Call& call, const InodePtr& parent);
   Result<Child> place_for(Call& call, const InodePtr& parent, const Layout& layout, Child hashed);
   Assignment assignment_for(const Gfid& gfid, std::uint32_t commit) const;
-  void mark_usable(Layout& layout) const;
+  void exclude_unusable(Layout& layout) const;
   const std::vector<Space>& space() const { return space_; }
   void set_limits(const SpaceLimits& limits) { limits_ = limits; }
 

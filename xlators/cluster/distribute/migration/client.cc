@@ -28,14 +28,14 @@ Result<Open::Reply> MigrationClient::fop(Call& call, Open& op) {
       if (has_moved) continue;
     }
     if (!reply && reply.error() == Errno::acces && attempt < retry_limits::open) {
-      TRY(const bool is_doubted, doubts_refusal(call, op.loc.inode, child));
-      if (is_doubted) {
+      TRY(const bool is_suspect, is_suspect_refusal(call, op.loc.inode, child));
+      if (is_suspect) {
         TRY_VOID(is_elsewhere(call, op.loc.inode, child));
         continue;
       }
     }
     if (!reply) return reply;
-    note_first(reply->fd, child);
+    record_first_fd(reply->fd, child);
     if (op.flags & O_TRUNC) {
       Ftruncate cut{.fd = reply->fd};
       TRY_VOID(on_file(call, cut));
@@ -95,7 +95,7 @@ Result<FdPtr> MigrationClient::fd_on(Child child, Call& call, const FdPtr& fd) {
 /// so, and the next request opens that. Suspends; cost 1 round trip
 bool MigrationClient::drop_old_fd(Call& call, const FdPtr& fd, Child child) {
   if (!fd || fd->is_anonymous()) return false;
-  const Result<MigrationState> seen = steps_.moving_of(call, fd->inode(), child);
+  const Result<MigrationState> seen = steps_.read_state(call, fd->inode(), child);
   if (!seen || seen->phase == Phase::linkto) return false;
   FdState& state = fd->slots().get_or_make<FdState>(index());
   if (!state.first) return false;
@@ -105,20 +105,20 @@ bool MigrationClient::drop_old_fd(Call& call, const FdPtr& fd, Child child) {
   return true;
 }
 
-void MigrationClient::note_first(const FdPtr& fd, Child child) {
+void MigrationClient::record_first_fd(const FdPtr& fd, Child child) {
   if (fd && !fd->is_anonymous()) fd->slots().get_or_make<FdState>(index()).first = child;
 }
 
 /// The subvolume has it no more, or a linkto file. Suspends; cost 1 round trip
 Result<bool> MigrationClient::has_left(Call& call, const InodePtr& inode, Child child) {
-  const Result<MigrationState> seen = steps_.moving_of(call, inode, child);
+  const Result<MigrationState> seen = steps_.read_state(call, inode, child);
   return seen ? seen->phase == Phase::linkto : is_gone(seen.error());
 }
 
 /// A linkto file gives nobody a right, and a target gets its ACLs last. True: the refusal may have come from one of these, and the
 /// request is to be made again. Suspends; cost 1 round trip, more at the end of a move
-Result<bool> MigrationClient::doubts_refusal(Call& call, const InodePtr& inode, Child child) {
-  const Result<MigrationState> seen = steps_.moving_of(call, inode, child);
+Result<bool> MigrationClient::is_suspect_refusal(Call& call, const InodePtr& inode, Child child) {
+  const Result<MigrationState> seen = steps_.read_state(call, inode, child);
   if (!seen) return is_gone(seen.error());
   if (!seen->peer) return false;
   if (!seen->is_complete_target()) return seen->phase != Phase::normal;
@@ -143,7 +143,7 @@ Result<Void> MigrationClient::drop_lone_bit(Call& call, const InodePtr& inode, C
   if (phase_of(changed.prestat) != Phase::migrating ||
       (changed.poststat.mode & migration_bits) != S_ISVTX)
     return Void{};
-  const Result<MigrationState> seen = steps_.moving_of(call, inode, child);
+  const Result<MigrationState> seen = steps_.read_state(call, inode, child);
   const bool is_own = seen && seen->is_ashlar_migration() && (seen->mode & S_ISVTX);
   if (is_own) return Void{};
   changed.poststat.mode &= ~std::uint32_t{S_ISVTX};
@@ -171,11 +171,12 @@ Result<bool> MigrationClient::has_counters(Call& call, const InodePtr& inode, Ch
 
 /// What a brick put at the end of a file must not come twice. An append is to be made again, now at `child`: it goes to
 /// the bytes that it had where the file was. True: it is there already, as the file has come back. Does not suspend
-bool MigrationClient::place_append(Write& op, Child child, const std::vector<Landing>& landings) {
-  if (landings.empty()) return false;
-  if (std::ranges::find(landings, child, &Landing::child) != landings.end()) return true;
-  if (!landings.back().was_file) return false;
-  const Extent& extent = landings.back().extent;
+bool MigrationClient::place_append(Write& op, Child child,
+                                   const std::vector<AppendRecord>& appends) {
+  if (appends.empty()) return false;
+  if (std::ranges::find(appends, child, &AppendRecord::child) != appends.end()) return true;
+  if (!appends.back().was_file) return false;
+  const Extent& extent = appends.back().extent;
   op.flag |= static_cast<std::uint32_t>(op.fd->flags() & O_SYNC);
   op.fd = Fd::anonymous(op.fd->inode(), O_RDWR);
   op.offset = extent.offset + extent.size - op.data.size();
@@ -184,10 +185,10 @@ bool MigrationClient::place_append(Write& op, Child child, const std::vector<Lan
 
 /// The last append met the mode of a linkto file. True: its mover has taken that back, and what `fd` has open is the file, with
 /// the append in it. errors  the subvolume's: nobody knows, and it must not be made again. Suspends; cost 0, or 1 round trip
-Result<bool> MigrationClient::has_stayed(Call& call, const FdPtr& fd,
-                                         const std::vector<Landing>& landings) {
-  if (landings.empty()) return false;
-  const Landing& last = landings.back();
+Result<bool> MigrationClient::is_append_kept(Call& call, const FdPtr& fd,
+                                             const std::vector<AppendRecord>& appends) {
+  if (appends.empty()) return false;
+  const AppendRecord& last = appends.back();
   Call own = as_root(call);
   Fstat look{.fd = fd};
   const Result<Fstat::Reply> now = at(last.child, own, look);
@@ -199,8 +200,8 @@ Result<bool> MigrationClient::has_stayed(Call& call, const FdPtr& fd,
 
 /// The target cannot follow: the source goes on alone. Whoever moves the file sees that it does,
 /// and gives up. errors  the source's: the target may yet take its place, without the change. Suspends; cost 2 round trips
-Result<Void> MigrationClient::break_off(Call& call, const InodePtr& inode, Child source,
-                                        const MigrationState& seen, const Error& why) {
+Result<Void> MigrationClient::cancel_migration(Call& call, const InodePtr& inode, Child source,
+                                               const MigrationState& seen, const Error& why) {
   const std::uint32_t bits = seen.mode & migration_bits;
   log_.warning("<gfid:{}>: its move to another subvolume is broken off: {}", inode->gfid().text(),
                describe(why));
@@ -231,7 +232,8 @@ Result<Lk::Reply> MigrationClient::lock_range(Call& call, Lk& op) {
       if (now && phase_of(now->stat) != Phase::linkto) {
         if (!is_refused || phase_of(now->stat) != Phase::migrating) return reply;
         LockSet wait(context_, call);
-        if (Result<Void> locked = wait.lock_inode(child, inode, words::copy_domain, Flock::write);
+        if (Result<Void> locked =
+                wait.lock_inode(child, inode, dht_keys::copy_domain, Flock::write);
             !locked && !is_absent(locked.error().code))
           return reply;
         continue;
@@ -244,14 +246,13 @@ Result<Lk::Reply> MigrationClient::lock_range(Call& call, Lk& op) {
 
 /// GlusterFS moves the file just now: the new name must be there when it has moved.
 Result<Void> MigrationClient::link_at_target(Call& call, const Link& op, Child source) {
-  TRY(const MigrationState moving, steps_.moving_of(call, op.from.inode, source));
+  TRY(const MigrationState state, steps_.read_state(call, op.from.inode, source));
   // Ashlar's rebalance sees the new name, and leaves the file where it is.
-  if (moving.phase != Phase::migrating || !moving.peer || moving.is_ashlar_migration())
-    return Void{};
+  if (state.phase != Phase::migrating || !state.peer || state.is_ashlar_migration()) return Void{};
   Link copy = op;
   copy.xdata.set_text(keys::internal_fop, "yes");
-  copy.xdata.set_text(words::force_replace, "yes");
-  if (Result<Link::Reply> linked = at(*moving.peer, call, copy);
+  copy.xdata.set_text(dht_keys::force_replace, "yes");
+  if (Result<Link::Reply> linked = at(*state.peer, call, copy);
       !linked && linked.error() != Errno::exist)
     return std::unexpected(linked.error());
   return Void{};

@@ -51,7 +51,7 @@ bool is_refusal(const Error& error) {
 }
 
 template <class F>
-void hide_move(typename F::Reply& reply, const XattrNames& xattrs) {
+void hide_migration_in(typename F::Reply& reply, const XattrNames& xattrs) {
   if (Iatt* shown = attributes_in(reply)) hide_migration(*shown);
   if constexpr (requires { reply.prestat; }) hide_migration(reply.prestat);
   if constexpr (AnyOf<F, Getxattr, Fgetxattr>) xattrs.drop_from(reply.dict);
@@ -83,7 +83,7 @@ inline Write::Reply appended_before(const Write& op, Iatt now) {
 
 /// The reply has no attributes that would show that the file has moved.
 template <class F>
-concept TellsNothing = AnyOf<F, Xattrop, Fxattrop, Fgetxattr, Seek, Rchecksum>;
+concept HasNoAttributes = AnyOf<F, Xattrop, Fxattrop, Fgetxattr, Seek, Rchecksum>;
 
 /// What a repetition is told of a change that was copied with the file.
 template <class F>
@@ -96,9 +96,9 @@ bool was_done_before(const F& op, Errno code) {
 
 /// The reply is that of what the file has left behind there. Suspends; cost 0, or 1 to 2 round trips
 template <class F>
-Result<bool> MigrationClient::came_too_late(Call& call, const F& op, typename F::Reply& reply,
-                                            Child child) {
-  if constexpr (TellsNothing<F>) return has_left(call, op, child);
+Result<bool> MigrationClient::reached_old_location(Call& call, const F& op,
+                                                   typename F::Reply& reply, Child child) {
+  if constexpr (HasNoAttributes<F>) return has_left(call, op, child);
   if constexpr (AnyOf<F, Setattr, Fsetattr>)
     if (has_met_linkto(op, reply)) {
       if (phase_of(reply.poststat) != Phase::linkto) TRY_VOID(undo_chmod(call, op, child));
@@ -111,11 +111,11 @@ Result<bool> MigrationClient::came_too_late(Call& call, const F& op, typename F:
 /// Appends and counting must not happen twice. The answer, if the file has come to `child` with what `op` did elsewhere; else
 /// `op` is ready to be sent there. Suspends; cost 0, or 1 round trip
 template <class F>
-Result<std::optional<typename F::Reply>> MigrationClient::answer_again(
-    Call& call, F& op, Child child, const std::vector<Landing>& landings,
+Result<std::optional<typename F::Reply>> MigrationClient::reply_if_applied(
+    Call& call, F& op, Child child, const std::vector<AppendRecord>& appends,
     const std::optional<typename F::Reply>& done_before) {
   if constexpr (std::same_as<F, Write>)
-    if (place_append(op, child, landings)) {
+    if (place_append(op, child, appends)) {
       Fstat look{.fd = Fd::anonymous(inode_of(op), O_RDONLY)};
       TRY(const Fstat::Reply now, at(child, call, look));
       return appended_before(op, now.stat);
@@ -135,14 +135,14 @@ Result<typename F::Reply> MigrationClient::on_file(Call& call, F& op) {
   if constexpr (std::same_as<F, Lk>) return lock_range(call, op);
   const InodePtr inode = inode_of(op);
   std::optional<typename F::Reply> done_before;
-  std::vector<Landing> landings;
+  std::vector<AppendRecord> appends;
   for (int attempt = 1;; ++attempt) {
     TRY(const Child child, lookup_.cached_of(call, inode));
-    const auto forget_landing = [&] {
-      std::erase_if(landings, [&](const Landing& landing) { return landing.child == child; });
+    const auto forget_append = [&] {
+      std::erase_if(appends, [&](const AppendRecord& append) { return append.child == child; });
     };
     F copy = op;
-    TRY(auto known, answer_again(call, copy, child, landings, done_before));
+    TRY(auto known, reply_if_applied(call, copy, child, appends, done_before));
     if (known) return *std::move(known);
     std::optional<LockSet> copy_lock;
     if (changes_mode(op)) {
@@ -155,8 +155,8 @@ Result<typename F::Reply> MigrationClient::on_file(Call& call, F& op) {
     Result<typename F::Reply> reply = send_to(child, call, copy);
     const Iatt* stat = reply ? attributes_in(*reply) : nullptr;
     const bool is_refused = !reply && is_refusal<F>(reply.error());
-    TRY(const bool may_have_moved, reply        ? came_too_late(call, copy, *reply, child)
-                                   : is_refused ? doubts_refusal(call, copy, child)
+    TRY(const bool may_have_moved, reply        ? reached_old_location(call, copy, *reply, child)
+                                   : is_refused ? is_suspect_refusal(call, copy, child)
                                                 : may_be_gone<F>(reply.error()));
     if constexpr (AnyOf<F, Xattrop, Fxattrop>)
       if (reply && may_have_moved) done_before = *reply;
@@ -164,7 +164,7 @@ Result<typename F::Reply> MigrationClient::on_file(Call& call, F& op) {
     if constexpr (std::same_as<F, Write>) {
       if (reply) written = extent_of(copy, *reply);
       if (reply && (copy.fd->flags() & O_APPEND))
-        landings.push_back({child, written, !may_have_moved});
+        appends.push_back({child, written, !may_have_moved});
     }
     if (may_have_moved && attempt < retry_limits::file_fop) {
       const bool was_missing = !reply && is_absent(reply.error().code);
@@ -173,8 +173,8 @@ Result<typename F::Reply> MigrationClient::on_file(Call& call, F& op) {
       if constexpr (FdFop<F>)
         if ((reply || is_refused || reply.error() == Errno::badfd) &&
             drop_old_fd(call, op.fd, child)) {
-          TRY(const bool is_in_file, reply ? has_stayed(call, copy.fd, landings) : false);
-          if (!is_in_file) forget_landing();
+          TRY(const bool is_in_file, reply ? is_append_kept(call, copy.fd, appends) : false);
+          if (!is_in_file) forget_append();
           continue;
         }
       if (is_refused) continue;
@@ -188,11 +188,12 @@ Result<typename F::Reply> MigrationClient::on_file(Call& call, F& op) {
       return raise(Errno::again, "the file moves all the time");
     }
     if constexpr (MustReachBoth<F>) {
-      if ((stat && phase_of(*stat) == Phase::migrating) || TellsNothing<F>) {
-        TRY(const Kept kept, keep_up(call, op, written, inode, child, copy_lock));
-        if (kept == Kept::dropped) forget_landing();
-        if (kept != Kept::done && attempt < retry_limits::file_fop) {
-          const bool may_be_back = kept == Kept::moved && landings.empty();  // no append twice
+      if ((stat && phase_of(*stat) == Phase::migrating) || HasNoAttributes<F>) {
+        TRY(const Propagation propagated, propagate(call, op, written, inode, child, copy_lock));
+        if (propagated == Propagation::dropped) forget_append();
+        if (propagated != Propagation::done && attempt < retry_limits::file_fop) {
+          const bool may_be_back =
+              propagated == Propagation::moved && appends.empty();  // no append twice
           TRY(const bool has_moved, is_elsewhere(call, inode, child, may_be_back));
           if (has_moved) done_before = *reply;
           if (has_moved) continue;
@@ -202,7 +203,7 @@ Result<typename F::Reply> MigrationClient::on_file(Call& call, F& op) {
     if (is_sync(op)) TRY_VOID(durability_.sync_new_parent(call, *inode, child));
     if constexpr (AnyOf<F, Setattr, Fsetattr>)
       if (!changes_mode(op)) TRY_VOID(drop_lone_bit(call, inode, child, *reply));
-    hide_move<F>(*reply, xattrs_);
+    hide_migration_in<F>(*reply, xattrs_);
     return reply;
   }
 }
@@ -223,10 +224,10 @@ Result<bool> MigrationClient::has_left(Call& call, const F& op, Child child) {
 
 /// An open fd may be that of what the file has left, although the subvolume has the file again. Suspends; cost 1 round trip
 template <class F>
-Result<bool> MigrationClient::doubts_refusal(Call& call, const F& op, Child child) {
+Result<bool> MigrationClient::is_suspect_refusal(Call& call, const F& op, Child child) {
   if constexpr (FdFop<F>)
     if (!op.fd->is_anonymous()) return has_left(call, op, child);
-  return doubts_refusal(call, inode_of(op), child);
+  return is_suspect_refusal(call, inode_of(op), child);
 }
 
 /// A brick of GlusterFS has given a new mode to a linkto file: it becomes one again. By the fd, if `op` has one, as it may have

@@ -41,42 +41,43 @@ inline Extent extent_of(const Write& op, const Write::Reply& reply) {
 /// written  by a write
 /// lock     the copy lock, when it is held already. Suspends; cost 4 to 6 round trips, what was written is read once more
 template <class F>
-Result<Kept> MigrationClient::keep_up(Call& call, const F& op, const Extent& written,
-                                      const InodePtr& inode, Child child,
-                                      std::optional<LockSet>& lock) {
-  const auto gone = [](const Error& error) -> Result<Kept> {
-    if (is_absent(error.code)) return Kept::moved;
+Result<Propagation> MigrationClient::propagate(Call& call, const F& op, const Extent& written,
+                                               const InodePtr& inode, Child child,
+                                               std::optional<LockSet>& lock) {
+  const auto gone = [](const Error& error) -> Result<Propagation> {
+    if (is_absent(error.code)) return Propagation::moved;
     return std::unexpected(error);
   };
-  Result<MigrationState> seen = steps_.moving_of(call, inode, child);
+  Result<MigrationState> seen = steps_.read_state(call, inode, child);
   if (!seen) return gone(seen.error());
-  if (seen->phase == Phase::linkto) return Kept::moved;
+  if (seen->phase == Phase::linkto) return Propagation::moved;
   if (seen->phase != Phase::migrating || !seen->peer)
-    return Kept::done;  // it was, or its mode just looks so
+    return Propagation::done;  // it was, or its mode just looks so
   if (seen->role == MigrationState::Role::target) {
     TRY(const bool is_file, steps_.await_switch(call, inode, child, *seen->peer));
-    return is_file ? Kept::done : Kept::dropped;
+    return is_file ? Propagation::done : Propagation::dropped;
   }
   if (!seen->is_ashlar_migration()) {
     TRY_VOID(repeat_at_target(call, op, written, *seen->peer));
-    return Kept::done;
+    return Propagation::done;
   }
   if (!lock || lock->is_empty()) {
     lock.emplace(context_, call);
-    if (Result<Void> locked = lock->lock_inode(child, inode, words::copy_domain, Flock::write);
+    if (Result<Void> locked = lock->lock_inode(child, inode, dht_keys::copy_domain, Flock::write);
         !locked)
       return gone(locked.error());
   }
-  seen = steps_.moving_of(call, inode, child);
+  seen = steps_.read_state(call, inode, child);
   if (!seen) return gone(seen.error());
-  if (seen->phase == Phase::linkto) return Kept::moved;
-  if (seen->phase != Phase::migrating || !seen->peer) return Kept::done;
-  Result<Void> kept = mirror(call, op, written, inode, child, *seen->peer);
-  if (!kept && !lock->is_lost()) kept = break_off(call, inode, child, *seen, kept.error());
-  if (!lock->is_lost()) return kept ? Kept::done : gone(kept.error());
+  if (seen->phase == Phase::linkto) return Propagation::moved;
+  if (seen->phase != Phase::migrating || !seen->peer) return Propagation::done;
+  Result<Void> propagated = mirror(call, op, written, inode, child, *seen->peer);
+  if (!propagated && !lock->is_lost())
+    propagated = cancel_migration(call, inode, child, *seen, propagated.error());
+  if (!lock->is_lost()) return propagated ? Propagation::done : gone(propagated.error());
   // Others may have had their turn before all was copied: what the source has now is copied again.
   lock.reset();
-  return keep_up(call, op, written, inode, child, lock);
+  return propagate(call, op, written, inode, child, lock);
 }
 
 /// Brings the target in line with the source, as far as the change went. Attributes and xattrs are
@@ -86,21 +87,23 @@ Result<Void> MigrationClient::mirror(Call& call, const F& op, const Extent& writ
                                      const InodePtr& inode, Child source, Child target) {
   Call own = as_root(call);
   if constexpr (AnyOf<F, Setattr, Fsetattr>) {
-    Setxattr note{.loc = Loc::of(inode)};
+    Setxattr set_state{.loc = Loc::of(inode)};
     const bool has_mode = op.valid & setattr_valid::mode;
-    note.dict.set_text(DictKey(xattrs_.move), MigrationState::encode_source(op.stbuf.mode & 07777));
-    if (has_mode) TRY_VOID(at(source, own, note));
-    TRY(const MigrationState there, steps_.moving_of(call, inode, target));
+    set_state.dict.set_text(DictKey(xattrs_.move),
+                            MigrationState::encode_source(op.stbuf.mode & 07777));
+    if (has_mode) TRY_VOID(at(source, own, set_state));
+    TRY(const MigrationState there, steps_.read_state(call, inode, target));
     if (!there.is_complete_target()) return Void{};
-    note.dict.set_text(DictKey(xattrs_.move), MigrationState::encode_target(
-                                                  op.stbuf.mode & 07777, there.size.value_or(0)));
-    if (has_mode) TRY_VOID(at(target, own, note));
+    set_state.dict.set_text(
+        DictKey(xattrs_.move),
+        MigrationState::encode_target(op.stbuf.mode & 07777, there.size.value_or(0)));
+    if (has_mode) TRY_VOID(at(target, own, set_state));
     Setattr again{.loc = Loc::of(inode), .stbuf = op.stbuf, .valid = op.valid};
     again.stbuf.mode |= migration_bits;
     TRY_VOID(at(target, own, again));
     return Void{};
   } else if constexpr (AnyOf<F, Setxattr, Fsetxattr, Removexattr, Fremovexattr>) {
-    TRY(const MigrationState there, steps_.moving_of(call, inode, target));
+    TRY(const MigrationState there, steps_.read_state(call, inode, target));
     if (!there.is_complete_target()) return Void{};
     F again = op;
     if constexpr (FdFop<F>) again.fd = Fd::anonymous(inode, O_RDWR);
@@ -109,7 +112,7 @@ Result<Void> MigrationClient::mirror(Call& call, const F& op, const Extent& writ
     if (!done && done.error() != Errno::nodata) return std::unexpected(done.error());
     return Void{};
   } else if constexpr (AnyOf<F, Xattrop, Fxattrop>) {
-    TRY(const MigrationState there, steps_.moving_of(call, inode, target));
+    TRY(const MigrationState there, steps_.read_state(call, inode, target));
     if (!there.is_complete_target()) return Void{};
     // Counters are copied: the target may have counted this already.
     Lookup look{.loc = Loc::of(inode)};
@@ -122,25 +125,25 @@ Result<Void> MigrationClient::mirror(Call& call, const F& op, const Extent& writ
     if (!same.dict.empty()) TRY_VOID(at(target, own, same));
     return Void{};
   } else if constexpr (ChangesData<F>) {
-    const Copying copying{.inode = inode,
-                          .source = source,
-                          .target = target,
-                          .from = Fd::anonymous(inode, O_RDONLY),
-                          .to = Fd::anonymous(inode, O_RDWR)};
+    const CopyEnds ends{.inode = inode,
+                        .source = source,
+                        .target = target,
+                        .from = Fd::anonymous(inode, O_RDONLY),
+                        .to = Fd::anonymous(inode, O_RDWR)};
     std::uint64_t end = UINT64_MAX;
     if constexpr (std::same_as<F, Write>) {
-      return steps_.copy_written(call, copying, written.offset, written.size);
+      return steps_.copy_written(call, ends, written.offset, written.size);
     } else {
       F again = op;
-      if constexpr (FdFop<F>) again.fd = copying.to;
+      if constexpr (FdFop<F>) again.fd = ends.to;
       TRY(const PrePostReply changed, at(target, own, again));
-      TRY_VOID(steps_.sync_if_complete(call, copying, changed.poststat));
+      TRY_VOID(steps_.sync_if_complete(call, ends, changed.poststat));
       if constexpr (AnyOf<F, Fallocate, Discard, Zerofill>) end = op.offset + op.size;
     }
-    return steps_.copy_range(call, copying, op.offset, end);
+    return steps_.copy_range(call, ends, op.offset, end);
   } else if constexpr (std::same_as<F, Fsync>) {
     // The migrator syncs an incomplete target later.
-    TRY(const MigrationState there, steps_.moving_of(call, inode, target));
+    TRY(const MigrationState there, steps_.read_state(call, inode, target));
     return there.phase == Phase::migrating ? durability_.sync_file(call, inode, target) : Void{};
   } else {
     return Void{};
@@ -168,16 +171,16 @@ template <class F>
 Result<bool> MigrationClient::keep_migration_mode(Call& call, F& op, const InodePtr& inode,
                                                   Child child, std::optional<LockSet>& lock) {
   // Whatever is wrong, the change itself will meet it.
-  Result<MigrationState> now = steps_.moving_of(call, inode, child);
+  Result<MigrationState> now = steps_.read_state(call, inode, child);
   const auto has_left = [&] {
     return now ? now->peer && now->phase == Phase::linkto : is_absent(now.error().code);
   };
   const auto moves = [&] { return now && now->peer && now->phase == Phase::migrating; };
   if constexpr (AnyOf<F, Setattr, Fsetattr>) {
     // With this mode, what a move or a rename left of its marks would make a linkto file of it.
-    const bool has_marks = now && now->peer && !moves() && !has_left();
-    if (has_marks && (op.stbuf.mode & 07777) == linkto_bits)
-      TRY_VOID(steps_.drop_marks(call, inode, child));
+    const bool has_stale_xattrs = now && now->peer && !moves() && !has_left();
+    if (has_stale_xattrs && (op.stbuf.mode & 07777) == linkto_bits)
+      TRY_VOID(steps_.drop_migration_xattrs(call, inode, child));
     const bool may_look_so =  // it is the file's own mode, or the file has been removed
         now ? !now->peer && now->phase == Phase::linkto : is_absent(now.error().code);
     if (!may_look_so) op.xdata.set_int(setattr_keys::no_linkto, static_cast<std::int64_t>(1));
@@ -189,12 +192,13 @@ Result<bool> MigrationClient::keep_migration_mode(Call& call, F& op, const Inode
     // Waiting takes long, and the connection may be another one by then.
     for (bool is_again = false;; is_again = true) {
       lock.emplace(context_, call);
-      const Result<Void> locked = lock->lock_inode(child, inode, words::copy_domain, Flock::write);
+      const Result<Void> locked =
+          lock->lock_inode(child, inode, dht_keys::copy_domain, Flock::write);
       if (locked || is_absent(locked.error().code)) break;
       if (is_again || locked.error() != Errno::notconn || !is_up_[child])
         return std::unexpected(locked.error());
     }
-    now = steps_.moving_of(call, inode, child);
+    now = steps_.read_state(call, inode, child);
     if (!moves()) return !has_left();
   }
   // Who is not in the file's group gets no set-group-id from a brick. Both bits go then, which breaks the move off.
@@ -211,7 +215,7 @@ Result<Void> MigrationClient::repeat_at_target(Call& call, const F& op, const Ex
                                                Child target) {
   F copy = op;
   if constexpr (std::same_as<F, Write>) {
-    copy.xdata.set_int(words::protect_writes, static_cast<std::int64_t>(1));
+    copy.xdata.set_int(dht_keys::protect_writes, static_cast<std::int64_t>(1));
     // The target's end is where the copying has come to.
     if (op.fd->flags() & O_APPEND) copy.fd = Fd::anonymous(op.fd->inode(), O_RDWR);
     copy.offset = written.offset;

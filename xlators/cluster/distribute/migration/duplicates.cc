@@ -11,7 +11,7 @@ namespace ashlar::distribute {
 /// The name leads to `other`, and was seen at the source. What is there goes if it is of the same file and has the same data. The
 /// names are locked.
 /// errors  exist: they differ, and nobody can tell which one is newer. Suspends; cost 1 round trip, and that of reading both
-Result<Void> FileMover::check_single(Job& job, Child other) {
+Result<Void> Migrator::drop_duplicate(Job& job, Child other) {
   Call call = call_;
   const Loc name = Loc::of(job.name.parent, job.name.name);
   Lookup look{.loc = name, .xdata = with_own_keys({})};
@@ -19,8 +19,8 @@ Result<Void> FileMover::check_single(Job& job, Child other) {
   if (!left && is_absent(left.error().code)) return Void{};
   if (!left) return std::unexpected(left.error());
   if (is_linkto(left) || phase_of(left->stat) == Phase::migrating) return Void{};
-  TRY(const bool is_twin, is_same(left->stat, job.source, other));
-  if (is_twin) {
+  TRY(const bool is_duplicate, has_same_data(left->stat, job.source, other));
+  if (is_duplicate) {
     TRY_VOID(durability_.sync_file(call, inodes().intern(left->stat), other));
     TRY_VOID(durability_.sync_directory(call, name.parent, other));
     Unlink leave{.loc = name};
@@ -41,7 +41,7 @@ Result<Void> FileMover::check_single(Job& job, Child other) {
 /// The name leads to another object. A create that failed can have left this one on a replica, which heal brought to light when
 /// the name hashed elsewhere, and had been made there. It goes if there is nothing to lose: no data, no xattr, no other name.
 /// The names are locked. Suspends; cost 1 to 3 round trips
-Result<Void> FileMover::drop_if_blank(Job& job) {
+Result<Void> Migrator::drop_hidden_empty_file(Job& job) {
   Call call = call_;
   Lookup look{.loc = Loc::of(job.name.parent, job.name.name), .xdata = with_own_keys({})};
   const Result<Lookup::Reply> left = at(job.source, call, look);
@@ -51,10 +51,10 @@ Result<Void> FileMover::drop_if_blank(Job& job) {
     return Void{};
   TRY(const Dict xattrs, xattrs_at(job, job.source));
   for (const auto& [key, value] : xattrs)
-    if (!stays_behind(key.text())) return Void{};
+    if (!is_local_xattr(key.text())) return Void{};
   Unlink leave{.loc = look.loc};
   leave.xdata.set_text(keys::internal_fop, "yes");
-  leave.xdata.set_int(words::not_while_open, static_cast<std::int64_t>(1));
+  leave.xdata.set_int(dht_keys::not_while_open, static_cast<std::int64_t>(1));
   const Result<Unlink::Reply> removed = at(job.source, call, leave);
   if (!removed)
     return removed.error() == Errno::busy ? Result<Void>() : std::unexpected(removed.error());
@@ -64,7 +64,7 @@ Result<Void> FileMover::drop_if_blank(Job& job) {
 }
 
 /// Has `hidden`, which `child` has, the same data as the copy of the file that `other` has?
-Result<bool> FileMover::is_same(const Iatt& hidden, Child child, Child other) {
+Result<bool> Migrator::has_same_data(const Iatt& hidden, Child child, Child other) {
   constexpr std::uint32_t block_bytes = 1 << 20;
   const InodePtr inode = inodes().intern(hidden);
   Call call = call_;

@@ -9,9 +9,9 @@
 namespace ashlar::distribute {
 
 /// All that the file has. The count may be that of a replica that missed a name; then `prepare` sees it.
-Result<std::vector<Loc>> FileMover::names_of(Job& job) {
+Result<std::vector<Loc>> Migrator::names_of(Job& job) {
   std::vector<Loc> names = {Loc::of(job.name.parent, job.name.name)};
-  if (job.stat.nlink == 1 && job.stat.is_regular() && !doubts_count_) return names;
+  if (job.stat.nlink == 1 && job.stat.is_regular() && !distrusts_nlink_) return names;
   TRY(const std::vector<Loc> others, names_on(job, job.source, names));
   names.insert(names.end(), others.begin(), others.end());
   return names;
@@ -19,36 +19,36 @@ Result<std::vector<Loc>> FileMover::names_of(Job& job) {
 
 /// Those that the subvolume has of the file, but for the `known` ones, by what its brick notes. Suspends; cost 1 round trip,
 /// and 1 more if there are any
-Result<std::vector<Loc>> FileMover::names_on(Job& job, Child child, const std::vector<Loc>& known) {
+Result<std::vector<Loc>> Migrator::names_on(Job& job, Child child, const std::vector<Loc>& known) {
   Call call = call_;
   Lookup look{.loc = Loc::of(job.inode)};
   look.xdata.set_int(lookup_keys::all_name_notes, static_cast<std::int64_t>(0));
   TRY(const Lookup::Reply reply, at(child, call, look));
-  return those_there(job, child, noted_names(reply.xdata, known));
+  return existing_names(job, child, recorded_names(reply.xdata, known));
 }
 
-Result<std::vector<Loc>> FileMover::find_names(Child child, const Gfid& gfid) {
+Result<std::vector<Loc>> Migrator::find_names(Child child, const Gfid& gfid) {
   Call call = call_;
   Job job{.inode = inodes().intern(gfid), .copy_lock = LockSet(context_, call_)};
   LockSet file(context_, call_);
-  TRY_VOID(file.lock_inode(child, job.inode, words::migrate_domain, Flock::write));
+  TRY_VOID(file.lock_inode(child, job.inode, dht_keys::migrate_domain, Flock::write));
   Lookup look{.loc = Loc::of(job.inode), .xdata = with_own_keys({})};
   look.xdata.set_int(lookup_keys::all_name_notes, static_cast<std::int64_t>(0));
   const Result<Lookup::Reply> found = at(child, call, look);
   if (!found) return std::unexpected(found.error());
   if (is_linkto(found) || found->stat.nlink == 0) return std::vector<Loc>{};
-  const std::vector<Loc> noted = noted_names(found->xdata, {});
-  if (noted.empty())
+  const std::vector<Loc> recorded = recorded_names(found->xdata, {});
+  if (recorded.empty())
     return raise(Errno::nodata,
                  "no directory shows it, and its bricks note no name; 'find "
                  "BRICK -samefile' with its handle in .glusterfs tells where it is");
-  return those_there(job, child, noted);
+  return existing_names(job, child, recorded);
 }
 
 /// Those that bricks note with the file, but for the `known` ones. Some may be gone.
-std::vector<Loc> FileMover::noted_names(const Dict& notes, const std::vector<Loc>& known) const {
+std::vector<Loc> Migrator::recorded_names(const Dict& xattrs, const std::vector<Loc>& known) const {
   std::vector<Loc> names;
-  for (const auto& [key, value] : notes) {
+  for (const auto& [key, value] : xattrs) {
     if (!key.text().starts_with(lookup_keys::name_note)) continue;
     const std::string place = on_disk(value);
     const std::size_t slash = place.find('/');
@@ -67,8 +67,8 @@ std::vector<Loc> FileMover::noted_names(const Dict& notes, const std::vector<Loc
 /// Those of the names that lead to the file on the subvolume. Of a replica that missed a removal the file still notes the
 /// name; its directory is known to be behind, so only who asks for the name itself learns the truth. Suspends; cost 0, or 1
 /// round trip
-Result<std::vector<Loc>> FileMover::those_there(Job& job, Child child,
-                                                const std::vector<Loc>& names) {
+Result<std::vector<Loc>> Migrator::existing_names(Job& job, Child child,
+                                                  const std::vector<Loc>& names) {
   const auto answers = parallel(names, [&](const Loc& name) {
     Call call = call_;
     Lookup look{.loc = name};
@@ -85,9 +85,9 @@ Result<std::vector<Loc>> FileMover::those_there(Job& job, Child child,
 
 /// A linkto file that leads nowhere may be left of a name that was removed. On the target it would become a name of the
 /// file again: it is settled first. errors  again: there was one. Suspends; cost 1 round trip, 2 when there is one
-Result<Void> FileMover::check_target(Job& job, std::size_t names_expected) {
+Result<Void> Migrator::check_target(Job& job, std::size_t names_expected) {
   Call call = call_;
-  const Result<MigrationState> there = steps_.moving_of(call, job.inode, job.target);
+  const Result<MigrationState> there = steps_.read_state(call, job.inode, job.target);
   if (!there && is_absent(there.error().code)) return Void{};
   if (!there) return std::unexpected(there.error());
   if (there->stat.nlink <= names_expected) return Void{};

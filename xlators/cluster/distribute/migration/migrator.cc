@@ -9,7 +9,7 @@
 //              file; D drops what it had of one; S goes. Each of these steps is synced before the
 //              other subvolume takes the next one.
 //
-// Small files do all of this in one go (move_at_once.cc); what has no data is made anew (move_special.cc).
+// Small files do all of this in one go (migrate_small_file.cc); what has no data is made anew (migrate_special.cc).
 #include <fcntl.h>
 #include <fmt/format.h>
 
@@ -43,7 +43,7 @@ int percent_left(const Space& space, double change_bytes) {
 }  // namespace
 
 /// What belongs to the brick, to one end of the move, or to translators below.
-bool FileMover::stays_behind(std::string_view name) {
+bool Migrator::is_local_xattr(std::string_view name) {
   constexpr std::array<std::string_view, 9> prefixes = {
       "trusted.gfid",     "trusted.pgfid.",   "trusted.afr.",
       "trusted.ec.",      "trusted.bit-rot.", "trusted.glusterfs.mdata",
@@ -52,11 +52,11 @@ bool FileMover::stays_behind(std::string_view name) {
   return std::ranges::any_of(prefixes, [&](auto prefix) { return name.starts_with(prefix); });
 }
 
-bool FileMover::is_acl(std::string_view name) {
+bool Migrator::is_acl(std::string_view name) {
   return name == keys::acl_access.text || name == keys::acl_default.text;
 }
 
-FileMover::FileMover(const MigratorParts& parts, const Call& call, Policy policy)
+Migrator::Migrator(const MigratorParts& parts, const Call& call, Policy policy)
     : Component(parts.context),
       lookup_(parts.lookup),
       name_locks_(parts.name_locks),
@@ -68,24 +68,24 @@ FileMover::FileMover(const MigratorParts& parts, const Call& call, Policy policy
       call_(as_root(call)),
       policy_(policy) {}
 
-Result<FileMover::Outcome> FileMover::move(const Loc& name) {
+Result<Migrator::Outcome> Migrator::migrate(const Loc& name) {
   Call call = call_;
   TRY(Place seen, lookup_.find(call, name, {}));
   if (!seen.exists() || seen.is_dir()) return Outcome{};
   if (phase_of(seen.stat) == Phase::migrating) {
     // Who moved it here may have died just before the end.
     const InodePtr inode = inodes().intern(seen.stat);
-    TRY(const MigrationState end, steps_.moving_of(call, inode, *seen.cached));
+    TRY(const MigrationState end, steps_.read_state(call, inode, *seen.cached));
     if (end.role == MigrationState::Role::target && end.peer) {
       TRY_VOID(steps_.await_switch(call, inode, *seen.cached, *end.peer));
       TRY(seen, lookup_.find(call, name, {}));
       if (!seen.exists() || seen.is_dir()) return Outcome{};
     }
   }
-  return move_from(name, *seen.cached, seen.stat);
+  return migrate_from(name, *seen.cached, seen.stat);
 }
 
-Result<FileMover::Outcome> FileMover::move_from(const Loc& name, Child source, const Iatt& stat) {
+Result<Migrator::Outcome> Migrator::migrate_from(const Loc& name, Child source, const Iatt& stat) {
   const Call any_time = call_;
   // Without its locks, another process may have moved the file, and clients may have changed it at its new place.
   call_.locks_since = lane().now();
@@ -93,12 +93,12 @@ Result<FileMover::Outcome> FileMover::move_from(const Loc& name, Child source, c
   job.inode = inodes().intern(stat);
   job.source = source;
   job.stat = stat;
-  Result<Outcome> outcome = lock_and_move(job);
+  Result<Outcome> outcome = lock_and_migrate(job);
   call_ = any_time;
   return outcome;
 }
 
-Result<FileMover::Outcome> FileMover::lock_and_move(Job& job) {
+Result<Migrator::Outcome> Migrator::lock_and_migrate(Job& job) {
   Call call = call_;
   TRY(job.names, names_of(job));
   const bool may_have_copies = !job.stat.is_regular();
@@ -106,7 +106,7 @@ Result<FileMover::Outcome> FileMover::lock_and_move(Job& job) {
   if (stays && phase_of(job.stat) != Phase::migrating) return stay(job);
   LockSet file(context_, call_);
   if (Result<Void> locked =
-          file.lock_inode(job.source, job.inode, words::migrate_domain, Flock::write);
+          file.lock_inode(job.source, job.inode, dht_keys::migrate_domain, Flock::write);
       !locked) {
     if (is_absent(locked.error().code)) return Outcome{};
     return std::unexpected(locked.error());
@@ -115,58 +115,58 @@ Result<FileMover::Outcome> FileMover::lock_and_move(Job& job) {
   TRY(NamespaceLock names, name_locks_.lock_names(call, job.names));
   job.hashed = names.hashed;
   if (stays) {
-    TRY_VOID(end_dead_move(job));
+    TRY_VOID(end_orphaned_migration(job));
     names.locks.release();
     return stay(job);
   }
   if (job.names.size() > 1 || may_have_copies) {
-    TRY(const std::vector<Loc> left, those_there(job, job.source, job.names));
+    TRY(const std::vector<Loc> left, existing_names(job, job.source, job.names));
     if (left.empty()) return Outcome{};
     if (left.size() != job.names.size())
       return Outcome{.verdict = Verdict::skipped, .why = "its names change"};
   }
   if (may_have_copies) {
-    TRY(const bool is_left, drop_copies(job));
+    TRY(const bool is_left, drop_special_copies(job));
     if (is_left) return Outcome{.verdict = Verdict::moved};
     if (job.names.size() > 1 && !policy_.with_hard_links) {
       for (std::size_t i = 0; i < job.names.size(); ++i)
-        TRY_VOID(linkto_.settle_locked(call, job.names[i], job.hashed[i], {}));
+        TRY_VOID(linkto_.repair_locked(call, job.names[i], job.hashed[i], {}));
       return Outcome{.verdict = Verdict::skipped, .why = "it has several names"};
     }
   }
-  Result<Outcome> outcome = move_locked(job);
+  Result<Outcome> outcome = migrate_locked(job);
   if (job.strays.empty()) return outcome;
   names.locks.release();
   file.release();
-  for (const Loc& stray : job.strays) TRY_VOID(linkto_.settle(call, stray, {}));
+  for (const Loc& stray : job.strays) TRY_VOID(linkto_.repair(call, stray, {}));
   return outcome;
 }
 
 /// What stays is found by its linkto file.
-Result<FileMover::Outcome> FileMover::stay(const Job& job) {
+Result<Migrator::Outcome> Migrator::stay(const Job& job) {
   Call call = call_;
-  TRY_VOID(linkto_.settle(call, job.name, {}));
+  TRY_VOID(linkto_.repair(call, job.name, {}));
   return Outcome{.verdict = Verdict::skipped, .why = "it has several names"};
 }
 
 /// A mover died before the file got another name, with which it stays where it is. The locks are held.
-Result<Void> FileMover::end_dead_move(Job& job) {
+Result<Void> Migrator::end_orphaned_migration(Job& job) {
   Call call = call_;
-  TRY(const MigrationState left, steps_.moving_of(call, job.inode, job.source));
+  TRY(const MigrationState left, steps_.read_state(call, job.inode, job.source));
   if (left.phase != Phase::migrating || left.role == MigrationState::Role::target) return Void{};
-  if (!left.peer) return left.has_migration_xattrs() ? unmark_source(job, left, true) : Void{};
+  if (!left.peer) return left.has_migration_xattrs() ? restore_source(job, left, true) : Void{};
   job.target = *left.peer;
   job.has_begun = true;
-  give_up(job, Error(Errno::again, name()));
+  abandon(job, Error(Errno::again, name()));
   return Void{};
 }
 
 /// Only the source's marks lead to the target of a move that was cut short. They stay as long as that may be complete: it would
 /// become a second file. errors  those of its subvolume · again: it was complete. Suspends; cost 0, or 1 round trip
-Result<Void> FileMover::check_last_target(const Job& job, const MigrationState& source) {
+Result<Void> Migrator::check_last_target(const Job& job, const MigrationState& source) {
   if (source.role != MigrationState::Role::source || !source.peer) return Void{};
   Call call = call_;
-  const Result<MigrationState> target = steps_.moving_of(call, job.inode, *source.peer);
+  const Result<MigrationState> target = steps_.read_state(call, job.inode, *source.peer);
   if (!target && !is_absent(target.error().code)) return std::unexpected(target.error());
   if (!target || target->phase != Phase::migrating) return Void{};
   TRY_VOID(steps_.await_switch(call, job.inode, *source.peer, job.source));
@@ -174,18 +174,18 @@ Result<Void> FileMover::check_last_target(const Job& job, const MigrationState& 
 }
 
 /// Nothing: go on. The locks are held.
-Result<std::optional<FileMover::Outcome>> FileMover::prepare(Job& job) {
+Result<std::optional<Migrator::Outcome>> Migrator::prepare(Job& job) {
   Call call = call_;
   const Child hashed = job.hashed[0];
-  TRY(const Place place, linkto_.settle_locked(call, job.names[0], hashed, {}));
+  TRY(const Place place, linkto_.repair_locked(call, job.names[0], hashed, {}));
   if (!place.exists()) return Outcome{};
   if (place.stat.gfid != job.inode->gfid()) {
     const bool is_agreed = place.is_dir() || place.cached == hashed || place.has_linkto;
-    if (is_agreed) TRY_VOID(drop_if_blank(job));
+    if (is_agreed) TRY_VOID(drop_hidden_empty_file(job));
     return Outcome{};
   }
   if (place.cached != job.source) {
-    TRY_VOID(check_single(job, *place.cached));
+    TRY_VOID(drop_duplicate(job, *place.cached));
     return Outcome{};
   }
   // The marks that a rename gave it would go, and only they tell which of the two counts.
@@ -194,10 +194,10 @@ Result<std::optional<FileMover::Outcome>> FileMover::prepare(Job& job) {
   TRY(job.target, placement_.place_for(call, job.name.parent, *layout, hashed));
   if (job.target == job.source) {
     if (hashed == job.source) {
-      TRY(const MigrationState left, steps_.moving_of(call, job.inode, job.source));
+      TRY(const MigrationState left, steps_.read_state(call, job.inode, job.source));
       // A mover died, and meanwhile the name hashes to here again.
       TRY_VOID(check_last_target(job, left));
-      TRY_VOID(unmark_source(job, left, true));
+      TRY_VOID(restore_source(job, left, true));
       return Outcome{};
     }
     return Outcome{.verdict = Verdict::skipped, .why = "no other subvolume has room"};
@@ -209,21 +209,22 @@ Result<std::optional<FileMover::Outcome>> FileMover::prepare(Job& job) {
   TRY(const Lookup::Reply now, at(job.source, call, look));
   job.stat = now.stat;
   TRY(const std::vector<Loc> others,
-      those_there(job, job.source, noted_names(now.xdata, job.names)));
+      existing_names(job, job.source, recorded_names(now.xdata, job.names)));
   if (!others.empty()) {
-    doubts_count_ = true;
+    distrusts_nlink_ = true;
     return raise(Errno::again, "it has more names than were counted");
   }
   if (now.stat.nlink != job.names.size())
     return Outcome{.verdict = Verdict::skipped, .why = "its names change"};
   if (now.xdata.get_int(keys::posixlk_count).value_or(0) > 0)
     return Outcome{.verdict = Verdict::skipped, .why = "an application has locked it"};
-  if (auto why = objection(job, now.stat, job.target))
+  if (auto why = space_objection(job, now.stat, job.target))
     return Outcome{.verdict = Verdict::skipped, .why = *std::move(why)};
   return std::optional<Outcome>();
 }
 
-std::optional<std::string> FileMover::objection(Job& job, const Iatt& stat, Child target) const {
+std::optional<std::string> Migrator::space_objection(Job& job, const Iatt& stat,
+                                                     Child target) const {
   if (policy_.even_to_fuller || is_decommissioned_[job.source]) return std::nullopt;
   const Space &from = placement_.space()[job.source], &to = placement_.space()[target];
   if (!from.is_known || !to.is_known) return std::nullopt;
@@ -233,37 +234,37 @@ std::optional<std::string> FileMover::objection(Job& job, const Iatt& stat, Chil
                      child_name(job.source));
 }
 
-Result<FileMover::Outcome> FileMover::move_locked(Job& job) {
-  Result<std::optional<Outcome>> at_once = move_at_once(job);
-  if (!at_once) {
-    give_up(job, at_once.error());
-    return std::unexpected(at_once.error());
+Result<Migrator::Outcome> Migrator::migrate_locked(Job& job) {
+  Result<std::optional<Outcome>> fast_path = migrate_small_file(job);
+  if (!fast_path) {
+    abandon(job, fast_path.error());
+    return std::unexpected(fast_path.error());
   }
-  if (*at_once) return **std::move(at_once);
+  if (*fast_path) return **std::move(fast_path);
   TRY(std::optional<Outcome> verdict, prepare(job));
   if (verdict) return *std::move(verdict);
-  return job.stat.is_regular() ? move_regular(job) : move_special(job);
+  return job.stat.is_regular() ? migrate_regular(job) : migrate_special(job);
 }
 
-Result<FileMover::Outcome> FileMover::move_regular(Job& job) {
+Result<Migrator::Outcome> Migrator::migrate_regular(Job& job) {
   if (Result<Void> begun = begin(job); !begun) {
-    give_up(job, begun.error());
+    abandon(job, begun.error());
     return std::unexpected(begun.error());
   }
   if (Result<Void> copied = copy(job); !copied) {
-    give_up(job, copied.error());
+    abandon(job, copied.error());
     return std::unexpected(copied.error());
   }
   Result<Outcome> outcome = switch_over(job);
-  if (!outcome) give_up(job, outcome.error());
+  if (!outcome) abandon(job, outcome.error());
   return outcome;
 }
 
 /// The target gets the names, the source its marks. What a move before this one left of the
 /// target's data goes.
-Result<Void> FileMover::begin(Job& job) {
+Result<Void> Migrator::begin(Job& job) {
   Call call = call_;
-  TRY(MigrationState before, steps_.moving_of(call, job.inode, job.source));
+  TRY(MigrationState before, steps_.read_state(call, job.inode, job.source));
   if (before.phase == Phase::migrating && !before.has_migration_xattrs())
     return raise(Errno::opnotsupp,
                  "its mode has both the sticky and the set-group-id bit, which say that a file "
@@ -273,118 +274,119 @@ Result<Void> FileMover::begin(Job& job) {
     TRY_VOID(linkto_.make_linkto(call, name, job.target, job.source, job.stat));
   // For as long as this process can write to the target, a lock there keeps other movers away.
   if (std::ranges::count(job.hashed, job.target) == 0)
-    TRY_VOID(job.file_lock->lock_inode(job.target, job.inode, words::turn_domain, Flock::write));
+    TRY_VOID(job.file_lock->lock_inode(job.target, job.inode, dht_keys::turn_domain, Flock::write));
   TRY_VOID(check_target(job, job.names.size()));
   Open open{.loc = Loc::of(job.inode), .flags = O_RDWR};
   TRY(const Open::Reply source, at(job.source, call, open));
   TRY(const Open::Reply target, at(job.target, call, open));
-  job.copying = {.inode = job.inode,
-                 .source = job.source,
-                 .target = job.target,
-                 .from = source.fd,
-                 .to = target.fd};
-  TRY_VOID(job.copy_lock.lock_inode(job.source, job.inode, words::copy_domain, Flock::write));
+  job.ends = {.inode = job.inode,
+              .source = job.source,
+              .target = job.target,
+              .from = source.fd,
+              .to = target.fd};
+  TRY_VOID(job.copy_lock.lock_inode(job.source, job.inode, dht_keys::copy_domain, Flock::write));
   // An earlier move has left a mark. Before the lock was ours a client may have put a new mode there, or ended that move.
   if (before.phase == Phase::migrating) {
-    TRY(before, steps_.moving_of(call, job.inode, job.source));
+    TRY(before, steps_.read_state(call, job.inode, job.source));
   }
   if (before.phase == Phase::linkto) return raise(Errno::again, "a client ended the move");
   job.has_begun = true;
   // A mover that died may have given either end its next mode on some bricks only. The source is the file on all of them before
   // the target is none; but a target that has not followed clients is emptied before anything leads to it.
   const bool has_followed = before.phase == Phase::migrating && before.peer == job.target;
-  if (has_followed) TRY_VOID(mark_source(job, before));
+  if (has_followed) TRY_VOID(begin_source(job, before));
   TRY_VOID(steps_.discard_copy(call, job.inode, job.target));
   Ftruncate empty{.fd = target.fd};
   TRY_VOID(at(job.target, call, empty));
-  if (!has_followed) TRY_VOID(mark_source(job, before));
+  if (!has_followed) TRY_VOID(begin_source(job, before));
   job.copy_lock.release();
   return Void{};
 }
 
 /// From here on clients know that the file moves. The copy lock is held. Suspends; cost 2 round
 /// trips, one more when a client changes the mode just then
-Result<Void> FileMover::mark_source(Job& job, const MigrationState& before) {
+Result<Void> Migrator::begin_source(Job& job, const MigrationState& before) {
   Call call = call_;
   // Last time's mark has the mode without the bits, if there was a last time.
   const bool is_again = before.phase == Phase::migrating && before.is_ashlar_migration();
   const std::uint32_t mode = is_again ? before.mode : before.stat.mode & 07777;
-  Setxattr mark{.loc = Loc::of(job.inode)};
-  mark.dict.set_text(DictKey(xattrs_.linkto), child_name(job.target));
-  mark.dict.set_text(DictKey(xattrs_.move), MigrationState::encode_source(mode));
-  TRY_VOID(at(job.source, call, mark));
+  Setxattr set_state{.loc = Loc::of(job.inode)};
+  set_state.dict.set_text(DictKey(xattrs_.linkto), child_name(job.target));
+  set_state.dict.set_text(DictKey(xattrs_.move), MigrationState::encode_source(mode));
+  TRY_VOID(at(job.source, call, set_state));
   TRY(const std::uint32_t was,
       steps_.exchange_mode(call, job.inode, job.source, before.stat.mode,
                            [](std::uint32_t now) { return now | migration_bits; }));
-  const bool is_noted = has_migration_bits(was);  // by a client that has changed it meanwhile
-  if (is_again || is_noted || (was & 07777) == mode) return Void{};
-  mark.dict.set_text(DictKey(xattrs_.move), MigrationState::encode_source(was));
-  TRY_VOID(at(job.source, call, mark));
+  const bool is_recorded = has_migration_bits(was);  // by a client that has changed it meanwhile
+  if (is_again || is_recorded || (was & 07777) == mode) return Void{};
+  set_state.dict.set_text(DictKey(xattrs_.move), MigrationState::encode_source(was));
+  TRY_VOID(at(job.source, call, set_state));
   return Void{};
 }
 
 /// errors  again: a client broke the move off
-Result<Void> FileMover::copy(Job& job) {
+Result<Void> Migrator::copy(Job& job) {
   Call call = call_;
   for (std::uint64_t offset = 0;;) {
     job.copy_lock = LockSet(context_, call_);
-    TRY_VOID(job.copy_lock.lock_inode(job.source, job.inode, words::copy_domain, Flock::write));
-    TRY(const MigrationState now, steps_.moving_of(call, job.inode, job.source));
+    TRY_VOID(job.copy_lock.lock_inode(job.source, job.inode, dht_keys::copy_domain, Flock::write));
+    TRY(const MigrationState now, steps_.read_state(call, job.inode, job.source));
     if (now.phase != Phase::migrating) return raise(Errno::again, "a client broke the move off");
-    Seek seek{.fd = job.copying.from, .offset = offset, .what = SeekWhat::data};
+    Seek seek{.fd = job.ends.from, .offset = offset, .what = SeekWhat::data};
     const Result<Seek::Reply> found = at(job.source, call, seek);
     if (found) offset = std::max(offset, found->offset);
     const bool is_done = offset >= now.stat.size || (!found && found.error() == Errno::nxio);
-    if (!is_done) TRY_VOID(steps_.copy_range(call, job.copying, offset, offset + burst_bytes));
+    if (!is_done) TRY_VOID(steps_.copy_range(call, job.ends, offset, offset + burst_bytes));
     TRY_VOID(check_lock(job));
     job.copy_lock.release();
     if (is_done) break;
     offset += burst_bytes;
   }
   // Most of the data reaches the disk now, while clients need not wait.
-  return durability_.sync_file(call, job.copying.to, job.target);
+  return durability_.sync_file(call, job.ends.to, job.target);
 }
 
 /// Syncs the target, which shows by now that it is complete, and its names. Suspends; cost 1 round trip
-Result<Void> FileMover::sync_target(Job& job) {
+Result<Void> Migrator::sync_target(Job& job) {
   Result<Void> names;
   Nursery nursery;
   nursery.spawn([&] { names = durability_.sync_directory(call_, job.name.parent, job.target); });
-  const Result<Void> file = durability_.sync_file(call_, job.copying.to, job.target);
+  const Result<Void> file = durability_.sync_file(call_, job.ends.to, job.target);
   nursery.join();
   return file ? names : file;
 }
 
-Result<FileMover::Outcome> FileMover::switch_over(Job& job) {
+Result<Migrator::Outcome> Migrator::switch_over(Job& job) {
   Call call = call_;
   job.copy_lock = LockSet(context_, call_);
-  TRY_VOID(job.copy_lock.lock_inode(job.source, job.inode, words::copy_domain, Flock::write));
-  if (Result<Void> locked = lock_out(job); !locked) return skip_if_locked(job, locked.error());
-  TRY(const MigrationState seen, steps_.moving_of(call, job.inode, job.source));
+  TRY_VOID(job.copy_lock.lock_inode(job.source, job.inode, dht_keys::copy_domain, Flock::write));
+  if (Result<Void> locked = block_posix_locks(job); !locked)
+    return skip_if_locked(job, locked.error());
+  TRY(const MigrationState seen, steps_.read_state(call, job.inode, job.source));
   TRY_VOID(complete_target(job, seen));
-  return change_places(job, seen);
+  return swap_ends(job, seen);
 }
 
 /// Nobody gets a lock at a place that the file leaves; a client that has one keeps the file here.
 /// errors  again, acces: an application has one. Suspends; cost 1 round trip
-Result<Void> FileMover::lock_out(Job& job) {
+Result<Void> Migrator::block_posix_locks(Job& job) {
   job.lock_call.lk_owner = LkOwner::from_number(lane().random());
-  Lk everything{.fd = job.copying.from, .cmd = LockCmd::setlk, .flock = {.type = Flock::write}};
+  Lk everything{.fd = job.ends.from, .cmd = LockCmd::setlk, .flock = {.type = Flock::write}};
   everything.flock.lk_owner = job.lock_call.lk_owner;
   TRY_VOID(at(job.source, job.lock_call, everything));
-  job.is_locked_out = true;
+  job.blocks_posix_locks = true;
   return Void{};
 }
 
-Result<FileMover::Outcome> FileMover::skip_if_locked(Job& job, const Error& refusal) {
+Result<Migrator::Outcome> Migrator::skip_if_locked(Job& job, const Error& refusal) {
   if (refusal != Errno::again && refusal != Errno::acces) return std::unexpected(refusal);
-  give_up(job, refusal);
+  abandon(job, refusal);
   return Outcome{.verdict = Verdict::skipped, .why = "an application has locked it"};
 }
 
-void FileMover::let_in(Job& job) {
-  if (!std::exchange(job.is_locked_out, false)) return;
-  Lk everything{.fd = job.copying.from, .cmd = LockCmd::setlk, .flock = {.type = Flock::unlock}};
+void Migrator::unblock_posix_locks(Job& job) {
+  if (!std::exchange(job.blocks_posix_locks, false)) return;
+  Lk everything{.fd = job.ends.from, .cmd = LockCmd::setlk, .flock = {.type = Flock::unlock}};
   everything.flock.lk_owner = job.lock_call.lk_owner;
   if (auto done = at(job.source, job.lock_call, everything); !done && !is_absent(done.error().code))
     log_.warning("<gfid:{}>: cannot unlock the range on {}: {}", job.inode->gfid().text(),
@@ -393,7 +395,7 @@ void FileMover::let_in(Job& job) {
 
 /// errors  again: the copy lock was lost with its connection, and a client may have brought something newer to the target
 /// before it got what this process had read
-Result<Void> FileMover::check_lock(const Job& job) {
+Result<Void> Migrator::check_lock(const Job& job) {
   if (job.copy_lock.is_lost()) return raise(Errno::again, "the connection was lost");
   return Void{};
 }
@@ -401,11 +403,11 @@ Result<Void> FileMover::check_lock(const Job& job) {
 /// Both are complete, and show that they move: the source becomes the linkto file and goes, the
 /// target is the file. `seen` is what the source was when the target was completed. Suspends; cost 9
 /// round trips
-Result<FileMover::Outcome> FileMover::change_places(Job& job, const MigrationState& seen) {
+Result<Migrator::Outcome> Migrator::swap_ends(Job& job, const MigrationState& seen) {
   Call call = call_;
   TRY_VOID(sync_target(job));
   TRY_VOID(check_lock(job));
-  Fsetattr leave{.fd = job.copying.from, .stbuf = seen.stat, .valid = setattr_valid::mode};
+  Fsetattr leave{.fd = job.ends.from, .stbuf = seen.stat, .valid = setattr_valid::mode};
   leave.stbuf.mode = S_IFREG | linkto_bits;
   Result<Fsetattr::Reply> left = at(job.source, call, leave);
   if (left && phase_of(left->prestat) == Phase::linkto)
@@ -414,7 +416,7 @@ Result<FileMover::Outcome> FileMover::change_places(Job& job, const MigrationSta
     // Nobody knows how the source was just before, or whether it is still so. What is there stays, as if this process
     // had died.
     job.has_begun = false;
-    let_in(job);
+    unblock_posix_locks(job);
     return std::unexpected(left.error());
   }
   // A client that changed one of these just before this: all it knows of is the source. What else it
@@ -422,82 +424,83 @@ Result<FileMover::Outcome> FileMover::change_places(Job& job, const MigrationSta
   const bool has_grown = left->prestat.size != seen.stat.size;
   if (has_grown || phase_of(left->prestat) != Phase::migrating ||
       left->poststat.nlink != job.names.size()) {
-    TRY_VOID(take_back(job, left->prestat));
+    TRY_VOID(roll_back_source(job, left->prestat));
     if (has_grown) return raise(Errno::again, "clients change its length");
     return Outcome{.verdict = Verdict::skipped, .why = "it changed while it moved"};
   }
   job.has_begun = false;  // there is no way back
   // Before the target takes changes: a source that came back after a power loss would lack them.
-  Result<Void> retired = steps_.mark_disposable(call, job.inode, job.source);
-  if (retired) retired = durability_.sync_file(call, job.copying.from, job.source);
+  Result<Void> retired = steps_.set_disposable(call, job.inode, job.source);
+  if (retired) retired = durability_.sync_file(call, job.ends.from, job.source);
   if (!retired && !is_absent(retired.error().code)) return std::unexpected(retired.error());
   MigrationState target = seen;
   // The request may have waited for a new connection, and a client may have changed the mode meanwhile.
   if (job.copy_lock.is_lost()) {
-    TRY(target, steps_.moving_of(call, job.inode, job.target));
+    TRY(target, steps_.read_state(call, job.inode, job.target));
   }
-  const Result<Void> settled = steps_.settle_target(call, job.inode, job.target, target);
-  let_in(job);
+  const Result<Void> repaired = steps_.finish_target(call, job.inode, job.target, target);
+  unblock_posix_locks(job);
   // Gone: a client removed it, which is the file now. Else the next who changes it ends the move.
-  if (!settled && !is_absent(settled.error().code)) return std::unexpected(settled.error());
+  if (!repaired && !is_absent(repaired.error().code)) return std::unexpected(repaired.error());
   remove_source(job);
-  note_file(seen.stat, job.target);
+  cache_location(seen.stat, job.target);
   return Outcome{.verdict = Verdict::moved, .bytes = seen.stat.size};
 }
 
-bool FileMover::is_on_its_way(const Job& job, const MigrationState& source) {
+bool Migrator::is_unchanged_source(const Job& job, const MigrationState& source) {
   return source.is_active_source() && source.peer == job.target &&
          source.stat.nlink == job.names.size();
 }
 
 /// The source, which just became a linkto file, is the file again, as `before`. At every instant one of the two
 /// is whole, should this process die. Suspends
-Result<Void> FileMover::take_back(Job& job, const Iatt& before) {
+Result<Void> Migrator::roll_back_source(Job& job, const Iatt& before) {
   Call call = call_;
   const bool has_name = before.nlink > 0;
   Setattr back{.loc = Loc::of(job.inode), .stbuf = before, .valid = setattr_valid::mode};
   back.stbuf.mode |= migration_bits;
   if (has_name) TRY_VOID(at(job.source, call, back));
   if (phase_of(before) != Phase::migrating) job.new_bits = before.mode & migration_bits;
-  give_up(job, Error(Errno::again, name()));
+  abandon(job, Error(Errno::again, name()));
   return Void{};
 }
 
 /// All that the source has and the copying left out. At the end the target shows that it is about
 /// to be the file: a client that comes upon it awaits the switch. errors  again: the source, or a
 /// name, is not as it was
-Result<Void> FileMover::complete_target(Job& job, const MigrationState& seen) {
+Result<Void> Migrator::complete_target(Job& job, const MigrationState& seen) {
   Call call = call_;
-  if (!is_on_its_way(job, seen)) return raise(Errno::again, "clients changed what the file is");
+  if (!is_unchanged_source(job, seen))
+    return raise(Errno::again, "clients changed what the file is");
   for (const Loc& name : job.names) {
     Lookup look{.loc = name};
     TRY(const Lookup::Reply there, at(job.target, call, look));
     if (there.stat.gfid != job.inode->gfid() || phase_of(there.stat) != Phase::linkto)
       return raise(Errno::again, "somebody changed the name at the target");
   }
-  Ftruncate cut{.fd = job.copying.to, .offset = seen.stat.size};
+  Ftruncate cut{.fd = job.ends.to, .offset = seen.stat.size};
   TRY_VOID(at(job.target, call, cut));
-  Setattr dress{.loc = Loc::of(job.inode),
-                .stbuf = seen.stat,
-                .valid = setattr_valid::uid | setattr_valid::gid};
-  TRY_VOID(at(job.target, call, dress));
+  Setattr attributes{.loc = Loc::of(job.inode),
+                     .stbuf = seen.stat,
+                     .valid = setattr_valid::uid | setattr_valid::gid};
+  TRY_VOID(at(job.target, call, attributes));
   TRY_VOID(copy_xattrs(job, false));  // after the owner, who takes capabilities away
   // A journal can commit the mark before the data.
-  TRY_VOID(durability_.sync_file(call, job.copying.to, job.target));
-  Setxattr mark{.loc = Loc::of(job.inode)};
-  mark.dict.set_text(DictKey(xattrs_.move),
-                     MigrationState::encode_target(seen.mode, seen.stat.size));
-  TRY_VOID(at(job.target, call, mark));
+  TRY_VOID(durability_.sync_file(call, job.ends.to, job.target));
+  Setxattr set_state{.loc = Loc::of(job.inode)};
+  set_state.dict.set_text(DictKey(xattrs_.move),
+                          MigrationState::encode_target(seen.mode, seen.stat.size));
+  TRY_VOID(at(job.target, call, set_state));
   // A brick takes the ctime alone; where that is new to it, the other times become the same.
-  dress.valid = setattr_valid::ctime;
-  TRY_VOID(at(job.target, call, dress));
-  dress.valid = setattr_valid::mode | setattr_valid::atime | setattr_valid::mtime;
-  TRY_VOID(at(job.target, call, dress));
+  attributes.valid = setattr_valid::ctime;
+  TRY_VOID(at(job.target, call, attributes));
+  attributes.valid = setattr_valid::mode | setattr_valid::atime | setattr_valid::mtime;
+  TRY_VOID(at(job.target, call, attributes));
   // Bricks take no ACL of what has the mode of a linkto file.
   return copy_xattrs(job, true);
 }
 
-Result<Dict> FileMover::xattrs_at(Job& job, Child child) {
+Result<Dict> Migrator::xattrs_at(Job& job, Child child) {
   Call call = call_;
   call.pid = pids::self_heal;  // ordinary callers do not see all of it
   Getxattr list{.loc = Loc::of(job.inode)};
@@ -506,12 +509,12 @@ Result<Dict> FileMover::xattrs_at(Job& job, Child child) {
 }
 
 /// The target's become those of the source. ACLs change the mode, so they come last.
-Result<Void> FileMover::copy_xattrs(Job& job, bool acls) {
+Result<Void> Migrator::copy_xattrs(Job& job, bool acls) {
   Call call = call_;
   TRY(const Dict source, xattrs_at(job, job.source));
   TRY(const Dict target, xattrs_at(job, job.target));
   const auto is_meant = [&](std::string_view name) {
-    return !stays_behind(name) && is_acl(name) == acls;
+    return !is_local_xattr(name) && is_acl(name) == acls;
   };
   Setxattr set{.loc = Loc::of(job.inode)};
   for (const auto& [key, value] : source)
@@ -527,7 +530,7 @@ Result<Void> FileMover::copy_xattrs(Job& job, bool acls) {
 }
 
 /// The names of the source go, or stay as the linkto files that they are now.
-void FileMover::remove_source(Job& job) {
+void Migrator::remove_source(Job& job) {
   Call call = call_;
   job.copy_lock.release();
   bool is_left = false;
@@ -541,12 +544,12 @@ void FileMover::remove_source(Job& job) {
       log_.warning("{}: the linkto file that its move left on {} cannot be removed: {}",
                    describe(job.names[i]), child_name(job.source), describe(removed.error()));
     if (job.hashed[i] == job.target) continue;
-    if (auto mended = linkto_.settle_locked(call, job.names[i], job.hashed[i], {}); !mended)
+    if (auto repaired = linkto_.repair_locked(call, job.names[i], job.hashed[i], {}); !repaired)
       log_.warning("{}: its linkto file is not mended: {}; the next lookup does it",
-                   describe(job.names[i]), describe(mended.error()));
+                   describe(job.names[i]), describe(repaired.error()));
   }
   if (!is_left) return;
-  Ftruncate empty{.fd = job.copying.from};
+  Ftruncate empty{.fd = job.ends.from};
   // It stays marked as disposable, because a client with an old fd can still write to it.
   if (!at(job.source, call, empty))
     log_.info("<gfid:{}>: the linkto file on {} keeps what it had of the data",
@@ -555,25 +558,25 @@ void FileMover::remove_source(Job& job) {
 
 /// The file does not move any more. The mode first, also where it seems to be there already: on a replicated subvolume not all
 /// copies may have it, and without its marks the other one would be the file's own. Suspends; cost 1 to 3 round trips
-Result<Void> FileMover::unmark_source(Job& job, const MigrationState& source, bool drops_marks) {
+Result<Void> Migrator::restore_source(Job& job, const MigrationState& source, bool drops_xattrs) {
   Call call = call_;
   if (source.has_migration_xattrs()) {
     const std::uint32_t bits = job.new_bits.value_or(source.mode & migration_bits);
     TRY_VOID(steps_.exchange_mode(call, job.inode, job.source, source.stat.mode,
                                   [&](std::uint32_t now) { return restore_own_bits(now, bits); }));
     // The target may still be complete, and must not win after a power loss here.
-    if (!drops_marks) return durability_.sync_file(call, job.inode, job.source);
+    if (!drops_xattrs) return durability_.sync_file(call, job.inode, job.source);
   }
-  if (!drops_marks) return Void{};
-  return steps_.drop_marks(call, job.inode, job.source);
+  if (!drops_xattrs) return Void{};
+  return steps_.drop_migration_xattrs(call, job.inode, job.source);
 }
 
 /// The source is the file again, the target a linkto file. A client that has an operation under way
 /// finds one or the other. What fails here is mended by the next move; clients go on.
-void FileMover::give_up(Job& job, const Error& why) {
+void Migrator::abandon(Job& job, const Error& why) {
   Call call = call_;
   log_.debug("{}: not moved: {}", describe(job.name), describe(why));
-  let_in(job);
+  unblock_posix_locks(job);
   if (!job.has_begun) return;
   const auto check = [&](const auto& outcome, const char* what) {
     const bool is_done =
@@ -587,9 +590,9 @@ void FileMover::give_up(Job& job, const Error& why) {
   const bool is_lost = job.file_lock->is_lost();
   if (is_lost) job.copy_lock.release();
   if (job.copy_lock.is_empty())
-    check(own.lock_inode(job.source, job.inode, words::copy_domain, Flock::write),
+    check(own.lock_inode(job.source, job.inode, dht_keys::copy_domain, Flock::write),
           "lock the source");
-  const Result<MigrationState> source = steps_.moving_of(call, job.inode, job.source);
+  const Result<MigrationState> source = steps_.read_state(call, job.inode, job.source);
   bool is_unsure =
       source ? source->phase == Phase::linkto : is_lost || !is_absent(source.error().code);
   if (source && !is_unsure)
@@ -604,14 +607,14 @@ void FileMover::give_up(Job& job, const Error& why) {
   }
   const bool is_undone =
       check(steps_.discard_copy(call, job.inode, job.target), "make the target a linkto file");
-  if (job.copying.to) {
-    Ftruncate empty{.fd = job.copying.to};
+  if (job.ends.to) {
+    Ftruncate empty{.fd = job.ends.to};
     check(at(job.target, call, empty), "empty the target");
   }
   // A target that is still complete would bring the file back when that is removed: who removes it goes by the marks.
-  if (source) check(unmark_source(job, *source, is_undone), "unmark the source");
+  if (source) check(restore_source(job, *source, is_undone), "unmark the source");
   job.has_begun = false;
-  job.copying = {};
+  job.ends = {};
   for (std::size_t i = 0; i < job.names.size(); ++i)
     if (job.hashed[i] != job.target)
       check(linkto_.remove_linkto(call, job.names[i], job.target, true), "remove a linkto file");

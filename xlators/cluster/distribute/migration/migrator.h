@@ -39,7 +39,7 @@ enum class Verdict : std::uint8_t {
 /// promise  whatever clients do meanwhile, and wherever this process or a client stops: each name
 ///          leads to the file, with all that was acknowledged; no name leads to two.
 /// source   docs/internals/migration.md; `spec/cluster.md` §2.15
-class FileMover : Component {
+class Migrator : Component {
  public:
   struct Policy {
     bool even_to_fuller = false;  ///< Also where less space is left than on the source.
@@ -51,62 +51,62 @@ class FileMover : Component {
     std::uint64_t bytes = 0;
   };
 
-  FileMover(const MigratorParts& parts, const Call& call, Policy policy);
+  Migrator(const MigratorParts& parts, const Call& call, Policy policy);
 
   /// errors  what kept the file from moving; it is where it was. Suspends
-  Result<Outcome> move(const Loc& name);
+  Result<Outcome> migrate(const Loc& name);
   /// The same for a file that a listing has just shown on subvolume `source`, not on its move.
-  Result<Outcome> move_from(const Loc& name, Child source, const Iatt& stat);
+  Result<Outcome> migrate_from(const Loc& name, Child source, const Iatt& stat);
   /// The names that the subvolume has of a file, while nobody can rename it. None: its data is not there.
   /// errors  noent, stale: nothing of it is · nodata: its bricks note no names. Suspends; cost 3 round trips
   Result<std::vector<Loc>> find_names(Child child, const Gfid& gfid);
 
  private:
   struct Job;
-  static bool stays_behind(std::string_view xattr);
+  static bool is_local_xattr(std::string_view xattr);
   static bool is_acl(std::string_view xattr);
-  Result<Outcome> lock_and_move(Job& job);
+  Result<Outcome> lock_and_migrate(Job& job);
   Result<Outcome> stay(const Job& job);
-  Result<Void> end_dead_move(Job& job);
+  Result<Void> end_orphaned_migration(Job& job);
   Result<Void> check_last_target(const Job& job, const MigrationState& source);
-  Result<Outcome> move_locked(Job& job);
-  Result<std::optional<Outcome>> move_at_once(Job& job);
+  Result<Outcome> migrate_locked(Job& job);
+  Result<std::optional<Outcome>> migrate_small_file(Job& job);
   Result<bool> make_target(Job& job);
   Result<Void> fill_target(Job& job, const Lookup::Reply& source, const MigrationState& seen);
   Result<std::optional<Outcome>> prepare(Job& job);
-  Result<Void> check_single(Job& job, Child other);
-  Result<Void> drop_if_blank(Job& job);
-  Result<bool> is_same(const Iatt& hidden, Child child, Child other);
-  Result<Outcome> move_regular(Job& job);
-  Result<Outcome> move_special(Job& job);
+  Result<Void> drop_duplicate(Job& job, Child other);
+  Result<Void> drop_hidden_empty_file(Job& job);
+  Result<bool> has_same_data(const Iatt& hidden, Child child, Child other);
+  Result<Outcome> migrate_regular(Job& job);
+  Result<Outcome> migrate_special(Job& job);
   Result<Void> make_special(Job& job);
   Result<Void> clear_name(Job& job, std::size_t index, Child child);
   Result<Void> add_name(Job& job, const Loc& name, Child child);
-  Result<bool> drop_copies(Job& job);
+  Result<bool> drop_special_copies(Job& job);
   Result<Void> begin(Job& job);
-  Result<Void> mark_source(Job& job, const MigrationState& before);
+  Result<Void> begin_source(Job& job, const MigrationState& before);
   Result<Void> copy(Job& job);
   Result<Void> sync_target(Job& job);
   Result<Outcome> switch_over(Job& job);
-  Result<Void> lock_out(Job& job);
+  Result<Void> block_posix_locks(Job& job);
   Result<Outcome> skip_if_locked(Job& job, const Error& refusal);
-  void let_in(Job& job);
-  static bool is_on_its_way(const Job& job, const MigrationState& source);
+  void unblock_posix_locks(Job& job);
+  static bool is_unchanged_source(const Job& job, const MigrationState& source);
   Result<Void> check_lock(const Job& job);
-  Result<Outcome> change_places(Job& job, const MigrationState& seen);
-  Result<Void> take_back(Job& job, const Iatt& before);
+  Result<Outcome> swap_ends(Job& job, const MigrationState& seen);
+  Result<Void> roll_back_source(Job& job, const Iatt& before);
   Result<Void> complete_target(Job& job, const MigrationState& seen);
   Result<Void> copy_xattrs(Job& job, bool acls);
   Result<Dict> xattrs_at(Job& job, Child child);
-  void give_up(Job& job, const Error& why);
-  Result<Void> unmark_source(Job& job, const MigrationState& source, bool drops_marks);
+  void abandon(Job& job, const Error& why);
+  Result<Void> restore_source(Job& job, const MigrationState& source, bool drops_xattrs);
   void remove_source(Job& job);
   Result<std::vector<Loc>> names_of(Job& job);
-  std::vector<Loc> noted_names(const Dict& notes, const std::vector<Loc>& known) const;
+  std::vector<Loc> recorded_names(const Dict& xattrs, const std::vector<Loc>& known) const;
   Result<std::vector<Loc>> names_on(Job& job, Child child, const std::vector<Loc>& known);
-  Result<std::vector<Loc>> those_there(Job& job, Child child, const std::vector<Loc>& names);
+  Result<std::vector<Loc>> existing_names(Job& job, Child child, const std::vector<Loc>& names);
   Result<Void> check_target(Job& job, std::size_t names_expected);
-  std::optional<std::string> objection(Job& job, const Iatt& stat, Child target) const;
+  std::optional<std::string> space_objection(Job& job, const Iatt& stat, Child target) const;
 
   NameLookup& lookup_;
   NameLocks& name_locks_;
@@ -117,7 +117,7 @@ class FileMover : Component {
   Durability& durability_;
   Call call_;
   const Policy policy_;
-  bool doubts_count_ = false;  ///< The file has more names than were counted.
+  bool distrusts_nlink_ = false;  ///< The file has more names than were counted.
 };
 
 }  // namespace ashlar::distribute

@@ -8,7 +8,7 @@
 namespace ashlar::distribute {
 
 /// One file on its way.
-struct FileMover::Job {
+struct Migrator::Job {
   Loc name;
   std::vector<Loc> names;     ///< All that the file has.
   std::vector<Child> hashed;  ///< Of each name.
@@ -16,11 +16,11 @@ struct FileMover::Job {
   Child source = 0, target = 0;
   InodePtr inode;
   Iatt stat;
-  Copying copying;
+  CopyEnds ends;
   LockSet copy_lock;
   LockSet* file_lock = nullptr;
-  Call lock_call;              ///< For the posix lock, which a new connection takes again.
-  bool is_locked_out = false;  ///< Applications get no locks at the source.
+  Call lock_call;                   ///< For the posix lock, which a new connection takes again.
+  bool blocks_posix_locks = false;  ///< Applications get no locks at the source.
   bool has_begun = false;
   /// Owner and group of a target that this move has made.
   std::optional<std::pair<std::uint32_t, std::uint32_t>> made_for;

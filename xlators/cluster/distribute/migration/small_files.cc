@@ -33,11 +33,11 @@ bool has_holes(const Iatt& stat) { return stat.blocks * 512 < stat.size; }
 
 /// Nothing: this file must go the long way; all that has changed is that it may have got its linkto
 /// file. The locks of the move are held. Suspends; cost 19 round trips
-Result<std::optional<FileMover::Outcome>> FileMover::move_at_once(Job& job) {
-  std::optional<Outcome> long_way;
+Result<std::optional<Migrator::Outcome>> Migrator::migrate_small_file(Job& job) {
+  std::optional<Outcome> general_path;
   Call call = call_;
   const Child hashed = job.hashed[0];
-  if (job.names.size() > 1 || hashed == job.source || !job.stat.is_regular()) return long_way;
+  if (job.names.size() > 1 || hashed == job.source || !job.stat.is_regular()) return general_path;
   Lookup look{.loc = job.names[0], .xdata = with_own_keys({})};
   look.xdata.set_int(DictKey(xattrs_.move), static_cast<std::int64_t>(64));
   look.xdata.set_int(keys::posixlk_count, static_cast<std::int64_t>(0));
@@ -46,24 +46,25 @@ Result<std::optional<FileMover::Outcome>> FileMover::move_at_once(Job& job) {
   const bool is_plain = now && now->stat.gfid == job.inode->gfid() && now->stat.nlink == 1 &&
                         now->stat.size <= bytes_max && migration_state(*now).is_ordinary() &&
                         now->xdata.get_int(keys::posixlk_count).value_or(0) == 0 &&
-                        noted_names(now->xdata, job.names).empty();
-  if (!is_plain) return long_way;
+                        recorded_names(now->xdata, job.names).empty();
+  if (!is_plain) return general_path;
   job.stat = now->stat;
   TRY(const LayoutPtr layout, directories_.layout_of(call, job.name.parent));
   TRY(job.target, placement_.place_for(call, job.name.parent, *layout, hashed));
-  if (job.target != hashed || objection(job, job.stat, hashed)) return long_way;
+  if (job.target != hashed || space_objection(job, job.stat, hashed)) return general_path;
   TRY(const bool is_made, make_target(job));
-  if (!is_made) return long_way;
+  if (!is_made) return general_path;
 
-  job.copying = {.inode = job.inode,
-                 .source = job.source,
-                 .target = job.target,
-                 .from = Fd::anonymous(job.inode, O_RDWR),
-                 .to = Fd::anonymous(job.inode, O_RDWR)};
-  TRY_VOID(job.copy_lock.lock_inode(job.source, job.inode, words::copy_domain, Flock::write));
+  job.ends = {.inode = job.inode,
+              .source = job.source,
+              .target = job.target,
+              .from = Fd::anonymous(job.inode, O_RDWR),
+              .to = Fd::anonymous(job.inode, O_RDWR)};
+  TRY_VOID(job.copy_lock.lock_inode(job.source, job.inode, dht_keys::copy_domain, Flock::write));
   job.has_begun = true;
-  TRY_VOID(mark_source(job, migration_state(*now)));
-  if (Result<Void> locked = lock_out(job); !locked) return skip_if_locked(job, locked.error());
+  TRY_VOID(begin_source(job, migration_state(*now)));
+  if (Result<Void> locked = block_posix_locks(job); !locked)
+    return skip_if_locked(job, locked.error());
   Lookup all{.loc = job.names[0]};
   for (const std::string& name : {xattrs_.linkto, xattrs_.move})
     all.xdata.set_int(DictKey(name), static_cast<std::int64_t>(256));
@@ -72,14 +73,15 @@ Result<std::optional<FileMover::Outcome>> FileMover::move_at_once(Job& job) {
   all.xdata.set_uint(keys::content, content_bytes_max);
   TRY(const Lookup::Reply source, at(job.source, call, all));
   const MigrationState seen = migration_state(source);
-  if (!is_on_its_way(job, seen)) return raise(Errno::again, "clients changed what the file is");
+  if (!is_unchanged_source(job, seen))
+    return raise(Errno::again, "clients changed what the file is");
   TRY_VOID(fill_target(job, source, seen));
-  return change_places(job, seen);
+  return swap_ends(job, seen);
 }
 
 /// The linkto file, if there is none yet. False: it cannot be taken as it is. Suspends; cost 1 round
 /// trip, 3 when there is one
-Result<bool> FileMover::make_target(Job& job) {
+Result<bool> Migrator::make_target(Job& job) {
   Call call = call_;
   Mknod make{.loc = job.names[0], .mode = S_IFREG | linkto_bits};
   make.xdata.set_gfid(keys::gfid_req, job.inode->gfid());
@@ -96,64 +98,65 @@ Result<bool> FileMover::make_target(Job& job) {
   const Result<Lookup::Reply> there = at(job.target, call, look);
   if (!is_linkto(there) || there->stat.gfid != job.inode->gfid()) return false;
   // An earlier move may have left data and xattrs.
-  const bool is_blank = there->stat.size == 0 && there->stat.nlink == 1 &&
-                        migration_state(*there).linkto_target() == job.source &&
-                        std::ranges::none_of(there->xdata, [](const Dict::Entry& entry) {
-                          return is_xattr(entry.first.text()) && !stays_behind(entry.first.text());
-                        });
-  if (is_blank) TRY_VOID(steps_.mark_disposable(call, job.inode, job.target));
+  const bool is_blank =
+      there->stat.size == 0 && there->stat.nlink == 1 &&
+      migration_state(*there).linkto_target() == job.source &&
+      std::ranges::none_of(there->xdata, [](const Dict::Entry& entry) {
+        return is_xattr(entry.first.text()) && !is_local_xattr(entry.first.text());
+      });
+  if (is_blank) TRY_VOID(steps_.set_disposable(call, job.inode, job.target));
   return is_blank;
 }
 
 /// Everything that the source has. At the end the target shows that it is about to be the file.
 /// Suspends; cost 5 round trips, up to 4 more for files that are not small, or have holes or ACLs
-Result<Void> FileMover::fill_target(Job& job, const Lookup::Reply& source,
-                                    const MigrationState& seen) {
+Result<Void> Migrator::fill_target(Job& job, const Lookup::Reply& source,
+                                   const MigrationState& seen) {
   Call call = call_;
   const auto content = source.xdata.get_bytes(keys::content);
   bool is_copied = seen.stat.size == 0;
   if (!is_copied && content && content->size() == seen.stat.size && !has_holes(seen.stat)) {
-    Write write{.fd = job.copying.to, .data = Payload(IoBuf::copy_of(*content))};
-    write.xdata.set_int(words::avoid_overwrite, static_cast<std::int64_t>(1));
+    Write write{.fd = job.ends.to, .data = Payload(IoBuf::copy_of(*content))};
+    write.xdata.set_int(dht_keys::avoid_overwrite, static_cast<std::int64_t>(1));
     const Result<Write::Reply> written = at(job.target, call, write);
     // Busy: a client of GlusterFS was there first.
     if (!written && written.error() != Errno::busy) return std::unexpected(written.error());
     is_copied = written && written->written == content->size();
   }
   if (!is_copied) {
-    TRY_VOID(steps_.copy_range(call, job.copying, 0, seen.stat.size));
-    Ftruncate cut{.fd = job.copying.to, .offset = seen.stat.size};  // it may end in a hole
+    TRY_VOID(steps_.copy_range(call, job.ends, 0, seen.stat.size));
+    Ftruncate cut{.fd = job.ends.to, .offset = seen.stat.size};  // it may end in a hole
     TRY_VOID(at(job.target, call, cut));
   }
   Setxattr set{.loc = Loc::of(job.inode)};
   bool has_acl = false;
   for (const auto& [key, value] : source.xdata) {
-    if (!is_xattr(key.text()) || stays_behind(key.text())) continue;
+    if (!is_xattr(key.text()) || is_local_xattr(key.text())) continue;
     if (is_acl(key.text()))
       has_acl = true;
     else
       set.dict.set(key, value);
   }
-  Setattr dress{.loc = Loc::of(job.inode), .stbuf = seen.stat};
+  Setattr attributes{.loc = Loc::of(job.inode), .stbuf = seen.stat};
   // Not later: it would take capabilities away, and some bricks could be without it when one shows that the target is complete.
-  dress.valid = setattr_valid::uid | setattr_valid::gid;
+  attributes.valid = setattr_valid::uid | setattr_valid::gid;
   if (job.made_for != std::pair(seen.stat.uid, seen.stat.gid))
-    TRY_VOID(at(job.target, call, dress));
+    TRY_VOID(at(job.target, call, attributes));
   // A journal can commit the mark before the data.
-  if (seen.stat.size > 0) TRY_VOID(durability_.sync_file(call, job.copying.to, job.target));
+  if (seen.stat.size > 0) TRY_VOID(durability_.sync_file(call, job.ends.to, job.target));
   set.dict.set_text(DictKey(xattrs_.move),
                     MigrationState::encode_target(seen.mode, seen.stat.size));
   TRY_VOID(at(job.target, call, set));
   // A brick takes the ctime alone; where that is new to it, the other times become the same.
-  dress.valid = setattr_valid::ctime;
-  TRY_VOID(at(job.target, call, dress));
-  dress.valid = setattr_valid::mode | setattr_valid::atime | setattr_valid::mtime;
+  attributes.valid = setattr_valid::ctime;
+  TRY_VOID(at(job.target, call, attributes));
+  attributes.valid = setattr_valid::mode | setattr_valid::atime | setattr_valid::mtime;
   for (const std::string& name : {xattrs_.linkto, std::string(keys::acl_access.text)})
-    dress.xdata.set_int(DictKey(name), static_cast<std::int64_t>(256));
-  TRY(const Setattr::Reply dressed, at(job.target, call, dress));
+    attributes.xdata.set_int(DictKey(name), static_cast<std::int64_t>(256));
+  TRY(const Setattr::Reply changed, at(job.target, call, attributes));
   // It may have got an ACL of its directory when it was made. A brick that says nothing of the linkto xattr has not
   // listened. ACLs come last, as none is taken for what has the mode of a linkto file.
-  has_acl |= !dressed.xdata.contains(xattrs_.linkto) || dressed.xdata.contains(keys::acl_access);
+  has_acl |= !changed.xdata.contains(xattrs_.linkto) || changed.xdata.contains(keys::acl_access);
   return has_acl ? copy_xattrs(job, true) : Void{};
 }
 

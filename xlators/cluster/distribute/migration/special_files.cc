@@ -13,13 +13,13 @@ namespace ashlar::distribute {
 
 /// They are made anew and dressed. What a client does to the attributes of one meanwhile is seen, and taken over. As long as
 /// both have it, both have the mark of a linkto file: so who removes a name removes both.
-Result<FileMover::Outcome> FileMover::move_special(Job& job) {
+Result<Migrator::Outcome> Migrator::migrate_special(Job& job) {
   Call call = call_;
   for (std::size_t i = 0; i < job.names.size(); ++i) TRY_VOID(clear_name(job, i, job.target));
   TRY_VOID(check_target(job, 0));
-  Setxattr mark{.loc = Loc::of(job.inode)};
-  mark.dict.set_text(DictKey(xattrs_.linkto), child_name(job.target));
-  TRY_VOID(at(job.source, call, mark));
+  Setxattr set_state{.loc = Loc::of(job.inode)};
+  set_state.dict.set_text(DictKey(xattrs_.linkto), child_name(job.target));
+  TRY_VOID(at(job.source, call, set_state));
   TRY_VOID(make_special(job));
   for (std::size_t i = 1; i < job.names.size(); ++i)
     TRY_VOID(add_name(job, job.names[i], job.target));
@@ -27,12 +27,12 @@ Result<FileMover::Outcome> FileMover::move_special(Job& job) {
     Stat ask{.loc = Loc::of(job.inode)};
     TRY(const Stat::Reply before, at(job.source, call, ask));
     TRY_VOID(copy_xattrs(job, false));
-    Setattr dress{.loc = Loc::of(job.inode),
-                  .stbuf = before.stat,
-                  .valid = setattr_valid::uid | setattr_valid::gid | setattr_valid::atime |
-                           setattr_valid::mtime};
-    if (!job.stat.is_link()) dress.valid |= setattr_valid::mode;
-    TRY_VOID(at(job.target, call, dress));
+    Setattr attributes{.loc = Loc::of(job.inode),
+                       .stbuf = before.stat,
+                       .valid = setattr_valid::uid | setattr_valid::gid | setattr_valid::atime |
+                                setattr_valid::mtime};
+    if (!job.stat.is_link()) attributes.valid |= setattr_valid::mode;
+    TRY_VOID(at(job.target, call, attributes));
     TRY_VOID(copy_xattrs(job, true));
     TRY(const Stat::Reply after, at(job.source, call, ask));
     if (before.stat == after.stat) break;
@@ -47,18 +47,18 @@ Result<FileMover::Outcome> FileMover::move_special(Job& job) {
   }
   // The names must not return to the source once the target has lost the mark that leads there.
   TRY_VOID(durability_.sync_directory(call, job.name.parent, job.source));
-  TRY_VOID(steps_.drop_marks(call, job.inode, job.target));
+  TRY_VOID(steps_.drop_migration_xattrs(call, job.inode, job.target));
   for (std::size_t i = 0; i < job.names.size(); ++i)
     if (job.hashed[i] != job.target)
-      TRY_VOID(linkto_.settle_locked(call, job.names[i], job.hashed[i], {}));
-  note_file(job.stat, job.target);
+      TRY_VOID(linkto_.repair_locked(call, job.names[i], job.hashed[i], {}));
+  cache_location(job.stat, job.target);
   return Outcome{.verdict = Verdict::moved};
 }
 
 /// The linkto file of one of the names makes room. For a moment, or until the next rebalance should this process die, nothing
 /// is where the name hashes to: so the directory loses its commit hash first, by which clients would believe that. The lock of
 /// the name keeps its range as it is. Suspends; cost 2 round trips, 3 for the first one of a directory that was done
-Result<Void> FileMover::clear_name(Job& job, std::size_t index, Child child) {
+Result<Void> Migrator::clear_name(Job& job, std::size_t index, Child child) {
   Call call = call_;
   const Loc& name = job.names[index];
   if (job.hashed[index] == child) {
@@ -75,7 +75,7 @@ Result<Void> FileMover::clear_name(Job& job, std::size_t index, Child child) {
 }
 
 /// The copy at `child` gets another name, under which nothing is there. Suspends; cost 1 round trip
-Result<Void> FileMover::add_name(Job& job, const Loc& name, Child child) {
+Result<Void> Migrator::add_name(Job& job, const Loc& name, Child child) {
   Call call = call_;
   Link link{.from = Loc::of(job.inode), .to = name};
   link.xdata.set_text(keys::internal_fop, "yes");
@@ -88,7 +88,7 @@ Result<Void> FileMover::add_name(Job& job, const Loc& name, Child child) {
 /// target gets all names, and is dressed, before the source loses the first. A client may have added one at the source since.
 /// True: the file is not the one at the source of this move, which is gone now. The names are locked. Suspends; cost 1 round
 /// trip, 2 or more for each other copy
-Result<bool> FileMover::drop_copies(Job& job) {
+Result<bool> Migrator::drop_special_copies(Job& job) {
   Call call = call_;
   const auto remove = [&](const std::vector<Loc>& names, Child child) -> Result<Void> {
     for (const Loc& name : names) {
@@ -116,7 +116,7 @@ Result<bool> FileMover::drop_copies(Job& job) {
     TRY(const std::vector<Loc> names, names_on(job, child, {}));
     if (std::ranges::all_of(names, [&](const Loc& name) { return has(job.names, name); })) {
       TRY(const std::vector<Loc> spare,
-          those_there(job, child, job.names));  // GlusterFS may have noted none
+          existing_names(job, child, job.names));  // GlusterFS may have noted none
       // The copy that stays may be the target of a migrator that died before it synced it.
       TRY_VOID(durability_.sync_directory(call, job.name.parent, job.source));
       TRY_VOID(remove(spare, child));
@@ -130,10 +130,10 @@ Result<bool> FileMover::drop_copies(Job& job) {
     TRY_VOID(durability_.sync_directory(call, job.name.parent, child));
     TRY_VOID(remove(job.names, job.source));
     TRY_VOID(durability_.sync_directory(call, job.name.parent, job.source));
-    TRY_VOID(steps_.drop_marks(call, job.inode, child));
+    TRY_VOID(steps_.drop_migration_xattrs(call, job.inode, child));
     for (std::size_t i = 0; i < job.names.size(); ++i)
       if (job.hashed[i] != child)
-        TRY_VOID(linkto_.settle_locked(call, job.names[i], job.hashed[i], {}));
+        TRY_VOID(linkto_.repair_locked(call, job.names[i], job.hashed[i], {}));
     return true;
   }
   return false;
@@ -141,13 +141,13 @@ Result<bool> FileMover::drop_copies(Job& job) {
 
 /// With its first name, and all that it has: should this process die now, the copy where the name hashes to is the one that
 /// stays. Suspends; cost 2 to 3 round trips
-Result<Void> FileMover::make_special(Job& job) {
+Result<Void> Migrator::make_special(Job& job) {
   Call call = call_;
   Call owner = cluster::as_owner(call_, job.stat);
   TRY(const Dict xattrs, xattrs_at(job, job.source));
   Dict xdata;
   for (const auto& [key, value] : xattrs)
-    if (!stays_behind(key.text()) || key.text() == keys::mdata.text) xdata.set(key, value);
+    if (!is_local_xattr(key.text()) || key.text() == keys::mdata.text) xdata.set(key, value);
   xdata.set_gfid(keys::gfid_req, job.inode->gfid());
   xdata.set_text(DictKey(xattrs_.linkto), child_name(job.source));
   xdata.set_text(keys::internal_fop, "yes");

@@ -22,16 +22,16 @@ constexpr std::uint32_t block_bytes_max = 1 << 20;
 }  // namespace
 
 /// errors  those of the subvolume. Suspends; cost 1 round trip
-Result<MigrationState> MigrationSteps::moving_of(Call& call, const InodePtr& inode, Child child) {
+Result<MigrationState> MigrationSteps::read_state(Call& call, const InodePtr& inode, Child child) {
   Call own = as_root(call);
   Lookup op{.loc = Loc::of(inode)};
   op.xdata.set_int(DictKey(xattrs_.linkto), static_cast<std::int64_t>(256));
   op.xdata.set_int(DictKey(xattrs_.move), static_cast<std::int64_t>(64));
   TRY(const Lookup::Reply reply, at(child, own, op));
-  MigrationState moving = migration_state(reply);
-  if (moving.role == MigrationState::Role::source && moving.peer == child)
-    moving.peer.reset();  // its own name was the target's, before a subvolume left
-  return moving;
+  MigrationState state = migration_state(reply);
+  if (state.role == MigrationState::Role::source && state.peer == child)
+    state.peer.reset();  // its own name was the target's, before a subvolume left
+  return state;
 }
 
 /// Returns fewer than `size` bytes only if the file ends there. Suspends; cost 1 round trip
@@ -49,45 +49,44 @@ Result<Payload> MigrationSteps::read_block(Call& call, const FdPtr& fd, Child ch
 /// an older state over it. Clients of GlusterFS take no lock; they write to the source, then mark
 /// the target and write there. So a target that is marked is unmarked, and the source is read
 /// again: a mark that is set after that stops the write. Suspends; cost 2 round trips
-Result<Void> MigrationSteps::copy_block(Call& call, const Copying& copying, std::uint64_t offset,
+Result<Void> MigrationSteps::copy_block(Call& call, const CopyEnds& ends, std::uint64_t offset,
                                         std::uint32_t size, bool& at_end) {
   for (int attempt = 0; attempt < retry_limits::copy_block; ++attempt) {
     Call own = as_root(call);
-    TRY(Payload data, read_block(call, copying.from, copying.source, offset, size));
+    TRY(Payload data, read_block(call, ends.from, ends.source, offset, size));
     at_end = data.size() < size;
     if (data.empty()) return Void{};
-    Write write{.fd = copying.to, .offset = offset, .data = std::move(data)};
+    Write write{.fd = ends.to, .offset = offset, .data = std::move(data)};
     const std::size_t wanted = write.data.size();
-    write.xdata.set_int(words::avoid_overwrite, static_cast<std::int64_t>(1));
-    const Result<Write::Reply> written = at(copying.target, own, write);
+    write.xdata.set_int(dht_keys::avoid_overwrite, static_cast<std::int64_t>(1));
+    const Result<Write::Reply> written = at(ends.target, own, write);
     if (written && written->written == wanted)
-      return sync_if_complete(call, copying, written->poststat);
+      return sync_if_complete(call, ends, written->poststat);
     if (written) return raise(Errno::nospc, "the target takes only a part of a block");
     if (written.error() != Errno::busy) return std::unexpected(written.error());
-    Removexattr unmark{.loc = Loc::of(copying.inode),
-                       .name_ = std::string(words::protect_writes.text)};
-    const Result<Removexattr::Reply> unmarked = at(copying.target, own, unmark);
-    if (!unmarked && unmarked.error() != Errno::nodata) return std::unexpected(unmarked.error());
+    Removexattr remove{.loc = Loc::of(ends.inode),
+                       .name_ = std::string(dht_keys::protect_writes.text)};
+    const Result<Removexattr::Reply> removed = at(ends.target, own, remove);
+    if (!removed && removed.error() != Errno::nodata) return std::unexpected(removed.error());
   }
   return raise(Errno::busy, "clients write to this part of the file all the time");
 }
 
 /// A target that is complete stays marked so across a power loss, and must not lose a change that a
 /// client brought to it after its migrator died. Suspends; cost 0, or 1 round trip
-Result<Void> MigrationSteps::sync_if_complete(Call& call, const Copying& copying,
+Result<Void> MigrationSteps::sync_if_complete(Call& call, const CopyEnds& ends,
                                               const Iatt& target) {
-  return phase_of(target) == Phase::migrating
-             ? durability_.sync_file(call, copying.to, copying.target)
-             : Void{};
+  return phase_of(target) == Phase::migrating ? durability_.sync_file(call, ends.to, ends.target)
+                                              : Void{};
 }
 
 /// All of a range that was just written. Suspends; cost 2 round trips for each MiB
-Result<Void> MigrationSteps::copy_written(Call& call, const Copying& copying, std::uint64_t offset,
+Result<Void> MigrationSteps::copy_written(Call& call, const CopyEnds& ends, std::uint64_t offset,
                                           std::uint64_t size) {
   bool at_end = false;
   for (const std::uint64_t end = offset + size; offset < end && !at_end; offset += block_bytes_max)
     TRY_VOID(copy_block(
-        call, copying, offset,
+        call, ends, offset,
         static_cast<std::uint32_t>(std::min<std::uint64_t>(block_bytes_max, end - offset)),
         at_end));
   return Void{};
@@ -96,25 +95,25 @@ Result<Void> MigrationSteps::copy_written(Call& call, const Copying& copying, st
 /// What is data of the source between the two offsets; holes are left out, so the target has to
 /// have none but zeros there. The copy lock is held. Suspends; cost 2 round trips for each piece of
 /// data, and 2 for each MiB
-Result<Void> MigrationSteps::copy_range(Call& call, const Copying& copying, std::uint64_t offset,
+Result<Void> MigrationSteps::copy_range(Call& call, const CopyEnds& ends, std::uint64_t offset,
                                         std::uint64_t end) {
   while (offset < end) {
     Call own = as_root(call);
-    Seek seek{.fd = copying.from, .offset = offset, .what = SeekWhat::data};
-    Result<Seek::Reply> found = at(copying.source, own, seek);
+    Seek seek{.fd = ends.from, .offset = offset, .what = SeekWhat::data};
+    Result<Seek::Reply> found = at(ends.source, own, seek);
     if (!found && found.error() == Errno::nxio) return Void{};  // nothing but a hole follows
     // A brick that cannot tell has data everywhere.
     std::uint64_t stop = end;
     if (found) {
       offset = std::max(offset, found->offset);
-      seek = {.fd = copying.from, .offset = offset, .what = SeekWhat::hole};
-      found = at(copying.source, own, seek);
+      seek = {.fd = ends.from, .offset = offset, .what = SeekWhat::hole};
+      found = at(ends.source, own, seek);
       if (found) stop = std::min(stop, found->offset);
     }
     bool at_end = false;
     for (; offset < stop && !at_end; offset += block_bytes_max)
       TRY_VOID(copy_block(
-          call, copying, offset,
+          call, ends, offset,
           static_cast<std::uint32_t>(std::min<std::uint64_t>(block_bytes_max, stop - offset)),
           at_end));
     if (at_end) return Void{};
@@ -125,23 +124,23 @@ Result<Void> MigrationSteps::copy_range(Call& call, const Copying& copying, std:
 
 /// The last step: the target is the file from here on. Done again, it changes nothing.
 /// Suspends; cost 3 round trips
-Result<Void> MigrationSteps::settle_target(Call& call, const InodePtr& inode, Child target,
+Result<Void> MigrationSteps::finish_target(Call& call, const InodePtr& inode, Child target,
                                            const MigrationState& seen) {
   // Sent again after its connection was lost, the request may come after a client's new mode.
   const std::uint32_t bits = seen.mode & migration_bits;
   TRY_VOID(exchange_mode(call, inode, target, seen.stat.mode,
                          [&](std::uint32_t now) { return restore_own_bits(now, bits); }));
-  TRY_VOID(drop_marks(call, inode, target));
+  TRY_VOID(drop_migration_xattrs(call, inode, target));
   return durability_.sync_file(call, inode, target);
 }
 
 /// What tells of a move, from a file that has its mode again. The linkto xattr goes last: by that
 /// one rebalance knows that a mover died before it was done. Suspends; cost 1 round trip
-Result<Void> MigrationSteps::drop_marks(Call& call, const InodePtr& inode, Child child) {
+Result<Void> MigrationSteps::drop_migration_xattrs(Call& call, const InodePtr& inode, Child child) {
   Call own = as_root(call);
   Removexattr all{.loc = Loc::of(inode)};  // without a name: those in xdata
   for (const std::string& name :
-       {std::string(words::protect_writes.text), xattrs_.move, xattrs_.linkto})
+       {std::string(dht_keys::protect_writes.text), xattrs_.move, xattrs_.linkto})
     all.xdata.set_bytes(DictKey(name), "");
   const Result<Removexattr::Reply> removed = at(child, own, all);
   if (!removed && removed.error() != Errno::nodata) return std::unexpected(removed.error());
@@ -194,14 +193,14 @@ Result<Void> MigrationSteps::copy_acl(Call& call, const InodePtr& inode, Child s
 Result<bool> MigrationSteps::await_switch(Call& call, const InodePtr& inode, Child target,
                                           Child source) {
   LockSet lock(context_, call);
-  Result<Void> locked = lock.lock_inode(source, inode, words::copy_domain, Flock::write);
+  Result<Void> locked = lock.lock_inode(source, inode, dht_keys::copy_domain, Flock::write);
   if (!locked && !is_absent(locked.error().code)) return std::unexpected(locked.error());
-  TRY(const MigrationState seen, moving_of(call, inode, target));
+  TRY(const MigrationState seen, read_state(call, inode, target));
   if (seen.phase == Phase::linkto) return false;
   if (!seen.is_complete_target()) return true;
   // When a subvolume leaves the volume, the target can get the name that its source had.
   if (locked && source != target) {
-    const Result<MigrationState> left = moving_of(call, inode, source);
+    const Result<MigrationState> left = read_state(call, inode, source);
     if (!left && !is_absent(left.error().code)) return std::unexpected(left.error());
     // The source went on alone, or a client appended to it just before: what is here has no place any more.
     const bool has_gone_on =
@@ -217,7 +216,7 @@ Result<bool> MigrationSteps::await_switch(Call& call, const InodePtr& inode, Chi
     if (auto done = discard_copy(call, inode, source); !done && !is_absent(done.error().code))
       return std::unexpected(done.error());
   }
-  TRY_VOID(settle_target(call, inode, target, seen));
+  TRY_VOID(finish_target(call, inode, target, seen));
   return true;
 }
 
@@ -247,12 +246,12 @@ Result<std::uint32_t> MigrationSteps::exchange_mode(
 
 /// Records that the data in one end of a migration does not count, so that it is never recovered
 /// (last_copy.cc). The other end must be durable. Suspends; cost 1 round trip
-Result<Void> MigrationSteps::mark_disposable(const Call& caller, const InodePtr& inode,
-                                             Child child) {
+Result<Void> MigrationSteps::set_disposable(const Call& caller, const InodePtr& inode,
+                                            Child child) {
   Call call = as_root(caller);
-  Setxattr mark{.loc = Loc::of(inode)};
-  mark.dict.set_text(DictKey(xattrs_.move), MigrationState::encode_disposable());
-  TRY_VOID(at(child, call, mark));
+  Setxattr set_state{.loc = Loc::of(inode)};
+  set_state.dict.set_text(DictKey(xattrs_.move), MigrationState::encode_disposable());
+  TRY_VOID(at(child, call, set_state));
   return Void{};
 }
 
@@ -260,7 +259,7 @@ Result<Void> MigrationSteps::mark_disposable(const Call& caller, const InodePtr&
 /// The other end must be durable. Suspends; cost 3 round trips
 Result<Void> MigrationSteps::discard_copy(Call& call, const InodePtr& inode, Child child) {
   TRY_VOID(give_linkto_mode(call, inode, child));
-  TRY_VOID(mark_disposable(call, inode, child));
+  TRY_VOID(set_disposable(call, inode, child));
   return durability_.sync_file(call, inode, child);
 }
 

@@ -30,7 +30,7 @@ template <class F>
 Result<typename F::Reply> CreateFops::make(Call& call, F& op) {
   if (!op.loc.parent) return raise(Errno::inval);
   for (int attempt = 0; attempt < retry_limits::create; ++attempt) {
-    TRY(const LayoutPtr layout, directories_.whole_layout(call, op.loc.parent));
+    TRY(const LayoutPtr layout, directories_.complete_layout(call, op.loc.parent));
     TRY(const Child hashed, directories_.hashed_child(*layout, op.loc.name));
     Child target = hashed;
     if constexpr (!std::same_as<F, Symlink>) {
@@ -51,11 +51,12 @@ Result<typename F::Reply> CreateFops::make(Call& call, F& op) {
       is_taken |= made && phase_of(made->stat) == Phase::linkto;
     if (!is_taken) {
       if (!made) return made;
-      note_file(made->stat, target);
+      cache_location(made->stat, target);
       if (state_of(*op.loc.parent).is_unsynced)
         state_of(*inodes().intern(made->stat)).unsynced_parent = op.loc.pargfid();
-      hints_.note(op.loc, target == hashed ? NameHints::Kind::at_hashed : NameHints::Kind::linked);
-      if constexpr (std::same_as<F, Create>) migration_.note_first(made->fd, target);
+      hints_.record(op.loc,
+                    target == hashed ? NameHints::Kind::at_hashed : NameHints::Kind::linked);
+      if constexpr (std::same_as<F, Create>) migration_.record_first_fd(made->fd, target);
       normalise(made->preparent);
       normalise(made->postparent);
       return made;
@@ -104,7 +105,7 @@ Result<typename F::Reply> CreateFops::make_elsewhere(Call& call, F& op, Child ta
                   .mode = S_IFREG};
   if (file.gfid.is_null()) return raise(Errno::inval, "a new file without gfid-req");
   TRY(NamespaceLock lock, name_locks_.lock_names(call, {op.loc}));
-  TRY(const Place place, linkto_.settle_locked(call, op.loc, lock.hashed[0], {}));
+  TRY(const Place place, linkto_.repair_locked(call, op.loc, lock.hashed[0], {}));
   if (place.exists()) return raise(Errno::exist);
   TRY_VOID(name_locks_.check_held(lock));
   if (target == lock.hashed[0]) return at(target, call, op);
@@ -122,7 +123,7 @@ Result<typename F::Reply> CreateFops::make_elsewhere(Call& call, F& op, Child ta
 
 Result<Create::Reply> CreateFops::open_existing(Call& call, Create& op, const Place& place) {
   if (place.stat.is_dir()) return raise(Errno::isdir);
-  note_file(place.stat, *place.cached);
+  cache_location(place.stat, *place.cached);
   Open open{.loc = Loc::of(inodes().intern(place.stat)), .flags = op.flags & ~O_CREAT};
   TRY(Open::Reply opened, xlator().fop(call, open));
   Fstat ask{.fd = opened.fd};
@@ -136,10 +137,10 @@ Result<Create::Reply> CreateFops::open_existing(Call& call, Create& op, const Pl
 /// The layout changed while a name was made, by the old one. Rebalance may not have seen it. Suspends; cost 5 round trips
 void CreateFops::place_anew(Call& call, const Loc& loc) {
   const Result<LayoutPtr> refreshed = directories_.refresh_layout(call, loc.parent);
-  const Result<Place> settled = linkto_.settle(call, Loc::of(loc.parent, loc.name), {});
-  if (!refreshed || !settled)
+  const Result<Place> repaired = linkto_.repair(call, Loc::of(loc.parent, loc.name), {});
+  if (!refreshed || !repaired)
     log_.warning("{}: the layout changed, and its linkto file cannot be made: {}", describe(loc),
-                 describe(refreshed ? settled.error() : refreshed.error()));
+                 describe(refreshed ? repaired.error() : refreshed.error()));
 }
 
 /// Suspends; cost 1 round trip
@@ -195,7 +196,7 @@ Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, Child has
   Layout layout(all_.size());
   for (const Child child : all_)
     layout[child].presence = is_up_[child] ? Presence::no_range : Presence::down;
-  placement_.mark_usable(layout);
+  placement_.exclude_unusable(layout);
   const std::uint32_t commit = commit_for_new_directory();
   assign_ranges(layout, placement_.assignment_for(gfid, commit));
   auto copy_for = [&](Child child) {
@@ -230,7 +231,7 @@ Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, Child has
   if (!is_complete && is_sure) {
     // Names must find a place: those that have the directory share the ring among them.
     layout.drop_ranges();
-    placement_.mark_usable(layout);
+    placement_.exclude_unusable(layout);
     assign_ranges(layout, placement_.assignment_for(gfid, Range::no_commit));
     std::vector<Child> copies;
     for (const Child child : all_)
@@ -251,7 +252,7 @@ Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, Child has
   state.has_later_commit = true;  // nothing was here before
   state.mds = hashed;
   state.is_unsynced = true;
-  hints_.note(op.loc, NameHints::Kind::directory);
+  hints_.record(op.loc, NameHints::Kind::directory);
   normalise(made.stat);
   normalise(made.preparent);
   normalise(made.postparent);

@@ -56,7 +56,7 @@ Result<bool> LinktoRepair::recover_last_copy(Call& caller, const Loc& loc,
   restore.stbuf.mode = S_IFREG | (has_mode ? end.mode : private_mode);
   restore.xdata.set_uint(setattr_keys::only_from_mode, linkto_bits);
   TRY_VOID(at(*best, call, restore));
-  TRY_VOID(steps_.drop_marks(call, inode, *best));
+  TRY_VOID(steps_.drop_migration_xattrs(call, inode, *best));
   TRY_VOID(durability_.sync_file(call, inode, *best));
   log_.warning("{}: recovered from an interrupted migration: {} has the only copy ({} bytes){}",
                describe(loc), child_name(*best), end.stat.size,
@@ -76,7 +76,7 @@ Result<bool> LinktoRepair::recover_if_last_copy(const Call& caller, const Loc& l
     TRY(const bool is_alone, has_all_names(call, loc.parent));
     return is_alone ? recover_last_copy(call, look.loc, {seen}) : false;
   }
-  hints_.note(look.loc, NameHints::Kind::linked);  // so that a miss is not believed
+  hints_.record(look.loc, NameHints::Kind::linked);  // so that a miss is not believed
   TRY(const Place place, lookup_.find(call, look.loc, {}));
   return place.cached == child;
 }

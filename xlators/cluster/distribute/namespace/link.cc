@@ -20,14 +20,14 @@ Result<Link::Reply> CreateFops::fop(Call& call, Link& op) {
   Result<Link::Reply> reply = raise(Errno::io);
   for (int attempt = 0; attempt < retry_limits::link; ++attempt) {
     TRY(const Child cached, lookup_.cached_of(call, op.from.inode));
-    TRY(const LayoutPtr layout, directories_.whole_layout(call, op.to.parent));
+    TRY(const LayoutPtr layout, directories_.complete_layout(call, op.to.parent));
     TRY(const Child hashed, directories_.hashed_child(*layout, op.to.name));
     Link copy = op;
     reply = cached == hashed ? at_checked(hashed, call, copy, op.to, (*layout)[hashed].range)
                              : link_elsewhere(call, copy, cached);
     if (reply) {
       using Kind = NameHints::Kind;
-      hints_.note(op.to, cached == hashed ? Kind::at_hashed : Kind::linked);
+      hints_.record(op.to, cached == hashed ? Kind::at_hashed : Kind::linked);
       TRY(const bool is_late, phase_of(reply->stat) == Phase::linkto
                                   ? migration_.has_left(call, op.from.inode, cached)
                                   : false);
@@ -56,10 +56,10 @@ Result<Link::Reply> CreateFops::fop(Call& call, Link& op) {
             .stat = place.stat, .preparent = place.postparent, .postparent = place.postparent};
       if (place.exists()) return reply;
     } else {
-      TRY(const bool is_doubted, reply.error() == Errno::acces
-                                     ? migration_.doubts_refusal(call, op.from.inode, cached)
+      TRY(const bool is_suspect, reply.error() == Errno::acces
+                                     ? migration_.is_suspect_refusal(call, op.from.inode, cached)
                                      : false);
-      if (!is_doubted) return reply;
+      if (!is_suspect) return reply;
       TRY_VOID(lookup_.relocate(call, op.from.inode));
     }
   }
@@ -72,7 +72,7 @@ Result<Link::Reply> CreateFops::link_elsewhere(Call& call, Link& op, Child cache
   TRY(const Stat::Reply file, at(cached, root, ask));
   const Loc to = Loc::of(op.to.parent, op.to.name);
   TRY(NamespaceLock lock, name_locks_.lock_names(call, {to}));
-  TRY(const Place place, linkto_.settle_locked(call, to, lock.hashed[0], {}));
+  TRY(const Place place, linkto_.repair_locked(call, to, lock.hashed[0], {}));
   if (place.exists()) return raise(Errno::exist);
   TRY_VOID(name_locks_.check_held(lock));
   const Child hashed = lock.hashed[0];

@@ -20,10 +20,10 @@
 namespace ashlar::distribute {
 
 /// Mends what `find` saw. Suspends; cost 3 round trips and those of the repair
-Result<Place> LinktoRepair::settle(Call& call, const Loc& loc, const Dict& xdata) {
+Result<Place> LinktoRepair::repair(Call& call, const Loc& loc, const Dict& xdata) {
   for (int attempt = 0; attempt < retry_limits::repair; ++attempt) {
     TRY(NamespaceLock lock, name_locks_.lock_names(call, {loc}));
-    Result<Place> place = settle_locked(call, loc, lock.hashed[0], xdata);
+    Result<Place> place = repair_locked(call, loc, lock.hashed[0], xdata);
     // A file may have moved while its subvolumes were asked one after the other.
     if (place && !place->exists() && lock.locks.is_lost()) continue;
     lock.locks.release();
@@ -31,7 +31,7 @@ Result<Place> LinktoRepair::settle(Call& call, const Loc& loc, const Dict& xdata
     if (!place || !place->is_dir()) return place;
     const Answers<Lookup> answers = ask_all(call, loc, with_own_keys(xdata));
     if (evaluator_.is_mixed(answers)) continue;
-    TRY(Place seen, evaluator_.judge(loc, lock.hashed[0], answers));
+    TRY(Place seen, evaluator_.evaluate(loc, lock.hashed[0], answers));
     if (seen.is_dir()) return directories_.directory(call, loc, lock.hashed[0], answers);
     return seen;
   }
@@ -40,18 +40,18 @@ Result<Place> LinktoRepair::settle(Call& call, const Loc& loc, const Dict& xdata
 
 /// The namespace lock is held: looks everywhere, removes linkto files that lead nowhere, and makes
 /// the one that is missing. A directory is returned as it is. Suspends
-Result<Place> LinktoRepair::settle_locked(Call& call, const Loc& loc, Child hashed,
+Result<Place> LinktoRepair::repair_locked(Call& call, const Loc& loc, Child hashed,
                                           const Dict& xdata) {
   for (int attempt = 1;; ++attempt) {
-    bool is_moving = false;
-    TRY(Place place, settle_once(call, loc, hashed, xdata, is_moving));
-    if (place.exists() || !is_moving || attempt == retry_limits::repair) return place;
+    bool is_migrating = false;
+    TRY(Place place, repair_once(call, loc, hashed, xdata, is_migrating));
+    if (place.exists() || !is_migrating || attempt == retry_limits::repair) return place;
   }
 }
 
 /// Who moves a file holds its names: a move that is found half done under their lock has lost its mover. It is ended,
 /// or undone if the source went on alone. True: there was one. Suspends; cost 0, or 6 round trips for each
-Result<bool> LinktoRepair::end_moves(Call& call, const Answers<Lookup>& answers) {
+Result<bool> LinktoRepair::end_orphaned_migrations(Call& call, const Answers<Lookup>& answers) {
   bool has_changed = false;
   for (const Child child : all_) {
     const auto source = evaluator_.source_of(answers, child);
@@ -62,22 +62,22 @@ Result<bool> LinktoRepair::end_moves(Call& call, const Answers<Lookup>& answers)
   return has_changed;
 }
 
-/// `is_moving`: what was a linkto file is the data by now, or a move has it open. One that does not
+/// `is_migrating`: what was a linkto file is the data by now, or a move has it open. One that does not
 /// hold the namespace lock, as GlusterFS's, can be at its end while the subvolumes are asked one by
 /// one: seen on none. Suspends
-Result<Place> LinktoRepair::settle_once(Call& call, const Loc& loc, Child hashed, const Dict& xdata,
-                                        bool& is_moving) {
+Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed, const Dict& xdata,
+                                        bool& is_migrating) {
   TRY(Answers<Lookup> answers, heal_.ask_all_locked(call, loc, hashed, xdata));
-  TRY(const bool has_moved, end_moves(call, answers));
-  TRY(const bool is_clear, clear_way(call, loc, hashed, answers));
+  TRY(const bool has_moved, end_orphaned_migrations(call, answers));
+  TRY(const bool is_clear, remove_links_under_directory(call, loc, hashed, answers));
   if (has_moved || is_clear) answers = ask_all(call, loc, with_own_keys(xdata));
   TRY(const bool is_recovered, recover_last_copy(call, loc, answers));
   if (is_recovered) answers = ask_all(call, loc, with_own_keys(xdata));
-  TRY(Place place, evaluator_.judge(loc, hashed, answers));
+  TRY(Place place, evaluator_.evaluate(loc, hashed, answers));
   if (place.is_dir()) return place;
   if (place.is_partial) {
-    TRY(const Layout layout, directories_.layout_as_it_is(call, loc.parent));
-    TRY_VOID(lookup_.check_sight(place, layout[hashed].range));
+    TRY(const Layout layout, directories_.unhealed_layout(call, loc.parent));
+    TRY_VOID(lookup_.check_partial_miss(place, layout[hashed].range));
   }
   remove_strays(call, loc, place, answers);
   for (Child child = 0; child < answers.size(); ++child) {
@@ -86,7 +86,7 @@ Result<Place> LinktoRepair::settle_once(Call& call, const Loc& loc, Child hashed
     // One that a migration has open stays; its end removes it.
     Result<Void> removed = remove_linkto(call, loc, child);
     if (!removed && removed.error() == Errno::busy) {
-      is_moving = true;
+      is_migrating = true;
       continue;
     }
     if (!removed && child == hashed) return std::unexpected(removed.error());
@@ -108,15 +108,15 @@ Result<Place> LinktoRepair::settle_once(Call& call, const Loc& loc, Child hashed
     log_.info("{}: made the linkto file on {} to {}", describe(loc), child_name(hashed),
               child_name(*place.cached));
   }
-  place.is_settled = true;
+  place.is_consistent = true;
   return place;
 }
 
 /// Where the name is a directory, links elsewhere are what a rename left that stopped half way, while their subvolume was
 /// out of sight of who made the directory. Not the last one of a file: somebody may want it. True: there was one. Suspends;
 /// cost 1 round trip for each
-Result<bool> LinktoRepair::clear_way(Call& caller, const Loc& loc, Child hashed,
-                                     const Answers<Lookup>& answers) {
+Result<bool> LinktoRepair::remove_links_under_directory(Call& caller, const Loc& loc, Child hashed,
+                                                        const Answers<Lookup>& answers) {
   if (!answers[hashed] || !answers[hashed]->stat.is_dir()) return false;
   Call call = as_root(caller);
   bool has_changed = false;
@@ -133,7 +133,7 @@ Result<bool> LinktoRepair::clear_way(Call& caller, const Loc& loc, Child hashed,
   return has_changed;
 }
 
-/// errors  notconn: `settle_locked` could not remove all else that has the name. Does not suspend
+/// errors  notconn: `repair_locked` could not remove all else that has the name. Does not suspend
 Result<Void> LinktoRepair::check_no_stray(const Loc& loc, const Place& place) const {
   if (!place.stray_at) return Void{};
   return raise(Errno::notconn,
@@ -172,7 +172,8 @@ void LinktoRepair::remove_strays(Call& caller, const Loc& loc, Place& place,
     log_.info("{}: removed the link to {} on {}, which was left", describe(loc),
               answers[child]->stat.gfid.text(), child_name(child));
     if (!place.is_origin(child, found)) continue;
-    if (const Result<Void> dropped = steps_.drop_marks(call, inodes().intern(found), *place.cached);
+    if (const Result<Void> dropped =
+            steps_.drop_migration_xattrs(call, inodes().intern(found), *place.cached);
         !dropped)
       log_.info("{}: keeps the marks of its move: {}", describe(loc), describe(dropped.error()));
   }
@@ -227,8 +228,8 @@ Result<Void> LinktoRepair::give_linkto(const Call& caller, Child child, const Ia
 Result<Void> LinktoRepair::remove_linkto(Call& call, const Loc& loc, Child child, bool even_open) {
   Call own = as_root(call);
   Unlink op{.loc = Loc::of(loc.parent, loc.name)};
-  op.xdata.set_int(words::only_if_linkto, static_cast<std::int64_t>(1));
-  if (!even_open) op.xdata.set_int(words::not_while_open, static_cast<std::int64_t>(1));
+  op.xdata.set_int(dht_keys::only_if_linkto, static_cast<std::int64_t>(1));
+  if (!even_open) op.xdata.set_int(dht_keys::not_while_open, static_cast<std::int64_t>(1));
   op.xdata.set_text(keys::internal_fop, "yes");
   Result<Unlink::Reply> removed = at(child, own, op);
   if (!removed && !is_absent(removed.error().code)) return std::unexpected(removed.error());
@@ -237,7 +238,7 @@ Result<Void> LinktoRepair::remove_linkto(Call& call, const Loc& loc, Child child
 
 /// Removes the linkto file of a name whose data has gone. One that stays is no name; but replicas that disagree about it may
 /// have a file there, which a rename in doubt was to replace. errors  io: so the name may come back. Suspends; cost 1 round trip
-Result<Void> LinktoRepair::remove_last_trace(Call& call, const Loc& loc, Child hashed) {
+Result<Void> LinktoRepair::remove_final_linkto(Call& call, const Loc& loc, Child hashed) {
   const Result<Void> removed = remove_linkto(call, loc, hashed, true);
   if (removed) return Void{};
   if (removed.error() == Errno::busy || removed.error() == Errno::io)
@@ -258,9 +259,10 @@ void LinktoRepair::drop_linkto(Call& call, const Loc& loc, Child child) {
   if (removed) return;
   log_.warning("{}: cannot remove a linkto file on {} yet: {}", describe(loc), child_name(child),
                describe(removed.error()));
-  later(call, {child}, [this, name = Loc::of(loc.parent, loc.name), child](Call& own) {
-    return drop_linkto_unless_needed(own, name, child);
-  });
+  retry_in_background(call, {child},
+                      [this, name = Loc::of(loc.parent, loc.name), child](Call& own) {
+                        return drop_linkto_unless_needed(own, name, child);
+                      });
 }
 
 Result<Void> LinktoRepair::drop_linkto_unless_needed(Call& call, const Loc& loc, Child child) {
@@ -275,7 +277,7 @@ Result<Void> LinktoRepair::confirm_name(Call& call, const Loc& loc, NamespaceLoc
   if (!lock.locks.is_lost()) return Void{};
   lock.locks.release();
   TRY_VOID(directories_.refresh_layout(call, loc.parent));
-  TRY_VOID(settle(call, Loc::of(loc.parent, loc.name), {}));
+  TRY_VOID(repair(call, Loc::of(loc.parent, loc.name), {}));
   return Void{};
 }
 

@@ -28,13 +28,13 @@ class LinktoRepair : Component {
         lookup_(lookup),
         steps_(steps) {}
 
-  Result<Place> settle(Call& call, const Loc& loc, const Dict& xdata);
-  Result<Place> settle_locked(Call& call, const Loc& loc, Child hashed, const Dict& xdata);
+  Result<Place> repair(Call& call, const Loc& loc, const Dict& xdata);
+  Result<Place> repair_locked(Call& call, const Loc& loc, Child hashed, const Dict& xdata);
   Result<Void> check_no_stray(const Loc& loc, const Place& place) const;
   Result<Iatt> make_linkto(Call& call, const Loc& loc, Child child, Child target, const Iatt& file);
   Result<Void> give_linkto(const Call& call, Child child, const Iatt& file);
   Result<Void> remove_linkto(Call& call, const Loc& loc, Child child, bool even_open = false);
-  Result<Void> remove_last_trace(Call& call, const Loc& loc, Child hashed);
+  Result<Void> remove_final_linkto(Call& call, const Loc& loc, Child hashed);
   void drop_linkto(Call& call, const Loc& loc, Child child);
   Result<Void> confirm_name(Call& call, const Loc& loc, NamespaceLock& lock);
   Result<bool> recover_last_copy(Call& call, const Loc& loc, const Answers<Lookup>& answers);
@@ -42,11 +42,11 @@ class LinktoRepair : Component {
   Result<bool> has_all_names(Call& call, const InodePtr& directory);
 
  private:
-  Result<Place> settle_once(Call& call, const Loc& loc, Child hashed, const Dict& xdata,
-                            bool& is_moving);
-  Result<bool> end_moves(Call& call, const Answers<Lookup>& answers);
-  Result<bool> clear_way(Call& caller, const Loc& loc, Child hashed,
-                         const Answers<Lookup>& answers);
+  Result<Place> repair_once(Call& call, const Loc& loc, Child hashed, const Dict& xdata,
+                            bool& is_migrating);
+  Result<bool> end_orphaned_migrations(Call& call, const Answers<Lookup>& answers);
+  Result<bool> remove_links_under_directory(Call& caller, const Loc& loc, Child hashed,
+                                            const Answers<Lookup>& answers);
   void remove_strays(Call& caller, const Loc& loc, Place& place, const Answers<Lookup>& answers);
   Result<Void> drop_linkto_unless_needed(Call& call, const Loc& loc, Child child);
 

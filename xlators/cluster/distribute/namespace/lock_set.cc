@@ -30,7 +30,7 @@ Result<Void> LockSet::lock_inode(Child child, const InodePtr& inode, const char*
 
 Result<Void> LockSet::lock_entry(Child child, const InodePtr& parent, const std::string& name) {
   Entrylk op{.loc = Loc::of(parent),
-             .volume = words::entry_domain,
+             .volume = dht_keys::entry_domain,
              .basename = name,
              .cmd = EntrylkCmd::lock,
              .type = EntrylkType::write};
@@ -41,7 +41,7 @@ Result<Void> LockSet::lock_entry(Child child, const InodePtr& parent, const std:
     context_->names_in_use.free(local);
     return std::unexpected(std::move(locked).error());
   }
-  held_.push_back({child, parent, words::entry_domain, name, 0, true, connection});
+  held_.push_back({child, parent, dht_keys::entry_domain, name, 0, true, connection});
   return Void{};
 }
 

@@ -30,11 +30,11 @@ bool NameLookup::must_look_everywhere(const Layout& parent) const {
 /// Reads the linkto file that the hashed subvolume has, and looks where it points. Not settled:
 /// whatever it saw does not fit. Suspends; cost 1 round trip, 2 when the linkto was a surprise
 Result<Place> NameLookup::follow(Call& call, const Loc& loc, Child hashed, const Dict& xdata) {
-  Place unsettled{.hashed = hashed, .is_settled = false};
+  Place inconsistent{.hashed = hashed, .is_consistent = false};
   Lookup linkto{.loc = Loc::of(loc.parent, loc.name), .xdata = with_own_keys(xdata)};
   const Result<Lookup::Reply> link = at(hashed, call, linkto);
   if (!link) {
-    if (is_absent(link.error().code)) return unsettled;
+    if (is_absent(link.error().code)) return inconsistent;
     return std::unexpected(link.error());
   }
   if (!is_linkto(link)) {
@@ -45,20 +45,20 @@ Result<Place> NameLookup::follow(Call& call, const Loc& loc, Child hashed, const
                    .stat = link->stat,
                    .postparent = link->postparent,
                    .xdata = link->xdata};
-    return unsettled;
+    return inconsistent;
   }
   const auto target = migration_state(*link).linkto_target();
-  if (!target || *target == hashed) return unsettled;
+  if (!target || *target == hashed) return inconsistent;
   Lookup data{.loc = Loc::of(loc.parent, loc.name), .xdata = xdata};
   data.xdata.erase(keys::gfid_req);
   Result<Lookup::Reply> found = at(*target, call, data);
   if (!found) {
-    if (is_absent(found.error().code)) return unsettled;
+    if (is_absent(found.error().code)) return inconsistent;
     return std::unexpected(found.error());
   }
   if (found->stat.gfid != link->stat.gfid || found->stat.is_dir() ||
       phase_of(found->stat) == Phase::linkto)
-    return unsettled;
+    return inconsistent;
   return Place{.hashed = hashed,
                .cached = *target,
                .has_linkto = true,
@@ -70,8 +70,8 @@ Result<Place> NameLookup::follow(Call& call, const Loc& loc, Child hashed, const
 /// Had the subvolume this range of the parent when it missed the name? A rebalance may have given
 /// the directory a new layout, of which nothing tells, and moved the file. Ashlar's bricks say so
 /// with the miss; GlusterFS's are asked. Suspends then; cost 1 round trip
-Result<bool> NameLookup::is_of_range(Call& call, const Loc& loc, Child hashed, const Range& range,
-                                     const Error& miss) {
+Result<bool> NameLookup::missed_in_range(Call& call, const Loc& loc, Child hashed,
+                                         const Range& range, const Error& miss) {
   if (const auto has_failed = miss.xdata.get_int(keys::preop_check_failed)) return *has_failed == 0;
   return directories_.has_range(call, loc.parent, hashed, range);
 }
@@ -86,7 +86,7 @@ Result<Place> NameLookup::look(Call& call, const Loc& loc, Child hashed,
   const NameHints::Kind hint = hints_.find(loc);
   if (hint == NameHints::Kind::linked) {
     TRY(Place place, follow(call, loc, hashed, xdata));
-    if (place.is_settled) return place;
+    if (place.is_consistent) return place;
   } else if (hint != NameHints::Kind::directory) {
     Lookup op{.loc = Loc::of(loc.parent, loc.name), .xdata = xdata};
     op.xdata.erase(keys::gfid_req);
@@ -95,14 +95,14 @@ Result<Place> NameLookup::look(Call& call, const Loc& loc, Child hashed,
     if (!answer) {
       const Errno code = answer.error().code;
       if (code == Errno::noent && range) {
-        TRY(const bool is_current, is_of_range(call, loc, hashed, *range, answer.error()));
-        return Place{.hashed = hashed, .is_misled = !is_current};
+        TRY(const bool is_current, missed_in_range(call, loc, hashed, *range, answer.error()));
+        return Place{.hashed = hashed, .has_stale_layout = !is_current};
       }
       if (code != Errno::noent && code != Errno::notconn && code != Errno::nodata)
         return std::unexpected(std::move(answer).error());
     } else if (phase_of(answer->stat) == Phase::linkto) {
       TRY(Place place, follow(call, loc, hashed, xdata));
-      if (place.is_settled) return place;
+      if (place.is_consistent) return place;
     } else if (!answer->stat.is_dir() && phase_of(answer->stat) != Phase::migrating) {
       return Place{.hashed = hashed,
                    .cached = hashed,
@@ -113,17 +113,17 @@ Result<Place> NameLookup::look(Call& call, const Loc& loc, Child hashed,
   }
   Answers<Lookup> answers = ask_all(call, loc, with_own_keys(xdata));
   TRY_VOID(adopt(call, loc, xdata, answers));
-  if (evaluator_.is_mixed(answers)) return Place{.hashed = hashed, .is_settled = false};
-  TRY(Place place, evaluator_.judge(loc, hashed, answers));
+  if (evaluator_.is_mixed(answers)) return Place{.hashed = hashed, .is_consistent = false};
+  TRY(Place place, evaluator_.evaluate(loc, hashed, answers));
   if (place.is_dir()) return directories_.directory(call, loc, hashed, answers);
   return place;
 }
 
 /// By the layout that the directory has now. Suspends; cost 2 round trips
-Result<Place> NameLookup::look_anew(Call& call, const Loc& loc, const Dict& xdata) {
+Result<Place> NameLookup::look_with_fresh_layout(Call& call, const Loc& loc, const Dict& xdata) {
   hints_.forget(loc);
   TRY_VOID(directories_.refresh_layout(call, loc.parent));
-  TRY(const LayoutPtr layout, directories_.whole_layout(call, loc.parent));
+  TRY(const LayoutPtr layout, directories_.complete_layout(call, loc.parent));
   TRY(const Child hashed, directories_.hashed_child(*layout, loc.name));
   return look(call, loc, hashed, std::nullopt, xdata);
 }
@@ -148,26 +148,26 @@ Result<Void> NameLookup::adopt(Call& call, const Loc& loc, const Dict& xdata,
 
 /// None of the subvolumes that answered has the name, which lies in this range.
 /// errors  notconn: another one may have it, as a rebalance has not done this directory, or heal gave it other ranges
-Result<Void> NameLookup::check_sight(const Place& miss, const Range& range) const {
-  const bool is_believed = context_.commit_hash == 0 && range.commit != Range::changed;
-  if (!miss.is_partial || is_believed || range.commit == context_.commit_hash) return Void{};
+Result<Void> NameLookup::check_partial_miss(const Place& miss, const Range& range) const {
+  const bool is_trusted = context_.commit_hash == 0 && range.commit != Range::changed;
+  if (!miss.is_partial || is_trusted || range.commit == context_.commit_hash) return Void{};
   return raise(Errno::notconn, "a subvolume that may have the name is down");
 }
 
 /// Of several subvolumes none had the name; but a rebalance may have moved the file from one that was asked late to one
 /// that was asked before. It can only have gone where the name hashes to, which is asked again.
-/// errors  as check_sight. Suspends; cost 1 round trip, 3 more when the layout has changed
+/// errors  as check_partial_miss. Suspends; cost 1 round trip, 3 more when the layout has changed
 Result<Place> NameLookup::confirm_miss(Call& call, const Loc& loc, Place place, const Dict& xdata) {
   for (int attempt = 0; attempt < retry_limits::layout_changes; ++attempt) {
-    TRY(const LayoutPtr layout, directories_.whole_layout(call, loc.parent));
+    TRY(const LayoutPtr layout, directories_.complete_layout(call, loc.parent));
     TRY(const Child hashed, directories_.hashed_child(*layout, loc.name));
     const Range& range = (*layout)[hashed].range;
-    TRY_VOID(check_sight(place, range));
+    TRY_VOID(check_partial_miss(place, range));
     hints_.forget(loc);
     TRY(place, look(call, loc, hashed, range, xdata));
-    if (!place.is_misled) return place;
-    TRY(place, look_anew(call, loc, xdata));
-    if (place.exists() || !place.is_settled) return place;
+    if (!place.has_stale_layout) return place;
+    TRY(place, look_with_fresh_layout(call, loc, xdata));
+    if (place.exists() || !place.is_consistent) return place;
   }
   return raise(Errno::io, "the layout of the directory changes again and again");
 }
@@ -176,48 +176,48 @@ Result<Place> NameLookup::confirm_miss(Call& call, const Loc& loc, Place place, 
 /// errors  those of the hashed subvolume · io. Suspends; cost as look; 1 round trip more for the first
 ///         name that a directory lacks
 Result<Place> NameLookup::find(Call& call, const Loc& loc, const Dict& xdata) {
-  TRY(const LayoutPtr layout, directories_.whole_layout(call, loc.parent));
+  TRY(const LayoutPtr layout, directories_.complete_layout(call, loc.parent));
   const std::optional<Child> hashed = layout->child_at(rules_.hash(loc.name));
   Result<Place> place = raise(Errno::io);
-  if (hashed && !context_.left_links.empty() &&
-      context_.left_links.contains({loc.pargfid(), loc.name})) {
+  if (hashed && !context_.pending_links.empty() &&
+      context_.pending_links.contains({loc.pargfid(), loc.name})) {
     // Were the name made anew beside that link, two files would have it.
     place = look(call, loc, *hashed, std::nullopt, xdata);
     if (place && place->is_partial)
       return raise(Errno::notconn, "a rename to this name was cut short, and a subvolume is down");
-    if (place && !place->exists()) place->is_settled = false;
+    if (place && !place->exists()) place->is_consistent = false;
   } else if (hashed) {
     std::optional<Range> range;
     if (!must_look_everywhere(*layout)) range = (*layout)[*hashed].range;
     place = look(call, loc, *hashed, range, xdata);
-    if (place && place->is_misled) {
-      place = look_anew(call, loc, xdata);
+    if (place && place->has_stale_layout) {
+      place = look_with_fresh_layout(call, loc, xdata);
     } else if (place && !place->exists() && !state_of(*loc.parent).has_later_commit) {
       TRY_VOID(directories_.refresh_layout(call, inodes().root()));
       state_of(*loc.parent).has_later_commit = true;
       if (range && must_look_everywhere(*layout))
         place = look(call, loc, *hashed, std::nullopt, xdata);
     }
-    if (place && !place->exists() && place->is_settled && place->is_unconfirmed)
+    if (place && !place->exists() && place->is_consistent && place->is_unconfirmed)
       place = confirm_miss(call, loc, *std::move(place), xdata);
   } else {
     // A part of the directory is out of sight; others may have the name.
     const Answers<Lookup> answers = ask_all(call, loc, with_own_keys(xdata));
-    place = evaluator_.judge(loc, std::nullopt, answers);
+    place = evaluator_.evaluate(loc, std::nullopt, answers);
     if (place && place->is_dir()) return directories_.directory(call, loc, place->hashed, answers);
     if (place && !place->exists()) return raise(Errno::notconn);
   }
-  if (place && !place->is_settled) {
-    Result<Place> settled = linkto_.settle(call, loc, xdata);
-    if (settled || !place->exists()) return settled;
-    log_.warning("{}: cannot mend its linkto file: {}", describe(loc), describe(settled.error()));
+  if (place && !place->is_consistent) {
+    Result<Place> repaired = linkto_.repair(call, loc, xdata);
+    if (repaired || !place->exists()) return repaired;
+    log_.warning("{}: cannot mend its linkto file: {}", describe(loc), describe(repaired.error()));
   }
   if (!place) return place;
   using Kind = NameHints::Kind;
   if (place->exists())
-    hints_.note(loc, place->is_dir()                  ? Kind::directory
-                     : place->cached == place->hashed ? Kind::at_hashed
-                                                      : Kind::linked);
+    hints_.record(loc, place->is_dir()                  ? Kind::directory
+                       : place->cached == place->hashed ? Kind::at_hashed
+                                                        : Kind::linked);
   else
     hints_.forget(loc);
   return place;
@@ -232,10 +232,10 @@ Result<Lookup::Reply> NameLookup::fop(Call& call, Lookup& op) {
   if (!place.exists()) return raise(Errno::noent);
   if (op.loc.inode && op.loc.gfid() != place.stat.gfid) {
     Error changed(Errno::stale, name());
-    changed.xdata.set_int(words::gfid_changed, static_cast<std::int64_t>(1));
+    changed.xdata.set_int(dht_keys::gfid_changed, static_cast<std::int64_t>(1));
     return std::unexpected(std::move(changed));
   }
-  if (!place.is_dir()) note_file(place.stat, *place.cached);
+  if (!place.is_dir()) cache_location(place.stat, *place.cached);
   Lookup::Reply reply{
       .stat = place.stat, .postparent = place.postparent, .xdata = std::move(place.xdata)};
   hide_migration(reply.stat);
@@ -274,7 +274,7 @@ Result<Lookup::Reply> NameLookup::discover(Call& call, Lookup& op) {
       break;
     answers = ask_all(call, Loc::of(inode), wanted);
   }
-  if (inode->is_root()) directories_.note_commit_hash(answers);
+  if (inode->is_root()) directories_.cache_commit_hash(answers);
   std::optional<Child> file, any_directory;
   Errno failure = Errno::noent;
   for (const Child child : all_) {
@@ -296,12 +296,12 @@ Result<Lookup::Reply> NameLookup::discover(Call& call, Lookup& op) {
     return raise(answers[*source].error().code);
   if (file) {
     reply = {.stat = answers[*file]->stat, .xdata = answers[*file]->xdata};
-    note_file(reply.stat, *file);
+    cache_location(reply.stat, *file);
     hide_migration(reply.stat);
   } else if (any_directory) {
     DirectoryView view = directories_.merge(inode->gfid(), answers);
     reply.xdata = view.xdata;
-    reply.stat = directories_.note_healed(call, inode, std::move(view));
+    reply.stat = directories_.heal_and_cache(call, inode, std::move(view));
   } else {
     return raise(failure);
   }

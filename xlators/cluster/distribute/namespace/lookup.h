@@ -21,15 +21,15 @@ class NameLookup : Component {
   Result<Lookup::Reply> discover(Call& call, Lookup& op);
   Result<Child> cached_of(Call& call, const InodePtr& inode);
   Result<Child> relocate(Call& call, const InodePtr& inode);
-  Result<Void> check_sight(const Place& miss, const Range& range) const;
+  Result<Void> check_partial_miss(const Place& miss, const Range& range) const;
 
  private:
   bool must_look_everywhere(const Layout& parent) const;
   Result<Place> look(Call& call, const Loc& loc, Child hashed, const std::optional<Range>& range,
                      const Dict& xdata);
-  Result<bool> is_of_range(Call& call, const Loc& loc, Child hashed, const Range& range,
-                           const Error& miss);
-  Result<Place> look_anew(Call& call, const Loc& loc, const Dict& xdata);
+  Result<bool> missed_in_range(Call& call, const Loc& loc, Child hashed, const Range& range,
+                               const Error& miss);
+  Result<Place> look_with_fresh_layout(Call& call, const Loc& loc, const Dict& xdata);
   Result<Place> confirm_miss(Call& call, const Loc& loc, Place place, const Dict& xdata);
   Result<Place> follow(Call& call, const Loc& loc, Child hashed, const Dict& xdata);
   Result<Void> adopt(Call& call, const Loc& loc, const Dict& xdata, Answers<Lookup>& answers);

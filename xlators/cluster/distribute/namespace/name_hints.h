@@ -19,14 +19,14 @@ class NameHints {
     directory,
   };
 
-  void note(const Loc& loc, Kind kind) {
+  void record(const Loc& loc, Kind kind) {
     if (!loc.is_named() || !loc.parent) return;
     if (!hints_) hints_ = std::make_unique<Table>();
     const std::uint64_t hash = hash_of(loc);
     (*hints_)[hash % places] = (hash & ~std::uint64_t{3}) | static_cast<std::uint64_t>(kind);
   }
   void forget(const Loc& loc) {
-    if (find(loc) != Kind::unknown) note(loc, Kind::unknown);
+    if (find(loc) != Kind::unknown) record(loc, Kind::unknown);
   }
   Kind find(const Loc& loc) const {
     if (!hints_ || !loc.parent) return Kind::unknown;

@@ -33,7 +33,7 @@ Result<bool> NameLocks::lock_and_check(Call& call, const std::vector<Loc>& names
   std::vector<std::size_t> order;
   std::vector<Range> ranges;
   for (const Loc& loc : names) {
-    TRY(const LayoutPtr layout, directories_.whole_layout(call, loc.parent));
+    TRY(const LayoutPtr layout, directories_.complete_layout(call, loc.parent));
     TRY(const Child hashed, directories_.hashed_child(*layout, loc.name));
     order.push_back(out.hashed.size());
     out.hashed.push_back(hashed);
@@ -47,7 +47,7 @@ Result<bool> NameLocks::lock_and_check(Call& call, const std::vector<Loc>& names
   if (are_same) order.pop_back();
   for (const std::size_t i : order) {
     const Child hashed = out.hashed[i];
-    TRY_VOID(out.locks.lock_inode(hashed, names[i].parent, words::layout_domain, Flock::read));
+    TRY_VOID(out.locks.lock_inode(hashed, names[i].parent, dht_keys::layout_domain, Flock::read));
     // From here on nobody writes this layout; is it still the one that led here?
     bool is_current = false;
     Result<Void> locked = raise(Errno::canceled);

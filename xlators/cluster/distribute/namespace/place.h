@@ -13,8 +13,8 @@ struct Place {
   Child hashed = 0;
   std::optional<Child> cached;    ///< Where the data, or the directory, is; none: no such name.
   bool has_linkto = false;        ///< `hashed` holds the linkto file that the name needs.
-  bool is_settled = true;         ///< False: something must be mended under the namespace lock.
-  bool is_misled = false;         ///< The layout that led to `hashed` was out of date.
+  bool is_consistent = true;      ///< False: something must be mended under the namespace lock.
+  bool has_stale_layout = false;  ///< The layout that led to `hashed` was out of date.
   bool is_unconfirmed = false;    ///< No such name: said by all subvolumes, one after the other,
   bool is_partial = false;        ///< but for one that did not answer.
   std::optional<Child> stray_at;  ///< What is left under the name there could not be removed.

@@ -32,7 +32,7 @@ Result<Unlink::Reply> RemoveFops::fop(Call& call, Unlink& op) {
   if (!op.loc.parent) return raise(Errno::inval);
   bool is_done = false;
   if (hints_.find(op.loc) == NameHints::Kind::at_hashed) {
-    TRY(const LayoutPtr layout, directories_.whole_layout(call, op.loc.parent));
+    TRY(const LayoutPtr layout, directories_.complete_layout(call, op.loc.parent));
     TRY(const Child hashed, directories_.hashed_child(*layout, op.loc.name));
     const Gfid wanted = op.loc.inode ? op.loc.gfid() : Gfid::null();
     Result<Unlink::Reply> reply = unlink_at_hashed(call, op, hashed, wanted, is_done);
@@ -96,33 +96,34 @@ Result<Unlink::Reply> RemoveFops::unlink_locked(Call& call, Unlink& op) {
     TRY(const LayoutPtr layout, directories_.layout_of(call, loc.parent));
     const Answers<Lookup> answers = ask_all(call, loc, with_own_keys({}));
     if (evaluator_.is_mixed(answers)) {
-      TRY_VOID(linkto_.settle(call, loc, {}));
+      TRY_VOID(linkto_.repair(call, loc, {}));
       continue;
     }
-    TRY(const Place seen, evaluator_.judge(loc, layout->child_at(rules_.hash(loc.name)), answers));
+    TRY(const Place seen,
+        evaluator_.evaluate(loc, layout->child_at(rules_.hash(loc.name)), answers));
     if (seen.is_dir()) return raise(Errno::isdir);
     LockSet files(context_, call);
     if (seen.exists())
-      TRY_VOID(files.lock_inode(*seen.cached, inodes().intern(seen.stat), words::migrate_domain,
+      TRY_VOID(files.lock_inode(*seen.cached, inodes().intern(seen.stat), dht_keys::migrate_domain,
                                 Flock::write));
     TRY(const NamespaceLock lock, name_locks_.lock_names(call, {loc}));
-    TRY(const Place place, linkto_.settle_locked(call, loc, lock.hashed[0], {}));
+    TRY(const Place place, linkto_.repair_locked(call, loc, lock.hashed[0], {}));
     // Without the lock on the file a mover may be at work on it.
     if (files.is_lost() || (!place.exists() && lock.locks.is_lost())) continue;
     if (!place.exists()) return raise(Errno::noent);
     if (place.is_dir()) return raise(Errno::isdir);
     if (seen.cached == place.cached && seen.stat.gfid == place.stat.gfid) {
-      TRY_VOID(make_alone(call, loc, place));
+      TRY_VOID(remove_other_holders(call, loc, place));
       return unlink_file(call, op, place);
     }
   }
   return raise(Errno::io, "the name changes again and again");
 }
 
-/// Before a name goes: what else has it would bring it back. That is what `settle_locked` could not remove, or a copy that is out of
+/// Before a name goes: what else has it would bring it back. That is what `repair_locked` could not remove, or a copy that is out of
 /// sight, of a file that was about to move when its mover died or gave up.
 /// errors  notconn · those of the subvolume. Suspends; cost 0, or 1 to 2 round trips
-Result<Void> RemoveFops::make_alone(Call& call, const Loc& loc, const Place& place) {
+Result<Void> RemoveFops::remove_other_holders(Call& call, const Loc& loc, const Place& place) {
   TRY_VOID(linkto_.check_no_stray(loc, place));
   const std::optional<Child> child = migration_state(place.stat, place.xdata).peer;
   if (!child || child == place.cached) return Void{};
@@ -130,13 +131,13 @@ Result<Void> RemoveFops::make_alone(Call& call, const Loc& loc, const Place& pla
   const Result<Lookup::Reply> copy = at(*child, call, look);
   if (!copy && !is_absent(copy.error().code)) return std::unexpected(copy.error());
   if (may_be_last_copy(copy) && copy->stat.gfid == place.stat.gfid)
-    return steps_.mark_disposable(call, inodes().intern(copy->stat), *child);
+    return steps_.set_disposable(call, inodes().intern(copy->stat), *child);
   if (!copy || copy->stat.is_regular() || copy->stat.gfid != place.stat.gfid) return Void{};
   // A link or device with several names, whose mover died when both ends had this one.
   Call root = as_root(call);
-  Unlink twin{.loc = loc};
-  twin.xdata.set_text(keys::internal_fop, "yes");
-  TRY_VOID(at(*child, root, twin));
+  Unlink duplicate{.loc = loc};
+  duplicate.xdata.set_text(keys::internal_fop, "yes");
+  TRY_VOID(at(*child, root, duplicate));
   return Void{};
 }
 
@@ -145,7 +146,8 @@ Result<Unlink::Reply> RemoveFops::unlink_file(Call& call, Unlink& op, const Plac
   Result<Unlink::Reply> reply = durability_.unlink_on(*place.cached, call, data);
   if (!reply && !is_absent(reply.error().code)) return reply;
   hints_.forget(op.loc);
-  if (place.cached != place.hashed) TRY_VOID(linkto_.remove_last_trace(call, op.loc, place.hashed));
+  if (place.cached != place.hashed)
+    TRY_VOID(linkto_.remove_final_linkto(call, op.loc, place.hashed));
   if (!reply) return reply;
   normalise(reply->preparent);
   normalise(reply->postparent);
@@ -219,7 +221,7 @@ Result<Rmdir::Reply> RemoveFops::rmdir_locked(Call& call, Rmdir& op, const Gfid&
   // Whether the last one has gone nobody knows. It decides: were the others made again, one could come back when the name
   // belongs to something else.
   if (!failure && reply.error() == Errno::notconn) {
-    later(call, all_, [this, loc, gfid](Call& own) -> Result<Void> {
+    retry_in_background(call, all_, [this, loc, gfid](Call& own) -> Result<Void> {
       TRY_VOID(heal_.heal(own, loc, gfid));
       return Void{};
     });
@@ -272,7 +274,7 @@ Result<Void> RemoveFops::check_entry(Call& call, const InodePtr& inode, Child ch
     // No listing shows a directory that only a subvolume without a range has: it may have outlived its rmdir.
     const LayoutPtr layout = state_of(*inode).layout;
     if (!layout || (*layout)[child].range.takes_part()) return raise(Errno::notempty);
-    TRY(const Place place, linkto_.settle(call, loc, {}));
+    TRY(const Place place, linkto_.repair(call, loc, {}));
     if (place.exists()) return raise(Errno::notempty);
     return Void{};
   }

@@ -32,7 +32,7 @@ class RemoveFops : Component {
 
   Result<Unlink::Reply> fop(Call& call, Unlink& op);
   Result<Rmdir::Reply> fop(Call& call, Rmdir& op);
-  Result<Void> make_alone(Call& call, const Loc& loc, const Place& place);
+  Result<Void> remove_other_holders(Call& call, const Loc& loc, const Place& place);
   Result<Void> check_empty(Call& call, const InodePtr& inode);
 
  private:

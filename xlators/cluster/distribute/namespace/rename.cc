@@ -42,7 +42,7 @@
 namespace ashlar::distribute {
 
 /// One rename under its locks.
-struct RenameFops::Move {
+struct RenameFops::FileRename {
   const Rename& op;
   const Place& from;
   const Place& to;
@@ -113,9 +113,9 @@ Result<Rename::Reply> RenameFops::fop(Call& call, Rename& op) {
       continue;  // a brick that has just come back lacks a copy, which finding the name makes
     }
     if (to->is_dir()) return raise(Errno::isdir);
-    bool is_moved_on = false;
-    Result<Rename::Reply> reply = rename_file(call, op, *from, *to, is_moved_on);
-    if (!is_moved_on) return reply;
+    bool must_restart = false;
+    Result<Rename::Reply> reply = rename_file(call, op, *from, *to, must_restart);
+    if (!must_restart) return reply;
     // Where one name leads to, the directory of the other is not made yet.
     if (is_absent(reply.error().code))
       for (const InodePtr& parent : {old_name.parent, new_name.parent})
@@ -124,64 +124,64 @@ Result<Rename::Reply> RenameFops::fop(Call& call, Rename& op) {
   return raise(Errno::io, "the names change again and again");
 }
 
-/// `is_moved_on`: what the names lead to changed before the locks were there; begin anew.
+/// `must_restart`: what the names lead to changed before the locks were there; begin anew.
 Result<Rename::Reply> RenameFops::rename_file(Call& call, Rename& op, const Place& seen_from,
-                                              const Place& seen_to, bool& is_moved_on) {
+                                              const Place& seen_to, bool& must_restart) {
   const InodePtr inode = inodes().intern(seen_from.stat);
   LockSet files(context_, call);
-  std::vector<std::pair<Child, InodePtr>> moving = {{*seen_from.cached, inode}};
+  std::vector<std::pair<Child, InodePtr>> files_to_lock = {{*seen_from.cached, inode}};
   if (seen_to.exists() && seen_to.stat.gfid != seen_from.stat.gfid)
-    moving.emplace_back(*seen_to.cached, inodes().intern(seen_to.stat));
-  std::ranges::sort(moving, {}, [&](const auto& one) {
+    files_to_lock.emplace_back(*seen_to.cached, inodes().intern(seen_to.stat));
+  std::ranges::sort(files_to_lock, {}, [&](const auto& one) {
     return std::pair(child_name(one.first), one.second->gfid());
   });
-  for (const auto& [child, file] : moving) {
-    Result<Void> locked = files.lock_inode(child, file, words::migrate_domain, Flock::write);
+  for (const auto& [child, file] : files_to_lock) {
+    Result<Void> locked = files.lock_inode(child, file, dht_keys::migrate_domain, Flock::write);
     if (!locked && file == inode) return std::unexpected(locked.error());
     if (!locked) log_.debug("{}: {}", describe(op.to), describe(locked.error()));  // it goes anyway
   }
   const Loc old_name = Loc::of(op.from.parent, op.from.name);
   const Loc new_name = Loc::of(op.to.parent, op.to.name);
   TRY(NamespaceLock lock, name_locks_.lock_names(call, {old_name, new_name}));
-  TRY(const Place from, linkto_.settle_locked(call, old_name, lock.hashed[0], {}));
-  TRY(const Place to, linkto_.settle_locked(call, new_name, lock.hashed[1], {}));
+  TRY(const Place from, linkto_.repair_locked(call, old_name, lock.hashed[0], {}));
+  TRY(const Place to, linkto_.repair_locked(call, new_name, lock.hashed[1], {}));
   // Without the lock on the file a mover may be at work on it.
-  is_moved_on = files.is_lost() || ((!from.exists() || !to.exists()) && lock.locks.is_lost());
-  if (is_moved_on) return raise(Errno::again);
+  must_restart = files.is_lost() || ((!from.exists() || !to.exists()) && lock.locks.is_lost());
+  if (must_restart) return raise(Errno::again);
   if (!from.exists()) return raise(Errno::noent);
   const auto differs = [](const Place& seen, const Place& now) {
     return now.exists() != seen.exists() ||
            (now.exists() && (now.stat.gfid != seen.stat.gfid || now.cached != seen.cached));
   };
-  is_moved_on = differs(seen_from, from) || differs(seen_to, to);
-  if (is_moved_on) return raise(Errno::again);
-  TRY_VOID(remove_.make_alone(call, old_name, from));
-  if (to.exists()) TRY_VOID(remove_.make_alone(call, new_name, to));
+  must_restart = differs(seen_from, from) || differs(seen_to, to);
+  if (must_restart) return raise(Errno::again);
+  TRY_VOID(remove_.remove_other_holders(call, old_name, from));
+  if (to.exists()) TRY_VOID(remove_.remove_other_holders(call, new_name, to));
   // Two names of one file: POSIX leaves both.
   if (to.exists() && to.stat.gfid == from.stat.gfid) return unchanged(from, to);
-  const Move move{.op = op,
-                  .from = from,
-                  .to = to,
-                  .source_hashed = lock.hashed[0],
-                  .source = *from.cached,
-                  .hashed = lock.hashed[1],
-                  .old_name = old_name,
-                  .new_name = new_name,
-                  .inode = inode,
-                  .victim_inode = to.exists() ? inodes().intern(to.stat) : InodePtr(),
-                  .locks = lock.locks};
+  const FileRename job{.op = op,
+                       .from = from,
+                       .to = to,
+                       .source_hashed = lock.hashed[0],
+                       .source = *from.cached,
+                       .hashed = lock.hashed[1],
+                       .old_name = old_name,
+                       .new_name = new_name,
+                       .inode = inode,
+                       .victim_inode = to.exists() ? inodes().intern(to.stat) : InodePtr(),
+                       .locks = lock.locks};
   hints_.forget(old_name);
   hints_.forget(new_name);
-  if (const Result<Void> prepared = prepare_names(call, move); !prepared) {
-    is_moved_on = is_absent(prepared.error().code) ||
-                  (prepared.error() == Errno::notconn && is_up_[move.hashed] &&
-                   (!move.replaces() || is_up_[move.victim()]));
+  if (const Result<Void> prepared = prepare_names(call, job); !prepared) {
+    must_restart = is_absent(prepared.error().code) ||
+                   (prepared.error() == Errno::notconn && is_up_[job.hashed] &&
+                    (!job.replaces() || is_up_[job.victim()]));
     return std::unexpected(prepared.error());
   }
-  Result<Rename::Reply> carried = carry_out(call, move);
-  is_moved_on = !carried && is_absent(carried.error().code);
+  Result<Rename::Reply> carried = commit_rename(call, job);
+  must_restart = !carried && is_absent(carried.error().code);
   TRY(Rename::Reply reply, std::move(carried));
-  TRY_VOID(clean_up(call, move));
+  TRY_VOID(clean_up(call, job));
   TRY_VOID(linkto_.confirm_name(call, new_name, lock));
   reply.stat = from.stat;
   hide_migration(reply.stat);
@@ -189,117 +189,115 @@ Result<Rename::Reply> RenameFops::rename_file(Call& call, Rename& op, const Plac
        {&reply.preoldparent, &reply.postoldparent, &reply.prenewparent, &reply.postnewparent})
     normalise(*parent);
   using Kind = NameHints::Kind;
-  hints_.note(new_name, move.source == move.hashed ? Kind::at_hashed : Kind::linked);
+  hints_.record(new_name, job.source == job.hashed ? Kind::at_hashed : Kind::linked);
   return reply;
 }
 
 /// Renames on one subvolume, and syncs that if others take part. After a failed sync the outcome is
 /// unknown, as after a lost reply. Suspends; cost 1 or 2 round trips
-Result<Rename::Reply> RenameFops::rename_and_sync(Call& call, const Move& move, Rename& op,
+Result<Rename::Reply> RenameFops::rename_and_sync(Call& call, const FileRename& job, Rename& op,
                                                   Child child) {
   TRY(Rename::Reply reply, at(child, call, op));
   const bool is_alone =
-      move.source == move.hashed && move.source_hashed == move.hashed && !move.replaces_elsewhere();
-  if (!is_alone)
-    TRY_VOID(durability_.sync_new_name(call, move.new_name, move.from.stat.gfid, child));
+      job.source == job.hashed && job.source_hashed == job.hashed && !job.replaces_elsewhere();
+  if (!is_alone) TRY_VOID(durability_.sync_new_name(call, job.new_name, job.from.stat.gfid, child));
   return reply;
 }
 
 /// What must be done for the new name to lead to the file. On an error all is as it was.
-Result<Rename::Reply> RenameFops::carry_out(Call& call, const Move& move) {
-  if (move.source != move.hashed) return carry_over(call, move);
-  Rename data = move.data();
-  Result<Rename::Reply> reply = rename_and_sync(call, move, data, move.source);
-  if (!reply && reply.error() == Errno::acces && move.replaces_elsewhere()) {
+Result<Rename::Reply> RenameFops::commit_rename(Call& call, const FileRename& job) {
+  if (job.source != job.hashed) return rename_across(call, job);
+  Rename data = job.data();
+  Result<Rename::Reply> reply = rename_and_sync(call, job, data, job.source);
+  if (!reply && reply.error() == Errno::acces && job.replaces_elsewhere()) {
     // In a sticky directory a GlusterFS brick goes by the owner of the linkto file: a mover's, or the file's former one.
-    TRY_VOID(linkto_.give_linkto(call, move.source, move.to.stat));
-    data = move.data();
-    reply = rename_and_sync(call, move, data, move.source);
+    TRY_VOID(linkto_.give_linkto(call, job.source, job.to.stat));
+    data = job.data();
+    reply = rename_and_sync(call, job, data, job.source);
   }
-  if (!reply && move.replaces_elsewhere() && may_have_happened(reply.error()))
-    drop_later(call, move, move.victim(), move.to.stat.gfid);
+  if (!reply && job.replaces_elsewhere() && may_have_happened(reply.error()))
+    drop_later(call, job, job.victim(), job.to.stat.gfid);
   return reply;
 }
 
 /// Where the data will stay on another subvolume than the new name's, DH gets a linkto file of the old name, if it has none.
 /// What is replaced elsewhere gets its mark. On an error all is as it was. Suspends; cost 0 to 1 round trip
-Result<Void> RenameFops::prepare_names(Call& call, const Move& move) {
-  Result<Void> marked, made;
+Result<Void> RenameFops::prepare_names(Call& call, const FileRename& job) {
+  Result<Void> flagged, made;
   Nursery nursery;
-  if (move.replaces_elsewhere())
-    nursery.spawn([&] { marked = mark_replaced(call, move.to, move.from); });
-  if (move.needs_linkto())
+  if (job.replaces_elsewhere())
+    nursery.spawn([&] { flagged = set_replaced(call, job.to, job.from); });
+  if (job.needs_linkto())
     if (const Result<Iatt> linkto =
-            linkto_.make_linkto(call, move.old_name, move.hashed, move.source, move.from.stat);
+            linkto_.make_linkto(call, job.old_name, job.hashed, job.source, job.from.stat);
         !linkto)
       made = std::unexpected(linkto.error());
   nursery.join();
   // Some replicas may have made it.
-  if (move.needs_linkto() && (!made || !marked))
-    linkto_.drop_linkto(call, move.old_name, move.hashed);
-  return made ? marked : made;
+  if (job.needs_linkto() && (!made || !flagged))
+    linkto_.drop_linkto(call, job.old_name, job.hashed);
+  return made ? flagged : made;
 }
 
 /// The data stays on another subvolume than the new name's.
-Result<Rename::Reply> RenameFops::carry_over(Call& call, const Move& move) {
+Result<Rename::Reply> RenameFops::rename_across(Call& call, const FileRename& job) {
   Call root = as_root(call);
   auto undo_linkto = [&] {
-    if (move.needs_linkto()) linkto_.drop_linkto(call, move.old_name, move.hashed);
+    if (job.needs_linkto()) linkto_.drop_linkto(call, job.old_name, job.hashed);
   };
-  Rename data = move.data();
-  Rename linkto = move.data();
+  Rename data = job.data();
+  Rename linkto = job.data();
   linkto.xdata.clear();
   linkto.xdata.set_text(keys::internal_fop, "yes");
-  if (move.replaces() && !move.replaces_elsewhere()) {
-    Result<Rename::Reply> reply = rename_and_sync(call, move, data, move.source);
+  if (job.replaces() && !job.replaces_elsewhere()) {
+    Result<Rename::Reply> reply = rename_and_sync(call, job, data, job.source);
     if (!reply) {
       undo_linkto();
       return reply;
     }
     // The new name has changed hands. Should this fail, the next lookup makes the linkto file.
-    if (Result<Rename::Reply> followed = at(move.hashed, root, linkto); !followed) {
+    if (Result<Rename::Reply> followed = at(job.hashed, root, linkto); !followed) {
       log_.warning("{}: its linkto file is not renamed: {}; the next lookup makes it",
-                   describe(move.new_name), describe(followed.error()));
+                   describe(job.new_name), describe(followed.error()));
       undo_linkto();
     }
     return reply;
   }
-  Link second{.from = Loc::of(move.inode), .to = move.new_name, .xdata = data.xdata};
-  second.to.inode = move.inode;
+  Link second{.from = Loc::of(job.inode), .to = job.new_name, .xdata = data.xdata};
+  second.to.inode = job.inode;
   // The other steps are housekeeping, so the brick checks the whole rename with this one.
-  second.xdata.set_gfid(rename_check_keys::old_parent, move.old_name.pargfid());
+  second.xdata.set_gfid(rename_check_keys::old_parent, job.old_name.pargfid());
   second.xdata.set_text(keys::internal_fop, "yes");
-  second.xdata.set_text(words::force_replace, "yes");
-  Result<Link::Reply> linked = at(move.source, call, second);
+  second.xdata.set_text(dht_keys::force_replace, "yes");
+  Result<Link::Reply> linked = at(job.source, call, second);
   if (!linked && linked.error() == Errno::exist) {
     // A rename that stopped half way left it; of another file it must not be touched.
-    Lookup look{.loc = move.new_name};
-    Result<Lookup::Reply> present = at(move.source, root, look);
-    if (present && present->stat.gfid == move.from.stat.gfid) linked = Link::Reply{};
+    Lookup look{.loc = job.new_name};
+    Result<Lookup::Reply> present = at(job.source, root, look);
+    if (present && present->stat.gfid == job.from.stat.gfid) linked = Link::Reply{};
     if (!present && !is_absent(present.error().code)) linked = std::unexpected(present.error());
   }
   if (linked)
-    if (auto synced =
-            durability_.sync_new_name(call, move.new_name, move.from.stat.gfid, move.source);
+    if (auto synced = durability_.sync_new_name(call, job.new_name, job.from.stat.gfid, job.source);
         !synced)
       linked = std::unexpected(std::move(synced).error());
   if (!linked) {
     undo_linkto();
     // It may be there all the same, on some replicas.
     if (linked.error() == Errno::notconn || linked.error() == Errno::io)
-      drop_later(call, move, move.source, move.from.stat.gfid);
+      drop_later(call, job, job.source, job.from.stat.gfid);
     return std::unexpected(linked.error());
   }
-  Result<Rename::Reply> reply = rename_and_sync(root, move, linkto, move.hashed);
+  Result<Rename::Reply> reply = rename_and_sync(root, job, linkto, job.hashed);
   if (reply) return reply;
   // Then the link must stay until DH tells: what the new name had may be gone.
   if (may_have_happened(reply.error())) {
-    drop_later(call, move, move.source, move.from.stat.gfid);
+    drop_later(call, job, job.source, job.from.stat.gfid);
   } else {
-    if (const Result<Void> undone = drop_name(root, move, move.new_name, move.source); !undone) {
+    if (const Result<Void> undone = drop_name(root, job, job.new_name, job.source); !undone) {
       log_.warning("{}: cannot undo the link of a failed rename on {} yet: {}",
-                   describe(move.new_name), child_name(move.source), describe(undone.error()));
-      drop_later(call, move, move.source, move.from.stat.gfid);
+                   describe(job.new_name), child_name(job.source), describe(undone.error()));
+      drop_later(call, job, job.source, job.from.stat.gfid);
     }
   }
   undo_linkto();
@@ -308,7 +306,8 @@ Result<Rename::Reply> RenameFops::carry_over(Call& call, const Move& move) {
 
 /// Removes a name that a subvolume has no more right to. Where it does not let go of it now, applications wait a while: what
 /// stays would take the place of what has the name, once that goes. Nobody else may change the name meanwhile. Suspends
-Result<Void> RenameFops::drop_name(Call& call, const Move& move, const Loc& name, Child child) {
+Result<Void> RenameFops::drop_name(Call& call, const FileRename& job, const Loc& name,
+                                   Child child) {
   constexpr Nanos pause_max = std::chrono::seconds(1);
   const Nanos end = lane().now() + retry_limits::rename_cleanup_timeout;
   Unlink op{.loc = name};
@@ -316,21 +315,24 @@ Result<Void> RenameFops::drop_name(Call& call, const Move& move, const Loc& name
   for (Nanos pause = std::chrono::milliseconds(1);; pause = std::min(2 * pause, pause_max)) {
     const Result<Unlink::Reply> removed = at(child, call, op);
     if (removed || is_absent(removed.error().code)) return Void{};
-    if (!may_pass(removed.error().code) || lane().now() >= end ||
-        this_fiber::sleep_for(pause) == Wake::canceled || move.locks.is_lost())
+    if (!is_transient(removed.error().code) || lane().now() >= end ||
+        this_fiber::sleep_for(pause) == Wake::canceled || job.locks.is_lost())
       return std::unexpected(removed.error());
   }
 }
 
 /// Under the new name `child` has, or may have, a file that the name does not lead to, and does not let go of it yet. Should
 /// what has the name be removed before, that file would take its place.
-void RenameFops::drop_later(const Call& caller, const Move& move, Child child, const Gfid& gfid) {
-  const auto noted = context_.left_links.emplace(move.new_name.pargfid(), move.new_name.name);
-  later(caller, {move.hashed, child}, [this, name = move.new_name, child, gfid, noted](Call& call) {
-    const Result<Void> dropped = drop_link(call, name, child, gfid);
-    if (dropped || !may_pass(dropped.error().code)) context_.left_links.erase(noted);
-    return dropped;
-  });
+void RenameFops::drop_later(const Call& caller, const FileRename& job, Child child,
+                            const Gfid& gfid) {
+  const auto recorded = context_.pending_links.emplace(job.new_name.pargfid(), job.new_name.name);
+  retry_in_background(caller, {job.hashed, child},
+                      [this, name = job.new_name, child, gfid, recorded](Call& call) {
+                        const Result<Void> dropped = drop_link(call, name, child, gfid);
+                        if (dropped || !is_transient(dropped.error().code))
+                          context_.pending_links.erase(recorded);
+                        return dropped;
+                      });
 }
 
 /// Removes the file that `child` has under the name, if that leads to another one: the link that a rename made which did not
@@ -345,7 +347,7 @@ Result<Void> RenameFops::drop_link(Call& call, const Loc& name, Child child, con
   const Result<Lookup::Reply> holder = at(lock.hashed[0], call, ask);
   // Somebody made a directory of the name while the subvolume was away.
   if (!holder || !holder->stat.is_dir()) {
-    TRY(const Place place, linkto_.settle_locked(call, name, lock.hashed[0], {}));
+    TRY(const Place place, linkto_.repair_locked(call, name, lock.hashed[0], {}));
     if (!place.exists() || place.stat.gfid == gfid) return Void{};
   }
   Unlink op{.loc = name};
@@ -376,37 +378,39 @@ Result<Void> RenameFops::drop_old_link(Call& call, const Loc& name, Child child,
 /// Removes what the replaced file and the old name left.
 /// errors  those of the subvolume that keeps the old name: who is told that a rename is done must
 ///         not find it there. Others are logged
-Result<Void> RenameFops::clean_up(Call& call, const Move& move) {
+Result<Void> RenameFops::clean_up(Call& call, const FileRename& job) {
   Call root = as_root(call);
   auto remove_data = [&](const Loc& loc, Child child) {
-    const Result<Void> outcome = drop_name(root, move, loc, child);
+    const Result<Void> outcome = drop_name(root, job, loc, child);
     if (!outcome)
       log_.error("{}: what the rename left on {} cannot be removed: {}", describe(loc),
                  child_name(child), describe(outcome.error()));
     return outcome;
   };
   // The new name leads to the file already, whatever becomes of the one that it replaced.
-  if (move.replaces_elsewhere() && move.victim() != move.hashed)
-    if (!remove_data(move.new_name, move.victim()))
-      drop_later(call, move, move.victim(), move.to.stat.gfid);
-  const bool is_linked =
-      move.source != move.hashed && (!move.replaces() || move.replaces_elsewhere());
+  if (job.replaces_elsewhere() && job.victim() != job.hashed)
+    if (!remove_data(job.new_name, job.victim()))
+      drop_later(call, job, job.victim(), job.to.stat.gfid);
+  const bool is_linked = job.source != job.hashed && (!job.replaces() || job.replaces_elsewhere());
   if (is_linked) {
-    const Result<Void> removed = remove_data(move.old_name, move.source);
+    const Result<Void> removed = remove_data(job.old_name, job.source);
     if (!removed)
-      later(call, {move.source_hashed, move.source},
-            [this, name = move.old_name, child = move.source, gfid = move.from.stat.gfid](
-                Call& own) { return drop_old_link(own, name, child, gfid); });
+      retry_in_background(
+          call, {job.source_hashed, job.source},
+          [this, name = job.old_name, child = job.source, gfid = job.from.stat.gfid](Call& own) {
+            return drop_old_link(own, name, child, gfid);
+          });
     TRY_VOID(removed);
   }
-  if (move.source_hashed != move.source && move.source_hashed != move.hashed)
-    TRY_VOID(linkto_.remove_last_trace(call, move.old_name, move.source_hashed));
+  if (job.source_hashed != job.source && job.source_hashed != job.hashed)
+    TRY_VOID(linkto_.remove_final_linkto(call, job.old_name, job.source_hashed));
   // Other names keep the one that was replaced, and nothing more will replace it. The marks of a move stay with its mode.
-  if (move.replaces_elsewhere() && move.to.stat.nlink > 1 &&
-      phase_of(move.to.stat) != Phase::migrating)
-    if (const Result<Void> dropped = steps_.drop_marks(call, move.victim_inode, move.victim());
+  if (job.replaces_elsewhere() && job.to.stat.nlink > 1 &&
+      phase_of(job.to.stat) != Phase::migrating)
+    if (const Result<Void> dropped =
+            steps_.drop_migration_xattrs(call, job.victim_inode, job.victim());
         !dropped)
-      log_.info("{}: what it led to keeps a mark until a rebalance: {}", describe(move.new_name),
+      log_.info("{}: what it led to keeps a mark until a rebalance: {}", describe(job.new_name),
                 describe(dropped.error()));
   return Void{};
 }
@@ -415,14 +419,14 @@ Result<Void> RenameFops::clean_up(Call& call, const Move& move) {
 /// there already stays, as a move may have made it. For that reason the request is not sent again when its connection is
 /// lost, and with it the lock on the file.
 /// errors  notconn: begin anew. Suspends; cost 1 round trip
-Result<Void> RenameFops::mark_replaced(Call& caller, const Place& old, const Place& by) {
+Result<Void> RenameFops::set_replaced(Call& caller, const Place& old, const Place& by) {
   if (phase_of(old.stat) != Phase::normal) return Void{};
   Call call = as_root(caller);
-  Setxattr mark{.loc = Loc::of(inodes().intern(old.stat)), .flags = XATTR_CREATE};
-  mark.dict.set_text(DictKey(xattrs_.linkto), child_name(*by.cached));
-  mark.dict.set_text(DictKey(xattrs_.move), MigrationState::encode_replaced(by.stat.gfid));
-  const Result<Setxattr::Reply> marked = at(*old.cached, call, mark);
-  if (!marked && marked.error() != Errno::exist) return std::unexpected(marked.error());
+  Setxattr set_state{.loc = Loc::of(inodes().intern(old.stat)), .flags = XATTR_CREATE};
+  set_state.dict.set_text(DictKey(xattrs_.linkto), child_name(*by.cached));
+  set_state.dict.set_text(DictKey(xattrs_.move), MigrationState::encode_replaced(by.stat.gfid));
+  const Result<Setxattr::Reply> flagged = at(*old.cached, call, set_state);
+  if (!flagged && flagged.error() != Errno::exist) return std::unexpected(flagged.error());
   return Void{};
 }
 

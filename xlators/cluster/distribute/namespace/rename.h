@@ -34,19 +34,19 @@ class RenameFops : Component {
   Result<Rename::Reply> fop(Call& call, Rename& op);
 
  private:
-  struct Move;
+  struct FileRename;
   Result<Rename::Reply> rename_file(Call& call, Rename& op, const Place& from, const Place& to,
-                                    bool& is_moved_on);
-  Result<Rename::Reply> carry_out(Call& call, const Move& move);
-  Result<Rename::Reply> rename_and_sync(Call& call, const Move& move, Rename& op, Child child);
-  Result<Void> prepare_names(Call& call, const Move& move);
-  Result<Void> mark_replaced(Call& call, const Place& old, const Place& by);
-  Result<Rename::Reply> carry_over(Call& call, const Move& move);
-  Result<Void> drop_name(Call& call, const Move& move, const Loc& name, Child child);
-  void drop_later(const Call& caller, const Move& move, Child child, const Gfid& gfid);
+                                    bool& must_restart);
+  Result<Rename::Reply> commit_rename(Call& call, const FileRename& job);
+  Result<Rename::Reply> rename_and_sync(Call& call, const FileRename& job, Rename& op, Child child);
+  Result<Void> prepare_names(Call& call, const FileRename& job);
+  Result<Void> set_replaced(Call& call, const Place& old, const Place& by);
+  Result<Rename::Reply> rename_across(Call& call, const FileRename& job);
+  Result<Void> drop_name(Call& call, const FileRename& job, const Loc& name, Child child);
+  void drop_later(const Call& caller, const FileRename& job, Child child, const Gfid& gfid);
   Result<Void> drop_link(Call& call, const Loc& name, Child child, const Gfid& gfid);
   Result<Void> drop_old_link(Call& call, const Loc& name, Child child, const Gfid& gfid);
-  Result<Void> clean_up(Call& call, const Move& move);
+  Result<Void> clean_up(Call& call, const FileRename& job);
   Result<Rename::Reply> rename_directory(Call& call, Rename& op);
   bool rename_back(Call& call, const Rename& op, const std::vector<Child>& moved,
                    const std::optional<DirectoryView>& victim, const Dict& victim_xattrs);

@@ -84,15 +84,16 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, Rename& op) {
     const bool goes_on = is_unsure && moved.size() + 1 == all_.size();
     if (!goes_on) is_undone = rename_back(call, op, moved, victim, victim_xattrs);
     if (is_unsure || !is_undone)
-      later(call, all_, [=, this, gfid = source->stat.gfid](Call& own) -> Result<Void> {
-        // Clients may be using the new name by now. Where something else has that, the old one counts.
-        if (goes_on && !victim)
-          if (const Result<Void> finished = heal_.heal_if_there(own, new_name, gfid); !finished)
-            log_.info("{}: its rename cannot be finished: {}", describe(new_name),
-                      describe(finished.error()));
-        TRY_VOID(heal_.heal_if_there(own, old_name, gfid));
-        return victim ? heal_.heal_if_there(own, new_name, victim->stat.gfid) : Void{};
-      });
+      retry_in_background(
+          call, all_, [=, this, gfid = source->stat.gfid](Call& own) -> Result<Void> {
+            // Clients may be using the new name by now. Where something else has that, the old one counts.
+            if (goes_on && !victim)
+              if (const Result<Void> finished = heal_.heal_if_there(own, new_name, gfid); !finished)
+                log_.info("{}: its rename cannot be finished: {}", describe(new_name),
+                          describe(finished.error()));
+            TRY_VOID(heal_.heal_if_there(own, old_name, gfid));
+            return victim ? heal_.heal_if_there(own, new_name, victim->stat.gfid) : Void{};
+          });
     return std::unexpected(*failure);
   }
   if (lock.locks.is_lost()) {
@@ -103,7 +104,7 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, Rename& op) {
                                        describe(healed.error()));
   }
   if (!reply) reply = Rename::Reply{};
-  hints_.note(new_name, NameHints::Kind::directory);
+  hints_.record(new_name, NameHints::Kind::directory);
   reply->stat = source->stat;
   for (Iatt* parent :
        {&reply->preoldparent, &reply->postoldparent, &reply->prenewparent, &reply->postnewparent})

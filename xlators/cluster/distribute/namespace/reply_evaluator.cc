@@ -83,8 +83,8 @@ bool ReplyEvaluator::is_abandoned(const Answers<Lookup>& answers, Child child) c
 ///
 /// errors  notconn: only a subvolume that is down knows whether a move has ended · io: a file and a directory · those of
 ///         the hashed subvolume, or notconn, when nothing was found and the name may exist all the same
-Result<Place> ReplyEvaluator::judge(const Loc& loc, std::optional<Child> hashed,
-                                    const Answers<Lookup>& answers) const {
+Result<Place> ReplyEvaluator::evaluate(const Loc& loc, std::optional<Child> hashed,
+                                       const Answers<Lookup>& answers) const {
   Place place{.hashed = hashed.value_or(0)};
   std::vector<Child> files, directories;
   bool has_linktos = false;
@@ -115,7 +115,7 @@ Result<Place> ReplyEvaluator::judge(const Loc& loc, std::optional<Child> hashed,
   if (files.empty() && directories.empty()) {
     // A linkto file may lead to data that is only out of sight.
     if (failure && (!hashed_knows || has_linktos)) return raise(*failure);
-    place.is_settled = !has_linktos;
+    place.is_consistent = !has_linktos;
     place.is_unconfirmed = true;
     place.is_partial = failure.has_value();
     return place;
@@ -143,14 +143,14 @@ Result<Place> ReplyEvaluator::judge(const Loc& loc, std::optional<Child> hashed,
   place.stat = answers[*place.cached]->stat;
   place.xdata = answers[*place.cached]->xdata;
   place.postparent = answers[*place.cached]->postparent;
-  place.is_settled =
+  place.is_consistent =
       !directories.empty() || !hashed_knows || place.cached == hashed || place.has_linkto;
   for (const Child child : files)
     if (hashed_knows &&
         (place.is_stray(child, answers[child]->stat) || is_left_by_rename(answers, place, child)))
-      place.is_settled = false;
+      place.is_consistent = false;
   for (const Child child : all_)
-    if (is_abandoned(answers, child)) place.is_settled = false;
+    if (is_abandoned(answers, child)) place.is_consistent = false;
   return place;
 }
 

@@ -15,8 +15,8 @@ class ReplyEvaluator : Component {
   bool has_only_linktos(const Answers<Lookup>& answers) const;
   std::optional<Child> source_of(const Answers<Lookup>& answers, Child child) const;
   bool is_abandoned(const Answers<Lookup>& answers, Child child) const;
-  Result<Place> judge(const Loc& loc, std::optional<Child> hashed,
-                      const Answers<Lookup>& answers) const;
+  Result<Place> evaluate(const Loc& loc, std::optional<Child> hashed,
+                         const Answers<Lookup>& answers) const;
   std::optional<Child> unseen_successor(const Answers<Lookup>& answers, Child child) const;
   bool is_left_by_rename(const Answers<Lookup>& answers, const Place& place, Child child) const;
 

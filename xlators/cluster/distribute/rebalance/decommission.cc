@@ -15,17 +15,18 @@ namespace ashlar::distribute {
 /// of the crawl's sight. Such a file is found later, wherever its data is; but bricks that leave must
 /// have none. So they are read until nothing is found there twice in a row, or nothing of it can be moved. A file that was
 /// found and neither moved nor failed got another name just then: it is there still.
-Result<Void> Rebalance::crawl_again() {
+Result<Void> Rebalance::drain_decommissioned() {
   constexpr int empty_wanted = 2;
-  int empty = found_on_leaving_ == 0 ? 1 : 0;
+  int empty = found_on_decommissioned_ == 0 ? 1 : 0;
   for (int idle = 0; empty < empty_wanted && !is_ending();) {
     const std::uint64_t moved_before = counters_.files;
-    if (found_on_leaving_ > 0) counters_.failures = counters_.skipped = 0;  // they are found again
-    found_on_leaving_ = 0;
-    is_again_ = true;
+    if (found_on_decommissioned_ > 0)
+      counters_.failures = counters_.skipped = 0;  // they are found again
+    found_on_decommissioned_ = 0;
+    is_repeat_crawl_ = true;
     TRY_VOID(crawl(inodes().root()));
-    if (found_on_leaving_ == 0 && empty + 1 == empty_wanted) TRY_VOID(crawl_by_handles());
-    empty = found_on_leaving_ == 0 ? empty + 1 : 0;
+    if (found_on_decommissioned_ == 0 && empty + 1 == empty_wanted) TRY_VOID(crawl_by_handles());
+    empty = found_on_decommissioned_ == 0 ? empty + 1 : 0;
     if (empty > 0) continue;
     if (counters_.files != moved_before) {
       idle = 0;
@@ -33,10 +34,10 @@ Result<Void> Rebalance::crawl_again() {
     }
     if (counters_.failures > 0 || counters_.skipped > 0) break;
     if (++idle == retry_limits::idle_crawls) {
-      counters_.failures = found_on_leaving_;
+      counters_.failures = found_on_decommissioned_;
       log_.error(
           "{} files stay on bricks that are to leave, as clients rename them again and again",
-          found_on_leaving_);
+          found_on_decommissioned_);
       break;
     }
     this_fiber::sleep_for(std::chrono::milliseconds(1 << idle));
@@ -63,13 +64,13 @@ Result<Void> Rebalance::crawl_by_handles() {
 /// Of those files that the subvolume has, and not only a brick of it that missed their removal. Suspends
 std::set<Gfid> Rebalance::directories_of(Child child, const std::vector<std::string>& gfids) {
   std::set<Gfid> directories;
-  FileMover mover(migrator_parts_, call_, {});
+  Migrator migrator(migrator_parts_, call_, {});
   for (const std::string& word : std::set(gfids.begin(), gfids.end())) {
     const auto gfid = Gfid::parse(word);
     if (!gfid) continue;
-    const Result<std::vector<Loc>> names = mover.find_names(child, *gfid);
+    const Result<std::vector<Loc>> names = migrator.find_names(child, *gfid);
     if (names ? names->empty() : is_absent(names.error().code)) continue;
-    ++found_on_leaving_;
+    ++found_on_decommissioned_;
     if (names) {
       for (const Loc& name : *names) directories.insert(name.parent->gfid());
       continue;
@@ -83,7 +84,7 @@ std::set<Gfid> Rebalance::directories_of(Child child, const std::vector<std::str
 /// Should the subvolume leave whose copy of a directory has the attributes that count, another one's take its place. Until
 /// then a copy that was out of reach when they changed could be taken for the right one later.
 /// errors  again: clients change them all the time. Suspends; cost 0, or about 10 round trips
-Result<Void> Rebalance::keep_attributes(const Loc& name, const InodePtr& inode) {
+Result<Void> Rebalance::reassign_mds(const Loc& name, const InodePtr& inode) {
   for (int attempt = 0; attempt < retry_limits::reassign_mds; ++attempt) {
     Call call = call_;
     TRY(const std::optional<Child> mds, directories_.mds_of(call, inode));
@@ -99,12 +100,12 @@ Result<Void> Rebalance::keep_attributes(const Loc& name, const InodePtr& inode) 
       TRY(const DirectoryView view, heal_.heal_locked(call, name, inode->gfid(), lock.hashed[0]));
       const bool is_quiet = !view.attributes_differ && view.mds == mds && view.mds_value == 0;
       if (is_quiet && !is_decommissioned_[heir]) {
-        Setxattr mark{.loc = Loc::of(inode)};
-        mark.dict.set_bytes(DictKey(xattrs_.mds), std::string(4, '\0'));
-        mark.xdata.set_text(keys::internal_fop, "yes");
-        TRY_VOID(at(heir, call, mark));
-        Removexattr unmark{.loc = Loc::of(inode), .name_ = xattrs_.mds};
-        TRY_VOID(at(*mds, call, unmark));
+        Setxattr assign{.loc = Loc::of(inode)};
+        assign.dict.set_bytes(DictKey(xattrs_.mds), std::string(4, '\0'));
+        assign.xdata.set_text(keys::internal_fop, "yes");
+        TRY_VOID(at(heir, call, assign));
+        Removexattr remove{.loc = Loc::of(inode), .name_ = xattrs_.mds};
+        TRY_VOID(at(*mds, call, remove));
       }
     }
     TRY_VOID(directories_.refresh_layout(call, inode));

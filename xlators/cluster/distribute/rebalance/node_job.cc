@@ -27,7 +27,7 @@ Result<Void> Rebalance::find_nodes() {
 
 /// Of the subvolume's files, from 0 to 1.
 double Rebalance::part_of(Child child) const {
-  if (!is_share()) return 1;
+  if (!is_node_job()) return 1;
   const std::vector<std::string>& nodes = nodes_[child];
   const auto mine = std::ranges::count(nodes, options_.node_uuid);
   return mine == 0 ? 0 : static_cast<double>(mine) / static_cast<double>(nodes.size());
@@ -35,7 +35,7 @@ double Rebalance::part_of(Child child) const {
 
 /// Each brick of a subvolume stands for an equal part of its files.
 bool Rebalance::is_mine(Child child, const Gfid& gfid) const {
-  if (!is_share()) return true;
+  if (!is_node_job()) return true;
   const std::vector<std::string>& nodes = nodes_[child];
   return nodes[rules_.hash(gfid.text()) % nodes.size()] == options_.node_uuid;
 }
@@ -54,7 +54,7 @@ Result<bool> Rebalance::is_current() {
 }
 
 /// Suspends, for half a minute at most.
-Result<Void> Rebalance::await_first_share() {
+Result<Void> Rebalance::await_first_job() {
   const Nanos deadline = lane().now() + retry_limits::first_job_timeout;
   while (!is_ending() && lane().now() < deadline) {
     TRY(const bool has_begun, is_current());
@@ -79,7 +79,7 @@ Result<bool> Rebalance::fix_layout_in_turn(const InodePtr& inode) {
   TRY_VOID(stop_if_superseded());
   if (is_stopping_) return false;
   LockSet turn(context_, call_);
-  TRY_VOID(turn.lock_inode(by_name().front(), inode, words::turn_domain, Flock::write));
+  TRY_VOID(turn.lock_inode(by_name().front(), inode, dht_keys::turn_domain, Flock::write));
   return fix_layout(inode);
 }
 

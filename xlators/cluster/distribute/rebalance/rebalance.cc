@@ -45,7 +45,7 @@ struct Rebalance::Directory {
   InodePtr inode;
   LayoutPtr layout;
   std::set<std::string> subdirectories;
-  bool is_settled = true;  ///< Every name is where it hashes to, or has a linkto file there.
+  bool is_consistent = true;  ///< Every name is where it hashes to, or has a linkto file there.
 };
 
 Rebalance::Rebalance(const RebalanceParts& parts, Command command)
@@ -53,7 +53,7 @@ Rebalance::Rebalance(const RebalanceParts& parts, Command command)
       migrator_parts_(parts.migrator),
       heal_(parts.heal),
       command_(command),
-      is_share_(options_.rebalance_share != "off"),
+      is_node_job_(options_.rebalance_share != "off"),
       call_{.pid = pids::rebalance} {}
 
 Rebalance::Counters Rebalance::counters() const {
@@ -77,8 +77,8 @@ void Rebalance::run() {
   log_.info("rebalance begins");
   Result<Void> done = prepare();
   if (done) done = crawl(inodes().root());
-  if (done && removes_bricks_ && !is_share()) done = crawl_again();
-  if (done && !is_share()) done = sync_all(inodes().root());
+  if (done && removes_bricks_ && !is_node_job()) done = drain_decommissioned();
+  if (done && !is_node_job()) done = sync_all(inodes().root());
   if (!done && failure_.empty()) failure_ = describe(done.error());
   ended_at_ = lane().now();
   status_ = !failure_.empty() ? Status::failed : is_stopping_ ? Status::stopped : Status::completed;
@@ -95,7 +95,7 @@ Result<Void> Rebalance::prepare() {
   const InodePtr root = inodes().root();
   removes_bricks_ = std::ranges::count(is_decommissioned_, true) > 0;
   if (options_.rebalance_share == "other") {
-    TRY_VOID(await_first_share());
+    TRY_VOID(await_first_job());
   } else if (options_.commit_hash != 0) {
     Setxattr hash{.loc = Loc::of(root)};
     hash.dict.set_text(DictKey(xattrs_.commit), std::to_string(options_.commit_hash));
@@ -103,7 +103,7 @@ Result<Void> Rebalance::prepare() {
       if (!answer) return std::unexpected(answer.error());
   }
   placement_.refresh_space(call, root);
-  if (is_share()) TRY_VOID(find_nodes());
+  if (is_node_job()) TRY_VOID(find_nodes());
   if (command_ != Command::fix_layout)
     for (const auto& files : parallel(all_, [&](Child child) { return files_to_scan(child); }))
       files_expected_ += files.value_or(0);  // nothing but the time that is left depends on it
@@ -175,20 +175,21 @@ Result<Void> Rebalance::visit(const Loc& name, std::vector<Loc>& found) {
   }
   placement_.refresh_space(call, directory.inode);
   TRY(const bool is_new,
-      is_share() ? fix_layout_in_turn(directory.inode) : fix_layout(directory.inode));
+      is_node_job() ? fix_layout_in_turn(directory.inode) : fix_layout(directory.inode));
   TRY_VOID(directories_.refresh_layout(call, directory.inode));
   TRY(directory.layout, directories_.layout_of(call, directory.inode));
-  if (!is_share()) TRY_VOID(keep_attributes(name, directory.inode));
+  if (!is_node_job()) TRY_VOID(reassign_mds(name, directory.inode));
   // The directory and its ranges are durable before a file depends on them.
   TRY_VOID(sync_all(directory.inode));
   // The crawl before this one may have left files where no lookup that believes the commit hash would find them.
   const std::uint32_t hash = options_.commit_hash;
-  const bool reads_all = !is_again_ || is_new || (hash != 0 && directory.layout->commit() != hash);
+  const bool reads_all =
+      !is_repeat_crawl_ || is_new || (hash != 0 && directory.layout->commit() != hash);
   std::vector<Child> places;
   for (const Child child : all_)
     if (part_of(child) > 0 && (reads_all || is_decommissioned_[child])) places.push_back(child);
   const auto outcomes = parallel(places, [&](Child child) { return read(child, directory); });
-  movers_.join();
+  migrations_.join();
   // A listing that fails on one subvolume does not keep the crawl from the sub-directories that it has seen.
   for (const std::string& subdirectory : std::views::reverse(directory.subdirectories))
     found.push_back(Loc::of(directory.inode, subdirectory));
@@ -196,10 +197,10 @@ Result<Void> Rebalance::visit(const Loc& name, std::vector<Loc>& found) {
     if (!outcome) return std::unexpected(outcome.error());
   // With the commit hash a miss where a name hashes to is believed, so directories must be there, too,
   // and all names must be durable.
-  if (command_ != Command::fix_layout && !is_share() && directory.is_settled && !is_ending() &&
-      heal_.complete_directories(call, directory.inode, directory.subdirectories)) {
+  if (command_ != Command::fix_layout && !is_node_job() && directory.is_consistent &&
+      !is_ending() && heal_.complete_directories(call, directory.inode, directory.subdirectories)) {
     TRY_VOID(sync_all(directory.inode));
-    settle_commit(directory.inode, *directory.layout);
+    write_commit_hash(directory.inode, *directory.layout);
   }
   return Void{};
 }
@@ -227,7 +228,7 @@ Result<std::optional<Layout>> Rebalance::plan_layout(const InodePtr& inode) {
     if (view.layout[child].range.type != 0) return std::nullopt;  // the operator's
   Layout fresh = view.layout;
   fresh.drop_ranges();
-  placement_.mark_usable(fresh);
+  placement_.exclude_unusable(fresh);
   assign_ranges(fresh, placement_.assignment_for(inode->gfid(), Range::no_commit));
   const bool are_equal = std::ranges::all_of(placement_.space(), [&](const Space& space) {
     return space.weight == placement_.space().front().weight;
@@ -250,16 +251,16 @@ Result<bool> Rebalance::fix_layout(const InodePtr& inode) {
     // A sub-directory that is broken counts as a failure when the crawl comes to it.
     const Result<Void> complete = heal_.complete_subdirectories(call, inode);
     if (!complete && complete.error() == Errno::notconn) return std::unexpected(complete.error());
-  } else if (is_share()) {
+  } else if (is_node_job()) {
     return false;
   }
-  if (is_share()) call.locks_since = lane().now();
+  if (is_node_job()) call.locks_since = lane().now();
   LockSet locks(context_, call);
   for (const Child child : by_name())
-    TRY_VOID(locks.lock_inode(child, inode, words::layout_domain, Flock::write));
+    TRY_VOID(locks.lock_inode(child, inode, dht_keys::layout_domain, Flock::write));
   TRY(const std::optional<Layout> planned, plan_layout(inode));
   if (!planned) return false;
-  if (is_share()) TRY_VOID(stop_if_superseded());
+  if (is_node_job()) TRY_VOID(stop_if_superseded());
   if (is_stopping_) return false;
   if (inode->is_root()) TRY_VOID(heal_.heal_root(call, inode));
   const Layout& fresh = *planned;
@@ -283,7 +284,7 @@ Result<Void> Rebalance::read(Child child, Directory& directory) {
       offset = entry.d_off;
       if (entry.name == "." || entry.name == "..") continue;
       if (directory.inode->is_root() && entry.name == ".trashcan") continue;
-      if (!entry.stat.is_valid() && !look_at(child, directory, entry)) continue;
+      if (!entry.stat.is_valid() && !fill_attributes(child, directory, entry)) continue;
       if (entry.stat.is_dir())
         directory.subdirectories.insert(entry.name);
       else if (command_ != Command::fix_layout)
@@ -297,7 +298,7 @@ Result<Void> Rebalance::read(Child child, Directory& directory) {
 
 /// Replicate lists names without attributes where not all copies are healed: such a file must move like others.
 /// False: it has gone, or cannot be told, which counts as a failure. Suspends; cost 1 round trip
-bool Rebalance::look_at(Child child, Directory& directory, DirEntry& entry) {
+bool Rebalance::fill_attributes(Child child, Directory& directory, DirEntry& entry) {
   Call call = call_;
   Lookup look{.loc = Loc::of(directory.inode, entry.name), .xdata = with_own_keys({})};
   Result<Lookup::Reply> found = at(child, call, look);
@@ -308,7 +309,7 @@ bool Rebalance::look_at(Child child, Directory& directory, DirEntry& entry) {
   }
   if (is_absent(found.error().code)) return false;
   ++counters_.failures;
-  directory.is_settled = false;
+  directory.is_consistent = false;
   log_.error("{}: not moved: {}", describe(look.loc), describe(found.error()));
   return false;
 }
@@ -319,35 +320,35 @@ void Rebalance::consider(Child child, Directory& directory, const DirEntry& entr
   const MigrationState listed = migration_state(entry.stat, entry.dict);
   const bool is_linkto = listed.is_linkto();
   const auto hashed = directory.layout->child_at(rules_.hash(entry.name));
-  if (!is_linkto && !is_again_) ++counters_.scanned;
-  if (!is_linkto && is_decommissioned_[child]) ++found_on_leaving_;
+  if (!is_linkto && !is_repeat_crawl_) ++counters_.scanned;
+  if (!is_linkto && is_decommissioned_[child]) ++found_on_decommissioned_;
   // One with a mark and no mode of a move: its mover died before it was done.
   // A linkto file with data may be the last copy of a file.
   const bool is_done = is_linkto ? entry.stat.size == 0
                                  : listed.phase != Phase::migrating && !listed.has_linkto_xattr;
   if (hashed == child && is_done) return;
-  while (movers_.size() >= width() && !is_ending())
+  while (migrations_.size() >= concurrency() && !is_ending())
     this_fiber::sleep_for(std::chrono::microseconds(200));
   if (is_ending()) return;
   const Loc name = Loc::of(directory.inode, entry.name);
-  movers_.spawn([this, &directory, name, is_linkto, child, stat = entry.stat] {
-    if (!is_linkto) return move(directory, name, child, stat);
-    settle_linkto(directory, name, child, stat);
+  migrations_.spawn([this, &directory, name, is_linkto, child, stat = entry.stat] {
+    if (!is_linkto) return migrate(directory, name, child, stat);
+    repair_linkto(directory, name, child, stat);
   });
 }
 
 /// Handles a linkto file that an interrupted move or an old layout has left. Suspends
-void Rebalance::settle_linkto(Directory& directory, const Loc& name, Child child,
+void Rebalance::repair_linkto(Directory& directory, const Loc& name, Child child,
                               const Iatt& stat) {
   Call call = call_;
-  const Result<Place> place = linkto_.settle(call, name, {});
+  const Result<Place> place = linkto_.repair(call, name, {});
   const bool is_leaving = is_decommissioned_[child];
   if (place && place->cached == child && place->hashed != child && stat.size > 0) {
-    found_on_leaving_ += is_leaving;
-    return move(directory, name, child, place->stat);  // it was the last copy
+    found_on_decommissioned_ += is_leaving;
+    return migrate(directory, name, child, place->stat);  // it was the last copy
   }
   if (place) return;
-  directory.is_settled = false;
+  directory.is_consistent = false;
   if (stat.size == 0 || is_absent(place.error().code)) return;
   counters_.failures += !removes_bricks_ || is_leaving;
   log_.error("{}: its linkto file on {} holds data and cannot be checked: {}", describe(name),
@@ -364,18 +365,18 @@ bool Rebalance::is_still_on(Child child, const Loc& name, const Gfid& gfid) {
 }
 
 /// Clients that change the file can break a move off; each new attempt leaves them more time to finish.
-void Rebalance::move(Directory& directory, const Loc& name, Child child, const Iatt& stat) {
+void Rebalance::migrate(Directory& directory, const Loc& name, Child child, const Iatt& stat) {
   // Elsewhere each name would take the file to where it hashes to, in turn.
   const bool must_leave = is_decommissioned_[child];
   // Of a removal it is told whether anything stays on the bricks that leave.
   const bool counts = !removes_bricks_ || must_leave;
-  FileMover mover(migrator_parts_, call_,
-                  {.even_to_fuller = command_ == Command::start_force || removes_bricks_,
-                   .with_hard_links = must_leave});
+  Migrator migrator(migrator_parts_, call_,
+                    {.even_to_fuller = command_ == Command::start_force || removes_bricks_,
+                     .with_hard_links = must_leave});
   for (int attempt = 1;; ++attempt) {
     const bool is_as_listed = attempt == 1 && phase_of(stat) != Phase::migrating;
-    const Result<FileMover::Outcome> outcome =
-        is_as_listed ? mover.move_from(name, child, stat) : mover.move(name);
+    const Result<Migrator::Outcome> outcome =
+        is_as_listed ? migrator.migrate_from(name, child, stat) : migrator.migrate(name);
     if (outcome) {
       if (outcome->verdict == Verdict::moved) {
         ++counters_.files;
@@ -396,7 +397,7 @@ void Rebalance::move(Directory& directory, const Loc& name, Child child, const I
       this_fiber::sleep_for(std::chrono::milliseconds(1 << attempt));
       continue;
     }
-    directory.is_settled = false;
+    directory.is_consistent = false;
     const std::string why = describe(outcome.error());
     if (is_busy) {
       counters_.skipped += counts;
@@ -411,13 +412,13 @@ void Rebalance::move(Directory& directory, const Loc& name, Child child, const I
 }
 
 /// The directory is as `crawled` says; but a client's heal may have given it another layout since.
-void Rebalance::settle_commit(const InodePtr& inode, const Layout& crawled) {
+void Rebalance::write_commit_hash(const InodePtr& inode, const Layout& crawled) {
   if (options_.commit_hash == 0) return;
   Call call = call_;
   LockSet locks(context_, call);
   const std::vector<Child> order = by_name();
   for (const Child child : order)
-    if (!locks.lock_inode(child, inode, words::layout_domain, Flock::write)) return;
+    if (!locks.lock_inode(child, inode, dht_keys::layout_domain, Flock::write)) return;
   const DirectoryView view =
       directories_.merge(inode->gfid(), ask_all(call, Loc::of(inode), with_own_keys({})));
   std::vector<Child> behind;
@@ -443,7 +444,7 @@ void Rebalance::settle_commit(const InodePtr& inode, const Layout& crawled) {
 }
 
 /// Files that move at once.
-std::size_t Rebalance::width() const {
+std::size_t Rebalance::concurrency() const {
   const std::string& word = options_.rebal_throttle;
   if (word == "lazy") return 2;
   if (word == "aggressive") return 64;

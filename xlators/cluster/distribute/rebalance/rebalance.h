@@ -58,28 +58,28 @@ class Rebalance : Component {
   Result<std::optional<Layout>> plan_layout(const InodePtr& directory);
   Result<bool> fix_layout(const InodePtr& directory);
   Result<Void> read(Child child, Directory& directory);
-  bool look_at(Child child, Directory& directory, DirEntry& entry);
+  bool fill_attributes(Child child, Directory& directory, DirEntry& entry);
   void consider(Child child, Directory& directory, const DirEntry& entry);
-  void settle_linkto(Directory& directory, const Loc& name, Child child, const Iatt& stat);
+  void repair_linkto(Directory& directory, const Loc& name, Child child, const Iatt& stat);
   bool is_still_on(Child child, const Loc& name, const Gfid& gfid);
-  void move(Directory& directory, const Loc& name, Child child, const Iatt& stat);
-  void settle_commit(const InodePtr& directory, const Layout& crawled);
+  void migrate(Directory& directory, const Loc& name, Child child, const Iatt& stat);
+  void write_commit_hash(const InodePtr& directory, const Layout& crawled);
   bool is_ending() const;
-  std::size_t width() const;
+  std::size_t concurrency() const;
 
   // rebalance_leaving.cc
-  Result<Void> crawl_again();
+  Result<Void> drain_decommissioned();
   Result<Void> crawl_by_handles();
   std::set<Gfid> directories_of(Child child, const std::vector<std::string>& gfids);
-  Result<Void> keep_attributes(const Loc& name, const InodePtr& inode);
+  Result<Void> reassign_mds(const Loc& name, const InodePtr& inode);
 
   // rebalance_share.cc
-  bool is_share() const { return is_share_; }
+  bool is_node_job() const { return is_node_job_; }
   Result<Void> find_nodes();
   double part_of(Child child) const;
   bool is_mine(Child child, const Gfid& gfid) const;
   Result<bool> is_current();
-  Result<Void> await_first_share();
+  Result<Void> await_first_job();
   Result<Void> stop_if_superseded();
   Result<bool> fix_layout_in_turn(const InodePtr& directory);
 
@@ -92,7 +92,7 @@ class Rebalance : Component {
   Durability& durability_ = migrator_parts_.durability;
   DirectoryHeal& heal_;
   const Command command_;
-  const bool is_share_;
+  const bool is_node_job_;
   const Call call_;
   Status status_ = Status::not_started;
   std::string failure_;
@@ -101,10 +101,11 @@ class Rebalance : Component {
   std::uint64_t files_expected_ = 0;
   std::vector<std::vector<std::string>> nodes_;  ///< Of a share: who has bricks of a child.
   bool removes_bricks_ = false;
-  bool is_again_ = false;  ///< Where the crawl before was done, only bricks that leave are read.
-  std::uint64_t found_on_leaving_ = 0;  ///< Files that this crawl saw there.
+  bool is_repeat_crawl_ =
+      false;  ///< Where the crawl before was done, only bricks that leave are read.
+  std::uint64_t found_on_decommissioned_ = 0;  ///< Files that this crawl saw there.
   bool is_stopping_ = false;
-  Nursery movers_;
+  Nursery migrations_;
 };
 
 }  // namespace ashlar::distribute

@@ -39,7 +39,8 @@ class Durability : public MoveTest {
     EXPECT_TRUE(distribute.reconfigure({{"rebalance-cmd", "5"},
                                         {"commit-hash", "4242"},
                                         {"decommissioned-bricks", "vol-client-1"}}));
-    auto task = std::make_unique<Rebalance>(distribute.rebalance_parts(), Rebalance::Command::start_force);
+    auto task =
+        std::make_unique<Rebalance>(distribute.rebalance_parts(), Rebalance::Command::start_force);
     task->run();
     return task;
   }

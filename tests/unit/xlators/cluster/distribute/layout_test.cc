@@ -44,7 +44,7 @@ Layout made_of(const Bounds& bounds) {
   return layout;
 }
 
-/// source  `spec/cluster.md` §8.2
+/// source  recorded from GlusterFS; docs/internals/distribution.md has the algorithm
 TEST(Layout, AssignsTheRangesOfTheTestVectors) {
   struct Vector {
     std::string path;

@@ -51,7 +51,7 @@ class MoveRace : public MoveTest {
           ASSERT_TRUE(chmod(user, fd, *first_mode));
         }
         ASSERT_TRUE(other.stat(file.name));
-        Result<FileMover::Outcome> outcome = FileMover::Outcome{};
+        Result<Migrator::Outcome> outcome = Migrator::Outcome{};
         Nursery nursery;
         nursery.spawn([&, name = file.name] { outcome = move(mover, graph, name); });
         this_fiber::sleep_for(moment * step);

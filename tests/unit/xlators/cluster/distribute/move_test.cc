@@ -135,8 +135,9 @@ TEST_F(FileMove, AFileWithTwoPlacesIsTheOperatorsToMend) {
     Mknod copy{.loc = Loc::of(user.root(), name), .mode = S_IFREG | 0644};
     copy.xdata.set_gfid(keys::gfid_req, file.gfid);
     ASSERT_TRUE(graph.find("vol-client-0")->fop(call, copy));
-    FileMover mover(static_cast<Distribute&>(*graph.find(dht)).migrator_parts(), call, {.even_to_fuller = true});
-    const auto outcome = mover.move_from(Loc::of(user.root(), name), 0, file);
+    Migrator mover(static_cast<Distribute&>(*graph.find(dht)).migrator_parts(), call,
+                   {.even_to_fuller = true});
+    const auto outcome = mover.migrate_from(Loc::of(user.root(), name), 0, file);
     ASSERT_FALSE(outcome);
     EXPECT_NE(describe(outcome.error()).find("it has data on vol-client-0 and on vol-client-1"),
               std::string::npos)
@@ -145,10 +146,10 @@ TEST_F(FileMove, AFileWithTwoPlacesIsTheOperatorsToMend) {
     std::filesystem::copy_file(on_brick(1, name), on_brick(0, name),
                                std::filesystem::copy_options::overwrite_existing);
     ASSERT_EQ(::chmod(on_brick(1, name).c_str(), S_ISVTX), 0);
-    EXPECT_FALSE(mover.move_from(Loc::of(user.root(), name), 0, file));
+    EXPECT_FALSE(mover.migrate_from(Loc::of(user.root(), name), 0, file));
     ASSERT_TRUE(is_data_on(0, name)) << "it went for what may be a linkto file";
     ASSERT_EQ(::chmod(on_brick(1, name).c_str(), 0644), 0);
-    const auto again = mover.move_from(Loc::of(user.root(), name), 0, file);
+    const auto again = mover.migrate_from(Loc::of(user.root(), name), 0, file);
     EXPECT_TRUE(again) << describe(again.error());
     EXPECT_FALSE(is_on(0, name));
     EXPECT_EQ(user.content(name), "x");
@@ -171,8 +172,9 @@ TEST_F(FileMove, AnotherFileOfTheNameGoesIfItIsBlank) {
       const auto made = graph.find("vol-client-0")->fop(call, other);
       ASSERT_TRUE(made);
       if (has == Has::data) std::ofstream(on_brick(0, name)) << "data";
-      FileMover mover(static_cast<Distribute&>(*graph.find(dht)).migrator_parts(), call, {.even_to_fuller = true});
-      EXPECT_TRUE(mover.move_from(other.loc, 0, made->stat));
+      Migrator mover(static_cast<Distribute&>(*graph.find(dht)).migrator_parts(), call,
+                     {.even_to_fuller = true});
+      EXPECT_TRUE(mover.migrate_from(other.loc, 0, made->stat));
       EXPECT_EQ(is_on(0, name), has != Has::nothing);
       EXPECT_EQ(user.content(name), "x");
     });
@@ -194,7 +196,8 @@ TEST_F(FileMove, TheTargetOfADeadMoveIsNotForgotten) {
                                  std::filesystem::copy_options::overwrite_existing);
       set(0, file.name, "trusted.glusterfs.dht.linkto", std::string("vol-client-1") + '\0');
       set(0, file.name, "trusted.glusterfs.dht.move", MigrationState::encode_source(0644) + '\0');
-      set(1, file.name, "trusted.glusterfs.dht.move", MigrationState::encode_target(0644, 7) + '\0');
+      set(1, file.name, "trusted.glusterfs.dht.move",
+          MigrationState::encode_target(0644, 7) + '\0');
       for (const std::size_t end : {0, 1})
         ASSERT_EQ(::chmod(on_brick(end, file.name).c_str(), 0644 | S_ISVTX | S_ISGID), 0);
       const char* const layout = "trusted.glusterfs.dht";
@@ -449,14 +452,14 @@ TEST_F(FileMove, TheMarksOfARenameStayWhileItsOtherSubvolumeIsAway) {
                                      {"trusted.glusterfs.dht.linkto", "vol-client-1"}})
       ASSERT_EQ(::setxattr(on_brick(0, name).c_str(), key, value.data(), value.size(), 0), 0);
     Call call{.pid = pids::rebalance};
-    FileMover mover(static_cast<Distribute&>(*graph.find(dht)).migrator_parts(), call, {});
+    Migrator mover(static_cast<Distribute&>(*graph.find(dht)).migrator_parts(), call, {});
     const Iatt stat = *user.stat(name);
     bricks[1]->stop();
-    EXPECT_FALSE(mover.move_from(Loc::of(user.root(), name), 0, stat));
+    EXPECT_FALSE(mover.migrate_from(Loc::of(user.root(), name), 0, stat));
     EXPECT_EQ(xattr_on(0, name, "trusted.glusterfs.dht.move"), mark);
     bricks[1]->start();
     this_fiber::sleep_for(std::chrono::seconds(10));
-    EXPECT_TRUE(mover.move_from(Loc::of(user.root(), name), 0, stat));
+    EXPECT_TRUE(mover.migrate_from(Loc::of(user.root(), name), 0, stat));
     EXPECT_EQ(xattr_on(0, name, "trusted.glusterfs.dht.move"), "");
   });
 }
@@ -709,9 +712,9 @@ TEST_F(FileMove, ALinktoFileIsNotTakenForTheSourceOfASymbolicLink) {
     const std::string old = name_on(0, "", "old"), name = name_on(1, "", "new");
     const Iatt seen = user.symlink(old, "somewhere").value().stat;
     ASSERT_TRUE(user.rename(old, name));
-    FileMover mover(static_cast<Distribute&>(*graph_of_last_client().find(dht)).migrator_parts(),
-                    Call{.pid = pids::rebalance}, {});
-    EXPECT_FALSE(mover.move_from(Loc::of(user.root(), name), 1, seen));
+    Migrator mover(static_cast<Distribute&>(*graph_of_last_client().find(dht)).migrator_parts(),
+                   Call{.pid = pids::rebalance}, {});
+    EXPECT_FALSE(mover.migrate_from(Loc::of(user.root(), name), 1, seen));
     EXPECT_TRUE(is_data_on(0, name));
   });
 }

@@ -57,12 +57,12 @@ class MoveTest : public VolumeTest {
   }
 
   /// Moves it, through the graph of a client of its own.
-  static Result<FileMover::Outcome> move(PathClient& user, Graph& graph, const std::string& name,
-                                         bool with_hard_links = false) {
+  static Result<Migrator::Outcome> move(PathClient& user, Graph& graph, const std::string& name,
+                                        bool with_hard_links = false) {
     Call call{.pid = pids::rebalance};
-    FileMover mover(static_cast<Distribute&>(*graph.find(dht)).migrator_parts(), call,
-                    {.even_to_fuller = true, .with_hard_links = with_hard_links});
-    return mover.move(Loc::of(user.root(), name));
+    Migrator mover(static_cast<Distribute&>(*graph.find(dht)).migrator_parts(), call,
+                   {.even_to_fuller = true, .with_hard_links = with_hard_links});
+    return mover.migrate(Loc::of(user.root(), name));
   }
 
   static FdPtr open(PathClient& user, const std::string& name) {

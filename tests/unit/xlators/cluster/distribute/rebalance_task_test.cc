@@ -17,7 +17,8 @@ class WholeTask : public MoveTest {
     options.insert({{"rebalance-cmd", "5"}, {"commit-hash", "4242"}});
     options.insert(dht_options.begin(), dht_options.end());
     EXPECT_TRUE(distribute.reconfigure(options));
-    return std::make_unique<Rebalance>(distribute.rebalance_parts(), Rebalance::Command::start_force);
+    return std::make_unique<Rebalance>(distribute.rebalance_parts(),
+                                       Rebalance::Command::start_force);
   }
   std::unique_ptr<Rebalance> share(int node) {
     return process({{"rebalance-share", node == 0 ? "first" : "other"},
@@ -144,7 +145,7 @@ class LosesMoves final : public EveryFopXlator<LosesMoves> {
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
     if constexpr (AnyOf<F, Inodelk, Finodelk>)
-      if (op.volume == words::migrate_domain) return raise(Errno::notconn);
+      if (op.volume == dht_keys::migrate_domain) return raise(Errno::notconn);
     return next(call, op);
   }
 };
@@ -173,7 +174,7 @@ class BeforeSync final : public EveryFopXlator<BeforeSync> {
   using EveryFopXlator<BeforeSync>::EveryFopXlator;
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    if (op.xdata.contains(words::sync_xattrs) && happen) std::exchange(happen, {})();
+    if (op.xdata.contains(dht_keys::sync_xattrs) && happen) std::exchange(happen, {})();
     return next(call, op);
   }
   static inline std::function<void()> happen;

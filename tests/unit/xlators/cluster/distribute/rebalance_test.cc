@@ -115,7 +115,8 @@ class RebalanceRace : public MoveTest {
     options["commit-hash"] = "4242";
     if (!leaving.empty()) options["decommissioned-bricks"] = leaving;
     EXPECT_TRUE(distribute.reconfigure(options));
-    return std::make_unique<Rebalance>(distribute.rebalance_parts(), Rebalance::Command::start_force);
+    return std::make_unique<Rebalance>(distribute.rebalance_parts(),
+                                       Rebalance::Command::start_force);
   }
 
   std::map<std::string, std::map<int, Known>> known_;
