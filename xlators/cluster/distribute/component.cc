@@ -1,4 +1,4 @@
-// TODO
+// The helpers that all components of distribute inherit.
 #include "xlators/cluster/distribute/component.h"
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// Life of the translator, and what it says of itself.
+// The life cycle of the translator: options, subvolume events, the rebalance task and statedumps.
 #include "xlators/cluster/distribute/distribute.h"
 
 #include <fmt/format.h>
@@ -30,7 +30,8 @@ void Distribute::use(Options options) {
       NameRules(context_.options.extra_hash_regex, context_.options.rsync_hash_regex, log_);
 }
 
-/// What the options mean for these subvolumes. errors  inval, naming the option
+/// Validates the options against the subvolumes and applies them.
+/// errors  inval, naming the option
 Result<Void> Distribute::apply_options() {
   Result<SpaceLimits> limits =
       SpaceLimits::parse(context_.options.min_free_disk, context_.options.min_free_inodes.value);
@@ -76,8 +77,9 @@ Result<Void> Distribute::reconfigure(const OptionMap& map) {
   return applied;
 }
 
-/// Up when every subvolume has said whether it is, and one is: fops begun before would take for
-/// down what is only slow to connect. Later ones join silently.
+/// Reports ChildUp once every subvolume has reported its status and at least one is up. An earlier
+/// fop would treat a subvolume as down that is only slow to connect. Subvolumes that come up later
+/// cause no event.
 void Distribute::notify(Xlator& from, const Event& event) {
   const bool is_up = std::holds_alternative<ChildUp>(event);
   const bool is_down = std::holds_alternative<ChildDown>(event);
@@ -112,8 +114,8 @@ void Distribute::notify(Xlator& from, const Event& event) {
   }
 }
 
-/// In a rebalance process the work begins when every subvolume has said whether it is there; one
-/// that is not makes it fail (`spec/cli.md` §14).
+/// In a rebalance process, starts the task once every subvolume has reported its status. A
+/// subvolume that is down makes the task fail.
 void Distribute::start_rebalance() {
   if (context_.options.rebalance_cmd == 0 || rebalance_) return;
   rebalance_ = std::make_unique<Rebalance>(
@@ -140,7 +142,8 @@ void Distribute::fini() {
   if (rebalance_) rebalance_->stop();
 }
 
-/// What glusterd asks of a rebalance process, as numbers with their names.
+/// Answers glusterd's status or stop request with one line of numbers, followed by the failure
+/// text.
 DictReply Distribute::rebalance_report(const std::string& name) const {
   DictReply reply;
   if (!rebalance_) return reply;

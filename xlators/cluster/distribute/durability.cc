@@ -1,8 +1,4 @@
-// Orders changes on different subvolumes against power loss.
-//
-// Each brick has its own journal, so a later change on one subvolume can survive while an earlier
-// change on another is lost. Whenever a step destroys something that only an earlier step on another
-// subvolume replaces, the earlier step is synced first (docs/internals/migration.md, "Power loss").
+// Syncs of names and files on single subvolumes; durability.h says why they are needed.
 #include "xlators/cluster/distribute/durability.h"
 
 #include <fcntl.h>
@@ -13,8 +9,8 @@
 
 namespace ashlar::distribute {
 
-/// Syncs a directory on one subvolume. A brick commits all its earlier metadata changes with it, which
-/// is the only way to sync a symbolic link or a device. Suspends; cost 1 round trip
+/// Syncs a directory on one subvolume. A brick commits all its earlier metadata changes with it,
+/// which is the only way to sync a symbolic link or a device. Suspends; cost 1 round trip
 Result<Void> Durability::commit_names(const Call& caller, const InodePtr& directory, Child child) {
   Call call = as_root(caller);
   Fsyncdir sync{.fd = Fd::anonymous(directory, O_RDONLY)};
@@ -22,8 +18,6 @@ Result<Void> Durability::commit_names(const Call& caller, const InodePtr& direct
   return Void{};
 }
 
-/// Syncs a name that the subvolume has just given to the file `gfid`.
-/// errors  notconn, io: the name may or may not be there. Suspends; cost 1 round trip
 Result<Void> Durability::sync_new_name(const Call& caller, const Loc& name, const Gfid& gfid,
                                        Child child) {
   const std::uint64_t connection = connections_[child];
@@ -44,8 +38,6 @@ Result<Void> Durability::sync_new_name(const Call& caller, const Loc& name, cons
                            describe(synced.error())));
 }
 
-/// Sends an unlink to the subvolume that has the data, and syncs it if the request asks for that.
-/// Suspends; cost 1 round trip, 2 with the sync
 Result<Unlink::Reply> Durability::unlink_on(Child child, Call& call, Unlink& op) {
   if (!op.xdata.contains(sync_keys::durable_unlink)) return at(child, call, op);
   Unlink plain = op;
@@ -63,10 +55,6 @@ Result<Unlink::Reply> Durability::unlink_on(Child child, Call& call, Unlink& op)
   }
 }
 
-/// After a sync of a file on `cached`. On a local file system that also commits the new directories
-/// above the file; here a lookup needs their copies on the other subvolumes, too. A subvolume that is
-/// down does not fail the sync of a file that lies elsewhere.
-/// Suspends; cost 0, or 1 round trip for the first file that is synced in a new directory
 Result<Void> Durability::sync_new_parent(const Call& call, Inode& file, Child cached) {
   const Gfid gfid = state_of(file).unsynced_parent;
   if (gfid.is_null()) return Void{};
@@ -84,7 +72,6 @@ Result<Void> Durability::sync_new_parent(const Call& call, Inode& file, Child ca
   return Void{};
 }
 
-/// Syncs the data, attributes and xattrs of a regular file on one subvolume. Suspends; cost 1 round trip
 Result<Void> Durability::sync_file(const Call& caller, const FdPtr& fd, Child child) {
   if (!options_.ensure_durability) return Void{};
   Call call = as_root(caller);
@@ -97,7 +84,6 @@ Result<Void> Durability::sync_file(const Call& call, const InodePtr& inode, Chil
   return sync_file(call, Fd::anonymous(inode, O_RDWR), child);
 }
 
-/// Syncs the names that a migration has made or removed, and the layout. Suspends; cost 1 round trip
 Result<Void> Durability::sync_directory(const Call& call, const InodePtr& inode, Child child) {
   return options_.ensure_durability ? commit_names(call, inode, child) : Void{};
 }

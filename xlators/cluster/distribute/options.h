@@ -1,3 +1,4 @@
+// The options of cluster/distribute. Their names and defaults are GlusterFS's.
 #pragma once
 
 #include <string>
@@ -8,7 +9,6 @@
 
 namespace ashlar::distribute {
 
-/// source  `spec/cluster.md` §2.17, `spec/options.tsv` rows of cluster/distribute
 struct Options {
   std::string lookup_unhashed = "on";
   bool lookup_optimize = true;

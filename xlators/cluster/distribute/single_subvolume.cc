@@ -1,5 +1,4 @@
-// A volume of one subvolume: fops go through, as there is nothing to distribute. But others may have
-// been there, and left linkto files, which are no names.
+// Hides, recovers or removes the linkto files on a volume that has shrunk to one subvolume.
 #include "xlators/cluster/distribute/single_subvolume.h"
 
 #include <dirent.h>
@@ -10,7 +9,6 @@
 
 namespace ashlar::distribute {
 
-/// With one subvolume every name is there or nowhere; what is left of others are linkto files.
 Result<Lookup::Reply> SingleSubvolume::lookup_single(Call& call, Lookup& op) {
   TRY(Lookup::Reply reply, xlator().next(call, op));
   if (phase_of(reply.stat) != Phase::linkto) return reply;
@@ -22,8 +20,6 @@ Result<Lookup::Reply> SingleSubvolume::lookup_single(Call& call, Lookup& op) {
   return is_recovered ? xlator().next(call, op) : raise(Errno::noent);
 }
 
-/// Linkto files of subvolumes that are gone must not show. cost  1 round trip, and 1 for each file
-/// that looks like one, or came without attributes
 Result<Readdirp::Reply> SingleSubvolume::read_single(Call& call, Readdirp& op) {
   const FdPtr fd = op.fd;
   TRY(Readdirp::Reply reply, xlator().next(call, op));
@@ -43,7 +39,6 @@ Result<Readdirp::Reply> SingleSubvolume::read_single(Call& call, Readdirp& op) {
   return reply;
 }
 
-/// cost  as without distribute; 4 round trips more when a linkto file is in the way
 template <class F>
 Result<typename F::Reply> SingleSubvolume::make_single(Call& call, F& op) {
   const Loc* loc = nullptr;
@@ -65,7 +60,6 @@ template Result<Mknod::Reply> SingleSubvolume::make_single(Call&, Mknod&);
 template Result<Symlink::Reply> SingleSubvolume::make_single(Call&, Symlink&);
 template Result<Link::Reply> SingleSubvolume::make_single(Call&, Link&);
 
-/// A file takes the place of a linkto file; a directory cannot. cost  as make_single
 Result<Rename::Reply> SingleSubvolume::rename_single(Call& call, Rename& op) {
   Rename copy = op;
   Result<Rename::Reply> reply = xlator().next(call, copy);
@@ -74,7 +68,8 @@ Result<Rename::Reply> SingleSubvolume::rename_single(Call& call, Rename& op) {
   return has_changed ? xlator().next(call, op) : std::move(reply);
 }
 
-/// True: the name had such a file, which is now removed, or recovered if it was the last copy of a file.
+/// Returns true if the name had a linkto file. It is now removed, or recovered if it was the last
+/// copy of a file.
 /// Suspends; cost 2 to 3 round trips
 Result<bool> SingleSubvolume::drop_left_linkto(Call& caller, const Loc& name) {
   Call call = as_root(caller);

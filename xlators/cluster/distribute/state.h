@@ -1,3 +1,4 @@
+// What distribute caches for each inode and for each open file or directory.
 #pragma once
 
 #include <optional>
@@ -11,15 +12,16 @@
 
 namespace ashlar::distribute {
 
-/// What is known of an inode. Guesses of the past: who finds them wrong asks again.
+/// Cached facts about an inode. They can be out of date; code that finds them wrong reads them
+/// again.
 struct InodeState final : Slot {
   std::optional<Child> cached;  ///< Files: where the data is.
   LayoutPtr layout;             ///< Directories.
-  std::optional<Child> mds;     ///< Directories: who keeps the attributes that count.
-  /// Directories: the volume's commit hash was read after this layout. One that is older may belong
-  /// to the time before a rebalance that wrote the layout, and then says nothing of it.
+  std::optional<Child> mds;     ///< Directories: the copy with the authoritative attributes.
+  /// Directories: the volume's commit hash was read after this layout. An older commit hash may
+  /// predate the rebalance that wrote the layout, and then says nothing about the layout.
   bool has_later_commit = false;
-  bool has_all_subdirectories = false;  ///< On all subvolumes, since it has these ranges.
+  bool has_all_subdirectories = false;  ///< Checked since the ranges last changed.
   bool is_unsynced = false;  ///< Directories: this client made it, and has not synced all copies.
   Gfid unsynced_parent;      ///< Files: the directory that it was made in, if that was unsynced.
 
@@ -30,7 +32,8 @@ struct InodeState final : Slot {
   }
   /// The directory is to be healed before it is used, though its layout has no holes.
   void await_heal() { is_incomplete_ = true; }
-  /// What is incomplete is looked at again, but not for subvolumes that are still away.
+  /// Whether to read the layout again. An incomplete layout is read again unless all subvolumes
+  /// that it lacks are still down.
   bool may_be_old(const std::vector<bool>& is_up) const {
     if (!is_incomplete_) return false;
     bool are_all_down = true, has_unseen = false;
@@ -49,14 +52,14 @@ struct InodeState final : Slot {
 
 /// An open file or directory on the subvolumes that it is open on.
 struct FdState final : Slot {
-  std::optional<Child> first;  ///< Who made the fd itself.
+  std::optional<Child> first;  ///< The subvolume that created the fd itself.
   std::vector<FdPtr> others;   ///< By child; null where it is not open, and for `first`.
-  bool is_first_old =
-      false;        ///< What `first` had open has left it: `others` has what came back there.
-  ReadAhead ahead;  ///< Directories.
+  /// The file that `first` opened migrated off and came back; `others` has the new fd.
+  bool is_first_old = false;
+  ReadAhead ahead;           ///< Directories.
   std::vector<bool> absent;  ///< By child: the directory was not there when it was opened.
-  /// Whose copy shows a directory is decided by what was known when the listing began: the layout, and by child whether it
-  /// could be reached. Empty: nobody has listed it from the beginning.
+  /// The layout and the status of each subvolume when the listing began. They decide which
+  /// subvolume lists a subdirectory. Empty if the directory was never read from offset 0.
   LayoutPtr listed_by;
   std::vector<bool> was_up;
   ListedNames shown;

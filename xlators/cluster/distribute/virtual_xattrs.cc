@@ -1,4 +1,4 @@
-// Xattr names with a meaning here, and the counter of changes (spec/cluster.md §2.13, §2.18).
+// Virtual xattrs: their values are computed from the subvolumes and are not stored.
 #include "xlators/cluster/distribute/virtual_xattrs.h"
 
 #include <fcntl.h>
@@ -36,7 +36,6 @@ DictReply one_text(std::string_view name, std::string text) {
 
 }  // namespace
 
-/// errors  opnotsupp: distribute's own xattr, or a command that is not built
 template <class F>
 Result<Void> VirtualXattrs::refuse_own(const Call& call, const F& op) const {
   auto check = [&](std::string_view name) -> Result<Void> {
@@ -63,7 +62,7 @@ namespace {
 /// Samba asks for the entry that a name means without regard to case; any subvolume may have it.
 constexpr std::string_view real_filename = "glusterfs.get_real_filename:";
 
-/// errors  nodata: none has it · of a subvolume that could not be asked
+/// errors  nodata: no subvolume has the name · the error of a subvolume that could not be asked
 Result<DictReply> first_found(Answers<Getxattr> answers) {
   Result<DictReply> outcome = fail(Errno::nodata);
   for (auto& answer : answers) {
@@ -76,7 +75,6 @@ Result<DictReply> first_found(Answers<Getxattr> answers) {
 
 }  // namespace
 
-/// The answer to a name that is distribute's to answer. Suspends
 std::optional<Result<DictReply>> VirtualXattrs::answer_xattr(Call& call, const std::string& name,
                                                              const InodePtr& inode) {
   if (name.empty() || name.starts_with("user.")) return std::nullopt;

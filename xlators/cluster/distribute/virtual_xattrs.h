@@ -1,4 +1,4 @@
-// TODO
+// The xattr names that distribute answers or refuses itself.
 #pragma once
 
 #include "xlators/cluster/distribute/component.h"
@@ -8,13 +8,17 @@ namespace ashlar::distribute {
 class Directories;
 class NameLookup;
 
+/// Answers queries such as pathinfo and node-uuid, and protects distribute's own xattrs.
 class VirtualXattrs : Component {
  public:
   VirtualXattrs(Context& context, Directories& directories, NameLookup& lookup)
       : Component(context), directories_(directories), lookup_(lookup) {}
 
+  /// Checks a setxattr or removexattr.
+  /// errors  opnotsupp: distribute's own xattr, or a GlusterFS command that is not implemented
   template <class F>
   Result<Void> refuse_own(const Call& call, const F& op) const;
+  /// Answers a getxattr; empty if the request is for a subvolume. Suspends
   std::optional<Result<DictReply>> answer_xattr(Call& call, const std::string& name,
                                                 const InodePtr& inode);
 

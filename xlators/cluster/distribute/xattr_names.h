@@ -1,3 +1,4 @@
+// The names of the xattrs, xdata keys and lock domains that distribute uses.
 #pragma once
 
 #include <string>
@@ -22,21 +23,21 @@ inline constexpr KeyName gfid_changed{"gfid-changed"};
 inline constexpr const char* layout_domain = "dht.layout.heal";
 inline constexpr const char* entry_domain = "dht.entry.sync";
 inline constexpr const char* migrate_domain = "dht.file.migrate";
-/// Ashlar's own: who copies from the source of a migration to its target (docs/internals/migration.md).
+/// Ashlar only: the copy lock, held while data is copied from a source to its target.
 using unlink_keys::copy_domain;
-/// Ashlar's own: which of the processes of a rebalance looks at a directory's layout, or fills a target.
+/// Ashlar only: lets one rebalance process at a time check a layout or fill a target.
 inline constexpr const char* turn_domain = "ashlar.rebalance.turn";
 inline constexpr KeyName avoid_overwrite{"glusterfs.avoid.overwrite"};
 }  // namespace dht_keys
 
-/// Asked of the root by the process that serves glusterd: how the rebalance stands.
+/// Virtual xattrs of the root, through which glusterd queries and stops a rebalance.
 inline constexpr const char* rebalance_status = "ashlar.rebalance.status";
 inline constexpr const char* rebalance_stop = "ashlar.rebalance.stop";
 
-/// Names of distribute's own xattrs. source  `spec/cluster.md` §2.3
+/// The names of distribute's own xattrs (docs/internals/distribution.md).
 struct XattrNames {
   std::string layout, linkto, mds, commit;
-  /// Ashlar's own: this end of a migration, and the mode of the file, as MigrationState has them.
+  /// Ashlar only: the file's role in a migration or rename (migration/state.h).
   std::string move;
 
   explicit XattrNames(const std::string& base)
@@ -45,14 +46,14 @@ struct XattrNames {
         mds(base + ".mds"),
         commit(base + ".commithash"),
         move(base + ".move") {}
-  /// Applications see nothing of them, nor can they change them.
+  /// Applications can neither read nor change these xattrs.
   bool is_own(std::string_view name) const { return name.starts_with(layout); }
   void drop_from(Dict& dict) const {
     for (const std::string* name : {&layout, &linkto, &mds, &commit, &move}) dict.erase(*name);
   }
 };
 
-/// Xattrs of directories that the MDS subvolume counts changes of (`spec/cluster.md` §2.13).
+/// Whether the MDS counts changes of this directory xattr, so that heal copies it.
 bool is_counted_name(std::string_view name);
 
 }  // namespace ashlar::distribute

@@ -1,4 +1,4 @@
-// One directory as the sum of its copies on all subvolumes (spec/cluster.md §2.5, §2.8).
+// Layouts and merged attributes of directories (docs/internals/distribution.md).
 #include "xlators/cluster/distribute/directory/directories.h"
 
 #include <algorithm>
@@ -28,7 +28,8 @@ Presence presence_of(const Result<Lookup::Reply>& answer, const Gfid& gfid) {
   return answer.error() == Errno::notconn ? Presence::down : Presence::failed;
 }
 
-/// The copies are as a rename from this name leaves them that has come too far to go back (Distribute::name_after).
+/// Whether the copies look like the remains of a rename from this name that is too far along to be
+/// undone (DirectoryHeal::name_after).
 bool may_be_renamed(const DirectoryView& view, Child hashed) {
   const std::size_t missing = view.layout.anomalies().missing;
   return view.layout[hashed].presence == Presence::missing ||
@@ -37,15 +38,12 @@ bool may_be_renamed(const DirectoryView& view, Child hashed) {
 
 }  // namespace
 
-/// The layout of a directory, read when it is not known. errors  notdir · as discover. Suspends;
-/// cost 0 when known, else 1 round trip
 Result<LayoutPtr> Directories::layout_of(Call& call, const InodePtr& inode) {
   const InodeState& known = state_of(*inode);
   if (known.layout && !known.may_be_old(is_up_)) return known.layout;
   return refresh_layout(call, inode);
 }
 
-/// The same for who holds names in it: it is not healed, as that takes locks which would wait for those.
 Result<Layout> Directories::unhealed_layout(Call& call, const InodePtr& inode) {
   const InodeState& known = state_of(*inode);
   if (known.layout && !known.may_be_old(is_up_)) return *known.layout;
@@ -65,9 +63,6 @@ bool is_half_made(const Layout& layout) {
 
 }  // namespace
 
-/// As layout_of(), for who holds no lock. A layout with holes is one that somebody writes just now, or died over: that is
-/// awaited, and mended. So is a directory that some do not have yet.
-/// cost  with holes 2 round trips, and 1 for each subvolume; with copies missing those of heal_path()
 Result<LayoutPtr> Directories::complete_layout(Call& call, const InodePtr& inode) {
   constexpr Nanos pause_first = std::chrono::milliseconds(1);
   TRY(LayoutPtr layout, layout_of(call, inode));
@@ -96,7 +91,6 @@ Result<LayoutPtr> Directories::refresh_layout(Call& call, const InodePtr& inode)
   return raise(Errno::notdir);
 }
 
-/// errors  notconn, io: no subvolume that is there takes the name
 Result<Child> Directories::hashed_child(const Layout& layout, std::string_view entry_name) const {
   if (const auto child = layout.child_at(rules_.hash(entry_name))) return *child;
   const bool is_partial = layout.anomalies().forbids_heal();
@@ -104,13 +98,12 @@ Result<Child> Directories::hashed_child(const Layout& layout, std::string_view e
                "no subvolume takes this name; is a brick of the volume down?");
 }
 
-/// What the copies of the directory `gfid` say together. Copies with another gfid count as failed.
 DirectoryView Directories::merge(const Gfid& gfid, const Answers<Lookup>& answers) const {
   DirectoryView view(answers.size());
   std::optional<Child> source;
   for (Child child = 0; child < answers.size(); ++child) {
     Layout::Entry& entry = view.layout[child];
-    // What a rename that was cut short left under the name is in nobody's way.
+    // A linkto file that an interrupted rename left under the name does not block the directory.
     entry.presence =
         is_linkto(answers[child]) ? Presence::missing : presence_of(answers[child], gfid);
     if (entry.presence != Presence::no_range) continue;
@@ -123,7 +116,7 @@ DirectoryView Directories::merge(const Gfid& gfid, const Answers<Lookup>& answer
       view.mds_value = counter_of(*bytes);
     }
     if (!source || view.mds == child) source = child;
-    // The root has no MDS; the copy that changed last and belongs to the volume counts.
+    // The root has no MDS. Of the copies with a range, the one that changed last is authoritative.
     if (gfid.is_root() && entry.presence == Presence::present &&
         (view.layout[*source].presence != Presence::present ||
          copy.stat.ctime > answers[*source]->stat.ctime))
@@ -149,8 +142,6 @@ void Directories::cache_view(const DirectoryView& view) {
   state.mds = view.mds;
 }
 
-/// A directory was found under the name: merges the copies, and heals what they lack.
-/// Suspends; cost 0, or that of heal
 Result<Place> Directories::directory(Call& call, const Loc& loc, Child hashed,
                                      const Answers<Lookup>& answers) {
   auto is_copy = [&](Child child) { return answers[child] && answers[child]->stat.is_dir(); };
@@ -186,8 +177,6 @@ Result<Place> Directories::directory(Call& call, const Loc& loc, Child hashed,
                .xdata = std::move(reply_xdata)};
 }
 
-/// Heals what can be healed without the directory's name, and keeps its layout. The root has no name: only here is it healed.
-/// Suspends; cost 0, or that of heal
 Iatt Directories::heal_and_cache(Call& call, const InodePtr& inode, DirectoryView view) {
   const Anomalies anomalies = view.layout.anomalies();
   const bool has_new_root = inode->is_root() && view.layout.has(Presence::no_range);
@@ -212,7 +201,6 @@ Iatt Directories::heal_and_cache(Call& call, const InodePtr& inode, DirectoryVie
   return view.stat;
 }
 
-/// Of a lookup of the root: the volume's commit hash, as decimal text.
 void Directories::cache_commit_hash(const Answers<Lookup>& answers) {
   for (const auto& answer : answers) {
     if (!answer) continue;
@@ -223,7 +211,6 @@ void Directories::cache_commit_hash(const Answers<Lookup>& answers) {
   }
 }
 
-/// Does the subvolume still have the range that led there? Suspends; cost 1 round trip
 Result<bool> Directories::has_range(Call& call, const InodePtr& directory, Child child,
                                     const Range& expected) {
   Lookup op{.loc = Loc::of(directory)};
@@ -248,14 +235,11 @@ Setxattr Directories::range_write(const InodePtr& inode, const Range& range) con
   return write;
 }
 
-/// Who has the attributes of a directory that count; nothing for the root and for directories
-/// without an MDS. Suspends; cost 0 when known
 Result<std::optional<Child>> Directories::mds_of(Call& call, const InodePtr& inode) {
   TRY_VOID(layout_of(call, inode));
   return state_of(*inode).mds;
 }
 
-/// What one subvolume lists, without the dots and without attributes. Suspends; cost 2 round trips, and 1 for each 128 KiB
 Result<Void> Directories::for_each_name(Call& call, Child child, const InodePtr& directory,
                                         const std::function<void(const DirEntry&)>& visit) {
   Opendir open{.loc = Loc::of(directory)};
@@ -270,7 +254,6 @@ Result<Void> Directories::for_each_name(Call& call, Child child, const InodePtr&
   }
 }
 
-/// Adds to the counter of changes on the MDS. Suspends; cost 1 round trip
 Result<Void> Directories::count(Call& call, const InodePtr& inode, Child mds, std::int32_t change) {
   std::string bytes;
   for (int shift = 24; shift >= 0; shift -= 8)

@@ -1,4 +1,4 @@
-// TODO
+// The parts of DirectoryFops that are not templates.
 #include "xlators/cluster/distribute/directory/directory_fops.h"
 
 #include <fcntl.h>
@@ -10,8 +10,6 @@
 
 namespace ashlar::distribute {
 
-/// All subvolumes hold names of the directory, or linkto files that lead to them.
-/// errors  those of any subvolume · io: one has lost its copy. cost  1 round trip
 Result<Fsyncdir::Reply> DirectoryFops::fop(Call& call, Fsyncdir& op) {
   const InodePtr inode = op.fd->inode();
   const LayoutPtr layout = state_of(*inode).layout;
@@ -30,9 +28,9 @@ Result<Fsyncdir::Reply> DirectoryFops::fop(Call& call, Fsyncdir& op) {
   return std::move(*synced);
 }
 
-/// A change that another copy lacks is healed from that of the MDS. When a rebalance has made another one the MDS meanwhile,
-/// which may be the one that lacks it, the application must know. errors  notconn: nobody knows whether the change stays.
-/// Suspends; cost 1 round trip
+/// Called when a copy missed a change. Heal will take the change from the MDS, unless a rebalance
+/// has meanwhile moved the MDS role, possibly to that copy. The application must then get an error.
+/// errors  notconn: the change may not last. Suspends; cost 1 round trip
 Result<Void> DirectoryFops::check_mds(Call& call, const InodePtr& inode, Child mds,
                                       const Error& why) {
   const Result<LayoutPtr> seen = directories_.refresh_layout(call, inode);
@@ -40,8 +38,9 @@ Result<Void> DirectoryFops::check_mds(Call& call, const InodePtr& inode, Child m
   return raise(Errno::notconn, "a copy of the directory lacks the change: " + describe(why));
 }
 
-/// Where applications lock a directory: at the subvolume that has the first range, so that all clients
-/// agree. While it is away none can be had: a client that knew its range would look there.
+/// The subvolume for applications' locks on a directory: the one whose range starts at 0, so that
+/// all clients agree. While it may be down, locks must fail, because a client that knows its range
+/// would still lock there.
 Child DirectoryFops::lock_child(const InodePtr& inode) {
   const LayoutPtr& layout = state_of(*inode).layout;
   if (!layout) return 0;
@@ -56,7 +55,7 @@ Child DirectoryFops::lock_child(const InodePtr& inode) {
   return down == all_.end() ? first : *down;
 }
 
-/// The open copy of a directory on that subvolume; where it is not open the fd is anonymous.
+/// The fd of the directory on that subvolume, or an anonymous fd if it is not open there.
 FdPtr DirectoryFops::directory_fd_on(Child child, const FdPtr& fd) {
   const FdState* state = fd->slots().get<FdState>(index());
   if (fd->is_anonymous() || !state || state->first == child) return fd;

@@ -1,15 +1,15 @@
+// Attribute, xattr, lock and sync fops on directories.
+//
+// A directory has a copy on every subvolume. One of them, the MDS, has the authoritative
+// attributes. A change goes to the MDS first, then to the other copies. If the client dies in
+// between, the next lookup notices: owner and mode differ visibly, and for xattrs the counter on
+// the MDS stays negative.
 #pragma once
 
 #include "xlators/cluster/distribute/component.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/view.h"
 
-// Fops on directories: a copy on every subvolume, of which one, the MDS, has the attributes that
-// count (spec/cluster.md §2.13).
-//
-// A change is made on the MDS first, then on the others. A client that dies between leaves copies
-// that differ, which the next lookup sees: by owner and mode themselves, and for xattrs by the
-// counter on the MDS, which is below zero as long as a change is under way.
 namespace ashlar::distribute {
 
 template <class F>
@@ -25,19 +25,25 @@ concept NeedsOnePlace = AnyOf<F, Inodelk, Finodelk, Entrylk, Fentrylk, Lk, Lease
 
 class Directories;
 
+/// Sends a fop to the MDS, to all copies or to one agreed copy, as the fop requires.
 class DirectoryFops : Component {
  public:
   DirectoryFops(Context& context, Directories& directories)
       : Component(context), directories_(directories) {}
 
+  /// Performs any fop on a directory inode or fd. Suspends
   template <class F>
   Result<typename F::Reply> on_directory(Call& call, F& op);
+  /// Syncs all copies, because each holds names of the directory or linkto files that lead to them.
+  /// errors  those of any subvolume · io: a subvolume has lost its copy. cost  1 round trip
   Result<Fsyncdir::Reply> fop(Call& call, Fsyncdir& op);
+  /// A copy of the request with the fd that is open on that subvolume.
   template <class F>
   F on_child(Child child, const F& op);
 
  private:
-  /// Where translators above lock directories: it stays when layouts change, which clients learn one by one.
+  /// Where translators above distribute lock directories. It does not depend on the layout, because
+  /// clients learn of a new layout at different times.
   static constexpr Child inner_lock_child = 0;
 
   template <class F>
@@ -75,7 +81,7 @@ Result<typename F::Reply> DirectoryFops::on_directory(Call& call, F& op) {
   } else if constexpr (NeedsOnePlace<F>) {
     Child child = inner_lock_child;
     if constexpr (std::same_as<F, Lk>) {
-      // A lock is given back also where the layout cannot be read just then.
+      // An unlock proceeds even if the layout cannot be read.
       const Result<LayoutPtr> layout = directories_.layout_of(call, inode);
       if (!layout && op.flock.type != Flock::unlock) return std::unexpected(layout.error());
       child = lock_child(inode);
@@ -87,7 +93,6 @@ Result<typename F::Reply> DirectoryFops::on_directory(Call& call, F& op) {
   }
 }
 
-/// The request with the fd that is open on that subvolume.
 template <class F>
 F DirectoryFops::on_child(Child child, const F& op) {
   F copy = op;
@@ -95,7 +100,7 @@ F DirectoryFops::on_child(Child child, const F& op) {
   return copy;
 }
 
-/// Touches xattrs that the MDS counts changes of.
+/// Whether the request changes an xattr whose changes the MDS counts.
 template <class F>
 bool DirectoryFops::changes_counted(const F& op) {
   if constexpr (SetsXattrs<F>) {
@@ -118,8 +123,8 @@ void merge_reply(Reply& merged, const Reply& copy) {
   }
 }
 
-/// The same on all copies at once. errors  the first one, but where a copy is missing
-/// cost  1 round trip
+/// Sends the request to all copies in parallel and merges the replies.
+/// errors  the first one, ignoring missing copies. cost  1 round trip
 template <class F>
 Result<typename F::Reply> DirectoryFops::merge_all(Call& call, F& op) {
   Answers<F> answers = at_some<F>(all_, call, [&](Child child) { return on_child(child, op); });
@@ -148,7 +153,7 @@ Result<typename F::Reply> DirectoryFops::merge_all(Call& call, F& op) {
   return merged;
 }
 
-/// cost  2 round trips
+/// Changes the MDS, then the other copies. cost  2 round trips
 template <class F>
 Result<typename F::Reply> DirectoryFops::mds_first(Call& call, F& op, Child mds) {
   F first = on_child(mds, op);
@@ -174,7 +179,7 @@ Result<typename F::Reply> DirectoryFops::mds_first(Call& call, F& op, Child mds)
   return reply;
 }
 
-/// Between two changes of the counter. cost  4 round trips
+/// As `mds_first`, between a decrement and an increment of the MDS counter. cost  4 round trips
 template <class F>
 Result<typename F::Reply> DirectoryFops::change_counted(Call& call, F& op, Child mds) {
   const InodePtr inode(target_inode(op));
@@ -200,7 +205,7 @@ Result<typename F::Reply> DirectoryFops::change_counted(Call& call, F& op, Child
   return reply;
 }
 
-/// What the MDS says, or when there is none the first that answers. cost  1 round trip
+/// Asks the MDS or, if there is none, the first subvolume that answers. cost  1 round trip
 template <class F>
 Result<typename F::Reply> DirectoryFops::from_one(Call& call, F& op, std::optional<Child> mds) {
   Result<typename F::Reply> reply = raise(Errno::notconn);

@@ -1,12 +1,11 @@
-// Directories get what their copies lack: the copy itself, owner, mode and xattrs, ranges
-// (spec/cluster.md §2.5, §2.13).
+// Heals the copies of a directory (docs/internals/distribution.md).
 //
-// Who heals cannot tell a copy that is missing from one that is about to be made or removed. So
-// everything about names is done under the namespace lock, which mkdir, rmdir and rename hold as
-// long as their copies differ, and after a new look: what these left is complete, or what a failure
-// left. Ranges are written under write locks on all subvolumes, after a new look as well: of two
-// healers the second finds the work done. Ashlar's mkdir gives each copy its range in the call that
-// makes it, so a directory without ranges is an older one, or one that GlusterFS is making.
+// A healer cannot distinguish a missing copy from one that is about to be created or removed. It
+// therefore takes the namespace lock, which mkdir, rmdir and rename hold while the copies differ,
+// and looks again. What it then sees is either complete or the result of a failure. Ranges are
+// written under write locks on all subvolumes, also after a new lookup, so the second of two
+// healers finds the work done. Ashlar's mkdir gives each copy its range in the request that creates
+// it. A directory without ranges is therefore an older one, or one that GlusterFS is creating.
 #include "xlators/cluster/distribute/directory/heal.h"
 
 #include <algorithm>
@@ -45,10 +44,6 @@ bool DirectoryHeal::needs_heal(const DirectoryView& view) const {
   return anomalies.needs_ranges() || anomalies.missing > 0 || view.attributes_differ || lacks_mds;
 }
 
-/// Mends the directory. With a name also what needs one: missing copies. They need their parent: after a brick
-/// was added, a client may come to a directory whose own parents it has not looked up since.
-/// errors  noent: it has gone from the name meanwhile, or has another one · those of subvolumes
-/// Suspends; cost about 6 round trips, and one for each subvolume when ranges are written
 Result<DirectoryView> DirectoryHeal::heal(Call& caller, const Loc& loc, const Gfid& gfid) {
   if (loc.is_named() && !loc.parent->is_root()) {
     Call call = as_root(caller);
@@ -60,8 +55,6 @@ Result<DirectoryView> DirectoryHeal::heal(Call& caller, const Loc& loc, const Gf
   return heal_one(caller, loc, gfid);
 }
 
-/// Makes the missing copies of a directory and of those above it, from the top. Suspends; cost 2 round trips and
-/// those of heal for each level
 Result<Void> DirectoryHeal::heal_path(Call& call, const InodePtr& inode) {
   const auto child = std::ranges::find_if(all_, [&](Child one) {
     Lookup look{.loc = Loc::of(inode)};
@@ -81,7 +74,6 @@ Result<Void> DirectoryHeal::heal_path(Call& call, const InodePtr& inode) {
   return Void{};
 }
 
-/// is_renamed  the name is the one that a rename has led to, and counts in any case
 Result<DirectoryView> DirectoryHeal::heal_one(Call& caller, const Loc& loc, const Gfid& gfid,
                                               bool is_renamed) {
   Call call = as_root(caller);
@@ -106,7 +98,7 @@ Result<DirectoryView> DirectoryHeal::heal_one(Call& caller, const Loc& loc, cons
     if (!view.layout.anomalies().needs_ranges() && std::ranges::none_of(all_, lacks_range))
       return view;
   }
-  // Ranges last: they mark a copy as complete.
+  // Ranges come last, because a range shows that a copy is complete.
   TRY_VOID(heal_ranges(call, inode));
   const Answers<Lookup> answers = ask_all(call, Loc::of(inode), with_own_keys({}));
   DirectoryView view = directories_.merge(gfid, answers);
@@ -114,9 +106,10 @@ Result<DirectoryView> DirectoryHeal::heal_one(Call& caller, const Loc& loc, cons
   return view;
 }
 
-/// Where the directory is instead, if its rename from this name came to its end: the subvolume where a name hashes to is the
-/// last to lose it. A client that does not know yet of a new brick leaves the old name there. Suspends; cost 1 round trip, 3
-/// or more when that subvolume lacks the name
+/// The directory's new name, if a rename from `loc` has completed. The hashed subvolume is the last
+/// to lose a name. A client that does not know of a new brick yet leaves the old name on that
+/// brick.
+/// Suspends; cost 1 round trip, 3 or more when that subvolume lacks the name
 Result<std::optional<Loc>> DirectoryHeal::name_after(Call& call, const Loc& loc,
                                                      const InodePtr& inode, Child hashed) {
   const auto has = [&](Child child, const Loc& name) -> Result<bool> {
@@ -139,8 +132,10 @@ Result<std::optional<Loc>> DirectoryHeal::name_after(Call& call, const Loc& loc,
   return is_there ? std::move(other) : std::nullopt;
 }
 
-/// `lone` has the directory under the name that `answers` are of. If no other subvolume has, and several have it under another
-/// one, a rename was cut short when `lone` was lost: clients have gone on with that other name. Suspends; cost 0, or 3 and more
+/// `lone` has the directory under the name that `answers` describe. If no other subvolume has that
+/// name and several have the directory under another name, a rename was interrupted when `lone`
+/// went down, and clients have since used the other name. Returns that name.
+/// Suspends; cost 0, or 3 and more
 Result<std::optional<Loc>> DirectoryHeal::name_of_all_others(Call& call, const InodePtr& inode,
                                                              Child lone,
                                                              const Answers<Lookup>& answers) {
@@ -160,10 +155,6 @@ Result<std::optional<Loc>> DirectoryHeal::name_of_all_others(Call& call, const I
   return std::nullopt;
 }
 
-/// Nobody makes the root of a new brick as that of the volume is. A copy without a range is such a one: it
-/// gets the xattrs and ACLs of one that has its range, or of the first one where none has. Once it has a range it is believed
-/// as any other, so this comes first, under the same locks.
-/// errors  notconn: a subvolume is away; new bricks that are there have got what the others tell, and must get no range
 Result<Void> DirectoryHeal::heal_root(Call& call, const InodePtr& inode) {
   const Answers<Lookup> answers = ask_all(call, Loc::of(inode), with_own_keys({}));
   const DirectoryView view = directories_.merge(inode->gfid(), answers);
@@ -194,7 +185,6 @@ Result<Void> DirectoryHeal::heal_root(Call& call, const InodePtr& inode) {
   return Void{};
 }
 
-/// The namespace lock is held.
 Result<DirectoryView> DirectoryHeal::heal_locked(Call& call, const Loc& loc, const Gfid& gfid,
                                                  Child hashed) {
   TRY(const Answers<Lookup> answers, ask_all_locked(call, loc, hashed, {}));
@@ -205,7 +195,7 @@ Result<DirectoryView> DirectoryHeal::heal_locked(Call& call, const Loc& loc, con
   const Child source = view.model();
   if (view.layout.anomalies().missing > 0) TRY_VOID(make_missing(call, loc, view, source));
   const InodePtr inode = inodes().intern(gfid, S_IFDIR);
-  // Where a change is under way, a copy that seems right may be so on some of its bricks only.
+  // While a change is in progress, a copy that looks right may be right on only some of its bricks.
   if (view.attributes_differ || (view.mds && view.mds_value != 0))
     TRY_VOID(heal_attributes(call, view, others_than(source)));
   const bool lacks_mds = !view.mds || view.mds_value != 0;
@@ -220,9 +210,10 @@ Result<DirectoryView> DirectoryHeal::heal_locked(Call& call, const Loc& loc, con
   return directories_.merge(gfid, ask_all(call, loc, with_own_keys({})));
 }
 
-/// All other copies get the xattrs of the MDS, and no others. Clients change them without a lock, at the MDS first: what one
-/// did meanwhile may be undone by this, so it is done again until the MDS has what was copied.
-/// errors  again: they change all the time. Suspends; cost 3 round trips
+/// Gives all other copies exactly the xattrs of the MDS. Clients change xattrs without a lock, on
+/// the MDS first, and this copy can undo such a change. It therefore repeats until the MDS still
+/// has what was copied.
+/// errors  again: clients keep changing them. Suspends; cost 3 round trips
 Result<Void> DirectoryHeal::copy_xattrs(Call& call, const InodePtr& inode, Child mds) {
   TRY(Dict xattrs, user_xattrs(call, inode, mds));
   for (int attempt = 0; attempt < retry_limits::directory_xattrs; ++attempt) {
@@ -239,8 +230,10 @@ Result<Void> DirectoryHeal::copy_xattrs(Call& call, const InodePtr& inode, Child
   return raise(Errno::again, "clients change the directory's xattrs all the time");
 }
 
-/// The MDS has left the volume, and any copy may take its place: also one whose maker died before it had all xattrs. All
-/// get what any has, as a replica can differ from the one that was asked. cost  1 round trip, with xattrs 2
+/// For a directory whose MDS has left the volume. Any copy may become the MDS, even one whose
+/// creator died before it had set all xattrs. So every copy gets the union of all copies' xattrs;
+/// it is written everywhere, because a replica can differ from the one that was read.
+/// cost  1 round trip, with xattrs 2
 Result<Void> DirectoryHeal::merge_xattrs(Call& call, const InodePtr& inode) {
   const auto found = parallel(all_, [&](Child child) { return user_xattrs(call, inode, child); });
   Dict together;
@@ -257,7 +250,7 @@ Result<Void> DirectoryHeal::merge_xattrs(Call& call, const InodePtr& inode) {
   return Void{};
 }
 
-/// Makes the copies that subvolumes lack, as the source has them. The namespace lock is held.
+/// Creates the missing copies after the one on `source`. The caller holds the namespace lock.
 Result<Void> DirectoryHeal::make_missing(Call& call, const Loc& loc, const DirectoryView& view,
                                          Child source) {
   const InodePtr inode = inodes().intern(view.stat);
@@ -270,7 +263,7 @@ Result<Void> DirectoryHeal::make_missing(Call& call, const Loc& loc, const Direc
     return make_copy(own, loc, child, view, xattrs);
   });
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
-    // Not that the directory has gone: who holds its name knows better.
+    // ENOENT would mean that the directory is gone, but it cannot be while its name is locked.
     if (!outcomes[i] && is_absent(outcomes[i].error().code))
       return raise(Errno::io, "its parent is missing on " + child_name(missing[i]));
     if (!outcomes[i]) return std::unexpected(outcomes[i].error());
@@ -279,8 +272,6 @@ Result<Void> DirectoryHeal::make_missing(Call& call, const Loc& loc, const Direc
   return Void{};
 }
 
-/// One copy of a directory, complete. Where the subvolume has the directory under another name, a
-/// rename stopped half way: it is finished.
 Result<Void> DirectoryHeal::make_copy(Call& call, const Loc& loc, Child child,
                                       const DirectoryView& view, const Dict& xattrs) {
   const Loc place = Loc::of(loc.parent, loc.name);
@@ -296,8 +287,8 @@ Result<Void> DirectoryHeal::make_copy(Call& call, const Loc& loc, Child child,
   Mkdir make{.loc = place, .mode = view.stat.mode & 07777};
   make.xdata.set_gfid(keys::gfid_req, view.stat.gfid);
   make.xdata.set_text(keys::internal_fop, "yes");
-  // The range that it had before; or one of nothing, which fits into any layout. If there is a
-  // hole, heal_ranges comes next.
+  // The copy gets its previous range, or an empty range, which fits into any layout. If the layout
+  // has a hole, heal_ranges follows.
   const Layout::Entry& entry = view.layout[child];
   if (entry.presence == Presence::present)
     make.xdata.set_bytes(DictKey(xattrs_.layout), entry.range.bytes());
@@ -305,7 +296,8 @@ Result<Void> DirectoryHeal::make_copy(Call& call, const Loc& loc, Child child,
     make.xdata.set_bytes(DictKey(xattrs_.layout), Range{.commit = common_commit(view)}.bytes());
   if (entry.presence == Presence::present && view.mds == child)
     make.xdata.set_bytes(DictKey(xattrs_.mds), std::string(4, '\0'));
-  // At once: should this process die now, nobody could tell a copy that lacks them from one that is right.
+  // The xattrs go with the mkdir. If this process died now, a copy without them would look
+  // complete.
   for (const auto& [key, value] : xattrs) make.xdata.set(key, value);
   const Result<Mkdir::Reply> made = make_next_copy(cluster::as_owner(call, view.stat), make, child);
   if (!made && made.error() != Errno::exist) return std::unexpected(made.error());
@@ -319,7 +311,7 @@ Result<Void> DirectoryHeal::make_copy(Call& call, const Loc& loc, Child child,
   return Void{};
 }
 
-/// Of the copies that are there.
+/// The commit hash that all existing copies have in common, or Range::no_commit.
 std::uint32_t DirectoryHeal::common_commit(const DirectoryView& view) {
   std::optional<std::uint32_t> common;
   for (std::size_t child = 0; child < view.layout.size(); ++child) {
@@ -348,8 +340,8 @@ Result<std::vector<std::string>> DirectoryHeal::path_on(Call& call, Child child,
   return steps;
 }
 
-/// Where the subvolume has the directory, if it has it at all. cost 1 round trip; when it has it, 1
-/// for each level of its path and 1 more
+/// The name under which the subvolume has the directory, if it has it.
+/// cost  1 round trip; if it has it, 1 more and 1 for each level of its path
 Result<std::optional<Loc>> DirectoryHeal::other_name(Call& call, Child child,
                                                      const InodePtr& inode) {
   Lookup look{.loc = Loc::of(inode)};
@@ -363,7 +355,8 @@ Result<std::optional<Loc>> DirectoryHeal::other_name(Call& call, Child child,
     if (place.is_named()) {
       Lookup down{.loc = place};
       const Result<Lookup::Reply> parent = at(child, call, down);
-      // Not that the directory has gone: the subvolume's heal has set it aside, or a rename has changed its path just now.
+      // The directory is not gone: the subvolume's self-heal has set it aside, or a rename has just
+      // changed its path.
       if (!parent && is_absent(parent.error().code))
         return raise(Errno::io, child_name(child) + " has it in a place that cannot be reached");
       if (!parent) return std::unexpected(parent.error());
@@ -376,7 +369,7 @@ Result<std::optional<Loc>> DirectoryHeal::other_name(Call& call, Child child,
   return place;
 }
 
-/// The owner and mode that the view shows, for the copies on these subvolumes.
+/// Gives the copies on these subvolumes the owner and mode of the view.
 Result<Void> DirectoryHeal::heal_attributes(Call& call, const DirectoryView& view,
                                             std::vector<Child> copies) {
   Setattr op{.loc = Loc::of(inodes().intern(view.stat)),
@@ -389,7 +382,6 @@ Result<Void> DirectoryHeal::heal_attributes(Call& call, const DirectoryView& vie
   return Void{};
 }
 
-/// What applications and quota keep on a directory, as the subvolume has it.
 Result<Dict> DirectoryHeal::user_xattrs(Call& call, const InodePtr& inode, Child child) {
   Call own = call;
   own.pid = pids::self_heal;  // ordinary callers do not see all of it
@@ -401,9 +393,10 @@ Result<Dict> DirectoryHeal::user_xattrs(Call& call, const InodePtr& inode, Child
   return xattrs;
 }
 
-/// A directory of the time when the volume had one brick has no ranges, and all its names lie there. With ranges
-/// for all, most of them would be looked for elsewhere: only subvolumes with names get some, if there are any.
-/// New ones join when an operator has the layout fixed. Suspends; cost 2 round trips
+/// A directory from the time when the volume had one brick has no ranges, and all its names are on
+/// that brick. With ranges on all subvolumes, lookups would go to the wrong one for most names. So
+/// if any subvolumes have names, only those get ranges. The others get theirs from fix-layout.
+/// Suspends; cost 2 round trips
 Result<Void> DirectoryHeal::leave_names_in_place(Call& call, const InodePtr& inode,
                                                  Layout& layout) {
   const auto has_names = parallel(all_, [&](Child child) -> Result<bool> {
@@ -425,8 +418,6 @@ Result<Void> DirectoryHeal::leave_names_in_place(Call& call, const InodePtr& ino
   return Void{};
 }
 
-/// Writes ranges where the layout on the disk has holes or overlaps, or copies without a range.
-/// Under write locks on all subvolumes, in the order of their names.
 Result<Void> DirectoryHeal::heal_ranges(Call& call, const InodePtr& inode) {
   LockSet locks(context_, call);
   std::vector<Child> order = all_;
@@ -467,10 +458,6 @@ Result<Void> DirectoryHeal::heal_ranges(Call& call, const InodePtr& inode) {
   return Void{};
 }
 
-/// The hashed subvolume has just made the directory, so the name was free: a file that has it here
-/// is a linkto file, or one more name of a file, which a rename that stopped half way left; an empty
-/// directory is what a client left that died in the middle of its rmdir.
-/// Suspends; cost 1 round trip, 3 more then
 Result<Mkdir::Reply> DirectoryHeal::make_next_copy(const Call& caller, Mkdir op, Child child) {
   Call call = caller;
   Result<Mkdir::Reply> made = at(child, call, op);
@@ -494,7 +481,6 @@ Result<Mkdir::Reply> DirectoryHeal::make_next_copy(const Call& caller, Mkdir op,
   return at(child, call, op);
 }
 
-/// Once a subvolume is back that did not answer: all copies get one of the two names.
 Result<Void> DirectoryHeal::heal_if_there(Call& call, const Loc& loc, const Gfid& gfid) {
   const Result<DirectoryView> healed = heal(call, loc, gfid);
   if (!healed && !is_absent(healed.error().code)) return std::unexpected(healed.error());

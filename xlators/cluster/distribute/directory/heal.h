@@ -1,4 +1,4 @@
-// TODO
+// Directory self-heal: missing copies, owner, mode, xattrs and ranges.
 #pragma once
 
 #include "xlators/cluster/distribute/component.h"
@@ -11,6 +11,7 @@ class NameLocks;
 class NameLookup;
 class Placement;
 
+/// Makes the copies of a directory match. Lookups, renames, rmdir and the rebalance call it.
 class DirectoryHeal : Component {
  public:
   DirectoryHeal(Context& context, Placement& placement, Directories& directories,
@@ -21,25 +22,68 @@ class DirectoryHeal : Component {
         name_locks_(name_locks),
         lookup_(lookup) {}
 
+  /// Whether the copies differ and all subvolumes answered.
   bool needs_heal(const DirectoryView& view) const;
+  /// Heals a directory. If `loc` has a name, also creates missing copies. It heals the ancestors
+  /// first, because after add-brick a client can reach a directory without looking up its parents.
+  /// errors  noent: the directory was removed or renamed meanwhile · those of subvolumes
+  /// Suspends; cost about 6 round trips, and 1 for each subvolume when ranges are written
   Result<DirectoryView> heal(Call& call, const Loc& loc, const Gfid& gfid);
+  /// As `heal`, but succeeds if the directory is not under this name. After an interrupted rename,
+  /// this gives all copies one of the two names.
   Result<Void> heal_if_there(Call& call, const Loc& loc, const Gfid& gfid);
+  /// Creates the missing copies of a directory and of its ancestors, from the root down. Suspends;
+  /// cost 2 round trips and those of heal for each level
   Result<Void> heal_path(Call& call, const InodePtr& inode);
+  /// As `heal`, without the ancestors.
+  /// is_renamed  `loc` is the result of a rename and is the directory's name in any case
   Result<DirectoryView> heal_one(Call& call, const Loc& loc, const Gfid& gfid,
                                  bool is_renamed = false);
+  /// Heals everything but the ranges. The caller holds the namespace lock.
   Result<DirectoryView> heal_locked(Call& call, const Loc& loc, const Gfid& gfid, Child hashed);
+  /// Creates one complete copy of a directory. If the subvolume has the directory under another
+  /// name, a rename was interrupted, and this finishes it.
   Result<Void> make_copy(Call& call, const Loc& loc, Child child, const DirectoryView& view,
                          const Dict& xattrs);
+  /// Creates a further copy of a directory that its hashed subvolume has. Anything else under the
+  /// name is a leftover and is removed: a linkto file, an extra link from an interrupted rename, or
+  /// an empty directory from an interrupted rmdir.
+  /// Suspends; cost 1 round trip, 3 more with a leftover
   Result<Mkdir::Reply> make_next_copy(const Call& caller, Mkdir op, Child child);
+  /// Gives the root of each new brick, which has no range, the owner, mode, xattrs and ACLs of the
+  /// volume's root. They come from a copy with a range, or from the first copy if none has one. A
+  /// copy with a range is trusted, so this must run before ranges are written, under the same
+  /// locks.
+  /// errors  notconn: a subvolume is down. New bricks that are up have been healed from the others,
+  ///         but must not get a range yet
   Result<Void> heal_root(Call& call, const InodePtr& inode);
+  /// Writes ranges if the layout on disk has holes, overlaps or copies without a range. Takes write
+  /// locks on all subvolumes, in the order of their names.
   Result<Void> heal_ranges(Call& call, const InodePtr& inode);
+  /// Reads the xattrs that heal copies from one subvolume: those of applications, ACLs and quota.
   Result<Dict> user_xattrs(Call& call, const InodePtr& inode, Child child);
+  /// The subvolumes that have a directory under the name which `hashed` does not have, and of which
+  /// all copies are spare.
   std::vector<Child> suspected_orphans(Child hashed, const Answers<Lookup>& answers) const;
+  /// Looks up a locked name on all subvolumes, after removing orphaned directory copies.
+  /// errors  notconn: a copy may be an orphan, and a subvolume that could decide it is down · those
+  ///         of subvolumes
+  /// Suspends; cost 1 round trip; with such a copy 2 more, and 4 for each directory in it
   Result<Answers<Lookup>> ask_all_locked(Call& call, const Loc& loc, Child hashed,
                                          const Dict& xdata);
+  /// Gives all subvolumes the subdirectories that any of them has in `parent`. The caller must hold
+  /// no namespace lock.
+  /// errors  as complete_directories. Suspends; cost a listing of names, and that of
+  ///         complete_directories
   Result<Void> complete_subdirectories(const Call& caller, const InodePtr& parent);
+  /// Looks up the named subdirectories, which heals them.
+  /// errors  notconn, immediately · otherwise the last error, after all names were tried
+  /// Suspends; cost 2 round trips each, and their heal, 16 at a time
   Result<Void> complete_directories(const Call& caller, const InodePtr& parent,
                                     const std::set<std::string>& wanted);
+  /// Completes the subdirectories of a directory whose ranges heal has changed. A rebalance does
+  /// this before it writes ranges; heal cannot, because it holds locks then.
+  /// Suspends; cost 0, or once that of complete_subdirectories
   void prepare_listing(const Call& call, const InodePtr& directory);
 
  private:

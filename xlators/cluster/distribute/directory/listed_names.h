@@ -1,3 +1,4 @@
+// Keeps a listing from showing a name twice.
 #pragma once
 
 #include <cstdint>
@@ -9,11 +10,12 @@
 
 namespace ashlar::distribute {
 
-/// Names that a listing has shown, and that another subvolume may have, too: a rename that is under way or was cut short has
-/// its new name on two.
+/// Names that a listing has returned and that a later subvolume may have too. A running or
+/// interrupted rename has its new name on two subvolumes.
 class ListedNames {
  public:
-  /// A caller that does not go on where the last answer ended may not have taken all of it: no name counts as shown then.
+  /// A caller that does not continue at the end of the last reply may not have consumed all of it,
+  /// so all names are forgotten.
   void begin(std::uint64_t offset) {
     if (offset != end_ || offset == 0) subvolumes_.clear();
   }

@@ -1,8 +1,9 @@
-// Copies that have outlived their directory.
+// Removes copies of a directory that its rmdir missed.
 //
-// Clients hear of a new brick one after the other. One that knows of it gives it a copy of a directory, with a range of nothing;
-// one that does not know yet removes the directory from all other bricks, and may use the name again. The copy that stays must
-// neither bring the directory back, nor be in the way of what has its name.
+// Clients learn of a new brick at different times. A client that knows the brick creates a copy of
+// a directory there, with an empty range. A client that does not know it yet removes the directory
+// from all other bricks, and may reuse the name. The remaining copy must neither bring the
+// directory back nor block the new holder of the name.
 #include <algorithm>
 #include <ranges>
 
@@ -11,14 +12,13 @@
 
 namespace ashlar::distribute {
 
-/// A copy that takes no names, and does not keep the attributes that count: nothing is lost with it.
+/// Whether the copy has an empty range and is not the MDS, so that removing it loses nothing.
 bool DirectoryHeal::is_spare(const Result<Lookup::Reply>& copy) const {
   if (!copy || !copy->stat.is_dir() || copy->xdata.contains(xattrs_.mds)) return false;
   const auto range = Range::parse(copy->xdata.get_bytes(xattrs_.layout).value_or(""));
   return range && !range->takes_part();
 }
 
-/// The subvolumes with a directory under the name that `hashed` does not have there, and of which all copies are spare.
 std::vector<Child> DirectoryHeal::suspected_orphans(Child hashed,
                                                     const Answers<Lookup>& answers) const {
   std::vector<Child> found;
@@ -33,9 +33,6 @@ std::vector<Child> DirectoryHeal::suspected_orphans(Child hashed,
   return found;
 }
 
-/// What all subvolumes have under a name whose namespace lock is held, once the copies are gone that outlived their directory.
-/// errors  notconn: one may be such a copy, and a subvolume that could tell is down · those of subvolumes
-/// Suspends; cost 1 round trip; with such a copy 2 more, and 4 for each directory in it
 Result<Answers<Lookup>> DirectoryHeal::ask_all_locked(Call& call, const Loc& loc, Child hashed,
                                                       const Dict& xdata) {
   Answers<Lookup> answers = ask_all(call, loc, with_own_keys(xdata));
@@ -43,7 +40,7 @@ Result<Answers<Lookup>> DirectoryHeal::ask_all_locked(Call& call, const Loc& loc
   if (suspects.empty()) return answers;
   Call root = as_root(call);
   for (const Child child : suspects) {
-    // The copies of one that was renamed are heal's, unless they are in the way.
+    // Copies of a renamed directory are left to heal, unless they block another holder of the name.
     if (!answers[hashed]) {
       TRY(const bool is_renamed, exists_elsewhere(root, inodes().intern(answers[child]->stat)));
       if (is_renamed) continue;
@@ -53,7 +50,7 @@ Result<Answers<Lookup>> DirectoryHeal::ask_all_locked(Call& call, const Loc& loc
   return ask_all(call, loc, with_own_keys(xdata));
 }
 
-/// Under whatever name. Suspends; cost 1 round trip
+/// Whether the directory has a copy that is not spare, under any name. Suspends; cost 1 round trip
 Result<bool> DirectoryHeal::exists_elsewhere(Call& call, const InodePtr& directory) {
   const Answers<Lookup> copies = ask_all(call, Loc::of(directory), with_own_keys({}));
   for (const auto& copy : copies)
@@ -63,7 +60,7 @@ Result<bool> DirectoryHeal::exists_elsewhere(Call& call, const InodePtr& directo
   return false;
 }
 
-/// Removes nothing unless there are only spare copies in it, all the way down.
+/// Removes the tree from one subvolume, but only if it consists entirely of spare copies.
 Result<Void> DirectoryHeal::remove_spare_tree(Call& call, const Loc& top, Child child) {
   std::vector<Loc> tree = {top};
   for (std::size_t i = 0; i < tree.size(); ++i) {

@@ -1,3 +1,4 @@
+// The read-ahead buffers of one open directory.
 #pragma once
 
 #include <map>
@@ -8,7 +9,7 @@
 
 namespace ashlar::distribute {
 
-/// The first entries of subvolumes that a reader of a directory has not come to yet.
+/// The first entries of the subvolumes that the reader has not reached yet.
 class ReadAhead {
  public:
   class Slot {
@@ -18,7 +19,8 @@ class ReadAhead {
       is_done_ = true;
       done_.wake_all();
     }
-    /// The reply, or nullptr when it failed: ask again, and hear why. Suspends.
+    /// The reply, or nullptr on failure; the caller then repeats the request to get the error.
+    /// Suspends
     Readdirp::Reply* wait() {
       while (!is_done_)
         if (done_.wait() == Wake::canceled) return nullptr;
@@ -39,7 +41,7 @@ class ReadAhead {
   }
   SlotPtr expect(std::size_t child) { return slots_[child] = std::make_shared<Slot>(); }
   bool has(std::size_t child) const { return slots_.contains(child); }
-  /// Nullptr also when it is too old: names that were made since must show.
+  /// Also nullptr if the entries are too old, because names created since must be listed.
   SlotPtr find(std::size_t child, Nanos now) {
     if (now - began_at_ > age_max) slots_.clear();
     const auto found = slots_.find(child);

@@ -1,13 +1,13 @@
-// Directory content: that of one subvolume after the other (spec/cluster.md §2.14).
+// Directory listings (docs/internals/distribution.md).
 //
-// An offset tells the leaf it comes from, so each request goes on at the right subvolume, whoever
-// asks. What comes next is read ahead: when the first subvolume is read from the beginning, the
-// first batches of those that follow are asked for at the same time, and are used if the reader
-// gets there soon.
+// An offset encodes the leaf that it came from, so any request continues on the right subvolume.
+// When a listing starts, the first batches of the following subvolumes are requested in parallel,
+// and are used if the reader reaches them soon.
 //
-// A subvolume that cannot be asked leaves a hole in the listing. What the others have is shown, and then the
-// listing ends with that subvolume's error instead of its end: a program that copies or deletes by what it sees
-// must not take the rest for all there is. Only a copy of the directory that does not exist is empty.
+// An unreachable subvolume leaves a gap. The listing returns the entries of the other subvolumes
+// and then ends with that subvolume's error: a program that copies or deletes what it sees must not
+// mistake a partial listing for a complete one. Only a missing copy of the directory counts as
+// empty.
 #include "xlators/cluster/distribute/directory/readdir.h"
 
 #include <dirent.h>
@@ -27,7 +27,7 @@
 namespace ashlar::distribute {
 namespace {
 
-/// As bricks charge an entry (`spec/brick.md` §11.1).
+/// The bytes that a brick charges for an entry against the size of a readdirp request.
 std::size_t cost_of(const DirEntry& entry) { return 208 + entry.name.size() + 1; }
 
 std::size_t cost_of(const std::vector<DirEntry>& entries) {
@@ -38,7 +38,6 @@ std::size_t cost_of(const std::vector<DirEntry>& entries) {
 
 }  // namespace
 
-/// cost  1 round trip
 Result<Opendir::Reply> ReaddirFops::fop(Call& call, Opendir& op) {
   if (!op.loc.inode) return raise(Errno::inval);
   Answers<Opendir> answers = at_all(call, op);
@@ -105,7 +104,7 @@ Result<Readdirp::Reply> ReaddirFops::read_subvolumes(Call& call, Readdirp& op) {
     if (batch->at_end) {
       offset = 0;
       if (++child == all_.size()) {
-        // Those that were found are shown first; the next call comes back to the end.
+        // Return the entries first. The next call reaches the end again and returns the error.
         if (state.missed && reply.entries.empty()) return std::unexpected(*state.missed);
         reply.at_end = !state.missed;
         return reply;
@@ -129,8 +128,8 @@ void ReaddirFops::read_ahead(const Call& call, const Readdirp& op, ReadAhead& ah
   }
 }
 
-/// The entries of one subvolume from the offset on, read ahead or now, filtered.
-/// room  0: any; else, more than this does not fit
+/// The filtered entries of one subvolume from `offset`, from the read-ahead buffer if possible.
+/// room  the bytes left in the reply; 0 means no limit
 Result<ReaddirFops::Batch> ReaddirFops::take_batch(Call& call, const Readdirp& op, Child child,
                                                    std::uint64_t offset, ReadAhead& ahead,
                                                    std::size_t room) {
@@ -163,7 +162,7 @@ Result<Readdirp::Reply> ReaddirFops::read_one(Call& call, const Readdirp& op, Ch
   return at(child, own, one);
 }
 
-/// Takes out what is not the volume's, and notes what was learnt of the rest.
+/// Removes the entries that applications must not see, and caches where the others are.
 void ReaddirFops::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& entries) {
   const InodePtr directory = fd->inode();
   FdState& state = fd->slots().get_or_make<FdState>(index());
@@ -180,10 +179,11 @@ void ReaddirFops::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& en
     const bool is_dir = entry.d_type == DT_DIR || entry.stat.is_dir();
     if (is_dir) return !shows_directory(is_up, layout, entry.name, child);
     if (state.shown.has_before(entry.name, child)) {
-      hints_.record(Loc::of(directory, entry.name), NameHints::Kind::linked);  // a lookup mends it
+      hints_.record(Loc::of(directory, entry.name), NameHints::Kind::linked);  // for repair
       return true;
     }
-    // What a rename replaces has a mark; what replaces it is a second link, elsewhere than where the name hashes to.
+    // A rename can have its new name on two subvolumes. The replaced file has the linkto xattr. The
+    // new file is an extra link on a subvolume other than the hashed one.
     const MigrationState listed = migration_state(entry.stat, entry.dict);
     const bool is_replaced = listed.has_linkto_xattr && listed.phase != Phase::migrating;
     if (is_replaced ||
@@ -195,16 +195,16 @@ void ReaddirFops::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& en
     xattrs_.drop_from(entry.dict);
     if (!entry.stat.is_valid() || is_dot(entry.name)) continue;
     if (entry.stat.is_dir()) {
-      // One copy does not tell the directory's times. The caller must look it up, which also heals
-      // the copies.
+      // One copy does not have the directory's times. The caller must look the directory up, which
+      // also heals it.
       entry.stat = {};
       continue;
     }
     cache_location(entry.stat, child);
     hide_migration(entry.stat);
-    // What is listed elsewhere has a linkto file, or had a client that died before it made it: a
-    // lookup that expects one looks everywhere, and makes it.
-    // So does one that finds the file at home instead: a name that was listed twice is mended.
+    // A file off its hashed subvolume has a linkto file, unless a client died before creating it.
+    // With the hint `linked`, the next lookup asks all subvolumes and creates it. The hint also
+    // stays if the hashed subvolume has a file, so that a name on two subvolumes is repaired.
     const Loc loc = Loc::of(directory, entry.name);
     const bool is_home = layout && layout->child_at(rules_.hash(entry.name)) == child;
     if (!is_home || hints_.find(loc) != NameHints::Kind::linked)
@@ -212,10 +212,11 @@ void ReaddirFops::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& en
   }
 }
 
-/// A linkto file that is the last copy of its file is recovered, and then listed without attributes.
-/// cost  1 round trip for a file with the mark of a linkto file that came without attributes, as
-///       replicate takes away those that may be old, and 1 for a linkto file that holds data
-/// errors  notconn, io: it may be a file that moves, or the linkto file of one that is listed elsewhere
+/// Whether the entry is a linkto file. One that is the last copy of its file is recovered and
+/// listed without attributes.
+/// errors  notconn, io: the entry may be a linkto file or a migrating file
+/// cost  1 round trip if the entry has the linkto xattr but no attributes (replicate omits
+///       attributes that may be stale), and 1 for a linkto file that holds data
 Result<bool> ReaddirFops::is_listed_linkto(const InodePtr& directory, Child child,
                                            DirEntry& entry) {
   const MigrationState listed = migration_state(entry.stat, entry.dict);
@@ -234,7 +235,8 @@ Result<bool> ReaddirFops::is_listed_linkto(const InodePtr& directory, Child chil
   return !is_recovered;
 }
 
-/// A rename of this client has left it there, and the name leads elsewhere. Suspends; cost 0, or that of finding the name
+/// Whether a rename by this client left the entry here while the name leads elsewhere. Suspends;
+/// cost 0, or that of finding the name
 Result<bool> ReaddirFops::is_pending_link(const InodePtr& directory, Child child,
                                           const DirEntry& entry) {
   if (context_.pending_links.empty() ||
@@ -245,8 +247,8 @@ Result<bool> ReaddirFops::is_pending_link(const InodePtr& directory, Child child
   return place.is_dir() ? entry.d_type != DT_DIR : place.cached != child;
 }
 
-/// Every copy has the name; that of the hashed subvolume shows it, or the first when that is out of
-/// sight.
+/// Whether `child` lists this subdirectory. Every subvolume has it; the hashed one lists it or, if
+/// that is down, the first one that is up.
 bool ReaddirFops::shows_directory(const std::vector<bool>& is_up, const LayoutPtr& layout,
                                   std::string_view name, Child child) const {
   const Child first = static_cast<Child>(std::ranges::find(is_up, true) - is_up.begin());

@@ -1,4 +1,4 @@
-// TODO
+// Opens and lists directories.
 #pragma once
 
 #include "xlators/cluster/distribute/component.h"
@@ -11,6 +11,7 @@ class DirectoryHeal;
 class LinktoRepair;
 class NameLookup;
 
+/// Lists one subvolume after the other, without linkto files and with each name once.
 class ReaddirFops : Component {
  public:
   ReaddirFops(Context& context, Directories& directories, DirectoryHeal& heal, NameLookup& lookup,
@@ -22,8 +23,12 @@ class ReaddirFops : Component {
         linkto_(linkto),
         directory_fops_(directory_fops) {}
 
+  /// Opens the directory on all subvolumes. cost  1 round trip
   Result<Opendir::Reply> fop(Call& call, Opendir& op);
+  /// Returns the next entries, with their attributes.
+  /// cost  1 round trip, and 1 for each further subvolume if the entries do not fill the reply
   Result<Readdirp::Reply> read_directory(Call& call, Readdirp& op);
+  /// Records which subvolume each protocol/client is below. Call once, when the graph is complete.
   void map_leaves();
 
  private:
@@ -31,7 +36,7 @@ class ReaddirFops : Component {
     std::vector<DirEntry> entries;
     std::uint64_t next_offset = 0;
     bool at_end = false;
-    bool does_not_fit = false;  ///< It was not taken.
+    bool does_not_fit = false;  ///< The batch was left in the read-ahead buffer.
   };
 
   Result<Readdirp::Reply> read_subvolumes(Call& call, Readdirp& op);

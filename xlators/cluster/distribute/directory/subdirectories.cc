@@ -1,5 +1,8 @@
-// A directory is listed by the subvolume that its name hashes to. A new subvolume has a directory only once somebody has
-// looked it up: with a range of the parent before that, it would hide the directory from everybody who does not know its name.
+// Creates subdirectories on a new subvolume before it gets a range of their parent.
+//
+// A listing takes each subdirectory from its hashed subvolume. A new subvolume gets a directory
+// only when a client looks it up. If it got a range of the parent first, listings would omit the
+// subdirectories that hash to it.
 #include <dirent.h>
 
 #include <algorithm>
@@ -11,8 +14,6 @@
 
 namespace ashlar::distribute {
 
-/// Gives all subvolumes the directories that any of them has in `parent`. For callers without locks of names.
-/// errors  as complete_directories. Suspends; cost a listing of names, and that of complete_directories
 Result<Void> DirectoryHeal::complete_subdirectories(const Call& caller, const InodePtr& parent) {
   std::set<std::string> names;
   const auto listed = parallel(all_, [&](Child child) -> Result<Void> {
@@ -27,8 +28,6 @@ Result<Void> DirectoryHeal::complete_subdirectories(const Call& caller, const In
   return complete_directories(caller, parent, names);
 }
 
-/// Looking for them makes them. errors  notconn, at once · else the last one, when all others are done.
-/// Suspends; cost 2 round trips each, and their heal, 16 at a time
 Result<Void> DirectoryHeal::complete_directories(const Call& caller, const InodePtr& parent,
                                                  const std::set<std::string>& wanted) {
   constexpr std::size_t batch_size = 16;
@@ -53,8 +52,6 @@ Result<Void> DirectoryHeal::complete_directories(const Call& caller, const Inode
   return all;
 }
 
-/// A rebalance sees to it before it writes ranges. Heal holds locks then, and leaves it to who lists the directory.
-/// Suspends; cost 0, or once that of complete_subdirectories
 void DirectoryHeal::prepare_listing(const Call& call, const InodePtr& directory) {
   const InodeState& known = state_of(*directory);
   if (!known.layout || known.layout->commit() != Range::changed || known.has_all_subdirectories)

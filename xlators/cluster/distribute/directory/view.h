@@ -11,7 +11,7 @@
 
 namespace ashlar::distribute {
 
-/// One directory as all subvolumes show it.
+/// The merged lookup replies of all subvolumes for one directory.
 struct DirectoryView {
   Iatt stat;
   Dict xdata;
@@ -25,7 +25,7 @@ struct DirectoryView {
     const Presence presence = layout[child].presence;
     return presence == Presence::present || presence == Presence::no_range;
   }
-  /// The copy that others are made by. At least one is there.
+  /// The copy from which heal creates the others. At least one copy must exist.
   Child model() const {
     if (mds) return *mds;
     Child child = 0;
@@ -34,15 +34,15 @@ struct DirectoryView {
   }
 };
 
-/// Directories differ in size from brick to brick, so they all show one.
+/// Gives a directory a fixed size, because its real size differs from brick to brick.
 inline void normalise(Iatt& stat) {
   if (!stat.is_dir()) return;
   stat.size = 4096;
   stat.blocks = 8;
 }
 
-/// Adds one more copy of a directory to the attributes that applications see. Each copy has the times
-/// of its own entries, and a new subvolume may still lack sub-directories.
+/// Adds one more copy of a directory to the attributes that applications see. Each copy has the
+/// times of its own entries, and a new subvolume may still lack sub-directories.
 inline void merge_copy(Iatt& directory, const Iatt& copy) {
   directory.atime = std::max(directory.atime, copy.atime);
   directory.mtime = std::max(directory.mtime, copy.mtime);

@@ -1,3 +1,4 @@
+// A Davies-Meyer hash over TEA rounds, on blocks of 16 bytes.
 #include "xlators/cluster/distribute/layout/hash.h"
 
 #include <array>
@@ -28,13 +29,14 @@ std::uint32_t byte_at(std::string_view text, std::size_t at) {
   return static_cast<std::uint8_t>(text[at]);
 }
 
-/// Words are little-endian on all hosts that GlusterFS is in use on, so they are here on any.
+/// GlusterFS reads words in host order and is used on little-endian hosts. Ashlar reads them as
+/// little-endian on every host.
 std::uint32_t word_at(std::string_view text, std::size_t at) {
   return byte_at(text, at) | byte_at(text, at + 1) << 8 | byte_at(text, at + 2) << 16 |
          byte_at(text, at + 3) << 24;
 }
 
-/// As the sign of `char` has it on x86: it is part of where names are.
+/// `char` is signed on x86, and existing names were placed accordingly.
 std::uint32_t sign_extended(char c) {
   return static_cast<std::uint32_t>(static_cast<std::int32_t>(static_cast<signed char>(c)));
 }

@@ -1,3 +1,4 @@
+// The hash function that places names. It must give the same values as GlusterFS's.
 #pragma once
 
 #include <cstdint>
@@ -5,8 +6,7 @@
 
 namespace ashlar::distribute {
 
-/// Where in the ring of 2^32 places a name lies.
-/// source  `spec/cluster.md` §2.1
+/// The position of a name in the 32-bit hash space (docs/internals/distribution.md).
 std::uint32_t hash_of(std::string_view name);
 
 }  // namespace ashlar::distribute

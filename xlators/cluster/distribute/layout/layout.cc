@@ -1,3 +1,4 @@
+// Parses, checks and assigns the hash ranges of a directory.
 #include "xlators/cluster/distribute/layout/layout.h"
 
 #include <algorithm>
@@ -116,7 +117,8 @@ void assign_ranges(Layout& layout, const Assignment& how) {
   if (usable == 0) return;
   const std::size_t wanted = how.spread > 0 ? std::min(how.spread, usable) : usable;
 
-  // The first `wanted` in the list's order say how large a share is, whoever then gets one.
+  // The first `wanted` subvolumes in name order determine the size of a range, even if other
+  // subvolumes then get the ranges.
   std::uint64_t total = 0;
   bool is_weighted = !how.weights.empty();
   std::size_t summed = 0;

@@ -1,3 +1,4 @@
+// The layout of a directory: which range of hash values each subvolume holds.
 #pragma once
 
 #include <cstdint>
@@ -9,18 +10,18 @@
 
 namespace ashlar::distribute {
 
-/// What a subvolume keeps of a directory's layout, in the xattr of 16 bytes.
-/// source  `spec/cluster.md` §2.3
+/// One subvolume's part of a layout, as stored in the 16-byte xattr
+/// (docs/internals/distribution.md).
 struct Range {
-  /// No agreed commit hash: names that are missed are looked for everywhere.
+  /// No commit hash: a name that its hashed subvolume lacks is looked up on all subvolumes.
   static constexpr std::uint32_t no_commit = 1;
-  /// The same, and the directory had other ranges before, by which its names were placed.
+  /// As `no_commit`, and existing names were placed by earlier ranges.
   static constexpr std::uint32_t changed = 2;
 
   std::uint32_t commit = no_commit;
   std::uint32_t type = 0;  ///< 1: set by the operator, never rewritten.
   std::uint32_t start = 0;
-  std::uint32_t stop = 0;  ///< Inclusive; equal to start: no name lies here.
+  std::uint32_t stop = 0;  ///< Inclusive. If equal to `start`, the range is empty.
 
   static std::optional<Range> parse(std::string_view bytes);
   std::string bytes() const;
@@ -34,22 +35,22 @@ struct Range {
   friend bool operator==(const Range&, const Range&) = default;
 };
 
-/// How a directory stands on one subvolume.
+/// The state of a directory on one subvolume.
 enum class Presence : std::uint8_t {
   present,   ///< With a range.
   no_range,  ///< It is there but has no range.
   missing,   ///< The subvolume answers that there is none.
-  down,      ///< Nobody knows.
+  down,      ///< The subvolume is unreachable.
   failed,    ///< It answers with another error.
   no_space,  ///< As no_range, on a subvolume that is full.
   excluded,  ///< As no_range, on a subvolume that is being taken out of the volume.
 };
 
-/// What is wrong with a layout. source  `spec/cluster.md` §2.5
+/// The defects of a layout.
 struct Anomalies {
   int holes = 0, overlaps = 0, missing = 0, down = 0, failed = 0;
   bool needs_ranges() const { return holes > 0 || overlaps > 0; }
-  /// Healing could take for missing what is only out of sight.
+  /// Heal could mistake an unreachable copy for a missing one.
   bool forbids_heal() const { return down > 0 || failed > 0; }
 };
 
@@ -74,9 +75,9 @@ class Layout {
   /// The common commit hash, or Range::no_commit when the entries differ.
   std::uint32_t commit() const;
   Anomalies anomalies() const;
-  /// Does any subvolume stand so?
+  /// Whether any subvolume is in this state.
   bool has(Presence presence) const;
-  /// All zero ranges, and nothing kept of the old ones but who is there.
+  /// Clears all ranges, and keeps only which subvolumes have the directory.
   void drop_ranges();
   bool same_ranges(const Layout& other) const { return entries_ == other.entries_; }
 
@@ -86,7 +87,7 @@ class Layout {
 
 using LayoutPtr = std::shared_ptr<const Layout>;
 
-/// How a new layout shall be.
+/// The parameters of a new layout.
 struct Assignment {
   std::vector<std::string> names;      ///< Of the subvolumes, by child.
   std::vector<std::uint32_t> weights;  ///< By child; empty: all equal.
@@ -95,14 +96,12 @@ struct Assignment {
   std::uint32_t commit = Range::no_commit;
 };
 
-/// Gives every usable subvolume of `layout` its range: those that are no_range or missing (which
-/// heal will make), or if there are none, the full ones. Others get 0–0.
-/// source  `spec/cluster.md` §2.4
+/// Gives a range to every usable subvolume: those that have the directory and those on which heal
+/// will create it. Full subvolumes are used only if there are no others. The rest get 0–0.
 void assign_ranges(Layout& layout, const Assignment& how);
 
-/// Swaps ranges of `fresh` so that they lie where most of their names lie by `old` already.
-/// order  the children by name
-/// source  `spec/cluster.md` §2.15
+/// Swaps the ranges of `fresh` so that they overlap those of `old` as much as possible.
+/// order  the children, sorted by name
 void keep_in_place(Layout& fresh, const Layout& old, const std::vector<std::size_t>& order);
 
 /// Size of a subvolume in chunks of 1 MiB, as ranges are weighted; 0: unknown.

@@ -1,3 +1,4 @@
+// Applies the options rsync-hash-regex and extra-hash-regex to names.
 #include "xlators/cluster/distribute/layout/name_rules.h"
 
 #include <regex.h>

@@ -1,3 +1,4 @@
+// The regular expressions that select the part of a name that is hashed.
 #pragma once
 
 #include <cstdint>
@@ -9,16 +10,15 @@
 
 namespace ashlar::distribute {
 
-/// Which part of a name decides where it lies: programs that write "name" by way of a temporary
-/// ".name.Ab12Cd" shall find both on the same subvolume.
-/// source  `spec/cluster.md` §2.2
+/// Programs such as rsync write ".name.Ab12Cd" and rename it to "name". Hashing only the middle
+/// part puts both names on the same subvolume, so the rename needs no linkto file.
 class NameRules {
  public:
   static constexpr std::string_view rsync_default = R"(^\.(.+)\.[^.]+$)";
 
   NameRules() : NameRules("", rsync_default, Log("distribute")) {}
-  /// POSIX extended expressions; empty or "none": no rule. One that is wrong is logged and ignored,
-  /// as clients of other versions ignore it too, and all must find the same places.
+  /// Takes POSIX extended expressions; empty or "none" means no rule. An invalid expression is
+  /// logged and ignored, because other clients ignore it too and all must compute the same hashes.
   NameRules(std::string_view extra, std::string_view rsync, const Log& log);
   ~NameRules();
   NameRules(NameRules&&) noexcept;

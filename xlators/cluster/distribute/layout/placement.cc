@@ -1,4 +1,4 @@
-// TODO
+// Placement by free space, and the statfs fop.
 #include "xlators/cluster/distribute/layout/placement.h"
 
 #include <algorithm>
@@ -7,9 +7,6 @@ namespace ashlar::distribute {
 
 bool Placement::is_full(Child child) const { return !limits_.has_room(space_[child]); }
 
-/// Asks all subvolumes for their space when what is known is old, or one may have got full since: a shard
-/// that is made on such a one has no room to grow. Suspends; cost 1 round trip in du-refresh-interval-sec,
-/// near the limit in 20 ms; others go on with the old numbers meanwhile.
 void Placement::refresh_space(Call& call, const InodePtr& parent) {
   constexpr Nanos age_min = std::chrono::milliseconds(20);
   Nanos age_max = std::chrono::seconds(options_.du_refresh_interval.count);
@@ -27,8 +24,6 @@ void Placement::refresh_space(Call& call, const InodePtr& parent) {
     space_[child] = answers[child] ? Space::of(answers[child]->statfs) : Space{};
 }
 
-/// Where a new file goes: to its hashed subvolume unless that is full or about to leave.
-/// Suspends; cost as refresh_space
 Result<Child> Placement::place_for(Call& call, const InodePtr& parent, const Layout& layout,
                                    Child hashed) {
   refresh_space(call, parent);
@@ -41,8 +36,8 @@ Result<Child> Placement::place_for(Call& call, const InodePtr& parent, const Lay
 }
 
 Assignment Placement::assignment_for(const Gfid& gfid, std::uint32_t commit) const {
-  // GlusterFS takes the path. A Loc has none here, and a key that both ends know alike is as good:
-  // whoever reads a layout takes the ranges that are on the disk.
+  // GlusterFS hashes the path, which a Loc does not have. The gfid serves as well, because every
+  // client uses the ranges that are on disk and does not compute them.
   Assignment how{.spread = options_.spread,
                  .start = rules_.hash(gfid.is_root() ? std::string("/") : gfid.text()),
                  .commit = commit};
@@ -53,7 +48,6 @@ Assignment Placement::assignment_for(const Gfid& gfid, std::uint32_t commit) con
   return how;
 }
 
-/// Takes those out that shall get no new names.
 void Placement::exclude_unusable(Layout& layout) const {
   for (const Child child : all_) {
     Layout::Entry& entry = layout[child];
@@ -65,8 +59,6 @@ void Placement::exclude_unusable(Layout& layout) const {
   }
 }
 
-/// The sum of all, counted in the largest block. errors  of the first, when none answers
-/// cost  1 round trip
 Result<Statfs::Reply> Placement::fop(Call& call, Statfs& op) {
   const Answers<Statfs> answers = at_all(call, op);
   Statfs::Reply sum;

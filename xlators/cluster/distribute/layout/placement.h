@@ -1,4 +1,4 @@
-// TODO
+// Decides which subvolumes get new files and new ranges.
 #pragma once
 
 #include "xlators/cluster/distribute/component.h"
@@ -6,16 +6,28 @@
 
 namespace ashlar::distribute {
 
+/// Caches the free space of the subvolumes, and avoids those that are full or decommissioned.
 class Placement : Component {
  public:
   explicit Placement(Context& context)
       : Component(context), space_(context.xlator.children().size()) {}
 
+  /// The sum over all subvolumes, in units of the largest block size.
+  /// errors  that of the first subvolume, if none answers. cost  1 round trip
   Result<Statfs::Reply> fop(Call& call, Statfs& op);
+  /// Reads the free space of all subvolumes if the cached values are old, or if a subvolume may
+  /// have filled up since: a shard created on a full subvolume has no room to grow. Other fibers
+  /// use the old values meanwhile.
+  /// Suspends; cost 1 round trip per du-refresh-interval-sec, and near the limit per 20 ms
   void refresh_space(Call& call, const InodePtr& parent);
+  /// The subvolume for a new file: the hashed one, unless that is full or decommissioned. Suspends;
+  /// cost as refresh_space
   Result<Child> place_for(Call& call, const InodePtr& parent, const Layout& layout, Child hashed);
+  /// The parameters of a new layout for the directory `gfid`.
   Assignment assignment_for(const Gfid& gfid, std::uint32_t commit) const;
+  /// Flags the full and decommissioned subvolumes, so that `assign_ranges` skips them.
   void exclude_unusable(Layout& layout) const;
+  /// By child, as of the last `refresh_space`.
   const std::vector<Space>& space() const { return space_; }
   void set_limits(const SpaceLimits& limits) { limits_ = limits; }
 

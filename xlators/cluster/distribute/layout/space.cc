@@ -1,4 +1,4 @@
-// Where new files go when their own subvolume is full (spec/cluster.md §2.9).
+// Computes free space from statfs replies, and parses its limits.
 #include "xlators/cluster/distribute/layout/space.h"
 
 #include "core/options.h"
@@ -29,7 +29,7 @@ Result<SpaceLimits> SpaceLimits::parse(std::string_view disk, double inode_perce
     return limits;
   }
   TRY(const Size size, option_text::parse_size(disk));
-  // A bare number up to 100 is a share, as in GlusterFS.
+  // A bare number up to 100 is a percentage, as in GlusterFS.
   limits.disk_is_percent = size.bytes <= 100;
   limits.disk = static_cast<double>(size.bytes);
   return limits;

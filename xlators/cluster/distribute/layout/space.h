@@ -1,3 +1,4 @@
+// The free space of a subvolume, and the limits below which it counts as full.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +11,7 @@
 
 namespace ashlar::distribute {
 
-/// What is left on a subvolume, as last asked.
+/// The free space of a subvolume at the last statfs.
 struct Space {
   bool is_known = false;
   std::uint64_t available_bytes = 0;
@@ -20,13 +21,13 @@ struct Space {
   static Space of(const Statvfs& statfs);
 };
 
-/// From when on a subvolume counts as full. source  `spec/cluster.md` §2.9
+/// The options min-free-disk and min-free-inodes.
 struct SpaceLimits {
   bool disk_is_percent = true;
   double disk = 10;  ///< Percent, or bytes.
   double inode_percent = 5;
 
-  /// errors  inval: neither a share nor a size
+  /// errors  inval: `disk` is neither a percentage nor a size
   static Result<SpaceLimits> parse(std::string_view disk, double inode_percent);
   bool has_disk(const Space& space) const {
     return (disk_is_percent ? space.available_percent
@@ -38,11 +39,12 @@ struct SpaceLimits {
   bool has_room(const Space& space) const {
     return !space.is_known || (has_disk(space) && has_inodes(space));
   }
-  /// How long the subvolume takes at least to get full; nothing when it is, or nobody knows.
+  /// The shortest time in which the subvolume can fill up; empty if it is full or its space is
+  /// unknown.
   std::optional<Nanos> time_left(const Space& space) const;
-  /// The place for a file whose own subvolume is full: of those with room the one with most of what
-  /// the limits count, else the one with most space and any inode; nothing when `may_use` allows
-  /// none.
+  /// Chooses a subvolume for a file whose hashed subvolume is full: among those with room, the one
+  /// with the most free space in the unit of the limit; otherwise the one with the most free bytes
+  /// that has a free inode. Empty if `may_use` allows none.
   template <class MayUse>
   std::optional<std::size_t> best(const std::vector<Space>& spaces, MayUse may_use) const {
     auto most = [&](auto is_good, auto amount) {

@@ -1,4 +1,4 @@
-// TODO
+// The fops of MigrationClient that need their own code, and its checks for a migrated file.
 #include "xlators/cluster/distribute/migration/client.h"
 
 #include <fcntl.h>
@@ -14,13 +14,12 @@
 
 namespace ashlar::distribute {
 
-/// cost  1 round trip
 Result<Open::Reply> MigrationClient::fop(Call& call, Open& op) {
   if (!op.loc.inode) return raise(Errno::inval);
   for (int attempt = 1;; ++attempt) {
     TRY(const Child child, lookup_.cached_of(call, op.loc.inode));
     Open copy = op;
-    // A file that moves must be cut at both places, which an open does not tell of.
+    // A migrating file must be truncated on both ends, and the reply to an open has no mode.
     copy.flags &= ~O_TRUNC;
     Result<Open::Reply> reply = at(child, call, copy);
     if (!reply && is_absent(reply.error().code) && attempt < retry_limits::open) {
@@ -44,7 +43,6 @@ Result<Open::Reply> MigrationClient::fop(Call& call, Open& op) {
   }
 }
 
-/// Of every place that the file is open on: each may hold locks. cost  1 round trip
 Result<Void> MigrationClient::flush_other_fds(Call& call, const FdPtr& fd) {
   const FdState* state = fd->slots().get<FdState>(index());
   if (!state || fd->inode()->is_dir()) return Void{};
@@ -57,8 +55,6 @@ Result<Void> MigrationClient::flush_other_fds(Call& call, const FdPtr& fd) {
   return Void{};
 }
 
-/// Within one subvolume. errors  xdev: elsewhere, or a file that moves; the caller copies itself
-/// cost  1 round trip
 Result<CopyFileRange::Reply> MigrationClient::fop(Call& call, CopyFileRange& op) {
   if (!op.from || !op.to) return raise(Errno::badf);
   TRY(const Child child, lookup_.cached_of(call, op.from->inode()));
@@ -75,15 +71,15 @@ Result<CopyFileRange::Reply> MigrationClient::fop(Call& call, CopyFileRange& op)
   return reply;
 }
 
-/// The fd for requests to this subvolume: opened there when it is not. Suspends then; cost 1 round
-/// trip
+/// The fd for requests to this subvolume. Opens the file there if necessary. Suspends then; cost 1
+/// round trip
 Result<FdPtr> MigrationClient::fd_on(Child child, Call& call, const FdPtr& fd) {
   if (fd->is_anonymous()) return fd;
   FdState& state = fd->slots().get_or_make<FdState>(index());
   if (!state.first || (*state.first == child && !state.is_first_old)) return fd;
   state.others.resize(all_.size());
   if (state.others[child]) return state.others[child];
-  // The file is open; that its owner might not open it again does not matter.
+  // The file is already open, so it does not matter whether the caller could open it again.
   Call own = as_root(call);
   Open open{.loc = Loc::of(fd->inode()), .flags = fd->flags() & ~(O_CREAT | O_EXCL | O_TRUNC)};
   TRY(const Open::Reply opened, at(child, own, open));
@@ -91,8 +87,9 @@ Result<FdPtr> MigrationClient::fd_on(Child child, Call& call, const FdPtr& fd) {
   return state.others[child];
 }
 
-/// What is open there is the file no more: it was moved away, and came back as another one, by the same gfid. True: it was
-/// so, and the next request opens that. Suspends; cost 1 round trip
+/// Handles a file that migrated off `child` and came back as a new inode with the same gfid, while
+/// the fd still refers to the old one. Returns true if the next request opens the file again.
+/// Suspends; cost 1 round trip
 bool MigrationClient::drop_old_fd(Call& call, const FdPtr& fd, Child child) {
   if (!fd || fd->is_anonymous()) return false;
   const Result<MigrationState> seen = steps_.read_state(call, fd->inode(), child);
@@ -109,14 +106,11 @@ void MigrationClient::record_first_fd(const FdPtr& fd, Child child) {
   if (fd && !fd->is_anonymous()) fd->slots().get_or_make<FdState>(index()).first = child;
 }
 
-/// The subvolume has it no more, or a linkto file. Suspends; cost 1 round trip
 Result<bool> MigrationClient::has_left(Call& call, const InodePtr& inode, Child child) {
   const Result<MigrationState> seen = steps_.read_state(call, inode, child);
   return seen ? seen->phase == Phase::linkto : is_gone(seen.error());
 }
 
-/// A linkto file gives nobody a right, and a target gets its ACLs last. True: the refusal may have come from one of these, and the
-/// request is to be made again. Suspends; cost 1 round trip, more at the end of a move
 Result<bool> MigrationClient::is_suspect_refusal(Call& call, const InodePtr& inode, Child child) {
   const Result<MigrationState> seen = steps_.read_state(call, inode, child);
   if (!seen) return is_gone(seen.error());
@@ -126,9 +120,10 @@ Result<bool> MigrationClient::is_suspect_refusal(Call& call, const InodePtr& ino
   return true;
 }
 
-/// Has the file moved from there? Its new place is known then. A file that is nowhere has not. One that `was_missing` may have
-/// moved away and back again.
-/// errors  those of subvolumes that may have it: what the old place answered is worth nothing. Suspends; cost 1 round trip
+/// Whether the file has migrated off `child`; its new location is then cached. False for a removed
+/// file. A file that `was_missing` may have left and come back, which counts as true.
+/// errors  those of subvolumes that may have the file; the reply of the old one is then useless
+/// Suspends; cost 1 round trip
 Result<bool> MigrationClient::is_elsewhere(Call& call, const InodePtr& inode, Child child,
                                            bool was_missing) {
   const Result<Child> now = lookup_.relocate(call, inode);
@@ -136,8 +131,9 @@ Result<bool> MigrationClient::is_elsewhere(Call& call, const InodePtr& inode, Ch
   return now && (was_missing || *now != child);
 }
 
-/// A new owner takes set-group-id from a program, also where that was one of the two bits of a move. The move is broken off
-/// then, and the other bit must go, too. Suspends; cost 0, or 3 round trips and more
+/// A chown clears set-group-id on an executable, even if that bit was part of S+T. This cancels the
+/// migration, so the sticky bit must be cleared too.
+/// Suspends; cost 0, or 3 round trips and more
 Result<Void> MigrationClient::drop_lone_bit(Call& call, const InodePtr& inode, Child child,
                                             PrePostReply& changed) {
   if (phase_of(changed.prestat) != Phase::migrating ||
@@ -154,8 +150,9 @@ Result<Void> MigrationClient::drop_lone_bit(Call& call, const InodePtr& inode, C
   return Void{};
 }
 
-/// The file has come to this subvolume with the sums that `added` gave at the one before: it must not be added again.
-/// errors  those of the subvolume: nobody knows. Suspends; cost 1 round trip
+/// Whether the file arrived on `child` with the sums that adding `added` gave on the source. The
+/// addition must then not be repeated.
+/// errors  those of the subvolume: unknown. Suspends; cost 1 round trip
 Result<bool> MigrationClient::has_counters(Call& call, const InodePtr& inode, Child child,
                                            const Dict& added, const Dict& sums) {
   Call own = as_root(call);
@@ -169,8 +166,10 @@ Result<bool> MigrationClient::has_counters(Call& call, const InodePtr& inode, Ch
          });
 }
 
-/// What a brick put at the end of a file must not come twice. An append is to be made again, now at `child`: it goes to
-/// the bytes that it had where the file was. True: it is there already, as the file has come back. Does not suspend
+/// Prepares an append for repetition on `child`. The data must not appear twice, so it is written
+/// at the offset that it had on the source. Returns true if `child` already has it, because the
+/// file has come back.
+/// Does not suspend
 bool MigrationClient::place_append(Write& op, Child child,
                                    const std::vector<AppendRecord>& appends) {
   if (appends.empty()) return false;
@@ -183,8 +182,10 @@ bool MigrationClient::place_append(Write& op, Child child,
   return false;
 }
 
-/// The last append met the mode of a linkto file. True: its mover has taken that back, and what `fd` has open is the file, with
-/// the append in it. errors  the subvolume's: nobody knows, and it must not be made again. Suspends; cost 0, or 1 round trip
+/// The last append was answered with the linkto mode. Returns true if the migrator has since rolled
+/// the source back, so that `fd` refers to the file and the file has the append.
+/// errors  those of the subvolume: unknown, and the append must not be repeated. Suspends; cost 0,
+///         or 1 round trip
 Result<bool> MigrationClient::is_append_kept(Call& call, const FdPtr& fd,
                                              const std::vector<AppendRecord>& appends) {
   if (appends.empty()) return false;
@@ -198,8 +199,9 @@ Result<bool> MigrationClient::is_append_kept(Call& call, const FdPtr& fd,
          now->stat.size >= last.extent.offset + last.extent.size;
 }
 
-/// The target cannot follow: the source goes on alone. Whoever moves the file sees that it does,
-/// and gives up. errors  the source's: the target may yet take its place, without the change. Suspends; cost 2 round trips
+/// Clears S+T on the source because the target cannot follow. The migrator notices and gives up.
+/// errors  those of the source: the target may still replace it, without the change. Suspends; cost
+///         2 round trips
 Result<Void> MigrationClient::cancel_migration(Call& call, const InodePtr& inode, Child source,
                                                const MigrationState& seen, const Error& why) {
   const std::uint32_t bits = seen.mode & migration_bits;
@@ -210,10 +212,11 @@ Result<Void> MigrationClient::cancel_migration(Call& call, const InodePtr& inode
   return durability_.sync_file(call, inode, source);
 }
 
-/// A lock on a range is where the file is, so it is looked at again once the lock is there: one
-/// that was given by a place that the file has left is worth nothing, and the file does not leave a
-/// place where a lock is held. A refusal may come from who moves the file: it is believed when the
-/// file does not move. cost  2 round trips; 1 to unlock
+/// A POSIX lock. A file with such a lock does not migrate, but a lock granted by a subvolume that
+/// the file has left is worthless, so the location is checked after the lock is granted. The
+/// migrator's own lock can cause a refusal, so a refusal is final only if the file is not
+/// migrating.
+/// cost  2 round trips; 1 to unlock
 Result<Lk::Reply> MigrationClient::lock_range(Call& call, Lk& op) {
   const InodePtr inode = op.fd->inode();
   const bool only_gives_up = op.flock.type == Flock::unlock;
@@ -227,7 +230,7 @@ Result<Lk::Reply> MigrationClient::lock_range(Call& call, Lk& op) {
     if (!is_gone) {
       Fstat look{.fd = op.fd};
       const Result<Fstat::Reply> now = send_to(child, call, look);
-      // A leaf that was cut off when the file moved calls the fd bad.
+      // A protocol/client that was disconnected while the file migrated reports a bad fd.
       if (!now && !is_absent(now.error().code) && now.error() != Errno::badfd) return reply;
       if (now && phase_of(now->stat) != Phase::linkto) {
         if (!is_refused || phase_of(now->stat) != Phase::migrating) return reply;
@@ -244,10 +247,9 @@ Result<Lk::Reply> MigrationClient::lock_range(Call& call, Lk& op) {
   }
 }
 
-/// GlusterFS moves the file just now: the new name must be there when it has moved.
 Result<Void> MigrationClient::link_at_target(Call& call, const Link& op, Child source) {
   TRY(const MigrationState state, steps_.read_state(call, op.from.inode, source));
-  // Ashlar's rebalance sees the new name, and leaves the file where it is.
+  // Ashlar's migrator notices the new name and leaves the file where it is.
   if (state.phase != Phase::migrating || !state.peer || state.is_ashlar_migration()) return Void{};
   Link copy = op;
   copy.xdata.set_text(keys::internal_fop, "yes");

@@ -1,4 +1,4 @@
-// TODO
+// What a client does about files that migrate while it uses them.
 #pragma once
 
 #include "xlators/cluster/distribute/component.h"
@@ -15,35 +15,61 @@ struct Extent {
   std::uint64_t offset = 0, size = 0;
 };
 
-/// What has become of a change to a file that moves.
+/// The result of propagating a change to a migrating file.
 enum class Propagation : std::uint8_t {
-  done,     ///< Wherever the file will be, it has the change.
-  moved,    ///< The file has gone elsewhere, perhaps without it.
-  dropped,  ///< It was made at a target that the file did not come to.
+  done,     ///< The file has the change, wherever it ends up.
+  moved,    ///< The file has migrated, possibly without the change.
+  dropped,  ///< The change went to a target that was then discarded.
 };
 
-/// An append that a subvolume carried out, and where it put the data. When the file has moved since, the new place has
-/// these bytes, though perhaps not yet what is in them: the file moves only when it is as long as it was copied.
+/// An append that a subvolume carried out, and where it put the data. If the file has migrated
+/// since, the target has this byte range, though possibly not its content yet: a migration
+/// completes only if the file is as long as what was copied.
 struct AppendRecord {
   Child child;
   Extent extent;
-  bool was_file;  ///< False: it had only a linkto file by then.
+  bool was_file;  ///< False if the subvolume had only a linkto file by then.
 };
 
+/// Performs all fops on files, since any file can start to migrate at any time.
+///
+/// Each fop goes to the subvolume that has the data. The mode in the reply shows the Phase. If it
+/// is `migrating`, the client brings the change to the target before it answers the application. If
+/// it is `linkto`, or the file is gone, the client finds the new subvolume and repeats the fop
+/// there. A fop that took effect on the source before the migration ended was therefore either
+/// copied or done on both ends (docs/internals/migration.md).
+///
+/// client_fops.h has the retry loop, client_mirror.h the propagation to the target.
 class MigrationClient : Component {
  public:
   MigrationClient(Context& context, Durability& durability, NameLookup& lookup,
                   MigrationSteps& steps)
       : Component(context), durability_(durability), lookup_(lookup), steps_(steps) {}
 
+  /// Performs any fop on a file's inode or fd. Suspends
+  /// cost  1 round trip if the file's location is cached; 3 more if the file has migrated; 5 to 7
+  ///       to change a migrating file
   template <class F>
   Result<typename F::Reply> on_file(Call& call, F& op);
+  /// Opens the file where its data is. cost  1 round trip
   Result<Open::Reply> fop(Call& call, Open& op);
+  /// Copies within one subvolume.
+  /// errors  xdev: the files are on different subvolumes or migrate; the caller copies itself
+  /// cost  1 round trip
   Result<CopyFileRange::Reply> fop(Call& call, CopyFileRange& op);
+  /// Flushes the fds that were opened after the file migrated, because each may hold locks. cost  1
+  /// round trip
   Result<Void> flush_other_fds(Call& call, const FdPtr& fd);
+  /// Records which subvolume created the fd.
   void record_first_fd(const FdPtr& fd, Child child);
+  /// Repeats a link on the target if GlusterFS is migrating the file, so that the name survives.
   Result<Void> link_at_target(Call& call, const Link& op, Child source);
+  /// Whether the subvolume has only a linkto file of the file, or nothing. Suspends; cost 1 round
+  /// trip
   Result<bool> has_left(Call& call, const InodePtr& inode, Child child);
+  /// Whether a refusal may have come from a linkto file, which grants no access, or from a target,
+  /// which gets its ACLs last. The caller then repeats the request.
+  /// Suspends; cost 1 round trip, more at the end of a migration
   Result<bool> is_suspect_refusal(Call& call, const InodePtr& inode, Child child);
 
  private:

@@ -1,10 +1,5 @@
-// What is done to a file, or to a directory, by its inode or by an open fd: one template for all.
-//
-// A file may move to another subvolume at any time (docs/internals/migration.md). While its data is copied,
-// its mode shows it, and what changes it is brought to the target, too. When it has moved, the old
-// place has a linkto file, or nothing: the fop is repeated at the new one, where the fd is opened by
-// then. A fop that had an effect at the old place before the move ended was either copied or done at
-// both.
+// The loop that sends a fop to a file and follows the file when it migrates. One template serves
+// all fops.
 #pragma once
 
 #include <fcntl.h>
@@ -22,7 +17,8 @@
 
 namespace ashlar::distribute {
 
-/// Of a look at where a file was. errors  any other failure: nobody knows whether the file or its remains have answered
+/// Evaluates the error of a request to the file's former subvolume.
+/// errors  any but a missing file: it is unknown whether the file or its remains answered before
 inline Result<bool> is_gone(const Error& failure) {
   if (is_absent(failure.code)) return true;
   return std::unexpected(failure);
@@ -36,13 +32,15 @@ InodePtr inode_of(const F& op) {
     return op.loc.inode;
 }
 
-/// A leaf whose connection was lost when the file moved cannot open it there again.
+/// A protocol/client that was disconnected while the file migrated cannot reopen it, and says
+/// EBADFD.
 template <class F>
 bool may_be_gone(const Error& error) {
   return is_absent(error.code) || (FdFop<F> && error == Errno::badfd);
 }
 
-/// What a linkto file may answer where the file itself would not. ENODATA of getxattr is believed: it is too common for a second look.
+/// Errors that a linkto file can give where the file itself would not. ENODATA from getxattr is
+/// accepted, because it is too common to check each time.
 template <class F>
 bool is_refusal(const Error& error) {
   if (error == Errno::acces || error == Errno::perm) return true;
@@ -57,7 +55,8 @@ void hide_migration_in(typename F::Reply& reply, const XattrNames& xattrs) {
   if constexpr (AnyOf<F, Getxattr, Fgetxattr>) xattrs.drop_from(reply.dict);
 }
 
-/// A new mode came to what a file had left behind, or to one that a client had just made look so. The file does not have it.
+/// Whether a chmod reached a linkto file instead of the file: a retired source, or an end that a
+/// client had just discarded.
 template <class F>
 bool has_met_linkto(const F& op, const typename F::Reply& reply) {
   if constexpr (AnyOf<F, Setattr, Fsetattr>)
@@ -75,7 +74,7 @@ bool is_sync(const F& op) {
     return std::same_as<F, Fsync>;
 }
 
-/// The answer to an append that has come along with its file.
+/// The reply to an append that was copied with its file.
 inline Write::Reply appended_before(const Write& op, Iatt now) {
   hide_migration(now);
   return {.written = static_cast<std::uint32_t>(op.data.size()), .prestat = now, .poststat = now};
@@ -85,7 +84,8 @@ inline Write::Reply appended_before(const Write& op, Iatt now) {
 template <class F>
 concept HasNoAttributes = AnyOf<F, Xattrop, Fxattrop, Fgetxattr, Seek, Rchecksum>;
 
-/// What a repetition is told of a change that was copied with the file.
+/// Whether the error of a repeated fop only means that its first execution was copied with the
+/// file.
 template <class F>
 bool was_done_before(const F& op, Errno code) {
   if constexpr (AnyOf<F, Setxattr, Fsetxattr>)
@@ -94,7 +94,8 @@ bool was_done_before(const F& op, Errno code) {
     return AnyOf<F, Removexattr, Fremovexattr> && code == Errno::nodata;
 }
 
-/// The reply is that of what the file has left behind there. Suspends; cost 0, or 1 to 2 round trips
+/// Whether the reply came from what the file left behind on `child`. Suspends; cost 0, or 1 to 2
+/// round trips
 template <class F>
 Result<bool> MigrationClient::reached_old_location(Call& call, const F& op,
                                                    typename F::Reply& reply, Child child) {
@@ -108,8 +109,9 @@ Result<bool> MigrationClient::reached_old_location(Call& call, const F& op,
   return stat && phase_of(*stat) == Phase::linkto;
 }
 
-/// Appends and counting must not happen twice. The answer, if the file has come to `child` with what `op` did elsewhere; else
-/// `op` is ready to be sent there. Suspends; cost 0, or 1 round trip
+/// Appends and xattrops must not take effect twice. Returns the reply if the file arrived on
+/// `child` with the effect of `op`. Otherwise prepares `op` to be sent there.
+/// Suspends; cost 0, or 1 round trip
 template <class F>
 Result<std::optional<typename F::Reply>> MigrationClient::reply_if_applied(
     Call& call, F& op, Child child, const std::vector<AppendRecord>& appends,
@@ -128,8 +130,6 @@ Result<std::optional<typename F::Reply>> MigrationClient::reply_if_applied(
   return std::nullopt;
 }
 
-/// cost  1 round trip where the file is known; 3 more when it turns out to have moved; what changes
-///       a file that moves just now: 5 to 7
 template <class F>
 Result<typename F::Reply> MigrationClient::on_file(Call& call, F& op) {
   if constexpr (std::same_as<F, Lk>) return lock_range(call, op);
@@ -184,7 +184,7 @@ Result<typename F::Reply> MigrationClient::on_file(Call& call, F& op) {
       return reply;
     }
     if (has_met_linkto(copy, *reply)) {
-      if (attempt < retry_limits::file_fop) continue;  // the move was taken back
+      if (attempt < retry_limits::file_fop) continue;  // the migration was rolled back
       return raise(Errno::again, "the file moves all the time");
     }
     if constexpr (MustReachBoth<F>) {
@@ -208,7 +208,7 @@ Result<typename F::Reply> MigrationClient::on_file(Call& call, F& op) {
   }
 }
 
-/// What `op` was about has no data there any more. Suspends; cost 1 round trip
+/// As for an inode, but asks through the fd of `op` if it has one. Suspends; cost 1 round trip
 template <class F>
 Result<bool> MigrationClient::has_left(Call& call, const F& op, Child child) {
   if constexpr (FdFop<F>)
@@ -222,7 +222,8 @@ Result<bool> MigrationClient::has_left(Call& call, const F& op, Child child) {
   return has_left(call, inode_of(op), child);
 }
 
-/// An open fd may be that of what the file has left, although the subvolume has the file again. Suspends; cost 1 round trip
+/// An fd may refer to a retired source although the subvolume has the file again. Suspends; cost 1
+/// round trip
 template <class F>
 Result<bool> MigrationClient::is_suspect_refusal(Call& call, const F& op, Child child) {
   if constexpr (FdFop<F>)
@@ -230,8 +231,9 @@ Result<bool> MigrationClient::is_suspect_refusal(Call& call, const F& op, Child 
   return is_suspect_refusal(call, inode_of(op), child);
 }
 
-/// A brick of GlusterFS has given a new mode to a linkto file: it becomes one again. By the fd, if `op` has one, as it may have
-/// no name. Suspends; cost 1 round trip
+/// Restores the mode of a linkto file that a GlusterFS brick has changed. Uses the fd if `op` has
+/// one, because the linkto file may have no name.
+/// Suspends; cost 1 round trip
 template <class F>
 Result<Void> MigrationClient::undo_chmod(Call& call, F op, Child child) {
   Call own = as_root(call);

@@ -1,3 +1,5 @@
+// How a client brings a change of a migrating file to the target. The source is authoritative, and
+// the change reaches the target before the application gets its reply.
 #pragma once
 
 #include <fcntl.h>
@@ -7,19 +9,17 @@
 #include "xlators/cluster/distribute/migration/client.h"
 #include "xlators/cluster/distribute/migration/steps.h"
 
-// What clients do about a file that moves (docs/internals/migration.md): the source has the data that counts,
-// and everything that changes it is brought to the target before the application hears of it.
 namespace ashlar::distribute {
 
-/// What must be done at both places while a file moves.
+/// The fops that must reach both ends of a migration.
 template <class F>
 concept MustReachBoth =
     (InodeWrite<F> && !std::same_as<F, CopyFileRange>) || std::same_as<F, Fsync>;
-/// What changes bytes, or where the file ends.
+/// The fops that change the content or the size.
 template <class F>
 concept ChangesData = AnyOf<F, Write, Truncate, Ftruncate, Fallocate, Discard, Zerofill>;
 
-/// With the fd that is open there.
+/// Sends the request with the fd that is open on that subvolume.
 template <class F>
 Result<typename F::Reply> MigrationClient::send_to(Child child, Call& call, F& op) {
   if constexpr (FdFop<F>) {
@@ -28,18 +28,19 @@ Result<typename F::Reply> MigrationClient::send_to(Child child, Call& call, F& o
   return at(child, call, op);
 }
 
-/// Where the data went: to the end, whatever the offset says, if the file is open for appending;
-/// others may append at the same time.
+/// The bytes that a write covered. With O_APPEND the brick ignores the offset, and other clients
+/// may append at the same time.
 inline Extent extent_of(const Write& op, const Write::Reply& reply) {
   if (!(op.fd->flags() & O_APPEND)) return {op.offset, op.data.size()};
   const std::uint64_t begin = reply.prestat.size;
   return {begin, std::max<std::uint64_t>(reply.poststat.size, begin + op.data.size()) - begin};
 }
 
-/// A change at `child` was answered with the mode of a file that moves: brings it to the other place, or waits until there
-/// is one place only.
-/// written  by a write
-/// lock     the copy lock, when it is held already. Suspends; cost 4 to 6 round trips, what was written is read once more
+/// `child` answered a change with S+T. Brings the change to the other end, or waits until the
+/// migration is over.
+/// written  the bytes that a write covered
+/// lock     the copy lock, if the caller already holds it
+/// Suspends; cost 4 to 6 round trips, and written data is read back once
 template <class F>
 Result<Propagation> MigrationClient::propagate(Call& call, const F& op, const Extent& written,
                                                const InodePtr& inode, Child child,
@@ -52,7 +53,7 @@ Result<Propagation> MigrationClient::propagate(Call& call, const F& op, const Ex
   if (!seen) return gone(seen.error());
   if (seen->phase == Phase::linkto) return Propagation::moved;
   if (seen->phase != Phase::migrating || !seen->peer)
-    return Propagation::done;  // it was, or its mode just looks so
+    return Propagation::done;  // the migration is over, or S+T is the file's own mode
   if (seen->role == MigrationState::Role::target) {
     TRY(const bool is_file, steps_.await_switch(call, inode, child, *seen->peer));
     return is_file ? Propagation::done : Propagation::dropped;
@@ -75,13 +76,15 @@ Result<Propagation> MigrationClient::propagate(Call& call, const F& op, const Ex
   if (!propagated && !lock->is_lost())
     propagated = cancel_migration(call, inode, child, *seen, propagated.error());
   if (!lock->is_lost()) return propagated ? Propagation::done : gone(propagated.error());
-  // Others may have had their turn before all was copied: what the source has now is copied again.
+  // The lock was lost during the copy, so others may have written. Copy the source's current
+  // content.
   lock.reset();
   return propagate(call, op, written, inode, child, lock);
 }
 
-/// Brings the target in line with the source, as far as the change went. Attributes and xattrs are
-/// taken over at the end; a target that has them already has lost its mover. The copy lock is held. Suspends
+/// Makes the target match the source in what `op` changed. The migrator copies attributes and
+/// xattrs at the end, so these are mirrored only to a complete target, whose migrator has died. The
+/// caller holds the copy lock. Suspends
 template <class F>
 Result<Void> MigrationClient::mirror(Call& call, const F& op, const Extent& written,
                                      const InodePtr& inode, Child source, Child target) {
@@ -150,7 +153,7 @@ Result<Void> MigrationClient::mirror(Call& call, const F& op, const Extent& writ
   }
 }
 
-/// What changes the mode of a file, of which two bits say that it moves.
+/// Whether the request changes the file's mode, which holds S+T during a migration.
 template <class F>
 bool changes_mode(const F& op) {
   if constexpr (AnyOf<F, Setattr, Fsetattr>)
@@ -163,21 +166,23 @@ bool changes_mode(const F& op) {
     return false;
 }
 
-/// Before a new mode: a file that moves keeps the bits that say so, or other clients would no longer write to both places.
-/// Its move neither begins nor ends while `lock` is held; one that is at its end is awaited. False: the file is not there.
-/// What a file has left behind must keep its mode, as nothing else tells those who have it open. `op` gets that condition.
-/// errors  nobody can tell whether the file moves. Suspends; cost 1 round trip for a change of mode, 2 to 3 more while it does
+/// Prepares a change of mode. A migrating file must keep S+T, or other clients would stop writing
+/// to both ends. The migration neither begins nor ends while `lock` is held, and one that is ending
+/// is awaited. A retired source must keep its linkto mode, because nothing else shows open fds that
+/// the file has left; `op` gets that condition. Returns false if the file is not on `child`.
+/// errors  it is unknown whether the file migrates
+/// Suspends; cost 1 round trip, 2 to 3 more during a migration
 template <class F>
 Result<bool> MigrationClient::keep_migration_mode(Call& call, F& op, const InodePtr& inode,
                                                   Child child, std::optional<LockSet>& lock) {
-  // Whatever is wrong, the change itself will meet it.
+  // An error is ignored here, because the change itself will get it too.
   Result<MigrationState> now = steps_.read_state(call, inode, child);
   const auto has_left = [&] {
     return now ? now->peer && now->phase == Phase::linkto : is_absent(now.error().code);
   };
   const auto moves = [&] { return now && now->peer && now->phase == Phase::migrating; };
   if constexpr (AnyOf<F, Setattr, Fsetattr>) {
-    // With this mode, what a move or a rename left of its marks would make a linkto file of it.
+    // With this mode, xattrs left by a migration or a rename would make the file a linkto file.
     const bool has_stale_xattrs = now && now->peer && !moves() && !has_left();
     if (has_stale_xattrs && (op.stbuf.mode & 07777) == linkto_bits)
       TRY_VOID(steps_.drop_migration_xattrs(call, inode, child));
@@ -189,7 +194,7 @@ Result<bool> MigrationClient::keep_migration_mode(Call& call, F& op, const Inode
   if (now->role == MigrationState::Role::target)
     return steps_.await_switch(call, inode, child, *now->peer);
   if (now->role == MigrationState::Role::source) {
-    // Waiting takes long, and the connection may be another one by then.
+    // The wait can be long, and the connection may be replaced meanwhile.
     for (bool is_again = false;; is_again = true) {
       lock.emplace(context_, call);
       const Result<Void> locked =
@@ -201,7 +206,8 @@ Result<bool> MigrationClient::keep_migration_mode(Call& call, F& op, const Inode
     now = steps_.read_state(call, inode, child);
     if (!moves()) return !has_left();
   }
-  // Who is not in the file's group gets no set-group-id from a brick. Both bits go then, which breaks the move off.
+  // A brick denies set-group-id to a caller outside the file's group. Both bits are then dropped,
+  // which cancels the migration.
   const bool may_keep_bits = call.uid == 0 || call.gid == now->stat.gid ||
                              std::ranges::find(call.groups, now->stat.gid) != call.groups.end();
   if constexpr (AnyOf<F, Setattr, Fsetattr>)
@@ -209,25 +215,26 @@ Result<bool> MigrationClient::keep_migration_mode(Call& call, F& op, const Inode
   return true;
 }
 
-/// GlusterFS moves the file: the same at the target, marked as newer than what is copied.
+/// For a migration by GlusterFS: repeats the fop on the target. A write also protects the target
+/// against being overwritten by the migrator's older data.
 template <class F>
 Result<Void> MigrationClient::repeat_at_target(Call& call, const F& op, const Extent& written,
                                                Child target) {
   F copy = op;
   if constexpr (std::same_as<F, Write>) {
     copy.xdata.set_int(dht_keys::protect_writes, static_cast<std::int64_t>(1));
-    // The target's end is where the copying has come to.
+    // The target ends wherever the copy has got to, so an append needs an explicit offset.
     if (op.fd->flags() & O_APPEND) copy.fd = Fd::anonymous(op.fd->inode(), O_RDWR);
     copy.offset = written.offset;
   }
   Call own = call;
   if constexpr (AnyOf<F, Setattr, Fsetattr>) {
-    // The target's mode says that it is a linkto file; at the end it gets the source's.
+    // The target must keep its linkto mode. It gets the source's mode at the end.
     copy.valid &= ~setattr_valid::mode;
     if (copy.valid == 0) return Void{};
   }
   Result<typename F::Reply> reply = send_to(target, own, copy);
-  // Gone from there: the migration was given up, and the source is what counts.
+  // If the target is gone, the migration was abandoned and the source is the file.
   if (!reply && !is_absent(reply.error().code)) return std::unexpected(reply.error());
   return Void{};
 }

@@ -1,4 +1,5 @@
-// A file with data on two subvolumes, as bricks that were away in turn may leave it: the name leads to one of the two.
+// Handles a name that has data on two subvolumes, which can happen when bricks are down in turn.
+// The name leads to one of the two; the other is hidden.
 #include <fcntl.h>
 #include <fmt/format.h>
 
@@ -8,9 +9,10 @@
 
 namespace ashlar::distribute {
 
-/// The name leads to `other`, and was seen at the source. What is there goes if it is of the same file and has the same data. The
-/// names are locked.
-/// errors  exist: they differ, and nobody can tell which one is newer. Suspends; cost 1 round trip, and that of reading both
+/// The name was listed on the source but leads to `other`. Removes the copy on the source if it has
+/// the same gfid and the same data. The names are locked.
+/// errors  exist: the copies differ, and it is unknown which is newer. Suspends; cost 1 round trip,
+///         and that of reading both
 Result<Void> Migrator::drop_duplicate(Job& job, Child other) {
   Call call = call_;
   const Loc name = Loc::of(job.name.parent, job.name.name);
@@ -38,9 +40,10 @@ Result<Void> Migrator::drop_duplicate(Job& job, Child other) {
           child_name(job.source), child_name(other), child_name(other)));
 }
 
-/// The name leads to another object. A create that failed can have left this one on a replica, which heal brought to light when
-/// the name hashed elsewhere, and had been made there. It goes if there is nothing to lose: no data, no xattr, no other name.
-/// The names are locked. Suspends; cost 1 to 3 round trips
+/// The name leads to another object. A failed create can leave a file on one replica, which
+/// self-heal restores after the name has been created on another subvolume. Removes that file if it
+/// has no data, no xattr and no other name. The names are locked.
+/// Suspends; cost 1 to 3 round trips
 Result<Void> Migrator::drop_hidden_empty_file(Job& job) {
   Call call = call_;
   Lookup look{.loc = Loc::of(job.name.parent, job.name.name), .xdata = with_own_keys({})};
@@ -63,7 +66,7 @@ Result<Void> Migrator::drop_hidden_empty_file(Job& job) {
   return Void{};
 }
 
-/// Has `hidden`, which `child` has, the same data as the copy of the file that `other` has?
+/// Whether `hidden` on `child` has the same data as the copy of the file on `other`.
 Result<bool> Migrator::has_same_data(const Iatt& hidden, Child child, Child other) {
   constexpr std::uint32_t block_bytes = 1 << 20;
   const InodePtr inode = inodes().intern(hidden);
@@ -73,7 +76,7 @@ Result<bool> Migrator::has_same_data(const Iatt& hidden, Child child, Child othe
   if (!seen && is_absent(seen.error().code)) return false;  // it is another file
   if (!seen) return std::unexpected(seen.error());
   if (!hidden.is_regular() || !seen->stat.is_regular() || hidden.nlink != 1) return false;
-  // A linkto file, or an end of a move, may go at any time.
+  // A linkto file or an end of a migration can disappear at any time.
   if (phase_of(seen->stat) != Phase::normal) return false;
   if (hidden.size != seen->stat.size) return false;
   for (std::uint64_t offset = 0; offset < hidden.size; offset += block_bytes) {

@@ -1,4 +1,4 @@
-// The names of a file that is to move, at its source and at its target.
+// Finds all names of a file on the source and on the target. They migrate together.
 #include <algorithm>
 
 #include "protocol/lookup_keys.h"
@@ -8,7 +8,8 @@
 
 namespace ashlar::distribute {
 
-/// All that the file has. The count may be that of a replica that missed a name; then `prepare` sees it.
+/// All names of the file. The link count may come from a replica that missed a link; `prepare`
+/// detects that.
 Result<std::vector<Loc>> Migrator::names_of(Job& job) {
   std::vector<Loc> names = {Loc::of(job.name.parent, job.name.name)};
   if (job.stat.nlink == 1 && job.stat.is_regular() && !distrusts_nlink_) return names;
@@ -17,8 +18,8 @@ Result<std::vector<Loc>> Migrator::names_of(Job& job) {
   return names;
 }
 
-/// Those that the subvolume has of the file, but for the `known` ones, by what its brick notes. Suspends; cost 1 round trip,
-/// and 1 more if there are any
+/// The file's names on the subvolume, from its gfid2path xattrs, except the `known` ones. Suspends;
+/// cost 1 round trip, and 1 more if there are any
 Result<std::vector<Loc>> Migrator::names_on(Job& job, Child child, const std::vector<Loc>& known) {
   Call call = call_;
   Lookup look{.loc = Loc::of(job.inode)};
@@ -45,7 +46,7 @@ Result<std::vector<Loc>> Migrator::find_names(Child child, const Gfid& gfid) {
   return existing_names(job, child, recorded);
 }
 
-/// Those that bricks note with the file, but for the `known` ones. Some may be gone.
+/// Parses the gfid2path xattrs, omitting the `known` names. Some names may no longer exist.
 std::vector<Loc> Migrator::recorded_names(const Dict& xattrs, const std::vector<Loc>& known) const {
   std::vector<Loc> names;
   for (const auto& [key, value] : xattrs) {
@@ -64,9 +65,9 @@ std::vector<Loc> Migrator::recorded_names(const Dict& xattrs, const std::vector<
   return names;
 }
 
-/// Those of the names that lead to the file on the subvolume. Of a replica that missed a removal the file still notes the
-/// name; its directory is known to be behind, so only who asks for the name itself learns the truth. Suspends; cost 0, or 1
-/// round trip
+/// Those of `names` that lead to the file on the subvolume. A replica that missed an unlink still
+/// records the name. Only its directory is pending heal, so only a lookup by name gives the truth.
+/// Suspends; cost 0, or 1 round trip
 Result<std::vector<Loc>> Migrator::existing_names(Job& job, Child child,
                                                   const std::vector<Loc>& names) {
   const auto answers = parallel(names, [&](const Loc& name) {
@@ -83,8 +84,9 @@ Result<std::vector<Loc>> Migrator::existing_names(Job& job, Child child,
   return there;
 }
 
-/// A linkto file that leads nowhere may be left of a name that was removed. On the target it would become a name of the
-/// file again: it is settled first. errors  again: there was one. Suspends; cost 1 round trip, 2 when there is one
+/// The target may have a stale linkto file of a removed name, which would become a name of the file
+/// again. Such names are collected for repair.
+/// errors  again: there was one. Suspends; cost 1 round trip, 2 when there is one
 Result<Void> Migrator::check_target(Job& job, std::size_t names_expected) {
   Call call = call_;
   const Result<MigrationState> there = steps_.read_state(call, job.inode, job.target);

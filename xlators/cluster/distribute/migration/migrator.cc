@@ -1,15 +1,13 @@
-// One file moves from its source S, where its data is, to its target D, where its name hashes to.
-// docs/internals/migration.md has the protocol, every interleaving with clients, and what each failure
-// leaves.
+// Migrates a regular file from its source S to its target D. docs/internals/migration.md has the
+// protocol, the interleavings with clients, and what each failure leaves.
 //
-// begin        D has the name as a linkto file; S says in its mode and xattrs that it moves. From
-//              here on clients bring what they change to D, too.
-// copy         block by block under the copy lock.
-// switch_over  under the copy lock: D gets the rest, then both are complete; S becomes the linkto
-//              file; D drops what it had of one; S goes. Each of these steps is synced before the
-//              other subvolume takes the next one.
+// begin        D gets the names as linkto files. S gets its xattrs and S+T. From here on, clients
+//              bring their changes to D too.
+// copy         The data is copied in bursts, each under the copy lock.
+// switch_over  Under the copy lock, D is completed, S becomes a linkto file, D becomes an ordinary
+//              file, and S is removed. Each step is synced before the other end takes the next.
 //
-// Small files do all of this in one go (migrate_small_file.cc); what has no data is made anew (migrate_special.cc).
+// small_files.cc does the same in one go. special_files.cc handles objects without data.
 #include <fcntl.h>
 #include <fmt/format.h>
 
@@ -29,10 +27,10 @@
 namespace ashlar::distribute {
 namespace {
 
-/// Copied without giving clients a turn.
+/// The bytes that are copied without releasing the copy lock.
 constexpr std::uint64_t burst_bytes = 4 << 20;
 
-/// Files that share a disk show the same share of it, whatever moves between them.
+/// The percentage of the subvolume that is free after the change, rounded down to a whole number.
 int percent_left(const Space& space, double change_bytes) {
   const auto available = static_cast<double>(space.available_bytes);
   if (space.available_percent <= 0 || available <= 0) return 0;
@@ -42,7 +40,8 @@ int percent_left(const Space& space, double change_bytes) {
 
 }  // namespace
 
-/// What belongs to the brick, to one end of the move, or to translators below.
+/// Whether the xattr belongs to the brick, to one end of the migration or to a lower translator,
+/// and is therefore not copied.
 bool Migrator::is_local_xattr(std::string_view name) {
   constexpr std::array<std::string_view, 9> prefixes = {
       "trusted.gfid",     "trusted.pgfid.",   "trusted.afr.",
@@ -73,7 +72,7 @@ Result<Migrator::Outcome> Migrator::migrate(const Loc& name) {
   TRY(Place seen, lookup_.find(call, name, {}));
   if (!seen.exists() || seen.is_dir()) return Outcome{};
   if (phase_of(seen.stat) == Phase::migrating) {
-    // Who moved it here may have died just before the end.
+    // An earlier migrator may have died just before the end.
     const InodePtr inode = inodes().intern(seen.stat);
     TRY(const MigrationState end, steps_.read_state(call, inode, *seen.cached));
     if (end.role == MigrationState::Role::target && end.peer) {
@@ -87,7 +86,8 @@ Result<Migrator::Outcome> Migrator::migrate(const Loc& name) {
 
 Result<Migrator::Outcome> Migrator::migrate_from(const Loc& name, Child source, const Iatt& stat) {
   const Call any_time = call_;
-  // Without its locks, another process may have moved the file, and clients may have changed it at its new place.
+  // Send nothing over a newer connection. Once the locks are lost, another process may migrate the
+  // file, and clients may change it on the target.
   call_.locks_since = lane().now();
   Job job{.name = name, .copy_lock = LockSet(context_, call_), .lock_call = any_time};
   job.inode = inodes().intern(stat);
@@ -142,14 +142,15 @@ Result<Migrator::Outcome> Migrator::lock_and_migrate(Job& job) {
   return outcome;
 }
 
-/// What stays is found by its linkto file.
+/// Skips a file with several names, and makes sure that it has its linkto file.
 Result<Migrator::Outcome> Migrator::stay(const Job& job) {
   Call call = call_;
   TRY_VOID(linkto_.repair(call, job.name, {}));
   return Outcome{.verdict = Verdict::skipped, .why = "it has several names"};
 }
 
-/// A mover died before the file got another name, with which it stays where it is. The locks are held.
+/// Undoes the migration of a migrator that died. The file has got another name since, and therefore
+/// stays. The caller holds the locks.
 Result<Void> Migrator::end_orphaned_migration(Job& job) {
   Call call = call_;
   TRY(const MigrationState left, steps_.read_state(call, job.inode, job.source));
@@ -161,8 +162,10 @@ Result<Void> Migrator::end_orphaned_migration(Job& job) {
   return Void{};
 }
 
-/// Only the source's marks lead to the target of a move that was cut short. They stay as long as that may be complete: it would
-/// become a second file. errors  those of its subvolume · again: it was complete. Suspends; cost 0, or 1 round trip
+/// Only the source's xattrs lead to the target of an interrupted migration. They must stay while
+/// that target may be complete, or it would become a second file.
+/// errors  those of its subvolume · again: it was complete, and that migration has now been ended
+/// Suspends; cost 0, or 1 round trip
 Result<Void> Migrator::check_last_target(const Job& job, const MigrationState& source) {
   if (source.role != MigrationState::Role::source || !source.peer) return Void{};
   Call call = call_;
@@ -173,7 +176,8 @@ Result<Void> Migrator::check_last_target(const Job& job, const MigrationState& s
   return raise(Errno::again, "an earlier move had to be ended first");
 }
 
-/// Nothing: go on. The locks are held.
+/// Checks under the locks that the file should and can migrate, and chooses the target. Returns an
+/// outcome if the migration must not go on.
 Result<std::optional<Migrator::Outcome>> Migrator::prepare(Job& job) {
   Call call = call_;
   const Child hashed = job.hashed[0];
@@ -188,22 +192,22 @@ Result<std::optional<Migrator::Outcome>> Migrator::prepare(Job& job) {
     TRY_VOID(drop_duplicate(job, *place.cached));
     return Outcome{};
   }
-  // The marks that a rename gave it would go, and only they tell which of the two counts.
+  // Migrating would remove the xattrs of a rename, which alone show which of two files counts.
   TRY_VOID(linkto_.check_no_stray(job.names[0], place));
   TRY(const LayoutPtr layout, directories_.layout_of(call, job.name.parent));
   TRY(job.target, placement_.place_for(call, job.name.parent, *layout, hashed));
   if (job.target == job.source) {
     if (hashed == job.source) {
       TRY(const MigrationState left, steps_.read_state(call, job.inode, job.source));
-      // A mover died, and meanwhile the name hashes to here again.
+      // A migrator died, and the name now hashes to the source again.
       TRY_VOID(check_last_target(job, left));
       TRY_VOID(restore_source(job, left, true));
       return Outcome{};
     }
     return Outcome{.verdict = Verdict::skipped, .why = "no other subvolume has room"};
   }
-  Lookup look{
-      .loc = job.names[0]};  // by its directory replicas know which of them count the names right
+  // By name, because the parent directory shows which replicas have the right link count.
+  Lookup look{.loc = job.names[0]};
   look.xdata.set_int(keys::posixlk_count, static_cast<std::int64_t>(0));
   look.xdata.set_int(lookup_keys::all_name_notes, static_cast<std::int64_t>(0));
   TRY(const Lookup::Reply now, at(job.source, call, look));
@@ -260,8 +264,8 @@ Result<Migrator::Outcome> Migrator::migrate_regular(Job& job) {
   return outcome;
 }
 
-/// The target gets the names, the source its marks. What a move before this one left of the
-/// target's data goes.
+/// Creates the names on the target and flags the source. Discards any data that an earlier
+/// migration left on the target.
 Result<Void> Migrator::begin(Job& job) {
   Call call = call_;
   TRY(MigrationState before, steps_.read_state(call, job.inode, job.source));
@@ -272,7 +276,7 @@ Result<Void> Migrator::begin(Job& job) {
   if (before.peer != job.target) TRY_VOID(check_last_target(job, before));
   for (const Loc& name : job.names)
     TRY_VOID(linkto_.make_linkto(call, name, job.target, job.source, job.stat));
-  // For as long as this process can write to the target, a lock there keeps other movers away.
+  // A lock on the target excludes other migrators for as long as this process can write there.
   if (std::ranges::count(job.hashed, job.target) == 0)
     TRY_VOID(job.file_lock->lock_inode(job.target, job.inode, dht_keys::turn_domain, Flock::write));
   TRY_VOID(check_target(job, job.names.size()));
@@ -285,14 +289,16 @@ Result<Void> Migrator::begin(Job& job) {
               .from = source.fd,
               .to = target.fd};
   TRY_VOID(job.copy_lock.lock_inode(job.source, job.inode, dht_keys::copy_domain, Flock::write));
-  // An earlier move has left a mark. Before the lock was ours a client may have put a new mode there, or ended that move.
+  // An earlier migration left S+T. Before the lock was granted, a client may have changed the mode
+  // or ended that migration.
   if (before.phase == Phase::migrating) {
     TRY(before, steps_.read_state(call, job.inode, job.source));
   }
   if (before.phase == Phase::linkto) return raise(Errno::again, "a client ended the move");
   job.has_begun = true;
-  // A mover that died may have given either end its next mode on some bricks only. The source is the file on all of them before
-  // the target is none; but a target that has not followed clients is emptied before anything leads to it.
+  // A migrator that died may have changed the mode of either end on only some bricks. So the source
+  // is confirmed on all its bricks before the target is discarded. But a target to which clients
+  // have not mirrored their changes is emptied before the source points to it.
   const bool has_followed = before.phase == Phase::migrating && before.peer == job.target;
   if (has_followed) TRY_VOID(begin_source(job, before));
   TRY_VOID(steps_.discard_copy(call, job.inode, job.target));
@@ -303,11 +309,12 @@ Result<Void> Migrator::begin(Job& job) {
   return Void{};
 }
 
-/// From here on clients know that the file moves. The copy lock is held. Suspends; cost 2 round
-/// trips, one more when a client changes the mode just then
+/// Gives the source its xattrs and S+T, which shows clients the migration. The caller holds the
+/// copy lock.
+/// Suspends; cost 2 round trips, 1 more if a client changes the mode just then
 Result<Void> Migrator::begin_source(Job& job, const MigrationState& before) {
   Call call = call_;
-  // Last time's mark has the mode without the bits, if there was a last time.
+  // After an earlier attempt, only the move xattr has the file's own mode.
   const bool is_again = before.phase == Phase::migrating && before.is_ashlar_migration();
   const std::uint32_t mode = is_again ? before.mode : before.stat.mode & 07777;
   Setxattr set_state{.loc = Loc::of(job.inode)};
@@ -317,14 +324,15 @@ Result<Void> Migrator::begin_source(Job& job, const MigrationState& before) {
   TRY(const std::uint32_t was,
       steps_.exchange_mode(call, job.inode, job.source, before.stat.mode,
                            [](std::uint32_t now) { return now | migration_bits; }));
-  const bool is_recorded = has_migration_bits(was);  // by a client that has changed it meanwhile
+  const bool is_recorded = has_migration_bits(was);  // by a client's concurrent chmod
   if (is_again || is_recorded || (was & 07777) == mode) return Void{};
   set_state.dict.set_text(DictKey(xattrs_.move), MigrationState::encode_source(was));
   TRY_VOID(at(job.source, call, set_state));
   return Void{};
 }
 
-/// errors  again: a client broke the move off
+/// Copies the data.
+/// errors  again: a client cancelled the migration
 Result<Void> Migrator::copy(Job& job) {
   Call call = call_;
   for (std::uint64_t offset = 0;;) {
@@ -346,7 +354,7 @@ Result<Void> Migrator::copy(Job& job) {
   return durability_.sync_file(call, job.ends.to, job.target);
 }
 
-/// Syncs the target, which shows by now that it is complete, and its names. Suspends; cost 1 round trip
+/// Syncs the complete target and its names. Suspends; cost 1 round trip
 Result<Void> Migrator::sync_target(Job& job) {
   Result<Void> names;
   Nursery nursery;
@@ -367,8 +375,10 @@ Result<Migrator::Outcome> Migrator::switch_over(Job& job) {
   return swap_ends(job, seen);
 }
 
-/// Nobody gets a lock at a place that the file leaves; a client that has one keeps the file here.
-/// errors  again, acces: an application has one. Suspends; cost 1 round trip
+/// Takes a POSIX lock on the whole source, so that no application gets a lock that would be left
+/// behind.
+/// errors  again, acces: an application holds a lock, which keeps the file where it is. Suspends;
+///         cost 1 round trip
 Result<Void> Migrator::block_posix_locks(Job& job) {
   job.lock_call.lk_owner = LkOwner::from_number(lane().random());
   Lk everything{.fd = job.ends.from, .cmd = LockCmd::setlk, .flock = {.type = Flock::write}};
@@ -393,16 +403,17 @@ void Migrator::unblock_posix_locks(Job& job) {
                  child_name(job.source), describe(done.error()));
 }
 
-/// errors  again: the copy lock was lost with its connection, and a client may have brought something newer to the target
-/// before it got what this process had read
+/// errors  again: the copy lock was lost, so this process may have overwritten a client's newer
+///         data on the target
 Result<Void> Migrator::check_lock(const Job& job) {
   if (job.copy_lock.is_lost()) return raise(Errno::again, "the connection was lost");
   return Void{};
 }
 
-/// Both are complete, and show that they move: the source becomes the linkto file and goes, the
-/// target is the file. `seen` is what the source was when the target was completed. Suspends; cost 9
-/// round trips
+/// Both ends are complete and have S+T. Retires and removes the source, and makes the target the
+/// file.
+/// seen  the state of the source when the target was completed
+/// Suspends; cost 9 round trips
 Result<Migrator::Outcome> Migrator::swap_ends(Job& job, const MigrationState& seen) {
   Call call = call_;
   TRY_VOID(sync_target(job));
@@ -413,14 +424,14 @@ Result<Migrator::Outcome> Migrator::swap_ends(Job& job, const MigrationState& se
   if (left && phase_of(left->prestat) == Phase::linkto)
     left = raise(Errno::again);  // it was sent twice
   if (!left) {
-    // Nobody knows how the source was just before, or whether it is still so. What is there stays, as if this process
-    // had died.
+    // The state of the source before and after the request is unknown. Leave both ends as if this
+    // process had died.
     job.has_begun = false;
     unblock_posix_locks(job);
     return std::unexpected(left.error());
   }
-  // A client that changed one of these just before this: all it knows of is the source. What else it
-  // changed it makes again at the target.
+  // A client that changed the size, the mode or the link count just before knows only the source.
+  // It repeats any other change on the target.
   const bool has_grown = left->prestat.size != seen.stat.size;
   if (has_grown || phase_of(left->prestat) != Phase::migrating ||
       left->poststat.nlink != job.names.size()) {
@@ -434,13 +445,14 @@ Result<Migrator::Outcome> Migrator::swap_ends(Job& job, const MigrationState& se
   if (retired) retired = durability_.sync_file(call, job.ends.from, job.source);
   if (!retired && !is_absent(retired.error().code)) return std::unexpected(retired.error());
   MigrationState target = seen;
-  // The request may have waited for a new connection, and a client may have changed the mode meanwhile.
+  // The request may have waited for a reconnect, and a client may have changed the mode meanwhile.
   if (job.copy_lock.is_lost()) {
     TRY(target, steps_.read_state(call, job.inode, job.target));
   }
   const Result<Void> repaired = steps_.finish_target(call, job.inode, job.target, target);
   unblock_posix_locks(job);
-  // Gone: a client removed it, which is the file now. Else the next who changes it ends the move.
+  // If the target is gone, a client has removed the file. After another error, the next client that
+  // changes the file ends the migration.
   if (!repaired && !is_absent(repaired.error().code)) return std::unexpected(repaired.error());
   remove_source(job);
   cache_location(seen.stat, job.target);
@@ -452,8 +464,8 @@ bool Migrator::is_unchanged_source(const Job& job, const MigrationState& source)
          source.stat.nlink == job.names.size();
 }
 
-/// The source, which just became a linkto file, is the file again, as `before`. At every instant one of the two
-/// is whole, should this process die. Suspends
+/// Turns the source, which has just become a linkto file, back into the file with the attributes
+/// `before`. One end is complete at every instant, in case this process dies. Suspends
 Result<Void> Migrator::roll_back_source(Job& job, const Iatt& before) {
   Call call = call_;
   const bool has_name = before.nlink > 0;
@@ -465,9 +477,9 @@ Result<Void> Migrator::roll_back_source(Job& job, const Iatt& before) {
   return Void{};
 }
 
-/// All that the source has and the copying left out. At the end the target shows that it is about
-/// to be the file: a client that comes upon it awaits the switch. errors  again: the source, or a
-/// name, is not as it was
+/// Copies the size, owner, xattrs, times and mode. The target then shows that it is complete, and a
+/// client that finds it waits for the switch.
+/// errors  again: the source or one of its names has changed
 Result<Void> Migrator::complete_target(Job& job, const MigrationState& seen) {
   Call call = call_;
   if (!is_unchanged_source(job, seen))
@@ -484,19 +496,19 @@ Result<Void> Migrator::complete_target(Job& job, const MigrationState& seen) {
                      .stbuf = seen.stat,
                      .valid = setattr_valid::uid | setattr_valid::gid};
   TRY_VOID(at(job.target, call, attributes));
-  TRY_VOID(copy_xattrs(job, false));  // after the owner, who takes capabilities away
-  // A journal can commit the mark before the data.
+  TRY_VOID(copy_xattrs(job, false));  // after the chown, which clears capabilities
+  // A journal can commit the move xattr before the data.
   TRY_VOID(durability_.sync_file(call, job.ends.to, job.target));
   Setxattr set_state{.loc = Loc::of(job.inode)};
   set_state.dict.set_text(DictKey(xattrs_.move),
                           MigrationState::encode_target(seen.mode, seen.stat.size));
   TRY_VOID(at(job.target, call, set_state));
-  // A brick takes the ctime alone; where that is new to it, the other times become the same.
+  // The ctime goes first and alone: a brick that sees a new ctime sets the other times to it.
   attributes.valid = setattr_valid::ctime;
   TRY_VOID(at(job.target, call, attributes));
   attributes.valid = setattr_valid::mode | setattr_valid::atime | setattr_valid::mtime;
   TRY_VOID(at(job.target, call, attributes));
-  // Bricks take no ACL of what has the mode of a linkto file.
+  // A brick accepts no ACL on a file with the linkto mode.
   return copy_xattrs(job, true);
 }
 
@@ -508,7 +520,8 @@ Result<Dict> Migrator::xattrs_at(Job& job, Child child) {
   return std::move(reply.dict);
 }
 
-/// The target's become those of the source. ACLs change the mode, so they come last.
+/// Makes the target's ACLs, or its other xattrs, equal to the source's. ACLs change the mode, so
+/// they are copied separately and last.
 Result<Void> Migrator::copy_xattrs(Job& job, bool acls) {
   Call call = call_;
   TRY(const Dict source, xattrs_at(job, job.source));
@@ -529,7 +542,7 @@ Result<Void> Migrator::copy_xattrs(Job& job, bool acls) {
   return Void{};
 }
 
-/// The names of the source go, or stay as the linkto files that they are now.
+/// Removes the source's names. A name that hashes to the source stays as a linkto file.
 void Migrator::remove_source(Job& job) {
   Call call = call_;
   job.copy_lock.release();
@@ -550,14 +563,16 @@ void Migrator::remove_source(Job& job) {
   }
   if (!is_left) return;
   Ftruncate empty{.fd = job.ends.from};
-  // It stays marked as disposable, because a client with an old fd can still write to it.
+  // It stays disposable, because a client with an old fd can still write to it.
   if (!at(job.source, call, empty))
     log_.info("<gfid:{}>: the linkto file on {} keeps what it had of the data",
               job.inode->gfid().text(), child_name(job.source));
 }
 
-/// The file does not move any more. The mode first, also where it seems to be there already: on a replicated subvolume not all
-/// copies may have it, and without its marks the other one would be the file's own. Suspends; cost 1 to 3 round trips
+/// Gives the source its own mode again, then removes its xattrs. The mode is written even if it
+/// looks right: some replicas may still have S+T, which would count as the file's own mode once the
+/// xattrs are gone.
+/// Suspends; cost 1 to 3 round trips
 Result<Void> Migrator::restore_source(Job& job, const MigrationState& source, bool drops_xattrs) {
   Call call = call_;
   if (source.has_migration_xattrs()) {
@@ -571,8 +586,8 @@ Result<Void> Migrator::restore_source(Job& job, const MigrationState& source, bo
   return steps_.drop_migration_xattrs(call, job.inode, job.source);
 }
 
-/// The source is the file again, the target a linkto file. A client that has an operation under way
-/// finds one or the other. What fails here is mended by the next move; clients go on.
+/// Makes the source the file again and the target a linkto file. A client with a fop in progress
+/// finds one of the two. If a step fails, clients continue and the next migration repairs it.
 void Migrator::abandon(Job& job, const Error& why) {
   Call call = call_;
   log_.debug("{}: not moved: {}", describe(job.name), describe(why));
@@ -599,8 +614,8 @@ void Migrator::abandon(Job& job, const Error& why) {
     is_unsure =
         !check(steps_.confirm_source(call, job.inode, job.source, *source), "keep the source");
   if (is_unsure) {
-    // The target may be all there is: a client may have ended the move when the locks were lost, and removed the source.
-    // Who comes next finds what a process leaves that dies here.
+    // The target may be the only copy: after the locks were lost, a client may have finished the
+    // migration and removed the source. Leave both ends as if this process had died.
     job.has_begun = false;
     job.copy_lock.release();
     return;
@@ -611,7 +626,8 @@ void Migrator::abandon(Job& job, const Error& why) {
     Ftruncate empty{.fd = job.ends.to};
     check(at(job.target, call, empty), "empty the target");
   }
-  // A target that is still complete would bring the file back when that is removed: who removes it goes by the marks.
+  // A target that is still complete would bring the file back after an unlink. The source then
+  // keeps its xattrs, which lead the unlink to the target.
   if (source) check(restore_source(job, *source, is_undone), "unmark the source");
   job.has_begun = false;
   job.ends = {};

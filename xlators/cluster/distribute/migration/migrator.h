@@ -1,3 +1,4 @@
+// Migrates one file at a time to its hashed subvolume.
 #pragma once
 
 #include <vector>
@@ -27,22 +28,22 @@ struct MigratorParts {
   Durability& durability;    ///< Syncs one end before the other end depends on it.
 };
 
-/// What became of a file that was to move.
+/// The result of an attempt to migrate a file.
 enum class Verdict : std::uint8_t {
-  stays,  ///< It is where its name hashes to, or went while it was looked at.
+  stays,  ///< It is on its hashed subvolume, or was removed meanwhile.
   moved,
-  skipped,  ///< It cannot move now, and nothing is wrong: `why` says what is in the way.
+  skipped,  ///< It cannot migrate now, which is not an error; `why` has the reason.
 };
 
-/// Moves files to the subvolumes that their names hash to, while clients use them.
+/// Migrates files while clients use them.
 ///
-/// promise  whatever clients do meanwhile, and wherever this process or a client stops: each name
-///          leads to the file, with all that was acknowledged; no name leads to two.
-/// source   docs/internals/migration.md; `spec/cluster.md` §2.15
+/// promise  whatever clients do, and wherever this process or a client stops, each name leads to
+///          the file with all acknowledged changes, and no name leads to two files.
+/// source   docs/internals/migration.md
 class Migrator : Component {
  public:
   struct Policy {
-    bool even_to_fuller = false;  ///< Also where less space is left than on the source.
+    bool even_to_fuller = false;  ///< Even if the target ends up fuller than the source.
     bool with_hard_links = false;
   };
   struct Outcome {
@@ -53,12 +54,16 @@ class Migrator : Component {
 
   Migrator(const MigratorParts& parts, const Call& call, Policy policy);
 
-  /// errors  what kept the file from moving; it is where it was. Suspends
+  /// Migrates the file that has this name, if it is not on its hashed subvolume.
+  /// errors  what kept the file from migrating; it is still where it was. Suspends
   Result<Outcome> migrate(const Loc& name);
-  /// The same for a file that a listing has just shown on subvolume `source`, not on its move.
+  /// The same for a file that a listing has just shown on `source`, and that was not migrating.
   Result<Outcome> migrate_from(const Loc& name, Child source, const Iatt& stat);
-  /// The names that the subvolume has of a file, while nobody can rename it. None: its data is not there.
-  /// errors  noent, stale: nothing of it is · nodata: its bricks note no names. Suspends; cost 3 round trips
+  /// The names of a file on one subvolume, read under the file lock. Empty if the data is not
+  /// there.
+  /// errors  noent, stale: the subvolume does not have the gfid · nodata: its bricks record no
+  ///         names
+  /// Suspends; cost 3 round trips
   Result<std::vector<Loc>> find_names(Child child, const Gfid& gfid);
 
  private:

@@ -1,3 +1,4 @@
+// The state of one migration, private to Migrator.
 #pragma once
 
 #include <vector>
@@ -7,24 +8,25 @@
 
 namespace ashlar::distribute {
 
-/// One file on its way.
+/// One attempt to migrate one file.
 struct Migrator::Job {
   Loc name;
-  std::vector<Loc> names;     ///< All that the file has.
+  std::vector<Loc> names;     ///< All names of the file.
   std::vector<Child> hashed;  ///< Of each name.
-  std::vector<Loc> strays;    ///< Linkto files at the target of names that the file has not.
+  std::vector<Loc> strays;    ///< Linkto files on the target under names that the file has lost.
   Child source = 0, target = 0;
   InodePtr inode;
   Iatt stat;
   CopyEnds ends;
   LockSet copy_lock;
   LockSet* file_lock = nullptr;
-  Call lock_call;                   ///< For the posix lock, which a new connection takes again.
-  bool blocks_posix_locks = false;  ///< Applications get no locks at the source.
+  Call lock_call;                   ///< For the POSIX lock, which a reconnect restores.
+  bool blocks_posix_locks = false;  ///< That lock is held on the source.
   bool has_begun = false;
-  /// Owner and group of a target that this move has made.
+  /// The owner and group of a target that this job created.
   std::optional<std::pair<std::uint32_t, std::uint32_t>> made_for;
-  /// Sticky and set-group-id of a mode that a client gave the source at the last moment; its mark has older ones.
+  /// The sticky and set-group-id bits of a mode that a client set on the source at the last moment.
+  /// The move xattr has older ones.
   std::optional<std::uint32_t> new_bits;
 };
 

@@ -1,7 +1,9 @@
-// Most files are small and nobody uses them. One with a single name moves in one go: the copy lock is
-// held from the first mark to the last, so a client that changes the file meanwhile waits, and repeats
-// its change at the new place. To clients this is a move like others (docs/internals/migration.md); what is saved
-// is looking again and again whether one came between, and each step says as much as it can.
+// The fast path for a small file with one name, which is the common case.
+//
+// The copy lock is held from start to end, so a client that changes the file waits and then repeats
+// its change on the target. Clients see an ordinary migration (docs/internals/migration.md). The
+// migrator saves the repeated checks for concurrent changes, and combines several steps in one
+// request.
 #include <fcntl.h>
 
 #include <algorithm>
@@ -17,9 +19,9 @@
 namespace ashlar::distribute {
 namespace {
 
-/// As long as a client may have to wait for its turn.
+/// Limits how long a client waits for the copy lock.
 constexpr std::uint64_t bytes_max = 4 << 20;
-/// What comes along with the attributes; more than that is read.
+/// Up to this size, the content comes with the lookup reply.
 constexpr std::uint64_t content_bytes_max = 64 << 10;
 
 bool is_xattr(std::string_view name) {
@@ -31,8 +33,9 @@ bool has_holes(const Iatt& stat) { return stat.blocks * 512 < stat.size; }
 
 }  // namespace
 
-/// Nothing: this file must go the long way; all that has changed is that it may have got its linkto
-/// file. The locks of the move are held. Suspends; cost 19 round trips
+/// Returns no outcome if the file needs the general path; at most its linkto file was created then.
+/// The caller holds the file lock and the namespace lock.
+/// Suspends; cost 19 round trips
 Result<std::optional<Migrator::Outcome>> Migrator::migrate_small_file(Job& job) {
   std::optional<Outcome> general_path;
   Call call = call_;
@@ -79,8 +82,8 @@ Result<std::optional<Migrator::Outcome>> Migrator::migrate_small_file(Job& job) 
   return swap_ends(job, seen);
 }
 
-/// The linkto file, if there is none yet. False: it cannot be taken as it is. Suspends; cost 1 round
-/// trip, 3 when there is one
+/// Creates the linkto file if there is none. Returns false if the existing one is not blank.
+/// Suspends; cost 1 round trip, 3 when there is one
 Result<bool> Migrator::make_target(Job& job) {
   Call call = call_;
   Mknod make{.loc = job.names[0], .mode = S_IFREG | linkto_bits};
@@ -108,8 +111,8 @@ Result<bool> Migrator::make_target(Job& job) {
   return is_blank;
 }
 
-/// Everything that the source has. At the end the target shows that it is about to be the file.
-/// Suspends; cost 5 round trips, up to 4 more for files that are not small, or have holes or ACLs
+/// Copies everything from the source. The target then shows that it is complete. Suspends; cost 5
+/// round trips, up to 4 more for files that are not small, or have holes or ACLs
 Result<Void> Migrator::fill_target(Job& job, const Lookup::Reply& source,
                                    const MigrationState& seen) {
   Call call = call_;
@@ -119,7 +122,7 @@ Result<Void> Migrator::fill_target(Job& job, const Lookup::Reply& source,
     Write write{.fd = job.ends.to, .data = Payload(IoBuf::copy_of(*content))};
     write.xdata.set_int(dht_keys::avoid_overwrite, static_cast<std::int64_t>(1));
     const Result<Write::Reply> written = at(job.target, call, write);
-    // Busy: a client of GlusterFS was there first.
+    // EBUSY means that a GlusterFS client wrote first.
     if (!written && written.error() != Errno::busy) return std::unexpected(written.error());
     is_copied = written && written->written == content->size();
   }
@@ -138,24 +141,26 @@ Result<Void> Migrator::fill_target(Job& job, const Lookup::Reply& source,
       set.dict.set(key, value);
   }
   Setattr attributes{.loc = Loc::of(job.inode), .stbuf = seen.stat};
-  // Not later: it would take capabilities away, and some bricks could be without it when one shows that the target is complete.
+  // The chown comes first: it clears capabilities, and all bricks need it before one shows a
+  // complete target.
   attributes.valid = setattr_valid::uid | setattr_valid::gid;
   if (job.made_for != std::pair(seen.stat.uid, seen.stat.gid))
     TRY_VOID(at(job.target, call, attributes));
-  // A journal can commit the mark before the data.
+  // A journal can commit the move xattr before the data.
   if (seen.stat.size > 0) TRY_VOID(durability_.sync_file(call, job.ends.to, job.target));
   set.dict.set_text(DictKey(xattrs_.move),
                     MigrationState::encode_target(seen.mode, seen.stat.size));
   TRY_VOID(at(job.target, call, set));
-  // A brick takes the ctime alone; where that is new to it, the other times become the same.
+  // The ctime goes first and alone: a brick that sees a new ctime sets the other times to it.
   attributes.valid = setattr_valid::ctime;
   TRY_VOID(at(job.target, call, attributes));
   attributes.valid = setattr_valid::mode | setattr_valid::atime | setattr_valid::mtime;
   for (const std::string& name : {xattrs_.linkto, std::string(keys::acl_access.text)})
     attributes.xdata.set_int(DictKey(name), static_cast<std::int64_t>(256));
   TRY(const Setattr::Reply changed, at(job.target, call, attributes));
-  // It may have got an ACL of its directory when it was made. A brick that says nothing of the linkto xattr has not
-  // listened. ACLs come last, as none is taken for what has the mode of a linkto file.
+  // The target may have inherited an ACL from its directory. A reply without the linkto xattr means
+  // that the brick ignored the request for xattrs. ACLs come last, because a brick accepts none on
+  // a file with the linkto mode.
   has_acl |= !changed.xdata.contains(xattrs_.linkto) || changed.xdata.contains(keys::acl_access);
   return has_acl ? copy_xattrs(job, true) : Void{};
 }

@@ -1,4 +1,5 @@
-// Symbolic links, devices, pipes and sockets move: they have neither data nor a mode to spare for marks (docs/internals/migration.md).
+// Migrates symbolic links, devices, pipes and sockets. They have no data, and their mode cannot
+// show a migration (docs/internals/migration.md).
 #include <algorithm>
 
 #include "xlators/cluster/common/as_owner.h"
@@ -11,8 +12,8 @@
 
 namespace ashlar::distribute {
 
-/// They are made anew and dressed. What a client does to the attributes of one meanwhile is seen, and taken over. As long as
-/// both have it, both have the mark of a linkto file: so who removes a name removes both.
+/// Creates the object on the target and copies its attributes, again if a client changes them
+/// meanwhile. While both ends exist, both have the linkto xattr, so that an unlink removes both.
 Result<Migrator::Outcome> Migrator::migrate_special(Job& job) {
   Call call = call_;
   for (std::size_t i = 0; i < job.names.size(); ++i) TRY_VOID(clear_name(job, i, job.target));
@@ -38,14 +39,14 @@ Result<Migrator::Outcome> Migrator::migrate_special(Job& job) {
     if (before.stat == after.stat) break;
   }
   TRY_VOID(durability_.sync_directory(call, job.name.parent, job.target));
-  // Others may have renamed it. Both copies are marked, as if this process had died.
+  // A client may have renamed the file. Both ends keep their xattrs, as if this process had died.
   if (job.file_lock->is_lost()) return raise(Errno::again, "the connection was lost");
   for (const Loc& name : job.names) {
     Unlink leave{.loc = name};
     leave.xdata.set_text(keys::internal_fop, "yes");
     TRY_VOID(at(job.source, call, leave));
   }
-  // The names must not return to the source once the target has lost the mark that leads there.
+  // The names must not return to the source after the target has lost the xattr that points there.
   TRY_VOID(durability_.sync_directory(call, job.name.parent, job.source));
   TRY_VOID(steps_.drop_migration_xattrs(call, job.inode, job.target));
   for (std::size_t i = 0; i < job.names.size(); ++i)
@@ -55,9 +56,10 @@ Result<Migrator::Outcome> Migrator::migrate_special(Job& job) {
   return Outcome{.verdict = Verdict::moved};
 }
 
-/// The linkto file of one of the names makes room. For a moment, or until the next rebalance should this process die, nothing
-/// is where the name hashes to: so the directory loses its commit hash first, by which clients would believe that. The lock of
-/// the name keeps its range as it is. Suspends; cost 2 round trips, 3 for the first one of a directory that was done
+/// Removes the linkto file of one name. The hashed subvolume then has nothing under the name for a
+/// moment, or until the next rebalance if this process dies. So the directory first loses its
+/// commit hash, which would make that miss final. The namespace lock keeps the range from changing.
+/// Suspends; cost 2 round trips, 3 if the directory still has its commit hash
 Result<Void> Migrator::clear_name(Job& job, std::size_t index, Child child) {
   Call call = call_;
   const Loc& name = job.names[index];
@@ -74,7 +76,7 @@ Result<Void> Migrator::clear_name(Job& job, std::size_t index, Child child) {
   return linkto_.remove_linkto(call, name, child, true);
 }
 
-/// The copy at `child` gets another name, under which nothing is there. Suspends; cost 1 round trip
+/// Links the copy on `child` to a name that is free there. Suspends; cost 1 round trip
 Result<Void> Migrator::add_name(Job& job, const Loc& name, Child child) {
   Call call = call_;
   Link link{.from = Loc::of(job.inode), .to = name};
@@ -83,11 +85,12 @@ Result<Void> Migrator::add_name(Job& job, const Loc& name, Child child) {
   return Void{};
 }
 
-/// A mover that died left copies at other subvolumes, of whom nobody would know once the mark leads to the target of this
-/// move. One that has only names which the source has, too, goes: it may lack attributes. One that has others is the file: a
-/// target gets all names, and is dressed, before the source loses the first. A client may have added one at the source since.
-/// True: the file is not the one at the source of this move, which is gone now. The names are locked. Suspends; cost 1 round
-/// trip, 2 or more for each other copy
+/// Resolves copies that a dead migrator left on other subvolumes, which nothing would lead to once
+/// the source points to a new target. A copy whose names the source also has is removed, because it
+/// may lack attributes. A copy with other names is the file: a target gets all names and attributes
+/// before the source loses one. It gets the names that clients have since added on the source.
+/// Returns true if another copy was the file and the source is now removed. The names are locked.
+/// Suspends; cost 1 round trip, 2 or more for each other copy
 Result<bool> Migrator::drop_special_copies(Job& job) {
   Call call = call_;
   const auto remove = [&](const std::vector<Loc>& names, Child child) -> Result<Void> {
@@ -105,7 +108,8 @@ Result<bool> Migrator::drop_special_copies(Job& job) {
   };
   const Answers<Lookup> copies = ask_all(call, Loc::of(job.inode), with_own_keys({}));
   if (!copies[job.source]) return std::unexpected(copies[job.source].error());
-  // Before the locks were there, another mover may have put a linkto file in the place of what this one saw.
+  // Before the locks were granted, another migrator may have replaced the object with a linkto
+  // file.
   if (copies[job.source]->stat.is_regular())
     return raise(Errno::again, "it is no longer where it was seen");
   for (const Child child : all_) {
@@ -116,7 +120,7 @@ Result<bool> Migrator::drop_special_copies(Job& job) {
     TRY(const std::vector<Loc> names, names_on(job, child, {}));
     if (std::ranges::all_of(names, [&](const Loc& name) { return has(job.names, name); })) {
       TRY(const std::vector<Loc> spare,
-          existing_names(job, child, job.names));  // GlusterFS may have noted none
+          existing_names(job, child, job.names));  // GlusterFS may have recorded no names
       // The copy that stays may be the target of a migrator that died before it synced it.
       TRY_VOID(durability_.sync_directory(call, job.name.parent, job.source));
       TRY_VOID(remove(spare, child));
@@ -139,8 +143,9 @@ Result<bool> Migrator::drop_special_copies(Job& job) {
   return false;
 }
 
-/// With its first name, and all that it has: should this process die now, the copy where the name hashes to is the one that
-/// stays. Suspends; cost 2 to 3 round trips
+/// Creates the object under its first name with all xattrs in one request, because the copy on the
+/// hashed subvolume is the one that stays if this process dies.
+/// Suspends; cost 2 to 3 round trips
 Result<Void> Migrator::make_special(Job& job) {
   Call call = call_;
   Call owner = cluster::as_owner(call_, job.stat);

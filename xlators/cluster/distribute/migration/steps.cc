@@ -1,5 +1,4 @@
-// Files that move: what the two ends are, and how what changes the source reaches the target
-// (docs/internals/migration.md).
+// Copies data between the ends of a migration, and changes their state.
 #include "xlators/cluster/distribute/migration/steps.h"
 
 #include <fcntl.h>
@@ -21,7 +20,6 @@ constexpr std::uint32_t block_bytes_max = 1 << 20;
 
 }  // namespace
 
-/// errors  those of the subvolume. Suspends; cost 1 round trip
 Result<MigrationState> MigrationSteps::read_state(Call& call, const InodePtr& inode, Child child) {
   Call own = as_root(call);
   Lookup op{.loc = Loc::of(inode)};
@@ -30,11 +28,10 @@ Result<MigrationState> MigrationSteps::read_state(Call& call, const InodePtr& in
   TRY(const Lookup::Reply reply, at(child, own, op));
   MigrationState state = migration_state(reply);
   if (state.role == MigrationState::Role::source && state.peer == child)
-    state.peer.reset();  // its own name was the target's, before a subvolume left
+    state.peer.reset();  // it took over the target's name when a subvolume was removed
   return state;
 }
 
-/// Returns fewer than `size` bytes only if the file ends there. Suspends; cost 1 round trip
 Result<Payload> MigrationSteps::read_block(Call& call, const FdPtr& fd, Child child,
                                            std::uint64_t offset, std::uint32_t size) {
   const Read read{.fd = fd, .offset = offset, .size = size};
@@ -45,10 +42,11 @@ Result<Payload> MigrationSteps::read_block(Call& call, const FdPtr& fd, Child ch
   return std::move(reply.data);
 }
 
-/// One block, as the source has it now. The copy lock is held, so that no other of Ashlar's copies
-/// an older state over it. Clients of GlusterFS take no lock; they write to the source, then mark
-/// the target and write there. So a target that is marked is unmarked, and the source is read
-/// again: a mark that is set after that stops the write. Suspends; cost 2 round trips
+/// Copies the current content of one block. The copy lock keeps other Ashlar processes from copying
+/// an older state over it. GlusterFS clients take no lock: they write to the source, then
+/// write-protect the target and write there. If the target is protected, this clears the protection
+/// and reads the source again; a later protection makes the brick refuse the write.
+/// Suspends; cost 2 round trips
 Result<Void> MigrationSteps::copy_block(Call& call, const CopyEnds& ends, std::uint64_t offset,
                                         std::uint32_t size, bool& at_end) {
   for (int attempt = 0; attempt < retry_limits::copy_block; ++attempt) {
@@ -72,15 +70,12 @@ Result<Void> MigrationSteps::copy_block(Call& call, const CopyEnds& ends, std::u
   return raise(Errno::busy, "clients write to this part of the file all the time");
 }
 
-/// A target that is complete stays marked so across a power loss, and must not lose a change that a
-/// client brought to it after its migrator died. Suspends; cost 0, or 1 round trip
 Result<Void> MigrationSteps::sync_if_complete(Call& call, const CopyEnds& ends,
                                               const Iatt& target) {
   return phase_of(target) == Phase::migrating ? durability_.sync_file(call, ends.to, ends.target)
                                               : Void{};
 }
 
-/// All of a range that was just written. Suspends; cost 2 round trips for each MiB
 Result<Void> MigrationSteps::copy_written(Call& call, const CopyEnds& ends, std::uint64_t offset,
                                           std::uint64_t size) {
   bool at_end = false;
@@ -92,9 +87,6 @@ Result<Void> MigrationSteps::copy_written(Call& call, const CopyEnds& ends, std:
   return Void{};
 }
 
-/// What is data of the source between the two offsets; holes are left out, so the target has to
-/// have none but zeros there. The copy lock is held. Suspends; cost 2 round trips for each piece of
-/// data, and 2 for each MiB
 Result<Void> MigrationSteps::copy_range(Call& call, const CopyEnds& ends, std::uint64_t offset,
                                         std::uint64_t end) {
   while (offset < end) {
@@ -102,7 +94,7 @@ Result<Void> MigrationSteps::copy_range(Call& call, const CopyEnds& ends, std::u
     Seek seek{.fd = ends.from, .offset = offset, .what = SeekWhat::data};
     Result<Seek::Reply> found = at(ends.source, own, seek);
     if (!found && found.error() == Errno::nxio) return Void{};  // nothing but a hole follows
-    // A brick that cannot tell has data everywhere.
+    // If the brick cannot seek, everything counts as data.
     std::uint64_t stop = end;
     if (found) {
       offset = std::max(offset, found->offset);
@@ -122,11 +114,9 @@ Result<Void> MigrationSteps::copy_range(Call& call, const CopyEnds& ends, std::u
   return Void{};
 }
 
-/// The last step: the target is the file from here on. Done again, it changes nothing.
-/// Suspends; cost 3 round trips
 Result<Void> MigrationSteps::finish_target(Call& call, const InodePtr& inode, Child target,
                                            const MigrationState& seen) {
-  // Sent again after its connection was lost, the request may come after a client's new mode.
+  // A resent request can arrive after a client's chmod.
   const std::uint32_t bits = seen.mode & migration_bits;
   TRY_VOID(exchange_mode(call, inode, target, seen.stat.mode,
                          [&](std::uint32_t now) { return restore_own_bits(now, bits); }));
@@ -134,8 +124,6 @@ Result<Void> MigrationSteps::finish_target(Call& call, const InodePtr& inode, Ch
   return durability_.sync_file(call, inode, target);
 }
 
-/// What tells of a move, from a file that has its mode again. The linkto xattr goes last: by that
-/// one rebalance knows that a mover died before it was done. Suspends; cost 1 round trip
 Result<Void> MigrationSteps::drop_migration_xattrs(Call& call, const InodePtr& inode, Child child) {
   Call own = as_root(call);
   Removexattr all{.loc = Loc::of(inode)};  // without a name: those in xdata
@@ -147,7 +135,8 @@ Result<Void> MigrationSteps::drop_migration_xattrs(Call& call, const InodePtr& i
   return Void{};
 }
 
-/// Whatever else that end of a move has, nobody takes it for the file then. Suspends; cost 1 round trip
+/// After this no client treats that end as the file, whatever it contains. Suspends; cost 1 round
+/// trip
 Result<Void> MigrationSteps::give_linkto_mode(Call& call, const InodePtr& inode, Child child) {
   Call own = as_root(call);
   Setattr op{.loc = Loc::of(inode), .valid = setattr_valid::mode};
@@ -156,9 +145,6 @@ Result<Void> MigrationSteps::give_linkto_mode(Call& call, const InodePtr& inode,
   return Void{};
 }
 
-/// Before the target of a move is given up. A mover may have died when some bricks of the source had the mode of a linkto file:
-/// heal could go by those, and no end would be the file. Power loss could bring that mode back, too. The copy lock is held.
-/// Suspends; cost 0, or 2 round trips, seldom more
 Result<Void> MigrationSteps::confirm_source(Call& call, const InodePtr& inode, Child source,
                                             const MigrationState& seen) {
   if (seen.phase != Phase::migrating) return Void{};
@@ -166,7 +152,9 @@ Result<Void> MigrationSteps::confirm_source(Call& call, const InodePtr& inode, C
   return durability_.sync_file(call, inode, source);
 }
 
-/// A mover gives it after the mode that says the target is complete, and may have died in between. Suspends; cost 2 round trips
+/// The migrator copies the ACL after the mode that declares the target complete, and may have died
+/// in between.
+/// Suspends; cost 2 round trips
 Result<Void> MigrationSteps::copy_acl(Call& call, const InodePtr& inode, Child source,
                                       Child target) {
   Call own = as_root(call);
@@ -187,9 +175,6 @@ Result<Void> MigrationSteps::copy_acl(Call& call, const InodePtr& inode, Child s
   return Void{};
 }
 
-/// An operation had its effect at the target just when that takes the source's place: waits until
-/// it has. Should who moves the file have died, this client ends what it began. True: the target
-/// is the file; false: it is not, and the source is where the operation belongs. Suspends
 Result<bool> MigrationSteps::await_switch(Call& call, const InodePtr& inode, Child target,
                                           Child source) {
   LockSet lock(context_, call);
@@ -198,11 +183,12 @@ Result<bool> MigrationSteps::await_switch(Call& call, const InodePtr& inode, Chi
   TRY(const MigrationState seen, read_state(call, inode, target));
   if (seen.phase == Phase::linkto) return false;
   if (!seen.is_complete_target()) return true;
-  // When a subvolume leaves the volume, the target can get the name that its source had.
+  // When a subvolume is removed from the volume, the target can get the name that the source had.
   if (locked && source != target) {
     const Result<MigrationState> left = read_state(call, inode, source);
     if (!left && !is_absent(left.error().code)) return std::unexpected(left.error());
-    // The source went on alone, or a client appended to it just before: what is here has no place any more.
+    // The migration was cancelled, or a client has just appended to the source: the target is
+    // obsolete.
     const bool has_gone_on =
         left && left->phase != Phase::linkto &&
         (left->phase != Phase::migrating || (seen.size && left->stat.size != *seen.size));
@@ -220,9 +206,6 @@ Result<bool> MigrationSteps::await_switch(Call& call, const InodePtr& inode, Chi
   return true;
 }
 
-/// Changes a mode that clients may change at the same time: when one did, its mode is what counts,
-/// and is changed in turn. GlusterFS's bricks show the older one until then. What the mode was before. Suspends; cost 1
-/// round trip, seldom more
 Result<std::uint32_t> MigrationSteps::exchange_mode(
     Call& call, const InodePtr& inode, Child child, std::uint32_t seen,
     const std::function<std::uint32_t(std::uint32_t)>& change) {
@@ -234,18 +217,16 @@ Result<std::uint32_t> MigrationSteps::exchange_mode(
     op.xdata.set_uint(setattr_keys::only_from_mode, expected & 07777);
     TRY(const Setattr::Reply reply, at(child, own, op));
     const auto was = [&](std::uint32_t mode) { return ((reply.prestat.mode ^ mode) & 07777) == 0; };
-    // It has the new one already when the request was sent twice, as the first answer was lost.
+    // The file already has the new mode if the request was resent after a lost reply.
     if (was(expected) || was(op.stbuf.mode)) return before;
-    // Of replicas that had two modes most are believed. None is a linkto file's where another one was seen: a mover died when
-    // not all had it.
+    // If the replicas had different modes, the reply has the majority's. The linkto mode does not
+    // count where another mode was seen: a migrator died before all replicas had it.
     before = (reply.prestat.mode & 07777) == linkto_bits ? seen : reply.prestat.mode;
     expected = reply.poststat.mode;
   }
   return raise(Errno::again, "clients change the mode all the time");
 }
 
-/// Records that the data in one end of a migration does not count, so that it is never recovered
-/// (last_copy.cc). The other end must be durable. Suspends; cost 1 round trip
 Result<Void> MigrationSteps::set_disposable(const Call& caller, const InodePtr& inode,
                                             Child child) {
   Call call = as_root(caller);
@@ -255,8 +236,6 @@ Result<Void> MigrationSteps::set_disposable(const Call& caller, const InodePtr& 
   return Void{};
 }
 
-/// Turns one end of a migration into a linkto file that power loss cannot turn back into the file.
-/// The other end must be durable. Suspends; cost 3 round trips
 Result<Void> MigrationSteps::discard_copy(Call& call, const InodePtr& inode, Child child) {
   TRY_VOID(give_linkto_mode(call, inode, child));
   TRY_VOID(set_disposable(call, inode, child));

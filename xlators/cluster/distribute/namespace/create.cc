@@ -1,13 +1,13 @@
-// New names: create, mknod, symlink, mkdir (spec/cluster.md §2.9, §2.11).
+// Create, mknod, symlink and mkdir.
 //
-// A file is made by its hashed subvolume, in one step, without a lock: of two clients one gets
-// EEXIST from the brick. What the brick cannot know is whether the layout of the parent still sends
-// the name to it, so it compares; as GlusterFS's bricks do so for create only, the others are also looked at at the same
-// time (at_checked).
-// A file that goes elsewhere, since its subvolume is full, has two names to be made, linkto file
-// and data: under the namespace lock, linkto first, so that a name never has data that a lookup
-// cannot find; a client that dies between leaves a linkto file to nothing, which the next lookup
-// removes.
+// The hashed subvolume creates a file in one step without a lock; of two clients, one gets EEXIST
+// from the brick. The request carries the parent's range, so that the brick can refuse it if the
+// layout has changed. GlusterFS's bricks check that only for create, so the other fops also read
+// the range in parallel (`at_checked`).
+//
+// If the hashed subvolume is full, the client creates a linkto file there and the data elsewhere,
+// under the namespace lock. The linkto file comes first, so that lookups can always find the data.
+// A client that dies in between leaves a stale linkto file, which the next lookup removes.
 #include "xlators/cluster/distribute/namespace/create.h"
 
 #include <fcntl.h>
@@ -41,12 +41,12 @@ Result<typename F::Reply> CreateFops::make(Call& call, F& op) {
                                                       : make_elsewhere(call, copy, target);
     bool is_taken = !made && made.error() == Errno::exist;
     if (!made && is_stale_layout(made.error())) {
-      // Somebody may have taken the name when it belonged elsewhere.
+      // Another client may have created the name under the other layout.
       TRY_VOID(directories_.refresh_layout(call, op.loc.parent));
       is_taken = true;
     }
-    // Without O_EXCL a brick opens what has the name, be it a linkto file; and the file may have moved before a request that
-    // was sent again found it.
+    // Without O_EXCL a brick opens whatever has the name, even a linkto file. The file may also
+    // have migrated before a resent request reached the brick.
     if constexpr (AnyOf<F, Create, Mknod>)
       is_taken |= made && phase_of(made->stat) == Phase::linkto;
     if (!is_taken) {
@@ -63,8 +63,8 @@ Result<typename F::Reply> CreateFops::make(Call& call, F& op) {
     }
     made = raise(Errno::exist);
     TRY(const Place place, lookup_.find(call, op.loc, {}));
-    if (!place.exists()) continue;  // it was a linkto file to nothing, or nothing
-    // Its brick had made it when the connection was lost, and it has moved since.
+    if (!place.exists()) continue;  // it was a stale linkto file, or is gone
+    // The brick created the file before the connection was lost, and the file has migrated since.
     const bool is_own = place.stat.gfid == op.xdata.get_gfid(keys::gfid_req);
     if constexpr (std::same_as<F, Create>) {
       if (is_own || !(op.flags & O_EXCL)) return open_existing(call, op, place);
@@ -77,7 +77,7 @@ Result<typename F::Reply> CreateFops::make(Call& call, F& op) {
   return raise(Errno::io, "the name or the layout of its directory changes again and again");
 }
 
-/// The brick makes the name only if its directory has this range still.
+/// Makes the brick create the name only if the parent still has this range.
 void CreateFops::demand_range(Dict& xdata, const Range& range) const {
   xdata.set_text(keys::preop_parent_key, xattrs_.layout);
   xdata.set_bytes(DictKey(xattrs_.layout), range.bytes());
@@ -134,7 +134,9 @@ Result<Create::Reply> CreateFops::open_existing(Call& call, Create& op, const Pl
                        .postparent = place.postparent};
 }
 
-/// The layout changed while a name was made, by the old one. Rebalance may not have seen it. Suspends; cost 5 round trips
+/// The layout changed while the name was created by the old one, so the rebalance may have missed
+/// the name. Gives it its linkto file.
+/// Suspends; cost 5 round trips
 void CreateFops::place_anew(Call& call, const Loc& loc) {
   const Result<LayoutPtr> refreshed = directories_.refresh_layout(call, loc.parent);
   const Result<Place> repaired = linkto_.repair(call, Loc::of(loc.parent, loc.name), {});
@@ -143,6 +145,8 @@ void CreateFops::place_anew(Call& call, const Loc& loc) {
                  describe(refreshed ? repaired.error() : refreshed.error()));
 }
 
+/// Sends the request to the hashed subvolume, and checks in parallel that the layout still hashes
+/// the name there.
 /// Suspends; cost 1 round trip
 template <class F>
 Result<typename F::Reply> CreateFops::at_checked(Child hashed, Call& call, F& op, const Loc& loc,
@@ -154,7 +158,7 @@ Result<typename F::Reply> CreateFops::at_checked(Child hashed, Call& call, F& op
   op.xdata.set_bytes(create_keys::parent_xattr, xattrs_.layout + '\0' + range.bytes());
   Result<typename F::Reply> reply = at(hashed, own, op);
   nursery.join();
-  // Who cannot be asked for the layout did not make the name either.
+  // A subvolume that cannot report its range did not create the name either.
   if (!reply) return reply;
   const bool is_old = is_current && !*is_current;
   if (is_old || reply->xdata.contains(keys::preop_check_failed)) place_anew(call, loc);
@@ -168,11 +172,6 @@ template Result<Symlink::Reply> CreateFops::make(Call&, Symlink&);
 
 // --- mkdir --------------------------------------------------------------------------------------
 
-/// All copies of a directory are made under the namespace lock, that of the hashed subvolume first,
-/// which decides who of two clients made it; each gets its range in the same call. So others see
-/// either no directory, or one that is complete, or, when this client dies, one that the hashed
-/// subvolume has and the next lookup completes.
-/// cost  one child: 1 round trip; several: 4
 Result<Mkdir::Reply> CreateFops::fop(Call& call, Mkdir& op) {
   if (!op.loc.parent) return raise(Errno::inval);
   placement_.refresh_space(call, op.loc.parent);
@@ -189,7 +188,7 @@ Result<Mkdir::Reply> CreateFops::fop(Call& call, Mkdir& op) {
   return raise(Errno::io, "the name changes again and again");
 }
 
-/// The namespace lock is held.
+/// The caller holds the namespace lock.
 Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, Child hashed) {
   const Gfid gfid = op.xdata.get_gfid(keys::gfid_req).value_or(Gfid::null());
   if (gfid.is_null()) return raise(Errno::inval, "a new directory without gfid-req");
@@ -216,7 +215,8 @@ Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, Child has
   for (std::size_t i = 0; i < others.size(); ++i) {
     Layout::Entry& entry = layout[others[i]];
     const bool has_failed = !answers[i] && answers[i].error() != Errno::exist;
-    // One that may have it after all believes in its range: others must not put its names elsewhere.
+    // A subvolume that may have created its copy keeps its range, so that range must not be given
+    // to others.
     if (has_failed && entry.range.takes_part()) {
       is_complete = false;
       is_sure = is_sure && !may_have_happened(answers[i].error());
@@ -229,7 +229,7 @@ Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, Child has
   }
   const InodePtr inode = inodes().intern(made.stat);
   if (!is_complete && is_sure) {
-    // Names must find a place: those that have the directory share the ring among them.
+    // Every name needs a subvolume: divide the hash space among those that have the directory.
     layout.drop_ranges();
     placement_.exclude_unusable(layout);
     assign_ranges(layout, placement_.assignment_for(gfid, Range::no_commit));

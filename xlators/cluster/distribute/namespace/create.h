@@ -1,4 +1,4 @@
-// TODO
+// The fops that add a name: create, mknod, symlink, mkdir and link.
 #pragma once
 
 #include "xlators/cluster/distribute/component.h"
@@ -15,6 +15,7 @@ class NameLocks;
 class NameLookup;
 class Placement;
 
+/// Creates names on their hashed subvolume, or elsewhere with a linkto file.
 class CreateFops : Component {
  public:
   CreateFops(Context& context, Placement& placement, Durability& durability,
@@ -30,9 +31,16 @@ class CreateFops : Component {
         linkto_(linkto),
         migration_(migration) {}
 
+  /// Create, mknod or symlink. cost  1 round trip; 8 if the hashed subvolume is full
   template <class F>
   Result<typename F::Reply> make(Call& call, F& op);
+  /// Creates all copies under the namespace lock, each with its range. The hashed subvolume comes
+  /// first and decides which of two clients wins. Other clients see either no directory or a
+  /// complete one. If this client dies, the next lookup completes the directory.
+  /// cost  4 round trips
   Result<Mkdir::Reply> fop(Call& call, Mkdir& op);
+  /// Adds a hard link. cost  1 round trip where the new name hashes to the file's subvolume;
+  /// elsewhere 6
   Result<Link::Reply> fop(Call& call, Link& op);
 
  private:

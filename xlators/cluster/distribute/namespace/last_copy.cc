@@ -1,9 +1,9 @@
 // Recovers a file of which only a linkto file with data is left.
 //
-// Both ends of a migration look like linkto files at some time while they hold the file's data. If a
-// migrator does not sync the target's final mode before it removes the source, power loss leaves such
-// a linkto file as the last copy. GlusterFS, earlier releases, and `ensure-durability off` can do that.
-// An end whose data does not count is marked as disposable, and is never recovered.
+// Both ends of a migration look like linkto files at some time while they hold the file's data. If
+// a migrator does not sync the target's final mode before it removes the source, power loss leaves
+// such a linkto file as the last copy. GlusterFS, earlier releases, and `ensure-durability off` can
+// do that. An end whose data does not count has the disposable role, and is never recovered.
 #include <algorithm>
 #include <tuple>
 
@@ -21,10 +21,6 @@ constexpr std::uint32_t private_mode = 0600;
 
 }  // namespace
 
-/// `answers` are those of all subvolumes for a name whose namespace lock is held. Returns true if the
-/// name leads to a file again.
-/// errors  those of a subvolume that may have the file; the copy must then be kept
-/// Suspends; cost 0, or 1 round trip when a linkto file holds data, and 3 more to recover it
 Result<bool> LinktoRepair::recover_last_copy(Call& caller, const Loc& loc,
                                              const Answers<Lookup>& answers) {
   const auto is_object = [&](const auto& answer) { return answer && !is_linkto(answer); };
@@ -36,7 +32,7 @@ Result<bool> LinktoRepair::recover_last_copy(Call& caller, const Loc& loc,
   // The file may exist under another name.
   const Answers<Lookup> copies = ask_all(call, Loc::of(inode), with_own_keys({}));
   if (std::ranges::any_of(copies, is_object)) return false;
-  // A source was the file itself. A target with its mark was complete.
+  // Prefer a source, which was the file itself, then a target that was complete.
   const auto rank = [&](Child child) {
     const MigrationState::Role role = migration_state(*copies[child]).role;
     return std::tuple(role == MigrationState::Role::source, role == MigrationState::Role::target,
@@ -64,8 +60,6 @@ Result<bool> LinktoRepair::recover_last_copy(Call& caller, const Loc& loc,
   return true;
 }
 
-/// The same for one linkto file that a caller without locks has found. Returns true if `child` has the
-/// file under that name afterwards. Suspends; cost 1 round trip, and that of `find` if it holds data
 Result<bool> LinktoRepair::recover_if_last_copy(const Call& caller, const Loc& loc, Child child) {
   Call call = as_root(caller);
   Lookup look{.loc = Loc::of(loc.parent, loc.name), .xdata = with_own_keys({})};
@@ -76,13 +70,11 @@ Result<bool> LinktoRepair::recover_if_last_copy(const Call& caller, const Loc& l
     TRY(const bool is_alone, has_all_names(call, loc.parent));
     return is_alone ? recover_last_copy(call, look.loc, {seen}) : false;
   }
-  hints_.record(look.loc, NameHints::Kind::linked);  // so that a miss is not believed
+  hints_.record(look.loc, NameHints::Kind::linked);  // so that a miss is not final
   TRY(const Place place, lookup_.find(call, look.loc, {}));
   return place.cached == child;
 }
 
-/// False if the directory gives a part of its names to other subvolumes, which are only unknown yet to
-/// this client. Suspends; cost 1 round trip
 Result<bool> LinktoRepair::has_all_names(Call& call, const InodePtr& directory) {
   Lookup look{.loc = Loc::of(directory), .xdata = with_own_keys({})};
   TRY(const Lookup::Reply found, xlator().next(call, look));

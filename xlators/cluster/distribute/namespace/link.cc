@@ -1,8 +1,8 @@
-// One more name for a file (spec/cluster.md §2.12).
+// Hard links.
 //
-// Where the new name hashes to the subvolume with the data, its brick makes it alone; otherwise the
-// linkto file is made first, under the namespace lock, and the link after it: a client that dies
-// between leaves a linkto file to nothing.
+// If the new name hashes to the subvolume with the data, the brick creates the link alone.
+// Otherwise the client takes the namespace lock, creates the linkto file, and then the link. A
+// client that dies in between leaves a stale linkto file.
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/view.h"
 #include "xlators/cluster/distribute/migration/client.h"
@@ -14,7 +14,6 @@
 
 namespace ashlar::distribute {
 
-/// cost  1 round trip where the new name hashes to the file's subvolume; elsewhere 6
 Result<Link::Reply> CreateFops::fop(Call& call, Link& op) {
   if (!op.from.inode || !op.to.parent) return raise(Errno::inval);
   Result<Link::Reply> reply = raise(Errno::io);
@@ -32,7 +31,7 @@ Result<Link::Reply> CreateFops::fop(Call& call, Link& op) {
                                   ? migration_.has_left(call, op.from.inode, cached)
                                   : false);
       if (is_late) {
-        // The name is one of a linkto file: the file had moved just then.
+        // The file had just migrated, so the new name is a link to a linkto file.
         TRY_VOID(linkto_.remove_linkto(call, op.to, cached, true));
         TRY_VOID(lookup_.relocate(call, op.from.inode));
         continue;
@@ -50,7 +49,7 @@ Result<Link::Reply> CreateFops::fop(Call& call, Link& op) {
       TRY_VOID(lookup_.relocate(call, op.from.inode));
     } else if (reply.error() == Errno::exist) {
       TRY(const Place place, lookup_.find(call, op.to, {}));
-      // The linkto file that an attempt before made became the file itself, as that moved there.
+      // The file migrated onto the linkto file that an earlier attempt created.
       if (attempt > 0 && place.exists() && place.stat.gfid == op.from.gfid())
         return Link::Reply{
             .stat = place.stat, .preparent = place.postparent, .postparent = place.postparent};

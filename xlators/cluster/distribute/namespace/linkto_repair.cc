@@ -1,9 +1,9 @@
-// Linkto files: made, removed, and put right under the namespace lock (spec/cluster.md §2.7).
+// Repairs a name under its namespace lock (docs/internals/distribution.md).
 //
-// What can be in the way: a rename, a link, an unlink or a mkdir of the name by another client,
-// which hold the same lock, so none is in the middle of its steps here. A create or a link to where
-// the name hashes to takes no lock: its brick answers EEXIST to it once a linkto file is there, and
-// our mknod gets EEXIST when it came first. A migration holds the entry lock too.
+// Renames, migrations, mkdirs, and links and unlinks that involve a linkto file hold the same lock,
+// so none of them is in progress here. A create or link on the hashed subvolume takes no lock. The
+// brick refuses it with EEXIST once a linkto file exists, and refuses our mknod if the create came
+// first.
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"
 
 #include "protocol/setattr_keys.h"
@@ -19,15 +19,14 @@
 
 namespace ashlar::distribute {
 
-/// Mends what `find` saw. Suspends; cost 3 round trips and those of the repair
 Result<Place> LinktoRepair::repair(Call& call, const Loc& loc, const Dict& xdata) {
   for (int attempt = 0; attempt < retry_limits::repair; ++attempt) {
     TRY(NamespaceLock lock, name_locks_.lock_names(call, {loc}));
     Result<Place> place = repair_locked(call, loc, lock.hashed[0], xdata);
-    // A file may have moved while its subvolumes were asked one after the other.
+    // Without the lock, a file may have migrated between the replies.
     if (place && !place->exists() && lock.locks.is_lost()) continue;
     lock.locks.release();
-    // A directory that came here by a rename is healed without this lock held.
+    // A directory is healed without this lock held. A rename may just have given it the name.
     if (!place || !place->is_dir()) return place;
     const Answers<Lookup> answers = ask_all(call, loc, with_own_keys(xdata));
     if (evaluator_.is_mixed(answers)) continue;
@@ -38,8 +37,6 @@ Result<Place> LinktoRepair::repair(Call& call, const Loc& loc, const Dict& xdata
   return raise(Errno::io, "the name changes again and again");
 }
 
-/// The namespace lock is held: looks everywhere, removes linkto files that lead nowhere, and makes
-/// the one that is missing. A directory is returned as it is. Suspends
 Result<Place> LinktoRepair::repair_locked(Call& call, const Loc& loc, Child hashed,
                                           const Dict& xdata) {
   for (int attempt = 1;; ++attempt) {
@@ -49,8 +46,10 @@ Result<Place> LinktoRepair::repair_locked(Call& call, const Loc& loc, Child hash
   }
 }
 
-/// Who moves a file holds its names: a move that is found half done under their lock has lost its mover. It is ended,
-/// or undone if the source went on alone. True: there was one. Suspends; cost 0, or 6 round trips for each
+/// A migrator holds the file's names, so a migration found under their lock has lost its migrator.
+/// Completes such a migration, or undoes it if the source has changed since. Returns true if there
+/// was one.
+/// Suspends; cost 0, or 6 round trips for each
 Result<bool> LinktoRepair::end_orphaned_migrations(Call& call, const Answers<Lookup>& answers) {
   bool has_changed = false;
   for (const Child child : all_) {
@@ -62,9 +61,10 @@ Result<bool> LinktoRepair::end_orphaned_migrations(Call& call, const Answers<Loo
   return has_changed;
 }
 
-/// `is_migrating`: what was a linkto file is the data by now, or a move has it open. One that does not
-/// hold the namespace lock, as GlusterFS's, can be at its end while the subvolumes are asked one by
-/// one: seen on none. Suspends
+/// One attempt. A migrator that does not hold the namespace lock, such as GlusterFS's, can finish
+/// between the replies, so that the file is seen nowhere.
+/// is_migrating  set if a linkto file has become the data, or a migrator has it open
+/// Suspends
 Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed, const Dict& xdata,
                                         bool& is_migrating) {
   TRY(Answers<Lookup> answers, heal_.ask_all_locked(call, loc, hashed, xdata));
@@ -83,7 +83,7 @@ Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed
   for (Child child = 0; child < answers.size(); ++child) {
     if (!is_linkto(answers[child])) continue;
     if (child == hashed && place.has_linkto) continue;
-    // One that a migration has open stays; its end removes it.
+    // A linkto file that a migrator has open stays. The migration removes it at its end.
     Result<Void> removed = remove_linkto(call, loc, child);
     if (!removed && removed.error() == Errno::busy) {
       is_migrating = true;
@@ -97,7 +97,8 @@ Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed
   if (place.exists() && place.cached != hashed && !place.has_linkto &&
       (answers[hashed] || is_absent(answers[hashed].error().code))) {
     TRY(const Iatt made, make_linkto(call, loc, hashed, *place.cached, place.stat));
-    // It has joined the linkto file of another name, which may point to where the data was, or by a name that the subvolume had.
+    // The name became a link to the linkto file of another name. That file may point to a former
+    // location of the data, or use a former name of the subvolume.
     if (made.nlink > 1 && phase_of(made) == Phase::linkto) {
       Call own = as_root(call);
       Setxattr point{.loc = Loc::of(inodes().intern(made))};
@@ -112,9 +113,10 @@ Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed
   return place;
 }
 
-/// Where the name is a directory, links elsewhere are what a rename left that stopped half way, while their subvolume was
-/// out of sight of who made the directory. Not the last one of a file: somebody may want it. True: there was one. Suspends;
-/// cost 1 round trip for each
+/// If the name is a directory, a file under that name on another subvolume is the leftover of an
+/// interrupted rename; the subvolume was down during the mkdir. Removes such links, but never the
+/// last link of a file. Returns true if there was one.
+/// Suspends; cost 1 round trip for each
 Result<bool> LinktoRepair::remove_links_under_directory(Call& caller, const Loc& loc, Child hashed,
                                                         const Answers<Lookup>& answers) {
   if (!answers[hashed] || !answers[hashed]->stat.is_dir()) return false;
@@ -133,7 +135,6 @@ Result<bool> LinktoRepair::remove_links_under_directory(Call& caller, const Loc&
   return has_changed;
 }
 
-/// errors  notconn: `repair_locked` could not remove all else that has the name. Does not suspend
 Result<Void> LinktoRepair::check_no_stray(const Loc& loc, const Place& place) const {
   if (!place.stray_at) return Void{};
   return raise(Errno::notconn,
@@ -141,9 +142,10 @@ Result<Void> LinktoRepair::check_no_stray(const Loc& loc, const Place& place) co
                            describe(loc), child_name(*place.stray_at)));
 }
 
-/// Removes what renames and moves that stopped half way left under a name that leads to another file. Data
-/// that has no other name stays: somebody may want it. The namespace lock is held. Suspends; cost 1
-/// round trip for each
+/// Removes what interrupted renames and migrations left under a name that leads to another file.
+/// Data without another name is kept, because it may be needed. The caller holds the namespace
+/// lock.
+/// Suspends; cost 1 round trip for each
 void LinktoRepair::remove_strays(Call& caller, const Loc& loc, Place& place,
                                  const Answers<Lookup>& answers) {
   Call call = as_root(caller);
@@ -179,9 +181,6 @@ void LinktoRepair::remove_strays(Call& caller, const Loc& loc, Place& place,
   }
 }
 
-/// Makes the file that says on subvolume `child` that the data of the name is on `target`.
-/// errors  exist: something else has the name · those of the subvolume. Suspends; cost 1 round
-///         trip, 2 where it does not come with the file's owner and group
 Result<Iatt> LinktoRepair::make_linkto(Call& call, const Loc& loc, Child child, Child target,
                                        const Iatt& file) {
   Call own = as_root(call);
@@ -202,7 +201,7 @@ Result<Iatt> LinktoRepair::make_linkto(Call& call, const Loc& loc, Child child, 
   }
   if (!made) return std::unexpected(made.error());
   const bool is_owners = made->stat.uid == file.uid && made->stat.gid == file.gid;
-  // Another one's does as well; quota counts it for the wrong user until the next lookup.
+  // A linkto file with another owner works too, but quota charges the wrong user.
   if (!is_owners && phase_of(made->stat) == Phase::linkto)
     if (const Result<Void> given = give_linkto(call, child, file); !given)
       log_.warning("{}: cannot give the linkto file on {} to its owner: {}", describe(loc),
@@ -210,8 +209,6 @@ Result<Iatt> LinktoRepair::make_linkto(Call& call, const Loc& loc, Child child, 
   return made->stat;
 }
 
-/// Gives the linkto file on `child` the owner of `file`, unless a mover is making it the file itself: a new owner would take
-/// set-group-id and capabilities from that. Suspends; cost 1 round trip
 Result<Void> LinktoRepair::give_linkto(const Call& caller, Child child, const Iatt& file) {
   Call call = as_root(caller);
   Setattr op{.loc = Loc::of(inodes().intern(file)),
@@ -222,9 +219,6 @@ Result<Void> LinktoRepair::give_linkto(const Call& caller, Child child, const Ia
   return Void{};
 }
 
-/// Removes a linkto file, and nothing but a linkto file; none there is fine, too.
-/// even_open  also when a migration fills it; its name is to go with the source's
-/// errors  busy: it is none, or open. Suspends; cost 1 round trip
 Result<Void> LinktoRepair::remove_linkto(Call& call, const Loc& loc, Child child, bool even_open) {
   Call own = as_root(call);
   Unlink op{.loc = Loc::of(loc.parent, loc.name)};
@@ -236,8 +230,6 @@ Result<Void> LinktoRepair::remove_linkto(Call& call, const Loc& loc, Child child
   return Void{};
 }
 
-/// Removes the linkto file of a name whose data has gone. One that stays is no name; but replicas that disagree about it may
-/// have a file there, which a rename in doubt was to replace. errors  io: so the name may come back. Suspends; cost 1 round trip
 Result<Void> LinktoRepair::remove_final_linkto(Call& call, const Loc& loc, Child hashed) {
   const Result<Void> removed = remove_linkto(call, loc, hashed, true);
   if (removed) return Void{};
@@ -252,8 +244,6 @@ Result<Void> LinktoRepair::remove_final_linkto(Call& call, const Loc& loc, Child
   return Void{};
 }
 
-/// Removes a linkto file from where the name does not hash to, now or when the subvolume lets go of it: no lookup would find it,
-/// and who makes the name again would have two files of it. The namespace lock is held. Suspends; cost 1 round trip
 void LinktoRepair::drop_linkto(Call& call, const Loc& loc, Child child) {
   const Result<Void> removed = remove_linkto(call, loc, child, true);
   if (removed) return;
@@ -267,12 +257,10 @@ void LinktoRepair::drop_linkto(Call& call, const Loc& loc, Child child) {
 
 Result<Void> LinktoRepair::drop_linkto_unless_needed(Call& call, const Loc& loc, Child child) {
   TRY(const NamespaceLock lock, name_locks_.lock_names(call, {loc}));
-  if (lock.hashed[0] == child) return Void{};  // the next lookup sees whether it leads anywhere
+  if (lock.hashed[0] == child) return Void{};  // the next lookup checks it
   return remove_linkto(call, loc, child);
 }
 
-/// A name was made elsewhere than where it hashes to. If the lock was lost with a connection, a rebalance may have written
-/// another layout by then, by which the name has no linkto file yet. Suspends; cost 0, or that of settle
 Result<Void> LinktoRepair::confirm_name(Call& call, const Loc& loc, NamespaceLock& lock) {
   if (!lock.locks.is_lost()) return Void{};
   lock.locks.release();

@@ -1,4 +1,4 @@
-// TODO
+// Creates, removes and repairs linkto files.
 #pragma once
 
 #include "xlators/cluster/distribute/component.h"
@@ -14,6 +14,8 @@ class MigrationSteps;
 class NameLookup;
 class ReplyEvaluator;
 
+/// Restores the rule that a name's hashed subvolume has either the data or a linkto file that
+/// points to the data, and that no other subvolume has anything under the name.
 class LinktoRepair : Component {
  public:
   LinktoRepair(Context& context, Durability& durability, ReplyEvaluator& evaluator,
@@ -28,17 +30,54 @@ class LinktoRepair : Component {
         lookup_(lookup),
         steps_(steps) {}
 
+  /// Locks the name, repairs it, and returns what it leads to. Suspends; cost 3 round trips and
+  /// those of the repair
   Result<Place> repair(Call& call, const Loc& loc, const Dict& xdata);
+  /// For a caller that holds the namespace lock. Asks all subvolumes, removes stale linkto files
+  /// and creates a missing one. A directory is returned unhealed. Suspends
   Result<Place> repair_locked(Call& call, const Loc& loc, Child hashed, const Dict& xdata);
+  /// Checks that `repair_locked` removed all leftovers under the name.
+  /// errors  notconn: it could not. Does not suspend
   Result<Void> check_no_stray(const Loc& loc, const Place& place) const;
+  /// Creates a linkto file on `child` that points to `target`.
+  /// errors  exist: another object has the name · those of the subvolume
+  /// Suspends; cost 1 round trip, 2 if owner and group must be set separately
   Result<Iatt> make_linkto(Call& call, const Loc& loc, Child child, Child target, const Iatt& file);
+  /// Gives the linkto file on `child` the owner of `file`. Does nothing if a migrator is turning it
+  /// into the file, because a chown would clear set-group-id and capabilities.
+  /// Suspends; cost 1 round trip
   Result<Void> give_linkto(const Call& call, Child child, const Iatt& file);
+  /// Removes the name only if it is a linkto file. A missing name is a success.
+  /// even_open  also if a migrator is filling it, because the source loses the name too
+  /// errors  busy: it is not a linkto file, or it is open. Suspends; cost 1 round trip
   Result<Void> remove_linkto(Call& call, const Loc& loc, Child child, bool even_open = false);
+  /// Removes the linkto file of a name whose data was removed. A remaining linkto file is harmless.
+  /// But if the replicas disagree about it, one may have a file that a rename in doubt was to
+  /// replace.
+  /// errors  io: the name may come back for that reason. Suspends; cost 1 round trip
   Result<Void> remove_final_linkto(Call& call, const Loc& loc, Child hashed);
+  /// Removes a linkto file from a subvolume other than the hashed one, and retries in the
+  /// background on failure. No lookup would find it there, and a later create would leave two
+  /// objects with the name. The caller holds the namespace lock.
+  /// Suspends; cost 1 round trip
   void drop_linkto(Call& call, const Loc& loc, Child child);
+  /// Called after creating a name off its hashed subvolume. If the lock was lost meanwhile, a
+  /// rebalance may have written a layout under which the name has no linkto file, so the name is
+  /// repaired.
+  /// Suspends; cost 0, or that of repair
   Result<Void> confirm_name(Call& call, const Loc& loc, NamespaceLock& lock);
+  /// Turns a linkto file that is the last copy of its file back into the file. `answers` are those
+  /// of all subvolumes for a locked name. Returns true if the name leads to a file again.
+  /// errors  those of a subvolume that may have the file; the copy must then be kept
+  /// Suspends; cost 0, or 1 round trip when a linkto file holds data, and 3 more to recover it
   Result<bool> recover_last_copy(Call& call, const Loc& loc, const Answers<Lookup>& answers);
+  /// The same for one linkto file that a caller without locks has found. Returns true if `child`
+  /// has the file under that name afterwards. Suspends; cost 1 round trip, and that of `find` if it
+  /// holds data
   Result<bool> recover_if_last_copy(const Call& call, const Loc& loc, Child child);
+  /// On a volume of one subvolume: returns false if the directory's layout includes other
+  /// subvolumes, which this client does not know yet.
+  /// Suspends; cost 1 round trip
   Result<bool> has_all_names(Call& call, const InodePtr& directory);
 
  private:

@@ -10,12 +10,13 @@
 
 namespace ashlar::distribute {
 
-/// Names that operations of this graph have for themselves. A subvolume of replicas can lose the lock of a name with its
-/// connections, one after the other, while it stays up; within a client one operation waits for the other all the same.
+/// The names that operations of this graph have locked. A replicated subvolume can lose a name lock
+/// one connection at a time while it stays up. Operations of one client must still exclude each
+/// other then.
 class LocalNames {
  public:
   using Name = std::tuple<Child, Gfid, std::string>;
-  /// Suspends until nobody here has it. Not interruptible.
+  /// Suspends until no other operation of this graph has the name. Not interruptible.
   void take(const Name& name) {
     Shield shield;
     freed_.wait_until([&] { return !taken_.contains(name); });

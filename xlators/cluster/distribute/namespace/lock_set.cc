@@ -1,4 +1,4 @@
-// Locks on subvolumes, and the one helper that holds names (spec/cluster.md §2.10).
+// Takes and releases inode and entry locks on subvolumes.
 #include "xlators/cluster/distribute/namespace/lock_set.h"
 
 #include <algorithm>
@@ -55,7 +55,7 @@ void LockSet::release() {
     const LocalNames::Name local(held->child, held->inode->gfid(), held->name);
     const bool is_entry = held->is_entry;
     context_->nursery.spawn([context = context_, call = call_, lock = std::move(*held)]() mutable {
-      Shield shield;  // a lock that is left behind blocks everybody
+      Shield shield;  // a leaked lock would block all clients
       Errno outcome = Errno::ok;
       if (lock.is_entry) {
         Entrylk op{.loc = Loc::of(lock.inode),
@@ -73,13 +73,13 @@ void LockSet::release() {
         if (auto done = subvolume(*context, lock.child).fop(call, op); !done)
           outcome = done.error().code;
       }
-      // With its connection, or its directory, a brick drops the lock by itself.
+      // A brick drops a lock by itself when the connection or the directory goes.
       if (outcome != Errno::ok && outcome != Errno::notconn && !is_absent(outcome))
         context->log.warning("{}: cannot release a lock in {} on <gfid:{}>: {}",
                              subvolume(*context, lock.child).name(), lock.domain,
                              lock.inode->gfid().text(), describe(outcome));
     });
-    // Only now, so that who waits here asks the subvolume after it was told.
+    // Only after the unlock is queued, so that a local waiter's request follows it.
     if (is_entry) context_->names_in_use.free(local);
   }
   held_.clear();

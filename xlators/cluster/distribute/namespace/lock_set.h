@@ -1,3 +1,4 @@
+// The locks that one operation holds on subvolumes.
 #pragma once
 
 #include <string>
@@ -9,9 +10,8 @@
 
 namespace ashlar::distribute {
 
-/// Locks on subvolumes that one operation holds, given back when it goes away: the requests leave
-/// then, and nobody waits for their answers. Each set is an owner of its own.
-/// source  `spec/cluster.md` §2.10
+/// The destructor releases the locks: it sends the unlocks without waiting for the replies. Each
+/// set is a separate lock owner.
 class LockSet {
  public:
   LockSet(Context& context, const Call& call);
@@ -27,15 +27,16 @@ class LockSet {
   LockSet(const LockSet&) = delete;
   LockSet& operator=(const LockSet&) = delete;
 
-  /// Waits for the lock. Whoever takes several takes them in the order of (subvolume's name, gfid),
-  /// lest two wait for each other. errors  those of the subvolume. Suspends; cost 1 round trip
+  /// Waits for the lock. To avoid deadlock, take several locks in the order of (subvolume name,
+  /// gfid).
+  /// errors  those of the subvolume. Suspends; cost 1 round trip
   Result<Void> lock_inode(Child child, const InodePtr& inode, const char* domain,
                           std::uint32_t type);
   Result<Void> lock_entry(Child child, const InodePtr& parent, const std::string& name);
   /// Does not suspend.
   void release();
   bool is_empty() const { return held_.empty(); }
-  /// A connection was lost since, and its locks with it: others may have had their turn. Does not suspend.
+  /// Whether a connection was lost, and a lock with it. Another client may have held it since.
   bool is_lost() const;
 
  private:

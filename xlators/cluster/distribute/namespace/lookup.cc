@@ -1,9 +1,9 @@
-// What a name leads to: the hashed subvolume knows, or knows who knows (spec/cluster.md §2.8).
+// Lookups by name and by gfid (docs/internals/distribution.md).
 //
-// A lookup takes no lock as long as what it sees fits together: data where the name hashes to, or a
-// linkto file there and the data where it points. What does not fit is either a change that another
-// client is in the middle of, or what a failure left; both look alike. So the lookup then takes the
-// namespace lock, which awaits the end of the change, and looks again (settle.cc).
+// A lookup takes no lock as long as the replies are consistent: the hashed subvolume has the data,
+// or a linkto file that points to the data. An inconsistency is either another client's change in
+// progress or the result of a failure, and the two look alike. The lookup then takes the namespace
+// lock, which waits for the change to end, and looks again (linkto_repair.cc).
 #include "xlators/cluster/distribute/namespace/lookup.h"
 
 #include <algorithm>
@@ -16,8 +16,7 @@
 
 namespace ashlar::distribute {
 
-/// Could a name that its hashed subvolume does not have be elsewhere all the same?
-/// source  `spec/cluster.md` §2.6
+/// Whether a name that its hashed subvolume lacks can be on another subvolume.
 bool NameLookup::must_look_everywhere(const Layout& parent) const {
   if (is_single()) return false;
   if (options_.lookup_optimize && options_.rebalance_cmd == 0)
@@ -27,8 +26,9 @@ bool NameLookup::must_look_everywhere(const Layout& parent) const {
   return option_text::parse_bool(options_.lookup_unhashed).value_or(true);
 }
 
-/// Reads the linkto file that the hashed subvolume has, and looks where it points. Not settled:
-/// whatever it saw does not fit. Suspends; cost 1 round trip, 2 when the linkto was a surprise
+/// Reads the linkto file on the hashed subvolume and looks up the data where it points. The result
+/// is inconsistent if the two do not match.
+/// Suspends; cost 2 round trips
 Result<Place> NameLookup::follow(Call& call, const Loc& loc, Child hashed, const Dict& xdata) {
   Place inconsistent{.hashed = hashed, .is_consistent = false};
   Lookup linkto{.loc = Loc::of(loc.parent, loc.name), .xdata = with_own_keys(xdata)};
@@ -67,20 +67,20 @@ Result<Place> NameLookup::follow(Call& call, const Loc& loc, Child hashed, const
                .xdata = std::move(found->xdata)};
 }
 
-/// Had the subvolume this range of the parent when it missed the name? A rebalance may have given
-/// the directory a new layout, of which nothing tells, and moved the file. Ashlar's bricks say so
-/// with the miss; GlusterFS's are asked. Suspends then; cost 1 round trip
+/// Whether the subvolume had this range of the parent when it missed the name. A rebalance may have
+/// changed the layout and migrated the file without this client knowing. Ashlar's bricks say so in
+/// the error; GlusterFS's bricks need another request.
+/// Suspends then; cost 1 round trip
 Result<bool> NameLookup::missed_in_range(Call& call, const Loc& loc, Child hashed,
                                          const Range& range, const Error& miss) {
   if (const auto has_failed = miss.xdata.get_int(keys::preop_check_failed)) return *has_failed == 0;
   return directories_.has_range(call, loc.parent, hashed, range);
 }
 
-/// What is under the name, as far as one can tell without locks. A directory is merged, and healed
-/// if need be.
-/// range  a miss is believed as long as the hashed subvolume has it; nothing: never
-/// Suspends; cost 1 round trip for a file where it hashes to, for a name that there is not and for
-/// directories that were seen before, 2 for others, 2 to 3 for files elsewhere
+/// Looks up the name without locks. A directory is merged and, if necessary, healed.
+/// range  a miss is final if the hashed subvolume still has this range; empty: never
+/// Suspends; cost 1 round trip for a file on its hashed subvolume, a missing name or a directory
+/// that was seen before; 2 for other directories; 2 to 3 for a file elsewhere
 Result<Place> NameLookup::look(Call& call, const Loc& loc, Child hashed,
                                const std::optional<Range>& range, const Dict& xdata) {
   const NameHints::Kind hint = hints_.find(loc);
@@ -119,7 +119,7 @@ Result<Place> NameLookup::look(Call& call, const Loc& loc, Child hashed,
   return place;
 }
 
-/// By the layout that the directory has now. Suspends; cost 2 round trips
+/// As `look`, after reading the parent's layout again. Suspends; cost 2 round trips
 Result<Place> NameLookup::look_with_fresh_layout(Call& call, const Loc& loc, const Dict& xdata) {
   hints_.forget(loc);
   TRY_VOID(directories_.refresh_layout(call, loc.parent));
@@ -128,8 +128,9 @@ Result<Place> NameLookup::look_with_fresh_layout(Call& call, const Loc& loc, con
   return look(call, loc, hashed, std::nullopt, xdata);
 }
 
-/// Objects that were put on a brick without GlusterFS get their gfid: the one that others have for
-/// the name, or the one that the caller offers. Suspends; cost 1 round trip when there are any
+/// Gives a gfid to objects that were created directly on a brick: the gfid that other subvolumes
+/// have for the name, or else the one that the caller offers.
+/// Suspends; cost 1 round trip when there are any
 Result<Void> NameLookup::adopt(Call& call, const Loc& loc, const Dict& xdata,
                                Answers<Lookup>& answers) {
   auto lacks_gfid = [](const auto& answer) {
@@ -146,16 +147,15 @@ Result<Void> NameLookup::adopt(Call& call, const Loc& loc, const Dict& xdata,
   return Void{};
 }
 
-/// None of the subvolumes that answered has the name, which lies in this range.
-/// errors  notconn: another one may have it, as a rebalance has not done this directory, or heal gave it other ranges
 Result<Void> NameLookup::check_partial_miss(const Place& miss, const Range& range) const {
   const bool is_trusted = context_.commit_hash == 0 && range.commit != Range::changed;
   if (!miss.is_partial || is_trusted || range.commit == context_.commit_hash) return Void{};
   return raise(Errno::notconn, "a subvolume that may have the name is down");
 }
 
-/// Of several subvolumes none had the name; but a rebalance may have moved the file from one that was asked late to one
-/// that was asked before. It can only have gone where the name hashes to, which is asked again.
+/// No subvolume had the name, but a rebalance may have migrated the file from a subvolume that
+/// answered late to one that answered early. The target can only be the hashed subvolume, so that
+/// one is asked again.
 /// errors  as check_partial_miss. Suspends; cost 1 round trip, 3 more when the layout has changed
 Result<Place> NameLookup::confirm_miss(Call& call, const Loc& loc, Place place, const Dict& xdata) {
   for (int attempt = 0; attempt < retry_limits::layout_changes; ++attempt) {
@@ -172,16 +172,13 @@ Result<Place> NameLookup::confirm_miss(Call& call, const Loc& loc, Place place, 
   return raise(Errno::io, "the layout of the directory changes again and again");
 }
 
-/// What is under the name; what does not fit together is settled. No such name is a Place, too.
-/// errors  those of the hashed subvolume · io. Suspends; cost as look; 1 round trip more for the first
-///         name that a directory lacks
 Result<Place> NameLookup::find(Call& call, const Loc& loc, const Dict& xdata) {
   TRY(const LayoutPtr layout, directories_.complete_layout(call, loc.parent));
   const std::optional<Child> hashed = layout->child_at(rules_.hash(loc.name));
   Result<Place> place = raise(Errno::io);
   if (hashed && !context_.pending_links.empty() &&
       context_.pending_links.contains({loc.pargfid(), loc.name})) {
-    // Were the name made anew beside that link, two files would have it.
+    // If the name were created beside that link, two files would have it.
     place = look(call, loc, *hashed, std::nullopt, xdata);
     if (place && place->is_partial)
       return raise(Errno::notconn, "a rename to this name was cut short, and a subvolume is down");
@@ -201,7 +198,8 @@ Result<Place> NameLookup::find(Call& call, const Loc& loc, const Dict& xdata) {
     if (place && !place->exists() && place->is_consistent && place->is_unconfirmed)
       place = confirm_miss(call, loc, *std::move(place), xdata);
   } else {
-    // A part of the directory is out of sight; others may have the name.
+    // The hashed subvolume is unknown because part of the layout is unreachable. Others may have
+    // the name.
     const Answers<Lookup> answers = ask_all(call, loc, with_own_keys(xdata));
     place = evaluator_.evaluate(loc, std::nullopt, answers);
     if (place && place->is_dir()) return directories_.directory(call, loc, place->hashed, answers);
@@ -223,9 +221,6 @@ Result<Place> NameLookup::find(Call& call, const Loc& loc, const Dict& xdata) {
   return place;
 }
 
-/// By name: see look. By gfid: all subvolumes are asked at once.
-/// errors  noent · stale: the name leads to another object than the caller expects; "gfid-changed"
-///         says so · io · those of subvolumes. Suspends; cost 1 to 3 round trips, see look
 Result<Lookup::Reply> NameLookup::fop(Call& call, Lookup& op) {
   if (!op.loc.is_named()) return discover(call, op);
   TRY(Place place, find(call, op.loc, op.xdata));
@@ -249,9 +244,9 @@ Result<Lookup::Reply> NameLookup::fop(Call& call, Lookup& op) {
 
 namespace {
 
-/// Chooses between two copies of one file. At the end of GlusterFS's moves the target looks like a file
-/// before the source is none. Lookups by name lead to the target by then, and the source lacks what
-/// they changed. So does a source that a power loss has brought back.
+/// Chooses between two copies of one file. At the end of a migration by GlusterFS, the target looks
+/// like a file while the source still does. Lookups by name already lead to the target, so the
+/// source lacks later changes. The same holds for a source that a power loss has brought back.
 bool takes_precedence(const Iatt& copy, const Iatt& other) {
   return phase_of(copy) != Phase::migrating &&
          (phase_of(other) == Phase::migrating || copy.ctime >= other.ctime);
@@ -259,16 +254,12 @@ bool takes_precedence(const Iatt& copy, const Iatt& other) {
 
 }  // namespace
 
-/// An object by its gfid, wherever it is. Directories that lack copies are healed by their name
-/// only, at the next lookup that has it.
-/// errors  stale or noent: no subvolume has it · notconn: none of those that are there has it
-/// Suspends; cost 1 round trip, and heal
 Result<Lookup::Reply> NameLookup::discover(Call& call, Lookup& op) {
   if (!op.loc.inode) return raise(Errno::inval);
   const InodePtr inode = op.loc.inode;
   const Dict wanted = with_own_keys(op.xdata, inode->is_root());
   Answers<Lookup> answers = ask_all(call, Loc::of(inode), wanted);
-  // A file that took its new place while the subvolumes were asked one sees on neither.
+  // A file that migrates between the replies is seen on neither subvolume.
   for (int attempt = 1; attempt < retry_limits::discover; ++attempt) {
     if (!evaluator_.has_only_linktos(answers) && !(attempt == 1 && evaluator_.is_nowhere(answers)))
       break;
@@ -309,14 +300,11 @@ Result<Lookup::Reply> NameLookup::discover(Call& call, Lookup& op) {
   return reply;
 }
 
-/// Which subvolume has the data of a file. errors  as discover · perm: it is a directory. Suspends;
-/// cost 0 when known, else 1 round trip
 Result<Child> NameLookup::cached_of(Call& call, const InodePtr& inode) {
   if (const auto& known = state_of(*inode).cached) return *known;
   return relocate(call, inode);
 }
 
-/// Asks all subvolumes where the file is now. Suspends; cost 1 round trip
 Result<Child> NameLookup::relocate(Call& call, const InodePtr& inode) {
   Call own = as_root(call);
   Lookup op{.loc = Loc::of(inode)};

@@ -1,3 +1,4 @@
+// A cache of what kind of object each name was, which saves lookups a round trip.
 #pragma once
 
 #include <array>
@@ -8,8 +9,8 @@
 
 namespace ashlar::distribute {
 
-/// What a name was when it was last seen, so that the right question can be asked first. Guesses
-/// only: an entry is lost when another comes to its place, and may be out of date. Fixed size.
+/// A fixed-size table of hints that choose the first request of a lookup. An entry can be
+/// overwritten by another name or be out of date, so a hint is never the answer.
 class NameHints {
  public:
   enum class Kind : std::uint8_t {

@@ -1,4 +1,4 @@
-// TODO
+// Locks names on their hashed subvolumes (docs/internals/distribution.md).
 #include "xlators/cluster/distribute/namespace/name_locks.h"
 
 #include <algorithm>
@@ -9,14 +9,6 @@
 
 namespace ashlar::distribute {
 
-/// Takes the namespace lock of one name, or of two, and makes sure that the parents' layouts send
-/// the names to where the locks are: a layout that changed meanwhile is read again.
-///
-/// order   each name: read lock of the parent's layout, then the entry; the names in the order of
-///         (subvolume, parent, name), on all clients, so that none waits in a circle. No other lock
-///         of this graph is asked for while one of these is held.
-/// errors  notconn: a hashed subvolume is down · io: the layout changes again and again
-/// Suspends; cost  2 round trips for each name
 Result<NamespaceLock> NameLocks::lock_names(Call& call, const std::vector<Loc>& names) {
   for (int attempt = 0; attempt < retry_limits::layout_changes; ++attempt) {
     NamespaceLock lock{LockSet(context_, call), {}};
@@ -28,6 +20,7 @@ Result<NamespaceLock> NameLocks::lock_names(Call& call, const std::vector<Loc>& 
   return raise(Errno::io, "the layout of the directory changes again and again");
 }
 
+/// One attempt. Returns false if a layout has changed.
 Result<bool> NameLocks::lock_and_check(Call& call, const std::vector<Loc>& names,
                                        NamespaceLock& out) {
   std::vector<std::size_t> order;
@@ -48,7 +41,7 @@ Result<bool> NameLocks::lock_and_check(Call& call, const std::vector<Loc>& names
   for (const std::size_t i : order) {
     const Child hashed = out.hashed[i];
     TRY_VOID(out.locks.lock_inode(hashed, names[i].parent, dht_keys::layout_domain, Flock::read));
-    // From here on nobody writes this layout; is it still the one that led here?
+    // The layout cannot change from here on. Check that it is still the one that was used.
     bool is_current = false;
     Result<Void> locked = raise(Errno::canceled);
     Result<bool> checked = false;
@@ -64,8 +57,6 @@ Result<bool> NameLocks::lock_and_check(Call& call, const std::vector<Loc>& names
   return true;
 }
 
-/// For who saw no file under the name, and is to make one. errors  notconn: the lock was lost with a connection, and a file
-/// may have moved while the subvolumes were asked. Does not suspend
 Result<Void> NameLocks::check_held(const NamespaceLock& lock) {
   if (lock.locks.is_lost()) return raise(Errno::notconn, "the lock of the name was lost");
   return Void{};

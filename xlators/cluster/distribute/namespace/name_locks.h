@@ -1,4 +1,4 @@
-// TODO
+// The namespace lock, which serializes changes of a name across clients and subvolumes.
 #pragma once
 
 #include "xlators/cluster/distribute/component.h"
@@ -8,21 +8,32 @@ namespace ashlar::distribute {
 
 class Directories;
 
-/// The namespace lock: nobody else who takes it changes what is under these names, nor where they
-/// hash to, on any subvolume. Mkdir, rmdir, rename, heal, and every change that involves a linkto
-/// file hold it; a change that one brick makes alone (create, unlink or link where the name hashes
-/// to) does not, for there the brick itself decides.
+/// While this is held, no other holder changes what these names lead to or where they hash to.
+/// Mkdir, rmdir, rename, heal and every change that involves a linkto file take it. A create,
+/// unlink or link that involves only the hashed subvolume does not, because the brick serializes
+/// those.
 struct NamespaceLock {
   LockSet locks;
   std::vector<Child> hashed;  ///< Of each name, as the layouts on disk have it.
 };
 
+/// Takes namespace locks.
 class NameLocks : Component {
  public:
   NameLocks(Context& context, Directories& directories)
       : Component(context), directories_(directories) {}
 
+  /// Locks the names, and checks that the layouts on disk still hash them to the locked subvolumes.
+  /// A layout that has changed is read again.
+  /// order   for each name a read lock on the parent's layout, then the entry lock. All clients
+  ///         lock names in the order of (subvolume, parent, name), which prevents deadlock. Ask for
+  ///         no other lock of this graph while holding one of these.
+  /// errors  notconn: a hashed subvolume is down · io: the layout keeps changing
+  /// Suspends; cost  2 round trips for each name
   Result<NamespaceLock> lock_names(Call& call, const std::vector<Loc>& names);
+  /// For a caller that found the name free and is about to create it.
+  /// errors  notconn: the lock was lost, so a file may have migrated past the lookups. Does not
+  ///         suspend
   Result<Void> check_held(const NamespaceLock& lock);
 
  private:

@@ -1,13 +1,13 @@
-// Names that go: unlink and rmdir (spec/cluster.md §2.11, §2.12).
+// Unlink and rmdir.
 //
-// unlink    of a file where it hashes to: the brick does it alone, unless it has a linkto file by
-//           now, since another client renamed something there. Such a file goes under the namespace
-//           lock, data first: while there is data, the linkto file keeps others from taking the
-//           name, and what a client that dies leaves is a linkto file to nothing. A file that moves
-//           goes so, too, once it has moved.
-// rmdir     the copies elsewhere go first, that of the hashed subvolume last, under the namespace
-//           lock: as long as it is there the directory is there, and heal waits for the lock. When
-//           one cannot go, for a client put something in just now, those that went are made again.
+// The brick alone unlinks a file on its hashed subvolume. It refuses if another client's rename has
+// put a linkto file there. A file with a linkto file is removed under the namespace lock, data
+// first: the linkto file reserves the name while the data exists, and a client that dies leaves
+// only a stale linkto file. A migrating file is removed in the same way, after its migration.
+//
+// Rmdir holds the namespace lock, for which heal waits, and removes the copy on the hashed
+// subvolume last: the directory exists as long as that copy does. If a copy cannot be removed
+// because a client has just put something into it, the removed copies are created again.
 #include "xlators/cluster/distribute/namespace/remove.h"
 
 #include <algorithm>
@@ -27,7 +27,6 @@
 
 namespace ashlar::distribute {
 
-/// cost  where the name hashes to, and known: 1 round trip; unknown: 2; elsewhere: 6
 Result<Unlink::Reply> RemoveFops::fop(Call& call, Unlink& op) {
   if (!op.loc.parent) return raise(Errno::inval);
   bool is_done = false;
@@ -48,7 +47,7 @@ Result<Unlink::Reply> RemoveFops::fop(Call& call, Unlink& op) {
   }
   if (!place.exists()) return raise(Errno::noent);
   if (place.is_dir()) return raise(Errno::isdir);
-  // A file that moves is removed when it has moved: until then a locked part of it is elsewhere.
+  // A migrating file is removed after its migration. Until then its other end is locked.
   if (place.cached == place.hashed && phase_of(place.stat) != Phase::migrating) {
     Result<Unlink::Reply> reply =
         unlink_at_hashed(call, op, place.hashed, place.stat.gfid, is_done);
@@ -57,8 +56,8 @@ Result<Unlink::Reply> RemoveFops::fop(Call& call, Unlink& op) {
   return unlink_locked(call, op);
 }
 
-/// wanted   which file; null when the caller does not know
-/// is_done  false: the name is not there, or as a linkto file, and may be elsewhere
+/// wanted   the file to remove; null if the caller does not know it
+/// is_done  set to false if the name is missing or a linkto file there, and may be elsewhere
 Result<Unlink::Reply> RemoveFops::unlink_at_hashed(Call& call, Unlink& op, Child hashed,
                                                    const Gfid& wanted, bool& is_done) {
   Unlink own = op;
@@ -69,14 +68,14 @@ Result<Unlink::Reply> RemoveFops::unlink_at_hashed(Call& call, Unlink& op, Child
   hints_.forget(op.loc);
   if (!reply) return reply;
   if (reply->xdata.contains(unlink_keys::found_gone)) {
-    // The connection was lost; before the request came again, the file may have moved away.
+    // The connection was lost, and the file may have migrated before the request was resent.
     TRY_VOID(directories_.refresh_layout(call, op.loc.parent));
     TRY(const Place place, lookup_.find(call, op.loc, {}));
     if (place.exists() && wanted.is_null())
       return raise(Errno::notconn, "whether the file was removed, nobody knows");
     if (place.exists() && place.stat.gfid == wanted) return unlink_locked(call, op);
   }
-  // GlusterFS's bricks remove linkto files all the same, and one of the two copies of a file that moves.
+  // GlusterFS's bricks ignore the condition, and remove a linkto file or one end of a migration.
   const Iatt* removed = reply->xdata.get_iatt(keys::iatt_in_xattr);
   if (removed && phase_of(*removed) != Phase::normal) {
     Result<Unlink::Reply> rest = unlink_locked(call, op);
@@ -88,8 +87,8 @@ Result<Unlink::Reply> RemoveFops::unlink_at_hashed(Call& call, Unlink& op, Child
   return reply;
 }
 
-/// The lock on the file comes before that on the name, as in a rename: a brick that removes a file
-/// awaits those who have locked it.
+/// Locks the file before the name, as a rename does, because a brick that removes a file waits for
+/// the holders of locks on it.
 Result<Unlink::Reply> RemoveFops::unlink_locked(Call& call, Unlink& op) {
   const Loc loc = Loc::of(op.loc.parent, op.loc.name);
   for (int attempt = 0; attempt < retry_limits::remove; ++attempt) {
@@ -108,7 +107,7 @@ Result<Unlink::Reply> RemoveFops::unlink_locked(Call& call, Unlink& op) {
                                 Flock::write));
     TRY(const NamespaceLock lock, name_locks_.lock_names(call, {loc}));
     TRY(const Place place, linkto_.repair_locked(call, loc, lock.hashed[0], {}));
-    // Without the lock on the file a mover may be at work on it.
+    // Without the file lock, a migrator may be working on the file.
     if (files.is_lost() || (!place.exists() && lock.locks.is_lost())) continue;
     if (!place.exists()) return raise(Errno::noent);
     if (place.is_dir()) return raise(Errno::isdir);
@@ -120,9 +119,6 @@ Result<Unlink::Reply> RemoveFops::unlink_locked(Call& call, Unlink& op) {
   return raise(Errno::io, "the name changes again and again");
 }
 
-/// Before a name goes: what else has it would bring it back. That is what `repair_locked` could not remove, or a copy that is out of
-/// sight, of a file that was about to move when its mover died or gave up.
-/// errors  notconn · those of the subvolume. Suspends; cost 0, or 1 to 2 round trips
 Result<Void> RemoveFops::remove_other_holders(Call& call, const Loc& loc, const Place& place) {
   TRY_VOID(linkto_.check_no_stray(loc, place));
   const std::optional<Child> child = migration_state(place.stat, place.xdata).peer;
@@ -133,7 +129,7 @@ Result<Void> RemoveFops::remove_other_holders(Call& call, const Loc& loc, const 
   if (may_be_last_copy(copy) && copy->stat.gfid == place.stat.gfid)
     return steps_.set_disposable(call, inodes().intern(copy->stat), *child);
   if (!copy || copy->stat.is_regular() || copy->stat.gfid != place.stat.gfid) return Void{};
-  // A link or device with several names, whose mover died when both ends had this one.
+  // A special file with several names, whose migrator died while both ends had this name.
   Call root = as_root(call);
   Unlink duplicate{.loc = loc};
   duplicate.xdata.set_text(keys::internal_fop, "yes");
@@ -156,7 +152,6 @@ Result<Unlink::Reply> RemoveFops::unlink_file(Call& call, Unlink& op, const Plac
 
 // --- rmdir --------------------------------------------------------------------------------------
 
-/// errors  notconn: a subvolume is down · notempty. cost  one child: 1 round trip; several: 8
 Result<Rmdir::Reply> RemoveFops::fop(Call& call, Rmdir& op) {
   if (!op.loc.parent) return raise(Errno::inval);
   TRY(const Place place, lookup_.find(call, op.loc, {}));
@@ -176,7 +171,7 @@ Result<Rmdir::Reply> RemoveFops::fop(Call& call, Rmdir& op) {
   return reply;
 }
 
-/// `is_lost`: the lock was, and who had it meanwhile may have made copies again of a directory that lacked some.
+/// is_lost  set if the lock was lost; another holder may then have healed the removed copies
 Result<Rmdir::Reply> RemoveFops::rmdir_locked(Call& call, Rmdir& op, const Gfid& gfid,
                                               bool& is_lost) {
   TRY(const NamespaceLock lock, name_locks_.lock_names(call, {op.loc}));
@@ -218,8 +213,8 @@ Result<Rmdir::Reply> RemoveFops::rmdir_locked(Call& call, Rmdir& op, const Gfid&
     normalise(reply->postparent);
     return reply;
   }
-  // Whether the last one has gone nobody knows. It decides: were the others made again, one could come back when the name
-  // belongs to something else.
+  // The last copy decides, and its fate is unknown. If the others were created again now, one could
+  // come back after the name has been reused.
   if (!failure && reply.error() == Errno::notconn) {
     retry_in_background(call, all_, [this, loc, gfid](Call& own) -> Result<Void> {
       TRY_VOID(heal_.heal(own, loc, gfid));
@@ -234,8 +229,6 @@ Result<Rmdir::Reply> RemoveFops::rmdir_locked(Call& call, Rmdir& op, const Gfid&
   return reply;
 }
 
-/// Is there nothing on any subvolume but linkto files to nothing, and outlived copies? Those are removed.
-/// errors  notempty · those of subvolumes, all of which must answer. Suspends; cost 2 round trips
 Result<Void> RemoveFops::check_empty(Call& caller, const InodePtr& inode) {
   Call call = as_root(caller);
   const auto outcomes = parallel(all_, [&](Child child) -> Result<Void> {
@@ -250,7 +243,7 @@ Result<Void> RemoveFops::check_empty(Call& caller, const InodePtr& inode) {
       read.xdata.set_int(DictKey(xattrs_.linkto), static_cast<std::int64_t>(256));
       const Result<Readdirp::Reply> batch = at(child, own, read);
       if (!batch && is_absent(batch.error().code))
-        return Void{};  // heal finished a removal that was cut short
+        return Void{};  // heal finished an interrupted removal
       if (!batch) return std::unexpected(batch.error());
       for (const DirEntry& entry : batch->entries) TRY_VOID(check_entry(own, inode, child, entry));
       at_end = batch->at_end || batch->entries.empty();
@@ -271,7 +264,8 @@ Result<Void> RemoveFops::check_entry(Call& call, const InodePtr& inode, Child ch
   const MigrationState listed = migration_state(entry.stat, entry.dict);
   const bool may_be_linkto = !entry.stat.is_valid() || listed.phase == Phase::linkto;
   if (!may_be_linkto || !listed.has_linkto_xattr) {
-    // No listing shows a directory that only a subvolume without a range has: it may have outlived its rmdir.
+    // No listing shows a directory that exists only on a subvolume without a range. It may be an
+    // orphaned copy.
     const LayoutPtr layout = state_of(*inode).layout;
     if (!layout || (*layout)[child].range.takes_part()) return raise(Errno::notempty);
     TRY(const Place place, linkto_.repair(call, loc, {}));
@@ -280,7 +274,7 @@ Result<Void> RemoveFops::check_entry(Call& call, const InodePtr& inode, Child ch
   }
   TRY(const bool is_recovered, linkto_.recover_if_last_copy(call, loc, child));
   if (is_recovered) return raise(Errno::notempty);
-  // All are asked: subvolumes get other names when one leaves the volume, and the xattr may have an old one.
+  // Ask all subvolumes: they are renamed when one is removed, so the xattr may have an old name.
   for (const auto& found : ask_all(call, loc, with_own_keys({}))) {
     if (!found && !is_absent(found.error().code)) return std::unexpected(found.error());
     if (found && !is_linkto(found)) return raise(Errno::notempty);

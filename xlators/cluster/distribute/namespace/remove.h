@@ -1,4 +1,4 @@
-// TODO
+// The fops that remove a name: unlink and rmdir.
 #pragma once
 
 #include "xlators/cluster/distribute/component.h"
@@ -15,6 +15,7 @@ class NameLocks;
 class NameLookup;
 class ReplyEvaluator;
 
+/// Removes a name from every subvolume that has it, in an order that is safe if the client dies.
 class RemoveFops : Component {
  public:
   RemoveFops(Context& context, Durability& durability, ReplyEvaluator& evaluator,
@@ -30,9 +31,18 @@ class RemoveFops : Component {
         linkto_(linkto),
         steps_(steps) {}
 
+  /// cost  on the hashed subvolume 1 round trip, or 2 without a hint; elsewhere 6
   Result<Unlink::Reply> fop(Call& call, Unlink& op);
+  /// errors  notconn: a subvolume is down · notempty. cost  8 round trips
   Result<Rmdir::Reply> fop(Call& call, Rmdir& op);
+  /// Call before removing a name: anything else under it would bring the name back. That can be a
+  /// leftover that `repair_locked` could not remove, or the other end of a migration that was
+  /// interrupted or abandoned.
+  /// errors  notconn · those of the subvolume. Suspends; cost 0, or 1 to 2 round trips
   Result<Void> remove_other_holders(Call& call, const Loc& loc, const Place& place);
+  /// Checks that the directory holds nothing but stale linkto files and orphaned copies of
+  /// directories, and removes those.
+  /// errors  notempty · those of subvolumes, all of which must answer. Suspends; cost 2 round trips
   Result<Void> check_empty(Call& call, const InodePtr& inode);
 
  private:

@@ -1,27 +1,30 @@
-// Renames of files across subvolumes (spec/cluster.md §2.12).
+// Renames files across subvolumes (docs/internals/distribution.md).
 //
-// Four subvolumes may take part: SC and SH, where the source's data is and where its name hashes
-// to; DC and DH for the destination. The data does not move. One rename by one brick is the moment
-// at which the new name changes hands, on DH wherever that can be, since every lookup begins there:
+// Four subvolumes can take part: SC has the source's data and SH is the hashed subvolume of its
+// name; DC and DH are the same for the destination. The data does not move. One rename on one brick
+// is the commit point. It is on DH whenever possible, because every lookup starts there:
 //
-// SC == DH          rename the data on SC; it replaces what DH had under the new name.
-// SC != DH, DC      the data gets the new name as a second link on SC, where nobody looks yet; the
-//                   linkto file under the old name on DH, made if it is not there, is renamed.
-// SC == DC != DH    the data is renamed on SC over the destination's; then the linkto on DH.
+// SC == DH        Rename the data on SC, replacing what DH has under the new name.
+// SC != DH, DC    Link the data to the new name on SC, where no lookup goes yet. Then rename the
+//                 linkto file of the old name on DH, creating it first if necessary.
+// SC == DC != DH  Rename the data on SC over the destination. Then rename the linkto file on DH.
 //
-// What is replaced on another subvolume than SC is marked before (replaced.cc).
-// After it the old names go, data before linkto. Other clients meanwhile: changes of either name
-// and healers wait for the namespace locks. A lookup of the new name finds the old destination
-// until that moment, and the file after it; never nothing. (SC == DC: between the two renames the
-// linkto file has another gfid than the data, so a lookup waits for the lock.) A lookup of the old
-// name finds the file until it is removed, a little after the new name has it. A migration waits
-// for the lock on the file.
-// Each step is synced before another subvolume takes the next one. Otherwise a power loss could undo
-// the new name alone, and leave neither the replaced file nor a name that leads to the renamed one.
-// A client that dies: before the moment both names lead to what they led to, the file perhaps with
-// a second link, which becomes a name of it when nothing else has the name, or is removed by who
-// looks at the name after a listing; after it the new name leads to the file, and the old one
-// perhaps, too. Nothing is lost. When DH is lost at the moment, the client mends so itself.
+// A replaced file on another subvolume than SC is flagged first (reply_evaluator.cc). After the
+// commit point the old names are removed, data before linkto file. Each step is synced before
+// another subvolume takes the next one. Otherwise a power loss could undo only the new name, and
+// leave neither the replaced file nor a name that leads to the renamed one.
+//
+// Other clients: changes of either name and heals wait for the namespace locks, and a migration
+// waits for the file lock. A lookup of the new name finds the old destination before the commit
+// point and the file after it, never nothing. (If SC == DC, the linkto file and the data have
+// different gfids between the two renames, so the lookup waits for the lock.) A lookup of the old
+// name finds the file until shortly after the commit point.
+//
+// If the client dies before the commit point, both names lead where they did. The file may have an
+// extra link, which becomes a real name if nothing else has that name, and is otherwise removed by
+// the first lookup after a listing. If the client dies after the commit point, the new name leads
+// to the file, and the old name may too. Nothing is lost. If DH goes down at the commit point, the
+// client does the same repair itself.
 #include "xlators/cluster/distribute/namespace/rename.h"
 
 #include <sys/xattr.h>
@@ -52,8 +55,8 @@ struct RenameFops::FileRename {
   const LockSet& locks;
 
   bool replaces() const { return to.exists(); }
-  /// The request as the brick with the data gets it; leaves send it again only when they know what
-  /// should have moved.
+  /// The request for the subvolume with the data. protocol/client resends a rename only if it knows
+  /// which inodes are involved.
   Rename data() const {
     Rename request{.from = old_name, .to = new_name, .xdata = op.xdata};
     request.from.inode = inode;
@@ -79,8 +82,6 @@ Rename::Reply unchanged(const Place& from, const Place& to) {
 
 }  // namespace
 
-/// errors  as rename(2) · notconn: a subvolume that takes part is down. cost  one child: 1 round
-///         trip; several: about 9 where all is on one subvolume, else about 15
 Result<Rename::Reply> RenameFops::fop(Call& call, Rename& op) {
   if (!op.from.parent || !op.to.parent) return raise(Errno::inval);
   const Loc old_name = Loc::of(op.from.parent, op.from.name);
@@ -103,20 +104,20 @@ Result<Rename::Reply> RenameFops::fop(Call& call, Rename& op) {
     if (from->is_dir()) {
       if (to->exists() && !to->is_dir()) return raise(Errno::notdir);
       Result<Rename::Reply> reply = rename_directory(call, op);
-      // Its new parent may not be made on all subvolumes yet.
+      // The new parent may not exist on all subvolumes yet.
       if (!reply && is_absent(reply.error().code) && old_name.parent != new_name.parent &&
           !std::exchange(is_parent_healed, true)) {
         TRY_VOID(heal_.heal_path(call, new_name.parent));
         continue;
       }
       if (reply || reply.error() != Errno::again) return reply;
-      continue;  // a brick that has just come back lacks a copy, which finding the name makes
+      continue;  // a brick that has just come back lacks a copy; the next lookup creates it
     }
     if (to->is_dir()) return raise(Errno::isdir);
     bool must_restart = false;
     Result<Rename::Reply> reply = rename_file(call, op, *from, *to, must_restart);
     if (!must_restart) return reply;
-    // Where one name leads to, the directory of the other is not made yet.
+    // A subvolume of one name does not have the parent directory of the other name yet.
     if (is_absent(reply.error().code))
       for (const InodePtr& parent : {old_name.parent, new_name.parent})
         TRY_VOID(heal_.heal_path(call, parent));
@@ -124,7 +125,7 @@ Result<Rename::Reply> RenameFops::fop(Call& call, Rename& op) {
   return raise(Errno::io, "the names change again and again");
 }
 
-/// `must_restart`: what the names lead to changed before the locks were there; begin anew.
+/// must_restart  set if the names changed before they were locked
 Result<Rename::Reply> RenameFops::rename_file(Call& call, Rename& op, const Place& seen_from,
                                               const Place& seen_to, bool& must_restart) {
   const InodePtr inode = inodes().intern(seen_from.stat);
@@ -138,14 +139,14 @@ Result<Rename::Reply> RenameFops::rename_file(Call& call, Rename& op, const Plac
   for (const auto& [child, file] : files_to_lock) {
     Result<Void> locked = files.lock_inode(child, file, dht_keys::migrate_domain, Flock::write);
     if (!locked && file == inode) return std::unexpected(locked.error());
-    if (!locked) log_.debug("{}: {}", describe(op.to), describe(locked.error()));  // it goes anyway
+    if (!locked) log_.debug("{}: {}", describe(op.to), describe(locked.error()));  // it is replaced
   }
   const Loc old_name = Loc::of(op.from.parent, op.from.name);
   const Loc new_name = Loc::of(op.to.parent, op.to.name);
   TRY(NamespaceLock lock, name_locks_.lock_names(call, {old_name, new_name}));
   TRY(const Place from, linkto_.repair_locked(call, old_name, lock.hashed[0], {}));
   TRY(const Place to, linkto_.repair_locked(call, new_name, lock.hashed[1], {}));
-  // Without the lock on the file a mover may be at work on it.
+  // Without the file lock, a migrator may be working on the file.
   must_restart = files.is_lost() || ((!from.exists() || !to.exists()) && lock.locks.is_lost());
   if (must_restart) return raise(Errno::again);
   if (!from.exists()) return raise(Errno::noent);
@@ -204,13 +205,14 @@ Result<Rename::Reply> RenameFops::rename_and_sync(Call& call, const FileRename& 
   return reply;
 }
 
-/// What must be done for the new name to lead to the file. On an error all is as it was.
+/// Makes the new name lead to the file. On an error nothing has changed.
 Result<Rename::Reply> RenameFops::commit_rename(Call& call, const FileRename& job) {
   if (job.source != job.hashed) return rename_across(call, job);
   Rename data = job.data();
   Result<Rename::Reply> reply = rename_and_sync(call, job, data, job.source);
   if (!reply && reply.error() == Errno::acces && job.replaces_elsewhere()) {
-    // In a sticky directory a GlusterFS brick goes by the owner of the linkto file: a mover's, or the file's former one.
+    // In a sticky directory a GlusterFS brick checks the owner of the linkto file, which can be a
+    // migrator or the file's former owner.
     TRY_VOID(linkto_.give_linkto(call, job.source, job.to.stat));
     data = job.data();
     reply = rename_and_sync(call, job, data, job.source);
@@ -220,8 +222,9 @@ Result<Rename::Reply> RenameFops::commit_rename(Call& call, const FileRename& jo
   return reply;
 }
 
-/// Where the data will stay on another subvolume than the new name's, DH gets a linkto file of the old name, if it has none.
-/// What is replaced elsewhere gets its mark. On an error all is as it was. Suspends; cost 0 to 1 round trip
+/// If the data stays off DH, gives DH a linkto file of the old name. Flags a replaced file on
+/// another subvolume. On an error nothing has changed.
+/// Suspends; cost 0 to 1 round trip
 Result<Void> RenameFops::prepare_names(Call& call, const FileRename& job) {
   Result<Void> flagged, made;
   Nursery nursery;
@@ -239,7 +242,7 @@ Result<Void> RenameFops::prepare_names(Call& call, const FileRename& job) {
   return made ? flagged : made;
 }
 
-/// The data stays on another subvolume than the new name's.
+/// The cases in which SC is not DH.
 Result<Rename::Reply> RenameFops::rename_across(Call& call, const FileRename& job) {
   Call root = as_root(call);
   auto undo_linkto = [&] {
@@ -255,7 +258,7 @@ Result<Rename::Reply> RenameFops::rename_across(Call& call, const FileRename& jo
       undo_linkto();
       return reply;
     }
-    // The new name has changed hands. Should this fail, the next lookup makes the linkto file.
+    // The rename is committed. If this step fails, the next lookup creates the linkto file.
     if (Result<Rename::Reply> followed = at(job.hashed, root, linkto); !followed) {
       log_.warning("{}: its linkto file is not renamed: {}; the next lookup makes it",
                    describe(job.new_name), describe(followed.error()));
@@ -271,7 +274,7 @@ Result<Rename::Reply> RenameFops::rename_across(Call& call, const FileRename& jo
   second.xdata.set_text(dht_keys::force_replace, "yes");
   Result<Link::Reply> linked = at(job.source, call, second);
   if (!linked && linked.error() == Errno::exist) {
-    // A rename that stopped half way left it; of another file it must not be touched.
+    // An interrupted rename left the link. A link to another file must not be touched.
     Lookup look{.loc = job.new_name};
     Result<Lookup::Reply> present = at(job.source, root, look);
     if (present && present->stat.gfid == job.from.stat.gfid) linked = Link::Reply{};
@@ -283,14 +286,14 @@ Result<Rename::Reply> RenameFops::rename_across(Call& call, const FileRename& jo
       linked = std::unexpected(std::move(synced).error());
   if (!linked) {
     undo_linkto();
-    // It may be there all the same, on some replicas.
+    // Some replicas may have the link nevertheless.
     if (linked.error() == Errno::notconn || linked.error() == Errno::io)
       drop_later(call, job, job.source, job.from.stat.gfid);
     return std::unexpected(linked.error());
   }
   Result<Rename::Reply> reply = rename_and_sync(root, job, linkto, job.hashed);
   if (reply) return reply;
-  // Then the link must stay until DH tells: what the new name had may be gone.
+  // The link must stay until DH answers, because the old destination may be gone.
   if (may_have_happened(reply.error())) {
     drop_later(call, job, job.source, job.from.stat.gfid);
   } else {
@@ -304,8 +307,9 @@ Result<Rename::Reply> RenameFops::rename_across(Call& call, const FileRename& jo
   return reply;
 }
 
-/// Removes a name that a subvolume has no more right to. Where it does not let go of it now, applications wait a while: what
-/// stays would take the place of what has the name, once that goes. Nobody else may change the name meanwhile. Suspends
+/// Removes an obsolete name from one subvolume. After a transient error it retries for a while and
+/// keeps the application waiting, because a leftover would take over the name once its holder is
+/// removed. It stops if the namespace lock is lost. Suspends
 Result<Void> RenameFops::drop_name(Call& call, const FileRename& job, const Loc& name,
                                    Child child) {
   constexpr Nanos pause_max = std::chrono::seconds(1);
@@ -321,8 +325,8 @@ Result<Void> RenameFops::drop_name(Call& call, const FileRename& job, const Loc&
   }
 }
 
-/// Under the new name `child` has, or may have, a file that the name does not lead to, and does not let go of it yet. Should
-/// what has the name be removed before, that file would take its place.
+/// `child` has, or may have, a file under the new name that the name does not lead to. Removes it
+/// in the background. Until then, that file would take over the name if its holder were removed.
 void RenameFops::drop_later(const Call& caller, const FileRename& job, Child child,
                             const Gfid& gfid) {
   const auto recorded = context_.pending_links.emplace(job.new_name.pargfid(), job.new_name.name);
@@ -335,8 +339,9 @@ void RenameFops::drop_later(const Call& caller, const FileRename& job, Child chi
                       });
 }
 
-/// Removes the file that `child` has under the name, if that leads to another one: the link that a rename made which did not
-/// happen, or what one has replaced. The link may be the last name of its file by now, whose old name was removed since.
+/// Removes the file that `child` has under the name if the name leads to another file. It is the
+/// link of a failed rename, or a replaced file. The link may be its file's last name by now, if the
+/// old name was removed since.
 Result<Void> RenameFops::drop_link(Call& call, const Loc& name, Child child, const Gfid& gfid) {
   TRY(const NamespaceLock lock, name_locks_.lock_names(call, {name}));
   Lookup look{.loc = name};
@@ -345,7 +350,7 @@ Result<Void> RenameFops::drop_link(Call& call, const Loc& name, Child child, con
   if (!left || left->stat.gfid != gfid) return Void{};
   Lookup ask{.loc = name};
   const Result<Lookup::Reply> holder = at(lock.hashed[0], call, ask);
-  // Somebody made a directory of the name while the subvolume was away.
+  // A client may have created a directory of this name while the subvolume was down.
   if (!holder || !holder->stat.is_dir()) {
     TRY(const Place place, linkto_.repair_locked(call, name, lock.hashed[0], {}));
     if (!place.exists() || place.stat.gfid == gfid) return Void{};
@@ -356,8 +361,8 @@ Result<Void> RenameFops::drop_link(Call& call, const Loc& name, Child child, con
   return Void{};
 }
 
-/// The old name of a file that was renamed leads nowhere any more, but `child` has it still, and counts it among the file's
-/// names. Should somebody have found it there meanwhile, it is one.
+/// Removes the old name of a renamed file from `child`, where it still adds to the link count. If a
+/// lookup has found it there meanwhile, it is a valid name and stays.
 Result<Void> RenameFops::drop_old_link(Call& call, const Loc& name, Child child, const Gfid& gfid) {
   TRY(const NamespaceLock lock, name_locks_.lock_names(call, {name}));
   if (lock.hashed[0] == child) return Void{};
@@ -375,9 +380,9 @@ Result<Void> RenameFops::drop_old_link(Call& call, const Loc& name, Child child,
   return Void{};
 }
 
-/// Removes what the replaced file and the old name left.
-/// errors  those of the subvolume that keeps the old name: who is told that a rename is done must
-///         not find it there. Others are logged
+/// Removes the replaced file and the old name.
+/// errors  those of a subvolume that keeps the old name, which must be gone when a rename succeeds.
+///         Other errors are logged
 Result<Void> RenameFops::clean_up(Call& call, const FileRename& job) {
   Call root = as_root(call);
   auto remove_data = [&](const Loc& loc, Child child) {
@@ -387,7 +392,7 @@ Result<Void> RenameFops::clean_up(Call& call, const FileRename& job) {
                  child_name(child), describe(outcome.error()));
     return outcome;
   };
-  // The new name leads to the file already, whatever becomes of the one that it replaced.
+  // The new name already leads to the file, whatever happens to the replaced one.
   if (job.replaces_elsewhere() && job.victim() != job.hashed)
     if (!remove_data(job.new_name, job.victim()))
       drop_later(call, job, job.victim(), job.to.stat.gfid);
@@ -404,7 +409,8 @@ Result<Void> RenameFops::clean_up(Call& call, const FileRename& job) {
   }
   if (job.source_hashed != job.source && job.source_hashed != job.hashed)
     TRY_VOID(linkto_.remove_final_linkto(call, job.old_name, job.source_hashed));
-  // Other names keep the one that was replaced, and nothing more will replace it. The marks of a move stay with its mode.
+  // A replaced file with other names lives on, and loses its flag. A migrating file keeps its
+  // xattrs, which belong with its mode.
   if (job.replaces_elsewhere() && job.to.stat.nlink > 1 &&
       phase_of(job.to.stat) != Phase::migrating)
     if (const Result<Void> dropped =
@@ -415,10 +421,11 @@ Result<Void> RenameFops::clean_up(Call& call, const FileRename& job) {
   return Void{};
 }
 
-/// With the mode of a linkto file, or of a file that moves, the mark would mean something else: such files get none. One that is
-/// there already stays, as a move may have made it. For that reason the request is not sent again when its connection is
-/// lost, and with it the lock on the file.
-/// errors  notconn: begin anew. Suspends; cost 1 round trip
+/// Flags a file that the rename replaces on another subvolume. A file with the mode of a linkto
+/// file or of a migration is not flagged, because the xattrs would mean something else there.
+/// Existing xattrs stay, since a migration may have set them. For the same reason the request is
+/// not resent after a lost connection, which also loses the file lock.
+/// errors  notconn: restart the rename. Suspends; cost 1 round trip
 Result<Void> RenameFops::set_replaced(Call& caller, const Place& old, const Place& by) {
   if (phase_of(old.stat) != Phase::normal) return Void{};
   Call call = as_root(caller);

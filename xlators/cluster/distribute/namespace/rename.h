@@ -1,4 +1,4 @@
-// TODO
+// The rename fop, for files and for directories.
 #pragma once
 
 #include "xlators/cluster/distribute/component.h"
@@ -16,6 +16,7 @@ class NameLocks;
 class NameLookup;
 class RemoveFops;
 
+/// Renames without moving data. rename.cc and rename_directory.cc describe the steps.
 class RenameFops : Component {
  public:
   RenameFops(Context& context, Durability& durability, Directories& directories,
@@ -31,6 +32,8 @@ class RenameFops : Component {
         steps_(steps),
         remove_(remove) {}
 
+  /// errors  as rename(2) · notconn: a subvolume that takes part is down
+  /// cost  about 9 round trips if everything is on one subvolume, else about 15
   Result<Rename::Reply> fop(Call& call, Rename& op);
 
  private:

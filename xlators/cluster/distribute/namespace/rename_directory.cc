@@ -1,14 +1,17 @@
-// Renames of directories: on every subvolume (spec/cluster.md §2.12).
+// Renames a directory on every subvolume.
 //
-// Both names are locked, so no healer mistakes copies that have the new name already for missing
-// ones. But a brick makes a file without that lock where the name hashes to. So the copy there of
-// the new name goes late: until then it is the brick that says whether the name is free; and that
-// of the old name last: until then nobody else can take the name, and when a copy cannot follow,
-// for somebody put something into an empty directory that it would replace, those that went are
-// renamed back. Not so when that of the old name does not answer: it may have followed, and heal decides
-// once it is there again. A client that dies half way leaves copies under both names; the
-// next lookup of either finishes the rename (Distribute::make_copy): towards the name that it looks
-// for, unless the subvolume where that hashes to has the other one, or is alone with this one (Distribute::name_after).
+// Both names are locked, so no healer mistakes a renamed copy for a missing one. But a brick
+// creates a file on its hashed subvolume without that lock. So the hashed subvolume of the new name
+// comes late: until then its brick decides whether the name is free. The hashed subvolume of the
+// old name comes last: until then no other client can take the old name.
+//
+// If a copy cannot be renamed, for example because a client has put something into the directory
+// that it would replace, the renamed copies are renamed back. If the last subvolume does not
+// answer, it may have renamed its copy, and heal decides when it is up again.
+//
+// A client that dies leaves copies under both names. The next lookup of either name finishes the
+// rename towards that name (DirectoryHeal::make_copy), unless its hashed subvolume has the other
+// name or is the only one with this name (DirectoryHeal::name_after).
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"
@@ -68,7 +71,7 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, Rename& op) {
       return copy;
     });
     for (std::size_t i = 0; i < stage.size(); ++i) {
-      // Who had the names when the lock was lost may have finished the rename; that is looked at below.
+      // If the lock was lost, its next holder may have finished the rename. That is checked below.
       if (answers[i] || (is_absent(answers[i].error().code) && lock.locks.is_lost()))
         moved.push_back(stage[i]);
       else
@@ -86,7 +89,8 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, Rename& op) {
     if (is_unsure || !is_undone)
       retry_in_background(
           call, all_, [=, this, gfid = source->stat.gfid](Call& own) -> Result<Void> {
-            // Clients may be using the new name by now. Where something else has that, the old one counts.
+            // Clients may be using the new name by now. If another object has it, the old name
+            // counts.
             if (goes_on && !victim)
               if (const Result<Void> finished = heal_.heal_if_there(own, new_name, gfid); !finished)
                 log_.info("{}: its rename cannot be finished: {}", describe(new_name),
@@ -97,7 +101,8 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, Rename& op) {
     return std::unexpected(*failure);
   }
   if (lock.locks.is_lost()) {
-    // Whoever had the names meanwhile took this client for dead, and may have renamed copies back.
+    // The next holder of the lock assumed that this client had died, and may have renamed copies
+    // back.
     lock.locks.release();
     if (const auto healed = heal_.heal_one(call, new_name, source->stat.gfid, true); !healed)
       return raise(Errno::notconn, "a connection was lost, and the rename may not last: " +
@@ -112,8 +117,8 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, Rename& op) {
   return reply;
 }
 
-/// The copies that moved get their old name again, and an empty directory that they replaced is
-/// made anew. The namespace locks are held. False: some could not be reached.
+/// Gives the renamed copies their old name again, and recreates the empty directory that they
+/// replaced. The caller holds the namespace locks. Returns false if a subvolume failed.
 bool RenameFops::rename_back(Call& call, const Rename& op, const std::vector<Child>& moved,
                              const std::optional<DirectoryView>& victim,
                              const Dict& victim_xattrs) {

@@ -1,17 +1,19 @@
-// Files that a rename replaces on another subvolume than that of the new file (rename.cc).
+// Interprets the replies of all subvolumes, including what migrations and renames leave behind.
 //
-// For a while both files are under the new name, and a client that dies leaves them so. The hashed subvolume says which of
-// the two the name leads to; but when that one is removed, the other would have the name. So the old file gets a mark first:
-// the xattr move says by which file it is replaced ("r GFID"), and linkto keeps a brick from removing the name alone.
-// Where the old file stays by another name, the mark goes after the rename. What stays because the rename failed, or its client
-// died, keeps it until a rebalance: it is removed in more steps, no more.
+// A rename can replace a file on another subvolume than that of the new file. Both files then have
+// the new name for a while, and keep it if the client dies. The hashed subvolume decides which one
+// the name leads to, but once that file is removed, the other would take over the name. So the
+// rename first gives the old file two xattrs: the move xattr names its successor ("r GFID"), and
+// the linkto xattr keeps a brick from removing the name without the namespace lock. If the old file
+// has other names, the rename removes the xattrs at its end. After a failed or interrupted rename
+// they stay until a rebalance; they only make the file's removal take more steps.
 #include "xlators/cluster/distribute/namespace/reply_evaluator.h"
 
 #include <algorithm>
 
 namespace ashlar::distribute {
 
-/// Under the name that the answers are of: who has the file by which that of `child` is, or was to be, replaced.
+/// The subvolume with the file that replaces, or was to replace, the one on `child`.
 std::optional<Child> ReplyEvaluator::successor_of(const Answers<Lookup>& answers,
                                                   Child child) const {
   if (!answers[child]) return std::nullopt;
@@ -24,7 +26,6 @@ std::optional<Child> ReplyEvaluator::successor_of(const Answers<Lookup>& answers
   return std::nullopt;
 }
 
-/// The subvolume that would have that file, if it has not answered.
 std::optional<Child> ReplyEvaluator::unseen_successor(const Answers<Lookup>& answers,
                                                       Child child) const {
   const MigrationState old = migration_state(*answers[child]);
@@ -34,15 +35,12 @@ std::optional<Child> ReplyEvaluator::unseen_successor(const Answers<Lookup>& ans
   return other;
 }
 
-/// Is there a linkto file of this file under the name that the answers are of?
+/// Whether any subvolume has a linkto file of `gfid` under the name.
 bool ReplyEvaluator::has_linkto_to(const Answers<Lookup>& answers, const Gfid& gfid) const {
   return std::ranges::any_of(
       answers, [&](const auto& answer) { return is_linkto(answer) && answer->stat.gfid == gfid; });
 }
 
-/// Of a name that leads to `place`: has `child` what a rename left there that was cut short? The file that was replaced; or the one
-/// that was to replace it, if the subvolume that the name hashes to says so. That goes even if it has lost its old name since:
-/// somebody removed it.
 bool ReplyEvaluator::is_left_by_rename(const Answers<Lookup>& answers, const Place& place,
                                        Child child) const {
   if (!place.exists() || child == place.cached || !answers[child]) return false;
@@ -52,8 +50,6 @@ bool ReplyEvaluator::is_left_by_rename(const Answers<Lookup>& answers, const Pla
          !has_linkto_to(answers, answers[child]->stat.gfid);
 }
 
-/// A file here and a directory there: without the namespace lock that may be a name that changed
-/// while the subvolumes were asked.
 bool ReplyEvaluator::is_mixed(const Answers<Lookup>& answers) const {
   bool has_file = false, has_directory = false;
   for (const auto& answer : answers) {
@@ -63,14 +59,12 @@ bool ReplyEvaluator::is_mixed(const Answers<Lookup>& answers) const {
   return has_file && has_directory;
 }
 
-/// Where the source of a move is whose target, complete, `child` has. Nothing: it has no such.
 std::optional<Child> ReplyEvaluator::source_of(const Answers<Lookup>& answers, Child child) const {
   if (!answers[child] || phase_of(answers[child]->stat) != Phase::migrating) return std::nullopt;
   const MigrationState target = migration_state(*answers[child]);
   return target.is_complete_target() ? target.peer : std::nullopt;
 }
 
-/// The move was broken off when its target was complete: the source went on alone, and what the target has is old.
 bool ReplyEvaluator::is_abandoned(const Answers<Lookup>& answers, Child child) const {
   const auto source = source_of(answers, child);
   if (!source || !answers[*source]) return false;
@@ -79,10 +73,6 @@ bool ReplyEvaluator::is_abandoned(const Answers<Lookup>& answers, Child child) c
          phase_of(file) == Phase::normal;
 }
 
-/// What the answers of all subvolumes mean for one name.
-///
-/// errors  notconn: only a subvolume that is down knows whether a move has ended · io: a file and a directory · those of
-///         the hashed subvolume, or notconn, when nothing was found and the name may exist all the same
 Result<Place> ReplyEvaluator::evaluate(const Loc& loc, std::optional<Child> hashed,
                                        const Answers<Lookup>& answers) const {
   Place place{.hashed = hashed.value_or(0)};
@@ -113,7 +103,7 @@ Result<Place> ReplyEvaluator::evaluate(const Loc& loc, std::optional<Child> hash
   const bool hashed_knows =
       hashed && (answers[*hashed] || is_absent(answers[*hashed].error().code));
   if (files.empty() && directories.empty()) {
-    // A linkto file may lead to data that is only out of sight.
+    // A linkto file may lead to a subvolume that is down.
     if (failure && (!hashed_knows || has_linktos)) return raise(*failure);
     place.is_consistent = !has_linktos;
     place.is_unconfirmed = true;
@@ -132,7 +122,8 @@ Result<Place> ReplyEvaluator::evaluate(const Loc& loc, std::optional<Child> hash
     place.has_linkto = true;
   }
   if (files.size() > 1 && !place.has_linkto && place.cached != hashed) {
-    // The layout has changed since a rename stopped half way: what the hashed subvolume of then has tells whether it happened.
+    // The layout has changed since a rename was interrupted. The linkto file on the former hashed
+    // subvolume shows whether the rename took effect.
     for (const Child child : files)
       if (const auto successor = successor_of(answers, child))
         place.cached = has_linkto_to(answers, answers[*successor]->stat.gfid) ? *successor : child;

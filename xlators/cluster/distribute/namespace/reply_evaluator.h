@@ -1,4 +1,4 @@
-// TODO
+// Decides what a name leads to, given the lookup replies of all subvolumes.
 #pragma once
 
 #include "xlators/cluster/distribute/component.h"
@@ -6,18 +6,36 @@
 
 namespace ashlar::distribute {
 
+/// Sends no requests and changes nothing. `answers` always has one reply for each child, to a
+/// lookup that asked for distribute's xattrs.
 class ReplyEvaluator : Component {
  public:
   explicit ReplyEvaluator(Context& context) : Component(context) {}
 
+  /// Whether one subvolume has a file and another a directory. Without the namespace lock, the name
+  /// may just have changed between the replies.
   bool is_mixed(const Answers<Lookup>& answers) const;
+  /// Whether all subvolumes report the object missing.
   static bool is_nowhere(const Answers<Lookup>& answers);
+  /// Whether there is a linkto file and all other subvolumes report the object missing.
   bool has_only_linktos(const Answers<Lookup>& answers) const;
+  /// If `child` has the complete target of a migration, returns the source subvolume.
   std::optional<Child> source_of(const Answers<Lookup>& answers, Child child) const;
+  /// Whether `child` has the complete target of a cancelled migration. The source has continued as
+  /// the file, so the target is out of date.
   bool is_abandoned(const Answers<Lookup>& answers, Child child) const;
+  /// What the name leads to, and whether it needs a repair.
+  /// errors  io: a file and a directory · notconn: only a subvolume that is down knows whether a
+  ///         migration has ended · that of the hashed subvolume, or notconn, if nothing was found
+  ///         but the name may exist
   Result<Place> evaluate(const Loc& loc, std::optional<Child> hashed,
                          const Answers<Lookup>& answers) const;
+  /// The subvolume that should have the successor of the file on `child`, if it did not answer.
   std::optional<Child> unseen_successor(const Answers<Lookup>& answers, Child child) const;
+  /// Whether `child` has the leftover of an interrupted rename to a name that leads to `place`.
+  /// That is the replaced file or, if the hashed subvolume confirms the old file, the one that was
+  /// to replace it. The latter counts even if it has lost its old name since, because a client has
+  /// then removed it.
   bool is_left_by_rename(const Answers<Lookup>& answers, const Place& place, Child child) const;
 
  private:

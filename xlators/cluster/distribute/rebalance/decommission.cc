@@ -1,4 +1,4 @@
-// What a rebalance does beyond its crawl where bricks leave the volume: nothing may go with them.
+// The extra work of a rebalance for remove-brick: nothing may remain on decommissioned subvolumes.
 #include <set>
 
 #include "protocol/inventory_keys.h"
@@ -11,10 +11,10 @@
 
 namespace ashlar::distribute {
 
-/// A client that renames a file from a directory ahead of the crawl to one behind it takes it out
-/// of the crawl's sight. Such a file is found later, wherever its data is; but bricks that leave must
-/// have none. So they are read until nothing is found there twice in a row, or nothing of it can be moved. A file that was
-/// found and neither moved nor failed got another name just then: it is there still.
+/// A client can rename a file from a directory ahead of the crawl to one behind it. Lookups still
+/// find that file, but its data must not stay on a decommissioned subvolume. So the crawl repeats
+/// until it finds nothing there twice in a row, or cannot migrate what it finds. A file that was
+/// found but neither migrated nor failed was renamed just then, and is still there.
 Result<Void> Rebalance::drain_decommissioned() {
   constexpr int empty_wanted = 2;
   int empty = found_on_decommissioned_ == 0 ? 1 : 0;
@@ -45,8 +45,9 @@ Result<Void> Rebalance::drain_decommissioned() {
   return Void{};
 }
 
-/// Renames can take a file, or a whole tree, past any number of crawls. Its handle stays where it is: so the bricks that leave
-/// are asked what they have, and the crawl goes to the directories of that, whatever their names are. Suspends
+/// Renames can take a file or a tree past any number of crawls, but they do not change its handle
+/// in .glusterfs. So this asks the decommissioned bricks for their gfids and crawls the parent
+/// directories of those files. Suspends
 Result<Void> Rebalance::crawl_by_handles() {
   for (const Child child : all_) {
     if (!is_decommissioned_[child]) continue;
@@ -61,7 +62,8 @@ Result<Void> Rebalance::crawl_by_handles() {
   return Void{};
 }
 
-/// Of those files that the subvolume has, and not only a brick of it that missed their removal. Suspends
+/// The parent directories of those files that the subvolume really has. A single brick may list a
+/// file whose removal it missed. Suspends
 std::set<Gfid> Rebalance::directories_of(Child child, const std::vector<std::string>& gfids) {
   std::set<Gfid> directories;
   Migrator migrator(migrator_parts_, call_, {});
@@ -81,9 +83,9 @@ std::set<Gfid> Rebalance::directories_of(Child child, const std::vector<std::str
   return directories;
 }
 
-/// Should the subvolume leave whose copy of a directory has the attributes that count, another one's take its place. Until
-/// then a copy that was out of reach when they changed could be taken for the right one later.
-/// errors  again: clients change them all the time. Suspends; cost 0, or about 10 round trips
+/// If the directory's MDS is decommissioned, heals the other copies and makes the hashed subvolume
+/// the MDS. Otherwise a copy that missed a change could later be taken as authoritative.
+/// errors  again: clients keep changing the attributes. Suspends; cost 0, or about 10 round trips
 Result<Void> Rebalance::reassign_mds(const Loc& name, const InodePtr& inode) {
   for (int attempt = 0; attempt < retry_limits::reassign_mds; ++attempt) {
     Call call = call_;
@@ -91,11 +93,12 @@ Result<Void> Rebalance::reassign_mds(const Loc& name, const InodePtr& inode) {
     if (!mds || !is_decommissioned_[*mds] || !name.is_named()) return Void{};
     if (attempt > 0) this_fiber::sleep_for(std::chrono::milliseconds(1 << attempt));
     {
-      // Nobody heals the directory while its name is locked.
+      // No client heals the directory while its name is locked.
       TRY(const NamespaceLock lock,
           name_locks_.lock_names(call, {Loc::of(name.parent, name.name)}));
       const Child heir = lock.hashed[0];
-      // As if a change were under way: so heal writes owner, mode and all xattrs, whatever the copies seem to have.
+      // A negative counter makes heal write the owner, mode and all xattrs, even if the copies look
+      // equal.
       TRY_VOID(directories_.count(call, inode, *mds, -1));
       TRY(const DirectoryView view, heal_.heal_locked(call, name, inode->gfid(), lock.hashed[0]));
       const bool is_quiet = !view.attributes_differ && view.mds == mds && view.mds_value == 0;

@@ -1,8 +1,9 @@
-// A share of a rebalance: the process of one node moves the files that lie there, while those of other nodes move theirs.
+// Per-node rebalance jobs (option rebalance-share): each node migrates the files on its own bricks.
 //
-// Nothing depends on a share being complete. It writes no commit hash on directories, and a crawl of the whole volume comes
-// after all of them. That crawl, as any later task, gives the volume another commit hash, by which a share that nobody could
-// stop learns that its idea of the volume is old.
+// Nothing depends on such a job being complete. It writes no commit hash on directories, and a
+// final crawl of the whole volume follows all jobs. That crawl, like any later task, gives the
+// volume another commit hash, from which a job that could not be stopped learns that it is
+// superseded.
 #include <algorithm>
 
 #include "xlators/cluster/distribute/namespace/lock_set.h"
@@ -11,21 +12,22 @@
 
 namespace ashlar::distribute {
 
-/// Suspends; cost 1 round trip for each group of bricks, 2 for each plain brick
+/// Asks which nodes have the bricks of each subvolume.
+/// Suspends; cost 1 round trip for each replicated or dispersed subvolume, 2 for each plain brick
 Result<Void> Rebalance::find_nodes() {
   for (const Child child : all_) {
     TRY(std::vector<std::string> nodes, ask_bricks(child, "trusted.glusterfs.list-node-uuids"));
     if (nodes.empty()) {
       TRY(nodes, ask_bricks(child, "trusted.glusterfs.node-uuid"));
     }
-    // A brick that is away tells no node: its files are for the others.
+    // A brick that is down reports the null UUID. The other nodes take its files.
     std::erase(nodes, Gfid::null().text());
     nodes_.push_back(std::move(nodes));
   }
   return Void{};
 }
 
-/// Of the subvolume's files, from 0 to 1.
+/// The fraction of the subvolume's files that this process handles, from 0 to 1.
 double Rebalance::part_of(Child child) const {
   if (!is_node_job()) return 1;
   const std::vector<std::string>& nodes = nodes_[child];
@@ -33,14 +35,14 @@ double Rebalance::part_of(Child child) const {
   return mine == 0 ? 0 : static_cast<double>(mine) / static_cast<double>(nodes.size());
 }
 
-/// Each brick of a subvolume stands for an equal part of its files.
+/// The bricks of a subvolume divide its files equally, by gfid.
 bool Rebalance::is_mine(Child child, const Gfid& gfid) const {
   if (!is_node_job()) return true;
   const std::vector<std::string>& nodes = nodes_[child];
   return nodes[rules_.hash(gfid.text()) % nodes.size()] == options_.node_uuid;
 }
 
-/// The volume's commit hash is that of this task's shares. Suspends; cost 1 round trip
+/// Whether the volume's commit hash is that of this task. Suspends; cost 1 round trip
 Result<bool> Rebalance::is_current() {
   Call call = call_;
   Dict wanted;
@@ -53,7 +55,7 @@ Result<bool> Rebalance::is_current() {
   return is_ours;
 }
 
-/// Suspends, for half a minute at most.
+/// Waits for the first job to write the commit hash. Suspends
 Result<Void> Rebalance::await_first_job() {
   const Nanos deadline = lane().now() + retry_limits::first_job_timeout;
   while (!is_ending() && lane().now() < deadline) {
@@ -73,8 +75,10 @@ Result<Void> Rebalance::stop_if_superseded() {
   return Void{};
 }
 
-/// As fix_layout, whose locks only the first one to come needs. Later ones would wait for their write locks until the files of
-/// that one have moved, and clients would wait behind them. Suspends; cost 2 round trips more
+/// As `fix_layout`, one job at a time, so that only the first job takes the write locks. A later
+/// job would wait for them until the first job's files have migrated, and clients would queue
+/// behind it.
+/// Suspends; cost 2 round trips more
 Result<bool> Rebalance::fix_layout_in_turn(const InodePtr& inode) {
   TRY_VOID(stop_if_superseded());
   if (is_stopping_) return false;

@@ -1,10 +1,10 @@
-// The crawl of a rebalance: layout first, then the files of a directory, then its sub-directories.
+// The rebalance crawl: a directory's layout first, then its files, then its subdirectories.
 //
-// Clients that make names meanwhile look, under the parent's layout lock or by the brick's check,
-// whether the layout they go by is the one on disk; so after a layout is written nothing new comes to
-// old places. A name that the crawl passed by before it was made, or renamed, is at home or has its
-// linkto file. Only then does a directory get the volume's commit hash, which lets clients take a
-// miss for an answer.
+// A client that creates a name checks that its layout is the one on disk, under the parent's layout
+// lock or through the brick. So no new file goes to an old location after a layout is written. A
+// name that is created or renamed behind the crawl is on its hashed subvolume or has a linkto file
+// there. Only when that holds for all names does the directory get the volume's commit hash, which
+// lets clients treat a miss on the hashed subvolume as final.
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
 
 #include <fmt/format.h>
@@ -45,7 +45,7 @@ struct Rebalance::Directory {
   InodePtr inode;
   LayoutPtr layout;
   std::set<std::string> subdirectories;
-  bool is_consistent = true;  ///< Every name is where it hashes to, or has a linkto file there.
+  bool is_consistent = true;  ///< Every name's hashed subvolume has the data or a linkto file.
 };
 
 Rebalance::Rebalance(const RebalanceParts& parts, Command command)
@@ -88,8 +88,8 @@ void Rebalance::run() {
             counters_.skipped);
 }
 
-/// The volume's new commit hash: from now on a miss in a directory that has an older one is no
-/// answer.
+/// Writes the volume's new commit hash. From then on a miss in a directory with an older commit
+/// hash is not final.
 Result<Void> Rebalance::prepare() {
   Call call = call_;
   const InodePtr root = inodes().root();
@@ -106,11 +106,12 @@ Result<Void> Rebalance::prepare() {
   if (is_node_job()) TRY_VOID(find_nodes());
   if (command_ != Command::fix_layout)
     for (const auto& files : parallel(all_, [&](Child child) { return files_to_scan(child); }))
-      files_expected_ += files.value_or(0);  // nothing but the time that is left depends on it
+      files_expected_ += files.value_or(0);  // only the time estimate needs it
   return Void{};
 }
 
-/// The words of what the subvolume's bricks say to a question for their root; none where they do not know it.
+/// Reads a virtual xattr of the subvolume's root and splits it into words. Empty if the bricks do
+/// not support it.
 /// Suspends; cost 1 round trip
 Result<std::vector<std::string>> Rebalance::ask_bricks(Child child, std::string_view question) {
   Call call = call_;
@@ -131,7 +132,8 @@ Result<Void> Rebalance::sync_all(const InodePtr& directory) {
   return Void{};
 }
 
-/// An estimate. Bricks of GlusterFS tell only how many inodes their whole disk has in use. Suspends
+/// An estimate. GlusterFS's bricks report only the inodes in use on their whole file system.
+/// Suspends
 Result<std::uint64_t> Rebalance::files_to_scan(Child child) {
   if (part_of(child) == 0) return 0;
   TRY(const std::vector<std::string> counts, ask_bricks(child, census_keys::count));
@@ -161,7 +163,7 @@ Result<Void> Rebalance::crawl(const InodePtr& top) {
   return Void{};
 }
 
-/// One directory. Its sub-directories come to `found`.
+/// Rebalances one directory, and adds its subdirectories to `found`.
 Result<Void> Rebalance::visit(const Loc& name, std::vector<Loc>& found) {
   Call call = call_;
   Directory directory{.inode = name.inode};
@@ -181,7 +183,7 @@ Result<Void> Rebalance::visit(const Loc& name, std::vector<Loc>& found) {
   if (!is_node_job()) TRY_VOID(reassign_mds(name, directory.inode));
   // The directory and its ranges are durable before a file depends on them.
   TRY_VOID(sync_all(directory.inode));
-  // The crawl before this one may have left files where no lookup that believes the commit hash would find them.
+  // The previous crawl may have left files that a lookup which trusts the commit hash would miss.
   const std::uint32_t hash = options_.commit_hash;
   const bool reads_all =
       !is_repeat_crawl_ || is_new || (hash != 0 && directory.layout->commit() != hash);
@@ -190,13 +192,14 @@ Result<Void> Rebalance::visit(const Loc& name, std::vector<Loc>& found) {
     if (part_of(child) > 0 && (reads_all || is_decommissioned_[child])) places.push_back(child);
   const auto outcomes = parallel(places, [&](Child child) { return read(child, directory); });
   migrations_.join();
-  // A listing that fails on one subvolume does not keep the crawl from the sub-directories that it has seen.
+  // A listing that fails on one subvolume does not keep the crawl from the sub-directories that it
+  // has seen.
   for (const std::string& subdirectory : std::views::reverse(directory.subdirectories))
     found.push_back(Loc::of(directory.inode, subdirectory));
   for (const auto& outcome : outcomes)
     if (!outcome) return std::unexpected(outcome.error());
-  // With the commit hash a miss where a name hashes to is believed, so directories must be there, too,
-  // and all names must be durable.
+  // The commit hash makes a miss on the hashed subvolume final. So subdirectories must exist there
+  // too, and all names must be durable.
   if (command_ != Command::fix_layout && !is_node_job() && directory.is_consistent &&
       !is_ending() && heal_.complete_directories(call, directory.inode, directory.subdirectories)) {
     TRY_VOID(sync_all(directory.inode));
@@ -205,14 +208,15 @@ Result<Void> Rebalance::visit(const Loc& name, std::vector<Loc>& found) {
   return Void{};
 }
 
-/// In this order subvolumes are locked.
+/// The subvolumes in lock order.
 std::vector<Child> Rebalance::by_name() const {
   std::vector<Child> order = all_;
   std::ranges::sort(order, {}, [&](Child child) { return child_name(child); });
   return order;
 }
 
-/// Ranges for all subvolumes that shall have some, as near to the old ones as can be. Nothing: the directory has them.
+/// Computes ranges for all usable subvolumes, as close to the old ranges as possible. Empty if the
+/// directory needs no change.
 /// Suspends; cost 1 round trip
 Result<std::optional<Layout>> Rebalance::plan_layout(const InodePtr& inode) {
   Call call = call_;
@@ -225,7 +229,7 @@ Result<std::optional<Layout>> Rebalance::plan_layout(const InodePtr& inode) {
   if (anomalies.failed > 0 || anomalies.missing > 0)
     return raise(Errno::io, "a subvolume does not have the directory, or something else");
   for (const Child child : all_)
-    if (view.layout[child].range.type != 0) return std::nullopt;  // the operator's
+    if (view.layout[child].range.type != 0) return std::nullopt;  // set by the operator
   Layout fresh = view.layout;
   fresh.drop_ranges();
   placement_.exclude_unusable(fresh);
@@ -242,10 +246,11 @@ Result<std::optional<Layout>> Rebalance::plan_layout(const InodePtr& inode) {
   return fresh;
 }
 
-/// Writes the ranges that a directory shall have, under write locks on all subvolumes. False: nothing has changed. Suspends
+/// Writes the directory's new ranges under write locks on all subvolumes. Returns false if nothing
+/// changed. Suspends
 Result<bool> Rebalance::fix_layout(const InodePtr& inode) {
   Call call = call_;
-  // Without the locks a directory that is just being made looks broken.
+  // Without the locks, a directory that is being created looks broken.
   const auto first_look = plan_layout(inode);
   if (!first_look || *first_look) {
     // A sub-directory that is broken counts as a failure when the crawl comes to it.
@@ -296,8 +301,9 @@ Result<Void> Rebalance::read(Child child, Directory& directory) {
   return Void{};
 }
 
-/// Replicate lists names without attributes where not all copies are healed: such a file must move like others.
-/// False: it has gone, or cannot be told, which counts as a failure. Suspends; cost 1 round trip
+/// Replicate lists a file without attributes if it is pending heal, but the file must migrate like
+/// any other. Returns false if it is gone or cannot be looked up; the latter counts as a failure.
+/// Suspends; cost 1 round trip
 bool Rebalance::fill_attributes(Child child, Directory& directory, DirEntry& entry) {
   Call call = call_;
   Lookup look{.loc = Loc::of(directory.inode, entry.name), .xdata = with_own_keys({})};
@@ -314,7 +320,8 @@ bool Rebalance::fill_attributes(Child child, Directory& directory, DirEntry& ent
   return false;
 }
 
-/// Moves the file if it is this node's to move; waits while enough others move. Suspends
+/// Starts the file's migration if it needs one and belongs to this node. Waits while the throttle's
+/// limit is reached. Suspends
 void Rebalance::consider(Child child, Directory& directory, const DirEntry& entry) {
   if (!is_mine(child, entry.stat.gfid)) return;
   const MigrationState listed = migration_state(entry.stat, entry.dict);
@@ -322,8 +329,8 @@ void Rebalance::consider(Child child, Directory& directory, const DirEntry& entr
   const auto hashed = directory.layout->child_at(rules_.hash(entry.name));
   if (!is_linkto && !is_repeat_crawl_) ++counters_.scanned;
   if (!is_linkto && is_decommissioned_[child]) ++found_on_decommissioned_;
-  // One with a mark and no mode of a move: its mover died before it was done.
-  // A linkto file with data may be the last copy of a file.
+  // A file with the linkto xattr but without S+T is the leftover of a migrator that died. A linkto
+  // file with data may be the last copy of a file.
   const bool is_done = is_linkto ? entry.stat.size == 0
                                  : listed.phase != Phase::migrating && !listed.has_linkto_xattr;
   if (hashed == child && is_done) return;
@@ -337,7 +344,7 @@ void Rebalance::consider(Child child, Directory& directory, const DirEntry& entr
   });
 }
 
-/// Handles a linkto file that an interrupted move or an old layout has left. Suspends
+/// Handles a linkto file that an interrupted migration or an old layout has left. Suspends
 void Rebalance::repair_linkto(Directory& directory, const Loc& name, Child child,
                               const Iatt& stat) {
   Call call = call_;
@@ -364,11 +371,13 @@ bool Rebalance::is_still_on(Child child, const Loc& name, const Gfid& gfid) {
   return found->stat.gfid == gfid && phase_of(found->stat) != Phase::linkto;
 }
 
-/// Clients that change the file can break a move off; each new attempt leaves them more time to finish.
+/// Migrates one file and counts the result. Clients that change the file can cancel its migration,
+/// so the pause between attempts doubles.
 void Rebalance::migrate(Directory& directory, const Loc& name, Child child, const Iatt& stat) {
-  // Elsewhere each name would take the file to where it hashes to, in turn.
+  // Files with hard links migrate only if they must: each name would pull the file to its own
+  // hashed subvolume in turn.
   const bool must_leave = is_decommissioned_[child];
-  // Of a removal it is told whether anything stays on the bricks that leave.
+  // For remove-brick, the counters report only what stays on the decommissioned bricks.
   const bool counts = !removes_bricks_ || must_leave;
   Migrator migrator(migrator_parts_, call_,
                     {.even_to_fuller = command_ == Command::start_force || removes_bricks_,
@@ -403,7 +412,8 @@ void Rebalance::migrate(Directory& directory, const Loc& name, Child child, cons
       counters_.skipped += counts;
       log_.info("{}: skipped: clients go on changing it: {}", describe(name), why);
     } else {
-      // It may be half moved, and its marks name subvolumes, which get other names when one leaves.
+      // The file may be half migrated, and its xattrs name subvolumes, which are renamed when one
+      // is removed.
       counters_.failures += counts || outcome.error() == Errno::notconn;
       log_.error("{}: not moved: {}", describe(name), why);
     }
@@ -411,7 +421,8 @@ void Rebalance::migrate(Directory& directory, const Loc& name, Child child, cons
   }
 }
 
-/// The directory is as `crawled` says; but a client's heal may have given it another layout since.
+/// Gives the directory the volume's commit hash, unless a client's heal has changed the layout
+/// since it was `crawled`.
 void Rebalance::write_commit_hash(const InodePtr& inode, const Layout& crawled) {
   if (options_.commit_hash == 0) return;
   Call call = call_;
@@ -443,7 +454,7 @@ void Rebalance::write_commit_hash(const InodePtr& inode, const Layout& crawled) 
                    inode->gfid().text(), describe(answer.error()));
 }
 
-/// Files that move at once.
+/// The number of files that migrate in parallel.
 std::size_t Rebalance::concurrency() const {
   const std::string& word = options_.rebal_throttle;
   if (word == "lazy") return 2;

@@ -1,3 +1,4 @@
+// The task of a rebalance process, for `volume rebalance` and `remove-brick`.
 #pragma once
 
 #include <optional>
@@ -20,14 +21,14 @@ struct RebalanceParts {
   DirectoryHeal& heal;  ///< Creates missing directories on new subvolumes.
 };
 
-/// The work of a rebalance process: gives every directory its new layout, and moves every file to
-/// where its name hashes to then. It can be stopped, or die, at any moment: begun again it goes by
-/// what it finds, and what is in its place already costs a look.
-/// source  docs/internals/migration.md; `spec/cluster.md` §2.15
+/// Gives every directory its new layout and migrates every file to its hashed subvolume. The task
+/// can be stopped or killed at any moment. It keeps no state: a new run continues from what it
+/// finds, and a file that is already in place costs only its entry in a listing.
+/// source  docs/internals/rebalance.md
 class Rebalance : Component {
  public:
   enum class Command { none = 0, start = 1, fix_layout = 4, start_force = 5 };
-  /// Numbers and words are glusterd's. source  `spec/cli.md` §14
+  /// The numbers are those of glusterd's status replies.
   enum class Status { not_started = 0, in_progress = 1, stopped = 2, completed = 3, failed = 4 };
   struct Counters {
     std::uint64_t files = 0, bytes = 0, scanned = 0, failures = 0, skipped = 0;
@@ -37,9 +38,9 @@ class Rebalance : Component {
 
   Rebalance(const RebalanceParts& parts, Command command);
 
-  /// Does all of it. Suspends until it is done, stopped, or cannot go on.
+  /// Runs the task. Suspends until it completes, is stopped or fails.
   void run();
-  /// Asks run() to end after the files that move now. Does not suspend.
+  /// Makes `run` return after the migrations in progress. Does not suspend.
   void stop() { is_stopping_ = true; }
 
   Status status() const { return status_; }
@@ -67,13 +68,13 @@ class Rebalance : Component {
   bool is_ending() const;
   std::size_t concurrency() const;
 
-  // rebalance_leaving.cc
+  // decommission.cc
   Result<Void> drain_decommissioned();
   Result<Void> crawl_by_handles();
   std::set<Gfid> directories_of(Child child, const std::vector<std::string>& gfids);
   Result<Void> reassign_mds(const Loc& name, const InodePtr& inode);
 
-  // rebalance_share.cc
+  // node_job.cc
   bool is_node_job() const { return is_node_job_; }
   Result<Void> find_nodes();
   double part_of(Child child) const;
@@ -99,11 +100,10 @@ class Rebalance : Component {
   Counters counters_;
   Nanos began_at_{0}, ended_at_{0};
   std::uint64_t files_expected_ = 0;
-  std::vector<std::vector<std::string>> nodes_;  ///< Of a share: who has bricks of a child.
+  std::vector<std::vector<std::string>> nodes_;  ///< By child: the nodes of its bricks.
   bool removes_bricks_ = false;
-  bool is_repeat_crawl_ =
-      false;  ///< Where the crawl before was done, only bricks that leave are read.
-  std::uint64_t found_on_decommissioned_ = 0;  ///< Files that this crawl saw there.
+  bool is_repeat_crawl_ = false;  ///< Skips subvolumes that stay, in completed directories.
+  std::uint64_t found_on_decommissioned_ = 0;  ///< Files that this crawl found there.
   bool is_stopping_ = false;
   Nursery migrations_;
 };
