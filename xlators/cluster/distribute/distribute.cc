@@ -37,7 +37,7 @@ Result<Void> Distribute::apply_options() {
       SpaceLimits::parse(context_.options.min_free_disk, context_.options.min_free_inodes.value);
   if (!limits)
     return detail::bad_option(name(), "min-free-disk", context_.options.min_free_disk,
-                              "a share as 10% or a size as 5GB");
+                              "a percentage such as 10% or a size such as 5GB");
   parts_.placement.set_limits(*limits);
   if (context_.options.spread > children().size())
     return detail::bad_option(
@@ -73,7 +73,8 @@ Result<Void> Distribute::reconfigure(const OptionMap& map) {
   Result<Void> applied = apply_options();
   if (applied) return applied;
   use(std::move(before));
-  if (!apply_options()) log_.error("the options before the change do not hold any more");
+  if (!apply_options())
+    log_.error("cannot restore the previous options after an invalid change; restart this process");
   return applied;
 }
 

@@ -2,6 +2,7 @@
 #include "xlators/cluster/distribute/durability.h"
 
 #include <fcntl.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -40,18 +40,18 @@ struct Options {
 
   static constexpr auto keys = std::tuple{
       key("lookup-unhashed", &Options::lookup_unhashed,
-          "A name that is not where it hashes to is looked for everywhere")
+          "Look for a name on all subvolumes if its hashed subvolume lacks it")
           .one_of("auto|yes|no|enable|disable|1|0|on|off|true|false"),
       key("lookup-optimize", &Options::lookup_optimize,
-          "It is not, in directories whose layout says that all names are where they hash to"),
+          "Skip that search in directories that have the volume's commit hash"),
       key("min-free-disk", &Options::min_free_disk,
-          "New files go elsewhere when less than this share, or size, is free"),
+          "New files go elsewhere when less than this percentage or size is free"),
       key("min-free-inodes", &Options::min_free_inodes,
-          "New files go elsewhere when less than this share of the inodes is free")
+          "New files go elsewhere when less than this percentage of the inodes is free")
           .range(0, 100),
       key("rebalance-stats", &Options::rebalance_stats, "Log how long each migration took"),
       key("directory-layout-spread", &Options::spread,
-          "Subvolumes that the names of one directory are spread over; 0: all"),
+          "Number of subvolumes that get a range of each directory; 0: all"),
       key("readdir-optimize", &Options::readdir_optimize,
           "Only the first subvolume is asked for the names of directories"),
       key("rsync-hash-regex", &Options::rsync_hash_regex,
@@ -60,7 +60,7 @@ struct Options {
           "Which part of other temporary names is hashed"),
       key("xattr-name", &Options::xattr_name, "The xattr that holds a directory's layout"),
       key("randomize-hash-range-by-gfid", &Options::randomize_by_gfid,
-          "Layouts begin at a subvolume that follows from the gfid; Ashlar's always do"),
+          "Choose a layout's first subvolume by the directory's gfid; Ashlar always does"),
       key("weighted-rebalance", &Options::weighted_rebalance,
           "Larger subvolumes get larger ranges"),
       key("rebal-throttle", &Options::rebal_throttle, "How many files migrate at once"),
@@ -69,23 +69,23 @@ struct Options {
       key("use-readdirp", &Options::use_readdirp, "Directories are read with attributes"),
       key("local-volume-name", &Options::local_volume_name, "The subvolume on this host"),
       key("unhashed-sticky-bit", &Options::unhashed_sticky_bit,
-          "Files that are not where they hash to are shown with the sticky bit"),
+          "Files that are not on their hashed subvolume are shown with the sticky bit"),
       key("assert-no-child-down", &Options::assert_no_child_down,
-          "The whole counts as down when a subvolume is"),
+          "Report the volume as down when any subvolume is down"),
       key("decommissioned-bricks", &Options::decommissioned_bricks,
           "Subvolumes that get no new names, separated by commas"),
       key("commit-hash", &Options::commit_hash, "Commit hash that a rebalance writes"),
       key("node-uuid", &Options::node_uuid, "The host that a rebalance runs on"),
-      key("rebalance-cmd", &Options::rebalance_cmd, "What a rebalance process shall do"),
+      key("rebalance-cmd", &Options::rebalance_cmd, "The task of a rebalance process"),
       key("rebalance-share", &Options::rebalance_share,
-          "It moves only the files of its host; the first share writes the commit hash, others "
+          "Migrate only this node's files; the first job writes the commit hash, and the others "
           "wait for it")
           .one_of("off|first|other"),
       key("ensure-durability", &Options::ensure_durability,
           "Migrated files are synced before they replace their source"),
       key("rebalance-filter", &Options::rebalance_filter, "Which files migrate"),
       key("du-refresh-interval-sec", &Options::du_refresh_interval,
-          "Seconds for which the free space of a subvolume is believed")
+          "Seconds for which the free space of a subvolume is cached")
           .range(0, 3600),
   };
 };

@@ -81,7 +81,7 @@ Result<bool> SingleSubvolume::drop_left_linkto(Call& caller, const Loc& name) {
   TRY(const bool is_recovered, linkto_.recover_last_copy(call, name, {seen}));
   if (is_recovered) return true;
   TRY_VOID(linkto_.remove_linkto(call, name, 0, true));
-  log_.info("{}: removed the linkto file that a former subvolume left", describe(name));
+  log_.info("{}: removed the linkto file to a subvolume that has left the volume", describe(name));
   return true;
 }
 

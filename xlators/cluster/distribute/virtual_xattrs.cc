@@ -41,7 +41,7 @@ Result<Void> VirtualXattrs::refuse_own(const Call& call, const F& op) const {
   auto check = [&](std::string_view name) -> Result<Void> {
     if (xattrs_.is_own(name) && !call.is_internal()) return raise(Errno::opnotsupp);
     if (std::ranges::find(commands, name) != commands.end())
-      return raise(Errno::opnotsupp, fmt::format("{} is not built yet", name));
+      return raise(Errno::opnotsupp, fmt::format("the xattr command {} is not supported", name));
     return Void{};
   };
   if constexpr (requires { op.dict; }) {

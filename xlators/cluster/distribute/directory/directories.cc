@@ -1,6 +1,8 @@
 // Layouts and merged attributes of directories (docs/internals/distribution.md).
 #include "xlators/cluster/distribute/directory/directories.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <tuple>
 
@@ -77,7 +79,8 @@ Result<LayoutPtr> Directories::complete_layout(Call& call, const InodePtr& inode
   const Result<Void> healed =
       anomalies.missing > 0 ? heal_.heal_path(own, inode) : heal_.heal_ranges(own, inode);
   if (!healed) {
-    log_.debug("<gfid:{}> keeps its layout: {}", inode->gfid().text(), describe(healed.error()));
+    log_.debug("cannot heal the layout of <gfid:{}>: {}", inode->gfid().text(),
+               describe(healed.error()));
     return layout;
   }
   return refresh_layout(call, inode);
@@ -94,8 +97,11 @@ Result<LayoutPtr> Directories::refresh_layout(Call& call, const InodePtr& inode)
 Result<Child> Directories::hashed_child(const Layout& layout, std::string_view entry_name) const {
   if (const auto child = layout.child_at(rules_.hash(entry_name))) return *child;
   const bool is_partial = layout.anomalies().forbids_heal();
-  return raise(is_partial ? Errno::notconn : Errno::io,
-               "no subvolume takes this name; is a brick of the volume down?");
+  return raise(
+      is_partial ? Errno::notconn : Errno::io,
+      fmt::format(
+          "no reachable subvolume has the hash range of \"{}\"; check that all bricks are up",
+          entry_name));
 }
 
 DirectoryView Directories::merge(const Gfid& gfid, const Answers<Lookup>& answers) const {
@@ -153,7 +159,7 @@ Result<Place> Directories::directory(Call& call, const Loc& loc, Child hashed,
   for (const Child child : all_)
     if (is_copy(child) && answers[child]->stat.gfid != gfid &&
         std::ranges::count(orphans, child) == 0)
-      log_.error("{} is directory {} on {} and {} on {}; move one of them away on its brick",
+      log_.error("{} is directory {} on {} and {} on {}; rename one of them on its brick",
                  describe(loc), gfid.text(), child_name(source), answers[child]->stat.gfid.text(),
                  child_name(child));
   DirectoryView view = merge(gfid, answers);
@@ -193,7 +199,7 @@ Iatt Directories::heal_and_cache(Call& call, const InodePtr& inode, DirectoryVie
   } else if (has_new_root && view.attributes_differ) {
     Call own = as_root(call);
     if (const Result<Void> healed = heal_.heal_root(own, inode); !healed)
-      log_.debug("the root is not healed on all subvolumes: {}", describe(healed.error()));
+      log_.debug("cannot heal the root directory on all subvolumes: {}", describe(healed.error()));
   }
   cache_view(view);
   // The root of a new brick keeps users out until it is healed.
@@ -224,7 +230,7 @@ Result<bool> Directories::has_range(Call& call, const InodePtr& directory, Child
 Result<Void> Directories::check_there(const DirectoryView& view) const {
   if (view.stat.is_valid()) return Void{};
   if (view.layout.anomalies().down > 0)
-    return raise(Errno::notconn, "a subvolume is down, and none of the others has the directory");
+    return raise(Errno::notconn, "a subvolume is down, and no other subvolume has the directory");
   return raise(Errno::noent);
 }
 

@@ -2,6 +2,7 @@
 #include "xlators/cluster/distribute/directory/directory_fops.h"
 
 #include <fcntl.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <tuple>
@@ -22,7 +23,8 @@ Result<Fsyncdir::Reply> DirectoryFops::fop(Call& call, Fsyncdir& op) {
   for (const Child child : all_) {
     if (answers[child] || !layout || !(*layout)[child].range.takes_part()) continue;
     state_of(*inode).await_heal();
-    return raise(Errno::io, child_name(child) + " has lost its copy of the directory");
+    return raise(Errno::io, fmt::format("{} has lost its copy of directory <gfid:{}>",
+                                        child_name(child), inode->gfid().text()));
   }
   state_of(*inode).is_unsynced = false;
   return std::move(*synced);
@@ -35,7 +37,10 @@ Result<Void> DirectoryFops::check_mds(Call& call, const InodePtr& inode, Child m
                                       const Error& why) {
   const Result<LayoutPtr> seen = directories_.refresh_layout(call, inode);
   if (seen && state_of(*inode).mds == mds) return Void{};
-  return raise(Errno::notconn, "a copy of the directory lacks the change: " + describe(why));
+  return raise(
+      Errno::notconn,
+      fmt::format("a copy of directory <gfid:{}> missed the change and may be the MDS now: {}",
+                  inode->gfid().text(), describe(why)));
 }
 
 /// The subvolume for applications' locks on a directory: the one whose range starts at 0, so that

@@ -167,7 +167,7 @@ Result<typename F::Reply> DirectoryFops::mds_first(Call& call, F& op, Child mds)
       merge_reply(reply, *answers[i]);
       continue;
     }
-    log_.warning("<gfid:{}>: {} not done on {}: {}; the next lookup heals it",
+    log_.warning("<gfid:{}>: {} failed on {}: {}; the next lookup heals it",
                  target_inode(op)->gfid().text(), F::name, child_name(others[i]),
                  describe(answers[i].error()));
     TRY_VOID(check_mds(call, InodePtr(target_inode(op)), mds, answers[i].error()));
@@ -200,7 +200,7 @@ Result<typename F::Reply> DirectoryFops::change_counted(Call& call, F& op, Child
   // Otherwise the counter stays below zero, and the next lookup copies what the MDS has.
   if (is_everywhere)
     if (Result<Void> counted = directories_.count(call, inode, mds, 1); !counted)
-      log_.warning("<gfid:{}>: cannot count the change: {}; the next lookup heals it",
+      log_.warning("<gfid:{}>: cannot update the MDS counter: {}; the next lookup heals it",
                    inode->gfid().text(), describe(counted.error()));
   return reply;
 }

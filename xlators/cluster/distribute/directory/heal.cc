@@ -8,6 +8,8 @@
 // it. A directory without ranges is therefore an older one, or one that GlusterFS is creating.
 #include "xlators/cluster/distribute/directory/heal.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <functional>
@@ -50,7 +52,8 @@ Result<DirectoryView> DirectoryHeal::heal(Call& caller, const Loc& loc, const Gf
     TRY(const LayoutPtr parent, directories_.refresh_layout(call, loc.parent));
     if (parent->has(Presence::missing))
       if (const Result<Void> healed = heal_path(call, loc.parent); !healed)
-        log_.warning("cannot heal what leads to {}: {}", describe(loc), describe(healed.error()));
+        log_.warning("cannot heal the ancestors of {}: {}", describe(loc),
+                     describe(healed.error()));
   }
   return heal_one(caller, loc, gfid);
 }
@@ -159,7 +162,9 @@ Result<Void> DirectoryHeal::heal_root(Call& call, const InodePtr& inode) {
   const Answers<Lookup> answers = ask_all(call, Loc::of(inode), with_own_keys({}));
   const DirectoryView view = directories_.merge(inode->gfid(), answers);
   const bool is_partial = view.layout.anomalies().forbids_heal();
-  const auto some_are_down = [&] { return raise(Errno::notconn, "a subvolume is down"); };
+  const auto some_are_down = [&] {
+    return raise(Errno::notconn, "cannot heal the root directory while a subvolume is down");
+  };
   if (is_partial && !view.layout.has(Presence::present)) return some_are_down();
   std::vector<Child> fresh;
   std::optional<Child> source;
@@ -191,7 +196,9 @@ Result<DirectoryView> DirectoryHeal::heal_locked(Call& call, const Loc& loc, con
   DirectoryView view = directories_.merge(gfid, answers);
   TRY_VOID(directories_.check_there(view));
   if (view.layout.anomalies().forbids_heal())
-    return raise(Errno::notconn, "a subvolume is down, or has something else under the name");
+    return raise(Errno::notconn,
+                 fmt::format("{}: a subvolume is down or has another object under this name",
+                             describe(loc)));
   const Child source = view.model();
   if (view.layout.anomalies().missing > 0) TRY_VOID(make_missing(call, loc, view, source));
   const InodePtr inode = inodes().intern(gfid, S_IFDIR);
@@ -227,7 +234,9 @@ Result<Void> DirectoryHeal::copy_xattrs(Call& call, const InodePtr& inode, Child
     for (Dict* dict : {&now, &set.dict}) dict->erase(keys::mdata);
     if (now == set.dict) return Void{};
   }
-  return raise(Errno::again, "clients change the directory's xattrs all the time");
+  return raise(Errno::again, fmt::format("<gfid:{}>: clients changed the xattrs of the directory "
+                                         "during each of {} attempts to heal them",
+                                         inode->gfid().text(), retry_limits::directory_xattrs));
 }
 
 /// For a directory whose MDS has left the volume. Any copy may become the MDS, even one whose
@@ -265,9 +274,10 @@ Result<Void> DirectoryHeal::make_missing(Call& call, const Loc& loc, const Direc
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
     // ENOENT would mean that the directory is gone, but it cannot be while its name is locked.
     if (!outcomes[i] && is_absent(outcomes[i].error().code))
-      return raise(Errno::io, "its parent is missing on " + child_name(missing[i]));
+      return raise(Errno::io, fmt::format("the parent directory of {} is missing on {}",
+                                          describe(loc), child_name(missing[i])));
     if (!outcomes[i]) return std::unexpected(outcomes[i].error());
-    log_.info("made directory {} on {}, which lacked it", describe(loc), child_name(missing[i]));
+    log_.info("created the missing directory {} on {}", describe(loc), child_name(missing[i]));
   }
   return Void{};
 }
@@ -280,7 +290,7 @@ Result<Void> DirectoryHeal::make_copy(Call& call, const Loc& loc, Child child,
   if (elsewhere) {
     Rename move{.from = *elsewhere, .to = place};
     TRY_VOID(at(child, call, move));
-    log_.warning("{}: the directory was {} on {}; its rename is finished there", describe(loc),
+    log_.warning("{}: finished an interrupted rename from {} on {}", describe(loc),
                  describe(*elsewhere), child_name(child));
     return Void{};
   }
@@ -358,14 +368,17 @@ Result<std::optional<Loc>> DirectoryHeal::other_name(Call& call, Child child,
       // The directory is not gone: the subvolume's self-heal has set it aside, or a rename has just
       // changed its path.
       if (!parent && is_absent(parent.error().code))
-        return raise(Errno::io, child_name(child) + " has it in a place that cannot be reached");
+        return raise(Errno::io,
+                     fmt::format("{} has directory <gfid:{}> under a path that cannot be looked up",
+                                 child_name(child), inode->gfid().text()));
       if (!parent) return std::unexpected(parent.error());
       place.parent = inodes().intern(parent->stat);
     }
     place.name = step;
   }
   if (!place.is_named())
-    return raise(Errno::io, "a subvolume has a directory of this gfid in a place it cannot tell");
+    return raise(Errno::io, fmt::format("{} has directory <gfid:{}> but cannot report its path",
+                                        child_name(child), inode->gfid().text()));
   return place;
 }
 
@@ -430,7 +443,11 @@ Result<Void> DirectoryHeal::heal_ranges(Call& call, const InodePtr& inode) {
   DirectoryView view = directories_.merge(inode->gfid(), answers);
   const Anomalies anomalies = view.layout.anomalies();
   if (anomalies.forbids_heal() || anomalies.missing > 0)
-    return raise(Errno::notconn, "not all subvolumes have the directory");
+    return raise(
+        Errno::notconn,
+        fmt::format(
+            "cannot write the layout of <gfid:{}>: a subvolume is down or lacks the directory",
+            inode->gfid().text()));
   std::vector<Child> writes;
   if (anomalies.needs_ranges()) {
     const bool is_first = !view.layout.has(Presence::present);
@@ -440,8 +457,9 @@ Result<Void> DirectoryHeal::heal_ranges(Call& call, const InodePtr& inode) {
     assign_ranges(view.layout, placement_.assignment_for(
                                    inode->gfid(), is_first ? Range::no_commit : Range::changed));
     writes = all_;
-    log_.info("gives directory <gfid:{}> new ranges; its layout had {} holes and {} overlaps",
-              inode->gfid().text(), anomalies.holes, anomalies.overlaps);
+    log_.info(
+        "assigning new ranges to directory <gfid:{}>; its layout had {} holes and {} overlaps",
+        inode->gfid().text(), anomalies.holes, anomalies.overlaps);
   } else {
     const std::uint32_t commit = common_commit(view);
     for (const Child child : all_) {

@@ -79,8 +79,10 @@ Result<Void> DirectoryHeal::remove_spare_tree(Call& call, const Loc& top, Child 
     const Result<Rmdir::Reply> removed = at(child, call, op);
     if (!removed && !is_absent(removed.error().code)) return std::unexpected(removed.error());
   }
-  log_.info("{}: removed its copy on {}; a client that did not know of that had removed the others",
-            describe(top), child_name(child));
+  log_.info(
+      "{}: removed the orphaned copy on {}; a client that did not know this subvolume had removed "
+      "the directory",
+      describe(top), child_name(child));
   return Void{};
 }
 

@@ -11,6 +11,7 @@
 #include "xlators/cluster/distribute/directory/readdir.h"
 
 #include <dirent.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 
@@ -75,7 +76,8 @@ Result<Readdirp::Reply> ReaddirFops::read_subvolumes(Call& call, Readdirp& op) {
   if (offset != 0) {
     const std::uint64_t leaf = offsets.leaf_of(offset);
     if (leaf >= child_of_leaf_.size() || !child_of_leaf_[leaf])
-      return raise(Errno::inval, "an offset that is none of this directory");
+      return raise(Errno::inval, fmt::format("{} is not an offset of directory <gfid:{}>", offset,
+                                             inode->gfid().text()));
     child = *child_of_leaf_[leaf];
   }
   const FdPtr fd = op.fd;

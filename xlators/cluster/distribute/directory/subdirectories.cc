@@ -37,7 +37,7 @@ Result<Void> DirectoryHeal::complete_directories(const Call& caller, const Inode
     if (!place.is_dir()) return Void{};
     TRY(const LayoutPtr layout, directories_.layout_of(call, inodes().intern(place.stat)));
     if (!layout->has(Presence::missing)) return Void{};
-    return raise(Errno::io, "not all subvolumes can be given the directory " + entry);
+    return raise(Errno::io, "cannot create on all subvolumes the directory " + entry);
   };
   const std::vector<std::string> names(wanted.begin(), wanted.end());
   Result<Void> all = Void{};
@@ -59,8 +59,8 @@ void DirectoryHeal::prepare_listing(const Call& call, const InodePtr& directory)
   const Result<Void> complete = complete_subdirectories(call, directory);
   state_of(*directory).has_all_subdirectories = complete.has_value();
   if (!complete)
-    log_.warning("<gfid:{}>: its listing may lack directories: {}", directory->gfid().text(),
-                 describe(complete.error()));
+    log_.warning("<gfid:{}>: cannot heal all subdirectories, so the listing may omit some: {}",
+                 directory->gfid().text(), describe(complete.error()));
 }
 
 }  // namespace ashlar::distribute

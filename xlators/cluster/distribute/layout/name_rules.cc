@@ -37,7 +37,10 @@ std::unique_ptr<NameRules::Rule> NameRules::compile(std::string_view expression,
   regex_t compiled;
   if (::regcomp(&compiled, std::string(expression).c_str(), REG_EXTENDED) == 0)
     return std::make_unique<Rule>(compiled);
-  log.warning("\"{}\" is no regular expression; names are hashed without it", expression);
+  log.warning(
+      "\"{}\" is not a valid regular expression and is ignored; correct rsync-hash-regex or "
+      "extra-hash-regex",
+      expression);
   return nullptr;
 }
 

@@ -205,8 +205,8 @@ Result<bool> MigrationClient::is_append_kept(Call& call, const FdPtr& fd,
 Result<Void> MigrationClient::cancel_migration(Call& call, const InodePtr& inode, Child source,
                                                const MigrationState& seen, const Error& why) {
   const std::uint32_t bits = seen.mode & migration_bits;
-  log_.warning("<gfid:{}>: its move to another subvolume is broken off: {}", inode->gfid().text(),
-               describe(why));
+  log_.warning("<gfid:{}>: cancelling its migration, because the target cannot be updated: {}",
+               inode->gfid().text(), describe(why));
   TRY_VOID(steps_.exchange_mode(call, inode, source, seen.stat.mode,
                                 [&](std::uint32_t now) { return (now & ~migration_bits) | bits; }));
   return durability_.sync_file(call, inode, source);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <fcntl.h>
+#include <fmt/format.h>
 #include <sys/xattr.h>
 
 #include <algorithm>
@@ -185,7 +186,10 @@ Result<typename F::Reply> MigrationClient::on_file(Call& call, F& op) {
     }
     if (has_met_linkto(copy, *reply)) {
       if (attempt < retry_limits::file_fop) continue;  // the migration was rolled back
-      return raise(Errno::again, "the file moves all the time");
+      return raise(
+          Errno::again,
+          fmt::format("<gfid:{}>: the file migrated during each of {} attempts to change its mode",
+                      inode->gfid().text(), retry_limits::file_fop));
     }
     if constexpr (MustReachBoth<F>) {
       if ((stat && phase_of(*stat) == Phase::migrating) || HasNoAttributes<F>) {

@@ -28,16 +28,15 @@ Result<Void> Migrator::drop_duplicate(Job& job, Child other) {
     Unlink leave{.loc = name};
     leave.xdata.set_text(keys::internal_fop, "yes");
     TRY_VOID(at(job.source, call, leave));
-    log_.info("{}: removed from {}, as {} has the same", describe(name), child_name(job.source),
-              child_name(other));
+    log_.info("{}: removed the duplicate on {}; {} has the same data", describe(name),
+              child_name(job.source), child_name(other));
     return Void{};
   }
-  return raise(
-      Errno::exist,
-      fmt::format(
-          "it has data on {} and on {}, and clients see that on {}; compare them, and remove the "
-          "wrong one from its bricks",
-          child_name(job.source), child_name(other), child_name(other)));
+  return raise(Errno::exist,
+               fmt::format("it has data on {} and on {}, and clients see the copy on {}; compare "
+                           "them, and remove the "
+                           "wrong one from its bricks",
+                           child_name(job.source), child_name(other), child_name(other)));
 }
 
 /// The name leads to another object. A failed create can leave a file on one replica, which
@@ -61,8 +60,8 @@ Result<Void> Migrator::drop_hidden_empty_file(Job& job) {
   const Result<Unlink::Reply> removed = at(job.source, call, leave);
   if (!removed)
     return removed.error() == Errno::busy ? Result<Void>() : std::unexpected(removed.error());
-  log_.info("{}: removed an empty file of that name from {}, which nobody could reach",
-            describe(leave.loc), child_name(job.source));
+  log_.info("{}: removed an unreachable empty file of that name from {}", describe(leave.loc),
+            child_name(job.source));
   return Void{};
 }
 

@@ -41,8 +41,8 @@ Result<std::vector<Loc>> Migrator::find_names(Child child, const Gfid& gfid) {
   const std::vector<Loc> recorded = recorded_names(found->xdata, {});
   if (recorded.empty())
     return raise(Errno::nodata,
-                 "no directory shows it, and its bricks note no name; 'find "
-                 "BRICK -samefile' with its handle in .glusterfs tells where it is");
+                 "no directory lists it, and its bricks record no name for it; 'find "
+                 "BRICK -samefile' with its handle in .glusterfs shows its path");
   return existing_names(job, child, recorded);
 }
 
@@ -94,7 +94,7 @@ Result<Void> Migrator::check_target(Job& job, std::size_t names_expected) {
   if (!there) return std::unexpected(there.error());
   if (there->stat.nlink <= names_expected) return Void{};
   TRY(job.strays, names_on(job, job.target, job.names));
-  return raise(Errno::again, "the target has a linkto file of a name that the file has lost");
+  return raise(Errno::again, "the target has a stale linkto file of a removed hard link");
 }
 
 }  // namespace ashlar::distribute

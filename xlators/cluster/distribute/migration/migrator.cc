@@ -123,7 +123,7 @@ Result<Migrator::Outcome> Migrator::lock_and_migrate(Job& job) {
     TRY(const std::vector<Loc> left, existing_names(job, job.source, job.names));
     if (left.empty()) return Outcome{};
     if (left.size() != job.names.size())
-      return Outcome{.verdict = Verdict::skipped, .why = "its names change"};
+      return Outcome{.verdict = Verdict::skipped, .why = "its hard links changed meanwhile"};
   }
   if (may_have_copies) {
     TRY(const bool is_left, drop_special_copies(job));
@@ -131,7 +131,7 @@ Result<Migrator::Outcome> Migrator::lock_and_migrate(Job& job) {
     if (job.names.size() > 1 && !policy_.with_hard_links) {
       for (std::size_t i = 0; i < job.names.size(); ++i)
         TRY_VOID(linkto_.repair_locked(call, job.names[i], job.hashed[i], {}));
-      return Outcome{.verdict = Verdict::skipped, .why = "it has several names"};
+      return Outcome{.verdict = Verdict::skipped, .why = "it has hard links"};
     }
   }
   Result<Outcome> outcome = migrate_locked(job);
@@ -146,7 +146,7 @@ Result<Migrator::Outcome> Migrator::lock_and_migrate(Job& job) {
 Result<Migrator::Outcome> Migrator::stay(const Job& job) {
   Call call = call_;
   TRY_VOID(linkto_.repair(call, job.name, {}));
-  return Outcome{.verdict = Verdict::skipped, .why = "it has several names"};
+  return Outcome{.verdict = Verdict::skipped, .why = "it has hard links"};
 }
 
 /// Undoes the migration of a migrator that died. The file has got another name since, and therefore
@@ -173,7 +173,7 @@ Result<Void> Migrator::check_last_target(const Job& job, const MigrationState& s
   if (!target && !is_absent(target.error().code)) return std::unexpected(target.error());
   if (!target || target->phase != Phase::migrating) return Void{};
   TRY_VOID(steps_.await_switch(call, job.inode, *source.peer, job.source));
-  return raise(Errno::again, "an earlier move had to be ended first");
+  return raise(Errno::again, "an interrupted migration had to be ended first");
 }
 
 /// Checks under the locks that the file should and can migrate, and chooses the target. Returns an
@@ -216,10 +216,10 @@ Result<std::optional<Migrator::Outcome>> Migrator::prepare(Job& job) {
       existing_names(job, job.source, recorded_names(now.xdata, job.names)));
   if (!others.empty()) {
     distrusts_nlink_ = true;
-    return raise(Errno::again, "it has more names than were counted");
+    return raise(Errno::again, "it has more names than its link count showed");
   }
   if (now.stat.nlink != job.names.size())
-    return Outcome{.verdict = Verdict::skipped, .why = "its names change"};
+    return Outcome{.verdict = Verdict::skipped, .why = "its hard links changed meanwhile"};
   if (now.xdata.get_int(keys::posixlk_count).value_or(0) > 0)
     return Outcome{.verdict = Verdict::skipped, .why = "an application has locked it"};
   if (auto why = space_objection(job, now.stat, job.target))
@@ -271,8 +271,8 @@ Result<Void> Migrator::begin(Job& job) {
   TRY(MigrationState before, steps_.read_state(call, job.inode, job.source));
   if (before.phase == Phase::migrating && !before.has_migration_xattrs())
     return raise(Errno::opnotsupp,
-                 "its mode has both the sticky and the set-group-id bit, which say that a file "
-                 "moves; take one of them away");
+                 "its mode has both the sticky and the set-group-id bit, which indicate a "
+                 "migration; clear one of them");
   if (before.peer != job.target) TRY_VOID(check_last_target(job, before));
   for (const Loc& name : job.names)
     TRY_VOID(linkto_.make_linkto(call, name, job.target, job.source, job.stat));
@@ -294,7 +294,8 @@ Result<Void> Migrator::begin(Job& job) {
   if (before.phase == Phase::migrating) {
     TRY(before, steps_.read_state(call, job.inode, job.source));
   }
-  if (before.phase == Phase::linkto) return raise(Errno::again, "a client ended the move");
+  if (before.phase == Phase::linkto)
+    return raise(Errno::again, "a client finished the earlier migration");
   job.has_begun = true;
   // A migrator that died may have changed the mode of either end on only some bricks. So the source
   // is confirmed on all its bricks before the target is discarded. But a target to which clients
@@ -339,7 +340,8 @@ Result<Void> Migrator::copy(Job& job) {
     job.copy_lock = LockSet(context_, call_);
     TRY_VOID(job.copy_lock.lock_inode(job.source, job.inode, dht_keys::copy_domain, Flock::write));
     TRY(const MigrationState now, steps_.read_state(call, job.inode, job.source));
-    if (now.phase != Phase::migrating) return raise(Errno::again, "a client broke the move off");
+    if (now.phase != Phase::migrating)
+      return raise(Errno::again, "a client cancelled the migration");
     Seek seek{.fd = job.ends.from, .offset = offset, .what = SeekWhat::data};
     const Result<Seek::Reply> found = at(job.source, call, seek);
     if (found) offset = std::max(offset, found->offset);
@@ -399,14 +401,15 @@ void Migrator::unblock_posix_locks(Job& job) {
   Lk everything{.fd = job.ends.from, .cmd = LockCmd::setlk, .flock = {.type = Flock::unlock}};
   everything.flock.lk_owner = job.lock_call.lk_owner;
   if (auto done = at(job.source, job.lock_call, everything); !done && !is_absent(done.error().code))
-    log_.warning("<gfid:{}>: cannot unlock the range on {}: {}", job.inode->gfid().text(),
+    log_.warning("<gfid:{}>: cannot release the POSIX lock on {}: {}", job.inode->gfid().text(),
                  child_name(job.source), describe(done.error()));
 }
 
 /// errors  again: the copy lock was lost, so this process may have overwritten a client's newer
 ///         data on the target
 Result<Void> Migrator::check_lock(const Job& job) {
-  if (job.copy_lock.is_lost()) return raise(Errno::again, "the connection was lost");
+  if (job.copy_lock.is_lost())
+    return raise(Errno::again, "the copy lock was lost with the connection to the source");
   return Void{};
 }
 
@@ -436,8 +439,9 @@ Result<Migrator::Outcome> Migrator::swap_ends(Job& job, const MigrationState& se
   if (has_grown || phase_of(left->prestat) != Phase::migrating ||
       left->poststat.nlink != job.names.size()) {
     TRY_VOID(roll_back_source(job, left->prestat));
-    if (has_grown) return raise(Errno::again, "clients change its length");
-    return Outcome{.verdict = Verdict::skipped, .why = "it changed while it moved"};
+    if (has_grown) return raise(Errno::again, "a client changed its size during the migration");
+    return Outcome{.verdict = Verdict::skipped,
+                   .why = "its mode or link count changed during the migration"};
   }
   job.has_begun = false;  // there is no way back
   // Before the target takes changes: a source that came back after a power loss would lack them.
@@ -483,12 +487,12 @@ Result<Void> Migrator::roll_back_source(Job& job, const Iatt& before) {
 Result<Void> Migrator::complete_target(Job& job, const MigrationState& seen) {
   Call call = call_;
   if (!is_unchanged_source(job, seen))
-    return raise(Errno::again, "clients changed what the file is");
+    return raise(Errno::again, "a client changed its mode or link count");
   for (const Loc& name : job.names) {
     Lookup look{.loc = name};
     TRY(const Lookup::Reply there, at(job.target, call, look));
     if (there.stat.gfid != job.inode->gfid() || phase_of(there.stat) != Phase::linkto)
-      return raise(Errno::again, "somebody changed the name at the target");
+      return raise(Errno::again, "another process changed the name on the target");
   }
   Ftruncate cut{.fd = job.ends.to, .offset = seen.stat.size};
   TRY_VOID(at(job.target, call, cut));
@@ -554,18 +558,18 @@ void Migrator::remove_source(Job& job) {
     }
     Result<Void> removed = linkto_.remove_linkto(call, job.names[i], job.source, true);
     if (!removed)
-      log_.warning("{}: the linkto file that its move left on {} cannot be removed: {}",
-                   describe(job.names[i]), child_name(job.source), describe(removed.error()));
+      log_.warning("{}: cannot remove the migrated source from {}: {}", describe(job.names[i]),
+                   child_name(job.source), describe(removed.error()));
     if (job.hashed[i] == job.target) continue;
     if (auto repaired = linkto_.repair_locked(call, job.names[i], job.hashed[i], {}); !repaired)
-      log_.warning("{}: its linkto file is not mended: {}; the next lookup does it",
+      log_.warning("{}: cannot repair its linkto file: {}; the next lookup repairs it",
                    describe(job.names[i]), describe(repaired.error()));
   }
   if (!is_left) return;
   Ftruncate empty{.fd = job.ends.from};
   // It stays disposable, because a client with an old fd can still write to it.
   if (!at(job.source, call, empty))
-    log_.info("<gfid:{}>: the linkto file on {} keeps what it had of the data",
+    log_.info("<gfid:{}>: cannot truncate the migrated source on {}; it still uses disk space",
               job.inode->gfid().text(), child_name(job.source));
 }
 
@@ -590,14 +594,14 @@ Result<Void> Migrator::restore_source(Job& job, const MigrationState& source, bo
 /// finds one of the two. If a step fails, clients continue and the next migration repairs it.
 void Migrator::abandon(Job& job, const Error& why) {
   Call call = call_;
-  log_.debug("{}: not moved: {}", describe(job.name), describe(why));
+  log_.debug("{}: not migrated: {}", describe(job.name), describe(why));
   unblock_posix_locks(job);
   if (!job.has_begun) return;
   const auto check = [&](const auto& outcome, const char* what) {
     const bool is_done =
         outcome || is_absent(outcome.error().code) || outcome.error() == Errno::nodata;
     if (!is_done)
-      log_.warning("{}: after a move that was given up, cannot {}: {}", describe(job.name), what,
+      log_.warning("{}: after an abandoned migration, cannot {}: {}", describe(job.name), what,
                    describe(outcome.error()));
     return is_done;
   };
@@ -612,7 +616,7 @@ void Migrator::abandon(Job& job, const Error& why) {
       source ? source->phase == Phase::linkto : is_lost || !is_absent(source.error().code);
   if (source && !is_unsure)
     is_unsure =
-        !check(steps_.confirm_source(call, job.inode, job.source, *source), "keep the source");
+        !check(steps_.confirm_source(call, job.inode, job.source, *source), "confirm the source");
   if (is_unsure) {
     // The target may be the only copy: after the locks were lost, a client may have finished the
     // migration and removed the source. Leave both ends as if this process had died.
@@ -628,7 +632,7 @@ void Migrator::abandon(Job& job, const Error& why) {
   }
   // A target that is still complete would bring the file back after an unlink. The source then
   // keeps its xattrs, which lead the unlink to the target.
-  if (source) check(restore_source(job, *source, is_undone), "unmark the source");
+  if (source) check(restore_source(job, *source, is_undone), "restore the source");
   job.has_begun = false;
   job.ends = {};
   for (std::size_t i = 0; i < job.names.size(); ++i)

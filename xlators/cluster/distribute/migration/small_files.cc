@@ -77,7 +77,7 @@ Result<std::optional<Migrator::Outcome>> Migrator::migrate_small_file(Job& job) 
   TRY(const Lookup::Reply source, at(job.source, call, all));
   const MigrationState seen = migration_state(source);
   if (!is_unchanged_source(job, seen))
-    return raise(Errno::again, "clients changed what the file is");
+    return raise(Errno::again, "a client changed its mode or link count");
   TRY_VOID(fill_target(job, source, seen));
   return swap_ends(job, seen);
 }

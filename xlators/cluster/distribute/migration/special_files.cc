@@ -40,7 +40,8 @@ Result<Migrator::Outcome> Migrator::migrate_special(Job& job) {
   }
   TRY_VOID(durability_.sync_directory(call, job.name.parent, job.target));
   // A client may have renamed the file. Both ends keep their xattrs, as if this process had died.
-  if (job.file_lock->is_lost()) return raise(Errno::again, "the connection was lost");
+  if (job.file_lock->is_lost())
+    return raise(Errno::again, "the file lock was lost with the connection to the source");
   for (const Loc& name : job.names) {
     Unlink leave{.loc = name};
     leave.xdata.set_text(keys::internal_fop, "yes");
@@ -111,7 +112,7 @@ Result<bool> Migrator::drop_special_copies(Job& job) {
   // Before the locks were granted, another migrator may have replaced the object with a linkto
   // file.
   if (copies[job.source]->stat.is_regular())
-    return raise(Errno::again, "it is no longer where it was seen");
+    return raise(Errno::again, "another migrator has moved it since it was listed");
   for (const Child child : all_) {
     if (child == job.source) continue;
     if (!copies[child] && is_absent(copies[child].error().code)) continue;

@@ -60,14 +60,22 @@ Result<Void> MigrationSteps::copy_block(Call& call, const CopyEnds& ends, std::u
     const Result<Write::Reply> written = at(ends.target, own, write);
     if (written && written->written == wanted)
       return sync_if_complete(call, ends, written->poststat);
-    if (written) return raise(Errno::nospc, "the target takes only a part of a block");
+    if (written)
+      return raise(
+          Errno::nospc,
+          fmt::format("<gfid:{}>: short write to the migration target {}; check its free space",
+                      ends.inode->gfid().text(), child_name(ends.target)));
     if (written.error() != Errno::busy) return std::unexpected(written.error());
     Removexattr remove{.loc = Loc::of(ends.inode),
                        .name_ = std::string(dht_keys::protect_writes.text)};
     const Result<Removexattr::Reply> removed = at(ends.target, own, remove);
     if (!removed && removed.error() != Errno::nodata) return std::unexpected(removed.error());
   }
-  return raise(Errno::busy, "clients write to this part of the file all the time");
+  return raise(
+      Errno::busy,
+      fmt::format(
+          "<gfid:{}>: clients wrote to the file during each of {} attempts to copy offset {}",
+          ends.inode->gfid().text(), retry_limits::copy_block, offset));
 }
 
 Result<Void> MigrationSteps::sync_if_complete(Call& call, const CopyEnds& ends,
@@ -224,7 +232,10 @@ Result<std::uint32_t> MigrationSteps::exchange_mode(
     before = (reply.prestat.mode & 07777) == linkto_bits ? seen : reply.prestat.mode;
     expected = reply.poststat.mode;
   }
-  return raise(Errno::again, "clients change the mode all the time");
+  return raise(
+      Errno::again,
+      fmt::format("<gfid:{}>: clients changed the mode during each of {} attempts to set it",
+                  inode->gfid().text(), retry_limits::exchange_mode));
 }
 
 Result<Void> MigrationSteps::set_disposable(const Call& caller, const InodePtr& inode,

@@ -11,6 +11,7 @@
 #include "xlators/cluster/distribute/namespace/create.h"
 
 #include <fcntl.h>
+#include <fmt/format.h>
 
 #include "protocol/create_keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
@@ -74,7 +75,9 @@ Result<typename F::Reply> CreateFops::make(Call& call, F& op) {
     }
     return made;
   }
-  return raise(Errno::io, "the name or the layout of its directory changes again and again");
+  return raise(Errno::io, fmt::format("{}: the name or the layout of its directory changed during "
+                                      "each of {} attempts to create it",
+                                      describe(op.loc), retry_limits::create));
 }
 
 /// Makes the brick create the name only if the parent still has this range.
@@ -103,7 +106,8 @@ Result<typename F::Reply> CreateFops::make_elsewhere(Call& call, F& op, Child ta
                   .uid = call.uid,
                   .gid = call.gid,
                   .mode = S_IFREG};
-  if (file.gfid.is_null()) return raise(Errno::inval, "a new file without gfid-req");
+  if (file.gfid.is_null())
+    return raise(Errno::inval, "the request to create a file has no gfid-req");
   TRY(NamespaceLock lock, name_locks_.lock_names(call, {op.loc}));
   TRY(const Place place, linkto_.repair_locked(call, op.loc, lock.hashed[0], {}));
   if (place.exists()) return raise(Errno::exist);
@@ -115,8 +119,9 @@ Result<typename F::Reply> CreateFops::make_elsewhere(Call& call, F& op, Child ta
   Result<typename F::Reply> made = synced ? at(target, call, op) : std::unexpected(synced.error());
   if (!made)
     if (Result<Void> undone = linkto_.remove_linkto(call, op.loc, lock.hashed[0], true); !undone)
-      log_.warning("{}: cannot remove the linkto file of a failed {}: {}; the next lookup does",
-                   describe(op.loc), F::name, describe(undone.error()));
+      log_.warning(
+          "{}: cannot remove the linkto file of a failed {}: {}; the next lookup removes it",
+          describe(op.loc), F::name, describe(undone.error()));
   if (made) TRY_VOID(linkto_.confirm_name(call, op.loc, lock));
   return made;
 }
@@ -141,7 +146,7 @@ void CreateFops::place_anew(Call& call, const Loc& loc) {
   const Result<LayoutPtr> refreshed = directories_.refresh_layout(call, loc.parent);
   const Result<Place> repaired = linkto_.repair(call, Loc::of(loc.parent, loc.name), {});
   if (!refreshed || !repaired)
-    log_.warning("{}: the layout changed, and its linkto file cannot be made: {}", describe(loc),
+    log_.warning("{}: the layout changed, and its linkto file cannot be created: {}", describe(loc),
                  describe(refreshed ? repaired.error() : refreshed.error()));
 }
 
@@ -185,13 +190,15 @@ Result<Mkdir::Reply> CreateFops::fop(Call& call, Mkdir& op) {
     TRY(const Place place, lookup_.find(call, op.loc, {}));
     if (place.exists()) return made;
   }
-  return raise(Errno::io, "the name changes again and again");
+  return raise(Errno::io, fmt::format("mkdir {}: the name changed during each of {} attempts",
+                                      describe(op.loc), retry_limits::create));
 }
 
 /// The caller holds the namespace lock.
 Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, Child hashed) {
   const Gfid gfid = op.xdata.get_gfid(keys::gfid_req).value_or(Gfid::null());
-  if (gfid.is_null()) return raise(Errno::inval, "a new directory without gfid-req");
+  if (gfid.is_null())
+    return raise(Errno::inval, "the request to create a directory has no gfid-req");
   Layout layout(all_.size());
   for (const Child child : all_)
     layout[child].presence = is_up_[child] ? Presence::no_range : Presence::down;
@@ -222,7 +229,7 @@ Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, Child has
       is_sure = is_sure && !may_have_happened(answers[i].error());
     }
     if (has_failed)
-      log_.warning("{}: not made on {}: {}; the next lookup does", describe(op.loc),
+      log_.warning("{}: mkdir failed on {}: {}; the next lookup heals it", describe(op.loc),
                    child_name(others[i]), describe(answers[i].error()));
     entry.presence = has_failed ? Presence::down : Presence::present;
     if (answers[i]) merge_copy(made.stat, answers[i]->stat);

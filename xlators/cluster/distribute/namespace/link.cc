@@ -79,8 +79,9 @@ Result<Link::Reply> CreateFops::link_elsewhere(Call& call, Link& op, Child cache
   Result<Link::Reply> linked = at(cached, call, op);
   if (!linked && hashed != cached)
     if (Result<Void> undone = linkto_.remove_linkto(call, to, hashed, true); !undone)
-      log_.warning("{}: cannot remove the linkto file of a failed link: {}; the next lookup does",
-                   describe(to), describe(undone.error()));
+      log_.warning(
+          "{}: cannot remove the linkto file of a failed link: {}; the next lookup removes it",
+          describe(to), describe(undone.error()));
   if (linked) TRY_VOID(linkto_.confirm_name(call, to, lock));
   return linked;
 }

@@ -6,6 +6,8 @@
 // first.
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"
 
+#include <fmt/format.h>
+
 #include "protocol/setattr_keys.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/distribute/directory/directories.h"
@@ -34,7 +36,9 @@ Result<Place> LinktoRepair::repair(Call& call, const Loc& loc, const Dict& xdata
     if (seen.is_dir()) return directories_.directory(call, loc, lock.hashed[0], answers);
     return seen;
   }
-  return raise(Errno::io, "the name changes again and again");
+  return raise(Errno::io,
+               fmt::format("{}: the name changed during each of {} attempts to repair it",
+                           describe(loc), retry_limits::repair));
 }
 
 Result<Place> LinktoRepair::repair_locked(Call& call, const Loc& loc, Child hashed,
@@ -91,8 +95,7 @@ Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed
     }
     if (!removed && child == hashed) return std::unexpected(removed.error());
     if (removed)
-      log_.info("{}: removed the linkto file on {}, which led nowhere", describe(loc),
-                child_name(child));
+      log_.info("{}: removed the stale linkto file on {}", describe(loc), child_name(child));
   }
   if (place.exists() && place.cached != hashed && !place.has_linkto &&
       (answers[hashed] || is_absent(answers[hashed].error().code))) {
@@ -106,8 +109,8 @@ Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed
       TRY_VOID(at(hashed, own, point));
     }
     place.has_linkto = true;
-    log_.info("{}: made the linkto file on {} to {}", describe(loc), child_name(hashed),
-              child_name(*place.cached));
+    log_.info("{}: created a linkto file on {} that points to {}", describe(loc),
+              child_name(hashed), child_name(*place.cached));
   }
   place.is_consistent = true;
   return place;
@@ -128,7 +131,7 @@ Result<bool> LinktoRepair::remove_links_under_directory(Call& caller, const Loc&
     Unlink op{.loc = Loc::of(loc.parent, loc.name)};
     op.xdata.set_text(keys::internal_fop, "yes");
     TRY_VOID(at(child, call, op));
-    log_.info("{}: removed the link to {} on {}; it is a directory", describe(loc),
+    log_.info("{}: removed a leftover link to {} on {}; the name is a directory", describe(loc),
               answer->stat.gfid.text(), child_name(child));
     has_changed = true;
   }
@@ -137,9 +140,11 @@ Result<bool> LinktoRepair::remove_links_under_directory(Call& caller, const Loc&
 
 Result<Void> LinktoRepair::check_no_stray(const Loc& loc, const Place& place) const {
   if (!place.stray_at) return Void{};
-  return raise(Errno::notconn,
-               fmt::format("{}: {} may have the name, too, and cannot remove it; is a brick down?",
-                           describe(loc), child_name(*place.stray_at)));
+  return raise(
+      Errno::notconn,
+      fmt::format(
+          "{}: cannot remove a leftover under this name from {}; check that its bricks are up",
+          describe(loc), child_name(*place.stray_at)));
 }
 
 /// Removes what interrupted renames and migrations left under a name that leads to another file.
@@ -166,18 +171,19 @@ void LinktoRepair::remove_strays(Call& caller, const Loc& loc, Place& place,
       if (const Result<Unlink::Reply> gone = at(child, call, op); !gone)
         removed = std::unexpected(gone.error());
     if (!removed) {
-      log_.warning("{}: cannot remove the link on {}, which was left: {}", describe(loc),
+      log_.warning("{}: cannot remove the leftover link on {}: {}", describe(loc),
                    child_name(child), describe(removed.error()));
       if (!is_absent(removed.error().code)) place.stray_at = child;
       continue;
     }
-    log_.info("{}: removed the link to {} on {}, which was left", describe(loc),
+    log_.info("{}: removed a leftover link to {} on {}", describe(loc),
               answers[child]->stat.gfid.text(), child_name(child));
     if (!place.is_origin(child, found)) continue;
     if (const Result<Void> dropped =
             steps_.drop_migration_xattrs(call, inodes().intern(found), *place.cached);
         !dropped)
-      log_.info("{}: keeps the marks of its move: {}", describe(loc), describe(dropped.error()));
+      log_.info("{}: cannot remove the xattrs of its migration: {}", describe(loc),
+                describe(dropped.error()));
   }
 }
 
@@ -204,7 +210,7 @@ Result<Iatt> LinktoRepair::make_linkto(Call& call, const Loc& loc, Child child, 
   // A linkto file with another owner works too, but quota charges the wrong user.
   if (!is_owners && phase_of(made->stat) == Phase::linkto)
     if (const Result<Void> given = give_linkto(call, child, file); !given)
-      log_.warning("{}: cannot give the linkto file on {} to its owner: {}", describe(loc),
+      log_.warning("{}: cannot set the owner of the linkto file on {}: {}", describe(loc),
                    child_name(child), describe(given.error()));
   return made->stat;
 }
@@ -234,12 +240,10 @@ Result<Void> LinktoRepair::remove_final_linkto(Call& call, const Loc& loc, Child
   const Result<Void> removed = remove_linkto(call, loc, hashed, true);
   if (removed) return Void{};
   if (removed.error() == Errno::busy || removed.error() == Errno::io)
-    return raise(
-        Errno::io,
-        fmt::format(
-            "{}: its file has gone, but {} keeps the name; see after heal whether it is back",
-            describe(loc), child_name(hashed)));
-  log_.warning("{}: cannot remove its linkto file: {}; the next lookup does", describe(loc),
+    return raise(Errno::io, fmt::format("{}: the file was removed, but {} still has the name; "
+                                        "after self-heal, check whether the name has come back",
+                                        describe(loc), child_name(hashed)));
+  log_.warning("{}: cannot remove its linkto file: {}; the next lookup removes it", describe(loc),
                describe(removed.error()));
   return Void{};
 }
@@ -247,8 +251,8 @@ Result<Void> LinktoRepair::remove_final_linkto(Call& call, const Loc& loc, Child
 void LinktoRepair::drop_linkto(Call& call, const Loc& loc, Child child) {
   const Result<Void> removed = remove_linkto(call, loc, child, true);
   if (removed) return;
-  log_.warning("{}: cannot remove a linkto file on {} yet: {}", describe(loc), child_name(child),
-               describe(removed.error()));
+  log_.warning("{}: cannot remove the linkto file on {}: {}; retrying in the background",
+               describe(loc), child_name(child), describe(removed.error()));
   retry_in_background(call, {child},
                       [this, name = Loc::of(loc.parent, loc.name), child](Call& own) {
                         return drop_linkto_unless_needed(own, name, child);

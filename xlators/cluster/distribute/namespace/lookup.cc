@@ -6,6 +6,8 @@
 // lock, which waits for the change to end, and looks again (linkto_repair.cc).
 #include "xlators/cluster/distribute/namespace/lookup.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "xlators/cluster/distribute/directory/directories.h"
@@ -169,7 +171,10 @@ Result<Place> NameLookup::confirm_miss(Call& call, const Loc& loc, Place place, 
     TRY(place, look_with_fresh_layout(call, loc, xdata));
     if (place.exists() || !place.is_consistent) return place;
   }
-  return raise(Errno::io, "the layout of the directory changes again and again");
+  return raise(
+      Errno::io,
+      fmt::format("{}: the layout of the parent directory changed during each of {} lookups",
+                  describe(loc), retry_limits::layout_changes));
 }
 
 Result<Place> NameLookup::find(Call& call, const Loc& loc, const Dict& xdata) {
@@ -181,7 +186,9 @@ Result<Place> NameLookup::find(Call& call, const Loc& loc, const Dict& xdata) {
     // If the name were created beside that link, two files would have it.
     place = look(call, loc, *hashed, std::nullopt, xdata);
     if (place && place->is_partial)
-      return raise(Errno::notconn, "a rename to this name was cut short, and a subvolume is down");
+      return raise(Errno::notconn,
+                   fmt::format("{}: a rename to this name was interrupted, and a subvolume is down",
+                               describe(loc)));
     if (place && !place->exists()) place->is_consistent = false;
   } else if (hashed) {
     std::optional<Range> range;
@@ -208,7 +215,8 @@ Result<Place> NameLookup::find(Call& call, const Loc& loc, const Dict& xdata) {
   if (place && !place->is_consistent) {
     Result<Place> repaired = linkto_.repair(call, loc, xdata);
     if (repaired || !place->exists()) return repaired;
-    log_.warning("{}: cannot mend its linkto file: {}", describe(loc), describe(repaired.error()));
+    log_.warning("{}: cannot repair its linkto file: {}", describe(loc),
+                 describe(repaired.error()));
   }
   if (!place) return place;
   using Kind = NameHints::Kind;
@@ -310,7 +318,8 @@ Result<Child> NameLookup::relocate(Call& call, const InodePtr& inode) {
   Lookup op{.loc = Loc::of(inode)};
   TRY_VOID(discover(own, op));
   if (const auto& cached = state_of(*inode).cached) return *cached;
-  return raise(Errno::perm, "a directory where a file was expected");
+  return raise(Errno::perm, fmt::format("<gfid:{}> is a directory, but a file was expected",
+                                        inode->gfid().text()));
 }
 
 }  // namespace ashlar::distribute

@@ -1,6 +1,8 @@
 // Locks names on their hashed subvolumes (docs/internals/distribution.md).
 #include "xlators/cluster/distribute/namespace/name_locks.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <tuple>
 
@@ -17,7 +19,9 @@ Result<NamespaceLock> NameLocks::lock_names(Call& call, const std::vector<Loc>& 
     lock.locks.release();
     for (const Loc& loc : names) TRY_VOID(directories_.refresh_layout(call, loc.parent));
   }
-  return raise(Errno::io, "the layout of the directory changes again and again");
+  return raise(Errno::io, fmt::format("{}: the layout of the parent directory changed during each "
+                                      "of {} attempts to lock the name",
+                                      describe(names.front()), retry_limits::layout_changes));
 }
 
 /// One attempt. Returns false if a layout has changed.
@@ -58,7 +62,8 @@ Result<bool> NameLocks::lock_and_check(Call& call, const std::vector<Loc>& names
 }
 
 Result<Void> NameLocks::check_held(const NamespaceLock& lock) {
-  if (lock.locks.is_lost()) return raise(Errno::notconn, "the lock of the name was lost");
+  if (lock.locks.is_lost())
+    return raise(Errno::notconn, "the namespace lock was lost with the connection to its brick");
   return Void{};
 }
 

@@ -10,6 +10,8 @@
 // because a client has just put something into it, the removed copies are created again.
 #include "xlators/cluster/distribute/namespace/remove.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "protocol/lookup_keys.h"
@@ -72,7 +74,8 @@ Result<Unlink::Reply> RemoveFops::unlink_at_hashed(Call& call, Unlink& op, Child
     TRY_VOID(directories_.refresh_layout(call, op.loc.parent));
     TRY(const Place place, lookup_.find(call, op.loc, {}));
     if (place.exists() && wanted.is_null())
-      return raise(Errno::notconn, "whether the file was removed, nobody knows");
+      return raise(Errno::notconn,
+                   fmt::format("unlink {}: connection lost, outcome unknown", describe(op.loc)));
     if (place.exists() && place.stat.gfid == wanted) return unlink_locked(call, op);
   }
   // GlusterFS's bricks ignore the condition, and remove a linkto file or one end of a migration.
@@ -116,7 +119,8 @@ Result<Unlink::Reply> RemoveFops::unlink_locked(Call& call, Unlink& op) {
       return unlink_file(call, op, place);
     }
   }
-  return raise(Errno::io, "the name changes again and again");
+  return raise(Errno::io, fmt::format("unlink {}: the name changed during each of {} attempts",
+                                      describe(loc), retry_limits::remove));
 }
 
 Result<Void> RemoveFops::remove_other_holders(Call& call, const Loc& loc, const Place& place) {
@@ -180,7 +184,9 @@ Result<Rmdir::Reply> RemoveFops::rmdir_locked(Call& call, Rmdir& op, const Gfid&
   const DirectoryView view = directories_.merge(gfid, ask_all(call, loc, with_own_keys({})));
   TRY_VOID(directories_.check_there(view));
   if (view.layout.anomalies().forbids_heal())
-    return raise(Errno::notconn, "a directory can be removed when all bricks are up");
+    return raise(
+        Errno::notconn,
+        fmt::format("rmdir {} needs all subvolumes, but one is down or fails", describe(loc)));
   Call root = as_root(call);
   Dict xattrs;
   if (op.xflags == 0) {
@@ -224,8 +230,10 @@ Result<Rmdir::Reply> RemoveFops::rmdir_locked(Call& call, Rmdir& op, const Gfid&
   }
   for (const Child child : gone)
     if (Result<Void> restored = heal_.make_copy(root, loc, child, view, xattrs); !restored)
-      log_.warning("{}: cannot make it again on {}: {}; the next lookup does", describe(loc),
-                   child_name(child), describe(restored.error()));
+      log_.warning(
+          "{}: cannot restore the directory on {} after a failed rmdir: {}; the next lookup heals "
+          "it",
+          describe(loc), child_name(child), describe(restored.error()));
   return reply;
 }
 

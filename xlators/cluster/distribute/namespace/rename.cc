@@ -27,6 +27,7 @@
 // client does the same repair itself.
 #include "xlators/cluster/distribute/namespace/rename.h"
 
+#include <fmt/format.h>
 #include <sys/xattr.h>
 
 #include <algorithm>
@@ -122,7 +123,9 @@ Result<Rename::Reply> RenameFops::fop(Call& call, Rename& op) {
       for (const InodePtr& parent : {old_name.parent, new_name.parent})
         TRY_VOID(heal_.heal_path(call, parent));
   }
-  return raise(Errno::io, "the names change again and again");
+  return raise(Errno::io,
+               fmt::format("rename {} to {}: the names changed during each of {} attempts",
+                           describe(old_name), describe(new_name), retry_limits::rename));
 }
 
 /// must_restart  set if the names changed before they were locked
@@ -139,7 +142,9 @@ Result<Rename::Reply> RenameFops::rename_file(Call& call, Rename& op, const Plac
   for (const auto& [child, file] : files_to_lock) {
     Result<Void> locked = files.lock_inode(child, file, dht_keys::migrate_domain, Flock::write);
     if (!locked && file == inode) return std::unexpected(locked.error());
-    if (!locked) log_.debug("{}: {}", describe(op.to), describe(locked.error()));  // it is replaced
+    if (!locked)
+      log_.debug("{}: cannot lock the file to be replaced: {}", describe(op.to),
+                 describe(locked.error()));  // it is replaced
   }
   const Loc old_name = Loc::of(op.from.parent, op.from.name);
   const Loc new_name = Loc::of(op.to.parent, op.to.name);
@@ -260,7 +265,7 @@ Result<Rename::Reply> RenameFops::rename_across(Call& call, const FileRename& jo
     }
     // The rename is committed. If this step fails, the next lookup creates the linkto file.
     if (Result<Rename::Reply> followed = at(job.hashed, root, linkto); !followed) {
-      log_.warning("{}: its linkto file is not renamed: {}; the next lookup makes it",
+      log_.warning("{}: cannot rename its linkto file: {}; the next lookup creates it",
                    describe(job.new_name), describe(followed.error()));
       undo_linkto();
     }
@@ -298,8 +303,9 @@ Result<Rename::Reply> RenameFops::rename_across(Call& call, const FileRename& jo
     drop_later(call, job, job.source, job.from.stat.gfid);
   } else {
     if (const Result<Void> undone = drop_name(root, job, job.new_name, job.source); !undone) {
-      log_.warning("{}: cannot undo the link of a failed rename on {} yet: {}",
-                   describe(job.new_name), child_name(job.source), describe(undone.error()));
+      log_.warning(
+          "{}: cannot undo the link of a failed rename on {}: {}; retrying in the background",
+          describe(job.new_name), child_name(job.source), describe(undone.error()));
       drop_later(call, job, job.source, job.from.stat.gfid);
     }
   }
@@ -388,8 +394,10 @@ Result<Void> RenameFops::clean_up(Call& call, const FileRename& job) {
   auto remove_data = [&](const Loc& loc, Child child) {
     const Result<Void> outcome = drop_name(root, job, loc, child);
     if (!outcome)
-      log_.error("{}: what the rename left on {} cannot be removed: {}", describe(loc),
-                 child_name(child), describe(outcome.error()));
+      log_.error(
+          "{}: cannot remove the obsolete name from {} after a rename: {}; retrying in the "
+          "background",
+          describe(loc), child_name(child), describe(outcome.error()));
     return outcome;
   };
   // The new name already leads to the file, whatever happens to the replaced one.
@@ -416,8 +424,8 @@ Result<Void> RenameFops::clean_up(Call& call, const FileRename& job) {
     if (const Result<Void> dropped =
             steps_.drop_migration_xattrs(call, job.victim_inode, job.victim());
         !dropped)
-      log_.info("{}: what it led to keeps a mark until a rebalance: {}", describe(job.new_name),
-                describe(dropped.error()));
+      log_.info("{}: the replaced file keeps its rename xattrs until the next rebalance: {}",
+                describe(job.new_name), describe(dropped.error()));
   return Void{};
 }
 

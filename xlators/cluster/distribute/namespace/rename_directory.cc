@@ -12,6 +12,8 @@
 // A client that dies leaves copies under both names. The next lookup of either name finishes the
 // rename towards that name (DirectoryHeal::make_copy), unless its hashed subvolume has the other
 // name or is the only one with this name (DirectoryHeal::name_after).
+#include <fmt/format.h>
+
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"
@@ -39,10 +41,15 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, Rename& op) {
     }
     DirectoryView view = directories_.merge(gfid, answers);
     if (view.layout.anomalies().forbids_heal())
-      return raise(Errno::notconn, "a directory can be renamed when all bricks are up");
+      return raise(
+          Errno::notconn,
+          fmt::format("{}: renaming a directory needs all subvolumes, but one is down or fails",
+                      describe(loc)));
     if (gfid.is_null()) return std::nullopt;
     if (view.layout.anomalies().missing > 0)
-      return raise(Errno::again, "the directory lacks copies; look it up and try again");
+      return raise(
+          Errno::again,
+          fmt::format("{} is missing on a subvolume; look it up and try again", describe(loc)));
     return view;
   };
   TRY(const std::optional<DirectoryView> source, view_of(old_name, old_home));
@@ -93,7 +100,7 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, Rename& op) {
             // counts.
             if (goes_on && !victim)
               if (const Result<Void> finished = heal_.heal_if_there(own, new_name, gfid); !finished)
-                log_.info("{}: its rename cannot be finished: {}", describe(new_name),
+                log_.info("{}: cannot finish an interrupted rename: {}", describe(new_name),
                           describe(finished.error()));
             TRY_VOID(heal_.heal_if_there(own, old_name, gfid));
             return victim ? heal_.heal_if_there(own, new_name, victim->stat.gfid) : Void{};
@@ -105,8 +112,10 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, Rename& op) {
     // back.
     lock.locks.release();
     if (const auto healed = heal_.heal_one(call, new_name, source->stat.gfid, true); !healed)
-      return raise(Errno::notconn, "a connection was lost, and the rename may not last: " +
-                                       describe(healed.error()));
+      return raise(
+          Errno::notconn,
+          fmt::format("rename to {}: a connection was lost, and the rename may be undone: {}",
+                      describe(new_name), describe(healed.error())));
   }
   if (!reply) reply = Rename::Reply{};
   hints_.record(new_name, NameHints::Kind::directory);
@@ -133,9 +142,11 @@ bool RenameFops::rename_back(Call& call, const Rename& op, const std::vector<Chi
     if (undone && victim) restored = heal_.make_copy(root, new_name, child, *victim, victim_xattrs);
     if (undone && restored) continue;
     is_done = false;
-    log_.warning("{}: a failed rename cannot be undone on {}: {}; heal mends it when it is back",
-                 describe(old_name), child_name(child),
-                 describe(undone ? restored.error() : undone.error()));
+    log_.warning(
+        "{}: a failed rename cannot be undone on {}: {}; it is healed when the subvolume is up "
+        "again",
+        describe(old_name), child_name(child),
+        describe(undone ? restored.error() : undone.error()));
   }
   return is_done;
 }

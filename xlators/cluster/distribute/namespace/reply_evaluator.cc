@@ -129,8 +129,8 @@ Result<Place> ReplyEvaluator::evaluate(const Loc& loc, std::optional<Child> hash
         place.cached = has_linkto_to(answers, answers[*successor]->stat.gfid) ? *successor : child;
   }
   if (files.size() > 1)
-    log_.warning("{} has data on {} subvolumes; that on {} counts", describe(loc), files.size(),
-                 child_name(*place.cached));
+    log_.warning("{} has data on {} subvolumes; clients use the copy on {}", describe(loc),
+                 files.size(), child_name(*place.cached));
   place.stat = answers[*place.cached]->stat;
   place.xdata = answers[*place.cached]->xdata;
   place.postparent = answers[*place.cached]->postparent;

@@ -1,4 +1,6 @@
 // The extra work of a rebalance for remove-brick: nothing may remain on decommissioned subvolumes.
+#include <fmt/format.h>
+
 #include <set>
 
 #include "protocol/inventory_keys.h"
@@ -36,8 +38,9 @@ Result<Void> Rebalance::drain_decommissioned() {
     if (++idle == retry_limits::idle_crawls) {
       counters_.failures = found_on_decommissioned_;
       log_.error(
-          "{} files stay on bricks that are to leave, as clients rename them again and again",
-          found_on_decommissioned_);
+          "{} files remain on decommissioned bricks after {} crawls, because clients keep renaming "
+          "them; start the task again",
+          found_on_decommissioned_, retry_limits::idle_crawls);
       break;
     }
     this_fiber::sleep_for(std::chrono::milliseconds(1 << idle));
@@ -78,7 +81,8 @@ std::set<Gfid> Rebalance::directories_of(Child child, const std::vector<std::str
       continue;
     }
     ++counters_.failures;
-    log_.error("<gfid:{}>: stays on {}: {}", word, child_name(child), describe(names.error()));
+    log_.error("<gfid:{}>: remains on the decommissioned subvolume {}: {}", word, child_name(child),
+               describe(names.error()));
   }
   return directories;
 }
@@ -113,7 +117,9 @@ Result<Void> Rebalance::reassign_mds(const Loc& name, const InodePtr& inode) {
     }
     TRY_VOID(directories_.refresh_layout(call, inode));
   }
-  return raise(Errno::again, "clients change the directory's attributes all the time");
+  return raise(Errno::again, fmt::format("clients changed the attributes of the directory during "
+                                         "each of {} attempts to reassign its MDS",
+                                         retry_limits::reassign_mds));
 }
 
 }  // namespace ashlar::distribute

@@ -70,7 +70,7 @@ Result<Void> Rebalance::await_first_job() {
 Result<Void> Rebalance::stop_if_superseded() {
   TRY(const bool goes_on, is_current());
   if (goes_on || is_stopping_) return Void{};
-  log_.info("the volume has the commit hash of another rebalance: this share ends");
+  log_.info("the volume has the commit hash of another rebalance: this node's job ends");
   stop();
   return Void{};
 }

@@ -83,7 +83,7 @@ void Rebalance::run() {
   ended_at_ = lane().now();
   status_ = !failure_.empty() ? Status::failed : is_stopping_ ? Status::stopped : Status::completed;
   if (!failure_.empty()) log_.error("rebalance failed: {}", failure_);
-  log_.info("rebalance ends: {} files of {} bytes moved, {} looked at, {} failed, {} skipped",
+  log_.info("rebalance ends: {} files of {} bytes migrated, {} scanned, {} failed, {} skipped",
             counters_.files, counters_.bytes, counters_.scanned, counters_.failures,
             counters_.skipped);
 }
@@ -225,9 +225,11 @@ Result<std::optional<Layout>> Rebalance::plan_layout(const InodePtr& inode) {
   const Anomalies anomalies = view.layout.anomalies();
   TRY_VOID(directories_.check_there(view));
   if (anomalies.down > 0)
-    return raise(Errno::notconn, "a subvolume is down; its layouts cannot be written");
+    return raise(Errno::notconn,
+                 "a subvolume is down, so layouts cannot be written; bring its bricks up and start "
+                 "the task again");
   if (anomalies.failed > 0 || anomalies.missing > 0)
-    return raise(Errno::io, "a subvolume does not have the directory, or something else");
+    return raise(Errno::io, "a subvolume lacks the directory or has another object under its name");
   for (const Child child : all_)
     if (view.layout[child].range.type != 0) return std::nullopt;  // set by the operator
   Layout fresh = view.layout;
@@ -316,7 +318,7 @@ bool Rebalance::fill_attributes(Child child, Directory& directory, DirEntry& ent
   if (is_absent(found.error().code)) return false;
   ++counters_.failures;
   directory.is_consistent = false;
-  log_.error("{}: not moved: {}", describe(look.loc), describe(found.error()));
+  log_.error("{}: not migrated: {}", describe(look.loc), describe(found.error()));
   return false;
 }
 
@@ -410,12 +412,13 @@ void Rebalance::migrate(Directory& directory, const Loc& name, Child child, cons
     const std::string why = describe(outcome.error());
     if (is_busy) {
       counters_.skipped += counts;
-      log_.info("{}: skipped: clients go on changing it: {}", describe(name), why);
+      log_.info("{}: skipped: clients kept changing it during {} attempts: {}", describe(name),
+                attempt, why);
     } else {
       // The file may be half migrated, and its xattrs name subvolumes, which are renamed when one
       // is removed.
       counters_.failures += counts || outcome.error() == Errno::notconn;
-      log_.error("{}: not moved: {}", describe(name), why);
+      log_.error("{}: not migrated: {}", describe(name), why);
     }
     return;
   }
@@ -437,7 +440,7 @@ void Rebalance::write_commit_hash(const InodePtr& inode, const Layout& crawled) 
     if (view.layout[child].presence != Presence::present) return;
     if (!view.layout[child].range.has_bounds_of(crawled[child].range)) {
       ++counters_.failures;
-      log_.error("<gfid:{}>: its layout changed while its files moved; start the task again",
+      log_.error("<gfid:{}>: its layout changed while its files migrated; start the task again",
                  inode->gfid().text());
       return;
     }
@@ -450,8 +453,10 @@ void Rebalance::write_commit_hash(const InodePtr& inode, const Layout& crawled) 
   });
   for (const auto& answer : written)
     if (!answer)
-      log_.warning("<gfid:{}>: its commit hash is not written: {}; lookups there look further",
-                   inode->gfid().text(), describe(answer.error()));
+      log_.warning(
+          "<gfid:{}>: cannot write the commit hash: {}; lookups of missing names in this directory "
+          "ask all subvolumes",
+          inode->gfid().text(), describe(answer.error()));
 }
 
 /// The number of files that migrate in parallel.
