@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-#include "protocol/sync_keys.h"
+#include "protocol/entry_keys.h"
 
 namespace ashlar::distribute {
 
@@ -40,9 +40,9 @@ Result<Void> Durability::sync_new_name(const Call& caller, const Loc& name, cons
 }
 
 Result<Unlink::Reply> Durability::unlink_on(Child child, Call& call, Unlink& op) {
-  if (!op.xdata.contains(sync_keys::durable_unlink)) return at(child, call, op);
+  if (!op.xdata.contains(unlink_keys::durable_unlink)) return at(child, call, op);
   Unlink plain = op;
-  plain.xdata.erase(sync_keys::durable_unlink);
+  plain.xdata.erase(unlink_keys::durable_unlink);
   Unlink first = plain;
   TRY(Unlink::Reply reply, at(child, call, first));
   for (;;) {

@@ -3,7 +3,7 @@
 
 #include "core/keys.h"
 #include "core/result.h"
-#include "protocol/rename_keys.h"
+#include "protocol/entry_keys.h"
 
 namespace ashlar::distribute {
 

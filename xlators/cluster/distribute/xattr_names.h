@@ -6,7 +6,8 @@
 
 #include "core/fops.h"
 #include "core/keys.h"
-#include "protocol/unlink_keys.h"
+#include "protocol/entry_keys.h"
+#include "protocol/rebalance_keys.h"
 
 namespace ashlar::distribute {
 
@@ -26,13 +27,13 @@ inline constexpr const char* migrate_domain = "dht.file.migrate";
 /// Ashlar only: the copy lock, held while data is copied from a source to its target.
 using unlink_keys::copy_domain;
 /// Ashlar only: lets one rebalance process at a time check a layout or fill a target.
-inline constexpr const char* turn_domain = "ashlar.rebalance.turn";
+using rebalance_keys::turn_domain;
 inline constexpr KeyName avoid_overwrite{"glusterfs.avoid.overwrite"};
 }  // namespace dht_keys
 
 /// Virtual xattrs of the root, through which glusterd queries and stops a rebalance.
-inline constexpr const char* rebalance_status = "ashlar.rebalance.status";
-inline constexpr const char* rebalance_stop = "ashlar.rebalance.stop";
+using rebalance_keys::rebalance_status;
+using rebalance_keys::rebalance_stop;
 
 /// The names of distribute's own xattrs (docs/internals/distribution.md).
 struct XattrNames {

@@ -9,7 +9,7 @@
 #include <algorithm>
 
 #include "core/reply_attributes.h"
-#include "protocol/counter_keys.h"
+#include "protocol/inode_keys.h"
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/client.h"
 #include "xlators/cluster/distribute/migration/client_mirror.h"

@@ -4,7 +4,7 @@
 
 #include <fcntl.h>
 
-#include "protocol/setattr_keys.h"
+#include "protocol/inode_keys.h"
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/client.h"
 #include "xlators/cluster/distribute/migration/steps.h"

@@ -23,7 +23,7 @@ Result<std::vector<Loc>> Migrator::names_of(Job& job) {
 Result<std::vector<Loc>> Migrator::names_on(Job& job, Child child, const std::vector<Loc>& known) {
   Call call = call_;
   Lookup look{.loc = Loc::of(job.inode)};
-  look.xdata.set_int(lookup_keys::all_name_notes, static_cast<std::int64_t>(0));
+  look.xdata.set_int(lookup_keys::all_gfid2path, static_cast<std::int64_t>(0));
   TRY(const Lookup::Reply reply, at(child, call, look));
   return existing_names(job, child, recorded_names(reply.xdata, known));
 }
@@ -34,7 +34,7 @@ Result<std::vector<Loc>> Migrator::find_names(Child child, const Gfid& gfid) {
   LockSet file(context_, call_);
   TRY_VOID(file.lock_inode(child, job.inode, dht_keys::migrate_domain, Flock::write));
   Lookup look{.loc = Loc::of(job.inode), .xdata = with_own_keys({})};
-  look.xdata.set_int(lookup_keys::all_name_notes, static_cast<std::int64_t>(0));
+  look.xdata.set_int(lookup_keys::all_gfid2path, static_cast<std::int64_t>(0));
   const Result<Lookup::Reply> found = at(child, call, look);
   if (!found) return std::unexpected(found.error());
   if (is_linkto(found) || found->stat.nlink == 0) return std::vector<Loc>{};
@@ -50,7 +50,7 @@ Result<std::vector<Loc>> Migrator::find_names(Child child, const Gfid& gfid) {
 std::vector<Loc> Migrator::recorded_names(const Dict& xattrs, const std::vector<Loc>& known) const {
   std::vector<Loc> names;
   for (const auto& [key, value] : xattrs) {
-    if (!key.text().starts_with(lookup_keys::name_note)) continue;
+    if (!key.text().starts_with(lookup_keys::gfid2path_prefix)) continue;
     const std::string place = on_disk(value);
     const std::size_t slash = place.find('/');
     const auto parent = Gfid::parse(std::string_view(place).substr(0, slash));

@@ -209,7 +209,7 @@ Result<std::optional<Migrator::Outcome>> Migrator::prepare(Job& job) {
   // By name, because the parent directory shows which replicas have the right link count.
   Lookup look{.loc = job.names[0]};
   look.xdata.set_int(keys::posixlk_count, static_cast<std::int64_t>(0));
-  look.xdata.set_int(lookup_keys::all_name_notes, static_cast<std::int64_t>(0));
+  look.xdata.set_int(lookup_keys::all_gfid2path, static_cast<std::int64_t>(0));
   TRY(const Lookup::Reply now, at(job.source, call, look));
   job.stat = now.stat;
   TRY(const std::vector<Loc> others,

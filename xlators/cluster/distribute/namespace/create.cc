@@ -13,7 +13,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 
-#include "protocol/create_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"

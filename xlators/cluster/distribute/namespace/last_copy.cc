@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "protocol/setattr_keys.h"
+#include "protocol/inode_keys.h"
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/steps.h"
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"

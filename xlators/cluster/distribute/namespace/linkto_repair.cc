@@ -8,7 +8,7 @@
 
 #include <fmt/format.h>
 
-#include "protocol/setattr_keys.h"
+#include "protocol/inode_keys.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"

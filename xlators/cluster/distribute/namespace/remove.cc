@@ -14,8 +14,8 @@
 
 #include <algorithm>
 
+#include "protocol/entry_keys.h"
 #include "protocol/lookup_keys.h"
-#include "protocol/unlink_keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"

@@ -32,7 +32,7 @@
 
 #include <algorithm>
 
-#include "protocol/rename_check_keys.h"
+#include "protocol/entry_keys.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"
 #include "xlators/cluster/distribute/durability.h"
@@ -62,7 +62,7 @@ struct RenameFops::FileRename {
     Rename request{.from = old_name, .to = new_name, .xdata = op.xdata};
     request.from.inode = inode;
     request.to.inode = victim_inode;
-    if (replaces_elsewhere()) request.xdata.set_uint(rename_check_keys::replaced_uid, to.stat.uid);
+    if (replaces_elsewhere()) request.xdata.set_uint(rename_keys::replaced_uid, to.stat.uid);
     return request;
   }
   Child victim() const { return *to.cached; }  ///< DC.
@@ -274,7 +274,7 @@ Result<Rename::Reply> RenameFops::rename_across(Call& call, const FileRename& jo
   Link second{.from = Loc::of(job.inode), .to = job.new_name, .xdata = data.xdata};
   second.to.inode = job.inode;
   // The other steps are housekeeping, so the brick checks the whole rename with this one.
-  second.xdata.set_gfid(rename_check_keys::old_parent, job.old_name.pargfid());
+  second.xdata.set_gfid(rename_keys::old_parent, job.old_name.pargfid());
   second.xdata.set_text(keys::internal_fop, "yes");
   second.xdata.set_text(dht_keys::force_replace, "yes");
   Result<Link::Reply> linked = at(job.source, call, second);

@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "protocol/inventory_keys.h"
+#include "protocol/rebalance_keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"
@@ -54,10 +54,10 @@ Result<Void> Rebalance::drain_decommissioned() {
 Result<Void> Rebalance::crawl_by_handles() {
   for (const Child child : all_) {
     if (!is_decommissioned_[child]) continue;
-    for (const char digit : census_keys::digits) {
+    for (const char digit : inventory_keys::digits) {
       if (is_ending()) return Void{};
       TRY(const std::vector<std::string> gfids,
-          ask_bricks(child, std::string(census_keys::gfids) + digit));
+          ask_bricks(child, std::string(inventory_keys::gfids) + digit));
       for (const Gfid& directory : directories_of(child, gfids))
         TRY_VOID(crawl(inodes().intern(directory, S_IFDIR)));
     }

@@ -1,4 +1,4 @@
-#include "core/near_file.h"
+#include "protocol/local_file.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -9,12 +9,8 @@
 
 namespace ashlar {
 
-std::string NearFile::text() const {
-  return fmt::format("{} {} {} {}", pid, descriptor, device, ino);
-}
-
-std::optional<NearFile> NearFile::parse(std::string_view text) {
-  NearFile file;
+std::optional<LocalFile> LocalFile::parse(std::string_view text) {
+  LocalFile file;
   const char* at = text.data();
   const char* const end = at + text.size();
   const auto take = [&](auto& number) {
@@ -29,7 +25,7 @@ std::optional<NearFile> NearFile::parse(std::string_view text) {
   return file;
 }
 
-Result<int> NearFile::open(int flags) const {
+Result<int> LocalFile::open(int flags) const {
   const std::string path = fmt::format("/proc/{}/fd/{}", pid, descriptor);
   const int fd =
       ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | (flags & O_DIRECT));
