@@ -94,7 +94,7 @@ def build_mutant(build, patch, scratch):
     built = scratch / "mutant.o"
     command[command.index("-c") + 1] = str(changed)
     command[command.index("-o") + 1] = str(built)
-    command.append("-Wno-error")  # a mutant may leave something unused
+    command += ["-Wno-error", "-O1"]  # a mutant may leave something unused; -O1 compiles faster
     # The flags that write dependencies would overwrite the build directory's.
     command[command.index("-MF") + 1] = str(scratch / "mutant.d")
     subprocess.run(command, cwd=build, check=True)
@@ -115,7 +115,7 @@ def build_mutant(build, patch, scratch):
     if folder_of(patch) == "core":
         link_copy(CORE, scratch / CORE)
         return scratch / CORE
-    folder, category = source.parent.name, source.parent.parent.name
+    category, folder = Path(name).parts[1:3]  # xlators/CATEGORY/FOLDER/..., at any depth
     link_copy(f"xlators/{category}/{folder}/{folder}.so", scratch / f"modules/{category}/{folder}.so")
     return scratch / "modules"
 

@@ -10,7 +10,7 @@ distribute_sources = files(
   'migration/small_files.cc', 'migration/special_files.cc', 'migration/state.cc', 'migration/steps.cc',
   'rebalance/decommission.cc', 'rebalance/node_job.cc', 'rebalance/rebalance.cc',
 )
-# Meson 1.0 gives the tests one object too many where the number of sources is a multiple of unity_size.
-distribute_module = shared_module('distribute', distribute_sources, 'module.cc', name_prefix: '',
-  dependencies: core_dep, override_options: jumbo + ['unity_size=7'], cpp_args: xlator_cpp_args,
+distribute_lib = static_library('distribute', distribute_sources, 'module.cc', dependencies: core_dep,
+  override_options: jumbo, cpp_args: xlator_cpp_args, pic: true)
+distribute_module = shared_module('distribute', link_whole: distribute_lib, name_prefix: '', dependencies: core_dep,
   link_args: xlator_link_args, install: true, install_dir: xlator_dir / 'cluster')

@@ -180,17 +180,17 @@ Result<bool> MigrationClient::keep_migration_mode(Call& call, F& op, const Inode
   const auto has_left = [&] {
     return now ? now->peer && now->phase == Phase::linkto : is_absent(now.error().code);
   };
-  const auto moves = [&] { return now && now->peer && now->phase == Phase::migrating; };
+  const auto migrates = [&] { return now && now->peer && now->phase == Phase::migrating; };
   if constexpr (AnyOf<F, Setattr, Fsetattr>) {
     // With this mode, xattrs left by a migration or a rename would make the file a linkto file.
-    const bool has_stale_xattrs = now && now->peer && !moves() && !has_left();
+    const bool has_stale_xattrs = now && now->peer && !migrates() && !has_left();
     if (has_stale_xattrs && (op.stbuf.mode & 07777) == linkto_bits)
       TRY_VOID(steps_.drop_migration_xattrs(call, inode, child));
     const bool may_look_so =  // it is the file's own mode, or the file has been removed
         now ? !now->peer && now->phase == Phase::linkto : is_absent(now.error().code);
     if (!may_look_so) op.xdata.set_int(setattr_keys::no_linkto, static_cast<std::int64_t>(1));
   }
-  if (!moves()) return !has_left();
+  if (!migrates()) return !has_left();
   if (now->role == MigrationState::Role::target)
     return steps_.await_switch(call, inode, child, *now->peer);
   if (now->role == MigrationState::Role::source) {
@@ -204,7 +204,7 @@ Result<bool> MigrationClient::keep_migration_mode(Call& call, F& op, const Inode
         return std::unexpected(locked.error());
     }
     now = steps_.read_state(call, inode, child);
-    if (!moves()) return !has_left();
+    if (!migrates()) return !has_left();
   }
   // A brick denies set-group-id to a caller outside the file's group. Both bits are then dropped,
   // which cancels the migration.

@@ -100,7 +100,7 @@ Result<bool> Migrator::make_target(Job& job) {
   look.xdata.set_int(keys::list_xattr, static_cast<std::int64_t>(1));
   const Result<Lookup::Reply> there = at(job.target, call, look);
   if (!is_linkto(there) || there->stat.gfid != job.inode->gfid()) return false;
-  // An earlier move may have left data and xattrs.
+  // An earlier migration may have left data and xattrs.
   const bool is_blank =
       there->stat.size == 0 && there->stat.nlink == 1 &&
       migration_state(*there).linkto_target() == job.source &&

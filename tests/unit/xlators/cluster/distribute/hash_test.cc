@@ -9,7 +9,7 @@
 namespace ashlar::distribute {
 namespace {
 
-/// source  recorded from GlusterFS; docs/internals/distribution.md has the algorithm
+/// source  docs/internals/distribution.md
 TEST(DistributeHash, GivesEveryNameThePlaceThatGlusterFsGivesIt) {
   const std::pair<std::string, std::uint32_t> vectors[] = {
       {"", 0x884774a2},

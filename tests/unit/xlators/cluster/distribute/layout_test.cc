@@ -44,7 +44,7 @@ Layout made_of(const Bounds& bounds) {
   return layout;
 }
 
-/// source  recorded from GlusterFS; docs/internals/distribution.md has the algorithm
+/// source  docs/internals/distribution.md
 TEST(Layout, AssignsTheRangesOfTheTestVectors) {
   struct Vector {
     std::string path;
