@@ -2,7 +2,8 @@
 //
 // Each brick has its own journal, so a later change on one subvolume can survive while an earlier
 // change on another is lost. Whenever a step destroys something that only an earlier step on
-// another subvolume replaces, the earlier step is synced first (docs/internals/migration.md).
+// another subvolume replaces, the earlier step is synced first
+// (docs/internals/migration-recovery.md).
 #pragma once
 
 #include "xlators/cluster/distribute/component.h"

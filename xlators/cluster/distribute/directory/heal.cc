@@ -288,8 +288,8 @@ Result<Void> DirectoryHeal::make_copy(Call& call, const Loc& loc, Child child,
   const InodePtr inode = inodes().intern(view.stat);
   TRY(const std::optional<Loc> elsewhere, other_name(call, child, inode));
   if (elsewhere) {
-    Rename move{.from = *elsewhere, .to = place};
-    TRY_VOID(at(child, call, move));
+    Rename finish{.from = *elsewhere, .to = place};
+    TRY_VOID(at(child, call, finish));
     log_.warning("{}: finished an interrupted rename from {} on {}", describe(loc),
                  describe(*elsewhere), child_name(child));
     return Void{};

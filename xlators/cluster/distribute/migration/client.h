@@ -88,6 +88,10 @@ class MigrationClient : Component {
   Result<std::optional<typename F::Reply>> reply_if_applied(
       Call& call, F& op, Child child, const std::vector<AppendRecord>& appends,
       const std::optional<typename F::Reply>& done_before);
+  template <class F>
+  Result<bool> must_repeat(Call& call, const F& op, const F& sent,
+                           const Result<typename F::Reply>& reply, Child child,
+                           std::vector<AppendRecord>& appends);
   Result<Void> drop_lone_bit(Call& call, const InodePtr& inode, Child child, PrePostReply& changed);
   Result<bool> has_counters(Call& call, const InodePtr& inode, Child child, const Dict& added,
                             const Dict& sums);

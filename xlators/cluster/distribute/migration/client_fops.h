@@ -131,6 +131,30 @@ Result<std::optional<typename F::Reply>> MigrationClient::reply_if_applied(
   return std::nullopt;
 }
 
+inline void forget_appends(std::vector<AppendRecord>& appends, Child child) {
+  std::erase_if(appends, [&](const AppendRecord& append) { return append.child == child; });
+}
+
+/// `reply` suggests that the file has left `child`. Looks the file up, and returns true if the fop
+/// must be sent again.
+/// sent  the copy of `op` that `child` got. Suspends; cost 1 to 3 round trips
+template <class F>
+Result<bool> MigrationClient::must_repeat(Call& call, const F& op, const F& sent,
+                                          const Result<typename F::Reply>& reply, Child child,
+                                          std::vector<AppendRecord>& appends) {
+  const bool is_refused = !reply && is_refusal<F>(reply.error());
+  const bool was_missing = !reply && is_absent(reply.error().code);
+  TRY(const bool has_moved, is_elsewhere(call, inode_of(op), child, was_missing));
+  if (has_moved) return true;
+  if constexpr (FdFop<F>)
+    if ((reply || is_refused || reply.error() == Errno::badfd) && drop_old_fd(call, op.fd, child)) {
+      TRY(const bool is_in_file, reply ? is_append_kept(call, sent.fd, appends) : false);
+      if (!is_in_file) forget_appends(appends, child);
+      return true;
+    }
+  return is_refused;
+}
+
 template <class F>
 Result<typename F::Reply> MigrationClient::on_file(Call& call, F& op) {
   if constexpr (std::same_as<F, Lk>) return lock_range(call, op);
@@ -139,9 +163,6 @@ Result<typename F::Reply> MigrationClient::on_file(Call& call, F& op) {
   std::vector<AppendRecord> appends;
   for (int attempt = 1;; ++attempt) {
     TRY(const Child child, lookup_.cached_of(call, inode));
-    const auto forget_append = [&] {
-      std::erase_if(appends, [&](const AppendRecord& append) { return append.child == child; });
-    };
     F copy = op;
     TRY(auto known, reply_if_applied(call, copy, child, appends, done_before));
     if (known) return *std::move(known);
@@ -168,17 +189,8 @@ Result<typename F::Reply> MigrationClient::on_file(Call& call, F& op) {
         appends.push_back({child, written, !may_have_moved});
     }
     if (may_have_moved && attempt < retry_limits::file_fop) {
-      const bool was_missing = !reply && is_absent(reply.error().code);
-      TRY(const bool has_moved, is_elsewhere(call, inode, child, was_missing));
-      if (has_moved) continue;
-      if constexpr (FdFop<F>)
-        if ((reply || is_refused || reply.error() == Errno::badfd) &&
-            drop_old_fd(call, op.fd, child)) {
-          TRY(const bool is_in_file, reply ? is_append_kept(call, copy.fd, appends) : false);
-          if (!is_in_file) forget_append();
-          continue;
-        }
-      if (is_refused) continue;
+      TRY(const bool is_repeated, must_repeat(call, op, copy, reply, child, appends));
+      if (is_repeated) continue;
     }
     if (!reply) {
       if (done_before && was_done_before(op, reply.error().code)) return *std::move(done_before);
@@ -194,7 +206,7 @@ Result<typename F::Reply> MigrationClient::on_file(Call& call, F& op) {
     if constexpr (MustReachBoth<F>) {
       if ((stat && phase_of(*stat) == Phase::migrating) || HasNoAttributes<F>) {
         TRY(const Propagation propagated, propagate(call, op, written, inode, child, copy_lock));
-        if (propagated == Propagation::dropped) forget_append();
+        if (propagated == Propagation::dropped) forget_appends(appends, child);
         if (propagated != Propagation::done && attempt < retry_limits::file_fop) {
           const bool may_be_back =
               propagated == Propagation::moved && appends.empty();  // no append twice

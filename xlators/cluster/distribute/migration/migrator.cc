@@ -30,7 +30,8 @@ namespace {
 /// The bytes that are copied without releasing the copy lock.
 constexpr std::uint64_t burst_bytes = 4 << 20;
 
-/// The percentage of the subvolume that is free after the change, rounded down to a whole number.
+/// The percentage of the subvolume that is free after the change. It is a whole number, because
+/// bricks on the same disk show the same percentage whatever migrates between them.
 int percent_left(const Space& space, double change_bytes) {
   const auto available = static_cast<double>(space.available_bytes);
   if (space.available_percent <= 0 || available <= 0) return 0;

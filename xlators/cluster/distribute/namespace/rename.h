@@ -15,6 +15,7 @@ class MigrationSteps;
 class NameLocks;
 class NameLookup;
 class RemoveFops;
+struct NamespaceLock;
 
 /// Renames without moving data. rename.cc and rename_directory.cc describe the steps.
 class RenameFops : Component {
@@ -51,6 +52,11 @@ class RenameFops : Component {
   Result<Void> drop_old_link(Call& call, const Loc& name, Child child, const Gfid& gfid);
   Result<Void> clean_up(Call& call, const FileRename& job);
   Result<Rename::Reply> rename_directory(Call& call, Rename& op);
+  Result<std::optional<DirectoryView>> locked_directory(Call& call, const Loc& loc, Child home);
+  Result<Rename::Reply> rename_copies(Call& call, const Rename& op, const NamespaceLock& lock,
+                                      const DirectoryView& source,
+                                      const std::optional<DirectoryView>& victim,
+                                      std::vector<Child>& moved);
   bool rename_back(Call& call, const Rename& op, const std::vector<Child>& moved,
                    const std::optional<DirectoryView>& victim, const Dict& victim_xattrs);
 

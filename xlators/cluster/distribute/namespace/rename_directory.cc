@@ -31,29 +31,8 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, Rename& op) {
   TRY(const Place target, lookup_.find(call, new_name, {}));
   if (target.is_dir()) TRY_VOID(remove_.check_empty(call, inodes().intern(target.stat)));
   TRY(NamespaceLock lock, name_locks_.lock_names(call, {old_name, new_name}));
-  const Child old_home = lock.hashed[0], new_home = lock.hashed[1];
-  auto view_of = [&](const Loc& loc, Child home) -> Result<std::optional<DirectoryView>> {
-    TRY(const Answers<Lookup> answers, heal_.ask_all_locked(call, loc, home, {}));
-    Gfid gfid;
-    for (const auto& answer : answers) {
-      if (answer && !answer->stat.is_dir()) return raise(Errno::notdir);
-      if (answer) gfid = answer->stat.gfid;
-    }
-    DirectoryView view = directories_.merge(gfid, answers);
-    if (view.layout.anomalies().forbids_heal())
-      return raise(
-          Errno::notconn,
-          fmt::format("{}: renaming a directory needs all subvolumes, but one is down or fails",
-                      describe(loc)));
-    if (gfid.is_null()) return std::nullopt;
-    if (view.layout.anomalies().missing > 0)
-      return raise(
-          Errno::again,
-          fmt::format("{} is missing on a subvolume; look it up and try again", describe(loc)));
-    return view;
-  };
-  TRY(const std::optional<DirectoryView> source, view_of(old_name, old_home));
-  TRY(const std::optional<DirectoryView> victim, view_of(new_name, new_home));
+  TRY(const std::optional<DirectoryView> source, locked_directory(call, old_name, lock.hashed[0]));
+  TRY(const std::optional<DirectoryView> victim, locked_directory(call, new_name, lock.hashed[1]));
   if (!source) return raise(Errno::noent);
   if (victim && victim->stat.gfid == source->stat.gfid) return raise(Errno::again);
   Dict victim_xattrs;
@@ -61,35 +40,12 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, Rename& op) {
     Call root = as_root(call);
     TRY(victim_xattrs, heal_.user_xattrs(root, inodes().intern(victim->stat), victim->model()));
   }
-  std::vector<std::vector<Child>> stages(1);
-  for (const Child child : all_)
-    if (child != old_home && child != new_home) stages[0].push_back(child);
-  stages.push_back({new_home});
-  if (old_home != new_home) stages.push_back({old_home});
   std::vector<Child> moved;
-  std::optional<Error> failure;
-  Result<Rename::Reply> reply = raise(Errno::noent);
-  for (const std::vector<Child>& stage : stages) {
-    if (failure) break;
-    Answers<Rename> answers = at_some<Rename>(stage, call, [&](Child) {
-      Rename copy = op;
-      copy.from.inode = inodes().intern(source->stat);
-      if (victim) copy.to.inode = inodes().intern(victim->stat);
-      return copy;
-    });
-    for (std::size_t i = 0; i < stage.size(); ++i) {
-      // If the lock was lost, its next holder may have finished the rename. That is checked below.
-      if (answers[i] || (is_absent(answers[i].error().code) && lock.locks.is_lost()))
-        moved.push_back(stage[i]);
-      else
-        failure = answers[i].error();
-      if (answers[i] && (stage[i] == new_home || !reply)) reply = std::move(answers[i]);
-    }
-  }
+  Result<Rename::Reply> reply = rename_copies(call, op, lock, *source, victim, moved);
   hints_.forget(old_name);
   hints_.forget(new_name);
-  if (failure) {
-    const bool is_unsure = may_have_happened(*failure);
+  if (!reply) {
+    const bool is_unsure = may_have_happened(reply.error());
     bool is_undone = true;
     const bool goes_on = is_unsure && moved.size() + 1 == all_.size();
     if (!goes_on) is_undone = rename_back(call, op, moved, victim, victim_xattrs);
@@ -105,7 +61,7 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, Rename& op) {
             TRY_VOID(heal_.heal_if_there(own, old_name, gfid));
             return victim ? heal_.heal_if_there(own, new_name, victim->stat.gfid) : Void{};
           });
-    return std::unexpected(*failure);
+    return reply;
   }
   if (lock.locks.is_lost()) {
     // The next holder of the lock assumed that this client had died, and may have renamed copies
@@ -117,12 +73,71 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, Rename& op) {
           fmt::format("rename to {}: a connection was lost, and the rename may be undone: {}",
                       describe(new_name), describe(healed.error())));
   }
-  if (!reply) reply = Rename::Reply{};
   hints_.record(new_name, NameHints::Kind::directory);
   reply->stat = source->stat;
   for (Iatt* parent :
        {&reply->preoldparent, &reply->postoldparent, &reply->prenewparent, &reply->postnewparent})
     normalise(*parent);
+  return reply;
+}
+
+/// The directory under a locked name that hashes to `home`; empty if the name is free.
+/// errors  notdir · notconn: a subvolume is down · again: a copy is missing. Suspends
+Result<std::optional<DirectoryView>> RenameFops::locked_directory(Call& call, const Loc& loc,
+                                                                  Child home) {
+  TRY(const Answers<Lookup> answers, heal_.ask_all_locked(call, loc, home, {}));
+  Gfid gfid;
+  for (const auto& answer : answers) {
+    if (answer && !answer->stat.is_dir()) return raise(Errno::notdir);
+    if (answer) gfid = answer->stat.gfid;
+  }
+  DirectoryView view = directories_.merge(gfid, answers);
+  if (view.layout.anomalies().forbids_heal())
+    return raise(
+        Errno::notconn,
+        fmt::format("{}: renaming a directory needs all subvolumes, but one is down or fails",
+                    describe(loc)));
+  if (gfid.is_null()) return std::nullopt;
+  if (view.layout.anomalies().missing > 0)
+    return raise(Errno::again, fmt::format("{} is missing on a subvolume; look it up and try again",
+                                           describe(loc)));
+  return view;
+}
+
+/// Renames the copies in stages, and stops after the first stage with an error.
+/// moved  receives the subvolumes that have the new name. Suspends; cost up to 3 round trips
+Result<Rename::Reply> RenameFops::rename_copies(Call& call, const Rename& op,
+                                                const NamespaceLock& lock,
+                                                const DirectoryView& source,
+                                                const std::optional<DirectoryView>& victim,
+                                                std::vector<Child>& moved) {
+  const Child old_home = lock.hashed[0], new_home = lock.hashed[1];
+  std::vector<std::vector<Child>> stages(1);
+  for (const Child child : all_)
+    if (child != old_home && child != new_home) stages[0].push_back(child);
+  stages.push_back({new_home});
+  if (old_home != new_home) stages.push_back({old_home});
+  std::optional<Error> failure;
+  Result<Rename::Reply> reply = raise(Errno::noent);
+  for (const std::vector<Child>& stage : stages) {
+    if (failure) break;
+    Answers<Rename> answers = at_some<Rename>(stage, call, [&](Child) {
+      Rename copy = op;
+      copy.from.inode = inodes().intern(source.stat);
+      if (victim) copy.to.inode = inodes().intern(victim->stat);
+      return copy;
+    });
+    for (std::size_t i = 0; i < stage.size(); ++i) {
+      // If the lock was lost, its next holder may have finished the rename. The caller checks that.
+      if (answers[i] || (is_absent(answers[i].error().code) && lock.locks.is_lost()))
+        moved.push_back(stage[i]);
+      else
+        failure = answers[i].error();
+      if (answers[i] && (stage[i] == new_home || !reply)) reply = std::move(answers[i]);
+    }
+  }
+  if (failure) return std::unexpected(*failure);
+  if (!reply) return Rename::Reply{};
   return reply;
 }
 
