@@ -1,9 +1,16 @@
-distribute_sources = files('directory.cc', 'distribute.cc', 'durability.cc', 'file_fops.cc', 'hash.cc', 'heal.cc', 'layout.cc',
-  'file_mover.cc', 'last_copy.cc', 'link.cc', 'lock_set.cc', 'lookup.cc', 'make.cc', 'move_at_once.cc', 'move_names.cc',
-  'move_special.cc', 'move_twins.cc', 'moving.cc', 'name_rules.cc', 'outlived.cc', 'readdir.cc', 'rebalance.cc',
-  'rebalance_leaving.cc', 'rebalance_share.cc', 'remove.cc', 'rename.cc',
-  'rename_directory.cc', 'replaced.cc', 'settle.cc', 'single.cc', 'space.cc', 'subdirectories.cc', 'xattr.cc')
-# Meson 1.0 gives the tests one object too many where the number of sources is a multiple of unity_size.
-distribute_module = shared_module('distribute', distribute_sources, 'module.cc', name_prefix: '',
-  dependencies: core_dep, override_options: jumbo + ['unity_size=7'], cpp_args: xlator_cpp_args,
+distribute_sources = files(
+  'component.cc', 'distribute.cc', 'durability.cc', 'fops.cc', 'single_subvolume.cc', 'virtual_xattrs.cc',
+  'layout/hash.cc', 'layout/layout.cc', 'layout/name_rules.cc', 'layout/placement.cc', 'layout/space.cc',
+  'directory/directories.cc', 'directory/directory_fops.cc', 'directory/heal.cc', 'directory/orphaned_copies.cc',
+  'directory/readdir.cc', 'directory/subdirectories.cc',
+  'namespace/create.cc', 'namespace/last_copy.cc', 'namespace/link.cc', 'namespace/linkto_repair.cc',
+  'namespace/lock_set.cc', 'namespace/lookup.cc', 'namespace/name_locks.cc', 'namespace/remove.cc',
+  'namespace/rename.cc', 'namespace/rename_directory.cc', 'namespace/reply_evaluator.cc',
+  'migration/client.cc', 'migration/duplicates.cc', 'migration/hard_links.cc', 'migration/migrator.cc',
+  'migration/small_files.cc', 'migration/special_files.cc', 'migration/state.cc', 'migration/steps.cc',
+  'rebalance/decommission.cc', 'rebalance/node_job.cc', 'rebalance/rebalance.cc',
+)
+distribute_lib = static_library('distribute', distribute_sources, 'module.cc', dependencies: core_dep,
+  override_options: jumbo, cpp_args: xlator_cpp_args, pic: true)
+distribute_module = shared_module('distribute', link_whole: distribute_lib, name_prefix: '', dependencies: core_dep,
   link_args: xlator_link_args, install: true, install_dir: xlator_dir / 'cluster')

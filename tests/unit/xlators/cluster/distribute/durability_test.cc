@@ -1,7 +1,7 @@
 // The order of syncs across subvolumes, and disks that fail to read or to sync.
 #include "tests/unit/xlators/cluster/distribute/move_test.h"
 #include "tests/unit/xlators/disk_faults.h"
-#include "xlators/cluster/distribute/rebalance.h"
+#include "xlators/cluster/distribute/rebalance/rebalance.h"
 
 namespace ashlar::distribute {
 namespace {
@@ -39,7 +39,8 @@ class Durability : public MoveTest {
     EXPECT_TRUE(distribute.reconfigure({{"rebalance-cmd", "5"},
                                         {"commit-hash", "4242"},
                                         {"decommissioned-bricks", "vol-client-1"}}));
-    auto task = std::make_unique<Rebalance>(distribute, Rebalance::Command::start_force);
+    auto task =
+        std::make_unique<Rebalance>(distribute.rebalance_parts(), Rebalance::Command::start_force);
     task->run();
     return task;
   }

@@ -1,15 +1,15 @@
-#include "xlators/cluster/distribute/hash.h"
+#include "xlators/cluster/distribute/layout/hash.h"
 
 #include <gtest/gtest.h>
 
 #include <string>
 
-#include "xlators/cluster/distribute/name_rules.h"
+#include "xlators/cluster/distribute/layout/name_rules.h"
 
 namespace ashlar::distribute {
 namespace {
 
-/// source  `spec/cluster.md` §8.1
+/// source  docs/internals/distribution.md
 TEST(DistributeHash, GivesEveryNameThePlaceThatGlusterFsGivesIt) {
   const std::pair<std::string, std::uint32_t> vectors[] = {
       {"", 0x884774a2},

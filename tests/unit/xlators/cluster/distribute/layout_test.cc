@@ -1,10 +1,10 @@
-#include "xlators/cluster/distribute/layout.h"
+#include "xlators/cluster/distribute/layout/layout.h"
 
 #include <gtest/gtest.h>
 
 #include <random>
 
-#include "xlators/cluster/distribute/hash.h"
+#include "xlators/cluster/distribute/layout/hash.h"
 
 namespace ashlar::distribute {
 namespace {
@@ -44,7 +44,7 @@ Layout made_of(const Bounds& bounds) {
   return layout;
 }
 
-/// source  `spec/cluster.md` §8.2
+/// source  docs/internals/distribution.md
 TEST(Layout, AssignsTheRangesOfTheTestVectors) {
   struct Vector {
     std::string path;

@@ -1,0 +1,272 @@
+// Directory listings (docs/internals/distribution.md).
+//
+// An offset encodes the leaf that it came from, so any request continues on the right subvolume.
+// When a listing starts, the first batches of the following subvolumes are requested in parallel,
+// and are used if the reader reaches them soon.
+//
+// An unreachable subvolume leaves a gap. The listing returns the entries of the other subvolumes
+// and then ends with that subvolume's error: a program that copies or deletes what it sees must not
+// mistake a partial listing for a complete one. Only a missing copy of the directory counts as
+// empty.
+#include "xlators/cluster/distribute/directory/readdir.h"
+
+#include <dirent.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "core/graph.h"
+#include "core/leaf_offset.h"
+#include "protocol/caller_flags.h"
+#include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/directory/directory_fops.h"
+#include "xlators/cluster/distribute/directory/heal.h"
+#include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/namespace/linkto_repair.h"
+#include "xlators/cluster/distribute/namespace/lookup.h"
+
+namespace ashlar::distribute {
+namespace {
+
+/// The bytes that a brick charges for an entry against the size of a readdirp request.
+std::size_t cost_of(const DirEntry& entry) { return 208 + entry.name.size() + 1; }
+
+std::size_t cost_of(const std::vector<DirEntry>& entries) {
+  std::size_t sum = 0;
+  for (const DirEntry& entry : entries) sum += cost_of(entry);
+  return sum;
+}
+
+}  // namespace
+
+Result<Opendir::Reply> ReaddirFops::fop(Call& call, Opendir& op) {
+  if (!op.loc.inode) return raise(Errno::inval);
+  Answers<Opendir> answers = at_all(call, op);
+  const auto first = std::ranges::find_if(answers, [](const auto& answer) { return bool(answer); });
+  if (first == answers.end()) return std::unexpected(answers.front().error());
+  Opendir::Reply reply = std::move(**first);
+  FdState& state = reply.fd->slots().get_or_make<FdState>(index());
+  state.first = static_cast<Child>(first - answers.begin());
+  state.others.resize(all_.size());
+  state.absent.resize(all_.size());
+  for (const Child child : all_) {
+    if (!answers[child])
+      state.absent[child] = is_absent(answers[child].error().code);
+    else if (child != state.first)
+      state.others[child] = answers[child]->fd;
+  }
+  return reply;
+}
+
+Result<Readdirp::Reply> ReaddirFops::read_directory(Call& call, Readdirp& op) {
+  if (!op.fd) return raise(Errno::badf);
+  ListedNames& shown = op.fd->slots().get_or_make<FdState>(index()).shown;
+  shown.begin(op.offset);
+  TRY(Readdirp::Reply reply, read_subvolumes(call, op));
+  shown.end(reply.entries);
+  return reply;
+}
+
+Result<Readdirp::Reply> ReaddirFops::read_subvolumes(Call& call, Readdirp& op) {
+  const InodePtr inode = op.fd->inode();
+  TRY_VOID(directories_.layout_of(call, inode));
+  const LeafOffsets offsets(0, leaf_count_);
+  Child child = 0;
+  std::uint64_t offset = op.offset;
+  if (offset != 0) {
+    const std::uint64_t leaf = offsets.leaf_of(offset);
+    if (leaf >= child_of_leaf_.size() || !child_of_leaf_[leaf])
+      return raise(Errno::inval, fmt::format("{} is not an offset of directory <gfid:{}>", offset,
+                                             inode->gfid().text()));
+    child = *child_of_leaf_[leaf];
+  }
+  const FdPtr fd = op.fd;
+  FdState& state = fd->slots().get_or_make<FdState>(index());
+  ReadAhead& ahead = state.ahead;
+  if (op.offset == 0) {
+    heal_.prepare_listing(call, inode);
+    read_ahead(call, op, ahead);
+    state.missed.reset();
+    state.was_up = is_up_;
+    state.listed_by = state_of(*inode).layout;
+  }
+  const std::size_t budget = op.size == 0 ? 128 * 1024 : op.size;
+  Readdirp::Reply reply;
+  for (std::size_t used = 0;;) {
+    Result<Batch> batch = take_batch(call, op, child, offset, ahead, used == 0 ? 0 : budget - used);
+    if (!batch) {
+      const bool is_empty = state.is_absent_on(child) || is_absent(batch.error().code);
+      if (!is_empty) state.missed = batch.error();
+      batch = Batch{.at_end = true};
+    }
+    if (batch->does_not_fit) return reply;
+    offset = batch->next_offset;
+    used += cost_of(batch->entries);
+    std::ranges::move(batch->entries, std::back_inserter(reply.entries));
+    if (batch->at_end) {
+      offset = 0;
+      if (++child == all_.size()) {
+        // Return the entries first. The next call reaches the end again and returns the error.
+        if (state.missed && reply.entries.empty()) return std::unexpected(*state.missed);
+        reply.at_end = !state.missed;
+        return reply;
+      }
+    }
+    // Enough for one answer, or what follows would have to wait for a round trip.
+    if (!reply.entries.empty() && (!batch->at_end || used > budget / 2 || !ahead.has(child)))
+      return reply;
+  }
+}
+
+/// Asks the following subvolumes for their first entries, in the background.
+void ReaddirFops::read_ahead(const Call& call, const Readdirp& op, ReadAhead& ahead) {
+  constexpr Child window = 4;
+  ahead.begin(lane().now());
+  for (Child child = 1; child < all_.size() && child <= window; ++child) {
+    const auto slot = ahead.expect(child);
+    nursery_.spawn([this, slot, child, own = call, read = op]() mutable {
+      slot->finish(read_one(own, read, child, 0));
+    });
+  }
+}
+
+/// The filtered entries of one subvolume from `offset`, from the read-ahead buffer if possible.
+/// room  the bytes left in the reply; 0 means no limit
+Result<ReaddirFops::Batch> ReaddirFops::take_batch(Call& call, const Readdirp& op, Child child,
+                                                   std::uint64_t offset, ReadAhead& ahead,
+                                                   std::size_t room) {
+  Result<Readdirp::Reply> read = raise(Errno::canceled);
+  if (const auto slot = offset == 0 ? ahead.find(child, lane().now()) : nullptr) {
+    Readdirp::Reply* ready = slot->wait();
+    if (ready && room != 0 && cost_of(ready->entries) > room) return Batch{.does_not_fit = true};
+    if (ready) read = std::move(*ready);
+    ahead.drop(child);
+  }
+  if (!read) read = read_one(call, op, child, offset);
+  if (!read) return std::unexpected(read.error());
+  Batch batch{.entries = std::move(read->entries), .at_end = read->at_end};
+  batch.at_end |= batch.entries.empty();
+  batch.next_offset = batch.entries.empty() ? offset : batch.entries.back().d_off;
+  filter(op.fd, child, batch.entries);
+  return batch;
+}
+
+/// cost  1 round trip
+Result<Readdirp::Reply> ReaddirFops::read_one(Call& call, const Readdirp& op, Child child,
+                                              std::uint64_t offset) {
+  Readdirp one = directory_fops_.on_child(child, op);
+  one.offset = offset;
+  one.xdata.set_int(DictKey(xattrs_.linkto), static_cast<std::int64_t>(256));
+  const auto first_up = std::ranges::find(is_up_, true) - is_up_.begin();
+  if (options_.readdir_optimize && static_cast<Child>(first_up) != child)
+    one.xdata.set_int(keys::readdir_filter_directories, static_cast<std::int64_t>(1));
+  Call own = call;
+  return at(child, own, one);
+}
+
+/// Removes the entries that applications must not see, and caches where the others are.
+void ReaddirFops::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& entries) {
+  const InodePtr directory = fd->inode();
+  FdState& state = fd->slots().get_or_make<FdState>(index());
+  const bool is_known = state.was_up.size() == is_up_.size();
+  const std::vector<bool> is_up = is_known ? state.was_up : is_up_;
+  const LayoutPtr layout = is_known ? state.listed_by : state_of(*directory).layout;
+  std::erase_if(entries, [&](DirEntry& entry) {
+    const Result<bool> is_linkto = is_listed_linkto(directory, child, entry);
+    if (!is_linkto) state.missed = is_linkto.error();
+    if (!is_linkto || *is_linkto) return true;
+    const Result<bool> is_left = is_pending_link(directory, child, entry);
+    if (!is_left) state.missed = is_left.error();
+    if (!is_left || *is_left) return true;
+    const bool is_dir = entry.d_type == DT_DIR || entry.stat.is_dir();
+    if (is_dir) return !shows_directory(is_up, layout, entry.name, child);
+    if (state.shown.has_before(entry.name, child)) {
+      hints_.record(Loc::of(directory, entry.name), NameHints::Kind::linked);  // for repair
+      return true;
+    }
+    // A rename can have its new name on two subvolumes. The replaced file has the linkto xattr. The
+    // new file is an extra link on a subvolume other than the hashed one.
+    const MigrationState listed = migration_state(entry.stat, entry.dict);
+    const bool is_replaced = listed.has_linkto_xattr && listed.phase != Phase::migrating;
+    if (is_replaced ||
+        (entry.stat.nlink != 1 && layout && layout->child_at(rules_.hash(entry.name)) != child))
+      state.shown.add(entry.name, child);
+    return false;
+  });
+  for (DirEntry& entry : entries) {
+    xattrs_.drop_from(entry.dict);
+    if (!entry.stat.is_valid() || is_dot(entry.name)) continue;
+    if (entry.stat.is_dir()) {
+      // One copy does not have the directory's times. The caller must look the directory up, which
+      // also heals it.
+      entry.stat = {};
+      continue;
+    }
+    cache_location(entry.stat, child);
+    hide_migration(entry.stat);
+    // A file off its hashed subvolume has a linkto file, unless a client died before creating it.
+    // With the hint `linked`, the next lookup asks all subvolumes and creates it. The hint also
+    // stays if the hashed subvolume has a file, so that a name on two subvolumes is repaired.
+    const Loc loc = Loc::of(directory, entry.name);
+    const bool is_home = layout && layout->child_at(rules_.hash(entry.name)) == child;
+    if (!is_home || hints_.find(loc) != NameHints::Kind::linked)
+      hints_.record(loc, is_home ? NameHints::Kind::at_hashed : NameHints::Kind::linked);
+  }
+}
+
+/// Whether the entry is a linkto file. One that is the last copy of its file is recovered and
+/// listed without attributes.
+/// errors  notconn, io: the entry may be a linkto file or a migrating file
+/// cost  1 round trip if the entry has the linkto xattr but no attributes (replicate omits
+///       attributes that may be stale), and 1 for a linkto file that holds data
+Result<bool> ReaddirFops::is_listed_linkto(const InodePtr& directory, Child child,
+                                           DirEntry& entry) {
+  const MigrationState listed = migration_state(entry.stat, entry.dict);
+  if (!listed.has_linkto_xattr) return false;
+  Call own = caller_flags::for_housekeeping();
+  Lookup look{.loc = Loc::of(directory, entry.name), .xdata = with_own_keys({})};
+  if (!entry.stat.is_valid()) {
+    const Result<Lookup::Reply> found = at(child, own, look);
+    if (!found && is_transient(found.error().code)) return std::unexpected(found.error());
+    if (!may_be_last_copy(found)) return is_linkto(found);
+  } else if (!listed.is_linkto() || entry.stat.size == 0) {
+    return listed.is_linkto();
+  }
+  TRY(const bool is_recovered, linkto_.recover_if_last_copy(own, look.loc, child));
+  entry.stat = {};
+  return !is_recovered;
+}
+
+/// Whether a rename by this client left the entry here while the name leads elsewhere. Suspends;
+/// cost 0, or that of finding the name
+Result<bool> ReaddirFops::is_pending_link(const InodePtr& directory, Child child,
+                                          const DirEntry& entry) {
+  if (context_.pending_links.empty() ||
+      !context_.pending_links.contains({directory->gfid(), entry.name}))
+    return false;
+  Call own = caller_flags::for_housekeeping();
+  TRY(const Place place, lookup_.find(own, Loc::of(directory, entry.name), {}));
+  return place.is_dir() ? entry.d_type != DT_DIR : place.cached != child;
+}
+
+/// Whether `child` lists this subdirectory. Every subvolume has it; the hashed one lists it or, if
+/// that is down, the first one that is up.
+bool ReaddirFops::shows_directory(const std::vector<bool>& is_up, const LayoutPtr& layout,
+                                  std::string_view name, Child child) const {
+  const Child first = static_cast<Child>(std::ranges::find(is_up, true) - is_up.begin());
+  if (is_dot(name) || options_.readdir_optimize) return child == first;
+  const auto hashed = layout ? layout->child_at(rules_.hash(name)) : std::nullopt;
+  return child == (hashed && is_up[*hashed] ? *hashed : first);
+}
+
+void ReaddirFops::map_leaves() {
+  const auto leaves = leaves_below(xlator().graph().top());
+  leaf_count_ = leaves.size();
+  child_of_leaf_.resize(leaves.size());
+  for (const Child child : all_)
+    for (const Xlator* leaf : leaves_below(*xlator().children()[child]))
+      child_of_leaf_[static_cast<std::size_t>(std::ranges::find(leaves, leaf) - leaves.begin())] =
+          child;
+}
+
+}  // namespace ashlar::distribute

@@ -1,0 +1,63 @@
+// Opens and lists directories.
+#pragma once
+
+#include "xlators/cluster/distribute/component.h"
+
+namespace ashlar::distribute {
+
+class Directories;
+class DirectoryFops;
+class DirectoryHeal;
+class LinktoRepair;
+class NameLookup;
+
+/// Lists one subvolume after the other, without linkto files and with each name once.
+class ReaddirFops : Component {
+ public:
+  ReaddirFops(Context& context, Directories& directories, DirectoryHeal& heal, NameLookup& lookup,
+              LinktoRepair& linkto, DirectoryFops& directory_fops)
+      : Component(context),
+        directories_(directories),
+        heal_(heal),
+        lookup_(lookup),
+        linkto_(linkto),
+        directory_fops_(directory_fops) {}
+
+  /// Opens the directory on all subvolumes. cost  1 round trip
+  Result<Opendir::Reply> fop(Call& call, Opendir& op);
+  /// Returns the next entries, with their attributes.
+  /// cost  1 round trip, and 1 for each further subvolume if the entries do not fill the reply
+  Result<Readdirp::Reply> read_directory(Call& call, Readdirp& op);
+  /// Records which subvolume each protocol/client is below. Call once, when the graph is complete.
+  void map_leaves();
+
+ private:
+  struct Batch {
+    std::vector<DirEntry> entries;
+    std::uint64_t next_offset = 0;
+    bool at_end = false;
+    bool does_not_fit = false;  ///< The batch was left in the read-ahead buffer.
+  };
+
+  Result<Readdirp::Reply> read_subvolumes(Call& call, Readdirp& op);
+  void read_ahead(const Call& call, const Readdirp& op, ReadAhead& ahead);
+  Result<Batch> take_batch(Call& call, const Readdirp& op, Child child, std::uint64_t offset,
+                           ReadAhead& ahead, std::size_t room);
+  Result<Readdirp::Reply> read_one(Call& call, const Readdirp& op, Child child,
+                                   std::uint64_t offset);
+  Result<bool> is_listed_linkto(const InodePtr& directory, Child child, DirEntry& entry);
+  Result<bool> is_pending_link(const InodePtr& directory, Child child, const DirEntry& entry);
+  void filter(const FdPtr& fd, Child child, std::vector<DirEntry>& entries);
+  bool shows_directory(const std::vector<bool>& is_up, const LayoutPtr& layout,
+                       std::string_view entry_name, Child child) const;
+
+  Directories& directories_;
+  DirectoryHeal& heal_;
+  NameLookup& lookup_;
+  LinktoRepair& linkto_;
+  DirectoryFops& directory_fops_;
+  std::uint64_t leaf_count_ = 0;
+  std::vector<std::optional<Child>> child_of_leaf_;
+};
+
+}  // namespace ashlar::distribute

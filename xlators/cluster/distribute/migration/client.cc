@@ -1,0 +1,263 @@
+// The fops of MigrationClient that need their own code, and its checks for a migrated file.
+#include "xlators/cluster/distribute/migration/client.h"
+
+#include <fcntl.h>
+
+#include <algorithm>
+
+#include "xlators/cluster/distribute/durability.h"
+#include "xlators/cluster/distribute/migration/client_fops.h"
+#include "xlators/cluster/distribute/migration/steps.h"
+#include "xlators/cluster/distribute/namespace/lock_set.h"
+#include "xlators/cluster/distribute/namespace/lookup.h"
+#include "xlators/cluster/distribute/retry_limits.h"
+
+namespace ashlar::distribute {
+
+Result<Open::Reply> MigrationClient::fop(Call& call, Open& op) {
+  if (!op.loc.inode) return raise(Errno::inval);
+  for (int attempt = 1;; ++attempt) {
+    TRY(const Child child, lookup_.cached_of(call, op.loc.inode));
+    Open copy = op;
+    // A migrating file must be truncated on both ends, and the reply to an open has no mode.
+    copy.flags &= ~O_TRUNC;
+    Result<Open::Reply> reply = at(child, call, copy);
+    if (!reply && is_absent(reply.error().code) && attempt < retry_limits::open) {
+      TRY(const bool has_moved, is_elsewhere(call, op.loc.inode, child, true));
+      if (has_moved) continue;
+    }
+    if (!reply && reply.error() == Errno::acces && attempt < retry_limits::open) {
+      TRY(const bool is_suspect, is_suspect_refusal(call, op.loc.inode, child));
+      if (is_suspect) {
+        TRY_VOID(is_elsewhere(call, op.loc.inode, child));
+        continue;
+      }
+    }
+    if (!reply) return reply;
+    record_first_fd(reply->fd, child);
+    if (op.flags & O_TRUNC) {
+      Ftruncate cut{.fd = reply->fd};
+      TRY_VOID(on_file(call, cut));
+    }
+    return reply;
+  }
+}
+
+Result<Void> MigrationClient::flush_other_fds(Call& call, const FdPtr& fd) {
+  const FdState* state = fd->slots().get<FdState>(index());
+  if (!state || fd->inode()->is_dir()) return Void{};
+  const std::vector<FdPtr> others = state->others;
+  for (Child child = 0; child < others.size(); ++child) {
+    if (!others[child]) continue;
+    Flush copy{.fd = others[child]};
+    TRY_VOID(at(child, call, copy));
+  }
+  return Void{};
+}
+
+Result<CopyFileRange::Reply> MigrationClient::fop(Call& call, CopyFileRange& op) {
+  if (!op.from || !op.to) return raise(Errno::badf);
+  TRY(const Child child, lookup_.cached_of(call, op.from->inode()));
+  TRY(const Child target, lookup_.cached_of(call, op.to->inode()));
+  if (child != target) return raise(Errno::xdev);
+  CopyFileRange copy = op;
+  TRY(copy.from, fd_on(child, call, op.from));
+  TRY(copy.to, fd_on(child, call, op.to));
+  TRY(CopyFileRange::Reply reply, at(child, call, copy));
+  const bool has_moved =
+      phase_of(reply.stat) == Phase::linkto || phase_of(reply.poststat) == Phase::linkto;
+  if (has_moved || phase_of(reply.poststat) == Phase::migrating) return raise(Errno::xdev);
+  hide_migration(reply.stat);
+  return reply;
+}
+
+/// The fd for requests to this subvolume. Opens the file there if necessary. Suspends then; cost 1
+/// round trip
+Result<FdPtr> MigrationClient::fd_on(Child child, Call& call, const FdPtr& fd) {
+  if (fd->is_anonymous()) return fd;
+  FdState& state = fd->slots().get_or_make<FdState>(index());
+  if (!state.first || (*state.first == child && !state.is_first_old)) return fd;
+  state.others.resize(all_.size());
+  if (state.others[child]) return state.others[child];
+  // The file is already open, so it does not matter whether the caller could open it again.
+  Call own = as_root(call);
+  Open open{.loc = Loc::of(fd->inode()), .flags = fd->flags() & ~(O_CREAT | O_EXCL | O_TRUNC)};
+  TRY(const Open::Reply opened, at(child, own, open));
+  if (!state.others[child]) state.others[child] = opened.fd;
+  return state.others[child];
+}
+
+/// Handles a file that migrated off `child` and came back as a new inode with the same gfid, while
+/// the fd still refers to the old one. Returns true if the next request opens the file again.
+/// Suspends; cost 1 round trip
+bool MigrationClient::drop_old_fd(Call& call, const FdPtr& fd, Child child) {
+  if (!fd || fd->is_anonymous()) return false;
+  const Result<MigrationState> seen = steps_.read_state(call, fd->inode(), child);
+  if (!seen || seen->phase == Phase::linkto) return false;
+  FdState& state = fd->slots().get_or_make<FdState>(index());
+  if (!state.first) return false;
+  state.others.resize(all_.size());
+  state.others[child] = {};
+  state.is_first_old |= *state.first == child;
+  return true;
+}
+
+void MigrationClient::record_first_fd(const FdPtr& fd, Child child) {
+  if (fd && !fd->is_anonymous()) fd->slots().get_or_make<FdState>(index()).first = child;
+}
+
+Result<bool> MigrationClient::has_left(Call& call, const InodePtr& inode, Child child) {
+  const Result<MigrationState> seen = steps_.read_state(call, inode, child);
+  return seen ? seen->phase == Phase::linkto : is_gone(seen.error());
+}
+
+Result<bool> MigrationClient::is_suspect_refusal(Call& call, const InodePtr& inode, Child child) {
+  const Result<MigrationState> seen = steps_.read_state(call, inode, child);
+  if (!seen) return is_gone(seen.error());
+  if (!seen->peer) return false;
+  if (!seen->is_complete_target()) return seen->phase != Phase::normal;
+  TRY_VOID(steps_.await_switch(call, inode, child, *seen->peer));
+  return true;
+}
+
+/// Whether the file has migrated off `child`; its new location is then cached. False for a removed
+/// file. A file that `was_missing` may have left and come back, which counts as true.
+/// errors  those of subvolumes that may have the file; the reply of the old one is then useless
+/// Suspends; cost 1 round trip
+Result<bool> MigrationClient::is_elsewhere(Call& call, const InodePtr& inode, Child child,
+                                           bool was_missing) {
+  const Result<Child> now = lookup_.relocate(call, inode);
+  if (!now && !is_absent(now.error().code)) return std::unexpected(now.error());
+  return now && (was_missing || *now != child);
+}
+
+/// A chown clears set-group-id on an executable, even if that bit was part of S+T. This cancels the
+/// migration, so the sticky bit must be cleared too.
+/// Suspends; cost 0, or 3 round trips and more
+Result<Void> MigrationClient::drop_lone_bit(Call& call, const InodePtr& inode, Child child,
+                                            PrePostReply& changed) {
+  if (phase_of(changed.prestat) != Phase::migrating ||
+      (changed.poststat.mode & migration_bits) != S_ISVTX)
+    return Void{};
+  const Result<MigrationState> seen = steps_.read_state(call, inode, child);
+  const bool is_own = seen && seen->is_ashlar_migration() && (seen->mode & S_ISVTX);
+  if (is_own) return Void{};
+  changed.poststat.mode &= ~std::uint32_t{S_ISVTX};
+  Call own = as_root(call);
+  Setattr op{.loc = Loc::of(inode), .stbuf = changed.poststat, .valid = setattr_valid::mode};
+  const Result<Setattr::Reply> done = on_file(own, op);
+  if (!done && !is_absent(done.error().code)) return std::unexpected(done.error());
+  return Void{};
+}
+
+/// Whether the file arrived on `child` with the sums that adding `added` gave on the source. The
+/// addition must then not be repeated.
+/// errors  those of the subvolume: unknown. Suspends; cost 1 round trip
+Result<bool> MigrationClient::has_counters(Call& call, const InodePtr& inode, Child child,
+                                           const Dict& added, const Dict& sums) {
+  Call own = as_root(call);
+  Lookup look{.loc = Loc::of(inode)};
+  for (const auto& [key, value] : added) look.xdata.set_int(key, 256);
+  const Result<Lookup::Reply> now = at(child, own, look);
+  if (!now && !is_absent(now.error().code)) return std::unexpected(now.error());
+  return now && std::ranges::all_of(added, [&](const Dict::Entry& counter) {
+           const auto sum = sums.get_bytes(counter.first.text());
+           return sum && sum == now->xdata.get_bytes(counter.first.text());
+         });
+}
+
+/// Prepares an append for repetition on `child`. The data must not appear twice, so it is written
+/// at the offset that it had on the source. Returns true if `child` already has it, because the
+/// file has come back.
+/// Does not suspend
+bool MigrationClient::place_append(Write& op, Child child,
+                                   const std::vector<AppendRecord>& appends) {
+  if (appends.empty()) return false;
+  if (std::ranges::find(appends, child, &AppendRecord::child) != appends.end()) return true;
+  if (!appends.back().was_file) return false;
+  const Extent& extent = appends.back().extent;
+  op.flag |= static_cast<std::uint32_t>(op.fd->flags() & O_SYNC);
+  op.fd = Fd::anonymous(op.fd->inode(), O_RDWR);
+  op.offset = extent.offset + extent.size - op.data.size();
+  return false;
+}
+
+/// The last append was answered with the linkto mode. Returns true if the migrator has since rolled
+/// the source back, so that `fd` refers to the file and the file has the append.
+/// errors  those of the subvolume: unknown, and the append must not be repeated. Suspends; cost 0,
+///         or 1 round trip
+Result<bool> MigrationClient::is_append_kept(Call& call, const FdPtr& fd,
+                                             const std::vector<AppendRecord>& appends) {
+  if (appends.empty()) return false;
+  const AppendRecord& last = appends.back();
+  Call own = as_root(call);
+  Fstat look{.fd = fd};
+  const Result<Fstat::Reply> now = at(last.child, own, look);
+  if (!now && !is_absent(now.error().code) && now.error() != Errno::badfd)
+    return std::unexpected(now.error());
+  return now && phase_of(now->stat) != Phase::linkto &&
+         now->stat.size >= last.extent.offset + last.extent.size;
+}
+
+/// Clears S+T on the source because the target cannot follow. The migrator notices and gives up.
+/// errors  those of the source: the target may still replace it, without the change. Suspends; cost
+///         2 round trips
+Result<Void> MigrationClient::cancel_migration(Call& call, const InodePtr& inode, Child source,
+                                               const MigrationState& seen, const Error& why) {
+  const std::uint32_t bits = seen.mode & migration_bits;
+  log_.warning("<gfid:{}>: cancelling its migration, because the target cannot be updated: {}",
+               inode->gfid().text(), describe(why));
+  TRY_VOID(steps_.exchange_mode(call, inode, source, seen.stat.mode,
+                                [&](std::uint32_t now) { return (now & ~migration_bits) | bits; }));
+  return durability_.sync_file(call, inode, source);
+}
+
+/// A POSIX lock. A file with such a lock does not migrate, but a lock granted by a subvolume that
+/// the file has left is worthless, so the location is checked after the lock is granted. The
+/// migrator's own lock can cause a refusal, so a refusal is final only if the file is not
+/// migrating.
+/// cost  2 round trips; 1 to unlock
+Result<Lk::Reply> MigrationClient::lock_range(Call& call, Lk& op) {
+  const InodePtr inode = op.fd->inode();
+  const bool only_gives_up = op.flock.type == Flock::unlock;
+  for (int attempt = 1;; ++attempt) {
+    TRY(const Child child, lookup_.cached_of(call, inode));
+    Lk copy = op;
+    Result<Lk::Reply> reply = send_to(child, call, copy);
+    const bool is_gone = !reply && is_absent(reply.error().code);
+    const bool is_refused = !reply ? !is_gone : op.cmd == LockCmd::getlk;
+    if (attempt == retry_limits::file_fop || (only_gives_up && reply)) return reply;
+    if (!is_gone) {
+      Fstat look{.fd = op.fd};
+      const Result<Fstat::Reply> now = send_to(child, call, look);
+      // A protocol/client that was disconnected while the file migrated reports a bad fd.
+      if (!now && !is_absent(now.error().code) && now.error() != Errno::badfd) return reply;
+      if (now && phase_of(now->stat) != Phase::linkto) {
+        if (!is_refused || phase_of(now->stat) != Phase::migrating) return reply;
+        LockSet wait(context_, call);
+        if (Result<Void> locked =
+                wait.lock_inode(child, inode, dht_keys::copy_domain, Flock::write);
+            !locked && !is_absent(locked.error().code))
+          return reply;
+        continue;
+      }
+    }
+    TRY(const bool has_moved, is_elsewhere(call, inode, child, is_gone));
+    if (!has_moved) return reply;
+  }
+}
+
+Result<Void> MigrationClient::link_at_target(Call& call, const Link& op, Child source) {
+  TRY(const MigrationState state, steps_.read_state(call, op.from.inode, source));
+  // Ashlar's migrator notices the new name and leaves the file where it is.
+  if (state.phase != Phase::migrating || !state.peer || state.is_ashlar_migration()) return Void{};
+  Link copy = op;
+  copy.xdata.set_text(keys::internal_fop, "yes");
+  copy.xdata.set_text(dht_keys::force_replace, "yes");
+  if (Result<Link::Reply> linked = at(*state.peer, call, copy);
+      !linked && linked.error() != Errno::exist)
+    return std::unexpected(linked.error());
+  return Void{};
+}
+
+}  // namespace ashlar::distribute

@@ -1,0 +1,124 @@
+// What a client does about files that migrate while it uses them.
+#pragma once
+
+#include "xlators/cluster/distribute/component.h"
+#include "xlators/cluster/distribute/namespace/lock_set.h"
+
+namespace ashlar::distribute {
+
+class Durability;
+class MigrationSteps;
+class NameLookup;
+
+/// Bytes of a file.
+struct Extent {
+  std::uint64_t offset = 0, size = 0;
+};
+
+/// The result of propagating a change to a migrating file.
+enum class Propagation : std::uint8_t {
+  done,     ///< The file has the change, wherever it ends up.
+  moved,    ///< The file has migrated, possibly without the change.
+  dropped,  ///< The change went to a target that was then discarded.
+};
+
+/// An append that a subvolume carried out, and where it put the data. If the file has migrated
+/// since, the target has this byte range, though possibly not its content yet: a migration
+/// completes only if the file is as long as what was copied.
+struct AppendRecord {
+  Child child;
+  Extent extent;
+  bool was_file;  ///< False if the subvolume had only a linkto file by then.
+};
+
+/// Performs all fops on files, since any file can start to migrate at any time.
+///
+/// Each fop goes to the subvolume that has the data. The mode in the reply shows the Phase. If it
+/// is `migrating`, the client brings the change to the target before it answers the application. If
+/// it is `linkto`, or the file is gone, the client finds the new subvolume and repeats the fop
+/// there. A fop that took effect on the source before the migration ended was therefore either
+/// copied or done on both ends (docs/internals/migration.md).
+///
+/// client_fops.h has the retry loop, client_mirror.h the propagation to the target.
+class MigrationClient : Component {
+ public:
+  MigrationClient(Context& context, Durability& durability, NameLookup& lookup,
+                  MigrationSteps& steps)
+      : Component(context), durability_(durability), lookup_(lookup), steps_(steps) {}
+
+  /// Performs any fop on a file's inode or fd. Suspends
+  /// cost  1 round trip if the file's location is cached; 3 more if the file has migrated; 5 to 7
+  ///       to change a migrating file
+  template <class F>
+  Result<typename F::Reply> on_file(Call& call, F& op);
+  /// Opens the file where its data is. cost  1 round trip
+  Result<Open::Reply> fop(Call& call, Open& op);
+  /// Copies within one subvolume.
+  /// errors  xdev: the files are on different subvolumes or migrate; the caller copies itself
+  /// cost  1 round trip
+  Result<CopyFileRange::Reply> fop(Call& call, CopyFileRange& op);
+  /// Flushes the fds that were opened after the file migrated, because each may hold locks. cost  1
+  /// round trip
+  Result<Void> flush_other_fds(Call& call, const FdPtr& fd);
+  /// Records which subvolume created the fd.
+  void record_first_fd(const FdPtr& fd, Child child);
+  /// Repeats a link on the target if GlusterFS is migrating the file, so that the name survives.
+  Result<Void> link_at_target(Call& call, const Link& op, Child source);
+  /// Whether the subvolume has only a linkto file of the file, or nothing. Suspends; cost 1 round
+  /// trip
+  Result<bool> has_left(Call& call, const InodePtr& inode, Child child);
+  /// Whether a refusal may have come from a linkto file, which grants no access, or from a target,
+  /// which gets its ACLs last. The caller then repeats the request.
+  /// Suspends; cost 1 round trip, more at the end of a migration
+  Result<bool> is_suspect_refusal(Call& call, const InodePtr& inode, Child child);
+
+ private:
+  template <class F>
+  Result<bool> has_left(Call& call, const F& op, Child child);
+  template <class F>
+  Result<bool> is_suspect_refusal(Call& call, const F& op, Child child);
+  template <class F>
+  Result<typename F::Reply> send_to(Child child, Call& call, F& op);
+  Result<FdPtr> fd_on(Child child, Call& call, const FdPtr& fd);
+  Result<bool> is_elsewhere(Call& call, const InodePtr& inode, Child child,
+                            bool was_missing = false);
+  template <class F>
+  Result<bool> reached_old_location(Call& call, const F& op, typename F::Reply& reply, Child child);
+  template <class F>
+  Result<std::optional<typename F::Reply>> reply_if_applied(
+      Call& call, F& op, Child child, const std::vector<AppendRecord>& appends,
+      const std::optional<typename F::Reply>& done_before);
+  template <class F>
+  Result<bool> must_repeat(Call& call, const F& op, const F& sent,
+                           const Result<typename F::Reply>& reply, Child child,
+                           std::vector<AppendRecord>& appends);
+  Result<Void> drop_lone_bit(Call& call, const InodePtr& inode, Child child, PrePostReply& changed);
+  Result<bool> has_counters(Call& call, const InodePtr& inode, Child child, const Dict& added,
+                            const Dict& sums);
+  template <class F>
+  Result<Void> undo_chmod(Call& call, F op, Child child);
+  bool drop_old_fd(Call& call, const FdPtr& fd, Child child);
+  Result<bool> is_append_kept(Call& call, const FdPtr& fd,
+                              const std::vector<AppendRecord>& appends);
+  Result<Void> cancel_migration(Call& call, const InodePtr& inode, Child source,
+                                const MigrationState& seen, const Error& why);
+  template <class F>
+  Result<Propagation> propagate(Call& call, const F& op, const Extent& written,
+                                const InodePtr& inode, Child child, std::optional<LockSet>& lock);
+  template <class F>
+  Result<Void> mirror(Call& call, const F& op, const Extent& written, const InodePtr& inode,
+                      Child source, Child target);
+  static bool place_append(Write& op, Child child, const std::vector<AppendRecord>& appends);
+  template <class F>
+  Result<bool> keep_migration_mode(Call& call, F& op, const InodePtr& inode, Child child,
+                                   std::optional<LockSet>& lock);
+  template <class F>
+  Result<Void> repeat_at_target(Call& call, const F& op, const Extent& written, Child target);
+  Result<Lk::Reply> lock_range(Call& call, Lk& op);
+
+  Durability& durability_;
+  NameLookup& lookup_;
+  MigrationSteps& steps_;
+};
+
+}  // namespace ashlar::distribute

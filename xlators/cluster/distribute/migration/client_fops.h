@@ -1,0 +1,263 @@
+// The loop that sends a fop to a file and follows the file when it migrates. One template serves
+// all fops.
+#pragma once
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/xattr.h>
+
+#include <algorithm>
+
+#include "core/reply_attributes.h"
+#include "protocol/inode_keys.h"
+#include "xlators/cluster/distribute/durability.h"
+#include "xlators/cluster/distribute/migration/client.h"
+#include "xlators/cluster/distribute/migration/client_mirror.h"
+#include "xlators/cluster/distribute/namespace/lookup.h"
+#include "xlators/cluster/distribute/retry_limits.h"
+
+namespace ashlar::distribute {
+
+/// Evaluates the error of a request to the file's former subvolume.
+/// errors  any but a missing file: it is unknown whether the file or its remains answered before
+inline Result<bool> is_gone(const Error& failure) {
+  if (is_absent(failure.code)) return true;
+  return std::unexpected(failure);
+}
+
+template <class F>
+InodePtr inode_of(const F& op) {
+  if constexpr (FdFop<F>)
+    return op.fd ? op.fd->inode() : InodePtr();
+  else
+    return op.loc.inode;
+}
+
+/// A protocol/client that was disconnected while the file migrated cannot reopen it, and says
+/// EBADFD.
+template <class F>
+bool may_be_gone(const Error& error) {
+  return is_absent(error.code) || (FdFop<F> && error == Errno::badfd);
+}
+
+/// Errors that a linkto file can give where the file itself would not. ENODATA from getxattr is
+/// accepted, because it is too common to check each time.
+template <class F>
+bool is_refusal(const Error& error) {
+  if (error == Errno::acces || error == Errno::perm) return true;
+  return !std::same_as<F, Getxattr> &&
+         (error == Errno::nodata || error == Errno::exist || error == Errno::nxio);
+}
+
+template <class F>
+void hide_migration_in(typename F::Reply& reply, const XattrNames& xattrs) {
+  if (Iatt* shown = attributes_in(reply)) hide_migration(*shown);
+  if constexpr (requires { reply.prestat; }) hide_migration(reply.prestat);
+  if constexpr (AnyOf<F, Getxattr, Fgetxattr>) xattrs.drop_from(reply.dict);
+}
+
+/// Whether a chmod reached a linkto file instead of the file: a retired source, or an end that a
+/// client had just discarded.
+template <class F>
+bool has_met_linkto(const F& op, const typename F::Reply& reply) {
+  if constexpr (AnyOf<F, Setattr, Fsetattr>)
+    return op.xdata.contains(setattr_keys::no_linkto) && phase_of(reply.prestat) == Phase::linkto;
+  else
+    return false;
+}
+
+/// The request promises that the file survives a power loss.
+template <class F>
+bool is_sync(const F& op) {
+  if constexpr (std::same_as<F, Write>)
+    return ((static_cast<std::uint32_t>(op.fd->flags()) | op.flag) & O_DSYNC) != 0;
+  else
+    return std::same_as<F, Fsync>;
+}
+
+/// The reply to an append that was copied with its file.
+inline Write::Reply appended_before(const Write& op, Iatt now) {
+  hide_migration(now);
+  return {.written = static_cast<std::uint32_t>(op.data.size()), .prestat = now, .poststat = now};
+}
+
+/// The reply has no attributes that would show that the file has moved.
+template <class F>
+concept HasNoAttributes = AnyOf<F, Xattrop, Fxattrop, Fgetxattr, Seek, Rchecksum>;
+
+/// Whether the error of a repeated fop only means that its first execution was copied with the
+/// file.
+template <class F>
+bool was_done_before(const F& op, Errno code) {
+  if constexpr (AnyOf<F, Setxattr, Fsetxattr>)
+    return code == Errno::exist && (op.flags & XATTR_CREATE);
+  else
+    return AnyOf<F, Removexattr, Fremovexattr> && code == Errno::nodata;
+}
+
+/// Whether the reply came from what the file left behind on `child`. Suspends; cost 0, or 1 to 2
+/// round trips
+template <class F>
+Result<bool> MigrationClient::reached_old_location(Call& call, const F& op,
+                                                   typename F::Reply& reply, Child child) {
+  if constexpr (HasNoAttributes<F>) return has_left(call, op, child);
+  if constexpr (AnyOf<F, Setattr, Fsetattr>)
+    if (has_met_linkto(op, reply)) {
+      if (phase_of(reply.poststat) != Phase::linkto) TRY_VOID(undo_chmod(call, op, child));
+      return true;
+    }
+  const Iatt* stat = attributes_in(reply);
+  return stat && phase_of(*stat) == Phase::linkto;
+}
+
+/// Appends and xattrops must not take effect twice. Returns the reply if the file arrived on
+/// `child` with the effect of `op`. Otherwise prepares `op` to be sent there.
+/// Suspends; cost 0, or 1 round trip
+template <class F>
+Result<std::optional<typename F::Reply>> MigrationClient::reply_if_applied(
+    Call& call, F& op, Child child, const std::vector<AppendRecord>& appends,
+    const std::optional<typename F::Reply>& done_before) {
+  if constexpr (std::same_as<F, Write>)
+    if (place_append(op, child, appends)) {
+      Fstat look{.fd = Fd::anonymous(inode_of(op), O_RDONLY)};
+      TRY(const Fstat::Reply now, at(child, call, look));
+      return appended_before(op, now.stat);
+    }
+  if constexpr (AnyOf<F, Xattrop, Fxattrop>)
+    if (done_before && op.xdata.contains(counter_keys::was_read)) {
+      TRY(const bool is_added, has_counters(call, inode_of(op), child, op.dict, done_before->dict));
+      if (is_added) return done_before;
+    }
+  return std::nullopt;
+}
+
+inline void forget_appends(std::vector<AppendRecord>& appends, Child child) {
+  std::erase_if(appends, [&](const AppendRecord& append) { return append.child == child; });
+}
+
+/// `reply` suggests that the file has left `child`. Looks the file up, and returns true if the fop
+/// must be sent again.
+/// sent  the copy of `op` that `child` got. Suspends; cost 1 to 3 round trips
+template <class F>
+Result<bool> MigrationClient::must_repeat(Call& call, const F& op, const F& sent,
+                                          const Result<typename F::Reply>& reply, Child child,
+                                          std::vector<AppendRecord>& appends) {
+  const bool is_refused = !reply && is_refusal<F>(reply.error());
+  const bool was_missing = !reply && is_absent(reply.error().code);
+  TRY(const bool has_moved, is_elsewhere(call, inode_of(op), child, was_missing));
+  if (has_moved) return true;
+  if constexpr (FdFop<F>)
+    if ((reply || is_refused || reply.error() == Errno::badfd) && drop_old_fd(call, op.fd, child)) {
+      TRY(const bool is_in_file, reply ? is_append_kept(call, sent.fd, appends) : false);
+      if (!is_in_file) forget_appends(appends, child);
+      return true;
+    }
+  return is_refused;
+}
+
+template <class F>
+Result<typename F::Reply> MigrationClient::on_file(Call& call, F& op) {
+  if constexpr (std::same_as<F, Lk>) return lock_range(call, op);
+  const InodePtr inode = inode_of(op);
+  std::optional<typename F::Reply> done_before;
+  std::vector<AppendRecord> appends;
+  for (int attempt = 1;; ++attempt) {
+    TRY(const Child child, lookup_.cached_of(call, inode));
+    F copy = op;
+    TRY(auto known, reply_if_applied(call, copy, child, appends, done_before));
+    if (known) return *std::move(known);
+    std::optional<LockSet> copy_lock;
+    if (changes_mode(op)) {
+      TRY(const bool is_here, keep_migration_mode(call, copy, inode, child, copy_lock));
+      if (!is_here && attempt < retry_limits::file_fop) {
+        TRY(const bool has_moved, is_elsewhere(call, inode, child));
+        if (has_moved) continue;
+      }
+    }
+    Result<typename F::Reply> reply = send_to(child, call, copy);
+    const Iatt* stat = reply ? attributes_in(*reply) : nullptr;
+    const bool is_refused = !reply && is_refusal<F>(reply.error());
+    TRY(const bool may_have_moved, reply        ? reached_old_location(call, copy, *reply, child)
+                                   : is_refused ? is_suspect_refusal(call, copy, child)
+                                                : may_be_gone<F>(reply.error()));
+    if constexpr (AnyOf<F, Xattrop, Fxattrop>)
+      if (reply && may_have_moved) done_before = *reply;
+    Extent written;
+    if constexpr (std::same_as<F, Write>) {
+      if (reply) written = extent_of(copy, *reply);
+      if (reply && (copy.fd->flags() & O_APPEND))
+        appends.push_back({child, written, !may_have_moved});
+    }
+    if (may_have_moved && attempt < retry_limits::file_fop) {
+      TRY(const bool is_repeated, must_repeat(call, op, copy, reply, child, appends));
+      if (is_repeated) continue;
+    }
+    if (!reply) {
+      if (done_before && was_done_before(op, reply.error().code)) return *std::move(done_before);
+      return reply;
+    }
+    if (has_met_linkto(copy, *reply)) {
+      if (attempt < retry_limits::file_fop) continue;  // the migration was rolled back
+      return raise(
+          Errno::again,
+          fmt::format("<gfid:{}>: the file migrated during each of {} attempts to change its mode",
+                      inode->gfid().text(), retry_limits::file_fop));
+    }
+    if constexpr (MustReachBoth<F>) {
+      if ((stat && phase_of(*stat) == Phase::migrating) || HasNoAttributes<F>) {
+        TRY(const Propagation propagated, propagate(call, op, written, inode, child, copy_lock));
+        if (propagated == Propagation::dropped) forget_appends(appends, child);
+        if (propagated != Propagation::done && attempt < retry_limits::file_fop) {
+          const bool may_be_back =
+              propagated == Propagation::moved && appends.empty();  // no append twice
+          TRY(const bool has_moved, is_elsewhere(call, inode, child, may_be_back));
+          if (has_moved) done_before = *reply;
+          if (has_moved) continue;
+        }
+      }
+    }
+    if (is_sync(op)) TRY_VOID(durability_.sync_new_parent(call, *inode, child));
+    if constexpr (AnyOf<F, Setattr, Fsetattr>)
+      if (!changes_mode(op)) TRY_VOID(drop_lone_bit(call, inode, child, *reply));
+    hide_migration_in<F>(*reply, xattrs_);
+    return reply;
+  }
+}
+
+/// As for an inode, but asks through the fd of `op` if it has one. Suspends; cost 1 round trip
+template <class F>
+Result<bool> MigrationClient::has_left(Call& call, const F& op, Child child) {
+  if constexpr (FdFop<F>)
+    if (!op.fd->is_anonymous()) {
+      Call own = as_root(call);
+      Fstat look{.fd = op.fd};
+      const Result<Fstat::Reply> open = at(child, own, look);
+      if (open) return phase_of(open->stat) == Phase::linkto;
+      if (open.error() != Errno::badfd) return is_gone(open.error());
+    }
+  return has_left(call, inode_of(op), child);
+}
+
+/// An fd may refer to a retired source although the subvolume has the file again. Suspends; cost 1
+/// round trip
+template <class F>
+Result<bool> MigrationClient::is_suspect_refusal(Call& call, const F& op, Child child) {
+  if constexpr (FdFop<F>)
+    if (!op.fd->is_anonymous()) return has_left(call, op, child);
+  return is_suspect_refusal(call, inode_of(op), child);
+}
+
+/// Restores the mode of a linkto file that a GlusterFS brick has changed. Uses the fd if `op` has
+/// one, because the linkto file may have no name.
+/// Suspends; cost 1 round trip
+template <class F>
+Result<Void> MigrationClient::undo_chmod(Call& call, F op, Child child) {
+  Call own = as_root(call);
+  op.valid = setattr_valid::mode;
+  op.stbuf.mode = S_IFREG | linkto_bits;
+  const Result<typename F::Reply> done = at(child, own, op);
+  if (!done && !is_absent(done.error().code)) return std::unexpected(done.error());
+  return Void{};
+}
+
+}  // namespace ashlar::distribute

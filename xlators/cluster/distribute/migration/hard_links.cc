@@ -1,0 +1,100 @@
+// Finds all names of a file on the source and on the target. They migrate together.
+#include <algorithm>
+
+#include "protocol/lookup_keys.h"
+#include "xlators/cluster/distribute/migration/migrator_job.h"
+#include "xlators/cluster/distribute/migration/steps.h"
+#include "xlators/cluster/distribute/namespace/lock_set.h"
+
+namespace ashlar::distribute {
+
+/// All names of the file. The link count may come from a replica that missed a link; `prepare`
+/// detects that.
+Result<std::vector<Loc>> Migrator::names_of(Job& job) {
+  std::vector<Loc> names = {Loc::of(job.name.parent, job.name.name)};
+  if (job.stat.nlink == 1 && job.stat.is_regular() && !distrusts_nlink_) return names;
+  TRY(const std::vector<Loc> others, names_on(job, job.source, names));
+  names.insert(names.end(), others.begin(), others.end());
+  return names;
+}
+
+/// The file's names on the subvolume, from its gfid2path xattrs, except the `known` ones. Suspends;
+/// cost 1 round trip, and 1 more if there are any
+Result<std::vector<Loc>> Migrator::names_on(Job& job, Child child, const std::vector<Loc>& known) {
+  Call call = call_;
+  Lookup look{.loc = Loc::of(job.inode)};
+  look.xdata.set_int(lookup_keys::all_gfid2path, static_cast<std::int64_t>(0));
+  TRY(const Lookup::Reply reply, at(child, call, look));
+  return existing_names(job, child, recorded_names(reply.xdata, known));
+}
+
+Result<std::vector<Loc>> Migrator::find_names(Child child, const Gfid& gfid) {
+  Call call = call_;
+  Job job{.inode = inodes().intern(gfid), .copy_lock = LockSet(context_, call_)};
+  LockSet file(context_, call_);
+  TRY_VOID(file.lock_inode(child, job.inode, dht_keys::migrate_domain, Flock::write));
+  Lookup look{.loc = Loc::of(job.inode), .xdata = with_own_keys({})};
+  look.xdata.set_int(lookup_keys::all_gfid2path, static_cast<std::int64_t>(0));
+  const Result<Lookup::Reply> found = at(child, call, look);
+  if (!found) return std::unexpected(found.error());
+  if (is_linkto(found) || found->stat.nlink == 0) return std::vector<Loc>{};
+  const std::vector<Loc> recorded = recorded_names(found->xdata, {});
+  if (recorded.empty())
+    return raise(Errno::nodata,
+                 "no directory lists it, and its bricks record no name for it; 'find "
+                 "BRICK -samefile' with its handle in .glusterfs shows its path");
+  return existing_names(job, child, recorded);
+}
+
+/// Parses the gfid2path xattrs, omitting the `known` names. Some names may no longer exist.
+std::vector<Loc> Migrator::recorded_names(const Dict& xattrs, const std::vector<Loc>& known) const {
+  std::vector<Loc> names;
+  for (const auto& [key, value] : xattrs) {
+    if (!key.text().starts_with(lookup_keys::gfid2path_prefix)) continue;
+    const std::string place = on_disk(value);
+    const std::size_t slash = place.find('/');
+    const auto parent = Gfid::parse(std::string_view(place).substr(0, slash));
+    if (slash == std::string::npos || !parent) continue;
+    std::string name = place.substr(slash + 1);
+    if (!name.empty() && name.back() == '\0') name.pop_back();
+    Loc loc = Loc::of(inodes().intern(*parent, S_IFDIR), name);
+    const bool is_known = std::ranges::any_of(
+        known, [&](const Loc& one) { return one.parent == loc.parent && one.name == loc.name; });
+    if (!is_known) names.push_back(std::move(loc));
+  }
+  return names;
+}
+
+/// Those of `names` that lead to the file on the subvolume. A replica that missed an unlink still
+/// records the name. Only its directory is pending heal, so only a lookup by name gives the truth.
+/// Suspends; cost 0, or 1 round trip
+Result<std::vector<Loc>> Migrator::existing_names(Job& job, Child child,
+                                                  const std::vector<Loc>& names) {
+  const auto answers = parallel(names, [&](const Loc& name) {
+    Call call = call_;
+    Lookup look{.loc = name};
+    return at(child, call, look);
+  });
+  std::vector<Loc> there;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    if (!answers[i] && !is_absent(answers[i].error().code))
+      return std::unexpected(answers[i].error());
+    if (answers[i] && answers[i]->stat.gfid == job.inode->gfid()) there.push_back(names[i]);
+  }
+  return there;
+}
+
+/// The target may have a stale linkto file of a removed name, which would become a name of the file
+/// again. Such names are collected for repair.
+/// errors  again: there was one. Suspends; cost 1 round trip, 2 when there is one
+Result<Void> Migrator::check_target(Job& job, std::size_t names_expected) {
+  Call call = call_;
+  const Result<MigrationState> there = steps_.read_state(call, job.inode, job.target);
+  if (!there && is_absent(there.error().code)) return Void{};
+  if (!there) return std::unexpected(there.error());
+  if (there->stat.nlink <= names_expected) return Void{};
+  TRY(job.strays, names_on(job, job.target, job.names));
+  return raise(Errno::again, "the target has a stale linkto file of a removed hard link");
+}
+
+}  // namespace ashlar::distribute

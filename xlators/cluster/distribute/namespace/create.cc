@@ -1,0 +1,269 @@
+// Create, mknod, symlink and mkdir.
+//
+// The hashed subvolume creates a file in one step without a lock; of two clients, one gets EEXIST
+// from the brick. The request carries the parent's range, so that the brick can refuse it if the
+// layout has changed. GlusterFS's bricks check that only for create, so the other fops also read
+// the range in parallel (`at_checked`).
+//
+// If the hashed subvolume is full, the client creates a linkto file there and the data elsewhere,
+// under the namespace lock. The linkto file comes first, so that lookups can always find the data.
+// A client that dies in between leaves a stale linkto file, which the next lookup removes.
+#include "xlators/cluster/distribute/namespace/create.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+
+#include "protocol/entry_keys.h"
+#include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/directory/heal.h"
+#include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/durability.h"
+#include "xlators/cluster/distribute/layout/placement.h"
+#include "xlators/cluster/distribute/migration/client.h"
+#include "xlators/cluster/distribute/namespace/linkto_repair.h"
+#include "xlators/cluster/distribute/namespace/lookup.h"
+#include "xlators/cluster/distribute/namespace/name_locks.h"
+#include "xlators/cluster/distribute/retry_limits.h"
+
+namespace ashlar::distribute {
+
+template <class F>
+Result<typename F::Reply> CreateFops::make(Call& call, F& op) {
+  if (!op.loc.parent) return raise(Errno::inval);
+  for (int attempt = 0; attempt < retry_limits::create; ++attempt) {
+    TRY(const LayoutPtr layout, directories_.complete_layout(call, op.loc.parent));
+    TRY(const Child hashed, directories_.hashed_child(*layout, op.loc.name));
+    Child target = hashed;
+    if constexpr (!std::same_as<F, Symlink>) {
+      TRY(target, placement_.place_for(call, op.loc.parent, *layout, hashed));
+    }
+    F copy = op;
+    Result<typename F::Reply> made = target == hashed ? make_at(call, copy, hashed, *layout)
+                                                      : make_elsewhere(call, copy, target);
+    bool is_taken = !made && made.error() == Errno::exist;
+    if (!made && is_stale_layout(made.error())) {
+      // Another client may have created the name under the other layout.
+      TRY_VOID(directories_.refresh_layout(call, op.loc.parent));
+      is_taken = true;
+    }
+    // Without O_EXCL a brick opens whatever has the name, even a linkto file. The file may also
+    // have migrated before a resent request reached the brick.
+    if constexpr (AnyOf<F, Create, Mknod>)
+      is_taken |= made && phase_of(made->stat) == Phase::linkto;
+    if (!is_taken) {
+      if (!made) return made;
+      cache_location(made->stat, target);
+      if (state_of(*op.loc.parent).is_unsynced)
+        state_of(*inodes().intern(made->stat)).unsynced_parent = op.loc.pargfid();
+      hints_.record(op.loc,
+                    target == hashed ? NameHints::Kind::at_hashed : NameHints::Kind::linked);
+      if constexpr (std::same_as<F, Create>) migration_.record_first_fd(made->fd, target);
+      normalise(made->preparent);
+      normalise(made->postparent);
+      return made;
+    }
+    made = raise(Errno::exist);
+    TRY(const Place place, lookup_.find(call, op.loc, {}));
+    if (!place.exists()) continue;  // it was a stale linkto file, or is gone
+    // The brick created the file before the connection was lost, and the file has migrated since.
+    const bool is_own = place.stat.gfid == op.xdata.get_gfid(keys::gfid_req);
+    if constexpr (std::same_as<F, Create>) {
+      if (is_own || !(op.flags & O_EXCL)) return open_existing(call, op, place);
+    } else if (is_own) {
+      return EntryReply{
+          .stat = place.stat, .preparent = place.postparent, .postparent = place.postparent};
+    }
+    return made;
+  }
+  return raise(Errno::io, fmt::format("{}: the name or the layout of its directory changed during "
+                                      "each of {} attempts to create it",
+                                      describe(op.loc), retry_limits::create));
+}
+
+/// Makes the brick create the name only if the parent still has this range.
+void CreateFops::demand_range(Dict& xdata, const Range& range) const {
+  xdata.set_text(keys::preop_parent_key, xattrs_.layout);
+  xdata.set_bytes(DictKey(xattrs_.layout), range.bytes());
+}
+
+/// cost  1 round trip
+template <class F>
+Result<typename F::Reply> CreateFops::make_at(Call& call, F& op, Child hashed,
+                                              const Layout& layout) {
+  if constexpr (std::same_as<F, Create>) {
+    demand_range(op.xdata, layout[hashed].range);
+    Result<Create::Reply> reply = at(hashed, call, op);
+    if (reply && reply->xdata.contains(keys::preop_check_failed)) place_anew(call, op.loc);
+    return reply;
+  } else {
+    return at_checked(hashed, call, op, op.loc, layout[hashed].range);
+  }
+}
+
+template <class F>
+Result<typename F::Reply> CreateFops::make_elsewhere(Call& call, F& op, Child target) {
+  const Iatt file{.gfid = op.xdata.get_gfid(keys::gfid_req).value_or(Gfid::null()),
+                  .uid = call.uid,
+                  .gid = call.gid,
+                  .mode = S_IFREG};
+  if (file.gfid.is_null())
+    return raise(Errno::inval, "the request to create a file has no gfid-req");
+  TRY(NamespaceLock lock, name_locks_.lock_names(call, {op.loc}));
+  TRY(const Place place, linkto_.repair_locked(call, op.loc, lock.hashed[0], {}));
+  if (place.exists()) return raise(Errno::exist);
+  TRY_VOID(name_locks_.check_held(lock));
+  if (target == lock.hashed[0]) return at(target, call, op);
+  TRY_VOID(linkto_.make_linkto(call, op.loc, lock.hashed[0], target, file));
+  // An fsync of the file will not reach its linkto file, without which a lookup may miss it.
+  const Result<Void> synced = durability_.sync_new_name(call, op.loc, file.gfid, lock.hashed[0]);
+  Result<typename F::Reply> made = synced ? at(target, call, op) : std::unexpected(synced.error());
+  if (!made)
+    if (Result<Void> undone = linkto_.remove_linkto(call, op.loc, lock.hashed[0], true); !undone)
+      log_.warning(
+          "{}: cannot remove the linkto file of a failed {}: {}; the next lookup removes it",
+          describe(op.loc), F::name, describe(undone.error()));
+  if (made) TRY_VOID(linkto_.confirm_name(call, op.loc, lock));
+  return made;
+}
+
+Result<Create::Reply> CreateFops::open_existing(Call& call, Create& op, const Place& place) {
+  if (place.stat.is_dir()) return raise(Errno::isdir);
+  cache_location(place.stat, *place.cached);
+  Open open{.loc = Loc::of(inodes().intern(place.stat)), .flags = op.flags & ~O_CREAT};
+  TRY(Open::Reply opened, xlator().fop(call, open));
+  Fstat ask{.fd = opened.fd};
+  TRY(const Fstat::Reply now, xlator().fop(call, ask));
+  return Create::Reply{.fd = std::move(opened.fd),
+                       .stat = now.stat,
+                       .preparent = place.postparent,
+                       .postparent = place.postparent};
+}
+
+/// The layout changed while the name was created by the old one, so the rebalance may have missed
+/// the name. Gives it its linkto file.
+/// Suspends; cost 5 round trips
+void CreateFops::place_anew(Call& call, const Loc& loc) {
+  const Result<LayoutPtr> refreshed = directories_.refresh_layout(call, loc.parent);
+  const Result<Place> repaired = linkto_.repair(call, Loc::of(loc.parent, loc.name), {});
+  if (!refreshed || !repaired)
+    log_.warning("{}: the layout changed, and its linkto file cannot be created: {}", describe(loc),
+                 describe(refreshed ? repaired.error() : refreshed.error()));
+}
+
+/// Sends the request to the hashed subvolume, and checks in parallel that the layout still hashes
+/// the name there.
+/// Suspends; cost 1 round trip
+template <class F>
+Result<typename F::Reply> CreateFops::at_checked(Child hashed, Call& call, F& op, const Loc& loc,
+                                                 const Range& range) {
+  Result<bool> is_current = true;
+  Nursery nursery;
+  nursery.spawn([&] { is_current = directories_.has_range(call, loc.parent, hashed, range); });
+  Call own = call;
+  op.xdata.set_bytes(create_keys::parent_xattr, xattrs_.layout + '\0' + range.bytes());
+  Result<typename F::Reply> reply = at(hashed, own, op);
+  nursery.join();
+  // A subvolume that cannot report its range did not create the name either.
+  if (!reply) return reply;
+  const bool is_old = is_current && !*is_current;
+  if (is_old || reply->xdata.contains(keys::preop_check_failed)) place_anew(call, loc);
+  return reply;
+}
+
+template Result<Link::Reply> CreateFops::at_checked(Child, Call&, Link&, const Loc&, const Range&);
+template Result<Create::Reply> CreateFops::make(Call&, Create&);
+template Result<Mknod::Reply> CreateFops::make(Call&, Mknod&);
+template Result<Symlink::Reply> CreateFops::make(Call&, Symlink&);
+
+// --- mkdir --------------------------------------------------------------------------------------
+
+Result<Mkdir::Reply> CreateFops::fop(Call& call, Mkdir& op) {
+  if (!op.loc.parent) return raise(Errno::inval);
+  placement_.refresh_space(call, op.loc.parent);
+  for (int attempt = 0; attempt < retry_limits::create; ++attempt) {
+    Result<Mkdir::Reply> made = raise(Errno::io);
+    {
+      TRY(const NamespaceLock lock, name_locks_.lock_names(call, {op.loc}));
+      made = make_directory(call, op, lock.hashed[0]);
+    }
+    if (made || made.error() != Errno::exist) return made;
+    TRY(const Place place, lookup_.find(call, op.loc, {}));
+    if (place.exists()) return made;
+  }
+  return raise(Errno::io, fmt::format("mkdir {}: the name changed during each of {} attempts",
+                                      describe(op.loc), retry_limits::create));
+}
+
+/// The caller holds the namespace lock.
+Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, Child hashed) {
+  const Gfid gfid = op.xdata.get_gfid(keys::gfid_req).value_or(Gfid::null());
+  if (gfid.is_null())
+    return raise(Errno::inval, "the request to create a directory has no gfid-req");
+  Layout layout(all_.size());
+  for (const Child child : all_)
+    layout[child].presence = is_up_[child] ? Presence::no_range : Presence::down;
+  placement_.exclude_unusable(layout);
+  const std::uint32_t commit = commit_for_new_directory();
+  assign_ranges(layout, placement_.assignment_for(gfid, commit));
+  auto copy_for = [&](Child child) {
+    Mkdir copy = op;
+    copy.xdata.set_bytes(DictKey(xattrs_.layout), layout[child].range.bytes());
+    return copy;
+  };
+  Mkdir first = copy_for(hashed);
+  first.xdata.set_bytes(DictKey(xattrs_.mds), std::string(4, '\0'));
+  Call own = call;
+  TRY(Mkdir::Reply made, at(hashed, own, first));
+  const std::vector<Child> others = others_than(hashed);
+  const Answers<Mkdir> answers = parallel(
+      others, [&](Child child) { return heal_.make_next_copy(call, copy_for(child), child); });
+  layout[hashed].presence = Presence::present;
+  bool is_complete = true, is_sure = true;
+  for (std::size_t i = 0; i < others.size(); ++i) {
+    Layout::Entry& entry = layout[others[i]];
+    const bool has_failed = !answers[i] && answers[i].error() != Errno::exist;
+    // A subvolume that may have created its copy keeps its range, so that range must not be given
+    // to others.
+    if (has_failed && entry.range.takes_part()) {
+      is_complete = false;
+      is_sure = is_sure && !may_have_happened(answers[i].error());
+    }
+    if (has_failed)
+      log_.warning("{}: mkdir failed on {}: {}; the next lookup heals it", describe(op.loc),
+                   child_name(others[i]), describe(answers[i].error()));
+    entry.presence = has_failed ? Presence::down : Presence::present;
+    if (answers[i]) merge_copy(made.stat, answers[i]->stat);
+  }
+  const InodePtr inode = inodes().intern(made.stat);
+  if (!is_complete && is_sure) {
+    // Every name needs a subvolume: divide the hash space among those that have the directory.
+    layout.drop_ranges();
+    placement_.exclude_unusable(layout);
+    assign_ranges(layout, placement_.assignment_for(gfid, Range::no_commit));
+    std::vector<Child> copies;
+    for (const Child child : all_)
+      if (layout[child].presence != Presence::down) copies.push_back(child);
+    Call root = as_root(call);
+    const Answers<Setxattr> written = at_some<Setxattr>(copies, root, [&](Child child) {
+      return directories_.range_write(inode, layout[child].range);
+    });
+    for (std::size_t i = 0; i < copies.size(); ++i)
+      layout[copies[i]].presence = written[i] ? Presence::present : Presence::down;
+  }
+  for (const Child child : all_)
+    if (layout[child].presence == Presence::excluded ||
+        layout[child].presence == Presence::no_space)
+      layout[child].presence = Presence::present;
+  InodeState& state = state_of(*inode);
+  state.learn(layout);
+  state.has_later_commit = true;  // nothing was here before
+  state.mds = hashed;
+  state.is_unsynced = true;
+  hints_.record(op.loc, NameHints::Kind::directory);
+  normalise(made.stat);
+  normalise(made.preparent);
+  normalise(made.postparent);
+  return made;
+}
+
+}  // namespace ashlar::distribute

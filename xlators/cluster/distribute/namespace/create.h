@@ -1,0 +1,70 @@
+// The fops that add a name: create, mknod, symlink, mkdir and link.
+#pragma once
+
+#include "xlators/cluster/distribute/component.h"
+#include "xlators/cluster/distribute/namespace/place.h"
+
+namespace ashlar::distribute {
+
+class Directories;
+class DirectoryHeal;
+class Durability;
+class LinktoRepair;
+class MigrationClient;
+class NameLocks;
+class NameLookup;
+class Placement;
+
+/// Creates names on their hashed subvolume, or elsewhere with a linkto file.
+class CreateFops : Component {
+ public:
+  CreateFops(Context& context, Placement& placement, Durability& durability,
+             Directories& directories, DirectoryHeal& heal, NameLocks& name_locks,
+             NameLookup& lookup, LinktoRepair& linkto, MigrationClient& migration)
+      : Component(context),
+        placement_(placement),
+        durability_(durability),
+        directories_(directories),
+        heal_(heal),
+        name_locks_(name_locks),
+        lookup_(lookup),
+        linkto_(linkto),
+        migration_(migration) {}
+
+  /// Create, mknod or symlink. cost  1 round trip; 8 if the hashed subvolume is full
+  template <class F>
+  Result<typename F::Reply> make(Call& call, F& op);
+  /// Creates all copies under the namespace lock, each with its range. The hashed subvolume comes
+  /// first and decides which of two clients wins. Other clients see either no directory or a
+  /// complete one. If this client dies, the next lookup completes the directory.
+  /// cost  4 round trips
+  Result<Mkdir::Reply> fop(Call& call, Mkdir& op);
+  /// Adds a hard link. cost  1 round trip where the new name hashes to the file's subvolume;
+  /// elsewhere 6
+  Result<Link::Reply> fop(Call& call, Link& op);
+
+ private:
+  void demand_range(Dict& xdata, const Range& range) const;
+  void place_anew(Call& call, const Loc& loc);
+  template <class F>
+  Result<typename F::Reply> make_at(Call& call, F& op, Child hashed, const Layout& layout);
+  template <class F>
+  Result<typename F::Reply> make_elsewhere(Call& call, F& op, Child target);
+  Result<Mkdir::Reply> make_directory(Call& call, Mkdir& op, Child hashed);
+  Result<Create::Reply> open_existing(Call& call, Create& op, const Place& place);
+  template <class F>
+  Result<typename F::Reply> at_checked(Child hashed, Call& call, F& op, const Loc& loc,
+                                       const Range& range);
+  Result<Link::Reply> link_elsewhere(Call& call, Link& op, Child cached);
+
+  Placement& placement_;
+  Durability& durability_;
+  Directories& directories_;
+  DirectoryHeal& heal_;
+  NameLocks& name_locks_;
+  NameLookup& lookup_;
+  LinktoRepair& linkto_;
+  MigrationClient& migration_;
+};
+
+}  // namespace ashlar::distribute

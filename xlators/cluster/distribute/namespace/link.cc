@@ -1,0 +1,89 @@
+// Hard links.
+//
+// If the new name hashes to the subvolume with the data, the brick creates the link alone.
+// Otherwise the client takes the namespace lock, creates the linkto file, and then the link. A
+// client that dies in between leaves a stale linkto file.
+#include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/migration/client.h"
+#include "xlators/cluster/distribute/namespace/create.h"
+#include "xlators/cluster/distribute/namespace/linkto_repair.h"
+#include "xlators/cluster/distribute/namespace/lookup.h"
+#include "xlators/cluster/distribute/namespace/name_locks.h"
+#include "xlators/cluster/distribute/retry_limits.h"
+
+namespace ashlar::distribute {
+
+Result<Link::Reply> CreateFops::fop(Call& call, Link& op) {
+  if (!op.from.inode || !op.to.parent) return raise(Errno::inval);
+  Result<Link::Reply> reply = raise(Errno::io);
+  for (int attempt = 0; attempt < retry_limits::link; ++attempt) {
+    TRY(const Child cached, lookup_.cached_of(call, op.from.inode));
+    TRY(const LayoutPtr layout, directories_.complete_layout(call, op.to.parent));
+    TRY(const Child hashed, directories_.hashed_child(*layout, op.to.name));
+    Link copy = op;
+    reply = cached == hashed ? at_checked(hashed, call, copy, op.to, (*layout)[hashed].range)
+                             : link_elsewhere(call, copy, cached);
+    if (reply) {
+      using Kind = NameHints::Kind;
+      hints_.record(op.to, cached == hashed ? Kind::at_hashed : Kind::linked);
+      TRY(const bool is_late, phase_of(reply->stat) == Phase::linkto
+                                  ? migration_.has_left(call, op.from.inode, cached)
+                                  : false);
+      if (is_late) {
+        // The file had just migrated, so the new name is a link to a linkto file.
+        TRY_VOID(linkto_.remove_linkto(call, op.to, cached, true));
+        TRY_VOID(lookup_.relocate(call, op.from.inode));
+        continue;
+      }
+      if (phase_of(reply->stat) == Phase::migrating)
+        TRY_VOID(migration_.link_at_target(call, op, cached));
+      hide_migration(reply->stat);
+      normalise(reply->preparent);
+      normalise(reply->postparent);
+      return reply;
+    }
+    if (is_stale_layout(reply.error())) {
+      TRY_VOID(directories_.refresh_layout(call, op.to.parent));
+    } else if (is_absent(reply.error().code)) {
+      TRY_VOID(lookup_.relocate(call, op.from.inode));
+    } else if (reply.error() == Errno::exist) {
+      TRY(const Place place, lookup_.find(call, op.to, {}));
+      // The file migrated onto the linkto file that an earlier attempt created.
+      if (attempt > 0 && place.exists() && place.stat.gfid == op.from.gfid())
+        return Link::Reply{
+            .stat = place.stat, .preparent = place.postparent, .postparent = place.postparent};
+      if (place.exists()) return reply;
+    } else {
+      TRY(const bool is_suspect, reply.error() == Errno::acces
+                                     ? migration_.is_suspect_refusal(call, op.from.inode, cached)
+                                     : false);
+      if (!is_suspect) return reply;
+      TRY_VOID(lookup_.relocate(call, op.from.inode));
+    }
+  }
+  return reply;
+}
+
+Result<Link::Reply> CreateFops::link_elsewhere(Call& call, Link& op, Child cached) {
+  Call root = as_root(call);
+  Stat ask{.loc = Loc::of(op.from.inode)};
+  TRY(const Stat::Reply file, at(cached, root, ask));
+  const Loc to = Loc::of(op.to.parent, op.to.name);
+  TRY(NamespaceLock lock, name_locks_.lock_names(call, {to}));
+  TRY(const Place place, linkto_.repair_locked(call, to, lock.hashed[0], {}));
+  if (place.exists()) return raise(Errno::exist);
+  TRY_VOID(name_locks_.check_held(lock));
+  const Child hashed = lock.hashed[0];
+  if (hashed != cached) TRY_VOID(linkto_.make_linkto(call, to, hashed, cached, file.stat));
+  Result<Link::Reply> linked = at(cached, call, op);
+  if (!linked && hashed != cached)
+    if (Result<Void> undone = linkto_.remove_linkto(call, to, hashed, true); !undone)
+      log_.warning(
+          "{}: cannot remove the linkto file of a failed link: {}; the next lookup removes it",
+          describe(to), describe(undone.error()));
+  if (linked) TRY_VOID(linkto_.confirm_name(call, to, lock));
+  return linked;
+}
+
+}  // namespace ashlar::distribute

@@ -1,0 +1,276 @@
+// Repairs a name under its namespace lock (docs/internals/distribution.md).
+//
+// Renames, migrations, mkdirs, and links and unlinks that involve a linkto file hold the same lock,
+// so none of them is in progress here. A create or link on the hashed subvolume takes no lock. The
+// brick refuses it with EEXIST once a linkto file exists, and refuses our mknod if the create came
+// first.
+#include "xlators/cluster/distribute/namespace/linkto_repair.h"
+
+#include <fmt/format.h>
+
+#include "protocol/inode_keys.h"
+#include "xlators/cluster/common/as_owner.h"
+#include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/directory/heal.h"
+#include "xlators/cluster/distribute/durability.h"
+#include "xlators/cluster/distribute/migration/steps.h"
+#include "xlators/cluster/distribute/namespace/lookup.h"
+#include "xlators/cluster/distribute/namespace/name_locks.h"
+#include "xlators/cluster/distribute/namespace/reply_evaluator.h"
+#include "xlators/cluster/distribute/retry_limits.h"
+
+namespace ashlar::distribute {
+
+Result<Place> LinktoRepair::repair(Call& call, const Loc& loc, const Dict& xdata) {
+  for (int attempt = 0; attempt < retry_limits::repair; ++attempt) {
+    TRY(NamespaceLock lock, name_locks_.lock_names(call, {loc}));
+    Result<Place> place = repair_locked(call, loc, lock.hashed[0], xdata);
+    // Without the lock, a file may have migrated between the replies.
+    if (place && !place->exists() && lock.locks.is_lost()) continue;
+    lock.locks.release();
+    // A directory is healed without this lock held. A rename may just have given it the name.
+    if (!place || !place->is_dir()) return place;
+    const Answers<Lookup> answers = ask_all(call, loc, with_own_keys(xdata));
+    if (evaluator_.is_mixed(answers)) continue;
+    TRY(Place seen, evaluator_.evaluate(loc, lock.hashed[0], answers));
+    if (seen.is_dir()) return directories_.directory(call, loc, lock.hashed[0], answers);
+    return seen;
+  }
+  return raise(Errno::io,
+               fmt::format("{}: the name changed during each of {} attempts to repair it",
+                           describe(loc), retry_limits::repair));
+}
+
+Result<Place> LinktoRepair::repair_locked(Call& call, const Loc& loc, Child hashed,
+                                          const Dict& xdata) {
+  for (int attempt = 1;; ++attempt) {
+    bool is_migrating = false;
+    TRY(Place place, repair_once(call, loc, hashed, xdata, is_migrating));
+    if (place.exists() || !is_migrating || attempt == retry_limits::repair) return place;
+  }
+}
+
+/// A migrator holds the file's names, so a migration found under their lock has lost its migrator.
+/// Completes such a migration, or undoes it if the source has changed since. Returns true if there
+/// was one.
+/// Suspends; cost 0, or 6 round trips for each
+Result<bool> LinktoRepair::end_orphaned_migrations(Call& call, const Answers<Lookup>& answers) {
+  bool has_changed = false;
+  for (const Child child : all_) {
+    const auto source = evaluator_.source_of(answers, child);
+    if (!source) continue;
+    TRY_VOID(steps_.await_switch(call, inodes().intern(answers[child]->stat), child, *source));
+    has_changed = true;
+  }
+  return has_changed;
+}
+
+/// One attempt. A migrator that does not hold the namespace lock, such as GlusterFS's, can finish
+/// between the replies, so that the file is seen nowhere.
+/// is_migrating  set if a linkto file has become the data, or a migrator has it open
+/// Suspends
+Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed, const Dict& xdata,
+                                        bool& is_migrating) {
+  TRY(Answers<Lookup> answers, heal_.ask_all_locked(call, loc, hashed, xdata));
+  TRY(const bool has_moved, end_orphaned_migrations(call, answers));
+  TRY(const bool is_clear, remove_links_under_directory(call, loc, hashed, answers));
+  if (has_moved || is_clear) answers = ask_all(call, loc, with_own_keys(xdata));
+  TRY(const bool is_recovered, recover_last_copy(call, loc, answers));
+  if (is_recovered) answers = ask_all(call, loc, with_own_keys(xdata));
+  TRY(Place place, evaluator_.evaluate(loc, hashed, answers));
+  if (place.is_dir()) return place;
+  if (place.is_partial) {
+    TRY(const Layout layout, directories_.unhealed_layout(call, loc.parent));
+    TRY_VOID(lookup_.check_partial_miss(place, layout[hashed].range));
+  }
+  remove_strays(call, loc, place, answers);
+  for (Child child = 0; child < answers.size(); ++child) {
+    if (!is_linkto(answers[child])) continue;
+    if (child == hashed && place.has_linkto) continue;
+    // A linkto file that a migrator has open stays. The migration removes it at its end.
+    Result<Void> removed = remove_linkto(call, loc, child);
+    if (!removed && removed.error() == Errno::busy) {
+      is_migrating = true;
+      continue;
+    }
+    if (!removed && child == hashed) return std::unexpected(removed.error());
+    if (removed)
+      log_.info("{}: removed the stale linkto file on {}", describe(loc), child_name(child));
+  }
+  if (place.exists() && place.cached != hashed && !place.has_linkto &&
+      (answers[hashed] || is_absent(answers[hashed].error().code))) {
+    TRY(const Iatt made, make_linkto(call, loc, hashed, *place.cached, place.stat));
+    // The name became a link to the linkto file of another name. That file may point to a former
+    // location of the data, or use a former name of the subvolume.
+    if (made.nlink > 1 && phase_of(made) == Phase::linkto) {
+      Call own = as_root(call);
+      Setxattr point{.loc = Loc::of(inodes().intern(made))};
+      point.dict.set_text(DictKey(xattrs_.linkto), child_name(*place.cached));
+      TRY_VOID(at(hashed, own, point));
+    }
+    place.has_linkto = true;
+    log_.info("{}: created a linkto file on {} that points to {}", describe(loc),
+              child_name(hashed), child_name(*place.cached));
+  }
+  place.is_consistent = true;
+  return place;
+}
+
+/// If the name is a directory, a file under that name on another subvolume is the leftover of an
+/// interrupted rename; the subvolume was down during the mkdir. Removes such links, but never the
+/// last link of a file. Returns true if there was one.
+/// Suspends; cost 1 round trip for each
+Result<bool> LinktoRepair::remove_links_under_directory(Call& caller, const Loc& loc, Child hashed,
+                                                        const Answers<Lookup>& answers) {
+  if (!answers[hashed] || !answers[hashed]->stat.is_dir()) return false;
+  Call call = as_root(caller);
+  bool has_changed = false;
+  for (const Child child : all_) {
+    const auto& answer = answers[child];
+    if (!answer || answer->stat.is_dir() || is_linkto(answer) || answer->stat.nlink < 2) continue;
+    Unlink op{.loc = Loc::of(loc.parent, loc.name)};
+    op.xdata.set_text(keys::internal_fop, "yes");
+    TRY_VOID(at(child, call, op));
+    log_.info("{}: removed a leftover link to {} on {}; the name is a directory", describe(loc),
+              answer->stat.gfid.text(), child_name(child));
+    has_changed = true;
+  }
+  return has_changed;
+}
+
+Result<Void> LinktoRepair::check_no_stray(const Loc& loc, const Place& place) const {
+  if (!place.stray_at) return Void{};
+  return raise(
+      Errno::notconn,
+      fmt::format(
+          "{}: cannot remove a leftover under this name from {}; check that its bricks are up",
+          describe(loc), child_name(*place.stray_at)));
+}
+
+/// Removes what interrupted renames and migrations left under a name that leads to another file.
+/// Data without another name is kept, because it may be needed. The caller holds the namespace
+/// lock.
+/// Suspends; cost 1 round trip for each
+void LinktoRepair::remove_strays(Call& caller, const Loc& loc, Place& place,
+                                 const Answers<Lookup>& answers) {
+  Call call = as_root(caller);
+  if (place.exists()) place.stray_at = evaluator_.unseen_successor(answers, *place.cached);
+  for (Child child = 0; child < answers.size(); ++child) {
+    if (!answers[child] || is_linkto(answers[child])) continue;
+    const Iatt& found = answers[child]->stat;
+    if (!place.is_stray(child, found) && !place.is_origin(child, found) &&
+        !evaluator_.is_left_by_rename(answers, place, child))
+      continue;
+    Unlink op{.loc = Loc::of(loc.parent, loc.name)};
+    op.xdata.set_text(keys::internal_fop, "yes");
+    // The migrator may have died before it synced the copy that stays.
+    Result<Void> removed = place.is_origin(child, found)
+                               ? durability_.sync_directory(call, loc.parent, *place.cached)
+                               : Void{};
+    if (removed)
+      if (const Result<Unlink::Reply> gone = at(child, call, op); !gone)
+        removed = std::unexpected(gone.error());
+    if (!removed) {
+      log_.warning("{}: cannot remove the leftover link on {}: {}", describe(loc),
+                   child_name(child), describe(removed.error()));
+      if (!is_absent(removed.error().code)) place.stray_at = child;
+      continue;
+    }
+    log_.info("{}: removed a leftover link to {} on {}", describe(loc),
+              answers[child]->stat.gfid.text(), child_name(child));
+    if (!place.is_origin(child, found)) continue;
+    if (const Result<Void> dropped =
+            steps_.drop_migration_xattrs(call, inodes().intern(found), *place.cached);
+        !dropped)
+      log_.info("{}: cannot remove the xattrs of its migration: {}", describe(loc),
+                describe(dropped.error()));
+  }
+}
+
+Result<Iatt> LinktoRepair::make_linkto(Call& call, const Loc& loc, Child child, Child target,
+                                       const Iatt& file) {
+  Call own = as_root(call);
+  Mknod op{.loc = Loc::of(loc.parent, loc.name), .mode = S_IFREG | linkto_bits};
+  op.xdata.set_gfid(keys::gfid_req, file.gfid);
+  op.xdata.set_text(DictKey(xattrs_.linkto), child_name(target));
+  op.xdata.set_text(keys::internal_fop, "yes");
+  Call owner = cluster::as_owner(own, file);
+  Result<Mknod::Reply> made = at(child, owner, op);
+  if (!made && made.error() == Errno::exist) {
+    Lookup look{.loc = op.loc, .xdata = with_own_keys({})};
+    Result<Lookup::Reply> present = at(child, own, look);
+    if (!present && !is_absent(present.error().code)) return std::unexpected(present.error());
+    if (!is_linkto(present) || present->stat.gfid != file.gfid ||
+        migration_state(*present).linkto_target() != target)
+      return std::unexpected(made.error());
+    return present->stat;
+  }
+  if (!made) return std::unexpected(made.error());
+  const bool is_owners = made->stat.uid == file.uid && made->stat.gid == file.gid;
+  // A linkto file with another owner works too, but quota charges the wrong user.
+  if (!is_owners && phase_of(made->stat) == Phase::linkto)
+    if (const Result<Void> given = give_linkto(call, child, file); !given)
+      log_.warning("{}: cannot set the owner of the linkto file on {}: {}", describe(loc),
+                   child_name(child), describe(given.error()));
+  return made->stat;
+}
+
+Result<Void> LinktoRepair::give_linkto(const Call& caller, Child child, const Iatt& file) {
+  Call call = as_root(caller);
+  Setattr op{.loc = Loc::of(inodes().intern(file)),
+             .stbuf = file,
+             .valid = setattr_valid::uid | setattr_valid::gid};
+  op.xdata.set_uint(setattr_keys::only_from_mode, linkto_bits);
+  TRY_VOID(at(child, call, op));
+  return Void{};
+}
+
+Result<Void> LinktoRepair::remove_linkto(Call& call, const Loc& loc, Child child, bool even_open) {
+  Call own = as_root(call);
+  Unlink op{.loc = Loc::of(loc.parent, loc.name)};
+  op.xdata.set_int(dht_keys::only_if_linkto, static_cast<std::int64_t>(1));
+  if (!even_open) op.xdata.set_int(dht_keys::not_while_open, static_cast<std::int64_t>(1));
+  op.xdata.set_text(keys::internal_fop, "yes");
+  Result<Unlink::Reply> removed = at(child, own, op);
+  if (!removed && !is_absent(removed.error().code)) return std::unexpected(removed.error());
+  return Void{};
+}
+
+Result<Void> LinktoRepair::remove_final_linkto(Call& call, const Loc& loc, Child hashed) {
+  const Result<Void> removed = remove_linkto(call, loc, hashed, true);
+  if (removed) return Void{};
+  if (removed.error() == Errno::busy || removed.error() == Errno::io)
+    return raise(Errno::io, fmt::format("{}: the file was removed, but {} still has the name; "
+                                        "after self-heal, check whether the name has come back",
+                                        describe(loc), child_name(hashed)));
+  log_.warning("{}: cannot remove its linkto file: {}; the next lookup removes it", describe(loc),
+               describe(removed.error()));
+  return Void{};
+}
+
+void LinktoRepair::drop_linkto(Call& call, const Loc& loc, Child child) {
+  const Result<Void> removed = remove_linkto(call, loc, child, true);
+  if (removed) return;
+  log_.warning("{}: cannot remove the linkto file on {}: {}; retrying in the background",
+               describe(loc), child_name(child), describe(removed.error()));
+  retry_in_background(call, {child},
+                      [this, name = Loc::of(loc.parent, loc.name), child](Call& own) {
+                        return drop_linkto_unless_needed(own, name, child);
+                      });
+}
+
+Result<Void> LinktoRepair::drop_linkto_unless_needed(Call& call, const Loc& loc, Child child) {
+  TRY(const NamespaceLock lock, name_locks_.lock_names(call, {loc}));
+  if (lock.hashed[0] == child) return Void{};  // the next lookup checks it
+  return remove_linkto(call, loc, child);
+}
+
+Result<Void> LinktoRepair::confirm_name(Call& call, const Loc& loc, NamespaceLock& lock) {
+  if (!lock.locks.is_lost()) return Void{};
+  lock.locks.release();
+  TRY_VOID(directories_.refresh_layout(call, loc.parent));
+  TRY_VOID(repair(call, Loc::of(loc.parent, loc.name), {}));
+  return Void{};
+}
+
+}  // namespace ashlar::distribute

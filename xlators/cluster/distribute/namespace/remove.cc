@@ -1,0 +1,295 @@
+// Unlink and rmdir.
+//
+// The brick alone unlinks a file on its hashed subvolume. It refuses if another client's rename has
+// put a linkto file there. A file with a linkto file is removed under the namespace lock, data
+// first: the linkto file reserves the name while the data exists, and a client that dies leaves
+// only a stale linkto file. A migrating file is removed in the same way, after its migration.
+//
+// Rmdir holds the namespace lock, for which heal waits, and removes the copy on the hashed
+// subvolume last: the directory exists as long as that copy does. If a copy cannot be removed
+// because a client has just put something into it, the removed copies are created again.
+#include "xlators/cluster/distribute/namespace/remove.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "protocol/entry_keys.h"
+#include "protocol/lookup_keys.h"
+#include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/directory/heal.h"
+#include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/durability.h"
+#include "xlators/cluster/distribute/migration/steps.h"
+#include "xlators/cluster/distribute/namespace/linkto_repair.h"
+#include "xlators/cluster/distribute/namespace/lookup.h"
+#include "xlators/cluster/distribute/namespace/name_locks.h"
+#include "xlators/cluster/distribute/namespace/reply_evaluator.h"
+#include "xlators/cluster/distribute/retry_limits.h"
+
+namespace ashlar::distribute {
+
+Result<Unlink::Reply> RemoveFops::fop(Call& call, Unlink& op) {
+  if (!op.loc.parent) return raise(Errno::inval);
+  bool is_done = false;
+  if (hints_.find(op.loc) == NameHints::Kind::at_hashed) {
+    TRY(const LayoutPtr layout, directories_.complete_layout(call, op.loc.parent));
+    TRY(const Child hashed, directories_.hashed_child(*layout, op.loc.name));
+    const Gfid wanted = op.loc.inode ? op.loc.gfid() : Gfid::null();
+    Result<Unlink::Reply> reply = unlink_at_hashed(call, op, hashed, wanted, is_done);
+    if (is_done) return reply;
+  }
+  Dict how;
+  if (op.xdata.contains(lookup_keys::for_certain)) how.set_int(lookup_keys::for_certain, 1);
+  TRY(Place place, lookup_.find(call, op.loc, how));
+  if (!place.exists()) {
+    // A layout that is out of date would not lead to it.
+    TRY_VOID(directories_.refresh_layout(call, op.loc.parent));
+    TRY(place, lookup_.find(call, op.loc, how));
+  }
+  if (!place.exists()) return raise(Errno::noent);
+  if (place.is_dir()) return raise(Errno::isdir);
+  // A migrating file is removed after its migration. Until then its other end is locked.
+  if (place.cached == place.hashed && phase_of(place.stat) != Phase::migrating) {
+    Result<Unlink::Reply> reply =
+        unlink_at_hashed(call, op, place.hashed, place.stat.gfid, is_done);
+    if (is_done) return reply;
+  }
+  return unlink_locked(call, op);
+}
+
+/// wanted   the file to remove; null if the caller does not know it
+/// is_done  set to false if the name is missing or a linkto file there, and may be elsewhere
+Result<Unlink::Reply> RemoveFops::unlink_at_hashed(Call& call, Unlink& op, Child hashed,
+                                                   const Gfid& wanted, bool& is_done) {
+  Unlink own = op;
+  own.xdata.set_int(unlink_keys::no_linkto, static_cast<std::int64_t>(1));
+  own.xdata.set_int(keys::iatt_in_xattr, static_cast<std::int64_t>(1));
+  Result<Unlink::Reply> reply = durability_.unlink_on(hashed, call, own);
+  is_done = reply || !(is_absent(reply.error().code) || reply.error() == Errno::busy);
+  hints_.forget(op.loc);
+  if (!reply) return reply;
+  if (reply->xdata.contains(unlink_keys::found_gone)) {
+    // The connection was lost, and the file may have migrated before the request was resent.
+    TRY_VOID(directories_.refresh_layout(call, op.loc.parent));
+    TRY(const Place place, lookup_.find(call, op.loc, {}));
+    if (place.exists() && wanted.is_null())
+      return raise(Errno::notconn,
+                   fmt::format("unlink {}: connection lost, outcome unknown", describe(op.loc)));
+    if (place.exists() && place.stat.gfid == wanted) return unlink_locked(call, op);
+  }
+  // GlusterFS's bricks ignore the condition, and remove a linkto file or one end of a migration.
+  const Iatt* removed = reply->xdata.get_iatt(keys::iatt_in_xattr);
+  if (removed && phase_of(*removed) != Phase::normal) {
+    Result<Unlink::Reply> rest = unlink_locked(call, op);
+    if (!rest && !is_absent(rest.error().code)) return rest;
+  }
+  if (!op.xdata.contains(keys::iatt_in_xattr)) reply->xdata.erase(keys::iatt_in_xattr);
+  normalise(reply->preparent);
+  normalise(reply->postparent);
+  return reply;
+}
+
+/// Locks the file before the name, as a rename does, because a brick that removes a file waits for
+/// the holders of locks on it.
+Result<Unlink::Reply> RemoveFops::unlink_locked(Call& call, Unlink& op) {
+  const Loc loc = Loc::of(op.loc.parent, op.loc.name);
+  for (int attempt = 0; attempt < retry_limits::remove; ++attempt) {
+    TRY(const LayoutPtr layout, directories_.layout_of(call, loc.parent));
+    const Answers<Lookup> answers = ask_all(call, loc, with_own_keys({}));
+    if (evaluator_.is_mixed(answers)) {
+      TRY_VOID(linkto_.repair(call, loc, {}));
+      continue;
+    }
+    TRY(const Place seen,
+        evaluator_.evaluate(loc, layout->child_at(rules_.hash(loc.name)), answers));
+    if (seen.is_dir()) return raise(Errno::isdir);
+    LockSet files(context_, call);
+    if (seen.exists())
+      TRY_VOID(files.lock_inode(*seen.cached, inodes().intern(seen.stat), dht_keys::migrate_domain,
+                                Flock::write));
+    TRY(const NamespaceLock lock, name_locks_.lock_names(call, {loc}));
+    TRY(const Place place, linkto_.repair_locked(call, loc, lock.hashed[0], {}));
+    // Without the file lock, a migrator may be working on the file.
+    if (files.is_lost() || (!place.exists() && lock.locks.is_lost())) continue;
+    if (!place.exists()) return raise(Errno::noent);
+    if (place.is_dir()) return raise(Errno::isdir);
+    if (seen.cached == place.cached && seen.stat.gfid == place.stat.gfid) {
+      TRY_VOID(remove_other_holders(call, loc, place));
+      return unlink_file(call, op, place);
+    }
+  }
+  return raise(Errno::io, fmt::format("unlink {}: the name changed during each of {} attempts",
+                                      describe(loc), retry_limits::remove));
+}
+
+Result<Void> RemoveFops::remove_other_holders(Call& call, const Loc& loc, const Place& place) {
+  TRY_VOID(linkto_.check_no_stray(loc, place));
+  const std::optional<Child> child = migration_state(place.stat, place.xdata).peer;
+  if (!child || child == place.cached) return Void{};
+  Lookup look{.loc = loc, .xdata = with_own_keys({})};
+  const Result<Lookup::Reply> copy = at(*child, call, look);
+  if (!copy && !is_absent(copy.error().code)) return std::unexpected(copy.error());
+  if (may_be_last_copy(copy) && copy->stat.gfid == place.stat.gfid)
+    return steps_.set_disposable(call, inodes().intern(copy->stat), *child);
+  if (!copy || copy->stat.is_regular() || copy->stat.gfid != place.stat.gfid) return Void{};
+  // A special file with several names, whose migrator died while both ends had this name.
+  Call root = as_root(call);
+  Unlink duplicate{.loc = loc};
+  duplicate.xdata.set_text(keys::internal_fop, "yes");
+  TRY_VOID(at(*child, root, duplicate));
+  return Void{};
+}
+
+Result<Unlink::Reply> RemoveFops::unlink_file(Call& call, Unlink& op, const Place& place) {
+  Unlink data = op;
+  Result<Unlink::Reply> reply = durability_.unlink_on(*place.cached, call, data);
+  if (!reply && !is_absent(reply.error().code)) return reply;
+  hints_.forget(op.loc);
+  if (place.cached != place.hashed)
+    TRY_VOID(linkto_.remove_final_linkto(call, op.loc, place.hashed));
+  if (!reply) return reply;
+  normalise(reply->preparent);
+  normalise(reply->postparent);
+  return reply;
+}
+
+// --- rmdir --------------------------------------------------------------------------------------
+
+Result<Rmdir::Reply> RemoveFops::fop(Call& call, Rmdir& op) {
+  if (!op.loc.parent) return raise(Errno::inval);
+  TRY(const Place place, lookup_.find(call, op.loc, {}));
+  if (!place.exists()) return raise(Errno::noent);
+  if (!place.is_dir()) return raise(Errno::notdir);
+  const InodePtr inode = inodes().intern(place.stat);
+  op.loc.inode = inode;
+  if (op.xflags == 0) TRY_VOID(check_empty(call, inode));
+  Result<Rmdir::Reply> reply = raise(Errno::noent);
+  for (int attempt = 0; attempt < retry_limits::remove; ++attempt) {
+    bool is_lost = false;
+    Result<Rmdir::Reply> removed = rmdir_locked(call, op, inode->gfid(), is_lost);
+    if (reply && !removed && is_absent(removed.error().code)) return reply;
+    if (!removed || !is_lost) return removed;
+    reply = std::move(removed);
+  }
+  return reply;
+}
+
+/// is_lost  set if the lock was lost; another holder may then have healed the removed copies
+Result<Rmdir::Reply> RemoveFops::rmdir_locked(Call& call, Rmdir& op, const Gfid& gfid,
+                                              bool& is_lost) {
+  TRY(const NamespaceLock lock, name_locks_.lock_names(call, {op.loc}));
+  const Child hashed = lock.hashed[0];
+  const Loc loc = Loc::of(op.loc.parent, op.loc.name);
+  const DirectoryView view = directories_.merge(gfid, ask_all(call, loc, with_own_keys({})));
+  TRY_VOID(directories_.check_there(view));
+  if (view.layout.anomalies().forbids_heal())
+    return raise(
+        Errno::notconn,
+        fmt::format("rmdir {} needs all subvolumes, but one is down or fails", describe(loc)));
+  Call root = as_root(call);
+  Dict xattrs;
+  if (op.xflags == 0) {
+    TRY(xattrs, heal_.user_xattrs(root, inodes().intern(view.stat), view.model()));
+  }
+  const std::vector<Child> others = others_than(hashed);
+  const Answers<Rmdir> answers = at_some<Rmdir>(others, call, [&](Child) { return op; });
+  std::optional<Error> failure;
+  std::vector<Child> gone;
+  for (std::size_t i = 0; i < others.size(); ++i) {
+    if (answers[i])
+      gone.push_back(others[i]);
+    else if (!is_absent(answers[i].error().code))
+      failure = answers[i].error();
+  }
+  Result<Rmdir::Reply> reply = raise(Errno::io);
+  if (failure) {
+    reply = std::unexpected(*failure);
+  } else {
+    Rmdir last = op;
+    Call own = call;
+    reply = at(hashed, own, last);
+    if (!reply && is_absent(reply.error().code) && !gone.empty())
+      reply = *std::ranges::find_if(answers, [](const auto& answer) { return bool(answer); });
+  }
+  is_lost = lock.locks.is_lost();
+  if (reply) {
+    hints_.forget(op.loc);
+    normalise(reply->preparent);
+    normalise(reply->postparent);
+    return reply;
+  }
+  // The last copy decides, and its fate is unknown. If the others were created again now, one could
+  // come back after the name has been reused.
+  if (!failure && reply.error() == Errno::notconn) {
+    retry_in_background(call, all_, [this, loc, gfid](Call& own) -> Result<Void> {
+      TRY_VOID(heal_.heal(own, loc, gfid));
+      return Void{};
+    });
+    return reply;
+  }
+  for (const Child child : gone)
+    if (Result<Void> restored = heal_.make_copy(root, loc, child, view, xattrs); !restored)
+      log_.warning(
+          "{}: cannot restore the directory on {} after a failed rmdir: {}; the next lookup heals "
+          "it",
+          describe(loc), child_name(child), describe(restored.error()));
+  return reply;
+}
+
+Result<Void> RemoveFops::check_empty(Call& caller, const InodePtr& inode) {
+  Call call = as_root(caller);
+  const auto outcomes = parallel(all_, [&](Child child) -> Result<Void> {
+    Call own = call;
+    Opendir open{.loc = Loc::of(inode)};
+    Result<Opendir::Reply> opened = at(child, own, open);
+    if (!opened && is_absent(opened.error().code)) return Void{};
+    if (!opened) return std::unexpected(opened.error());
+    std::uint64_t offset = 0;
+    for (bool at_end = false; !at_end;) {
+      Readdirp read{.fd = opened->fd, .offset = offset, .size = 128 * 1024};
+      read.xdata.set_int(DictKey(xattrs_.linkto), static_cast<std::int64_t>(256));
+      const Result<Readdirp::Reply> batch = at(child, own, read);
+      if (!batch && is_absent(batch.error().code))
+        return Void{};  // heal finished an interrupted removal
+      if (!batch) return std::unexpected(batch.error());
+      for (const DirEntry& entry : batch->entries) TRY_VOID(check_entry(own, inode, child, entry));
+      at_end = batch->at_end || batch->entries.empty();
+      if (!batch->entries.empty()) offset = batch->entries.back().d_off;
+    }
+    return Void{};
+  });
+  for (const auto& outcome : outcomes)
+    if (!outcome) return std::unexpected(outcome.error());
+  return Void{};
+}
+
+Result<Void> RemoveFops::check_entry(Call& call, const InodePtr& inode, Child child,
+                                     const DirEntry& entry) {
+  if (entry.name == "." || entry.name == "..") return Void{};
+  const Loc loc = Loc::of(inode, entry.name);
+  // Stripe and disperse list names without attributes.
+  const MigrationState listed = migration_state(entry.stat, entry.dict);
+  const bool may_be_linkto = !entry.stat.is_valid() || listed.phase == Phase::linkto;
+  if (!may_be_linkto || !listed.has_linkto_xattr) {
+    // No listing shows a directory that exists only on a subvolume without a range. It may be an
+    // orphaned copy.
+    const LayoutPtr layout = state_of(*inode).layout;
+    if (!layout || (*layout)[child].range.takes_part()) return raise(Errno::notempty);
+    TRY(const Place place, linkto_.repair(call, loc, {}));
+    if (place.exists()) return raise(Errno::notempty);
+    return Void{};
+  }
+  TRY(const bool is_recovered, linkto_.recover_if_last_copy(call, loc, child));
+  if (is_recovered) return raise(Errno::notempty);
+  // Ask all subvolumes: they are renamed when one is removed, so the xattr may have an old name.
+  for (const auto& found : ask_all(call, loc, with_own_keys({}))) {
+    if (!found && !is_absent(found.error().code)) return std::unexpected(found.error());
+    if (found && !is_linkto(found)) return raise(Errno::notempty);
+  }
+  Result<Void> removed = linkto_.remove_linkto(call, loc, child);
+  if (!removed && removed.error() == Errno::busy) return raise(Errno::notempty);
+  return removed;
+}
+
+}  // namespace ashlar::distribute

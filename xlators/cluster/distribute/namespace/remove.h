@@ -1,0 +1,66 @@
+// The fops that remove a name: unlink and rmdir.
+#pragma once
+
+#include "xlators/cluster/distribute/component.h"
+#include "xlators/cluster/distribute/namespace/place.h"
+
+namespace ashlar::distribute {
+
+class Directories;
+class DirectoryHeal;
+class Durability;
+class LinktoRepair;
+class MigrationSteps;
+class NameLocks;
+class NameLookup;
+class ReplyEvaluator;
+
+/// Removes a name from every subvolume that has it, in an order that is safe if the client dies.
+class RemoveFops : Component {
+ public:
+  RemoveFops(Context& context, Durability& durability, ReplyEvaluator& evaluator,
+             Directories& directories, DirectoryHeal& heal, NameLocks& name_locks,
+             NameLookup& lookup, LinktoRepair& linkto, MigrationSteps& steps)
+      : Component(context),
+        durability_(durability),
+        evaluator_(evaluator),
+        directories_(directories),
+        heal_(heal),
+        name_locks_(name_locks),
+        lookup_(lookup),
+        linkto_(linkto),
+        steps_(steps) {}
+
+  /// cost  on the hashed subvolume 1 round trip, or 2 without a hint; elsewhere 6
+  Result<Unlink::Reply> fop(Call& call, Unlink& op);
+  /// errors  notconn: a subvolume is down · notempty. cost  8 round trips
+  Result<Rmdir::Reply> fop(Call& call, Rmdir& op);
+  /// Call before removing a name: anything else under it would bring the name back. That can be a
+  /// leftover that `repair_locked` could not remove, or the other end of a migration that was
+  /// interrupted or abandoned.
+  /// errors  notconn · those of the subvolume. Suspends; cost 0, or 1 to 2 round trips
+  Result<Void> remove_other_holders(Call& call, const Loc& loc, const Place& place);
+  /// Checks that the directory holds nothing but stale linkto files and orphaned copies of
+  /// directories, and removes those.
+  /// errors  notempty · those of subvolumes, all of which must answer. Suspends; cost 2 round trips
+  Result<Void> check_empty(Call& call, const InodePtr& inode);
+
+ private:
+  Result<Unlink::Reply> unlink_at_hashed(Call& call, Unlink& op, Child hashed, const Gfid& wanted,
+                                         bool& is_done);
+  Result<Unlink::Reply> unlink_locked(Call& call, Unlink& op);
+  Result<Unlink::Reply> unlink_file(Call& call, Unlink& op, const Place& place);
+  Result<Rmdir::Reply> rmdir_locked(Call& call, Rmdir& op, const Gfid& gfid, bool& is_lost);
+  Result<Void> check_entry(Call& call, const InodePtr& inode, Child child, const DirEntry& entry);
+
+  Durability& durability_;
+  ReplyEvaluator& evaluator_;
+  Directories& directories_;
+  DirectoryHeal& heal_;
+  NameLocks& name_locks_;
+  NameLookup& lookup_;
+  LinktoRepair& linkto_;
+  MigrationSteps& steps_;
+};
+
+}  // namespace ashlar::distribute

@@ -1,0 +1,164 @@
+// Interprets the replies of all subvolumes, including what migrations and renames leave behind.
+//
+// A rename can replace a file on another subvolume than that of the new file. Both files then have
+// the new name for a while, and keep it if the client dies. The hashed subvolume decides which one
+// the name leads to, but once that file is removed, the other would take over the name. So the
+// rename first gives the old file two xattrs: the move xattr names its successor ("r GFID"), and
+// the linkto xattr keeps a brick from removing the name without the namespace lock. If the old file
+// has other names, the rename removes the xattrs at its end. After a failed or interrupted rename
+// they stay until a rebalance; they only make the file's removal take more steps.
+#include "xlators/cluster/distribute/namespace/reply_evaluator.h"
+
+#include <algorithm>
+
+namespace ashlar::distribute {
+
+/// The subvolume with the file that replaces, or was to replace, the one on `child`.
+std::optional<Child> ReplyEvaluator::successor_of(const Answers<Lookup>& answers,
+                                                  Child child) const {
+  if (!answers[child]) return std::nullopt;
+  const MigrationState old = migration_state(*answers[child]);
+  if (old.phase == Phase::linkto || old.role != MigrationState::Role::replaced) return std::nullopt;
+  for (const Child other : all_)
+    if (other != child && answers[other] && !is_linkto(answers[other]) &&
+        answers[other]->stat.gfid == old.replaced_by)
+      return other;
+  return std::nullopt;
+}
+
+std::optional<Child> ReplyEvaluator::unseen_successor(const Answers<Lookup>& answers,
+                                                      Child child) const {
+  const MigrationState old = migration_state(*answers[child]);
+  if (old.role != MigrationState::Role::replaced) return std::nullopt;
+  const std::optional<Child> other = old.peer;
+  if (!other || answers[*other] || is_absent(answers[*other].error().code)) return std::nullopt;
+  return other;
+}
+
+/// Whether any subvolume has a linkto file of `gfid` under the name.
+bool ReplyEvaluator::has_linkto_to(const Answers<Lookup>& answers, const Gfid& gfid) const {
+  return std::ranges::any_of(
+      answers, [&](const auto& answer) { return is_linkto(answer) && answer->stat.gfid == gfid; });
+}
+
+bool ReplyEvaluator::is_left_by_rename(const Answers<Lookup>& answers, const Place& place,
+                                       Child child) const {
+  if (!place.exists() || child == place.cached || !answers[child]) return false;
+  if (successor_of(answers, child) == place.cached) return true;
+  const bool is_agreed = place.cached == place.hashed || place.has_linkto;
+  return is_agreed && successor_of(answers, *place.cached) == child &&
+         !has_linkto_to(answers, answers[child]->stat.gfid);
+}
+
+bool ReplyEvaluator::is_mixed(const Answers<Lookup>& answers) const {
+  bool has_file = false, has_directory = false;
+  for (const auto& answer : answers) {
+    if (!answer || is_linkto(answer)) continue;
+    (answer->stat.is_dir() ? has_directory : has_file) = true;
+  }
+  return has_file && has_directory;
+}
+
+std::optional<Child> ReplyEvaluator::source_of(const Answers<Lookup>& answers, Child child) const {
+  if (!answers[child] || phase_of(answers[child]->stat) != Phase::migrating) return std::nullopt;
+  const MigrationState target = migration_state(*answers[child]);
+  return target.is_complete_target() ? target.peer : std::nullopt;
+}
+
+bool ReplyEvaluator::is_abandoned(const Answers<Lookup>& answers, Child child) const {
+  const auto source = source_of(answers, child);
+  if (!source || !answers[*source]) return false;
+  const Iatt& file = answers[*source]->stat;
+  return file.gfid == answers[child]->stat.gfid && file.is_regular() &&
+         phase_of(file) == Phase::normal;
+}
+
+Result<Place> ReplyEvaluator::evaluate(const Loc& loc, std::optional<Child> hashed,
+                                       const Answers<Lookup>& answers) const {
+  Place place{.hashed = hashed.value_or(0)};
+  std::vector<Child> files, directories;
+  bool has_linktos = false;
+  std::optional<Errno> failure;
+  for (Child child = 0; child < answers.size(); ++child) {
+    const auto& answer = answers[child];
+    if (!answer) {
+      if (!is_absent(answer.error().code) && (!failure || child == hashed))
+        failure = answer.error().code;
+    } else if (answer->stat.is_dir()) {
+      directories.push_back(child);
+    } else if (is_linkto(answer) || is_abandoned(answers, child)) {
+      has_linktos = true;
+    } else {
+      const auto source = source_of(answers, child);
+      if (source && !answers[*source] && !is_absent(answers[*source].error().code))
+        return raise(answers[*source].error().code);
+      files.push_back(child);
+    }
+  }
+  if (!files.empty() && !directories.empty()) {
+    log_.error("{} is a file on {} and a directory on {}; remove one of them on its brick",
+               describe(loc), child_name(files[0]), child_name(directories[0]));
+    return raise(Errno::io);
+  }
+  const bool hashed_knows =
+      hashed && (answers[*hashed] || is_absent(answers[*hashed].error().code));
+  if (files.empty() && directories.empty()) {
+    // A linkto file may lead to a subvolume that is down.
+    if (failure && (!hashed_knows || has_linktos)) return raise(*failure);
+    place.is_consistent = !has_linktos;
+    place.is_unconfirmed = true;
+    place.is_partial = failure.has_value();
+    return place;
+  }
+  const std::vector<Child>& found = files.empty() ? directories : files;
+  place.cached = found.front();
+  if (hashed && std::ranges::find(found, *hashed) != found.end()) place.cached = *hashed;
+  const std::optional<Child> linked = hashed && is_linkto(answers[*hashed])
+                                          ? migration_state(*answers[*hashed]).linkto_target()
+                                          : std::nullopt;
+  if (linked && std::ranges::find(files, *linked) != files.end() &&
+      answers[*linked]->stat.gfid == answers[*hashed]->stat.gfid) {
+    place.cached = *linked;
+    place.has_linkto = true;
+  }
+  if (files.size() > 1 && !place.has_linkto && place.cached != hashed) {
+    // The layout has changed since a rename was interrupted. The linkto file on the former hashed
+    // subvolume shows whether the rename took effect.
+    for (const Child child : files)
+      if (const auto successor = successor_of(answers, child))
+        place.cached = has_linkto_to(answers, answers[*successor]->stat.gfid) ? *successor : child;
+  }
+  if (files.size() > 1)
+    log_.warning("{} has data on {} subvolumes; clients use the copy on {}", describe(loc),
+                 files.size(), child_name(*place.cached));
+  place.stat = answers[*place.cached]->stat;
+  place.xdata = answers[*place.cached]->xdata;
+  place.postparent = answers[*place.cached]->postparent;
+  place.is_consistent =
+      !directories.empty() || !hashed_knows || place.cached == hashed || place.has_linkto;
+  for (const Child child : files)
+    if (hashed_knows &&
+        (place.is_stray(child, answers[child]->stat) || is_left_by_rename(answers, place, child)))
+      place.is_consistent = false;
+  for (const Child child : all_)
+    if (is_abandoned(answers, child)) place.is_consistent = false;
+  return place;
+}
+
+bool ReplyEvaluator::has_only_linktos(const Answers<Lookup>& answers) const {
+  bool has_linkto = false;
+  for (const auto& answer : answers) {
+    if (is_linkto(answer))
+      has_linkto = true;
+    else if (answer || !is_absent(answer.error().code))
+      return false;
+  }
+  return has_linkto;
+}
+
+bool ReplyEvaluator::is_nowhere(const Answers<Lookup>& answers) {
+  return std::ranges::all_of(
+      answers, [](const auto& answer) { return !answer && is_absent(answer.error().code); });
+}
+
+}  // namespace ashlar::distribute

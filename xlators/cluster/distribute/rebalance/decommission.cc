@@ -1,0 +1,125 @@
+// The extra work of a rebalance for remove-brick: nothing may remain on decommissioned subvolumes.
+#include <fmt/format.h>
+
+#include <set>
+
+#include "protocol/rebalance_keys.h"
+#include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/directory/heal.h"
+#include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/namespace/name_locks.h"
+#include "xlators/cluster/distribute/rebalance/rebalance.h"
+#include "xlators/cluster/distribute/retry_limits.h"
+
+namespace ashlar::distribute {
+
+/// A client can rename a file from a directory ahead of the crawl to one behind it. Lookups still
+/// find that file, but its data must not stay on a decommissioned subvolume. So the crawl repeats
+/// until it finds nothing there twice in a row, or cannot migrate what it finds. A file that was
+/// found but neither migrated nor failed was renamed just then, and is still there.
+Result<Void> Rebalance::drain_decommissioned() {
+  constexpr int empty_wanted = 2;
+  int empty = found_on_decommissioned_ == 0 ? 1 : 0;
+  for (int idle = 0; empty < empty_wanted && !is_ending();) {
+    const std::uint64_t moved_before = counters_.files;
+    if (found_on_decommissioned_ > 0)
+      counters_.failures = counters_.skipped = 0;  // they are found again
+    found_on_decommissioned_ = 0;
+    is_repeat_crawl_ = true;
+    TRY_VOID(crawl(inodes().root()));
+    if (found_on_decommissioned_ == 0 && empty + 1 == empty_wanted) TRY_VOID(crawl_by_handles());
+    empty = found_on_decommissioned_ == 0 ? empty + 1 : 0;
+    if (empty > 0) continue;
+    if (counters_.files != moved_before) {
+      idle = 0;
+      continue;
+    }
+    if (counters_.failures > 0 || counters_.skipped > 0) break;
+    if (++idle == retry_limits::idle_crawls) {
+      counters_.failures = found_on_decommissioned_;
+      log_.error(
+          "{} files remain on decommissioned bricks after {} crawls, because clients keep renaming "
+          "them; start the task again",
+          found_on_decommissioned_, retry_limits::idle_crawls);
+      break;
+    }
+    this_fiber::sleep_for(std::chrono::milliseconds(1 << idle));
+  }
+  return Void{};
+}
+
+/// Renames can take a file or a tree past any number of crawls, but they do not change its handle
+/// in .glusterfs. So this asks the decommissioned bricks for their gfids and crawls the parent
+/// directories of those files. Suspends
+Result<Void> Rebalance::crawl_by_handles() {
+  for (const Child child : all_) {
+    if (!is_decommissioned_[child]) continue;
+    for (const char digit : inventory_keys::digits) {
+      if (is_ending()) return Void{};
+      TRY(const std::vector<std::string> gfids,
+          ask_bricks(child, std::string(inventory_keys::gfids) + digit));
+      for (const Gfid& directory : directories_of(child, gfids))
+        TRY_VOID(crawl(inodes().intern(directory, S_IFDIR)));
+    }
+  }
+  return Void{};
+}
+
+/// The parent directories of those files that the subvolume really has. A single brick may list a
+/// file whose removal it missed. Suspends
+std::set<Gfid> Rebalance::directories_of(Child child, const std::vector<std::string>& gfids) {
+  std::set<Gfid> directories;
+  Migrator migrator(migrator_parts_, call_, {});
+  for (const std::string& word : std::set(gfids.begin(), gfids.end())) {
+    const auto gfid = Gfid::parse(word);
+    if (!gfid) continue;
+    const Result<std::vector<Loc>> names = migrator.find_names(child, *gfid);
+    if (names ? names->empty() : is_absent(names.error().code)) continue;
+    ++found_on_decommissioned_;
+    if (names) {
+      for (const Loc& name : *names) directories.insert(name.parent->gfid());
+      continue;
+    }
+    ++counters_.failures;
+    log_.error("<gfid:{}>: remains on the decommissioned subvolume {}: {}", word, child_name(child),
+               describe(names.error()));
+  }
+  return directories;
+}
+
+/// If the directory's MDS is decommissioned, heals the other copies and makes the hashed subvolume
+/// the MDS. Otherwise a copy that missed a change could later be taken as authoritative.
+/// errors  again: clients keep changing the attributes. Suspends; cost 0, or about 10 round trips
+Result<Void> Rebalance::reassign_mds(const Loc& name, const InodePtr& inode) {
+  for (int attempt = 0; attempt < retry_limits::reassign_mds; ++attempt) {
+    Call call = call_;
+    TRY(const std::optional<Child> mds, directories_.mds_of(call, inode));
+    if (!mds || !is_decommissioned_[*mds] || !name.is_named()) return Void{};
+    if (attempt > 0) this_fiber::sleep_for(std::chrono::milliseconds(1 << attempt));
+    {
+      // No client heals the directory while its name is locked.
+      TRY(const NamespaceLock lock,
+          name_locks_.lock_names(call, {Loc::of(name.parent, name.name)}));
+      const Child heir = lock.hashed[0];
+      // A negative counter makes heal write the owner, mode and all xattrs, even if the copies look
+      // equal.
+      TRY_VOID(directories_.count(call, inode, *mds, -1));
+      TRY(const DirectoryView view, heal_.heal_locked(call, name, inode->gfid(), lock.hashed[0]));
+      const bool is_quiet = !view.attributes_differ && view.mds == mds && view.mds_value == 0;
+      if (is_quiet && !is_decommissioned_[heir]) {
+        Setxattr assign{.loc = Loc::of(inode)};
+        assign.dict.set_bytes(DictKey(xattrs_.mds), std::string(4, '\0'));
+        assign.xdata.set_text(keys::internal_fop, "yes");
+        TRY_VOID(at(heir, call, assign));
+        Removexattr remove{.loc = Loc::of(inode), .name_ = xattrs_.mds};
+        TRY_VOID(at(*mds, call, remove));
+      }
+    }
+    TRY_VOID(directories_.refresh_layout(call, inode));
+  }
+  return raise(Errno::again, fmt::format("clients changed the attributes of the directory during "
+                                         "each of {} attempts to reassign its MDS",
+                                         retry_limits::reassign_mds));
+}
+
+}  // namespace ashlar::distribute

@@ -1,0 +1,472 @@
+// The rebalance crawl: a directory's layout first, then its files, then its subdirectories.
+//
+// A client that creates a name checks that its layout is the one on disk, under the parent's layout
+// lock or through the brick. So no new file goes to an old location after a layout is written. A
+// name that is created or renamed behind the crawl is on its hashed subvolume or has a linkto file
+// there. Only when that holds for all names does the directory get the volume's commit hash, which
+// lets clients treat a miss on the hashed subvolume as final.
+#include "xlators/cluster/distribute/rebalance/rebalance.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ranges>
+#include <set>
+
+#include "protocol/rebalance_keys.h"
+#include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/directory/heal.h"
+#include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/durability.h"
+#include "xlators/cluster/distribute/layout/placement.h"
+#include "xlators/cluster/distribute/namespace/linkto_repair.h"
+#include "xlators/cluster/distribute/namespace/lock_set.h"
+#include "xlators/cluster/distribute/namespace/lookup.h"
+#include "xlators/cluster/distribute/retry_limits.h"
+
+namespace ashlar::distribute {
+namespace {
+
+constexpr std::uint32_t readdir_bytes = 128 * 1024;
+
+std::vector<std::string> words_of(std::string_view text) {
+  std::vector<std::string> words;
+  while (!text.empty()) {
+    const std::size_t blank = std::min(text.find(' '), text.size());
+    if (blank > 0) words.emplace_back(text.substr(0, blank));
+    text.remove_prefix(std::min(blank + 1, text.size()));
+  }
+  return words;
+}
+
+}  // namespace
+
+struct Rebalance::Directory {
+  InodePtr inode;
+  LayoutPtr layout;
+  std::set<std::string> subdirectories;
+  bool is_consistent = true;  ///< Every name's hashed subvolume has the data or a linkto file.
+};
+
+Rebalance::Rebalance(const RebalanceParts& parts, Command command)
+    : Component(parts.migrator.context),
+      migrator_parts_(parts.migrator),
+      heal_(parts.heal),
+      command_(command),
+      is_node_job_(options_.rebalance_share != "off"),
+      call_{.pid = pids::rebalance} {}
+
+Rebalance::Counters Rebalance::counters() const {
+  Counters now = counters_;
+  if (status_ == Status::not_started) return now;
+  now.run_time = (status_ == Status::in_progress ? lane().now() : ended_at_) - began_at_;
+  if (status_ == Status::in_progress && now.scanned > 0 && files_expected_ > now.scanned)
+    now.time_left = std::chrono::duration_cast<Nanos>(
+        now.run_time *
+        (static_cast<double>(files_expected_ - now.scanned) / static_cast<double>(now.scanned)));
+  return now;
+}
+
+bool Rebalance::is_ending() const {
+  return is_stopping_ || nursery_.is_closing() || !failure_.empty();
+}
+
+void Rebalance::run() {
+  status_ = Status::in_progress;
+  began_at_ = lane().now();
+  log_.info("rebalance begins");
+  Result<Void> done = prepare();
+  if (done) done = crawl(inodes().root());
+  if (done && removes_bricks_ && !is_node_job()) done = drain_decommissioned();
+  if (done && !is_node_job()) done = sync_all(inodes().root());
+  if (!done && failure_.empty()) failure_ = describe(done.error());
+  ended_at_ = lane().now();
+  status_ = !failure_.empty() ? Status::failed : is_stopping_ ? Status::stopped : Status::completed;
+  if (!failure_.empty()) log_.error("rebalance failed: {}", failure_);
+  log_.info("rebalance ends: {} files of {} bytes migrated, {} scanned, {} failed, {} skipped",
+            counters_.files, counters_.bytes, counters_.scanned, counters_.failures,
+            counters_.skipped);
+}
+
+/// Writes the volume's new commit hash. From then on a miss in a directory with an older commit
+/// hash is not final.
+Result<Void> Rebalance::prepare() {
+  Call call = call_;
+  const InodePtr root = inodes().root();
+  removes_bricks_ = std::ranges::count(is_decommissioned_, true) > 0;
+  if (options_.rebalance_share == "other") {
+    TRY_VOID(await_first_job());
+  } else if (options_.commit_hash != 0) {
+    Setxattr hash{.loc = Loc::of(root)};
+    hash.dict.set_text(DictKey(xattrs_.commit), std::to_string(options_.commit_hash));
+    for (const auto& answer : at_all(call, hash))
+      if (!answer) return std::unexpected(answer.error());
+  }
+  placement_.refresh_space(call, root);
+  if (is_node_job()) TRY_VOID(find_nodes());
+  if (command_ != Command::fix_layout)
+    for (const auto& files : parallel(all_, [&](Child child) { return files_to_scan(child); }))
+      files_expected_ += files.value_or(0);  // only the time estimate needs it
+  return Void{};
+}
+
+/// Reads a virtual xattr of the subvolume's root and splits it into words. Empty if the bricks do
+/// not support it.
+/// Suspends; cost 1 round trip
+Result<std::vector<std::string>> Rebalance::ask_bricks(Child child, std::string_view question) {
+  Call call = call_;
+  Getxattr ask{.loc = Loc::of(inodes().root()), .name_ = std::string(question)};
+  const Result<Getxattr::Reply> reply = at(child, call, ask);
+  if (reply) return words_of(reply->dict.get_text(question).value_or(std::string_view()));
+  if (reply.error() == Errno::nodata || reply.error() == Errno::opnotsupp)
+    return std::vector<std::string>{};
+  return std::unexpected(reply.error());
+}
+
+/// Syncs a directory on every subvolume that stays in the volume. Suspends; cost 1 round trip
+Result<Void> Rebalance::sync_all(const InodePtr& directory) {
+  const auto outcomes = parallel(all_, [&](Child child) -> Result<Void> {
+    return is_decommissioned_[child] ? Void{} : durability_.sync_directory(call_, directory, child);
+  });
+  for (const Result<Void>& outcome : outcomes) TRY_VOID(outcome);
+  return Void{};
+}
+
+/// An estimate. GlusterFS's bricks report only the inodes in use on their whole file system.
+/// Suspends
+Result<std::uint64_t> Rebalance::files_to_scan(Child child) {
+  if (part_of(child) == 0) return 0;
+  TRY(const std::vector<std::string> counts, ask_bricks(child, inventory_keys::count));
+  double files = 0;
+  for (const std::string& count : counts)
+    files = std::max(files, static_cast<double>(option_text::parse_int(count).value_or(0)));
+  if (counts.empty()) {
+    Call call = call_;
+    Statfs ask{.loc = Loc::of(inodes().root())};
+    TRY(const Statfs::Reply disk, at(child, call, ask));
+    files = static_cast<double>(disk.statfs.files - std::min(disk.statfs.files, disk.statfs.ffree));
+  }
+  return static_cast<std::uint64_t>(files * part_of(child));
+}
+
+Result<Void> Rebalance::crawl(const InodePtr& top) {
+  std::vector<Loc> ahead = {Loc::of(top)};
+  while (!ahead.empty() && !is_ending()) {
+    const Loc name = std::move(ahead.back());
+    ahead.pop_back();
+    Result<Void> visited = visit(name, ahead);
+    if (visited || is_absent(visited.error().code)) continue;
+    if (visited.error() == Errno::notconn) return visited;
+    ++counters_.failures;
+    log_.error("{}: not rebalanced: {}", describe(name), describe(visited.error()));
+  }
+  return Void{};
+}
+
+/// Rebalances one directory, and adds its subdirectories to `found`.
+Result<Void> Rebalance::visit(const Loc& name, std::vector<Loc>& found) {
+  Call call = call_;
+  Directory directory{.inode = name.inode};
+  if (name.is_named()) {
+    TRY(const Place place, lookup_.find(call, name, {}));
+    if (!place.is_dir()) return Void{};
+    directory.inode = inodes().intern(place.stat);
+  } else {
+    Lookup look{.loc = name};
+    TRY_VOID(xlator().fop(call, look));
+  }
+  placement_.refresh_space(call, directory.inode);
+  TRY(const bool is_new,
+      is_node_job() ? fix_layout_in_turn(directory.inode) : fix_layout(directory.inode));
+  TRY_VOID(directories_.refresh_layout(call, directory.inode));
+  TRY(directory.layout, directories_.layout_of(call, directory.inode));
+  if (!is_node_job()) TRY_VOID(reassign_mds(name, directory.inode));
+  // The directory and its ranges are durable before a file depends on them.
+  TRY_VOID(sync_all(directory.inode));
+  // The previous crawl may have left files that a lookup which trusts the commit hash would miss.
+  const std::uint32_t hash = options_.commit_hash;
+  const bool reads_all =
+      !is_repeat_crawl_ || is_new || (hash != 0 && directory.layout->commit() != hash);
+  std::vector<Child> places;
+  for (const Child child : all_)
+    if (part_of(child) > 0 && (reads_all || is_decommissioned_[child])) places.push_back(child);
+  const auto outcomes = parallel(places, [&](Child child) { return read(child, directory); });
+  migrations_.join();
+  // A listing that fails on one subvolume does not keep the crawl from the sub-directories that it
+  // has seen.
+  for (const std::string& subdirectory : std::views::reverse(directory.subdirectories))
+    found.push_back(Loc::of(directory.inode, subdirectory));
+  for (const auto& outcome : outcomes)
+    if (!outcome) return std::unexpected(outcome.error());
+  // The commit hash makes a miss on the hashed subvolume final. So subdirectories must exist there
+  // too, and all names must be durable.
+  if (command_ != Command::fix_layout && !is_node_job() && directory.is_consistent &&
+      !is_ending() && heal_.complete_directories(call, directory.inode, directory.subdirectories)) {
+    TRY_VOID(sync_all(directory.inode));
+    write_commit_hash(directory.inode, *directory.layout);
+  }
+  return Void{};
+}
+
+/// The subvolumes in lock order.
+std::vector<Child> Rebalance::by_name() const {
+  std::vector<Child> order = all_;
+  std::ranges::sort(order, {}, [&](Child child) { return child_name(child); });
+  return order;
+}
+
+/// Computes ranges for all usable subvolumes, as close to the old ranges as possible. Empty if the
+/// directory needs no change.
+/// Suspends; cost 1 round trip
+Result<std::optional<Layout>> Rebalance::plan_layout(const InodePtr& inode) {
+  Call call = call_;
+  const Answers<Lookup> answers = ask_all(call, Loc::of(inode), with_own_keys({}));
+  const DirectoryView view = directories_.merge(inode->gfid(), answers);
+  const Anomalies anomalies = view.layout.anomalies();
+  TRY_VOID(directories_.check_there(view));
+  if (anomalies.down > 0)
+    return raise(Errno::notconn,
+                 "a subvolume is down, so layouts cannot be written; bring its bricks up and start "
+                 "the task again");
+  if (anomalies.failed > 0 || anomalies.missing > 0)
+    return raise(Errno::io, "a subvolume lacks the directory or has another object under its name");
+  for (const Child child : all_)
+    if (view.layout[child].range.type != 0) return std::nullopt;  // set by the operator
+  Layout fresh = view.layout;
+  fresh.drop_ranges();
+  placement_.exclude_unusable(fresh);
+  assign_ranges(fresh, placement_.assignment_for(inode->gfid(), Range::no_commit));
+  const bool are_equal = std::ranges::all_of(placement_.space(), [&](const Space& space) {
+    return space.weight == placement_.space().front().weight;
+  });
+  if (!options_.weighted_rebalance || are_equal) keep_in_place(fresh, view.layout, by_name());
+  const auto same = [&](Child child) {
+    return view.layout[child].presence == Presence::present &&
+           fresh[child].range.has_bounds_of(view.layout[child].range);
+  };
+  if (std::ranges::all_of(all_, same)) return std::nullopt;
+  return fresh;
+}
+
+/// Writes the directory's new ranges under write locks on all subvolumes. Returns false if nothing
+/// changed. Suspends
+Result<bool> Rebalance::fix_layout(const InodePtr& inode) {
+  Call call = call_;
+  // Without the locks, a directory that is being created looks broken.
+  const auto first_look = plan_layout(inode);
+  if (!first_look || *first_look) {
+    // A sub-directory that is broken counts as a failure when the crawl comes to it.
+    const Result<Void> complete = heal_.complete_subdirectories(call, inode);
+    if (!complete && complete.error() == Errno::notconn) return std::unexpected(complete.error());
+  } else if (is_node_job()) {
+    return false;
+  }
+  if (is_node_job()) call.locks_since = lane().now();
+  LockSet locks(context_, call);
+  for (const Child child : by_name())
+    TRY_VOID(locks.lock_inode(child, inode, dht_keys::layout_domain, Flock::write));
+  TRY(const std::optional<Layout> planned, plan_layout(inode));
+  if (!planned) return false;
+  if (is_node_job()) TRY_VOID(stop_if_superseded());
+  if (is_stopping_) return false;
+  if (inode->is_root()) TRY_VOID(heal_.heal_root(call, inode));
+  const Layout& fresh = *planned;
+  const Answers<Setxattr> written = at_some<Setxattr>(
+      all_, call, [&](Child child) { return directories_.range_write(inode, fresh[child].range); });
+  for (const auto& answer : written)
+    if (!answer) return std::unexpected(answer.error());
+  return true;
+}
+
+Result<Void> Rebalance::read(Child child, Directory& directory) {
+  Call call = call_;
+  Opendir open{.loc = Loc::of(directory.inode)};
+  TRY(const Opendir::Reply opened, at(child, call, open));
+  std::uint64_t offset = 0;
+  for (bool at_end = false; !at_end && !is_ending();) {
+    Readdirp read{.fd = opened.fd, .offset = offset, .size = readdir_bytes};
+    read.xdata.set_int(DictKey(xattrs_.linkto), static_cast<std::int64_t>(256));
+    TRY(const Readdirp::Reply batch, at(child, call, read));
+    for (DirEntry entry : batch.entries) {
+      offset = entry.d_off;
+      if (entry.name == "." || entry.name == "..") continue;
+      if (directory.inode->is_root() && entry.name == ".trashcan") continue;
+      if (!entry.stat.is_valid() && !fill_attributes(child, directory, entry)) continue;
+      if (entry.stat.is_dir())
+        directory.subdirectories.insert(entry.name);
+      else if (command_ != Command::fix_layout)
+        consider(child, directory, entry);
+      if (is_ending()) break;
+    }
+    at_end = batch.at_end || batch.entries.empty();
+  }
+  return Void{};
+}
+
+/// Replicate lists a file without attributes if it is pending heal, but the file must migrate like
+/// any other. Returns false if it is gone or cannot be looked up; the latter counts as a failure.
+/// Suspends; cost 1 round trip
+bool Rebalance::fill_attributes(Child child, Directory& directory, DirEntry& entry) {
+  Call call = call_;
+  Lookup look{.loc = Loc::of(directory.inode, entry.name), .xdata = with_own_keys({})};
+  Result<Lookup::Reply> found = at(child, call, look);
+  if (found) {
+    entry.stat = found->stat;
+    entry.dict = std::move(found->xdata);
+    return true;
+  }
+  if (is_absent(found.error().code)) return false;
+  ++counters_.failures;
+  directory.is_consistent = false;
+  log_.error("{}: not migrated: {}", describe(look.loc), describe(found.error()));
+  return false;
+}
+
+/// Starts the file's migration if it needs one and belongs to this node. Waits while the throttle's
+/// limit is reached. Suspends
+void Rebalance::consider(Child child, Directory& directory, const DirEntry& entry) {
+  if (!is_mine(child, entry.stat.gfid)) return;
+  const MigrationState listed = migration_state(entry.stat, entry.dict);
+  const bool is_linkto = listed.is_linkto();
+  const auto hashed = directory.layout->child_at(rules_.hash(entry.name));
+  if (!is_linkto && !is_repeat_crawl_) ++counters_.scanned;
+  if (!is_linkto && is_decommissioned_[child]) ++found_on_decommissioned_;
+  // A file with the linkto xattr but without S+T is the leftover of a migrator that died. A linkto
+  // file with data may be the last copy of a file.
+  const bool is_done = is_linkto ? entry.stat.size == 0
+                                 : listed.phase != Phase::migrating && !listed.has_linkto_xattr;
+  if (hashed == child && is_done) return;
+  while (migrations_.size() >= concurrency() && !is_ending())
+    this_fiber::sleep_for(std::chrono::microseconds(200));
+  if (is_ending()) return;
+  const Loc name = Loc::of(directory.inode, entry.name);
+  migrations_.spawn([this, &directory, name, is_linkto, child, stat = entry.stat] {
+    if (!is_linkto) return migrate(directory, name, child, stat);
+    repair_linkto(directory, name, child, stat);
+  });
+}
+
+/// Handles a linkto file that an interrupted migration or an old layout has left. Suspends
+void Rebalance::repair_linkto(Directory& directory, const Loc& name, Child child,
+                              const Iatt& stat) {
+  Call call = call_;
+  const Result<Place> place = linkto_.repair(call, name, {});
+  const bool is_leaving = is_decommissioned_[child];
+  if (place && place->cached == child && place->hashed != child && stat.size > 0) {
+    found_on_decommissioned_ += is_leaving;
+    return migrate(directory, name, child, place->stat);  // it was the last copy
+  }
+  if (place) return;
+  directory.is_consistent = false;
+  if (stat.size == 0 || is_absent(place.error().code)) return;
+  counters_.failures += !removes_bricks_ || is_leaving;
+  log_.error("{}: its linkto file on {} holds data and cannot be checked: {}", describe(name),
+             child_name(child), describe(place.error()));
+}
+
+/// Whether the subvolume still has the file under that name. Suspends; cost 1 round trip
+bool Rebalance::is_still_on(Child child, const Loc& name, const Gfid& gfid) {
+  Call call = call_;
+  Lookup look{.loc = name};
+  const Result<Lookup::Reply> found = at(child, call, look);
+  if (!found) return !is_absent(found.error().code);
+  return found->stat.gfid == gfid && phase_of(found->stat) != Phase::linkto;
+}
+
+/// Migrates one file and counts the result. Clients that change the file can cancel its migration,
+/// so the pause between attempts doubles.
+void Rebalance::migrate(Directory& directory, const Loc& name, Child child, const Iatt& stat) {
+  // Files with hard links migrate only if they must: each name would pull the file to its own
+  // hashed subvolume in turn.
+  const bool must_leave = is_decommissioned_[child];
+  // For remove-brick, the counters report only what stays on the decommissioned bricks.
+  const bool counts = !removes_bricks_ || must_leave;
+  Migrator migrator(migrator_parts_, call_,
+                    {.even_to_fuller = command_ == Command::start_force || removes_bricks_,
+                     .with_hard_links = must_leave});
+  for (int attempt = 1;; ++attempt) {
+    const bool is_as_listed = attempt == 1 && phase_of(stat) != Phase::migrating;
+    const Result<Migrator::Outcome> outcome =
+        is_as_listed ? migrator.migrate_from(name, child, stat) : migrator.migrate(name);
+    if (outcome) {
+      if (outcome->verdict == Verdict::moved) {
+        ++counters_.files;
+        counters_.bytes += outcome->bytes;
+      } else if (outcome->verdict == Verdict::skipped) {
+        counters_.skipped += counts;
+        log_.info("{}: skipped: {}", describe(name), outcome->why);
+      }
+      return;
+    }
+    // The missing object may be on the target, if that has lost power.
+    const bool is_missing = is_absent(outcome.error().code);
+    if (is_missing && !is_still_on(child, name, stat.gfid)) return;
+    const bool is_busy = outcome.error() == Errno::again;
+    const bool may_be_back = (is_missing || outcome.error() == Errno::notconn) &&
+                             attempt < retry_limits::migration_after_loss;
+    if ((is_busy || may_be_back) && attempt < retry_limits::migration && !is_ending()) {
+      this_fiber::sleep_for(std::chrono::milliseconds(1 << attempt));
+      continue;
+    }
+    directory.is_consistent = false;
+    const std::string why = describe(outcome.error());
+    if (is_busy) {
+      counters_.skipped += counts;
+      log_.info("{}: skipped: clients kept changing it during {} attempts: {}", describe(name),
+                attempt, why);
+    } else {
+      // The file may be half migrated, and its xattrs name subvolumes, which are renamed when one
+      // is removed.
+      counters_.failures += counts || outcome.error() == Errno::notconn;
+      log_.error("{}: not migrated: {}", describe(name), why);
+    }
+    return;
+  }
+}
+
+/// Gives the directory the volume's commit hash, unless a client's heal has changed the layout
+/// since it was `crawled`.
+void Rebalance::write_commit_hash(const InodePtr& inode, const Layout& crawled) {
+  if (options_.commit_hash == 0) return;
+  Call call = call_;
+  LockSet locks(context_, call);
+  const std::vector<Child> order = by_name();
+  for (const Child child : order)
+    if (!locks.lock_inode(child, inode, dht_keys::layout_domain, Flock::write)) return;
+  const DirectoryView view =
+      directories_.merge(inode->gfid(), ask_all(call, Loc::of(inode), with_own_keys({})));
+  std::vector<Child> behind;
+  for (const Child child : order) {
+    if (view.layout[child].presence != Presence::present) return;
+    if (!view.layout[child].range.has_bounds_of(crawled[child].range)) {
+      ++counters_.failures;
+      log_.error("<gfid:{}>: its layout changed while its files migrated; start the task again",
+                 inode->gfid().text());
+      return;
+    }
+    if (view.layout[child].range.commit != options_.commit_hash) behind.push_back(child);
+  }
+  const Answers<Setxattr> written = at_some<Setxattr>(behind, call, [&](Child child) {
+    Range range = view.layout[child].range;
+    range.commit = options_.commit_hash;
+    return directories_.range_write(inode, range);
+  });
+  for (const auto& answer : written)
+    if (!answer)
+      log_.warning(
+          "<gfid:{}>: cannot write the commit hash: {}; lookups of missing names in this directory "
+          "ask all subvolumes",
+          inode->gfid().text(), describe(answer.error()));
+}
+
+/// The number of files that migrate in parallel.
+std::size_t Rebalance::concurrency() const {
+  const std::string& word = options_.rebal_throttle;
+  if (word == "lazy") return 2;
+  if (word == "aggressive") return 64;
+  if (const auto number = option_text::parse_int(word); number && *number > 0)
+    return static_cast<std::size_t>(*number) * 8;
+  return 16;
+}
+
+}  // namespace ashlar::distribute

@@ -1,0 +1,111 @@
+// The task of a rebalance process, for `volume rebalance` and `remove-brick`.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/sync.h"
+#include "xlators/cluster/distribute/migration/migrator.h"
+
+namespace ashlar::distribute {
+
+class DirectoryHeal;
+
+/// Everything that a Rebalance uses of the translator.
+struct RebalanceParts {
+  /// For its migrators. The crawl itself uses these to look up and lock directories, to write
+  /// layouts, to repair linkto files and to sync.
+  MigratorParts migrator;
+  DirectoryHeal& heal;  ///< Creates missing directories on new subvolumes.
+};
+
+/// Gives every directory its new layout and migrates every file to its hashed subvolume. The task
+/// can be stopped or killed at any moment. It keeps no state: a new run continues from what it
+/// finds, and a file that is already in place costs only its entry in a listing.
+/// source  docs/internals/rebalance.md
+class Rebalance : Component {
+ public:
+  enum class Command { none = 0, start = 1, fix_layout = 4, start_force = 5 };
+  /// The numbers are those of glusterd's status replies.
+  enum class Status { not_started = 0, in_progress = 1, stopped = 2, completed = 3, failed = 4 };
+  struct Counters {
+    std::uint64_t files = 0, bytes = 0, scanned = 0, failures = 0, skipped = 0;
+    Nanos run_time{0};
+    Nanos time_left{0};
+  };
+
+  Rebalance(const RebalanceParts& parts, Command command);
+
+  /// Runs the task. Suspends until it completes, is stopped or fails.
+  void run();
+  /// Makes `run` return after the migrations in progress. Does not suspend.
+  void stop() { is_stopping_ = true; }
+
+  Status status() const { return status_; }
+  Counters counters() const;
+  const std::string& failure() const { return failure_; }
+
+ private:
+  struct Directory;
+  Result<Void> prepare();
+  Result<std::vector<std::string>> ask_bricks(Child child, std::string_view question);
+  Result<Void> sync_all(const InodePtr& directory);
+  Result<std::uint64_t> files_to_scan(Child child);
+  Result<Void> crawl(const InodePtr& top);
+  Result<Void> visit(const Loc& name, std::vector<Loc>& found);
+  std::vector<Child> by_name() const;
+  Result<std::optional<Layout>> plan_layout(const InodePtr& directory);
+  Result<bool> fix_layout(const InodePtr& directory);
+  Result<Void> read(Child child, Directory& directory);
+  bool fill_attributes(Child child, Directory& directory, DirEntry& entry);
+  void consider(Child child, Directory& directory, const DirEntry& entry);
+  void repair_linkto(Directory& directory, const Loc& name, Child child, const Iatt& stat);
+  bool is_still_on(Child child, const Loc& name, const Gfid& gfid);
+  void migrate(Directory& directory, const Loc& name, Child child, const Iatt& stat);
+  void write_commit_hash(const InodePtr& directory, const Layout& crawled);
+  bool is_ending() const;
+  std::size_t concurrency() const;
+
+  // decommission.cc
+  Result<Void> drain_decommissioned();
+  Result<Void> crawl_by_handles();
+  std::set<Gfid> directories_of(Child child, const std::vector<std::string>& gfids);
+  Result<Void> reassign_mds(const Loc& name, const InodePtr& inode);
+
+  // node_job.cc
+  bool is_node_job() const { return is_node_job_; }
+  Result<Void> find_nodes();
+  double part_of(Child child) const;
+  bool is_mine(Child child, const Gfid& gfid) const;
+  Result<bool> is_current();
+  Result<Void> await_first_job();
+  Result<Void> stop_if_superseded();
+  Result<bool> fix_layout_in_turn(const InodePtr& directory);
+
+  const MigratorParts migrator_parts_;
+  NameLookup& lookup_ = migrator_parts_.lookup;
+  NameLocks& name_locks_ = migrator_parts_.name_locks;
+  LinktoRepair& linkto_ = migrator_parts_.linkto;
+  Directories& directories_ = migrator_parts_.directories;
+  Placement& placement_ = migrator_parts_.placement;
+  Durability& durability_ = migrator_parts_.durability;
+  DirectoryHeal& heal_;
+  const Command command_;
+  const bool is_node_job_;
+  const Call call_;
+  Status status_ = Status::not_started;
+  std::string failure_;
+  Counters counters_;
+  Nanos began_at_{0}, ended_at_{0};
+  std::uint64_t files_expected_ = 0;
+  std::vector<std::vector<std::string>> nodes_;  ///< By child: the nodes of its bricks.
+  bool removes_bricks_ = false;
+  bool is_repeat_crawl_ = false;  ///< Skips subvolumes that stay, in completed directories.
+  std::uint64_t found_on_decommissioned_ = 0;  ///< Files that this crawl found there.
+  bool is_stopping_ = false;
+  Nursery migrations_;
+};
+
+}  // namespace ashlar::distribute

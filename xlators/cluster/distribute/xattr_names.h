@@ -1,0 +1,60 @@
+// The names of the xattrs, xdata keys and lock domains that distribute uses.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "core/fops.h"
+#include "core/keys.h"
+#include "protocol/entry_keys.h"
+#include "protocol/rebalance_keys.h"
+
+namespace ashlar::distribute {
+
+/// Keys of xdata that distribute and bricks know.
+namespace dht_keys {
+inline constexpr KeyName only_if_linkto{"unlink-only-if-dht-linkto-file"};
+inline constexpr KeyName not_while_open{"dont-unlink-for-open-fd"};
+inline constexpr KeyName force_replace{"force-replace"};
+inline constexpr KeyName sync_xattrs{"sync_backend_xattrs"};
+inline constexpr KeyName protect_writes{"trusted.glusterfs.protect.writes"};
+inline constexpr KeyName ignore_quota{"ignore-deem-statfs"};
+inline constexpr KeyName rename_log{"changelog.rename-op"};
+inline constexpr KeyName gfid_changed{"gfid-changed"};
+inline constexpr const char* layout_domain = "dht.layout.heal";
+inline constexpr const char* entry_domain = "dht.entry.sync";
+inline constexpr const char* migrate_domain = "dht.file.migrate";
+/// Ashlar only: the copy lock, held while data is copied from a source to its target.
+using unlink_keys::copy_domain;
+/// Ashlar only: lets one rebalance process at a time check a layout or fill a target.
+using rebalance_keys::turn_domain;
+inline constexpr KeyName avoid_overwrite{"glusterfs.avoid.overwrite"};
+}  // namespace dht_keys
+
+/// Virtual xattrs of the root, through which glusterd queries and stops a rebalance.
+using rebalance_keys::rebalance_status;
+using rebalance_keys::rebalance_stop;
+
+/// The names of distribute's own xattrs (docs/internals/distribution.md).
+struct XattrNames {
+  std::string layout, linkto, mds, commit;
+  /// Ashlar only: the file's role in a migration or rename (migration/state.h).
+  std::string move;
+
+  explicit XattrNames(const std::string& base)
+      : layout(base),
+        linkto(base + ".linkto"),
+        mds(base + ".mds"),
+        commit(base + ".commithash"),
+        move(base + ".move") {}
+  /// Applications can neither read nor change these xattrs.
+  bool is_own(std::string_view name) const { return name.starts_with(layout); }
+  void drop_from(Dict& dict) const {
+    for (const std::string* name : {&layout, &linkto, &mds, &commit, &move}) dict.erase(*name);
+  }
+};
+
+/// Whether the MDS counts changes of this directory xattr, so that heal copies it.
+bool is_counted_name(std::string_view name);
+
+}  // namespace ashlar::distribute
