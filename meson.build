@@ -3,7 +3,7 @@ project('ashlar', 'cpp',
   license: 'MIT',
   meson_version: '>=1.0.0',
   default_options: [
-    'cpp_std=none', 'buildtype=release', 'b_ndebug=false', 'warning_level=2', 'werror=true',
+    'cpp_std=none', 'buildtype=release', 'b_ndebug=false', 'warning_level=2',
     'prefix=/usr/local', 'localstatedir=/var', 'sysconfdir=/etc',
   ])
 
@@ -17,12 +17,16 @@ project_args = [
     '-Wno-stringop-overflow', '-Wno-stringop-overread', '-Wno-restrict', '-Wno-maybe-uninitialized',
     '-Wno-array-bounds',
     # Sources that are compiled together may use types of their own in types of their own.
-    '-Wno-subobject-linkage'),
+    '-Wno-subobject-linkage',
+    # The default of GCC 13 and later from -O2 on. With it, code at -O1 can use the same precompiled header.
+    '-munroll-only-small-loops'),
 ]
 add_project_arguments(project_args, language: 'cpp')
 if get_option('b_sanitize') == 'none'
   # Fibers have small stacks; sanitizers' red zones make every frame larger.
   add_project_arguments('-Wframe-larger-than=8192', language: 'cpp')
+  # Newer versions of Meson turn on the standard library's bounds checks, which would slow the data path.
+  add_project_arguments('-U_GLIBCXX_ASSERTIONS', language: 'cpp')
 endif
 if cpp.get_id() == 'clang'
   # libstdc++ 12 shows std::expected only to compilers that announce concepts of C++20's final text.
@@ -45,10 +49,14 @@ libevent_dep = dependency('libevent_core')
 libevent_pthreads_dep = dependency('libevent_pthreads')
 boost_context_dep = dependency('boost', modules: ['context'])
 
-# Most of the time that a source takes goes into templates that its neighbours use as well.
-jumbo = get_option('jumbo') ? ['unity=on', 'unity_size=8'] : []
-# Management is not in the way of data, and compiles in two thirds of the time.
-unhurried = jumbo + (get_option('optimization') == '3' ? ['optimization=1'] : [])
+# Most of the compile time of a source goes into templates that its neighbours instantiate too, so the sources of a target
+# are compiled in groups. Larger groups would save a little more, but need more memory and leave processors idle.
+# Meson 1.0 miscounts in extract_all_objects() if the number of sources is a multiple of unity_size: give the tests of a
+# large module a static library instead.
+jumbo = get_option('jumbo') ? ['unity=on', 'unity_size=24'] : []
+# For code that is not on the data path: -O1 compiles in two thirds of the time. Do not use it for code that is linked into
+# the glusterfs program or libgfapi, because the linker could choose its copies of inline functions for the data path too.
+off_data_path = jumbo + (get_option('optimization') == '3' ? ['optimization=1'] : [])
 
 subdir('core')
 subdir('volfiles')

@@ -12,7 +12,7 @@ cli_sources = files(
 )
 cli_deps = [cli_protocol_dep, libxml2_dep, libedit_dep, fmt_dep]
 cli_lib = static_library('ashlar-cli', cli_sources,
-  override_options: unhurried,
+  override_options: off_data_path,
   include_directories: root_inc,
   dependencies: cli_deps,
   cpp_args: ['-DASHLAR_VERSION="@0@"'.format(meson.project_version())])
@@ -20,7 +20,7 @@ cli_dep = declare_dependency(link_with: cli_lib, include_directories: root_inc,
   dependencies: cli_deps)
 
 executable('gluster', 'main.cc',
-  dependencies: cli_dep, cpp_args: pic_args,
+  dependencies: cli_dep, cpp_args: pic_args, override_options: off_data_path,
   install: true,
   install_dir: get_option('sbindir'),
   install_rpath: get_option('prefix') / get_option('libdir'))

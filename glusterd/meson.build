@@ -10,7 +10,7 @@ glusterd_sources = files(
 )
 glusterd_deps = [cli_protocol_dep, core_dep, volfiles_dep, fmt_dep, nlohmann_json_dep]
 glusterd_lib = static_library('ashlar-glusterd', glusterd_sources,
-  override_options: unhurried,
+  override_options: off_data_path,
   include_directories: root_inc,
   dependencies: glusterd_deps)
 glusterd_dep = declare_dependency(link_with: glusterd_lib, include_directories: root_inc,
@@ -34,7 +34,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'doctor/check_bricks.cc', 'doctor/check_certificates.cc', 'doctor/check_names.cc', 'doctor/check_peers.cc',
   'doctor/check_ports.cc', 'doctor/check_space.cc', 'doctor/doctor.cc',
   'rebalance/process.cc', 'rebalance/node_jobs.cc', 'rebalance/task.cc',
-  override_options: unhurried,
+  override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),
     '-DASHLAR_SBINDIR="@0@"'.format(get_option('prefix') / get_option('sbindir')),
@@ -45,7 +45,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
 glusterd_daemon_dep = declare_dependency(link_with: glusterd_daemon_lib,
   dependencies: [glusterd_dep, rpc_dep])
 
-executable('glusterd', 'main.cc', dependencies: glusterd_daemon_dep, cpp_args: pic_args,
+executable('glusterd', 'main.cc', dependencies: glusterd_daemon_dep, cpp_args: pic_args, override_options: off_data_path,
   install: true, install_dir: get_option('sbindir'),
   install_rpath: get_option('prefix') / get_option('libdir'))
 

@@ -7,7 +7,7 @@ volfiles_lib = shared_library('ashlar-volfiles',
   files('brick_graph.cc', 'client_graph.cc', 'graph_builder.cc', 'graph_parts.cc', 'lexer.cc', 'option_check.cc', 'option_lists.cc', 'option_value.cc', 'parser.cc', 'volfile.cc', 'volfile_names.cc', 'service_graph.cc', 'volume.cc',
     'volume_options.cc'),
   volume_options_inc,
-  override_options: unhurried,
+  override_options: off_data_path,
   include_directories: root_inc,
   dependencies: [core_dep, fmt_dep],
   install: true)

@@ -1,25 +1,19 @@
-# A third to a half of the time that a source took went into the headers that nearly all of them include. GCC reads them
-# compiled instead, from the build directory (core/pch/common.h.gch); where flags differ, and with
-# clang, it reads the header itself.
+# GCC reads the headers that nearly all sources include in precompiled form, from core/pch/common.h.gch in the build
+# directory. clang builds do without it.
 pch_args = []
 pch_files = []
 if cpp.get_id() == 'gcc'
-  pch_flags = project_args + ['-fPIC', '-pthread', '-O' + get_option('optimization')] + get_option('cpp_args')
-  if get_option('debug')
-    pch_flags += '-g'
-  endif
-  if get_option('b_sanitize') != 'none'
-    pch_flags += '-fsanitize=' + get_option('b_sanitize')
-  endif
-  pch_files = custom_target('common.h.gch', input: 'common.h',
+  # Ninja rebuilds this library whenever the flags change, and the header depends on it.
+  pch_probe = static_library('pch-probe', 'probe.cc',
+    include_directories: root_inc, dependencies: [threads_dep, fmt_dep], override_options: ['unity=off'])
+  pch_files = custom_target('common.h.gch', input: ['probe.cc', 'common.h', pch_probe],
     output: ['common.h.gch', 'common.h.gch.sum'], depfile: 'common.h.gch.d',
-    command: [find_program('compile.sh'), '@INPUT@', '@OUTPUT0@', '@DEPFILE@', cpp.cmd_array(), pch_flags,
-      '-I', meson.project_source_root()])
-  # GCC does not tell what it read in compiled form, so no object would be made anew when a header
-  # changes. It tells of this empty one, which is as old as the compiled ones.
+    command: [find_program('compile.py'), '@INPUT0@', '@INPUT1@', '@OUTPUT0@', '@DEPFILE@'])
+  # GCC's dependency files omit precompiled headers, so Ninja would not rebuild an object after a change to one of them.
+  # They do list the empty age.h, which is touched whenever the precompiled header is rebuilt.
   pch_files = [pch_files, custom_target('age.h', input: pch_files, output: 'age.h', command: ['touch', '@OUTPUT@'])]
   pch_args = ['-fpch-preprocess', '-include', 'core/pch/common.h', '-include', 'core/pch/age.h']
 endif
-# What executables must be compiled with to use it.
+# Executables need this flag to use the header, which is compiled for libraries.
 pic_args = ['-fPIC']
 pch_dep = declare_dependency(sources: pch_files, compile_args: pch_args)

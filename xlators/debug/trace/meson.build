@@ -1,4 +1,4 @@
 trace_sources = files('trace.cc')
 trace_module = shared_module('trace', trace_sources, name_prefix: '', dependencies: [core_dep],
-  cpp_args: xlator_cpp_args, link_args: xlator_link_args,
+  cpp_args: xlator_cpp_args, link_args: xlator_link_args, override_options: off_data_path,
   install: true, install_dir: xlator_dir / 'debug')
