@@ -17,10 +17,12 @@ project_args = [
     '-Wno-stringop-overflow', '-Wno-stringop-overread', '-Wno-restrict', '-Wno-maybe-uninitialized',
     '-Wno-array-bounds',
     # Sources that are compiled together may use types of their own in types of their own.
-    '-Wno-subobject-linkage',
-    # The default of GCC 13 and later from -O2 on. With it, code at -O1 can use the same precompiled header.
-    '-munroll-only-small-loops'),
+    '-Wno-subobject-linkage'),
 ]
+if cpp.get_id() == 'gcc'
+  # GCC's defaults from -O2 on. Without them, GCC 14 rejects the precompiled header for code at -O1.
+  project_args += cpp.get_supported_arguments('-munroll-only-small-loops', '-mvzeroupper')
+endif
 add_project_arguments(project_args, language: 'cpp')
 if get_option('b_sanitize') == 'none'
   # Fibers have small stacks; sanitizers' red zones make every frame larger.
