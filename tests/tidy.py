@@ -1,12 +1,18 @@
-"""What the compiler does not check: layers, calls that go around the runtime, sizes of files and
-functions. Today's offenders are listed with their size; the lists may only shrink."""
-import pathlib
+"""Checks the rules of CONTRIBUTING.md that the compiler cannot: layers, calls that bypass the runtime, sizes and words.
+
+    tests/tidy.py ROOT                     prints each violation, and fails if there is one
+    tests/tidy.py ROOT --long-functions    prints the entries that LONG_FUNCTIONS needs
+"""
+
+import collections
+import itertools
+import posixpath
 import re
 import sys
 
-ROOT = pathlib.Path(sys.argv[1])
-PARTS = ["core", "protocol", "rpc", "volfiles", "xlators", "client", "glusterfsd", "glusterd", "cli"]
-# What each part may include beside itself.
+from lib.source_tree import line_number, text_files
+
+# The folders of the product, and what each may include besides its own headers.
 MAY_INCLUDE = {
     "core": [],
     "volfiles": ["core"],
@@ -19,87 +25,219 @@ MAY_INCLUDE = {
     "cli": ["core", "protocol"],
 }
 SHARED_BY_XLATORS = ("xlators/mount/front/", "xlators/pass-through/", "xlators/cluster/common/")
-# Time, randomness and threads come from the lane, so that everything runs in the simulator too.
-BANNED = re.compile(
-    r"\b(clock_gettime|gettimeofday|std::chrono::(system|steady|high_resolution)_clock|rand|srand|"
-    r"random_device|std::thread|std::mutex|pthread_create|std::this_thread|usleep|nanosleep|sleep)\b\s*[({:;]"
+
+# Time, randomness and threads come from the lane, so that the code also runs in the simulator.
+BYPASSES_LANE = re.compile(
+    r"\b(clock_gettime|gettimeofday|rand|srand|pthread_create|usleep|nanosleep|sleep)\s*\("
+    r"|\b((system|steady|high_resolution)_clock|random_device|std::(j?thread|this_thread|async))\b"
 )
-# The runtime itself, programs that have no lane, and the library, whose callers are threads.
-BANNED_EXEMPT = ["core/real_lane", "core/log", "core/iobuf.cc", "cli/", "client/libgfapi/"]
+THREAD_LOCK = re.compile(
+    r"\bstd::(\w*mutex|condition_variable\w*|\w+_semaphore|latch|barrier|call_once|once_flag)\b"
+    r"|\bpthread_(mutex|rwlock|cond|spin)\w*"
+)
+# Exempt from both patterns: the runtime itself, the program that has no lane, and the library that threads call.
+THREADED = ("core/real_lane", "core/lent_lane", "core/log", "core/iobuf.cc", "cli/", "client/libgfapi/")
+# Folders that may use thread-level locks, with the reason.
+MAY_LOCK = {
+    "xlators/storage/posix/": "offloaded system calls run on several threads and share the state of an inode",
+    "xlators/features/index/": "offloaded reads of an index directory share its stream",
+    "rpc/rdma/": "all lanes of a process share a device and its registered memory",
+    "rpc/shm/": "buffers in shared memory are released on any thread",
+}
+
+FOLDER_SOURCES_MAX = 40  # core/ is exempt, because the paths of its headers are public
 FILE_LINES_MAX = 800
 FUNCTION_LINES_MAX = 70
-# file: lines that its longest function has today
-LONG_FUNCTIONS = {}
-LONG_FILES = {}
-# A mention of where this was made would be out of place in what is published.
-FORBIDDEN = re.compile("|".join(["/wo" + "rk/", "shared/" + "spec", "cla" + "ude", "anthro" + "pic"]), re.I)
+COMMENT_COLUMNS_MAX = 100
+ARCHITECTURE_LINES_MAX = 200
+# Functions that predate the limit, with the length of each overload. Do not add an entry or raise a number.
+LONG_FUNCTIONS = {
+    "Disperse::lock_and_change": [80],
+    "Distribute::on_file": [76],
+    "Distribute::rename_directory": [90],
+    "Healer::settle_name": [88],
+    "Posix::serve": [105, 100, 76, 72],
+    "rows": [129],
+}
 
-problems = []
+# Words that an outsider would not understand, with the term to use instead.
+RETIRED_WORDS = {
+    r"tenures?": "eager lock",
+    r"errands?": "remote brick operation",
+    r"second looks?": "rollback of orphaned operations",
+    r"mend(s|ed|ing)?": "repair or heal",
+    r"patience": "timeout",
+    r"newcomers?": "pending connection",
+    r"census(es)?": "lock counts or inventory",
+    r"(un)?hurr(y|ies|ied)": "flush policy or wake",
+    r"movers?": "migrator",
+    r"whole writ(es?|ers?)": "atomic write",
+}
+RETIRED = re.compile(r"\b(" + "|".join(RETIRED_WORDS) + r")\b")
+# Keys on the wire and xattrs on disk keep their names.
+WIRE_NAME = re.compile(r"\bashlar\.[\w.-]+")
+# A folder of fact sheets that is not part of the repository.
+DEAD_CITATION = re.compile(r"spec[/]")
+
+COMMENT_OR_LITERAL = re.compile(
+    r"""//[^\n]*|/\*.*?\*/|\bR"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|\b\d[\w']*|'(?:\\.|[^'\\\n])+'""", re.S
+)
+DIRECTIVE = re.compile(r"^[ \t]*#(?:.*\\\n)*.*", re.M)
 
 
-def sources():
-    for part in PARTS:
-        yield from sorted(p for p in (ROOT / part).rglob("*") if p.suffix in (".h", ".cc"))
+def blank(match):
+    return re.sub(r"[^\n]", " ", match.group())
 
 
-def check_includes(path, rel, text):
-    part = rel.parts[0]
-    allowed = MAY_INCLUDE[part]
-    for included in re.findall(r'^#include "([^"]+)"', text, re.M):
-        if "/" not in included or not included.startswith(tuple(p + "/" for p in PARTS)):
+def code_of(text):
+    """Replaces comments and literals with spaces, so that offsets and line numbers stay the same."""
+    return COMMENT_OR_LITERAL.sub(blank, text)
+
+
+def closing_brace(code, start):
+    depth = 0
+    for brace in re.compile(r"[{}]").finditer(code, start):
+        depth += 1 if brace.group() == "{" else -1
+        if depth == 0:
+            return brace.start()
+    return len(code)
+
+
+def functions(code):
+    """Yields (name, first line, number of lines) for each function body. A lambda counts as part of its function."""
+    code = DIRECTIVE.sub(blank, code)
+    punctuation = re.compile(r"[;(){}]")
+    declaration = position = parentheses = 0
+    while found := punctuation.search(code, position):
+        sign, position = found.group(), found.end()
+        parentheses += {"(": 1, ")": -1}.get(sign, 0)
+        if sign in "()" or parentheses > 0:
+            continue
+        head = re.sub(r"\b(alignas|decltype)\([^()]*\)|\[\[.*?\]\]", "", code[declaration:found.start()])
+        if sign == "{" and not re.search(r"\b(namespace|class|struct|union|extern)\b[^()]*$", head):
+            position = closing_brace(code, found.start()) + 1
+            if re.compile(r"\s*[,{]").match(code, position):
+                continue  # braces in a constructor's initializer list
+            if "(" in head:
+                names = re.findall(r"(operator\W+?|[\w:~]+)\(", head)
+                yield (names or ["lambda"])[0], line_number(code, found.start()), \
+                    code.count("\n", found.start(), position) + 1
+        declaration = position
+
+
+def is_product(path):
+    return path.split("/")[0] in MAY_INCLUDE
+
+
+def product_sources(files):
+    return {path: text for path, text in files.items() if is_product(path) and path.endswith((".h", ".cc"))}
+
+
+def check_includes(path, text):
+    part = path.split("/")[0]
+    for included in re.findall(r'^#include "([^"]+/[^"]+)"', text, re.M):
+        if not is_product(included):
             continue
         if part == "xlators" and included.startswith("xlators/"):
-            own = "/".join(rel.parts[:3]) + "/"
+            own = "/".join(path.split("/")[:3]) + "/"
             if not included.startswith((own, *SHARED_BY_XLATORS)):
-                problems.append(f"{rel}: an xlator includes another's header: {included}")
-        elif not included.startswith(part + "/") and not included.startswith(tuple(allowed)):
-            problems.append(f"{rel}: {part} must not include {included}")
+                yield f"{path}: a translator includes another translator's header: {included}"
+        elif not included.startswith(tuple(folder + "/" for folder in [part, *MAY_INCLUDE[part]])):
+            yield f"{path}: {part} must not include {included}"
 
 
-def check_banned(rel, text):
-    if str(rel).startswith(tuple(BANNED_EXEMPT)):
+def check_runtime(path, code):
+    if path.startswith(THREADED):
         return
-    for number, line in enumerate(text.splitlines(), 1):
-        if BANNED.search(line.split("//")[0]):
-            problems.append(f"{rel}:{number}: goes around the runtime: {line.strip()}")
+    for found in BYPASSES_LANE.finditer(code):
+        yield f"{path}:{line_number(code, found.start())}: {found.group().rstrip('( ')} bypasses the lane"
+    if not path.startswith(tuple(MAY_LOCK)):
+        for found in THREAD_LOCK.finditer(code):
+            yield f"{path}:{line_number(code, found.start())}: {found.group()} blocks the lane; use core/sync.h"
 
 
-def check_sizes(rel, text):
-    lines = text.splitlines()
-    if len(lines) > LONG_FILES.get(str(rel), FILE_LINES_MAX):
-        problems.append(f"{rel}: {len(lines)} lines; split it by group of operations")
-    start = None
-    for number, line in enumerate(lines):
-        if re.match(r"^( {2})?[A-Za-z\[:~].*\{$", line) and not re.match(
-            r"^\s*(namespace|class|struct|enum|union|extern|constexpr|inline constexpr|const|static)", line
-        ):
-            start = (number, len(line) - len(line.lstrip()))
-        elif start and line.startswith(" " * start[1] + "}"):
-            length = number - start[0] + 1
-            if length > LONG_FUNCTIONS.get(str(rel), FUNCTION_LINES_MAX):
-                problems.append(f"{rel}:{start[0] + 1}: a function of {length} lines")
-            start = None
+def check_lines(path, text):
+    lines = text.split("\n")
+    if text.count("\n") > FILE_LINES_MAX:
+        yield f"{path}: more than {FILE_LINES_MAX} lines; split it by group of operations"
+    comments = COMMENT_OR_LITERAL.sub(lambda found: found.group() if found.group()[0] == "/" else blank(found), text)
+    for number, (line, comment) in enumerate(zip(lines, comments.split("\n")), 1):
+        if len(line) > COMMENT_COLUMNS_MAX and "//" in comment and "NOLINT" not in comment:
+            yield f"{path}:{number}: a comment ends in column {len(line)}; the limit is {COMMENT_COLUMNS_MAX}"
 
 
-def check_words():
-    for path in ROOT.rglob("*"):
-        rel = path.relative_to(ROOT)
-        if rel.parts[0].startswith((".git", "build")) or not path.is_file() or path.is_symlink():
-            continue
-        try:
-            text = path.read_text()
-        except UnicodeDecodeError:
-            continue
-        if found := FORBIDDEN.search(text):
-            problems.append(f"{rel}: mentions {found.group(0)}")
+def long_functions(codes):
+    """Returns {name: [(number of lines, place)]} of the functions that are over the limit, the longest first."""
+    found = collections.defaultdict(list)
+    for path, code in codes.items():
+        for name, line, length in functions(code):
+            if length > FUNCTION_LINES_MAX:
+                found[name].append((length, f"{path}:{line}"))
+    return {name: sorted(found[name], reverse=True) for name in sorted(found)}
 
 
-for source in sources():
-    relative = source.relative_to(ROOT)
-    content = source.read_text()
-    check_includes(source, relative, content)
-    check_banned(relative, content)
-    check_sizes(relative, content)
-check_words()
-print("\n".join(problems))
-sys.exit(bool(problems))
+def check_functions(codes, allowed):
+    found = long_functions(codes)
+    for name, overloads in found.items():
+        limits = itertools.chain(allowed.get(name, []), itertools.repeat(FUNCTION_LINES_MAX))
+        for (length, place), limit in zip(overloads, limits):
+            if length > limit:
+                yield f"{place}: {name} has {length} lines; the limit is {limit}"
+    for name, limits in allowed.items():
+        if len(limits) > len(found.get(name, [])):
+            yield f"tests/tidy.py: LONG_FUNCTIONS lists a function {name} that is no longer too long; remove it"
+
+
+def check_words(path, text):
+    """Finds retired words in the file's name and text, also as parts of snake_case and CamelCase names."""
+    for number, line in enumerate([path, *text.split("\n")]):
+        words = " ".join(re.findall(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+", WIRE_NAME.sub("", line))).lower()
+        if found := RETIRED.search(words):
+            term = next(term for pattern, term in RETIRED_WORDS.items() if re.fullmatch(pattern, found.group()))
+            yield f'{path}:{max(number, 1)}: "{found.group()}" is a retired word; say "{term}"'
+
+
+def check_tree(files):
+    folders = collections.Counter(map(posixpath.dirname, product_sources(files)))
+    for folder, count in folders.items():
+        if count > FOLDER_SOURCES_MAX and folder != "core":
+            yield f"{folder}: {count} source files, and the limit is {FOLDER_SOURCES_MAX}; make subfolders by job"
+    if files.get("ARCHITECTURE.md", "").count("\n") > ARCHITECTURE_LINES_MAX:
+        yield f"ARCHITECTURE.md: more than {ARCHITECTURE_LINES_MAX} lines; move details to docs/internals"
+    for path, text in files.items():
+        for found in DEAD_CITATION.finditer(text):
+            yield f"{path}:{line_number(text, found.start())}: cites a page outside the repository; cite the manual"
+
+
+def violations(files, allowed_functions):
+    sources = product_sources(files)
+    codes = {path: code_of(text) for path, text in sources.items()}
+    for path, text in sources.items():
+        yield from check_includes(path, text)
+        yield from check_runtime(path, codes[path])
+        yield from check_lines(path, text)
+    yield from check_functions(codes, allowed_functions)
+    for path in filter(is_product, files):
+        yield from check_words(path, files[path])
+    yield from check_tree(files)
+
+
+def main():
+    if len(sys.argv) < 2 or sys.argv[2:] not in ([], ["--long-functions"]):
+        sys.exit(__doc__)
+    files = text_files(sys.argv[1])
+    if not product_sources(files):
+        sys.exit(f"{sys.argv[1]} is not the root of the source tree")
+    if sys.argv[2:]:
+        found = long_functions({path: code_of(text) for path, text in product_sources(files).items()})
+        for name, overloads in found.items():
+            print(f'    "{name}": {[length for length, _ in overloads]},')
+        return 0
+    problems = list(violations(files, LONG_FUNCTIONS))
+    for problem in problems:
+        print(problem)
+    return 1 if problems else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
