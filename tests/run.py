@@ -11,7 +11,8 @@ SHARED = True runs as a whole in one sandbox; its tests get (volume, mount, an o
 mount); PAIR = (server, client) chooses products for these. A module with RDMA = True is skipped but on a
 machine with RDMA devices, whose own network it uses (lib/rdma.py). The last line is "N passed, N failed",
 with ", N skipped" when there are such. With --retry a test that failed runs once more, alone, and counts
-as passed if it passes then; its name is printed as unsteady.
+as passed if it passes then; its name is printed as unsteady. With --quick a skip counts as a failure
+unless lib/skips.py lists it. --jobs N runs N sandboxes at a time; tests marked @alone run afterwards.
 """
 
 import argparse
@@ -25,13 +26,14 @@ import sys
 import tempfile
 import time
 import traceback
+from multiprocessing.pool import ThreadPool
 from pathlib import Path
 
 TESTS = Path(__file__).resolve().parent
 sys.path[:0] = [str(TESTS), str(TESTS / "posix")]
 sys.dont_write_bytecode = True
 
-from lib import isolate, product, rdma  # noqa: E402
+from lib import isolate, product, rdma, skips  # noqa: E402
 from lib.case import Skipped, timeout_of  # noqa: E402
 from lib.sandbox import Sandbox  # noqa: E402
 
@@ -50,9 +52,13 @@ def parse_arguments():
     parser.add_argument("--summary", help="also write the counts to this JSON file")
     parser.add_argument("--quick", action="store_true", help="only tests marked @quick")
     parser.add_argument("--retry", action="store_true", help="run a failed test once more")
+    parser.add_argument("--jobs", type=int, default=1, help="how many sandboxes run at a time")
     parser.add_argument("--list", action="store_true", help="only list the tests")
     parser.add_argument("--inside", nargs=3, help=argparse.SUPPRESS)  # scratch, module, test
-    return parser.parse_args()
+    options = parser.parse_args()
+    if options.jobs < 1:
+        parser.error("--jobs must be at least 1")
+    return options
 
 
 def load(path):
@@ -152,8 +158,9 @@ def run_isolated(options, path, names):
         return [{"name": name, "label": f"{label}:{name}", "outcome": "skipped", "seconds": 0, "text": text} for name in names]
     with open(Path(scratch) / "output", "w+") as output:
         child = subprocess.Popen(
-            isolate.command(argv, own_network=not needs_rdma), stdin=subprocess.DEVNULL, stdout=output,
-            stderr=subprocess.STDOUT, preexec_fn=isolate.die_with_parent,
+            # setpriv instead of isolate.die_with_parent, because preexec_fn can deadlock in a program with threads.
+            ["setpriv", "--pdeathsig", "KILL", *isolate.command(argv, own_network=not needs_rdma)],
+            stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT,
         )  # fmt: skip
         try:
             child.wait(limit_s)
@@ -193,16 +200,41 @@ def report(record):
         print("     | " + record["output"].rstrip().replace("\n", "\n     | "), flush=True)
 
 
-def run_steadily(options, path, names):
-    """As run_isolated; a test that fails gets a second chance when --retry allows it."""
-    for record in run_isolated(options, path, names):
+def fail_unexpected_skip(options, record):
+    """The quick suite must run completely on our product."""
+    is_strict = options.quick and options.product == "ashlar"
+    if is_strict and record["outcome"] == "skipped" and not skips.is_expected(record["label"], record["text"]):
+        record.update(outcome="failed", text=f"unexpected skip: {record['text']}\n{skips.advice()}")
+    return record
+
+
+def must_run_alone(path, names):
+    module = load(path)
+    return getattr(module, "RDMA", False) or any(getattr(getattr(module, name), "is_alone", False) for name in names)
+
+
+def run_all(options, sandboxes):
+    """Runs and reports the tests, and yields the final record of each. Retries come last, one at a time."""
+
+    def run_one(sandbox):
+        return [(sandbox[0], fail_unexpected_skip(options, record)) for record in run_isolated(options, *sandbox)]
+
+    alone = [sandbox for sandbox in sandboxes if options.jobs > 1 and must_run_alone(*sandbox)]
+    together = [sandbox for sandbox in sandboxes if sandbox not in alone]
+    retries = []
+    for jobs, group in ((options.jobs, together), (1, alone)):
+        with ThreadPool(jobs) as pool:
+            for results in pool.imap_unordered(run_one, group):
+                for path, record in results:
+                    report(record)
+                    if record["outcome"] == "failed" and options.retry:
+                        retries.append((path, [record["name"]]))
+                    else:
+                        yield record
+    for sandbox in retries:
+        _, record = run_one(sandbox)[0]
         report(record)
-        if record["outcome"] == "failed" and options.retry:
-            again = run_isolated(options, path, [record["name"]])[0]
-            report(again)
-            again["is_unsteady"] = again["outcome"] == "passed"
-            record = again
-        yield record
+        yield {**record, "is_unsteady": record["outcome"] == "passed"}
 
 
 def select(options):
@@ -232,11 +264,12 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     counts = {"passed": 0, "failed": 0, "skipped": 0}
     unsteady = []
-    for path, names in select(options):
-        if options.list:
+    sandboxes = list(select(options))
+    if options.list:
+        for path, names in sandboxes:
             print("\n".join(f"{path.parent.name}/{path.stem}:{name}" for name in names))
-            continue
-        for record in run_steadily(options, path, names):
+    else:
+        for record in run_all(options, sandboxes):
             counts[record["outcome"]] += 1
             if record.get("is_unsteady"):
                 unsteady.append(record["label"])

@@ -1,33 +1,75 @@
 #!/usr/bin/env python3
 """Runs the unit tests of a build directory through meson, and counts what each program reports.
 
-    tests/unit.py BUILD-DIRECTORY --summary FILE [--quick] [--retry] [NAME...]
+    tests/unit.py BUILD-DIRECTORY --summary FILE [--quick] [NAME...]
 
---quick leaves out the suite "long". With --retry a program that failed runs once more, alone, and counts as
-passed if it passes then; its name goes to the summary as unsteady.
+--quick leaves out the suite "long" and the cases in SLOW_CASES. A failed test is never run again. A skip counts as a
+failure unless lib/skips.py lists it.
 """
 
 import argparse
 import json
+import os
 import re
 import subprocess
 import sys
 from pathlib import Path
+from typing import NamedTuple
+
+from lib import skips
+
+# GoogleTest patterns of the cases that only the deep suite runs.
+SLOW_CASES = [
+    # Each of these repeats a scenario with a fault or a race at every step.
+    "DistributeFailure.ANameThatIsRemovedAfterHalfARenameStaysSo",
+    "FaultTest.AChangeThatWasCutShortIsThereOrNot",
+    "FaultTest.NoAnsweredChangeIsLostWithABrick",
+    *(f"MoveRace.{case}" for case in (
+        "Write", "WriteBeyondTheEnd", "TwoClients*", "PunchAHoleAndFillAnother", "OpenByNameAndByGfid",
+        "OwnerOfAProgram", "*AfterFreshLookups", "ACounterThatWasReadIsCountedOnce")),
+    # The quick suite keeps the seeds whose number has one digit.
+    *(f"Seeds/{suite}.*/??*" for suite in ("DistributeFailure", "DistributeRace", "SharedFolder", "WholeTask")),
+    *(f"Seeds/{suite}.*seed_??*" for suite in ("ChaosTest", "ReconnectTest", "ReuseTest")),
+]
 
 
-def _lines(word, output):
-    """Lines in which GoogleTest (with the time taken) or cmocka reports one test's end."""
-    return len(re.findall(rf"^\[ +{word} +\] (?:.* \(\d+ ms\)|\S+)$", output, re.MULTILINE))
+class Counts(NamedTuple):
+    passed: int = 0
+    failed: int = 0
+    skipped: int = 0
+    unexpected_skips: tuple = ()  # descriptions; each is also counted as failed
+
+
+def _ended(word, output):
+    """The number of lines in which GoogleTest reports that one test ended with this result."""
+    return len(re.findall(rf"\[ +{word} +\] .* \(\d+ ms\)$", output, re.MULTILINE))
+
+
+def _skips(output):
+    """(name, reason) of each test that GoogleTest skipped."""
+    for test in output.split("[ RUN      ] ")[1:]:
+        if found := re.search(r"^\[  SKIPPED \] (\S+).* \(\d+ ms\)$", test, re.MULTILINE):
+            yield found.group(1), test[:found.start()].rpartition(": Skipped\n")[2].strip()
 
 
 def count(record):
-    """(passed, failed, skipped) of one program; one that reports no single tests counts as one."""
-    output = record.get("stdout") or ""
+    """The Counts of one program. A program that reports no single tests counts as one test."""
+    output = (record.get("stdout") or "") + (record.get("stderr") or "")
     if record["result"] == "SKIP":
-        return 0, 0, 1
-    if record["result"] in ("OK", "EXPECTEDFAIL"):
-        return max(1, _lines("OK", output)), 0, _lines("SKIPPED", output)
-    return _lines("OK", output), max(1, _lines("FAILED", output)), 0
+        return Counts(failed=1, unexpected_skips=(f"the whole program: {output.strip()}",))
+    passed, skipped = _ended("OK", output), list(_skips(output))
+    unexpected = [f"{name}: {reason}" for name, reason in skipped if not skips.is_expected(name, reason)]
+    expected = len(skipped) - len(unexpected)
+    if found := re.search(r"^OK \(.*skipped=(\d+)", output, re.MULTILINE):
+        unexpected.append(f"{found.group(1)} Python tests")
+    if "[==========] Running 0 tests" in output:
+        unexpected.append("the whole program: its filter selects no test")
+    failed = len(unexpected)
+    if record["result"] not in ("OK", "EXPECTEDFAIL"):
+        failed += max(1, _ended("FAILED", output))
+    elif not (passed or skipped or unexpected):
+        passed = 1
+    return Counts(passed, failed, expected, tuple(unexpected))
 
 
 def run(build, words):
@@ -37,14 +79,9 @@ def run(build, words):
     command = ["meson", "test", "-C", build, "--no-rebuild", "--print-errorlogs", "--timeout-multiplier", "3"]
     status = subprocess.run([*command, *words], stdin=subprocess.DEVNULL).returncode
     records = [json.loads(line) for line in log.read_text().splitlines()] if log.exists() else []
-    if not records or status != 0 and all(count(record)[1] == 0 for record in records):
+    if not records or status != 0 and not any(count(record).failed for record in records):
         records.append({"name": "meson test", "result": f"exit status {status}"})
     return records
-
-
-def plain_name(record):
-    """What meson takes on its command line: its records put the project's and the suites' names before it."""
-    return record["name"].split(" / ")[-1].split(":")[-1].strip()
 
 
 def main():
@@ -52,23 +89,22 @@ def main():
     parser.add_argument("build", type=Path)
     parser.add_argument("--summary", type=Path, required=True)
     parser.add_argument("--quick", action="store_true")
-    parser.add_argument("--retry", action="store_true")
     parser.add_argument("names", nargs="*")
-    options = parser.parse_args()
+    options = parser.parse_intermixed_args()
 
+    if options.quick:
+        os.environ["GTEST_FILTER"] = "-" + ":".join(SLOW_CASES)
     records = run(options.build, [*(["--no-suite", "long"] if options.quick else []), *options.names])
-    unsteady = []
-    for index, record in enumerate(records):
-        if options.retry and count(record)[1] and record["name"] != "meson test":
-            again = run(options.build, [plain_name(record)])[0]
-            if count(again)[1] == 0:
-                unsteady.append(f"unit test {plain_name(record)}")
-            records[index] = again
-    passed, failed, skipped = (sum(column) for column in zip(*map(count, records)))
-    options.summary.write_text(
-        json.dumps({"passed": passed, "failed": failed, "skipped": skipped, "unsteady": unsteady})
-    )
-    sys.exit(1 if failed else 0)
+    counts = [count(record) for record in records]
+    for record, one in zip(records, counts):
+        if unexpected := one.unexpected_skips:
+            more = f" (and {len(unexpected) - 1} more)" if len(unexpected) > 1 else ""
+            print(f"FAIL {record['name']} skipped {unexpected[0]}{more}")
+    if any(one.unexpected_skips for one in counts):
+        print(f"An unexpected skip is a failure; {skips.advice()}.")
+    sums = {key: sum(getattr(one, key) for one in counts) for key in ("passed", "failed", "skipped")}
+    options.summary.write_text(json.dumps({**sums, "unsteady": []}))
+    sys.exit(1 if sums["failed"] else 0)
 
 
 if __name__ == "__main__":

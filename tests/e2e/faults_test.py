@@ -9,7 +9,7 @@ import threading
 import time
 from pathlib import Path
 
-from lib.case import expect_errno, only_ashlar, timeout
+from lib.case import alone, expect_errno, only_ashlar, timeout
 from lib.shell import is_alive, run, wait_for
 
 BLOCK = b"0123456789abcdef" * 256
@@ -193,6 +193,7 @@ def check_read_only_disk(box, form):
     assert (mount / "old").read_bytes() == BLOCK
 
 
+@alone
 def test_an_emptied_brick_says_so_and_can_be_used_again(box):
     """Somebody deletes all files behind the brick's back, its private ones too."""
     volume, mount = box.mounted_volume()

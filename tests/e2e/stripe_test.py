@@ -5,7 +5,7 @@ import random
 import time
 
 from lib import random_ops, trees, workloads
-from lib.case import only_ashlar, quick, timeout
+from lib.case import alone, only_ashlar, quick, timeout
 from lib.clients import Worker
 from lib.rebalance import wait_until_done
 from lib.shell import run, wait_for
@@ -84,6 +84,7 @@ def test_stripes_are_added_while_clients_work(box):
 
 
 @timeout(200)
+@alone
 def test_each_part_has_its_copies(box):
     volume, mount = box.mounted_volume("acl", form=("stripe", "2", "replica", "2"), bricks=4)
     only_ashlar(volume, "has no striped volumes since release 6")

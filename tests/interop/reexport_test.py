@@ -4,7 +4,7 @@ import os
 import sys
 from pathlib import Path
 
-from lib.case import timeout
+from lib.case import alone, timeout
 from lib.reexport import Ganesha, Samba
 
 _PROGRAMS = Path(__file__).resolve().parents[1] / "e2e" / "programs"
@@ -40,6 +40,7 @@ def test_samba_serves_a_mount(box):
 
 
 @timeout(180)
+@alone
 def test_ganesha_serves_a_mount(box):
     volume, mount = box.mounted_volume("acl")
     files = _files(box)

@@ -4,7 +4,7 @@ import os
 import random
 
 from interop import pairs
-from lib.case import timeout
+from lib.case import alone, timeout
 from lib.shell import wait_for
 
 MIB = 1 << 20
@@ -72,10 +72,12 @@ def check_files(box, server):
 
 
 @timeout(200)
+@alone
 def test_clients_on_our_volume(box):
     check_files(box, box.ours)
 
 
 @timeout(200)
+@alone
 def test_clients_on_their_volume(box):
     check_files(box, box.theirs)

@@ -36,6 +36,12 @@ def quick(test):
     return test
 
 
+def alone(test):
+    """Decorator: this test affects the whole machine, so --jobs runs no other test beside it."""
+    test.is_alone = True
+    return test
+
+
 def timeout_of(test):
     return getattr(test, "timeout_s", DEFAULT_TIMEOUT_S)
 

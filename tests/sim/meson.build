@@ -34,9 +34,12 @@ foreach volume : ['replica3+redundancy', 'arbiter+redundancy', 'disperse3+redund
 endforeach
 test('cluster-sim-long-disk-faults', cluster_sim, args: ['--volume', '*+*', '--seeds', is_sanitized ? '4-4' : '4-23'],
   suite: 'long', timeout: 1800)
-test('cluster-sim-kept', cluster_sim, args: ['--kept', files('kept_seeds')], timeout: 300)
+test('cluster-sim-kept', cluster_sim, args: ['--kept', files('kept_seeds')], timeout: 300,
+  priority: 1)  # the longest test of the quick suite starts first
 subdir('pool')
-test('cluster-sim-replay', find_program('replay.py'), args: [cluster_sim, '1-1'], timeout: 300)
+test('cluster-sim-replay', find_program('replay.py'), timeout: 300,
+  args: [cluster_sim, '1-1', 'replica3', 'rebalance2x3', 'disperse3+redundancy', 'shard+durability'])
+test('cluster-sim-long-replay', find_program('replay.py'), args: [cluster_sim, '1-1'], suite: 'long', timeout: 900)
 if not is_sanitized
   test('cluster-sim-mutants', find_program('mutants.py'), args: [meson.project_build_root()],
     depends: cluster_sim, suite: 'long', timeout: 1200)

@@ -2,7 +2,7 @@
 """A seed must give the same history in every process: runs seeds twice in one, and in others with
 another pid, another environment and bricks in another place, and compares the hashes.
 
-    tests/sim/replay.py CLUSTER_SIM FIRST-LAST
+    tests/sim/replay.py CLUSTER_SIM FIRST-LAST [KIND...]     # without KIND: all kinds of volumes
 """
 
 import os
@@ -11,8 +11,8 @@ import sys
 import tempfile
 
 
-def hashes(program, seeds, times=1, **environment):
-    run = subprocess.run([program, "--seeds", seeds, "--hashes", "--times", str(times)],
+def hashes(program, kind, seeds, times=1, **environment):
+    run = subprocess.run([program, "--volume", kind, "--seeds", seeds, "--hashes", "--times", str(times)],
                          env=dict(os.environ, **environment), capture_output=True, text=True)
     if run.returncode == 77:
         print(run.stdout.strip())
@@ -22,11 +22,13 @@ def hashes(program, seeds, times=1, **environment):
 
 
 def main():
-    program, seeds = sys.argv[1:]
-    twice = hashes(program, seeds, times=2)
+    program, seeds, *kinds = sys.argv[1:]
+    kinds = kinds or ["*"]
+    twice = [line for kind in kinds for line in hashes(program, kind, seeds, times=2)]
     first, second = twice[0::2], twice[1::2]
     with tempfile.TemporaryDirectory(dir="/dev/shm" if os.path.isdir("/dev/shm") else None) as elsewhere:
-        other = hashes(program, seeds, TMPDIR=elsewhere, ASHLAR_UNUSED="x" * 1000)
+        other = [line for kind in kinds
+                 for line in hashes(program, kind, seeds, TMPDIR=elsewhere, ASHLAR_UNUSED="x" * 1000)]
     differing = [a for a, b, c in zip(first, second, other) if not a == b == c]
     for line in differing:
         print(f"{line}: another history when run again")
