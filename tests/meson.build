@@ -7,3 +7,5 @@ if get_option('fuzz')
   subdir('fuzz')
 endif
 test('tidy', find_program('python3'), args: [files('tidy.py'), meson.project_source_root()])
+test('links', find_program('python3'), args: [files('links.py'), meson.project_source_root()])
+test('gates', find_program('python3'), args: files('gates_test.py'))

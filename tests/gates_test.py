@@ -1,0 +1,187 @@
+"""Tests of the checks themselves: tidy.py, links.py, unit.py, run.py and tools/lint_new.py."""
+
+import argparse
+import contextlib
+import io
+import os
+import subprocess
+import sys
+import tempfile
+import threading
+import unittest
+from pathlib import Path
+from unittest import mock
+
+import links
+import run
+import tidy
+import unit
+
+sys.path.append(str(Path(__file__).resolve().parent.parent / "tools"))
+import lint_new  # noqa: E402
+
+
+def problems(text, path="xlators/features/x/x.cc", allowed=None):
+    return list(tidy.violations({path: text}, allowed or {}))
+
+
+def function(head, lines):
+    return head + " {\n" + "  if (x) {\n  }\n" * ((lines - 2) // 2) + "  y();\n" * (lines % 2) + "}\n"
+
+
+class Tidy(unittest.TestCase):
+    def test_measures_functions_with_nested_blocks_in_any_scope(self):
+        for head, name in (("int f()", "f"), ("static const X& A::f(struct stat& s,\n  B b = {}) const", "A::f"),
+                           ("template <class T>\nauto f(T t) -> T", "f"), ("A::A() : a_{1}, b_(2), c_{3}", "A::A")):
+            for scope in ("namespace a::b {\n", "template <class T>\nclass A final : public B<T> {\n public:\n"):
+                self.assertEqual(problems(scope + function(head, 70) + "};"), [])
+                self.assertRegex(problems(scope + function(head, 71) + "};")[0], f": {name} has 71 lines")
+
+    def test_ignores_braces_in_literals_and_long_tables(self):
+        text = "void f() {\n  g('{', 1'000, \"{\", R\"(\"{)\");  // {\n}\nconst A all[] = {\n" + "  {f(1)},\n" * 80
+        self.assertEqual(problems(text + "};"), [])
+
+    def test_the_list_of_long_functions_only_shrinks(self):
+        allowed = {"f": [80]}
+        self.assertEqual(problems(function("int f()", 80), allowed=allowed), [])
+        self.assertIn("limit is 80", problems(function("int f()", 81), allowed=allowed)[0])
+        self.assertIn("limit is 70", problems(function("int f()", 80) + function("int f(A)", 72), allowed=allowed)[0])
+        self.assertIn("remove it", problems(function("int f()", 70), allowed=allowed)[0])
+
+    def test_finds_thread_locks_and_clocks(self):
+        for line in ("std::mutex m;", "std::shared_mutex m;", "pthread_mutex_t m;", "std::thread t(f);",
+                     "using Clock = std::chrono::steady_clock;"):
+            self.assertEqual(len(problems(line)), 1, line)
+        self.assertEqual(problems("Mutex m; std::lock_guard lock(m);  // not a std::mutex"), [])
+        self.assertEqual(problems("std::mutex m;", "xlators/storage/posix/io/x.h"), [])
+        self.assertEqual(len(problems("std::thread t;", "xlators/storage/posix/io/x.h")), 1)
+
+    def test_finds_includes_across_layers(self):
+        self.assertEqual(problems('#include "core/x.h"\n#include "xlators/features/x/y/z.h"'), [])
+        for header in ("glusterd/x.h", "xlators/features/y/y.h"):
+            self.assertEqual(len(problems(f'#include "{header}"')), 1)
+
+    def test_finds_retired_words(self):
+        for line in ("TenurePtr t;", "int start_patience_ms;", "// It mends this.", 'log("an errand");',
+                     "SecondLook x;", "bool has_whole_writes_;", "RPCHurry h;"):
+            self.assertIn("retired word", problems(line)[0])
+        self.assertIn("retired word", problems("", "glusterd/file_mover.h")[0])
+        self.assertEqual(problems('Remover recommended("ashlar.no-hurry");  // ashlar.census.count'), [])
+        self.assertEqual(problems("Tenure t;", "tests/x.cc"), [])
+
+    def test_finds_long_comments_and_dead_citations(self):
+        self.assertEqual(problems("// " + "x" * 97 + '\n"//' + "x" * 100 + '"'), [])
+        self.assertIn("column 101", problems("// " + "x" * 98)[0])
+        self.assertIn("outside the repository", problems(os.path.join("spec", "wire.md"), "tools/x")[0])
+
+    def test_bounds_folders_and_the_overview(self):
+        for folder, count, expected in (("cli", 40, 0), ("cli", 41, 1), ("core", 41, 0)):
+            self.assertEqual(len(list(tidy.check_tree({f"{folder}/{n}.h": "" for n in range(count)}))), expected)
+        for lines, expected in ((200, 0), (201, 1)):
+            self.assertEqual(len(problems("\n" * lines, "ARCHITECTURE.md")), expected)
+
+
+class Links(unittest.TestCase):
+    FILES = {"docs/README.md": "# The `x` option: why?\n# Twice\n# Twice\n```\n# comment\n```\n",
+             "rpc/tls/tls.h": "", "xlators/rpc/client/a.cc": ""}
+
+    def broken(self, text, path="xlators/README.md"):
+        return list(links.broken_references({**self.FILES, path: text}))
+
+    def test_accepts_what_exists(self):
+        self.assertEqual(self.broken(
+            "# Top\n[a](../docs/README.md#the-x-option-why) [b](../docs/README.md#twice-1) [c](#top) [d](../rpc/)\n"
+            "[e](https://example.org/x) `rpc/tls/*.h` `tls.h` `rpc/client` `/etc/x.h` `a[i](x)`\n```\n[f](g)\n```"), [])
+        self.assertEqual(self.broken("// See docs/README.md#twice.", "rpc/x.cc"), [])
+
+    def test_rejects_what_does_not(self):
+        for text in ("[a](docs/README.md)", "[a](../docs/README.md#comment)", "[a](#none)", "[a]: none.md",
+                     "`rpc/none`", "`./rpc/none --flag`", "`none.cc`", "`rpc/tls/tls.{h,cc}`"):
+            self.assertEqual(len(self.broken(text)), 1, text)
+        self.assertEqual(len(self.broken("// " + os.path.join("docs", "none.md"), "rpc/x.cc")), 1)
+
+
+class UnitCounts(unittest.TestCase):
+    PASS = "[ RUN      ] A.B\n[       OK ] A.B (1 ms)\n"
+
+    def count(self, output, result="OK"):
+        return unit.count({"result": result, "stdout": output})[:3]
+
+    def skip(self, name, reason):
+        return f"[ RUN      ] {name}\nx.cc:1: Skipped\n{reason}\n[  SKIPPED ] {name} (0 ms)\n[  SKIPPED ] {name}\n"
+
+    def test_counts_passes_and_failures(self):
+        self.assertEqual(self.count(self.PASS * 2), (2, 0, 0))
+        self.assertEqual(self.count("done"), (1, 0, 0))
+        self.assertEqual(self.count(self.PASS, "TIMEOUT"), (1, 1, 0))
+
+    def test_an_unexpected_skip_fails(self):
+        self.assertEqual(self.count(self.PASS + self.skip("A.C", "needs root")), (1, 1, 0))
+        self.assertEqual(self.count(self.skip("A.C", "this host has no IPv6")), (0, 1, 0))
+        self.assertEqual(self.count("needs root", "SKIP"), (0, 1, 0))
+        self.assertEqual(self.count("OK (skipped=2)"), (0, 1, 0))
+        self.assertEqual(self.count("[==========] Running 0 tests from 0 test suites."), (0, 1, 0))
+
+    def test_an_expected_skip_is_no_pass(self):
+        self.assertEqual(self.count(self.skip("SocketTest.C", "this host has no IPv6")), (0, 0, 1))
+
+
+class Runner(unittest.TestCase):
+    def outcomes(self, names, outcome_of, retry=False):
+        def run_isolated(_options, _path, names):
+            return [{"name": names[0], "label": names[0], "outcome": outcome_of(names[0]), "text": "", "seconds": 0}]
+
+        options = argparse.Namespace(jobs=2, quick=True, product="ashlar", retry=retry)
+        with mock.patch.multiple(run, run_isolated=run_isolated, must_run_alone=lambda _, names: names == ["alone"]):
+            with contextlib.redirect_stdout(io.StringIO()):
+                return list(run.run_all(options, [("x", [name]) for name in names]))
+
+    def test_runs_two_at_a_time_and_marked_tests_afterwards(self):
+        both = threading.Barrier(2, timeout=30)
+
+        def meet(name):
+            if name != "alone":
+                both.wait()
+            return "passed"
+
+        self.assertEqual([record["name"] for record in self.outcomes(["alone", "a", "b"], meet)][2:], ["alone"])
+
+    def test_an_unexpected_skip_fails(self):
+        self.assertEqual(self.outcomes(["a"], lambda _: "skipped")[0]["outcome"], "failed")
+
+    def test_a_test_that_passes_its_retry_is_unsteady(self):
+        results = iter(["failed", "passed"])
+        records = self.outcomes(["a"], lambda _: next(results), retry=True)
+        self.assertEqual([(record["outcome"], record["is_unsteady"]) for record in records], [("passed", True)])
+
+
+class NewFiles(unittest.TestCase):
+    def setUp(self):
+        self.enterContext(contextlib.chdir(self.enterContext(tempfile.TemporaryDirectory())))
+        environment = {"PATH": os.environ["PATH"], "GIT_CONFIG_GLOBAL": os.devnull}
+        self.enterContext(mock.patch.dict(os.environ, environment, clear=True))
+        subprocess.run(["git", "init", "-q"], check=True)
+        self.base = self.commit({"a.cc": "// An old comment.\nint a;\n"})
+
+    def commit(self, files):
+        for name, text in files.items():
+            Path(name).write_text(text)
+        subprocess.run(["git", "add", "-A"], check=True)
+        subprocess.run(["git", "-c", "user.name=t", "-c", "user.email=t@example.org", "commit", "-qm", "x"], check=True)
+        return lint_new.output_of("git", "rev-parse", "HEAD").strip()
+
+    def test_a_file_that_was_moved_and_then_rewritten_is_old(self):
+        os.rename("a.cc", "b.cc")
+        self.commit({})
+        self.commit({"b.cc": "void rewritten();\n", "a.cc": "void takes_the_old_name();\n"})
+        self.assertEqual(lint_new.origins(self.base), {"b.cc": "a.cc"})
+
+    def test_rewording_is_no_change_of_code(self):
+        self.commit({"a.cc": "// A new comment.\nint a;  // Another one.\n", "b.h": "int b;\n"})
+        self.assertEqual(list(lint_new.changed_code(self.base, ["a.cc", "b.h"])), ["b.h"])
+        self.commit({"a.cc": "int a;  // NOLINT\n"})
+        self.assertEqual(list(lint_new.changed_code(self.base, ["a.cc"])), ["a.cc"])
+
+
+if __name__ == "__main__":
+    unittest.main()
