@@ -1,4 +1,4 @@
-"""The brick's on-disk format after real work (spec/brick.md §2-6), and that the checker has teeth."""
+"""The brick's on-disk format after real work (docs/internals/on-disk-format.md), and that the checker has teeth."""
 
 import os
 import uuid
@@ -84,7 +84,6 @@ def handle_of(brick, path):
 
 
 def test_xxh64_vectors(_box):
-    """spec/brick.md §19.1"""
     root = "00000000-0000-0000-0000-000000000001"
     vectors = {
         f"{root}/a": "5a60200abdac90d9",

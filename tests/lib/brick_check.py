@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks a brick directory against the on-disk format (spec/brick.md §2-6).
+"""Checks a brick directory against the on-disk format (docs/internals/on-disk-format.md).
 
     tests/lib/brick_check.py BRICK        prints what is wrong; exit 1 when anything is
 

@@ -1,6 +1,6 @@
 """Bricks of a disperse group: whether each has the fragments, names and marks that it should have.
 
-An implementation of the code for itself (spec/cluster.md §4.2), as plain as can be.
+An implementation of the code for itself (docs/internals/erasure-coding.md), as plain as can be.
 """
 
 import os

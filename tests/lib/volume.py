@@ -68,7 +68,7 @@ class Volume:
         return {key.strip(): value.strip() for key, value in pairs}
 
     def brick_pid(self, index=0):
-        """The brick's pid out of its pid file (spec/observable.md §2)."""
+        """The brick's pid out of its pid file."""
         dashes = str(self.bricks[index]).strip("/").replace("/", "-")
         name = f"/run/gluster/vols/{self.name}/{self.node.address}-{dashes}.pid"
         return int(self.node.file(name).read_text())

@@ -1,4 +1,4 @@
-"""XXH64, which names the trusted.gfid2path xattrs (spec/brick.md §5.1, vectors in §19)."""
+"""XXH64, which names the trusted.gfid2path xattrs (docs/internals/on-disk-format.md)."""
 
 _P1, _P2, _P3, _P4, _P5 = (
     0x9E3779B185EBCA87, 0xC2B2AE3D27D4EB4F, 0x165667B19E3779F9, 0x85EBCA77C2B2AE63,

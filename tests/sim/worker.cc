@@ -288,7 +288,7 @@ void Worker::list() {
     // (docs/internals/migration.md).
     if (!names.insert(entry.name).second && !cluster_.shape().grows && !cluster_.has_lost_client())
       cluster_.trace().wrong("{} sees {} twice in {}", user_, entry.name, directory);
-  // Of a group that is out of reach distribute shows nothing (spec/cluster.md §2.14).
+  // Of a group that is out of reach distribute shows nothing.
   const bool may_lack = cluster_.shape().groups > 1;
   const auto fits = [&](const State& state) {
     const std::set<std::string> there = state.entries(directory);
