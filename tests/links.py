@@ -19,6 +19,7 @@ CODE_SPAN = re.compile(r"(`+)((?:(?!\n\n).)+?)\1", re.S)
 LINK = re.compile(r"\]\(<?([^)\s>]+)[^)]*\)|^\[[^\]^]+\]: +(\S+)", re.M)
 CITATION = re.compile(r"(?<![\w/])docs/[\w/.-]+\.md(#[\w-]+)?")
 PATH = re.compile(r"[\w.*+{},/-]+")
+PLACEHOLDER = re.compile(r"\b(CATEGORY|NAME|TYPE)\b")
 SOURCE_SUFFIXES = (".h", ".cc", ".py", ".md", ".tsv")
 # Names that look like files of the repository, but are generated or belong to other projects.
 NOT_IN_REPOSITORY = {"client/places.h"}
@@ -70,7 +71,7 @@ class Tree:
         """True if `name` looks like a path or a source file of the repository, and is none."""
         name = name.removeprefix("./")
         is_from_root = "/" in name and name.split("/")[0] in self.paths
-        if name in NOT_IN_REPOSITORY or name.startswith(("/", "..", "build/")):
+        if name in NOT_IN_REPOSITORY or PLACEHOLDER.search(name) or name.startswith(("/", "..", "build/")):
             return False
         if not is_from_root and not (name.endswith(SOURCE_SUFFIXES) and name not in SOURCE_SUFFIXES):
             return False
