@@ -1,8 +1,8 @@
 // libtirpc's own headers have the same names as ours, so this file sees only theirs.
 #include "tirpc_oracle.h"
 
-#include <rpc/codec/xdr.h>
 #include <rpc/types.h>
+#include <rpc/xdr.h>
 
 std::string tirpc_encode(unsigned number, std::int64_t hyper, std::string text, double real) {
   char buffer[256];
