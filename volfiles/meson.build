@@ -8,7 +8,7 @@ volfiles_lib = shared_library('ashlar-volfiles',
     'option_lists.cc', 'option_value.cc', 'parser.cc', 'service_graph.cc', 'volfile.cc', 'volfile_names.cc',
     'volume.cc', 'volume_options.cc'),
   volume_options_inc,
-  override_options: unhurried,
+  override_options: off_data_path,
   include_directories: root_inc,
   dependencies: [core_dep, fmt_dep],
   install: true)
