@@ -38,7 +38,7 @@ inline bool answers(Connection& connection, std::size_t size) {
 
 /// Runs `body` as a client of a server on this host that serves `program`, and near links.
 inline void with_local_server(Program& program,
-                             const std::function<void(Connection&, RpcServer&)>& body) {
+                              const std::function<void(Connection&, RpcServer&)>& body) {
   RealLane lane;
   LocalLinkProgram near_links;
   lane.spawn([&] {
