@@ -1,6 +1,7 @@
 // Merges the children's answers to a lookup into one, and heals the name if they differ.
 #include "xlators/cluster/common/gfid2path.h"
 #include "xlators/cluster/replicate/replicate.h"
+#include "xlators/cluster/replicate/torn_layout.h"
 
 namespace ashlar::replicate {
 namespace {
@@ -177,6 +178,40 @@ std::uint32_t Replicate::heal_other_names(const Call& call, const Answers<Lookup
   return missed == 0 ? 0 : least + missed;
 }
 
+/// Returns the directory if its good replicas have different layouts (torn_layout.h), or null.
+InodePtr Replicate::find_torn_layout(const Answers<Lookup>& answers) {
+  const ChildSet having = succeeded(answers);
+  if (with_minority_layout(answers, having).empty()) return {};
+  if (same_object(answers, having.front()) != having) return {};
+  Witnesses witnesses(group_.size());
+  for (const std::size_t child : having)
+    witnesses[child] = replicas_.read(**answers[child]).witness;
+  if (with_minority_layout(answers, having - accused(witnesses, ChangeType::metadata)).empty())
+    return {};
+  return inodes().intern((*answers[having.front()])->stat);
+}
+
+/// Heals a torn layout and repeats the lookup. Waits briefly if a change or another heal holds the
+/// lock. Returns the epoch at which `answers` were requested, if they are new.
+/// cost  none unless the layout is torn; then as heal_metadata, and 1 round trip. Suspends.
+std::optional<std::uint64_t> Replicate::repair_torn_layout(Call& call, const Lookup& op,
+                                                           Answers<Lookup>& answers) {
+  constexpr int attempts_max = 8;
+  constexpr Nanos pause = std::chrono::milliseconds(5);
+  std::optional<std::uint64_t> asked_at;
+  if (call.pid == pids::heal_info || call.pid == pids::self_heal) return asked_at;
+  for (int attempt = 0; attempt < attempts_max && healer_.can_begin(); ++attempt) {
+    const InodePtr directory = find_torn_layout(answers);
+    if (!directory || (attempt > 0 && this_fiber::sleep_for(pause) == Wake::canceled)) break;
+    if (const Result<Healed> healed = healer_.heal_metadata(call, directory); !healed)
+      log_.warning("<gfid:{}>: its replicas have different layouts, and heal failed: {}",
+                   directory->gfid().text(), describe(healed.error()));
+    asked_at = replicas_.epoch();
+    answers = send_lookup(call, op);
+  }
+  return asked_at;
+}
+
 /// The error for a name that no child has. It tells distribute whether the directory's layout has
 /// changed, so it must not come from a child with a stale directory.
 /// cost  0, or 1 round trip if they differ in that. Suspends.
@@ -216,6 +251,7 @@ Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
     asked_at = replicas_.epoch();
     answers = send_lookup(call, op);
   }
+  asked_at = repair_torn_layout(call, op, answers).value_or(asked_at);
   ChildSet good_before = group_.all();
   bool had_gfids = false;
   std::uint32_t names_min = 0;

@@ -111,6 +111,9 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   Healed heal_name_if_possible(Call& call, const Lookup& op, const Answers<Lookup>& answers);
   void finish_resolution(Call& call, const Lookup& op, Lookup::Reply& reply);
   Error name_in_split_brain(const Loc& name) const;
+  InodePtr find_torn_layout(const Answers<Lookup>& answers);
+  std::optional<std::uint64_t> repair_torn_layout(Call& call, const Lookup& op,
+                                                  Answers<Lookup>& answers);
   Result<Void> confirm_absence(const Call& call, const InodePtr& directory);
   Error absence_error(Call& call, const Lookup& op, const Answers<Lookup>& answers);
   Result<ChildSet> choose_trusted(Call& call, const Lookup& op, const Answers<Lookup>& answers,

@@ -94,6 +94,9 @@ Result<Healed> Healer::heal_data_of(Call& call, const FdPtr& fd, ChildSet presen
     return Healed::incomplete;
   }
   if (plan->unreadable) return std::unexpected(*plan->unreadable);
+  const bool has_copied = !(plan->sinks - group_.arbiters()).empty();
+  if (has_copied && !verify_source(call, inode, plan->source, plan->sources))
+    return Healed::incomplete;
   // The data is synced before the lock is taken, as that may take long.
   if (group_.options().ensure_durability)
     plan->healed &= succeeded(group_.wind_all(plan->healed, call, Fsync{.fd = fd}));
@@ -142,7 +145,8 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
       for (const std::size_t child : counting.empty() ? plan.sources : counting)
         if (best.empty() || rank(child) >= rank(best.front())) best = ChildSet::of(child);
       // Otherwise the next heal could take a partly written sink for the source.
-      if (best != plan.sources && !commit_source(call, inode, best.front(), plan)) {
+      if (best != plan.sources && (!verify_source(call, inode, best.front(), plan.sources) ||
+                                   !commit_source(call, inode, best.front(), plan))) {
         outcome = Healed::incomplete;
         return std::nullopt;
       }

@@ -5,6 +5,7 @@
 
 #include <set>
 
+#include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/unverified.h"
 
 namespace ashlar::replicate {
@@ -209,6 +210,23 @@ ChildSet Healer::make_durable(Call& call, const InodePtr& inode, std::uint32_t t
   const InodePtr directory = type == S_IFDIR ? inode : group_.inodes().root();
   const Fsyncdir op{.fd = Fd::anonymous(directory, O_RDONLY | O_DIRECTORY)};
   return succeeded(group_.wind_all(children, call, op));
+}
+
+/// A failed write-back discards data that the brick has acknowledged, and only a sync reveals it. So
+/// heal syncs a source before the other replicas depend on it. If its disk fails, the source is
+/// blamed, and the next heal uses another one of `good`. The last good replica is not checked.
+/// Returns false if this heal must not go on. cost  1 round trip; 2 more to blame. Suspends.
+bool Healer::verify_source(Call& call, const InodePtr& inode, std::size_t source, ChildSet good) {
+  const ChildSet alternatives = good - group_.arbiters() - ChildSet::of(source);
+  if (alternatives.empty() || !group_.options().ensure_durability) return true;
+  const auto synced = group_.wind(source, call, Fsync{.fd = Fd::anonymous(inode, O_RDWR)});
+  if (synced) return true;
+  group_.log().warning("<gfid:{}>: brick {} cannot sync it, so heal does not copy from there: {}",
+                       inode->gfid().text(), group_[source].xlator->name(),
+                       describe(synced.error()));
+  if (is_disk_error(synced.error().code))
+    blame_unless_last(group_, replicas_, inode, ChildSet::of(source));
+  return false;
 }
 
 /// The replicas in `torn` that a client could regard as good, because it may reach a quorum in

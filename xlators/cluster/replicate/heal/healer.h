@@ -118,6 +118,7 @@ class Healer final : public HealWork {
   Result<Void> blame_absent(Call& call, const InodePtr& inode, ChangeType type, Witnesses& before,
                             ChildSet torn);
   ChildSet make_durable(Call& call, const InodePtr& inode, std::uint32_t type, ChildSet children);
+  bool verify_source(Call& call, const InodePtr& inode, std::size_t source, ChildSet good);
   using Words = std::initializer_list<ChangeType>;
   Result<ChildSet> undo(Call& call, const InodePtr& inode, Words words, const Witnesses& before,
                         ChildSet unhealed, BrickLock* last = nullptr);

@@ -1,6 +1,7 @@
 // Heals the owner, mode and xattrs of an object.
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/replicate/heal/healer.h"
+#include "xlators/cluster/replicate/torn_layout.h"
 
 namespace ashlar::replicate {
 namespace {
@@ -79,7 +80,7 @@ std::optional<Healer::Plan> Healer::plan_metadata(Call& call, const InodePtr& in
   };
   Plan plan{.present = found.present,
             .source = 0,
-            .sources = direction->sources,
+            .sources = direction->sources - with_minority_layout(found.answers, direction->sources),
             .sinks = {},
             .healed = {}};
   if (plan.sources.empty()) {
@@ -104,7 +105,7 @@ std::optional<Healer::Plan> Healer::plan_metadata(Call& call, const InodePtr& in
     if (!found.is_complete()) return std::nullopt;
     plan.sources = ChildSet::of(*winner);
   } else if (direction->has_witness(plan.sources)) {
-    for (const std::size_t child : direction->sources)
+    for (const std::size_t child : ChildSet(plan.sources))
       if (direction->witness[child] != 0) {
         plan.sources = ChildSet::of(child);
         break;

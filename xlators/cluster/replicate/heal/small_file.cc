@@ -15,7 +15,7 @@ constexpr std::uint64_t bytes_max = 128 << 10;
 /// The source and the sinks of a small-file heal.
 struct Healer::SmallFilePlan {
   std::size_t source = 0;
-  ChildSet data_sinks, attribute_sinks;
+  ChildSet data_sources, data_sinks, attribute_sinks;
   bool is_needed = true;
   ChildSet sinks() const { return data_sinks | attribute_sinks; }
 };
@@ -79,6 +79,7 @@ std::optional<Healer::SmallFilePlan> Healer::plan_small_file(const Inspection& f
   if (right.empty()) return std::nullopt;
   const ChildSet local = right & group_.local();
   SmallFilePlan plan{.source = local.empty() ? right.front() : local.front(),
+                     .data_sources = data->sources,
                      .data_sinks = {},
                      .attribute_sinks = {}};
   const Iatt& stat = reply(plan.source).stat;
@@ -135,6 +136,11 @@ ChildSet Healer::copy_small_file(Call& call, const InodePtr& inode, const Inspec
     return Void{};
   };
   ChildSet healed;
+  bool is_source_intact = true;
+  Nursery verification;
+  if (size > 0 && !written.empty())
+    verification.spawn(
+        [&] { is_source_intact = verify_source(call, inode, plan.source, plan.data_sources); });
   parallel(plan.sinks(), [&](std::size_t sink) {
     const Result<Void> copied = copy(sink);
     if (copied)
@@ -144,7 +150,8 @@ ChildSet Healer::copy_small_file(Call& call, const InodePtr& inode, const Inspec
                            group_[sink].xlator->name(), describe(copied.error()));
     return Void{};
   });
-  return healed;
+  verification.join();
+  return is_source_intact ? healed : ChildSet();
 }
 
 }  // namespace ashlar::replicate

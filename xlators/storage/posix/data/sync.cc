@@ -47,7 +47,9 @@ Result<Fsync::Reply> Posix::serve(Call& call, Fsync& op) {
   const Errno synced =
       writeback_errors_.run_sync(target.gfid(), target.object().writers, op.fd->is_anonymous(),
                                  [&] { return offload(sync, call.priority); });
-  const Errno earlier = writeback_errors_.take(target.gfid(), writer_of(call));
+  Errno earlier = writeback_errors_.take(target.gfid(), writer_of(call));
+  if (call.pid == pids::self_heal)
+    earlier = std::max(earlier, writeback_errors_.take(target.gfid(), any_healer));
   if (synced != Errno::ok) return raise(synced);
   if (earlier != Errno::ok) return raise(earlier, "the write-back of earlier writes failed");
   if (other_steps != Errno::ok) return raise(other_steps);
@@ -64,6 +66,7 @@ void Posix::sync_and_close(Object& object, SharedFd fd) {
       fd.reset();
       return synced;
     };
+    writers.add(any_healer);
     const Errno synced = writeback_errors_.run_sync(gfid, writers, true,
                                                     [&] { return offload(sync, Priority::low); });
     if (synced != Errno::ok)

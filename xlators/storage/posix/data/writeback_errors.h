@@ -15,6 +15,8 @@ namespace ashlar::posix {
 /// Identifies a client across its connections.
 using Writer = std::size_t;
 Writer writer_of(const Call& call);
+/// Stands for self-heal, which must not copy from a file whose write-back has failed unnoticed.
+inline constexpr Writer any_healer = 1;
 
 /// The clients that have changed a file's data since its last sync.
 class UnsyncedWriters {

@@ -170,6 +170,58 @@ TEST_F(DiskErrorTest, WithoutAQuorumFsyncFailsAndHealKeepsTheCopyThatSynced) {
   });
 }
 
+/// Does what a failed write-back does: the data turns into zeros, and the next sync fails.
+void lose_data(FailingDisks& disks, std::size_t brick) {
+  std::ofstream(disks.group.path(brick) + "/f") << std::string(disks.content.size(), '\0');
+  disks.fail_once(brick, "fsync", Errno::io);
+}
+
+/// The first heal may only find out that it needs another source.
+void heal_twice(FailingDisks& disks) {
+  disks.heal(disks.fd->inode());
+  disks.heal(disks.fd->inode());
+}
+
+TEST_F(DiskErrorTest, HealDoesNotChooseAmongEqualsAReplicaThatLostItsData) {
+  for (const std::size_t loser : {0, 1, 2})
+    with_disks({}, [loser](FailingDisks& disks) {
+      disks.make(100);
+      // As left by a client that died after a write.
+      const std::string dirty("\0\0\0\1\0\0\0\0\0\0\0\0", 12);
+      for (const std::size_t brick : {0, 1, 2}) {
+        const std::string path = disks.group.path(brick) + "/f";
+        ASSERT_EQ(::setxattr(path.c_str(), "trusted.afr.dirty", dirty.data(), dirty.size(), 0), 0);
+      }
+      lose_data(disks, loser);
+      heal_twice(disks);
+      expect_clean(disks);
+      EXPECT_TRUE(disks.reads_right()) << "brick " << loser << " lost its data";
+    });
+}
+
+TEST_F(DiskErrorTest, HealDoesNotSpreadTheZerosOfASourceThatLostItsData) {
+  for (const std::size_t size : {100, 300'000})
+    with_disks({}, [size](FailingDisks& disks) {
+      disks.make(size);
+      disks.leave_behind(2);
+      lose_data(disks, 0);
+      heal_twice(disks);
+      expect_clean(disks);
+      EXPECT_TRUE(disks.reads_right()) << size << " bytes";
+    });
+}
+
+TEST_F(DiskErrorTest, HealCopiesFromTheLastGoodReplicaEvenIfItCannotSync) {
+  for (const std::size_t size : {100, 300'000})
+    with_disks({.bricks = 2}, [size](FailingDisks& disks) {
+      disks.make(size);
+      disks.leave_behind(1);
+      disks.fail_always(0, "fsync", Errno::io);
+      disks.heal(disks.fd->inode());
+      expect_clean(disks);
+    });
+}
+
 TEST_F(DiskErrorTest, AFailureOfTheInternalSyncIsKeptForTheNextFsync) {
   with_each_form([](FailingDisks& disks) {
     disks.make(100);
@@ -232,6 +284,32 @@ TEST_F(DiskErrorTest, BlameThatDoesNotFitFailsTheChangeWithTheBricksErrno) {
     disks.fail_always(1, "fxattrop", Errno::nospc);
     EXPECT_EQ(FailingDisks::code_of(disks.client.write(disks.fd, 0, "x")), Errno::nospc);
   });
+}
+
+// --- Interrupted changes of a layout ------------------------------------------------------------
+
+/// Makes the directory "d" with one layout on `odd_brick` and another on the other bricks.
+InodePtr make_torn_layout(FailingDisks& disks, std::size_t odd_brick) {
+  const InodePtr directory = disks.client.inode(disks.client.mkdir(disks.client.root(), "d")->stat);
+  GroupTest::settle();
+  for (std::size_t brick = 0; brick < disks.group.size(); ++brick) {
+    const std::string path = disks.group.path(brick) + "/d";
+    const char* layout = brick == odd_brick ? "minority" : "majority";
+    EXPECT_EQ(::setxattr(path.c_str(), "trusted.glusterfs.dht", layout, 8, 0), 0);
+  }
+  return directory;
+}
+
+TEST_F(DiskErrorTest, ALookupRepairsATornLayoutBeforeItReturnsOne) {
+  for (const std::size_t odd_brick : {0, 1, 2})
+    with_disks({}, [odd_brick](FailingDisks& disks) {
+      Lookup op{.loc = Loc::of(make_torn_layout(disks, odd_brick))};
+      op.xdata.set_int(keys::dht_layout, 16);
+      const auto reply = disks.client.send(op);
+      ASSERT_TRUE(reply);
+      EXPECT_EQ(reply->xdata.get_bytes(keys::dht_layout), "majority") << odd_brick;
+      expect_clean(disks);
+    });
 }
 
 // --- Reads --------------------------------------------------------------------------------------

@@ -160,6 +160,22 @@ TEST_F(PosixFaultTest, AWriteBackErrorOutlivesTheCachedDescriptor) {
   });
 }
 
+TEST_F(PosixFaultTest, SelfHealLearnsOfAWriteBackErrorThatNoRequestHasSeen) {
+  serve([&] {
+    const Gfid gfid = create(root(), "f")->gfid();
+    const auto anonymous = [&] { return Fd::anonymous(graph->inodes().intern(gfid), O_RDWR); };
+    become("writer");
+    write(anonymous(), "lost");
+    faults.syncs_to_fail = 1;
+    graph->inodes().forget(gfid);
+    wait_for([] { return faults.syncs_to_fail == 0; });
+    become("healer");
+    call.pid = pids::self_heal;
+    EXPECT_EQ(error_of(Fsync{.fd = anonymous()}), Errno::io);
+    EXPECT_EQ(error_of(Fsync{.fd = anonymous()}), Errno::ok);
+  });
+}
+
 TEST_F(PosixFaultTest, FdatasyncCoversChangedXattrs) {
   serve([&] {
     const FdPtr fd = create(root(), "f");
