@@ -67,7 +67,7 @@ def _library(volume):
             print(request, file=process.stdin, flush=True)
             number, result = ast.literal_eval(process.stdout.readline())
             if number:
-                raise OSError(number, os.strerror(number), request[1])
+                raise OSError(number, f"glfs_{result}: {os.strerror(number)}", request[1])
             return result
 
         yield ask

@@ -74,5 +74,5 @@ for line in sys.stdin:
     try:
         print((0, globals()[name](*words)), flush=True)
     except OSError as error:
-        print((error.errno, None), flush=True)
+        print((error.errno, error.strerror), flush=True)
 call("fini", VOLUME)

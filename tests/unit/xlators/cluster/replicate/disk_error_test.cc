@@ -286,6 +286,18 @@ TEST_F(DiskErrorTest, BlameThatDoesNotFitFailsTheChangeWithTheBricksErrno) {
   });
 }
 
+// --- Opens --------------------------------------------------------------------------------------
+
+TEST_F(DiskErrorTest, AnOpenFailsIfMostGoodReplicasHaveJustRemovedTheFile) {
+  with_disks({}, [](FailingDisks& disks) {
+    disks.make(100);
+    disks.fail_once(0, "open", Errno::noent);
+    disks.fail_once(1, "open", Errno::noent);
+    const auto opened = disks.client.send(Open{.loc = Loc::of(disks.fd->inode())});
+    EXPECT_EQ(FailingDisks::code_of(opened), Errno::noent) << "reads on it would find no quorum";
+  });
+}
+
 // --- Interrupted changes of a layout ------------------------------------------------------------
 
 /// Makes the directory "d" with one layout on `odd_brick` and another on the other bricks.
