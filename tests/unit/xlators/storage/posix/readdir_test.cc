@@ -32,6 +32,17 @@ TEST_F(PosixReaddirTest, TheRootHidesThePrivateDirectory) {
   });
 }
 
+TEST_F(PosixReaddirTest, AListingForHealRestoresTheHandleOfADirectory) {
+  serve([&] {
+    const Gfid gfid = mkdir(root(), "d")->gfid();
+    graph->inodes().forget(gfid);
+    ASSERT_TRUE(std::filesystem::remove(handle(gfid)));
+    call.pid = pids::self_heal;
+    must(Readdirp{.fd = open_dir(root()), .size = 65536});
+    EXPECT_TRUE(std::filesystem::is_symlink(handle(gfid)));
+  });
+}
+
 TEST_F(PosixReaddirTest, SmallPiecesMakeTheWholeDirectory) {
   serve([&] {
     const InodePtr dir = mkdir(root(), "d");
