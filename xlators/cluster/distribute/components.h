@@ -10,6 +10,7 @@
 #include "xlators/cluster/distribute/layout/placement.h"
 #include "xlators/cluster/distribute/migration/client.h"
 #include "xlators/cluster/distribute/migration/steps.h"
+#include "xlators/cluster/distribute/migration/unsynced_writes.h"
 #include "xlators/cluster/distribute/namespace/create.h"
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"
 #include "xlators/cluster/distribute/namespace/lookup.h"
@@ -37,9 +38,10 @@ struct Components {
   NameLookup lookup{context, evaluator, directories, linkto};
   LinktoRepair linkto{context, durability, evaluator, directories, heal, name_locks, lookup, steps};
   MigrationSteps steps{context, durability};
+  UnsyncedWrites unsynced{context};
 
   // The fops.
-  MigrationClient migration{context, durability, lookup, steps};
+  MigrationClient migration{context, durability, lookup, steps, unsynced};
   CreateFops create{context,    placement, durability, directories, heal,
                     name_locks, lookup,    linkto,     migration};
   RemoveFops remove{context,    durability, evaluator, directories, heal,

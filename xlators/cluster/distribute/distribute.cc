@@ -86,7 +86,13 @@ void Distribute::notify(Xlator& from, const Event& event) {
   const bool is_down = std::holds_alternative<ChildDown>(event);
   const auto child = static_cast<Child>(std::ranges::find(children(), &from) - children().begin());
   const bool has_lost_locks = is_up || is_down || std::holds_alternative<ChildConnecting>(event);
-  if (child < context_.is_up.size() && has_lost_locks) ++context_.connections[child];
+  if (child < context_.is_up.size() && has_lost_locks) {
+    ++context_.connections[child];
+    if (is_up)
+      parts_.unsynced.subvolume_up(child);
+    else
+      parts_.unsynced.subvolume_down(child);
+  }
   if (child < context_.is_up.size() && (is_up || is_down)) {
     context_.is_up[child] = is_up;
     has_reported_[child] = true;

@@ -24,6 +24,13 @@ struct InodeState final : Slot {
   bool has_all_subdirectories = false;  ///< Checked since the ranges last changed.
   bool is_unsynced = false;  ///< Directories: this client made it, and has not synced all copies.
   Gfid unsynced_parent;      ///< Files: the directory that it was made in, if that was unsynced.
+  /// Files: this client's unsynced writes (migration/unsynced_writes.h).
+  struct Writes {
+    std::optional<Child> child;  ///< The subvolume that has them; empty if there are none.
+    Nanos last_at{0};
+    bool is_in_doubt = false;  ///< That subvolume has been down since.
+    bool may_be_lost = false;  ///< The file has left it while they were in doubt.
+  } writes;
 
   void learn(const Layout& seen) {
     if (!layout || !layout->same_ranges(seen)) has_later_commit = has_all_subdirectories = false;

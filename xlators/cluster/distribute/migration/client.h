@@ -9,6 +9,7 @@ namespace ashlar::distribute {
 class Durability;
 class MigrationSteps;
 class NameLookup;
+class UnsyncedWrites;
 
 /// Bytes of a file.
 struct Extent {
@@ -43,8 +44,12 @@ struct AppendRecord {
 class MigrationClient : Component {
  public:
   MigrationClient(Context& context, Durability& durability, NameLookup& lookup,
-                  MigrationSteps& steps)
-      : Component(context), durability_(durability), lookup_(lookup), steps_(steps) {}
+                  MigrationSteps& steps, UnsyncedWrites& unsynced)
+      : Component(context),
+        durability_(durability),
+        lookup_(lookup),
+        steps_(steps),
+        unsynced_(unsynced) {}
 
   /// Performs any fop on a file's inode or fd. Suspends
   /// cost  1 round trip if the file's location is cached; 3 more if the file has migrated; 5 to 7
@@ -119,6 +124,7 @@ class MigrationClient : Component {
   Durability& durability_;
   NameLookup& lookup_;
   MigrationSteps& steps_;
+  UnsyncedWrites& unsynced_;
 };
 
 }  // namespace ashlar::distribute

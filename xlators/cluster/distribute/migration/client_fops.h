@@ -13,6 +13,7 @@
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/client.h"
 #include "xlators/cluster/distribute/migration/client_mirror.h"
+#include "xlators/cluster/distribute/migration/unsynced_writes.h"
 #include "xlators/cluster/distribute/namespace/lookup.h"
 #include "xlators/cluster/distribute/retry_limits.h"
 
@@ -161,6 +162,7 @@ Result<typename F::Reply> MigrationClient::on_file(Call& call, F& op) {
   const InodePtr inode = inode_of(op);
   std::optional<typename F::Reply> done_before;
   std::vector<AppendRecord> appends;
+  const Nanos sent_at = std::same_as<F, Fsync> ? lane().now() : Nanos(0);
   for (int attempt = 1;; ++attempt) {
     TRY(const Child child, lookup_.cached_of(call, inode));
     F copy = op;
@@ -217,6 +219,7 @@ Result<typename F::Reply> MigrationClient::on_file(Call& call, F& op) {
       }
     }
     if (is_sync(op)) TRY_VOID(durability_.sync_new_parent(call, *inode, child));
+    TRY_VOID(unsynced_.record<F>(*inode, child, sent_at));
     if constexpr (AnyOf<F, Setattr, Fsetattr>)
       if (!changes_mode(op)) TRY_VOID(drop_lone_bit(call, inode, child, *reply));
     hide_migration_in<F>(*reply, xattrs_);

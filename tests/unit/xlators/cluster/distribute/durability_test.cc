@@ -66,6 +66,29 @@ TEST_F(Durability, EachEndOfAMoveIsSyncedBeforeTheOtherDependsOnIt) {
     });
 }
 
+TEST_F(Durability, AnFsyncAfterAMigrationReportsThatTheOldSubvolumeWentDownWithWrites) {
+  for (const bool is_synced_first : {false, true})
+    for (const bool goes_down : {false, true})
+      with(2, [&] {
+        PathClient writer = client();
+        Xlator& distribute = *graph_of_last_client().find(dht);
+        const File file = make(writer, "small");
+        const FdPtr fd = open(writer, file.name);
+        ASSERT_TRUE(writer.write(fd, 0, "other"));
+        if (is_synced_first) {
+          ASSERT_TRUE(writer.send(Fsync{.fd = fd}));
+        }
+        if (goes_down) {
+          distribute.notify(*distribute.children()[file.source], ChildDown{});
+          distribute.notify(*distribute.children()[file.source], ChildUp{});
+        }
+        PathClient other = client();
+        ASSERT_EQ(move(other, graph_of_last_client(), file.name).value().verdict, Verdict::moved);
+        EXPECT_EQ(writer.send(Fsync{.fd = fd}).has_value(), is_synced_first || !goes_down);
+        EXPECT_TRUE(writer.send(Fsync{.fd = fd})) << "the loss is reported once";
+      });
+}
+
 TEST_F(Durability, AClientThatEndsADeadMoveSyncsInTheSameOrder) {
   with(2, [&] {
     PathClient user = client();
