@@ -140,7 +140,9 @@ Result<PrePostReply> sync(Request& request, const FdPtr& fd, bool data_only) {
     return PrePostReply{};
   }
   Fsync op{.fd = fd, .datasync = data_only};
-  return request.send(op);
+  TRY(PrePostReply reply, request.send(op));
+  TRY_VOID(request.volume().sync_errors.take(fd->gfid()));
+  return reply;
 }
 
 Result<PrePostReply> truncate_file(Request& request, const FdPtr& fd, std::int64_t size) {

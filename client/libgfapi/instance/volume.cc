@@ -219,7 +219,7 @@ void Volume::move_file(Graph& from, Graph& next, glfs_fd& file) {
     file.fd = Fd::anonymous(next.inodes().intern(old->gfid(), old->inode()->type()), O_PATH);
     return;
   }
-  front::Handover handover(from, next, log_);
+  front::Handover handover(from, next, sync_errors, log_);
   Result<FdPtr> fd = handover.file(old, file.is_dir);
   if (!files_.contains(&file) || file.fd != old) return;  // closed meanwhile
   if (!fd) {

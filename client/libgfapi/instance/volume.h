@@ -15,6 +15,7 @@
 #include "core/real_lane.h"
 #include "xlators/mount/front/graph_use.h"
 #include "xlators/mount/front/lock_records.h"
+#include "xlators/mount/front/sync_errors.h"
 
 struct glfs_fd;
 
@@ -97,6 +98,7 @@ class Volume {
   /// Until then fops carry none, which lets write-behind aggregate the writes.
   bool has_leases = false;
   SetidFiles setid_files;
+  front::SyncErrors sync_errors;
   std::list<WaitingLock> waiting_locks;
 
  private:

@@ -61,9 +61,11 @@ Result<FdPtr> Handover::file(const FdPtr& old, bool is_dir) {
   if (!is_dir && (old->flags() & O_ACCMODE) != O_RDONLY) {
     Fsync sync{.fd = old};
     sync.xdata.set_int(DictKey(last_fsync), 1);
-    if (auto synced = from_.top().fop(call, sync); !synced)
+    if (auto synced = from_.top().fop(call, sync); !synced) {
       log_.warning("fsync of {} before the graph switch: {}", old->gfid().text(),
                    describe(synced.error()));
+      sync_errors_.record(old->gfid(), synced.error().code);
+    }
   }
   Result<FdPtr> fd = open_by_gfid(next_, call, inode, old->flags(), is_dir);
   if (!fd)

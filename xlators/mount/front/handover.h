@@ -3,6 +3,7 @@
 
 #include "core/graph.h"
 #include "xlators/mount/front/lock_records.h"
+#include "xlators/mount/front/sync_errors.h"
 
 namespace ashlar::front {
 
@@ -17,9 +18,11 @@ Result<FdPtr> open_by_gfid(Graph& graph, Call& call, const InodePtr& inode, std:
 /// Transfers open files from one graph to the next.
 class Handover {
  public:
-  Handover(Graph& from, Graph& next, const Log& log) : from_(from), next_(next), log_(log) {}
+  Handover(Graph& from, Graph& next, SyncErrors& sync_errors, const Log& log)
+      : from_(from), next_(next), sync_errors_(sync_errors), log_(log) {}
 
-  /// Syncs what was written through `old`, and opens the file on the next graph. Suspends.
+  /// Syncs what was written through `old`, and opens the file on the next graph. A disk error of
+  /// the sync is kept in `sync_errors`. Suspends.
   /// errors  those of OPEN or OPENDIR, which are also logged
   Result<FdPtr> file(const FdPtr& old, bool is_dir);
   /// Transfers to `fd` the locks that were granted through `old`; `handle` identifies them in
@@ -31,6 +34,7 @@ class Handover {
 
   Graph& from_;
   Graph& next_;
+  SyncErrors& sync_errors_;
   const Log& log_;
 };
 

@@ -13,6 +13,7 @@
 #include "core/graph.h"
 #include "core/real_lane.h"
 #include "xlators/mount/front/graph_use.h"
+#include "xlators/mount/front/sync_errors.h"
 #include "xlators/mount/fuse/cache/invalidator.h"
 #include "xlators/mount/fuse/cache/kernel_cache.h"
 #include "xlators/mount/fuse/cache/path_retries.h"
@@ -128,6 +129,7 @@ class Bridge {
   InodeTable* inodes_ = nullptr;
   bool switching_ = false;
   Condition switched_;
+  front::SyncErrors sync_errors_;
   std::list<WaitingLock> waiting_locks_;
   Nursery requests_;
 

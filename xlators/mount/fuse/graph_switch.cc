@@ -90,7 +90,7 @@ void Bridge::move_nodes(Graph& next, const InodePtr& root) {
 
 void Bridge::move_handle(Graph& from, Handle& handle) {
   const FdPtr old = handle.fd;
-  front::Handover handover(from, *next_graph_, log_);
+  front::Handover handover(from, *next_graph_, sync_errors_, log_);
   Result<FdPtr> fd = handover.file(old, handle.is_dir);
   if (!fd) {
     handle.broken = fd.error().code;

@@ -118,8 +118,10 @@ Result<Void> release(Request& request, fuse_ino_t id, fuse_file_info* info) {
 
 Result<Void> fsync(Request& request, fuse_ino_t, int datasync, fuse_file_info* info) {
   TRY(FdPtr fd, request.fd(info));
+  const Gfid file = fd->gfid();
   Fsync op{.fd = std::move(fd), .datasync = datasync != 0};
   TRY_VOID(request.send(op));
+  TRY_VOID(request.bridge().sync_errors_.take(file));
   request.done();
   return Void{};
 }

@@ -99,6 +99,19 @@ TEST_F(FuseSwitch, WhatTheOldGraphHoldsBackIsWrittenFirst) {
   });
 }
 
+TEST_F(FuseSwitch, ADiskErrorOfTheLastSyncOnTheOldGraphReachesTheApplication) {
+  log_sink::set_level(LogLevel::none);
+  for (const Errno code : {Errno::io, Errno::notconn})
+    with_open_file([&] {
+      child->on<Fsync>([code](Call&, Fsync&) -> Result<Fsync::Reply> { return fail(code); });
+      second.child->on<Fsync>([](Call&, Fsync&) -> Result<Fsync::Reply> { return PrePostReply{}; });
+      switch_now();
+      EXPECT_EQ(fsync(), code == Errno::io ? EIO : 0);
+      EXPECT_EQ(fsync(), 0);
+    });
+  log_sink::set_level(LogLevel::info);
+}
+
 TEST_F(FuseSwitch, TheNewGraphIsNotUsedBeforeTheOldOneHasCaughtUp) {
   with_open_file([&] {
     bool has_caught_up = false;

@@ -1,0 +1,33 @@
+// Keeps the errors of the syncs that a graph switch performs for the application's next fsync.
+//
+// A brick reports a failed write-back only once. If the switch receives that report, the fsync of
+// the application on the new graph would otherwise succeed.
+#pragma once
+
+#include <unordered_map>
+
+#include "core/gfid.h"
+#include "core/result.h"
+
+namespace ashlar::front {
+
+class SyncErrors {
+ public:
+  /// Keeps `code` if it means that data of the file may be lost. Other errors only mean that the
+  /// old graph no longer reaches the file.
+  void record(const Gfid& file, Errno code) {
+    if (code == Errno::io || code == Errno::nospc || code == Errno::dquot || code == Errno::rofs)
+      errors_.emplace(file, code);
+  }
+  /// Returns one of the file's errors, if it has any, and forgets it.
+  Result<Void> take(const Gfid& file) {
+    const auto found = errors_.find(file);
+    if (found == errors_.end()) return Void{};
+    return fail(errors_.extract(found).mapped(), {}, "earlier writes did not reach the disk");
+  }
+
+ private:
+  std::unordered_multimap<Gfid, Errno, GfidHash> errors_;
+};
+
+}  // namespace ashlar::front
