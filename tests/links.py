@@ -101,7 +101,7 @@ class Tree:
 
 def broken_references(files):
     tree = Tree(files)
-    for path in files:
+    for path in files.keys() - {"tests/gates_test.py"}:  # that file cites pages of a made-up tree
         yield from tree.check_page(path) if path.endswith(".md") else tree.check_citations(path)
 
 
@@ -111,7 +111,7 @@ def main():
     files = text_files(sys.argv[1])
     if "README.md" not in files:
         sys.exit(f"{sys.argv[1]} is not the root of the source tree")
-    problems = list(broken_references(files))
+    problems = sorted(broken_references(files))
     for problem in problems:
         print(problem)
     return 1 if problems else 0

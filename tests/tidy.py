@@ -53,9 +53,6 @@ ARCHITECTURE_LINES_MAX = 200
 # Functions that predate the limit, with the length of each overload. Do not add an entry or raise a number.
 LONG_FUNCTIONS = {
     "Disperse::lock_and_change": [80],
-    "Distribute::on_file": [76],
-    "Distribute::rename_directory": [90],
-    "Healer::settle_name": [88],
     "Posix::serve": [105, 100, 76, 72],
     "rows": [129],
 }

@@ -212,8 +212,8 @@ ChildSet Healer::make_durable(Call& call, const InodePtr& inode, std::uint32_t t
   return succeeded(group_.wind_all(children, call, op));
 }
 
-/// A failed write-back discards data that the brick has acknowledged, and only a sync reveals it. So
-/// heal syncs a source before the other replicas depend on it. If its disk fails, the source is
+/// A failed write-back discards data that the brick has acknowledged, and only a sync reveals it.
+/// Heal syncs a source before the other replicas depend on it. If its disk fails, the source is
 /// blamed, and the next heal uses another one of `good`. The last good replica is not checked.
 /// Returns false if this heal must not go on. cost  1 round trip; 2 more to blame. Suspends.
 bool Healer::verify_source(Call& call, const InodePtr& inode, std::size_t source, ChildSet good) {

@@ -13,7 +13,7 @@ class ChangeCounter {
  public:
   /// Call this after the change.
   void record_change() { ++changes_; }
-  /// Call this before a sync. If there is a value, pass it to record_synced() when the sync succeeds.
+  /// Call this before a sync. If the sync succeeds, pass the value, if any, to record_synced().
   std::optional<std::uint64_t> unsynced() const {
     const std::uint64_t changes = changes_;
     return changes == synced_ ? std::nullopt : std::optional(changes);

@@ -46,8 +46,7 @@ Result<Mknod::Reply> Posix::serve(Call& call, Mknod& op) {
   NewObject made(*this, gfid);
   const Settings& settings = *settings_;
   const std::uint32_t type = op.mode & S_IFMT ? op.mode & S_IFMT : S_IFREG;
-  if (type == S_IFDIR || type == S_IFLNK)
-    return raise(Errno::inval, "mknod cannot create a directory or a symbolic link");
+  if (type == S_IFDIR || type == S_IFLNK) return raise(Errno::inval, "use mkdir or symlink");
   const std::string& name_below = op.loc.name;
   const bool may_exist = op.xdata.contains(keys::internal_fop);
   // Heal relinks a file that was unlinked while open, so that its clients keep using the same file.

@@ -15,13 +15,13 @@
 namespace ashlar::posix {
 namespace {
 
-constexpr const char* directory = "last-changes";
+constexpr const char* records_directory = "last-changes";
 constexpr const char* slots_path = "last-changes/places";
 /// The file begins with the gfid that owns each slot; the slots follow.
 constexpr std::size_t file_bytes = (1 + ChangeRecords::slots_max) * ChangeRecords::slot_bytes;
 static_assert(ChangeRecords::slots_max * sizeof(Gfid) == ChangeRecords::slot_bytes);
 
-std::string path_of(const Gfid& gfid) { return std::string(directory) + "/" + gfid.text(); }
+std::string path_of(const Gfid& gfid) { return std::string(records_directory) + "/" + gfid.text(); }
 
 /// The hash detects a record that was only partly written over an older one. Its seed detects a
 /// record in a slot that has another owner, which a power loss can leave.
@@ -44,7 +44,7 @@ bool is_intact(const Gfid& gfid, const ChangeRecord& record, std::span<const std
 Errno ChangeRecords::open(int private_dir) {
   static_assert(sizeof(RecordSlot) == slot_bytes);
   private_dir_ = private_dir;
-  const int fd = ::openat(private_dir, directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const int fd = ::openat(private_dir, records_directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (fd < 0) return errno == ENOENT ? Errno::ok : last_errno();
   const OpenDir open_dir(::fdopendir(fd));
   if (!open_dir) {
@@ -107,7 +107,7 @@ std::optional<std::uint32_t> ChangeRecords::find(const Gfid& gfid) const {
 std::optional<std::uint32_t> ChangeRecords::allocate_slot(const Gfid& gfid) {
   std::call_once(slots_created_, [this] {
     if (slots_file_.is_open()) return;
-    ::mkdirat(private_dir_, directory, 0700);  // it may exist
+    ::mkdirat(private_dir_, records_directory, 0700);  // it may exist
     load_slots(true);                          // on failure, each record gets its own file
   });
   std::unique_lock lock(mutex_);
@@ -198,7 +198,7 @@ Errno ChangeRecords::write_file(const Gfid& gfid, const ChangeRecord& record,
   constexpr int flags = O_CREAT | O_WRONLY | O_CLOEXEC | O_NOFOLLOW;
   Descriptor file(::openat(private_dir_, path.c_str(), flags, 0600));
   if (!file && errno == ENOENT) {
-    if (::mkdirat(private_dir_, directory, 0700) != 0 && errno != EEXIST) return last_errno();
+    if (::mkdirat(private_dir_, records_directory, 0700) != 0 && errno != EEXIST) return last_errno();
     file = Descriptor(::openat(private_dir_, path.c_str(), flags, 0600));
   }
   if (!file) return last_errno();
