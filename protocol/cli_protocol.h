@@ -20,6 +20,9 @@ inline constexpr std::uint16_t management_port = 24007;
 inline constexpr std::size_t frame_header_bytes = 4;
 /// The longest message that either side accepts, in bytes, without its header.
 inline constexpr std::size_t message_bytes_max = std::size_t{16} << 20;
+/// The bounds of `volume top`: the length of a list, and the size of a throughput test.
+inline constexpr std::int64_t top_list_count_max = 100;
+inline constexpr std::int64_t top_throughput_bytes_max = std::int64_t{10} << 30;
 
 /// GlusterFS's values of `op_errno`, above the range of errno. XML output shows them as opErrno.
 namespace op_errno {

@@ -19,8 +19,6 @@ namespace ashlar::cli {
 namespace {
 
 constexpr int profile_timeout_s = 600;
-constexpr std::int64_t list_count_max = 100;
-constexpr std::int64_t throughput_bytes_max = std::int64_t{10} << 30;
 
 /// VOLNAME {start|stop|info [peek|incremental [peek]|cumulative|clear]} [nfs]
 Parsed parse_profile(Session&, Args args) {
@@ -81,7 +79,7 @@ class TopParser {
     }
     if ((block_size_ != 0) != (block_count_ != 0))
       return std::unexpected(Refusal::usage("Need to give both 'bs' and 'count'"));
-    if (block_size_ != 0 && block_count_ > throughput_bytes_max / block_size_)
+    if (block_size_ != 0 && block_count_ > cli_protocol::top_throughput_bytes_max / block_size_)
       return std::unexpected(Refusal::usage(fmt::format(
           "'bs * count' value {} is greater than maximum allowed value of 10GB",
           static_cast<std::uint64_t>(block_size_) * static_cast<std::uint64_t>(block_count_))));
@@ -108,7 +106,7 @@ class TopParser {
       return {};
     }
     if (word == "list-cnt") {
-      list_count_ = parse_count(value, list_count_max).value_or(-1);
+      list_count_ = parse_count(value, cli_protocol::top_list_count_max).value_or(-1);
       if (list_count_ < 0)
         return std::unexpected(Refusal::usage("list-cnt should be between 0 to 100"));
       return {};

@@ -41,8 +41,9 @@ Outcome<Json> profile_info(Services& services, const Volume& volume, const Field
   TRY_VOID(check_nfs(fields));
   TRY(const std::string info, fields.text("info"));
   TRY(const bool peek, fields.boolean("peek"));
+  // Without `peek` the bricks begin a new interval, which a remote caller must not cause.
   return gather(services, volume, services.bricks.reachable_bricks(volume),
-                {{"action", "profile"}, {"info", info}, {"peek", peek}});
+                {{"action", "profile"}, {"info", info}, {"peek", peek || fields.is_remote()}});
 }
 
 Outcome<Json> profile(Services& services, const Fields& fields) {
@@ -56,7 +57,22 @@ Outcome<Json> profile(Services& services, const Fields& fields) {
   return Json::object();
 }
 
+Outcome<Void> check_top_bounds(const Fields& fields) {
+  TRY(const std::int64_t list_count, fields.number("list_count"));
+  if (list_count < -1 || list_count > cli_protocol::top_list_count_max)
+    return refuse(
+        fmt::format("list-cnt should be between 0 to {}", cli_protocol::top_list_count_max));
+  TRY(const std::int64_t size, fields.number("block_size"));
+  TRY(const std::int64_t count, fields.number("block_count"));
+  if (size == 0 && count == 0) return Void{};
+  if (size > 0 && count > 0 && count <= cli_protocol::top_throughput_bytes_max / size)
+    return Void{};
+  return refuse(fmt::format("bs {} count {}: both must be positive, and their product at most {}",
+                            size, count, cli_protocol::top_throughput_bytes_max));
+}
+
 Outcome<Json> top(Services& services, const Fields& fields) {
+  TRY_VOID(check_top_bounds(fields));
   TRY(const std::string name, fields.text("volname"));
   TRY(const VolumeRecord* record, services.cluster.state().get(name));
   const Volume volume = record->volume;

@@ -41,11 +41,22 @@ std::string recorded_words(const Request& request) {
   return request.command.substr(0, token);
 }
 
-// `volume profile` is the only operation that has both a read-only and a modifying form.
+// `volume profile` is the only operation that changes the configuration in some forms only.
 bool only_reads(const Operation& operation, const Request& request) {
   if (operation.name != cli_protocol::op::volume_profile) return operation.access != Access::change;
   const auto action = request.args.find("action");
   return action != request.args.end() && *action == "info";
+}
+
+// Some forms of `volume profile info` and `volume top` leave the configuration alone, but clear a
+// brick's counters or write a test file to its disk.
+bool changes_bricks(const Request& request) {
+  if (request.op == cli_protocol::op::volume_profile)
+    return text_in(request.args, "info") == "clear";
+  if (request.op != cli_protocol::op::volume_top) return false;
+  const auto block_size = request.args.find("block_size");
+  return text_in(request.args, "what") == "clear" ||
+         (block_size != request.args.end() && *block_size != 0);
 }
 
 }  // namespace
@@ -81,7 +92,9 @@ Reply CliServer::answer(const Request& request, bool is_remote) {
     return reply;
   }
   const bool is_read = only_reads(*operation, request);
-  if (is_remote && (!is_read || operation->access == Access::inspect)) return Reply{.op_ret = -1};
+  const bool needs_root =
+      !is_read || operation->access == Access::inspect || changes_bricks(request);
+  if (is_remote && needs_root) return Reply{.op_ret = -1};
   // An operation that has begun runs to completion, even if glusterd is asked to exit.
   const Shield shield;
   Reply reply;

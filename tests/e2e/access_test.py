@@ -237,6 +237,28 @@ def test_names_and_strangers_forge_no_log_lines(box):
         assert not any(mark in text for mark in (b"\n[2030", b"\r", b"\x1b")), name
 
 
+def test_other_hosts_read_statistics_but_change_none(box):
+    node, stranger = box.node(), box.node(glusterd=False)
+    only_ashlar(node, "has its own list of remote commands")
+    volume = Volume.create(node)
+    node.gluster("volume", "profile", volume.name, "start")
+
+    def remote(command, *words):
+        return stranger.gluster(f"--remote-host={node.address}", "volume", command, volume.name, *words, check=False)
+
+    def interval():
+        return [line for line in remote("profile", "info").stdout.splitlines() if line.startswith("Interval")]
+
+    first = interval()
+    assert first
+    assert interval() == first
+    assert remote("top", "write-perf").returncode == 0
+    throughput_test = ("top", "write-perf", "bs", "512", "count", "1")
+    for command, *words in (("profile", "info", "clear"), ("top", "clear"), throughput_test):
+        assert remote(command, *words).returncode != 0, words
+        node.gluster("volume", command, volume.name, *words)
+
+
 def test_a_pool_heals_although_auth_allow_names_none_of_its_nodes(box):
     nodes = make_pool(box, 3)
     volume = PoolVolume.across(nodes, "replica", "3")

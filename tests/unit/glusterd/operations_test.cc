@@ -152,6 +152,49 @@ TEST_F(Operations, OverTheNetworkNothingIsChanged) {
   });
 }
 
+Json top_args(const char* what, std::int64_t block_size, std::int64_t block_count) {
+  return {{"volname", "v"},
+          {"what", what},
+          {"nfs", false},
+          {"brick", ""},
+          {"list_count", -1},
+          {"block_size", block_size},
+          {"block_count", block_count}};
+}
+
+TEST_F(Operations, RemoteCallersNeitherClearCountersNorWriteToBricks) {
+  with_daemon([&] {
+    // Only a request that reaches its handler learns that the volume is missing.
+    const auto is_admitted = [&](std::string_view name, const Json& args, bool is_remote) {
+      return ask(name, args, is_remote).op_errstr.contains("does not exist");
+    };
+    Json profile = {{"volname", "v"}, {"action", "info"}, {"info", "cumulative"}};
+    EXPECT_TRUE(is_admitted(op::volume_profile, profile, true));
+    EXPECT_TRUE(is_admitted(op::volume_top, top_args("write-perf", 0, 0), true));
+    profile["info"] = "clear";
+    for (const bool is_remote : {false, true}) {
+      EXPECT_EQ(is_admitted(op::volume_profile, profile, is_remote), !is_remote);
+      for (const Json& args : {top_args("clear", 0, 0), top_args("write-perf", 512, 1),
+                               top_args("read-perf", 512, 1), top_args("open", 512, 1)})
+        EXPECT_EQ(is_admitted(op::volume_top, args, is_remote), !is_remote) << args;
+    }
+  });
+}
+
+TEST_F(Operations, TopEnforcesTheBoundsOfTheCommandLine) {
+  with_daemon([&] {
+    constexpr std::int64_t gib = 1 << 30;
+    for (const Json& args : {top_args("write-perf", gib, 11), top_args("write-perf", -1, 1),
+                             top_args("write-perf", 1, -1), top_args("write-perf", gib, 0),
+                             top_args("write-perf", INT64_MAX, INT64_MAX)})
+      EXPECT_TRUE(error(op::volume_top, args).contains("their product at most")) << args;
+    Json args = top_args("write-perf", gib, 10);
+    EXPECT_TRUE(error(op::volume_top, args).contains("does not exist"));
+    args["list_count"] = 101;
+    EXPECT_TRUE(error(op::volume_top, args).contains("list-cnt"));
+  });
+}
+
 TEST_F(Operations, WhatIsNotKnownOrNotWellFormedIsRefused) {
   with_daemon([&] {
     const Reply unknown = ask(op::volume_quota, {{"volname", "v"}});
