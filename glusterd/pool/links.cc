@@ -79,8 +79,8 @@ void Links::send(const raft::Message& message) {
   const auto link = links_.find(message.to);
   if (link != links_.end() && link->second->is_connected)
     return link->second->mailbox.put(raft::encode(message));
-  if (const auto found = incoming_.find(message.to); found != incoming_.end())
-    found->second->put(raft::encode(message));
+  if (const auto [oldest, end] = incoming_.equal_range(message.to); oldest != end)
+    std::prev(end)->second->put(raft::encode(message));
 }
 
 void Links::maintain(Link& link) {
@@ -135,9 +135,9 @@ Result<Void> Links::connect_and_serve(Link& link) {
 
 void Links::serve(const Gfid& member, Transport& transport, Frames& frames) {
   Mailbox mailbox;
-  incoming_[member] = &mailbox;
+  const auto place = incoming_.emplace(member, &mailbox);
   exchange_messages(transport, frames, mailbox);
-  if (const auto found = incoming_.find(member); found->second == &mailbox) incoming_.erase(found);
+  incoming_.erase(place);
 }
 
 void Links::exchange_messages(Transport& transport, Frames& frames, Mailbox& mailbox) {

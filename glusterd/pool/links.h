@@ -102,7 +102,8 @@ class Links {
   std::shared_ptr<const TlsContext> tls_;
   Gfid self_;
   std::map<Gfid, std::shared_ptr<Link>> links_;
-  std::map<Gfid, Mailbox*> incoming_;
+  /// A member that reconnects has several links for a while. Messages take the newest.
+  std::multimap<Gfid, Mailbox*> incoming_;
   Nursery nursery_;
 };
 

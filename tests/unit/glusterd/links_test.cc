@@ -99,5 +99,43 @@ TEST_F(LinksTest, TellsWhatWasNotAskedFromWhatWasNotAnswered) {
             Errno::timedout);
 }
 
+TEST(IncomingLinks, TheOlderOneServesAfterTheNewerOneHasClosed) {
+  RealLane lane;
+  const auto check = [&] {
+    Links links(lane, {});
+    const Gfid member = Gfid::reserved(7);
+    const auto listener = listen_transport(lane, Endpoint::tcp("127.0.0.1", 0), {});
+    ASSERT_TRUE(listener);
+    const auto serve_one = [&] {
+      const auto transport = (*listener)->accept();
+      ASSERT_TRUE(transport);
+      Frames frames(**transport);
+      links.serve(member, **transport, frames);
+    };
+    const Endpoint endpoint = Endpoint::tcp("127.0.0.1", (*listener)->endpoint().port);
+    const auto older = connect_transport(lane, endpoint, {});
+    const auto newer = connect_transport(lane, endpoint, {});
+    ASSERT_TRUE(older && newer);
+    Nursery serving;
+    serving.spawn(serve_one);
+    this_fiber::sleep_for(milliseconds(100));
+    (*newer)->shut_down();
+    serve_one();
+
+    raft::Message message;
+    message.to = member;
+    links.send(message);
+    const Deadline deadline(**older, seconds(5));
+    EXPECT_TRUE(Frames(**older).receive());
+    (*older)->shut_down();
+    serving.join();
+  };
+  lane.spawn([&] {
+    check();
+    lane.stop();
+  });
+  lane.run();
+}
+
 }  // namespace
 }  // namespace ashlar::glusterd
