@@ -45,9 +45,9 @@ Outcome<Void> journaled(Services& services, const Volume& volume, const std::vec
   const std::vector<Brick> own = services.bricks.local_bricks(volume);
   offload([&] {
     if (done)
-      services.journal.keep(volume.id);
+      services.journal.keep(volume.id, here);
     else
-      services.journal.undo(volume.id, own);
+      services.journal.undo(volume.id, here, own);
   });
   if (const auto finished = services.bricks.run_on_peers(
           done ? brick_action::keep : brick_action::undo, volume, bricks);

@@ -28,11 +28,13 @@ void OrphanRollback::schedule_brick_check(const Volume& volume, const std::vecto
 
 void OrphanRollback::schedule_directory_check(const Gfid& volume_id) {
   nursery_.spawn([this, volume_id] {
-    do {
+    for (;;) {
+      const std::uint64_t generation = offload([&] { return journal_.generation(volume_id); });
       if (this_fiber::sleep_for(directories_wait) == Wake::canceled) return;
-    } while (!pool_.has_majority());  // without a majority, this node may lack the latest changes
-    const ClusterState state = cluster_.state();
-    offload([&] { journal_.resolve(volume_id, state); });
+      if (!pool_.has_majority()) continue;  // this node may lack the latest changes
+      const ClusterState state = cluster_.state();
+      if (offload([&] { return journal_.resolve(volume_id, state, generation); })) return;
+    }
   });
 }
 
@@ -42,7 +44,7 @@ void OrphanRollback::recover() {
   const std::vector<Gfid> unresolved = offload([&] { return journal_.unresolved(); });
   for (const Gfid& id : unresolved) {
     if (is_alone) {
-      offload([&] { journal_.resolve(id, state); });
+      offload([&] { journal_.resolve(id, state, journal_.generation(id)); });
     } else {
       schedule_directory_check(id);
     }

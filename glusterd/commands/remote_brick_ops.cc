@@ -43,7 +43,7 @@ Outcome<Json> claim(Services& services, RemoteBrickOp& remote_op) {
   if (const auto claimed = claim_directories(services, id, remote_op.bricks, remote_op.force);
       !claimed) {
     const std::vector<Brick> own = services.bricks.local_bricks(remote_op.volume);
-    offload([&] { journal.undo(id, own); });
+    offload([&] { journal.undo(id, remote_op.bricks, own); });
     return std::unexpected(claimed.error());
   }
   services.orphan_rollback.schedule_directory_check(id);
@@ -86,10 +86,10 @@ Outcome<Json> execute(Services& services, RemoteBrickOp& remote_op, const Json& 
     TRY(blame.counters, Fields(args).texts("counters"));
     TRY_VOID(blame_local(services, volume, remote_op.bricks, blame));
   } else if (remote_op.action == brick_action::keep) {
-    offload([&] { services.journal.keep(volume.id); });
+    offload([&] { services.journal.keep(volume.id, remote_op.bricks); });
   } else if (remote_op.action == brick_action::undo) {
     const std::vector<Brick> own = services.bricks.local_bricks(volume);
-    offload([&] { services.journal.undo(volume.id, own); });
+    offload([&] { services.journal.undo(volume.id, remote_op.bricks, own); });
   } else {
     return refuse(fmt::format("{} is not supported yet by this release", remote_op.action));
   }

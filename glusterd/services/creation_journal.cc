@@ -7,7 +7,6 @@
 #include <algorithm>
 
 #include "glusterd/services/brick_directory.h"
-#include "glusterd/state/key_values.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -23,51 +22,82 @@ bool exists(const std::string& path) {
   return ::lstat(path.c_str(), &status) == 0;
 }
 
+bool lists_path(const std::vector<Brick>& bricks, const std::string& path) {
+  return std::ranges::find(bricks, path, &Brick::path) != bricks.end();
+}
+
 }  // namespace
 
 std::string CreationJournal::file_of(const Gfid& volume_id) const {
   return fmt::format("{}/{}{}", directory_, journal_prefix, volume_id.text());
 }
 
-Result<Void> CreationJournal::begin(const Gfid& volume_id, const std::vector<Brick>& bricks) {
-  KeyValues intent;
-  for (const Brick& brick : bricks)
+Result<KeyValues> CreationJournal::load(const Gfid& volume_id) const {
+  const std::string file = file_of(volume_id);
+  const Result<std::string> text = read_file(file);
+  if (text) return parse_key_values(*text, file);
+  if (text.error() == Errno::noent) return KeyValues{};
+  return std::unexpected(text.error());
+}
+
+Result<Void> CreationJournal::begin(const Gfid& volume_id, const std::vector<Brick>& claimed) {
+  if (claimed.empty()) return Void{};
+  const std::lock_guard lock(mutex_);
+  ++generations_[volume_id];
+  TRY(KeyValues intent, load(volume_id));
+  std::erase_if(intent, [&](const auto& entry) { return lists_path(claimed, entry.second); });
+  for (const Brick& brick : claimed)
     intent.emplace_back(exists(brick.path) ? was_there : was_missing, brick.path);
   return replace_file(ops_, file_of(volume_id), print_key_values(intent));
 }
 
-void CreationJournal::keep(const Gfid& volume_id) {
-  const Result<Void> removed = ops_.remove_file(file_of(volume_id));
-  if (!removed)
-    log_.warning(
-        "cannot remove the record of new bricks: {}; glusterd removes it at its next start",
-        describe(removed.error()));
-}
-
-void CreationJournal::undo(const Gfid& volume_id, const std::vector<Brick>& bricks) {
+void CreationJournal::finish(const Gfid& volume_id,
+                             const std::function<bool(const std::string&)>& is_finished,
+                             const std::vector<Brick>& bricks) {
   const std::string file = file_of(volume_id);
-  const Result<std::string> text = read_file(file);
-  if (!text && text.error() == Errno::noent) return;  // nothing to roll back
-  if (!text)
-    return log_.error("cannot roll back the preparation of brick directories: {}",
-                      describe(text.error()));
-  const Result<KeyValues> intent = parse_key_values(*text, file);
+  const Result<KeyValues> intent = load(volume_id);
   if (!intent)
-    return log_.error("cannot roll back the preparation of brick directories: {}",
-                      describe(intent.error()));
+    return log_.error("cannot read the record of new bricks: {}", describe(intent.error()));
+  if (intent->empty() && !exists(file)) return;
+  KeyValues rest;
   for (const auto& [before, path] : *intent) {
-    if (std::ranges::find(bricks, path, &Brick::path) == bricks.end())
+    if (!is_finished(path))
+      rest.emplace_back(before, path);
+    else if (!lists_path(bricks, path))
       release_brick_directory(path, volume_id, before == was_missing);
   }
-  keep(volume_id);
+  const Result<Void> stored =
+      rest.empty() ? ops_.remove_file(file) : replace_file(ops_, file, print_key_values(rest));
+  if (!stored)
+    log_.warning("cannot update the record of new bricks: {}; glusterd does so at its next start",
+                 describe(stored.error()));
 }
 
-void CreationJournal::resolve(const Gfid& volume_id, const ClusterState& state) {
+void CreationJournal::keep(const Gfid& volume_id, const std::vector<Brick>& claimed) {
+  undo(volume_id, claimed, claimed);  // releases nothing
+}
+
+void CreationJournal::undo(const Gfid& volume_id, const std::vector<Brick>& claimed,
+                           const std::vector<Brick>& bricks) {
+  const std::lock_guard lock(mutex_);
+  finish(volume_id, [&](const std::string& path) { return lists_path(claimed, path); }, bricks);
+}
+
+std::uint64_t CreationJournal::generation(const Gfid& volume_id) {
+  const std::lock_guard lock(mutex_);
+  return generations_[volume_id];
+}
+
+bool CreationJournal::resolve(const Gfid& volume_id, const ClusterState& state,
+                              std::uint64_t expected) {
+  const std::lock_guard lock(mutex_);
+  if (generations_[volume_id] != expected) return false;
   std::vector<Brick> bricks;  // only local ones: other nodes may use the same paths
   for (const auto& [volume, record] : state.volumes)
     for (const Brick& brick : record.volume.bricks)
       if (record.volume.id == volume_id && brick.node == state.node) bricks.push_back(brick);
-  undo(volume_id, bricks);
+  finish(volume_id, [](const std::string&) { return true; }, bricks);
+  return true;
 }
 
 std::vector<Gfid> CreationJournal::unresolved() const {

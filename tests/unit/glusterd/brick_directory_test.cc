@@ -97,7 +97,7 @@ TEST_F(BrickDirectory, IsLeftAsItWasWhenTheCreationIsUndone) {
   }
   CreationJournal later(disk, directory_.path());
   EXPECT_EQ(later.unresolved(), std::vector{volume_id});
-  later.resolve(volume_id, empty_state());
+  later.resolve(volume_id, empty_state(), 0);
   EXPECT_FALSE(fs::exists(path("new")));
   EXPECT_FALSE(has_id(path("old")));
   EXPECT_FALSE(fs::exists(path("old/.glusterfs")));
@@ -118,12 +118,12 @@ TEST_F(BrickDirectory, KeepsItsMarkWhenTheVolumeExistsOrTheDirectoryIsAnothers) 
   command.volume.id = volume_id;
   command.force = true;
   ASSERT_TRUE(state.apply(command));
-  journal.resolve(volume_id, state);
+  journal.resolve(volume_id, state, journal.generation(volume_id));
   EXPECT_TRUE(has_id(path("b")));
   EXPECT_TRUE(fs::is_empty(path("trash")));
 
   ASSERT_TRUE(journal.begin(other_id, {at("b")}));
-  journal.undo(other_id);
+  journal.undo(other_id, {at("b")}, {});
   EXPECT_TRUE(has_id(path("b"))) << "that mark is another volume's";
 }
 

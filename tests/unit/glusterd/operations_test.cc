@@ -264,5 +264,44 @@ TEST_F(Operations, ExportsForGlusterFSToNewPlacesOnly) {
   });
 }
 
+class UnfinishedCommands : public Operations {
+ protected:
+  /// Records and makes a directory, as a command does before its commit.
+  Brick claim(const std::string& name) {
+    Brick claimed;
+    claimed.path = directory_.path() + "/" + name;
+    fs::create_directories(settings_.working_directory + "/trash");
+    EXPECT_TRUE(parts_->journal.begin(volume_id_, {claimed}));
+    fs::create_directory(claimed.path);
+    return claimed;
+  }
+  const Gfid volume_id_ = Gfid::reserved(7);
+};
+
+TEST_F(UnfinishedCommands, AnEarlierCheckWaitsForALaterCommand) {
+  with_daemon([&] {
+    const Brick earlier = claim("earlier");
+    parts_->orphan_rollback.schedule_directory_check(volume_id_);
+    this_fiber::sleep_for(std::chrono::minutes(3));
+    const Brick later = claim("later");
+    this_fiber::sleep_for(std::chrono::minutes(2));
+    EXPECT_TRUE(fs::exists(later.path));
+    parts_->journal.keep(volume_id_, {later});
+    this_fiber::sleep_for(std::chrono::minutes(4));
+    EXPECT_TRUE(fs::exists(later.path));
+    EXPECT_FALSE(fs::exists(earlier.path));
+  });
+}
+
+TEST_F(UnfinishedCommands, AFailedCommandReleasesOnlyItsOwnDirectories) {
+  with_daemon([&] {
+    const Brick failed = claim("failed"), running = claim("running");
+    parts_->journal.undo(volume_id_, {failed}, {});
+    EXPECT_FALSE(fs::exists(failed.path));
+    EXPECT_TRUE(fs::exists(running.path));
+    EXPECT_EQ(parts_->journal.unresolved(), std::vector{volume_id_});
+  });
+}
+
 }  // namespace
 }  // namespace ashlar::glusterd
