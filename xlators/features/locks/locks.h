@@ -212,7 +212,8 @@ class Locks final : public EveryFopXlator<Locks> {
   Errno admit_enforced(InodeLocks& locks, const PosixLock& io) const;
   Errno wait_for_io(InodeLocks& locks, const PosixLock& io);
   /// Whether I/O on the file needs a lock. Suspends the first time.
-  bool is_enforced(Inode& inode);
+  /// errors  those of reading the xattr; the next call reads it again
+  Result<bool> is_enforced(Inode& inode);
   void preempt(InodeLocks& locks, const PosixLock& wanted);
   template <class F>
   Result<typename F::Reply> do_io(Call& call, F& op, const Io& io);

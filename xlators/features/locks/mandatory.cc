@@ -33,7 +33,9 @@ Errno Locks::admit(const Call& call, const Io& io) {
   const std::optional<ByteRange> range = range_of(io.offset, io.size);
   if (!range) return Errno::ok;
   const PosixLock wanted{.holder = Holder::of(call), .range = *range, .is_write = io.is_write};
-  if (is_enforced(*io.inode)) return admit_enforced(locks_of(*io.inode), wanted);
+  const Result<bool> needs_lock = is_enforced(*io.inode);
+  if (!needs_lock) return needs_lock.error().code;
+  if (*needs_lock) return admit_enforced(locks_of(*io.inode), wanted);
   InodeLocks* locks = find_locks(*io.inode);
   if (!locks || !locks->posix.io_conflict(wanted)) return Errno::ok;
   if (!io.fd || (io.fd->flags() & O_NONBLOCK) != 0) return Errno::again;
@@ -60,13 +62,19 @@ Errno Locks::wait_for_io(InodeLocks& locks, const PosixLock& io) {
   return Errno::ok;
 }
 
-bool Locks::is_enforced(Inode& inode) {
+Result<bool> Locks::is_enforced(Inode& inode) {
   if (!has_mandatory_locking() || !options_.enforces) return false;
   InodeLocks& locks = locks_of(inode);
   if (!locks.is_enforced) {
     Call call = own_call();
     Getxattr ask{.loc = Loc::of(InodePtr(&inode)), .name_ = std::string(enforce_key.text)};
-    locks.is_enforced = next(call, ask).has_value();
+    const Result<Getxattr::Reply> found = next(call, ask);
+    if (locks.is_enforced) return *locks.is_enforced;  // set or removed meanwhile
+    const Errno outcome = found ? Errno::ok : found.error().code;
+    // A removed file may still be open. The I/O itself reports whether the file is gone.
+    if (outcome == Errno::noent || outcome == Errno::stale) return false;
+    if (!found && outcome != Errno::nodata) return std::unexpected(found.error());
+    locks.is_enforced = found.has_value();
   }
   return *locks.is_enforced;
 }

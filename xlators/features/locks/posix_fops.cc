@@ -61,7 +61,10 @@ Result<Lk::Reply> Locks::set_lock(const Call& call, const Lk& op) {
   if (op.flock.type > Flock::unlock) return raise(Errno::inval);
   trace("REQUEST", call, op);
   InodeLocks& locks = locks_of(*op.fd->inode());
-  const bool is_fencing = is_mandatory(op) && is_enforced(*op.fd->inode());
+  bool is_fencing = false;
+  if (is_mandatory(op) && op.flock.type != Flock::unlock) {
+    TRY(is_fencing, is_enforced(*op.fd->inode()));
+  }
   if (const Errno outcome = wait_for_migration(locks); outcome != Errno::ok) return raise(outcome);
   if (op.flock.type == Flock::unlock) return unlock(call, op, *range);
   if (const Errno outcome = wait_for_reclaims(op); outcome != Errno::ok) return raise(outcome);

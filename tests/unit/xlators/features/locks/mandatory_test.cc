@@ -226,6 +226,17 @@ TEST_F(MandatoryTest, TheMarkIsReadFromDiskOnce) {
   });
 }
 
+TEST_F(MandatoryTest, AnUnreadableMarkFailsTheRequestAndIsReadAgain) {
+  with_enforcement([&] {
+    child->on<Getxattr>([](Call&, Getxattr&) -> Result<DictReply> { return fail(Errno::io); });
+    EXPECT_EQ(write(call_of(alice), fd, 0), Errno::io);
+    EXPECT_EQ(lock(call_of(alice), Flock::write, {0, 10}), Errno::io);
+    EXPECT_EQ(lock(call_of(alice), Flock::unlock, {0, 10}), Errno::ok);
+    accept<Getxattr>();
+    EXPECT_EQ(write(call_of(alice), fd, 0), Errno::busy);
+  });
+}
+
 TEST_F(MandatoryTest, ANewLockOnAMarkedFileFencesTheOldHolderOff) {
   with_enforcement([&] {
     ASSERT_EQ(lock(call_of(alice), Flock::write, {0, 10}), Errno::ok);
