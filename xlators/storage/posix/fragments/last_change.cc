@@ -200,8 +200,16 @@ void recover_changes(const Brick& brick, const Log& log) {
     const std::optional<ChangeRecord>& record = *loaded;
     if (record && record->has_data == 0) continue;
     const Descriptor file = open_file(brick, gfid);
-    if (!record || !file) {
+    const Errno opened = file ? Errno::ok : last_errno();
+    if (!record || opened == Errno::noent) {
       remove_change_record(brick, gfid);  // the write had not begun, or the file is gone
+      continue;
+    }
+    if (!file) {
+      log.error(
+          "{}: cannot open <gfid:{}> to check its last write: {}; the brick tries again at its "
+          "next start",
+          brick.path(), gfid.text(), describe(opened));
       continue;
     }
     const Node node = Node::of_fd(file.get());

@@ -107,6 +107,31 @@ TEST_F(PosixCrashTest, AHandleWithoutANameDoesNotBlockItsGfid) {
   EXPECT_EQ(stat_of(handle(gfid)).st_ino, stat_of(path("f")).st_ino);
 }
 
+TEST_F(PosixCrashTest, AChangeRecordOutlivesAFailureToOpenItsFile) {
+  Gfid gfid;
+  serve([&] {
+    const FdPtr fd = create(root(), "f");
+    gfid = fd->gfid();
+    write(fd, "old+torn");
+  });
+  {
+    const Descriptor directory(::open(path(".glusterfs").c_str(), O_RDONLY | O_DIRECTORY));
+    ChangeRecords records;
+    ASSERT_EQ(records.open(directory.get()), Errno::ok);
+    ChangeRecord append{.after = {1}, .offset = 3, .length = 3, .has_data = 1};
+    ASSERT_EQ(records.write(gfid, append, {}), Errno::ok);
+  }
+  // A symbolic link in the place of the handle makes the open fail with ELOOP.
+  std::filesystem::remove(handle(gfid));
+  std::filesystem::create_symlink(path("f"), handle(gfid));
+  serve([] {});
+  EXPECT_EQ(stat_of(path("f")).st_size, 8);
+  std::filesystem::remove(handle(gfid));
+  std::filesystem::create_hard_link(path("f"), handle(gfid));
+  serve([] {});
+  EXPECT_EQ(stat_of(path("f")).st_size, 3);
+}
+
 /// Killed when a place had got its next owner, and not yet its record.
 TEST_F(PosixCrashTest, APlaceTellsNothingOfWhoHadItBefore) {
   const std::string directory = path("records");
