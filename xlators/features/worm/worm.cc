@@ -6,6 +6,8 @@
 //           rebalance) pass. Retention of single files is not built.
 #include <fcntl.h>
 
+#include <utility>
+
 #include "core/xlator.h"
 
 namespace ashlar {
@@ -16,10 +18,16 @@ concept ChangeByName = AnyOf<F, Unlink, Rename, Link, Truncate>;
 template <class F>
 concept ChangeOfOpenFile = AnyOf<F, Write, Ftruncate, Fallocate, Discard, Zerofill>;
 
+bool opens_for_writing(std::int32_t flags) {
+  return (flags & O_ACCMODE) != O_RDONLY || (flags & (O_TRUNC | O_APPEND)) != 0;
+}
+
 template <class F>
 bool is_refused(const F& op) {
   if constexpr (AnyOf<F, Open>)
-    return (op.flags & O_ACCMODE) != O_RDONLY || (op.flags & (O_TRUNC | O_APPEND)) != 0;
+    return opens_for_writing(op.flags);
+  else if constexpr (AnyOf<F, CopyFileRange>)
+    return !op.to || op.to->is_anonymous();
   else if constexpr (ChangeOfOpenFile<F>)
     return !op.fd || op.fd->is_anonymous();  // only create gives descriptors for writing
   else
@@ -66,11 +74,28 @@ class Worm final : public EveryFopXlator<Worm> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    if (options_.worm && !call.is_internal() && is_refused(op)) return raise(Errno::rofs);
+    if (!options_.worm || call.is_internal()) return next(call, op);
+    if (is_refused(op)) return raise(Errno::rofs);
+    if constexpr (AnyOf<F, Create>) {
+      if (opens_for_writing(op.flags)) return create_new(call, op, op.flags);
+    } else if constexpr (AnyOf<F, Put>) {
+      return create_new(call, op, op.flag);
+    }
     return next(call, op);
   }
 
  private:
+  /// Without O_EXCL the brick would open an existing file for writing. `flags` is part of `op`.
+  template <class F, class Flags>
+  Result<typename F::Reply> create_new(Call& call, F& op, Flags& flags) {
+    if ((flags & O_EXCL) != 0) return next(call, op);
+    const Flags asked = std::exchange(flags, flags | O_EXCL);
+    Result<typename F::Reply> reply = next(call, op);
+    flags = asked;
+    if (!reply && reply.error() == Errno::exist) return raise(Errno::rofs);
+    return reply;
+  }
+
   Options options_;
 };
 

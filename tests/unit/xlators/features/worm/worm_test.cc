@@ -42,6 +42,30 @@ TEST_F(WormTest, LetsFilesBeMadeAndRead) {
   });
 }
 
+TEST_F(WormTest, CreationDoesNotOpenAnExistingFileForWriting) {
+  with_worm("on", [&] {
+    child->on<Create>([](Call&, Create& op) -> Result<Create::Reply> {
+      return fail(op.flags & O_EXCL ? Errno::exist : Errno::nosys);
+    });
+    child->on<Put>([](Call&, Put& op) -> Result<Put::Reply> {
+      return fail(op.flag & O_EXCL ? Errno::exist : Errno::nosys);
+    });
+    EXPECT_EQ(outcome(Create{.flags = O_CREAT | O_WRONLY}), Errno::rofs);
+    EXPECT_EQ(outcome(Create{.flags = O_CREAT | O_RDONLY | O_TRUNC}), Errno::rofs);
+    EXPECT_EQ(outcome(Put{}), Errno::rofs);
+    EXPECT_EQ(outcome(Create{.flags = O_CREAT | O_WRONLY | O_EXCL}), Errno::exist);
+    EXPECT_EQ(outcome(Create{.flags = O_CREAT | O_RDONLY}), Errno::nosys);
+    EXPECT_EQ(outcome(Create{.flags = O_CREAT | O_WRONLY}, pids::self_heal), Errno::nosys);
+  });
+}
+
+TEST_F(WormTest, CopiesOnlyIntoTheDescriptorThatCreatedTheFile) {
+  with_worm("on", [&] {
+    EXPECT_EQ(outcome(CopyFileRange{.to = Fd::anonymous(inode(9), O_RDWR)}), Errno::rofs);
+    EXPECT_EQ(outcome(CopyFileRange{.to = FdPtr(new Fd(inode(9), O_WRONLY))}), Errno::nosys);
+  });
+}
+
 TEST_F(WormTest, BindsNeitherInternalCallersNorAnybodyWhileOff) {
   with_worm("on", [&] { EXPECT_EQ(outcome(Unlink{}, pids::self_heal), Errno::nosys); });
   with_worm("off", [&] { EXPECT_EQ(outcome(Unlink{}), Errno::nosys); });
