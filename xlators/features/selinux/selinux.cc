@@ -1,8 +1,8 @@
 // features/selinux: keeps the clients' SELinux labels apart from those of the brick's own host.
 //
 // Place     brick graph, one child.
-// Promise   a client's security.selinux is stored as trusted.glusterfs.selinux, and returned
-//           under the client's name. Listings show the stored name.
+// Promise   a client's security.selinux is stored as trusted.glusterfs.selinux, and is returned
+//           and removed under the client's name. Listings show the stored name.
 #include "core/xlator.h"
 
 namespace ashlar {
@@ -36,6 +36,10 @@ class Selinux final : public Xlator {
   Result<Fgetxattr::Reply> fop(Call& call, Fgetxattr& op) override { return get(call, op); }
   Result<Setxattr::Reply> fop(Call& call, Setxattr& op) override { return set(call, op); }
   Result<Fsetxattr::Reply> fop(Call& call, Fsetxattr& op) override { return set(call, op); }
+  Result<Removexattr::Reply> fop(Call& call, Removexattr& op) override { return remove(call, op); }
+  Result<Fremovexattr::Reply> fop(Call& call, Fremovexattr& op) override {
+    return remove(call, op);
+  }
 
   Result<Void> reconfigure(const OptionMap& map) override {
     TRY(options_, load_options<Options>(map, name()));
@@ -55,6 +59,15 @@ class Selinux final : public Xlator {
   template <class F>
   Result<typename F::Reply> set(Call& call, F& op) {
     if (options_.selinux) rename_entry(op.dict, wire_name, disk_name);
+    return next(call, op);
+  }
+
+  template <class F>
+  Result<typename F::Reply> remove(Call& call, F& op) {
+    if (!options_.selinux) return next(call, op);
+    if (op.name_ == wire_name.text) op.name_ = disk_name.text;
+    // A request without a name removes all the keys of its xdata.
+    if (op.name_.empty()) rename_entry(op.xdata, wire_name, disk_name);
     return next(call, op);
   }
 

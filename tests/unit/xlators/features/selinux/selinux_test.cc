@@ -47,6 +47,28 @@ TEST_F(SelinuxTest, GivesTheLabelBackUnderItsOwnName) {
   });
 }
 
+TEST_F(SelinuxTest, RemovesTheStoredLabelAndNotTheBricksOwn) {
+  with(ashlar_xlator, {}, [&] {
+    std::vector<std::string> removed;
+    const auto record = [&](Call&, auto& op) -> Result<XdataReply> {
+      if (!op.name_.empty()) removed.push_back(op.name_);
+      for (const auto& [key, value] : op.xdata) removed.emplace_back(key.text());
+      return XdataReply{};
+    };
+    child->on<Removexattr>(record);
+    child->on<Fremovexattr>(record);
+    Call call;
+    Removexattr bulk;
+    bulk.xdata.set_bytes(label, "");
+    EXPECT_TRUE(send(call, bulk));
+    EXPECT_TRUE(send(call, Removexattr{.name_ = std::string(label.text)}));
+    EXPECT_TRUE(send(call, Fremovexattr{.name_ = std::string(label.text)}));
+    EXPECT_TRUE(send(call, Removexattr{.name_ = "user.a"}));
+    const std::string name(stored.text);
+    EXPECT_EQ(removed, (std::vector<std::string>{name, name, name, "user.a"}));
+  });
+}
+
 TEST_F(SelinuxTest, PassesTheChildsErrorUp) {
   with(ashlar_xlator, {}, [&] {
     child->on<Getxattr>([](Call&, Getxattr&) -> Result<DictReply> { return fail(Errno::nodata); });
