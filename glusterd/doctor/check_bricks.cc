@@ -74,6 +74,19 @@ void check_volume(Services& services, const Volume& volume, Findings& findings) 
       fmt::format("'gluster volume info {}' shows the option in question", volume.name));
 }
 
+// The count of pending heals includes files in split brain, which only replicated volumes list.
+std::string heal_advice(const Volume& volume) {
+  std::string advice = fmt::format(
+      "'gluster volume heal {} info' names them. Self-heal repairs them when all bricks are up",
+      volume.name);
+  if (volume.type == VolumeType::replicate)
+    advice += fmt::format(
+        ", unless they are in split brain: 'gluster volume heal {} info split-brain' lists those, "
+        "and docs/guide/heal-and-split-brain.md explains how to resolve them",
+        volume.name);
+  return advice;
+}
+
 }  // namespace
 
 void check_bricks(Services& services, const NodeFacts& facts, Findings& findings) {
@@ -98,9 +111,7 @@ void check_bricks(Services& services, const NodeFacts& facts, Findings& findings
           fmt::format(
               "brick {} lists {} files that need heal on other bricks or are being modified",
               one.name, one.disk->heals_pending),
-          fmt::format("They heal by themselves when all bricks are up; 'gluster volume "
-                      "heal {} info' names them",
-                      one.volume));
+          heal_advice(*volume));
   }
   for (const VolumeFacts& volume : facts.volumes)
     if (volume.is_self_heal_up && !*volume.is_self_heal_up)

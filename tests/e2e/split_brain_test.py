@@ -46,6 +46,20 @@ def split(volume, mount, names):
         restart(volume, mount)
 
 
+def test_doctor_says_how_to_resolve_a_split_brain(box):
+    volume, mount = make(box, ("replica", "2"), NO_QUORUM)
+    (mount / "file").write_text("base")
+    split(volume, mount, ["file"])
+
+    def report():
+        return " ".join(volume.node.gluster("doctor", check=False, timeout_s=100).stdout.split())
+
+    wait_for("the pending heals", lambda: f"heal {volume.name} info" in report())
+    advice = report()
+    assert f"gluster volume heal {volume.name} info split-brain" in advice, advice
+    assert "docs/guide/heal-and-split-brain.md" in advice and "by themselves" not in advice, advice
+
+
 def check_commands(box, form):
     volume, mount = make(box, form, NO_QUORUM)
     commands = {
