@@ -108,7 +108,7 @@ std::optional<std::uint32_t> ChangeRecords::allocate_slot(const Gfid& gfid) {
   std::call_once(slots_created_, [this] {
     if (slots_file_.is_open()) return;
     ::mkdirat(private_dir_, records_directory, 0700);  // it may exist
-    load_slots(true);                          // on failure, each record gets its own file
+    load_slots(true);                                  // on failure, each record gets its own file
   });
   std::unique_lock lock(mutex_);
   if (free_.empty()) return std::nullopt;
@@ -198,7 +198,8 @@ Errno ChangeRecords::write_file(const Gfid& gfid, const ChangeRecord& record,
   constexpr int flags = O_CREAT | O_WRONLY | O_CLOEXEC | O_NOFOLLOW;
   Descriptor file(::openat(private_dir_, path.c_str(), flags, 0600));
   if (!file && errno == ENOENT) {
-    if (::mkdirat(private_dir_, records_directory, 0700) != 0 && errno != EEXIST) return last_errno();
+    if (::mkdirat(private_dir_, records_directory, 0700) != 0 && errno != EEXIST)
+      return last_errno();
     file = Descriptor(::openat(private_dir_, path.c_str(), flags, 0600));
   }
   if (!file) return last_errno();
