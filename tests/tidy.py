@@ -41,6 +41,7 @@ THREADED = ("core/real_lane", "core/lent_lane", "core/log", "core/iobuf.cc", "cl
 MAY_LOCK = {
     "xlators/storage/posix/": "offloaded system calls run on several threads and share the state of an inode",
     "xlators/features/index/": "offloaded reads of an index directory share its stream",
+    "glusterd/services/creation_journal.": "all its methods run in offloaded work",
     "rpc/rdma/": "all lanes of a process share a device and its registered memory",
     "rpc/shm/": "buffers in shared memory are released on any thread",
 }
