@@ -55,8 +55,8 @@ void check_disk(const Volume& volume, const Brick& brick, Findings& findings) {
   if (!startable) {
     return findings.problem(
         "bricks", startable.error().text,
-        fmt::format(
-            "Mount the brick's disk. If it is a new one, see 'gluster volume reset-brick'"));
+        "Mount the brick's disk. If it is mounted, its file system may have failed: read the "
+        "kernel log. If it is a new disk, see 'gluster volume reset-brick'");
   }
   const Outcome<Void> xattrs = offload([&] { return check_xattrs(brick); });
   if (xattrs) return;

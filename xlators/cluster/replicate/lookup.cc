@@ -151,10 +151,11 @@ void Replicate::finish_resolution(Call& call, const Lookup& op, Lookup::Reply& r
 }
 
 Error Replicate::name_in_split_brain(const Loc& name) const {
-  return raise(Errno::io, fmt::format("{}: the bricks have different objects of this name: resolve "
-                                      "the gfid split brain; "
-                                      "if sizes or times are equal, use source-brick",
-                                      describe(name)))
+  return raise(Errno::io,
+               fmt::format("{}: the bricks have different objects of this name: resolve the gfid "
+                           "split brain; if sizes or times are equal, use source-brick; if the "
+                           "types differ, see docs/guide/heal-and-split-brain.md",
+                           describe(name)))
       .error();
 }
 

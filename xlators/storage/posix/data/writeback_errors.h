@@ -9,6 +9,7 @@
 #include "core/call.h"
 #include "core/gfid.h"
 #include "core/sync.h"
+#include "core/wire_errno.h"
 
 namespace ashlar::posix {
 
