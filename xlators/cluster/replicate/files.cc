@@ -17,15 +17,15 @@ Result<typename F::Reply> Replicate::open(Call& call, F& op, std::int32_t flags)
   TRY(const Readable readable, replicas_.readable(call, inode));
   Answers<F> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet opened = succeeded(answers);
-  const ChildSet good = readable.data | readable.metadata;
-  const bool has_quorum = group_.quorum().is_met(opened);
-  // If a good child lacks the object, it is being removed or replaced. Reads on a minority would
-  // fail later; with this error the caller looks up the name again.
-  if (const ChildSet lacking = without_object(answers) & good; !has_quorum && !lacking.empty())
-    return std::unexpected(answers[lacking.front()]->error());
-  // A stale child may lack the object. One good child is then enough for reading.
-  if (opened.empty() || (!has_quorum && (opened & good).empty()))
-    return std::unexpected(shortfall(group_, answers));
+  if (opened.empty() || !group_.quorum().is_met(opened)) {
+    // A stale child may lack the object. One good child is then enough for reading.
+    const ChildSet good = readable.data | readable.metadata;
+    if ((opened & good).empty()) return std::unexpected(shortfall(group_, answers));
+    // If a good child lacks it, the object is being removed or replaced. Reads on a minority would
+    // fail later; with this error the caller looks up the name again.
+    if (const ChildSet lacking = without_object(answers) & good; !lacking.empty())
+      return std::unexpected(answers[lacking.front()]->error());
+  }
   typename F::Reply reply = std::move(**answers[opened.front()]);
   std::array<FdPtr, children_max> fds;
   fds[opened.front()] = std::move(reply.fd);

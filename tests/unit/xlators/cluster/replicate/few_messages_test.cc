@@ -276,7 +276,8 @@ TEST_F(FewMessagesTest, ASmallFileIsHealedInOnePiece) {
     EXPECT_NE(seen[1].find("lookup inodelk inodelk lookup write setattr fsync xattrop inodelk"),
               std::string::npos)
         << seen[1];
-    EXPECT_NE(seen[0].find("lookup inodelk inodelk lookup read xattrop inodelk"), std::string::npos)
+    EXPECT_NE(seen[0].find("lookup inodelk inodelk lookup read fsync xattrop inodelk"),
+              std::string::npos)
         << seen[0];
     EXPECT_NE(seen[2].find("lookup inodelk inodelk lookup xattrop inodelk"), std::string::npos)
         << seen[2];
