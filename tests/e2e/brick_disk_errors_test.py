@@ -15,7 +15,7 @@ from lib.case import expect_errno, timeout
 from lib.disks import FILE_SYSTEMS, SHARDS, DiskVolume
 
 MARKER = b"THIS-SECTOR-GOES-BAD"
-WRITE_ERRORS = (errno.EIO, errno.ENOSPC)
+WRITE_ERRORS = (errno.EIO, errno.ENOSPC, errno.EROFS)  # EROFS: the failure has also aborted the journal
 
 
 def make(box, file_system, form="single", options=()):
