@@ -117,7 +117,8 @@ def attributes(root):
     for path in [root, *root.rglob("*")]:
         stat = path.lstat()
         name = str(path.relative_to(root))
-        found[name] = (stat.st_mtime_ns, stat.st_ctime_ns, stat.st_size, stat.st_nlink, stat.st_mode)
+        size = None if path.is_dir() else stat.st_size  # a directory's size depends on its history on that brick
+        found[name] = (stat.st_mtime_ns, stat.st_ctime_ns, size, stat.st_nlink, stat.st_mode)
     return found
 
 
