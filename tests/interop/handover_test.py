@@ -61,7 +61,8 @@ def raw(brick):
         for name in folders + files:
             path = os.path.join(folder, name)
             status = os.lstat(path)
-            keys = os.listxattr(path, follow_symlinks=False)
+            # Ashlar's bricks write the cache epoch at each start.
+            keys = set(os.listxattr(path, follow_symlinks=False)) - {"trusted.ashlar.cache-epoch"}
             found[os.path.relpath(path, brick)] = {
                 "mode": oct(status.st_mode),
                 "ino": status.st_ino,
