@@ -273,14 +273,15 @@ Result<Symlink::Reply> Posix::serve(Call& call, Symlink& op) {
     TRY_VOID(parent.resolve_parent());
     reply.preparent = parent.iatt();
     TRY_VOID(check_parent_for_new_name(parent, op.loc.name, op.xdata, name()));
-    if (::symlinkat(op.linkname.c_str(), parent.fd(), op.loc.name.c_str()) != 0)
-      return fail(last_errno(), name());
-    UndoName undo(parent.fd(), op.loc.name, 0, log_);
-    const Node node = Node::of_name(parent.fd(), op.loc.name);
     const Creation creation{*brick_,  settings, log_,          call,
                             op.xdata, gfid,     parent.gfid(), op.loc.name};
-    TRY_VOID(initialize_object(creation, node, S_IFLNK | 0777,
-                               ownership_below(parent.before(), call), made.object));
+    const SpecialFile link{.mode = S_IFLNK | 0777,
+                           .owner = ownership_below(parent.before(), call),
+                           .target = op.linkname.c_str()};
+    if (const Result<Void> named = create_special(creation, parent.fd(), link, made.object); !named)
+      return fail(named.error().code, name(), named.error().detail);
+    UndoName undo(parent.fd(), op.loc.name, 0, log_);
+    const Node node = Node::of_name(parent.fd(), op.loc.name);
     TRY_VOID(link_new_handle(creation, node, parent.fd(), made.object, st));
     undo.keep();
     reply.stat = attributes_of(st, gfid);

@@ -61,6 +61,17 @@ Result<Void> set_requested_xattrs(const Creation& creation, const Node& node, in
 /// cost  2 to 4 syscalls and 1 for each xattr of the request
 Result<Void> initialize_object(const Creation& creation, const Node& node, std::uint32_t mode,
                                const Ownership& owner, Object& object);
+/// A symbolic link, device, pipe or socket to create.
+struct SpecialFile {
+  std::uint32_t mode = 0;  ///< With the file type.
+  Ownership owner;
+  dev_t device = 0;
+  const char* target = "";  ///< Of a symbolic link.
+};
+/// Creates and initializes the object under creation.name in `dirfd`. The handle is still missing.
+/// cost  as initialize_object and 1 syscall; 4 more for an internal fop
+Result<Void> create_special(const Creation& creation, int dirfd, const SpecialFile& file,
+                            Object& object);
 /// Links a new non-directory to its handle. `st` receives its attributes after the link.
 /// cost  2 syscalls; 3 for an object without mdata
 Result<Void> link_new_handle(const Creation& creation, const Node& node, int dirfd, Object& object,

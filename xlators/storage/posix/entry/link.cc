@@ -11,6 +11,8 @@ namespace ashlar::posix {
 
 namespace {
 
+Errno errno_of(const Result<Void>& outcome) { return outcome ? Errno::ok : outcome.error().code; }
+
 /// Removes the entry that blocks a mknod or link with force-replace, if it is a linkto file.
 Errno replace_linkto(const Brick& brick, int dirfd, const std::string& name) {
   const Node node = Node::of_name(dirfd, name);
@@ -60,6 +62,9 @@ Result<Mknod::Reply> Posix::serve(Call& call, Mknod& op) {
     reply.preparent = parent.iatt();
     TRY_VOID(check_parent_for_new_name(parent, name_below, op.xdata, name()));
     const std::uint32_t mode = settings.file_mode(masked(op.mode, op.umask));
+    const Ownership owner = ownership_below(parent.before(), call);
+    const Creation creation{*brick_,  settings, log_,          call,
+                            op.xdata, gfid,     parent.gfid(), name_below};
     bool is_linked = false;
     Descriptor file;
     auto make = [&]() -> Errno {
@@ -68,14 +73,14 @@ Result<Mknod::Reply> Posix::serve(Call& call, Mknod& op) {
       if (is_linked) return Errno::ok;
       if (may_exist && is_storage_error(last_errno())) return last_errno();
       if (may_be_open) {
-        const Result<Void> named = brick_->relink(gfid, parent.fd(), name_below);
-        is_relinked = named.has_value();
-        if (named || named.error().code != Errno::noent)
-          return named ? Errno::ok : named.error().code;
+        const Errno named = errno_of(brick_->relink(gfid, parent.fd(), name_below));
+        is_relinked = named == Errno::ok;
+        if (named != Errno::noent) return named;
       }
-      if (type != S_IFREG)
-        return ::mknodat(parent.fd(), name_below.c_str(), type | mode, op.dev) == 0 ? Errno::ok
-                                                                                    : last_errno();
+      if (type != S_IFREG) {
+        const SpecialFile special{.mode = type | mode, .owner = owner, .device = op.dev};
+        return errno_of(create_special(creation, parent.fd(), special, made.object));
+      }
       file = Descriptor(::openat(parent.fd(), name_below.c_str(),
                                  O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, mode));
       return file ? Errno::ok : last_errno();
@@ -84,15 +89,12 @@ Result<Mknod::Reply> Posix::serve(Call& call, Mknod& op) {
     if (outcome != Errno::ok) return fail(outcome, name());
     UndoName undo(parent.fd(), name_below, 0, log_);
     const Node node = file ? Node::of_fd(file.get()) : Node::of_name(parent.fd(), name_below);
-    const Creation creation{*brick_,  settings, log_,          call,
-                            op.xdata, gfid,     parent.gfid(), name_below};
     if (is_relinked) {
       undo.keep();
       TRY_VOID(set_requested_xattrs(creation, node, 0));
     }
     if (!is_linked && !is_relinked) {
-      TRY_VOID(initialize_object(creation, node, type | mode,
-                                 ownership_below(parent.before(), call), made.object));
+      if (file) TRY_VOID(initialize_object(creation, node, type | mode, owner, made.object));
       TRY_VOID(link_new_handle(creation, node, parent.fd(), made.object, st));
     } else {
       if (settings.options.gfid2path)

@@ -1,5 +1,6 @@
 // lookup by name or by gfid, which also repairs missing gfids and handles.
 #include <sys/xattr.h>
+#include <unistd.h>
 
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
@@ -29,11 +30,22 @@ bool is_being_created(const FileTime& ctime, const FileTime& now) {
   return age_s == 0 || (age_s == 1 && now.nsec < ctime.nsec);
 }
 
+/// Removes a linkto file whose creation was interrupted. It may lack the linkto xattr, so with a
+/// gfid it would be an empty file that hides the real file on another subvolume.
+/// errors  noent if it is removed
+Error remove_unfinished_linkto(const NamedLookup& lookup, int dirfd) {
+  if (::unlinkat(dirfd, lookup.op.loc.name.c_str(), 0) != 0) return Error(last_errno());
+  lookup.log.info("removed the unfinished linkto file {}", describe(lookup.op.loc));
+  return Error(Errno::noent);
+}
+
 /// Assigns the request's gfid-req to an object that has no gfid.
-Result<Gfid> heal_gfid(const NamedLookup& lookup, const Node& node, const Found& found) {
+Result<Gfid> heal_gfid(const NamedLookup& lookup, int dirfd, const Node& node, const Found& found) {
   FileTime ctime = attributes_of(found.st, {}).ctime;
   if (found.mdata) ctime = found.mdata->ctime;
   if (is_being_created(ctime, lookup.now)) return fail(Errno::noent);
+  if (is_linkto(found.st) && found.st.st_size == 0 && found.st.st_nlink == 1)
+    return std::unexpected(remove_unfinished_linkto(lookup, dirfd));
   const auto wanted = lookup.op.xdata.get_gfid(keys::gfid_req);
   if (!wanted || wanted->is_null()) {
     if (lookup.op.xdata.get_int(keys::gfidless_lookup).value_or(0) != 0) return Gfid::null();
@@ -121,7 +133,7 @@ Result<Void> identify(const NamedLookup& lookup, int dirfd, Found& found) {
   }
   if (is_unknown) {
     Result<Gfid> gfid = read_gfid(node);
-    if (!gfid && gfid.error().code == Errno::nodata) gfid = heal_gfid(lookup, node, found);
+    if (!gfid && gfid.error().code == Errno::nodata) gfid = heal_gfid(lookup, dirfd, node, found);
     if (!gfid) return std::unexpected(gfid.error());
     found.gfid = *gfid;
     if (found.gfid.is_null()) return Void{};

@@ -1,4 +1,7 @@
+#include <sys/inotify.h>
 #include <sys/wait.h>
+
+#include <fstream>
 
 #include "tests/unit/xlators/storage/posix/posix_test.h"
 #include "xlators/storage/posix/fragments/change_records.h"
@@ -37,6 +40,57 @@ TEST_F(PosixCrashTest, ACreationIsFinishedByTheNextLookup) {
       must(Unlink{.loc = Loc::of(root(), name)});
       EXPECT_FALSE(exists(handle(found.stat.gfid)));
     }
+  });
+}
+
+/// With a gfid, it would be an empty file that hides the real one on another subvolume.
+TEST_F(PosixCrashTest, AnUnfinishedLinktoFileIsRemovedByTheNextLookup) {
+  serve([&] {
+    Dict gfidless;
+    gfidless.set_int(keys::gfidless_lookup, 1);
+    const std::map<std::string, Dict> requests = {
+        {"plain", {}}, {"offer", with_gfid(fresh())}, {"gfidless", gfidless}};
+    for (const auto& [name, xdata] : requests) std::ofstream(path(name)).close();
+    std::ofstream(path("data")) << "text";
+    for (const char* name : {"plain", "offer", "gfidless", "data"})
+      ASSERT_EQ(::chmod(path(name).c_str(), 01000), 0);
+    EXPECT_EQ(error_of(Lookup{.loc = Loc::of(root(), "plain")}), Errno::noent);
+    EXPECT_TRUE(exists(path("plain"))) << "its creation may be under way";
+    this_fiber::sleep_for(std::chrono::milliseconds(1100));
+    for (const auto& [name, xdata] : requests) {
+      EXPECT_EQ(error_of(Lookup{.loc = Loc::of(root(), name), .xdata = xdata}), Errno::noent);
+      EXPECT_FALSE(exists(path(name))) << name;
+    }
+    EXPECT_EQ(lookup(root(), "data", with_gfid(fresh())).stat.size, 4u);
+  });
+}
+
+TEST_F(PosixCrashTest, ACopyOfASpecialFileIsCompleteWhenItGetsItsName) {
+  serve([&] {
+    const Descriptor watch(::inotify_init1(IN_NONBLOCK));
+    ASSERT_GE(::inotify_add_watch(watch.get(), path("").c_str(), IN_ATTRIB), 0);
+    const auto internal = [&] {
+      Dict xdata = with_gfid(fresh());
+      xdata.set_text(keys::internal_fop, "yes");
+      xdata.set_text(DictKey("trusted.color"), "red");
+      return xdata;
+    };
+    const Symlink link{.loc = Loc::of(root(), "link"), .linkname = "far", .xdata = internal()};
+    const Mknod pipe{.loc = Loc::of(root(), "pipe"), .mode = S_IFIFO | 0640, .xdata = internal()};
+    for (const Iatt& made : {must(link).stat, must(pipe).stat}) {
+      EXPECT_EQ(made.nlink, 1u);
+      EXPECT_GT(::lgetxattr(handle(made.gfid).c_str(), "trusted.color", nullptr, 0), 0);
+    }
+    std::array<char, 4096> events{};
+    for (ssize_t at = 0, end = ::read(watch.get(), events.data(), events.size()); at < end;) {
+      inotify_event event{};
+      std::memcpy(&event, events.data() + at, sizeof event);
+      EXPECT_EQ(event.len, 0u) << events.data() + at + sizeof event << " changed under its name";
+      at += static_cast<ssize_t>(sizeof event + event.len);
+    }
+    EXPECT_EQ(error_of(link), Errno::exist);
+    EXPECT_EQ(error_of(pipe), Errno::exist);
+    EXPECT_TRUE(std::filesystem::is_empty(path(".glusterfs/unlink")));
   });
 }
 
