@@ -47,6 +47,7 @@ xlator_dir = get_option('libdir') / 'ashlar' / 'xlator'
 
 threads_dep = dependency('threads')
 fmt_dep = dependency('fmt')
+isal_dep = dependency('libisal')
 libevent_dep = dependency('libevent_core')
 libevent_pthreads_dep = dependency('libevent_pthreads')
 boost_context_dep = dependency('boost', modules: ['context'])

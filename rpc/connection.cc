@@ -7,6 +7,7 @@
 #include <array>
 
 #include "core/check.h"
+#include "rpc/codec/record_checksum.h"
 
 namespace ashlar {
 namespace {
@@ -118,8 +119,10 @@ void Connection::post(XdrWriter request, FlushPolicy policy) {
 }
 
 Result<Void> Connection::send(XdrWriter message, Payload payload, FlushPolicy policy) {
+  IoBuf head = message.take();
+  if (has_checksums_) head = record_checksum::add_to(head, payload);
   Result<Void> sent =
-      outgoing_.send({.head = message.take(), .payload = std::move(payload)}, policy);
+      outgoing_.send({.head = std::move(head), .payload = std::move(payload)}, policy);
   if (!sent) close(Error(Errno::notconn, "rpc", "sending failed: " + describe(sent.error())));
   return sent;
 }
@@ -335,10 +338,16 @@ Error Connection::read_all() {
       if (served_.wait() == Wake::canceled) return Error(Errno::canceled, "rpc");
     if (lost_) return reason_;
     Result<RecordReader::Record> record = reader_.next(splitter);
+    if (!record && record.error() == Errno::badmsg && has_checksums_)
+      log_.warning("closing the connection to {}: {}", peer().text, record.error().detail);
     if (!record) return std::move(record).error();
     if (lost_) return reason_;
     last_heard_ = lane_.now();
     bytes_received_ += onc::mark_bytes + record->body.size() + record->payload.size();
+    if (reader_.has_seen_checksums()) {
+      has_checksums_ = true;
+      bytes_received_ += record_checksum::extra_bytes;
+    }
     if (Result<Void> taken = take_record(*std::move(record)); !taken) {
       log_.warning("closing: {}", describe(taken.error()));
       return std::move(taken).error();

@@ -119,6 +119,18 @@ class Connection {
     ticket_ = std::move(ticket);
     known_by_ = known_by;
   }
+  /// Whether checksums of records would be of use: TLS has its own, and a local link is no network.
+  bool benefits_from_checksums() const {
+    return !peer().certified_name && !transport_->has_local_link();
+  }
+  /// Lets the peer begin to send checksums. If it does, this end sends them too.
+  void accept_checksums() { reader_.accept_checksums(); }
+  /// Begins to send checksums to a peer that accepts them.
+  void start_checksums() {
+    accept_checksums();
+    has_checksums_ = true;
+  }
+  bool has_checksums() const { return has_checksums_; }
   void set_outstanding_max(std::size_t count);
   void set_timeouts(Nanos ping, Nanos frame);
 
@@ -186,6 +198,7 @@ class Connection {
   SendQueue outgoing_;
   std::unique_ptr<Slot> state_;
   onc::Flavor flavor_ = onc::Flavor::glusterfs_v2;
+  bool has_checksums_ = false;
   std::uint32_t references_ = 0;
 
   std::unique_ptr<WaitingTable> waiting_;

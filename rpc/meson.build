@@ -1,6 +1,7 @@
 rpc_lib = shared_library('ashlar-rpc',
   'client.cc', 'connection.cc', 'send_queue.cc', 'server.cc',
-  'codec/dict_codec.cc', 'codec/glfs4.cc', 'codec/onc.cc', 'codec/record.cc', 'codec/xdr.cc',
+  'codec/dict_codec.cc', 'codec/glfs4.cc', 'codec/onc.cc', 'codec/record.cc', 'codec/record_checksum.cc',
+  'codec/xdr.cc',
   'rdma/load_module.cc', 'rdma/stream.cc',
   'shm/link.cc', 'shm/memory.cc', 'shm/rings.cc',
   'tls/context.cc', 'tls/diagnosis.cc', 'tls/openssl.cc', 'tls/options.cc', 'tls/secure_access.cc', 'tls/tls.cc',
@@ -9,6 +10,6 @@ rpc_lib = shared_library('ashlar-rpc',
   'transport/transport.cc',
   protocol_sources,
   override_options: jumbo,
-  dependencies: [core_dep, dependency('openssl', version: '>=3.0')], install: true)
+  dependencies: [core_dep, isal_dep, dependency('openssl', version: '>=3.0')], install: true)
 rpc_dep = declare_dependency(link_with: rpc_lib, dependencies: core_dep)
 subdir('rdma')

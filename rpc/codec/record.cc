@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "rpc/codec/onc.h"
+#include "rpc/codec/record_checksum.h"
 #include "rpc/shm/memory.h"
 
 namespace ashlar {
@@ -18,6 +19,15 @@ constexpr std::size_t look_bytes_max = RecordReader::buffer_bytes / 2;
 
 std::unexpected<Error> bad_record(std::string detail) {
   return fail(Errno::badmsg, "rpc", std::move(detail));
+}
+
+std::unexpected<Error> damaged_record() {
+  return bad_record(
+      "a message has a wrong checksum: check the network equipment and the memory of both hosts");
+}
+
+std::unexpected<Error> long_record(std::size_t bytes, std::size_t limit) {
+  return bad_record(fmt::format("a record of {} bytes, {} are allowed", bytes, limit));
 }
 
 struct Mark {
@@ -136,20 +146,42 @@ Result<RecordReader::Record> RecordReader::next(RecordSplitter& splitter) {
   const ShmBorrower* borrower = transport_.borrower();
   const std::byte* at = buffer_.data() + begin_;
   const Mark mark = borrower ? read_mark_of_lender(at) : read_mark(at);
+  if (has_seen_checksums_ || (accepts_checksums_ && (mark.bytes & record_checksum::flag) != 0))
+    return next_with_checksums(splitter);
   begin_ += onc::mark_bytes;
-  if (mark.bytes > limit_)
-    return bad_record(fmt::format("a record of {} bytes, {} are allowed", mark.bytes, limit_));
+  if (mark.bytes > limit_) return long_record(mark.bytes, limit_);
   if (!mark.is_last) return next_of_fragments(splitter, mark.bytes);
-  TRY(const std::size_t body_bytes, find_payload(splitter, mark.bytes));
+  return read_record(splitter, mark.bytes, mark.is_lent);
+}
+
+Result<RecordReader::Record> RecordReader::next_with_checksums(RecordSplitter& splitter) {
+  constexpr std::size_t header_bytes = onc::mark_bytes + record_checksum::extra_bytes;
+  has_seen_checksums_ = true;
+  TRY_VOID(need(header_bytes, true));
+  XdrReader in(head(header_bytes));
+  const std::size_t bytes = in.u32() & ~(onc::last_fragment | record_checksum::flag);
+  if (in.u32() != record_checksum::of(head(onc::mark_bytes))) return damaged_record();
+  const std::uint32_t expected = in.u32();
+  begin_ += header_bytes;
+  if (bytes > limit_) return long_record(bytes, limit_);
+  TRY(Record record, read_record(splitter, bytes, false));
+  if (record_checksum::of(record.body.bytes(), record.payload) != expected) return damaged_record();
+  return record;
+}
+
+/// The record mark has been consumed.
+Result<RecordReader::Record> RecordReader::read_record(RecordSplitter& splitter, std::size_t bytes,
+                                                       bool is_lent) {
+  TRY(const std::size_t body_bytes, find_payload(splitter, bytes));
   if (body_bytes > body_bytes_max)
     return bad_record(fmt::format("a message of {} bytes without its payload", body_bytes));
   Record record;
   TRY(record.body, take(body_bytes));
-  if (mark.is_lent) {
-    TRY(const IoBuf places, take(mark.bytes - body_bytes));
-    TRY(record.payload, borrower->borrow(places.bytes()));
+  if (is_lent) {
+    TRY(const IoBuf places, take(bytes - body_bytes));
+    TRY(record.payload, transport_.borrower()->borrow(places.bytes()));
   } else {
-    TRY(record.payload, read_payload(mark.bytes - body_bytes));
+    TRY(record.payload, read_payload(bytes - body_bytes));
   }
   return record;
 }

@@ -51,11 +51,15 @@ class RecordReader {
 
   /// The longest record that is accepted from now on.
   void set_limit(std::size_t bytes) { limit_ = bytes; }
+  /// Accepts records with checksums (record_checksum.h) from now on. After the first one, every
+  /// record must have them.
+  void accept_checksums() { accepts_checksums_ = true; }
+  bool has_seen_checksums() const { return has_seen_checksums_; }
 
   /// The next record. Suspends.
   /// errors  notconn: the peer closed the stream between two records · connreset: within one ·
-  ///         badmsg: a record that breaks the format or the limit, after which the stream is of no
-  ///         use · those of Transport::receive
+  ///         badmsg: a record that breaks the format or the limit or has a wrong checksum, after
+  ///         which the stream is of no use · those of Transport::receive
   Result<Record> next(RecordSplitter& splitter);
 
  private:
@@ -68,10 +72,13 @@ class RecordReader {
   Result<IoBuf> take(std::size_t count);
   Result<Void> read_into(std::span<std::byte> target);
   Result<Payload> read_payload(std::size_t count);
+  Result<Record> next_with_checksums(RecordSplitter& splitter);
+  Result<Record> read_record(RecordSplitter& splitter, std::size_t bytes, bool is_lent);
   Result<Record> next_of_fragments(RecordSplitter& splitter, std::size_t first_bytes);
 
   Transport& transport_;
   std::size_t limit_ = record_bytes_max;
+  bool accepts_checksums_ = false, has_seen_checksums_ = false;
   IoBuf buffer_;
   std::size_t begin_ = 0;
   std::size_t end_ = 0;

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "core/sim_lane.h"
+#include "rpc/codec/record_checksum.h"
 #include "rpc/codec/xdr.h"
 
 namespace ashlar {
@@ -82,13 +83,14 @@ struct Outcome {
 
 /// All records of a stream, and what ended it.
 Outcome read_stream(const std::string& bytes, RecordSplitter& splitter, std::size_t limit,
-                    std::size_t piece_bytes = 1 << 30) {
+                    std::size_t piece_bytes = 1 << 30, bool accepts_checksums = false) {
   Outcome outcome;
   SimLane lane(1);
   lane.spawn([&] {
     TextTransport transport(bytes, piece_bytes);
     RecordReader reader(transport);
     reader.set_limit(limit);
+    if (accepts_checksums) reader.accept_checksums();
     for (;;) {
       Result<RecordReader::Record> record = reader.next(splitter);
       if (!record) {
@@ -216,6 +218,25 @@ TEST(Records, HavePageAlignedPayloads) {
     EXPECT_EQ(record->payload.to_string(), std::string(bytes, 'p'));
   });
   lane.run();
+}
+
+TEST(RecordChecksums, DetectEveryFlippedBitAfterTheFirstRecord) {
+  const std::string body = word(8) + "body", payload = "payload";
+  const IoBuf head = IoBuf::copy_of(fragment(body + payload)).slice(0, 4 + body.size());
+  const std::string checked =
+      std::string(record_checksum::add_to(head, Payload(IoBuf::copy_of(payload))).text()) + payload;
+  FirstWord splitter;
+  const Outcome whole = read_stream(fragment(body) + checked + checked, splitter, 1000, 3, true);
+  EXPECT_EQ(whole.payloads, (std::vector<std::string>{"", payload, payload}));
+  EXPECT_EQ(read_stream(checked, splitter, 1000).error.code, Errno::badmsg) << "not negotiated";
+  for (std::size_t bit = 0; bit < checked.size() * 8; ++bit) {
+    std::string stream = checked + checked;
+    char& byte = stream[checked.size() + bit / 8];
+    byte = static_cast<char>(byte ^ (1 << bit % 8));
+    const Outcome outcome = read_stream(stream, splitter, 1000, 1000, true);
+    EXPECT_EQ(outcome.bodies.size(), 1u) << bit;
+    EXPECT_EQ(outcome.error.code, Errno::badmsg) << bit;
+  }
 }
 
 }  // namespace

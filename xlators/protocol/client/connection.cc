@@ -4,6 +4,7 @@
 #include "core/process.h"
 #include "protocol/caller_flags.h"
 #include "protocol/handshake_keys.h"
+#include "rpc/codec/record_checksum.h"
 #include "rpc/shm/link.h"
 #include "rpc/tls/secure_access.h"
 #include "xlators/protocol/client/client.h"
@@ -252,9 +253,14 @@ Dict ProtocolClient::handshake_dict() {
 }
 
 Result<Void> ProtocolClient::set_volume(Connection& connection) {
+  Dict request = handshake_dict();
+  if (options_.uses_checksums && connection.benefits_from_checksums()) {
+    request.set_int(record_checksum::handshake_key, 1);
+    connection.accept_checksums();
+  }
   TRY(const auto reply,
       connection.ask<msg::SetvolumeReply>(msg::programs::handshake, msg::setvolume,
-                                          msg::SetvolumeRequest{.dict = {handshake_dict()}},
+                                          msg::SetvolumeRequest{.dict = {std::move(request)}},
                                           lane().now() + handshake_time));
   return accept_answer(reply);
 }
@@ -370,6 +376,7 @@ void ProtocolClient::dump(StateDump& out) const {
   out.value("near-link", has_local_link_ ? 1 : 0);
   out.value("near-memory", connection.has_lender() ? 1 : 0);
   out.value("near-rings", connection.has_rings() ? 1 : 0);
+  out.value("checksums", connection.has_checksums() ? 1 : 0);
   out.value("calls-waiting", connection.calls_waiting());
   out.value("total-bytes-read", connection.bytes_received());
   out.value("total-bytes-written", connection.outgoing().bytes_sent());

@@ -33,6 +33,7 @@ struct Options {
   std::int64_t reconnect_wait = -1;
   bool uses_local_reads = true;
   bool uses_local_links = true;
+  bool uses_checksums = true;
 
   static constexpr auto keys = std::tuple{
       key("remote-host", &Options::remote_host, "Host of the brick"),
@@ -73,6 +74,8 @@ struct Options {
           "42, "
           "but 0 below replicate and disperse, which go on with the other bricks")
           .range(-1, 86400),
+      key("ashlar.checksums", &Options::uses_checksums,
+          "Protect the messages of new connections with checksums, if the brick can"),
       key("ashlar.near-links", &Options::uses_local_links,
           "Use unix sockets and shared memory for bricks on this host"),
       key("ashlar.near-reads", &Options::uses_local_reads,
