@@ -1,4 +1,4 @@
-"""flipping_proxy.py PORT TARGET_PORT BYTES: relays TCP on 127.0.0.1, and flips a bit after every BYTES in each direction.
+"""flipping_proxy.py PORT TARGET_PORT BYTES: relays TCP on 127.0.0.1, and flips a bit every BYTES in each direction.
 
 It prints "ready", and then the direction of each flip.
 """
