@@ -21,6 +21,13 @@ std::string implicit_name(const GraphSpec& spec, const XlatorSpec& anchor, std::
   return name;
 }
 
+/// A mount that bypasses the page cache wants every read to reach the bricks.
+std::optional<OptionMap> sequential_read_options(const XlatorSpec& write_behind, const GraphSpec&,
+                                                 const Arguments& arguments) {
+  if (arguments.mount.direct_io == MountOptions::DirectIo::on) return std::nullopt;
+  return write_behind.options;
+}
+
 }  // namespace
 
 std::span<const ImplicitXlator> implicit_xlators() {
@@ -28,6 +35,9 @@ std::span<const ImplicitXlator> implicit_xlators() {
       // Bricks.
 
       // Clients.
+      {.type = "performance/sequential-read",
+       .anchor_type = "performance/write-behind",
+       .options = &sequential_read_options},
   };
   return rules;
 }

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "client/libgfapi/calls/attributes.h"
+#include "protocol/append_keys.h"
 
 namespace ashlar::gfapi {
 namespace {
@@ -116,8 +116,10 @@ Result<Written> write_range(Request& request, const FdPtr& fd, std::uint64_t off
   if (fd->flags() & O_APPEND) {
     // Bricks append whatever offset is given, but translators that order other fops against this
     // write need the real offset.
-    TRY(const Iatt now, attributes_of(request, fd));
-    written.end = now.size;
+    Fstat ask{.fd = fd};
+    ask.xdata.set_uint(append_keys::offset_only, 1);
+    TRY(const Fstat::Reply now, request.send(ask));
+    written.end = now.stat.size;
   }
   for (const IoBuf& buffer : data.buffers()) {
     Write write{.fd = fd, .offset = written.end, .data = Payload(buffer)};

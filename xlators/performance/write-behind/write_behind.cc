@@ -15,6 +15,7 @@
 #include <unordered_set>
 
 #include "core/xlator.h"
+#include "protocol/append_keys.h"
 #include "xlators/performance/write-behind/write_queue.h"
 
 namespace ashlar::write_behind {
@@ -36,8 +37,8 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
  public:
   struct Options {
     bool flush_behind = false;
-    Size window{.bytes = 1 << 20};
-    Size aggregate{.bytes = 128 << 10};
+    Size window{.bytes = 8 << 20};
+    Size aggregate{.bytes = 4 << 20};
     bool trickling = true;
     bool strict_direct = false;
     bool strict_order = false;
@@ -64,6 +65,7 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   using EveryFopXlator<WriteBehind>::fop;
   Result<Write::Reply> fop(Call& call, Write& op) override;
   Result<Read::Reply> fop(Call& call, Read& op) override;
+  Result<Fstat::Reply> fop(Call& call, Fstat& op) override;
   Result<Flush::Reply> fop(Call& call, Flush& op) override;
   Result<Fsync::Reply> fop(Call& call, Fsync& op) override;
   Result<Lk::Reply> fop(Call& call, Lk& op) override;
@@ -232,6 +234,15 @@ Result<Read::Reply> WriteBehind::fop(Call& call, Read& op) {
   if (WriteQueue* queue = find_queue(op.fd->inode()); queue && !queue->empty())
     TRY_VOID(queue->wait_written({.start = op.offset, .end = op.offset + op.size}));
   return next(call, op);
+}
+
+Result<Fstat::Reply> WriteBehind::fop(Call& call, Fstat& op) {
+  const WriteQueue* queue = find_queue(op.fd->inode());
+  const std::optional<std::uint64_t> offset = queue ? queue->append_offset() : std::nullopt;
+  if (!op.xdata.erase(append_keys::offset_only) || !offset) return every(call, op);
+  Fstat::Reply reply;
+  reply.stat.size = *offset;
+  return reply;
 }
 
 Result<Fsync::Reply> WriteBehind::fop(Call& call, Fsync& op) {

@@ -10,22 +10,24 @@ namespace {
 
 constexpr Nanos retry_after = std::chrono::seconds(1);
 
-/// Copies a small payload, which would otherwise pin the large buffer in which it arrived.
-Payload compact(const Payload& data) {
-  constexpr std::size_t copied_max = 32 << 10;
-  if (data.size() > copied_max) return data;
-  IoBuf copy = IoBuf::allocate(data.size());
-  std::byte* end = copy.data();
-  for (const IoBuf& buffer : data.buffers()) end = std::ranges::copy(buffer.bytes(), end).out;
-  return Payload(std::move(copy));
-}
+/// Bounds the fibers of a file, and the time that the search for overlaps takes.
+constexpr std::size_t chunks_max = 256;
+
+bool is_append(const Write& op) { return (op.fd->flags() & O_APPEND) != 0; }
 
 }  // namespace
 
+/// When many files are written at once, they share the link and each needs less of a window.
+bool WriteQueue::has_room() const {
+  constexpr std::uint64_t shared_windows = 4, guaranteed_bytes = 1 << 20;
+  if (unwritten_ >= policy_.window || waiting_.size() + in_flight_.size() >= chunks_max)
+    return false;
+  return unwritten_ < guaranteed_bytes || outlet_.unwritten_total < shared_windows * policy_.window;
+}
+
 Result<Void> WriteQueue::wait_for_room() {
-  const auto has_room = [this] { return unwritten_ < policy_.window || has_failed(); };
   ++waiters_;
-  const Wake wake = changed_.wait_until(has_room);
+  const Wake wake = changed_.wait_until([this] { return has_room() || has_failed(); });
   --waiters_;
   if (wake == Wake::canceled) return fail(Errno::canceled);
   for (const Chunk& chunk : in_flight_)
@@ -34,37 +36,44 @@ Result<Void> WriteQueue::wait_for_room() {
 }
 
 Range WriteQueue::order_range(const Write& op) const {
-  if (op.fd->flags() & O_APPEND) return {};
+  if (is_append(op)) return {};
   const std::uint64_t end = op.offset + op.data.size();
   return {.start = end > known_size_ ? std::min(op.offset, known_size_) : op.offset, .end = end};
 }
 
 void WriteQueue::add(const Call& call, const Write& op) {
   unwritten_ += op.data.size();
-  if (!merge_into_last(call, op)) {
+  outlet_.unwritten_total += op.data.size();
+  const std::uint64_t end = op.offset + op.data.size();
+  append_offset_ = is_append(op) ? std::optional(end) : std::nullopt;
+  if (waiting_.empty() || !may_merge(waiting_.back(), call, op)) {
     waiting_.push_back(Chunk{
         .number = next_number_++,
         // Bricks clear set-ID bits when a user other than root writes.
         .call = {.uid = call.uid, .gid = call.gid, .pid = call.pid, .lk_owner = call.lk_owner},
-        .op = {.fd = op.fd, .offset = op.offset, .flag = op.flag, .data = compact(op.data)},
+        .op = {.fd = op.fd, .offset = op.offset, .flag = op.flag},
         .range = order_range(op)});
   }
+  // A chunk keeps its number when it grows, because a fop may be waiting for its earlier data.
+  Chunk& last = waiting_.back();
+  last.data.append(op.data);
+  last.range.end = std::max(last.range.end, end);
+  std::vector<Writer>& others = last.other_writers;
+  if (op.fd != last.op.fd && std::ranges::find(others, op.fd, &Writer::fd) == others.end())
+    others.push_back({.fd = op.fd, .pid = call.pid});
   dispatch();
 }
 
-bool WriteQueue::merge_into_last(const Call& call, const Write& op) {
-  if (waiting_.empty()) return false;
-  Chunk& last = waiting_.back();
-  const bool is_adjacent = last.op.offset + last.op.data.size() == op.offset;
-  if (!is_adjacent || last.op.fd != op.fd || last.op.flag != op.flag ||
-      last.call.lk_owner != call.lk_owner || last.call.pid != call.pid ||
+/// The appends of several processes merge too, or a shared log would take a round trip for each
+/// line. The bricks append a chunk in one piece, and so each write in it. The lock owner matters
+/// only on a locked file, where a mandatory lock may refuse the write.
+bool WriteQueue::may_merge(const Chunk& last, const Call& call, const Write& op) const {
+  if (last.op.offset + last.data.size() != op.offset || last.op.flag != op.flag ||
       last.call.uid != call.uid || last.call.gid != call.gid ||
-      last.op.data.size() + op.data.size() > policy_.aggregate_size)
+      last.data.size() + op.data.size() > policy_.aggregate_size)
     return false;
-  last.op.data.append(compact(op.data));
-  last.range.end = std::max(last.range.end, op.offset + op.data.size());
-  last.number = next_number_++;
-  return true;
+  if (is_append(op) && is_append(last.op) && !was_locked) return true;
+  return last.op.fd == op.fd && last.call.lk_owner == call.lk_owner && last.call.pid == call.pid;
 }
 
 /// Returns a chunk numbered below `before` that overlaps the range, preferably one that has failed.
@@ -117,6 +126,8 @@ void WriteQueue::give_up_failed() {
     chunk.is_given_up = true;
     --failures_;
     outlet_.data_lost(*chunk.op.fd, chunk.call.pid, *chunk.failure);
+    for (const Writer& other : chunk.other_writers)
+      outlet_.data_lost(*other.fd, other.pid, *chunk.failure);
   }
   changed_.notify_all();
 }
@@ -129,11 +140,14 @@ bool WriteQueue::must_wait(Chunks::const_iterator chunk) const {
   return std::ranges::any_of(in_flight_, is_met) || std::any_of(waiting_.begin(), chunk, is_met);
 }
 
-/// The last chunk is held back, so that it can grow, as long as no fop waits for it.
+/// The last chunk is held back, so that it can grow, as long as no fop waits for it. It grows as
+/// large as all that is in flight, because disperse takes a round trip for each write to a file.
 bool WriteQueue::is_held_back(Chunks::const_iterator chunk) const {
+  constexpr std::uint64_t worthwhile_bytes = 128 << 10;
   if (urgent_waiters_ > 0 || std::next(chunk) != waiting_.end()) return false;
   if (in_flight_.empty() && policy_.trickles) return false;
-  return chunk->op.data.size() < policy_.aggregate_size && unwritten_ < policy_.window;
+  return chunk->data.size() <
+         std::min(policy_.aggregate_size, std::max(worthwhile_bytes, in_flight_bytes_));
 }
 
 /// While older writes are in flight, small ones are collected and sent together, with one system
@@ -142,8 +156,7 @@ bool WriteQueue::is_held_back(Chunks::const_iterator chunk) const {
 bool WriteQueue::is_collecting() const {
   constexpr std::size_t batch = 8, small_bytes = 16 << 10;
   return urgent_waiters_ == 0 && !in_flight_.empty() && waiting_.size() < batch &&
-         !waiting_.empty() && waiting_.back().op.data.size() <= small_bytes &&
-         unwritten_ < policy_.window;
+         !waiting_.empty() && waiting_.back().data.size() <= small_bytes && has_room();
 }
 
 void WriteQueue::dispatch() {
@@ -155,6 +168,8 @@ void WriteQueue::dispatch() {
       if (policy_.keeps_order) return;
       continue;
     }
+    chunk->op.data = chunk->data.take();
+    in_flight_bytes_ += chunk->op.data.size();
     in_flight_.splice(in_flight_.end(), waiting_, chunk);
     outlet_.spawn([this, chunk] { send(chunk); });
   }
@@ -199,6 +214,8 @@ void WriteQueue::finish(Chunks::iterator chunk) {
                         chunk->failure ? describe(*chunk->failure) : "the graph is stopping");
   if (chunk->has_failed()) --failures_;
   unwritten_ -= chunk->op.data.size();
+  outlet_.unwritten_total -= chunk->op.data.size();
+  in_flight_bytes_ -= chunk->op.data.size();
   last_end_ = outlet_.count_ended();
   in_flight_.erase(chunk);
   dispatch();

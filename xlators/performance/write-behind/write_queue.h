@@ -5,11 +5,13 @@
 #include <limits>
 #include <list>
 #include <optional>
+#include <vector>
 
 #include "core/call.h"
 #include "core/fops.h"
 #include "core/log.h"
 #include "core/sync.h"
+#include "xlators/performance/write-behind/merged_data.h"
 
 namespace ashlar::write_behind {
 
@@ -22,10 +24,10 @@ struct Range {
 
 /// The settings that all queues of a graph share.
 struct Policy {
-  std::uint64_t window = 1 << 20;            ///< Unwritten bytes per file at which writers wait.
-  std::uint64_t aggregate_size = 128 << 10;  ///< Adjacent writes are merged up to this size.
-  bool trickles = true;      ///< A small write is sent at once if no write is in flight.
-  bool keeps_order = false;  ///< No write passes another one.
+  std::uint64_t window = 0;          ///< Unwritten bytes per file at which writers wait.
+  std::uint64_t aggregate_size = 0;  ///< Adjacent writes are merged up to this size.
+  bool trickles = true;              ///< A small write is sent at once if no write is in flight.
+  bool keeps_order = false;          ///< No write passes another one.
 };
 
 class WriteQueue;
@@ -46,14 +48,19 @@ class Outlet {
   virtual Lane& queue_lane() const = 0;
   virtual const Log& log() const = 0;
 
+  /// Bytes acknowledged and not written, in all queues. The queues keep the count.
+  std::uint64_t unwritten_total = 0;
+
  protected:
   ~Outlet() = default;
 };
 
 /// The writes of one file that were acknowledged and are not on the bricks yet.
 ///
-/// A write is sent when it overlaps no older one. A failed write stays in the queue and is retried
-/// every second. It fails every wait that includes it, until drain() discards it.
+/// A write is sent when it overlaps no older one. Writes that extend the file are thus sent one at
+/// a time, so that no client sees a hole where data is still on its way. Those that wait meanwhile
+/// are merged into one chunk. A failed write stays in the queue and is retried every second. It
+/// fails every wait that includes it, until drain() discards it.
 /// cost  one fiber, and a copy of at most 32 KiB, for each write that is sent; waits are linear in
 ///       the number of queued writes
 class WriteQueue final : public Slot {
@@ -76,6 +83,10 @@ class WriteQueue final : public Slot {
   bool may_outdate(std::uint64_t ended) const { return !empty() || last_end_ > ended; }
   /// Bytes acknowledged and not written.
   std::uint64_t unwritten() const { return unwritten_; }
+  /// The offset after the latest write, if that is an append and still queued.
+  std::optional<std::uint64_t> append_offset() const {
+    return empty() ? std::nullopt : append_offset_;
+  }
 
   /// Waits until a write may be acknowledged. Suspends.
   /// errors  that of an earlier write · canceled
@@ -103,11 +114,17 @@ class WriteQueue final : public Slot {
   bool was_locked = false;
 
  private:
+  struct Writer {
+    FdPtr fd;
+    std::int32_t pid;
+  };
   struct Chunk {
     std::uint64_t number;
     Call call;
-    Write op;
+    Write op;  ///< Has no data until the chunk is sent.
     Range range;
+    MergedData data = {};                    ///< Empty once the chunk is sent.
+    std::vector<Writer> other_writers = {};  ///< Of merged appends, one for each further fd.
     std::uint64_t written = 0;
     std::optional<Error> failure = {};
     bool is_given_up = false;
@@ -116,7 +133,8 @@ class WriteQueue final : public Slot {
   using Chunks = std::list<Chunk>;
 
   Range order_range(const Write& op) const;
-  bool merge_into_last(const Call& call, const Write& op);
+  bool has_room() const;
+  bool may_merge(const Chunk& last, const Call& call, const Write& op) const;
   const Chunk* conflict(const Range& range, std::uint64_t before) const;
   bool must_wait(Chunks::const_iterator chunk) const;
   bool is_held_back(Chunks::const_iterator chunk) const;
@@ -132,6 +150,8 @@ class WriteQueue final : public Slot {
   Inode& inode_;
   Chunks waiting_, in_flight_;
   std::uint64_t unwritten_ = 0;
+  std::uint64_t in_flight_bytes_ = 0;
+  std::optional<std::uint64_t> append_offset_;
   std::uint64_t last_end_ = 0;  // Outlet::count_ended at the end of the latest write
   std::uint64_t next_number_ = 0;
   std::uint64_t known_size_ = 0;  // the file has at least this size

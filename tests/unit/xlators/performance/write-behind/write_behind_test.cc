@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <random>
 
+#include "protocol/append_keys.h"
 #include "tests/unit/xlators/xlator_test.h"
 
 extern "C" const ashlar::XlatorModule ashlar_xlator;
@@ -44,7 +45,9 @@ class WriteBehindTest : public XlatorTest {
       writer = call.uid;
       ++in_flight;
       in_flight_max = std::max(in_flight_max, in_flight);
+      if (writes_in_turn) turn.lock();
       this_fiber::sleep_for(delay());
+      if (writes_in_turn) turn.unlock();
       --in_flight;
       if (failure != Errno::ok) return fail(failure);
       ++writes;
@@ -110,6 +113,8 @@ class WriteBehindTest : public XlatorTest {
   std::mt19937 random{1};
   std::uniform_int_distribution<int> delay_us{50, 400};
   Errno failure = Errno::ok;
+  bool writes_in_turn = false;  ///< As disperse does.
+  Mutex turn;
   std::uint32_t writer = 0;
   std::size_t short_write = std::string::npos;
   int writes = 0, flushes = 0, in_flight = 0, in_flight_max = 0;
@@ -249,6 +254,77 @@ TEST_F(WriteBehindTest, AppendsStayInOrder) {
     for (std::uint64_t i = 0; i < 8; ++i) write(i * 2 % 16, "ab");
     EXPECT_EQ(fsync(), Errno::ok);
     EXPECT_EQ(in_flight_max, 1);
+  });
+}
+
+TEST_F(WriteBehindTest, AStreamMovesMegabytesPerRoundTrip) {
+  with_file([&] {
+    writes_in_turn = true;
+    const std::string block(128 << 10, 'b');
+    for (const char* pass : {"extends the file", "overwrites it"}) {
+      writes = 0;
+      for (std::uint64_t i = 0; i < 256; ++i) write(i * block.size(), block);
+      EXPECT_EQ(fsync(), Errno::ok);
+      EXPECT_LE(writes, 16) << pass;
+    }
+    EXPECT_EQ(content.size(), 32u << 20);
+  });
+}
+
+TEST_F(WriteBehindTest, ManyFilesShareFourWindows) {
+  with_file([&] {
+    const std::string block(1 << 20, 'b');
+    const Nanos start = lane.now();
+    std::uint64_t acknowledged = 0;
+    for (; lane.now() == start; ++acknowledged) {
+      if (acknowledged % 8 == 0)
+        fd = FdPtr(new Fd(inode(static_cast<std::uint8_t>(7 + acknowledged)), O_RDWR));
+      write(acknowledged % 8 * block.size(), block);
+    }
+    EXPECT_EQ(acknowledged, 34u) << "the fifth file waits with its second write";
+  });
+}
+
+TEST_F(WriteBehindTest, AnFsyncWaitsForDataWithWhichALaterWriteMerges) {
+  with_file([&] {
+    write(0, "in flight,");
+    write(10, "waiting,");
+    Nursery other_thread;
+    other_thread.spawn([&] { write(18, "later"); });
+    EXPECT_EQ(fsync(), Errno::ok);
+    EXPECT_TRUE(synced.starts_with("in flight,waiting,")) << synced;
+    other_thread.join();
+  });
+}
+
+TEST_F(WriteBehindTest, AppendsOfSeveralDescriptorsMergeAndEachLearnsOfALoss) {
+  with_file([&] {
+    const FdPtr fds[] = {FdPtr(new Fd(inode(7), O_WRONLY | O_APPEND)),
+                         FdPtr(new Fd(inode(7), O_WRONLY | O_APPEND))};
+    std::string expected;
+    const auto append_lines = [&](int count) {
+      for (int i = 0; i < count; ++i) {
+        fd = fds[i % 2];
+        Call call;
+        Fstat ask{.fd = fd};
+        ask.xdata.set_uint(append_keys::offset_only, 1);
+        ASSERT_EQ(send(call, ask)->stat.size, expected.size());
+        ASSERT_TRUE(write(expected.size(), std::to_string(i) + "\n"));
+        expected += std::to_string(i) + "\n";
+      }
+    };
+    append_lines(5000);
+    EXPECT_EQ(fsync(), Errno::ok);
+    EXPECT_EQ(content, expected);
+    EXPECT_EQ(writes, 2);
+
+    append_lines(3);  // the first goes out alone, and the chunk of the others belongs to fds[1]
+    while (writes == 2) this_fiber::sleep_for(1us);
+    failure = Errno::nospc;
+    fd = fds[1];
+    EXPECT_EQ(flush(), Errno::nospc);
+    fd = fds[0];
+    EXPECT_EQ(flush(), Errno::nospc);
   });
 }
 
