@@ -4,13 +4,16 @@ A contender has a `name`, a mounted directory `path`, the pids of its processes 
 and can mount anew, so that its client has cached nothing.
 """
 
+import functools
 import os
 import subprocess
 import time
 from pathlib import Path
 
+from lib.network import remote_node
 from lib.shell import wait_for
 from lib.volume import Volume
+from peers import PEERS
 
 _CPUCLOCK_SCHED = 2
 
@@ -41,29 +44,43 @@ def resident_mib(pid):
     raise AssertionError(f"process {pid} has ended")
 
 
+@functools.cache
+def client_node(box, product, round_trip_us):
+    """The host of a product's clients at this distance from the servers. None for the servers' own host."""
+    return None if round_trip_us is None else remote_node(box, round_trip_us, product)
+
+
 class Managed:
     """A product's volume, made, started and mounted by its own glusterd and gluster."""
 
-    def __init__(self, box, name, which, store, form, options=(), equip=lambda node: None):
+    def __init__(self, box, name, which, store, form, options=(), equip=lambda node: None, round_trip_us=None):
         self.name = name
         self._node = box.node(which)
         equip(self._node)
-        (store / name).mkdir()
+        home = store / f"node{self._node.index}"
+        home.mkdir()
         words, bricks = FORMS[form]
         self.has_copies = "replica" in words
         self.has_fragments = "disperse" in words
-        self.volume = Volume.create(self._node, name="bench", store=store / name, options=options, form=words,
-                                    bricks=bricks)  # fmt: skip
-        self._mount = self._node.mount(self._node, self.volume.name)
-        self.path = self._mount.path
+        self.volume = Volume.create(self._node, name="bench", store=home, options=options, form=words, bricks=bricks)
+        self._mount = None
+        self.move_client(round_trip_us)
 
     def pids(self):
         bricks = [self.volume.brick_pid(index) for index in range(len(self.volume.bricks))]
         return {"client": [self._mount.client_pid()], "brick": bricks}
 
     def remount(self):
-        self._mount.unmount()
-        self._mount = self._node.mount(self._node, self.volume.name)
+        self._mount_on(self._mount.node)
+
+    def move_client(self, round_trip_us):
+        """Mounts anew, on a host at this distance."""
+        self._mount_on(client_node(self._node.sandbox, self._node.product, round_trip_us) or self._node)
+
+    def _mount_on(self, node):
+        if self._mount:
+            self._mount.unmount()
+        self._mount = node.mount(self._node, self.volume.name)
         self.path = self._mount.path
 
 
@@ -98,14 +115,26 @@ class PassThrough:
         self._process.wait(10)
 
 
+def parse_name(name):
+    """Splits `ashlar:KEY=VALUE:KEY=VALUE` into the product and its volume options. Raises ValueError."""
+    product, *settings = name.split(":")
+    if product not in ("gluster", "ashlar", "fuse", *PEERS):
+        raise ValueError(f"{product}: there are gluster, ashlar, fuse, {', '.join(PEERS)}")
+    if settings and (product not in ("gluster", "ashlar") or not all("=" in one for one in settings)):
+        raise ValueError(f"{name}: only gluster and ashlar take volume options, as in ashlar:KEY=VALUE")
+    return product, [one.split("=", 1) for one in settings]
+
+
 def make(box, names, options, store):
     """The contenders of these names, all mounted."""
     made = []
     for name in names:
-        if name == "gluster":
-            made.append(Managed(box, name, box.theirs, store, options.volume))
-        elif name == "ashlar":
-            made.append(Managed(box, name, box.ours, store, options.volume))
+        product, settings = parse_name(name)
+        if product in ("gluster", "ashlar"):
+            which = box.ours if product == "ashlar" else box.theirs
+            made.append(Managed(box, name, which, store, options.volume, settings, round_trip_us=options.round_trip_us))
+        elif product in PEERS:
+            made.append(PEERS[product](box, store, client_node(box, box.theirs, options.round_trip_us)))
         else:
             made.append(PassThrough(box, name, options.programs / "passthrough", store))
     return made

@@ -1,8 +1,11 @@
 """All groups of rows, in the order of the table."""
 
+import network_rows
 import programs
 import recovery
 import rows
 
-ONCE = [rows.Memory()]
-GROUPS = [rows.SmallFiles(1), rows.SmallFiles(8), rows.LargeFile(), programs.SourceTree(), *recovery.GROUPS, *ONCE]
+TREE = network_rows.TreeCommands()
+ONCE = [network_rows.RoundTrips(), rows.Memory()]
+GROUPS = [TREE, network_rows.Streams(), rows.SmallFiles(1), rows.SmallFiles(8), rows.LargeFile(), programs.SourceTree(),
+          *recovery.GROUPS, *ONCE]

@@ -8,7 +8,7 @@ import statistics
 import time
 from pathlib import Path
 
-from groups import GROUPS
+from groups import GROUPS, TREE
 
 
 class Results:
@@ -22,6 +22,11 @@ class Results:
 
     def rows(self):
         return [row for group in GROUPS for row in group.rows if any(key[0] == row for key in self.samples)]
+
+    def further_contenders(self):
+        """Those that have no fixed column in the table."""
+        names = dict.fromkeys(name for _, name in self.samples)
+        return [name for name in names if name not in ("gluster", "ashlar", "fuse")]
 
     def median(self, row, contender):
         samples = self.samples.get((row, contender))
@@ -57,6 +62,8 @@ def _geometric_mean(ratios):
 def _number(value):
     if value is None:
         return "-"
+    if 0 < value < 1:
+        return f"{value:.2f}"
     return f"{value:.0f}" if value >= 100 else f"{value:.1f}"
 
 
@@ -66,7 +73,8 @@ def _times(value):
 
 def table(results):
     """The table as text. The CPU columns are client + brick."""
-    head = ["row", "unit", "gluster", "ashlar", "fuse", "ashlar/gluster", "ashlar/fuse", "+-%",
+    names = ["gluster", "ashlar", "fuse", *results.further_contenders()]
+    head = ["row", "unit", *names, "ashlar/gluster", "ashlar/fuse", "+-%",
             "cpu us/op gluster", "cpu us/op ashlar"]  # fmt: skip
     lines = [head]
     for row in results.rows():
@@ -78,7 +86,7 @@ def table(results):
             for name in ("gluster", "ashlar")
         ]
         lines.append([
-            row.name, row.unit, *(_number(results.median(row, n)) for n in ("gluster", "ashlar", "fuse")),
+            row.name, row.unit, *(_number(results.median(row, n)) for n in names),
             _times(ratio) + (" <" if ratio and ratio < 1 else ""),
             _times(results.ratio(row, "ashlar", "fuse")), f"{100 * spread:.0f}", *cpu,
         ])  # fmt: skip
@@ -86,7 +94,7 @@ def table(results):
     text = ["  ".join(cell.ljust(width) if not i else cell.rjust(width)
                       for i, (cell, width) in enumerate(zip(line, widths))).rstrip()
             for line in lines]  # fmt: skip
-    return "\n".join(text + [_summary(results)])
+    return "\n".join(text + [_summary(results), *_tree_summaries(results, names)])
 
 
 def _summary(results):
@@ -102,6 +110,19 @@ def _summary(results):
     if savings := [theirs / ours for theirs, ours in work if theirs and ours]:
         text += f"\nper operation, gluster takes {_geometric_mean(savings):.2f} times as much CPU time as ashlar"
     return text + _doubt()
+
+
+def _tree_summaries(results, names):
+    """For each of Ashlar's contenders, a line about the commands on a tree."""
+    rivals = [name for name in names if not name.startswith(("ashlar", "fuse"))]
+    for ours in (name for name in names if name.startswith("ashlar")):
+        ratios = [ratio for row in TREE.rows if (ratio := results.ratio(row, ours, "gluster"))]
+        if not ratios:
+            continue
+        lost = [f"{row.name} ({rival})" for row in TREE.rows for rival in rivals
+                if (results.ratio(row, ours, rival) or 1) < 1]  # fmt: skip
+        yield (f"on the tree, {ours} is {_geometric_mean(ratios):.2f} times as fast as gluster (geometric mean of "
+               f"{len(ratios)} rows); it loses in {'; '.join(lost) or 'none'}")  # fmt: skip
 
 
 def _doubt():
@@ -131,6 +152,8 @@ def write_json(path, results, options):
         "cpus": [line.split(":", 1)[1].strip() for line in Path("/proc/cpuinfo").read_text().splitlines()
                  if line.startswith("model name")],
         "scratch": options.scratch,
+        "volume": options.volume,
+        "round_trip_us": options.round_trip_us,
         "sizes": vars(options.sizes),
     }  # fmt: skip
     Path(path).write_text(json.dumps({"about": about, "rows": rows}, indent=1) + "\n")

@@ -20,6 +20,7 @@ class Sizes:
     heal_files         small files that are healed
     heal_mib           size of the large file that is healed
     moved_files        files of the volume that grows and shrinks
+    tree_entries       files, directories and links of the source tree
     """
 
     rounds: int
@@ -31,15 +32,16 @@ class Sizes:
     heal_files: int
     heal_mib: int
     moved_files: int
+    tree_entries: int
 
 
 SIZES = {
     "full": Sizes(rounds=5, small_1=4000, small_8=8000, large_mib=1024, fio_s=4, memory_files=100_000,
-                  heal_files=10_000, heal_mib=4096, moved_files=50_000),
+                  heal_files=10_000, heal_mib=4096, moved_files=50_000, tree_entries=1400),
     "quick": Sizes(rounds=3, small_1=800, small_8=1600, large_mib=256, fio_s=1, memory_files=5_000,
-                   heal_files=1_000, heal_mib=256, moved_files=3_000),
+                   heal_files=1_000, heal_mib=256, moved_files=3_000, tree_entries=700),
     "smoke": Sizes(rounds=1, small_1=40, small_8=80, large_mib=8, fio_s=1, memory_files=200,
-                   heal_files=20, heal_mib=4, moved_files=60),
+                   heal_files=20, heal_mib=4, moved_files=60, tree_entries=20),
 }
 
 FILE_BYTES = 4096
@@ -47,14 +49,14 @@ FILE_BYTES = 4096
 
 @dataclass(frozen=True)
 class Row:
-    """One line of the table. `unit` ends in /s where more is better; for others less is better."""
+    """One line of the table. `unit` ends in /s or /RT where more is better; for others less is better."""
 
     name: str
     unit: str
 
     @property
     def more_is_better(self):
-        return self.unit.endswith("/s")
+        return self.unit.endswith(("/s", "/RT"))
 
 
 @dataclass
@@ -220,7 +222,8 @@ class Memory:
     """
 
     name = "memory"
-    rows = [Row("client memory after N files", "MiB"), Row("brick memory after N files", "MiB")]
+    rows = [Row("client memory after N files", "MiB"), Row("brick memory after N files", "MiB"),
+            Row("client memory after listing N files", "MiB")]
 
     def run(self, contender, options, wanted):
         if "brick" not in contender.pids():
@@ -232,3 +235,7 @@ class Memory:
         run(argv, timeout_s=1800)
         for row, role in zip(self.rows, ("client", "brick")):
             yield row, Sample(max(map(resident_mib, contender.pids()[role])), {}, {})
+        contender.remount()
+        folder = contender.path / self.name
+        run([options.programs / "smallfile", "list", folder, options.sizes.memory_files, 8, 0], timeout_s=1800)
+        yield self.rows[2], Sample(resident_mib(contender.pids()["client"][0]), {}, {})
