@@ -4,10 +4,11 @@ at a time (tests/sim/mutants/*.patch), and demands that the simulator finds out.
 
     tests/sim/mutants.py BUILD-DIRECTORY [NAME...]      # all, or those named
 
-A patch changes one source file. Only that file is compiled, with the command that the build
-directory uses for it, and linked with the module's other objects into a module of its own, which
-the simulator loads in place of the sound one; for core, into a library that is preloaded; for
-glusterd, into a simulator of its own. Sources and build directory stay as they are.
+A patch changes one source file, or several that are compiled as one unit. Only that is compiled,
+with the command that the build directory uses for it, and linked with the module's other objects
+into a module of its own, which the simulator loads in place of the sound one; for core, into a
+library that is preloaded; for glusterd, into a simulator of its own. Sources and build directory
+stay as they are.
 """
 
 import json
@@ -79,17 +80,22 @@ def objects_of(build, library):
 
 def build_mutant(build, patch, scratch):
     """Returns the directory to load modules from, a core library, or a simulator."""
-    name = re.search(r"^\+\+\+ b/(\S+)", patch.read_text(), re.M).group(1)
-    source = ROOT / name
-    changed = scratch / name
-    changed.parent.mkdir(parents=True)
-    changed.write_bytes(source.read_bytes())
+    names = re.findall(r"^\+\+\+ b/(\S+)", patch.read_text(), re.M)
+    for name in names:
+        (scratch / name).parent.mkdir(parents=True, exist_ok=True)
+        (scratch / name).write_bytes((ROOT / name).read_bytes())
+    name = names[0]
+    source, changed = ROOT / name, scratch / name
     subprocess.run(["patch", "-s", "-p1", "-d", scratch, "-i", patch], check=True)
 
     command, output, compiled = compile_command(build, source)
-    if others := included_by(compiled):
+    others = included_by(compiled)
+    copies = {str(ROOT / each): scratch / each for each in names}
+    if len(names) > 1 and not copies.keys() <= set(others):
+        sys.exit(f"{patch.name} changes sources that {build} does not compile as one unit")
+    if others:
         changed = scratch / "mutant.cpp"
-        paths = [scratch / name if other == str(source) else other for other in others]
+        paths = [copies.get(other, other) for other in others]
         changed.write_text("".join(f'#include "{path}"\n' for path in paths))
     built = scratch / "mutant.o"
     command[command.index("-c") + 1] = str(changed)
