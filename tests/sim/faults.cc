@@ -156,7 +156,10 @@ void Faults::cut_power(RandomStream& random, const Bricks& bricks) {
   RandomStream commits = random.fork();
   for (const std::size_t brick : bricks)
     cluster_.file_system(brick).expect_power_loss(commits.below(2) * commits.below(changes_max));
-  wait(random);
+  if (cluster_.shape().fails_after_sync)
+    wait_for_commits(1 + random.below(changes_max), bricks);
+  else
+    wait(random);
   say("bricks {} lose power", fmt::join(bricks, ", "));
   Nursery at_once;
   for (const std::size_t brick : bricks)
@@ -165,6 +168,16 @@ void Faults::cut_power(RandomStream& random, const Bricks& bricks) {
   wait(random);
   say("bricks {} start again", fmt::join(bricks, ", "));
   for (const std::size_t brick : bricks) cluster_.start_brick(brick);
+}
+
+void Faults::wait_for_commits(std::uint64_t count, const Bricks& bricks) {
+  const auto seen = std::make_shared<std::uint64_t>(0);
+  for (const std::size_t brick : bricks)
+    cluster_.file_system(brick).on_commit = [self = self_, seen] {
+      ++*seen;
+      if (*self) (*self)->changed_.notify_all();
+    };
+  changed_.wait_until([&] { return is_over_ || *seen >= count; }, cluster_.lane().now() + 10s);
 }
 
 void Faults::inject_errors(RandomStream& random, const Bricks& bricks) {

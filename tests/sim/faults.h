@@ -59,6 +59,7 @@ class Faults {
 
   void strike_disks(RandomStream& random, const FailingDisks& disks);
   void cut_power(RandomStream& random, const Bricks& bricks);
+  void wait_for_commits(std::uint64_t count, const Bricks& bricks);
   void inject_errors(RandomStream& random, const Bricks& bricks);
 
   Cluster& cluster_;

@@ -228,6 +228,7 @@ void FileSystem::before_metadata_change() {
 
 void FileSystem::commit_journal() {
   if (!committed_) return;
+  if (on_commit) on_commit();
   TreeImage image = TreeImage::of(brick_);
   // In the order of the names, because inode numbers differ from run to run.
   std::map<ino_t, TreeImage::Node> left = std::exchange(image.nodes, {});

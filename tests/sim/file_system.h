@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -45,6 +46,8 @@ class FileSystem {
   /// A commit copies the whole directory, so commits are recorded only from this call to the next
   /// power loss.
   void expect_power_loss(std::uint64_t changes);
+  /// Is called after each commit of the journal while a power loss is expected.
+  std::function<void()> on_commit;
   /// Decides what survives. Later system calls have no effect on it.
   void cut_power();
   /// Replaces the directory with what has survived. The brick must have stopped.

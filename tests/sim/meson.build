@@ -29,7 +29,8 @@ foreach volume, seeds : {'rebalance': 300, 'rebalance2x3': 60, 'shard': 100, 're
 endforeach
 # Power loss and disk errors.
 foreach volume : ['replica3+redundancy', 'arbiter+redundancy', 'disperse3+redundancy', 'rebalance2x3+redundancy',
-    'replica3+durability', 'disperse3+durability', 'rebalance+durability', 'shard+durability', 'rebalance-stripe+durability']
+    'replica3+durability', 'disperse3+durability', 'rebalance+durability', 'shard+durability', 'rebalance-stripe+durability',
+    'rebalance+sync-points']
   test('cluster-sim-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '1-3'], timeout: 300)
 endforeach
 test('cluster-sim-long-disk-faults', cluster_sim, args: ['--volume', '*+*', '--seeds', is_sanitized ? '4-4' : '4-23'],

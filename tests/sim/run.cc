@@ -106,6 +106,7 @@ class Run {
     const bool fails_all = draw(2) == 0;
     for (std::size_t i = 0; i < pattern_bricks; ++i)
       disks.pattern.push_back(draw(2) == 0 || fails_all);
+    if (cluster_.shape().fails_after_sync) disks.lose_power = true;
     Faults faults(cluster_, std::move(disks));
     faults.begin(1 + draw(3), operations * all.size() / 2);
     Nursery nursery;

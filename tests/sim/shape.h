@@ -37,6 +37,8 @@ struct Shape {
   bool is_striped = false;
   /// Whose applications they are. Unless that is root, bricks check permissions, and the root directory is as /tmp.
   std::uint32_t user = 0;
+  /// Power fails right after a sync, when a step that depends on the sync has just begun.
+  bool fails_after_sync = false;
   Guarantee guarantee = Guarantee::crashes;
 
   bool has_disk_faults() const { return guarantee != Guarantee::crashes; }

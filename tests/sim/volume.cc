@@ -73,6 +73,11 @@ const std::vector<Shape>& shapes() {
       if (kind.has_redundancy()) kinds.push_back(with_disk_faults(kind, Guarantee::redundancy));
       kinds.push_back(with_disk_faults(kind, Guarantee::durability));
     }
+    kinds.push_back({.name = "rebalance+sync-points",
+                     .groups = 2,
+                     .grows = true,
+                     .fails_after_sync = true,
+                     .guarantee = Guarantee::durability});
     return kinds;
   }();
   return all;
