@@ -1,4 +1,4 @@
-"""A client on another host, behind a link that delays frames or counts round trips.
+"""A client on another host, behind a link that delays packets or counts round trips.
 
     volume = Volume.create(box.node(), form=("replica", "3"), bricks=3)
     client = CountingClient(box)
@@ -12,13 +12,12 @@ import subprocess
 import sys
 import uuid
 
-from lib.shell import run
-
 # A count must show the product's round trips, not those of TCP's slow start or retransmissions.
+# Buffers start at the largest size that Linux gives them by default.
 _WIDE_OPEN_ROUTE = "initcwnd 8000 initrwnd 8000 rto_min 20s congctl reno quickack 1"
 _WIDE_OPEN_TCP = {
     "tcp_rmem": "4096 33554432 33554432",
-    "tcp_wmem": "4096 33554432 33554432",
+    "tcp_wmem": "4096 4194304 4194304",
     "tcp_early_retrans": "0",
     "tcp_slow_start_after_idle": "0",
 }
@@ -28,14 +27,14 @@ def remote_node(box, round_trip_us, product=None):
     """Returns a node without glusterd that has this round-trip time to all other nodes."""
     node = _other_host(box, product)
     if round_trip_us:
-        _replace_link(node, "delay", round_trip_us)
+        _slow_down(node, "delay", round_trip_us)
     return node
 
 
 class CountingClient:
     """A node whose link counts sequential round trips. Create it after the servers.
 
-    The link delivers frames only when all processes of the test wait. Requests that the client can
+    The link delivers packets only when all processes of the test wait. Requests that the client can
     send without waiting for a reply therefore share one round trip, and the count does not depend
     on the load of the machine. The product's timers still run in real time.
     """
@@ -44,7 +43,7 @@ class CountingClient:
         self.node = _other_host(box, product)
         self._counter = box.scratch / self.node.name / "round-trips"
         self._counter.write_bytes(bytes(8))
-        _replace_link(self.node, "count", self._counter)
+        _slow_down(self.node, "count", self._counter)
         script = [f"echo {value} > /proc/sys/net/ipv4/{key}" for key, value in _WIDE_OPEN_TCP.items()]
         script.append(f"ip route change 10.98.0.0/24 dev eth0 {_WIDE_OPEN_ROUTE}")
         for node in box.nodes:
@@ -74,16 +73,11 @@ def _other_host(box, product):
     return node
 
 
-def _replace_link(node, *mode):
-    """Puts slow_link in the place of the node's veth pair. It ends with the sandbox's namespaces."""
+def _slow_down(node, *mode):
+    """Sends all that arrives at the node through slow_link, which ends with the sandbox's namespaces."""
     program = node.sandbox.scratch / "programs" / "slow_link"
     if not program.exists():
-        node.sandbox.compile("slow_link.c")
-    name = f"veth{node.index}"
-    run(["ip", "link", "delete", name])
-    argv = [program, name, node.network_namespace(), "eth0", *map(str, mode)]
-    with subprocess.Popen(argv, stdout=subprocess.PIPE).stdout as output:
+        node.sandbox.compile("slow_link.c", "-lnetfilter_queue", "-lnfnetlink")
+    with node.start([program, *mode], stdout=subprocess.PIPE).stdout as output:
         assert output.readline() == b"ready\n", "slow_link did not start"
-    run(["ip", "link", "set", name, "master", "br0", "txqueuelen", "20000", "up"])
-    node.run(["ip", "addr", "add", f"{node.address}/24", "dev", "eth0"])
-    node.run(["ip", "link", "set", "eth0", "txqueuelen", "20000", "up"])
+    node.run(["iptables-legacy", "-A", "INPUT", "-i", "eth0", "-j", "NFQUEUE"])

@@ -92,10 +92,6 @@ class Node:
         """A file of the node's own view (say /run/gluster/x), for reading from the test."""
         return Path(f"/proc/{self._holder.pid}/root{path}")
 
-    def network_namespace(self):
-        """The path by which a program enters the node's network namespace."""
-        return f"/proc/{self._holder.pid}/ns/net"
-
     # -- glusterd -------------------------------------------------------------------------------
 
     def start_glusterd(self, arguments=()):

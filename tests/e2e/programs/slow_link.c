@@ -1,24 +1,19 @@
-// An Ethernet link between two network namespaces that delays frames. It needs no netem.
+// Holds back the packets of netfilter queue 0, to simulate a slow link without netem.
 //
-//   slow_link NAME NETNS NAME_THERE delay MICROSECONDS
-//   slow_link NAME NETNS NAME_THERE count FILE
+//   slow_link delay MICROSECONDS   holds each packet for that long
+//   slow_link count FILE           holds all packets until every process of the PID namespace waits
 //
-// The program creates the TAP device NAME in its own namespace (the servers' end) and NAME_THERE in
-// the namespace NETNS (the client's end), prints "ready", and forwards frames until it is killed.
-//
-// delay  Each frame takes half of the given round-trip time.
-// count  The link holds frames until every process of the PID namespace waits, and then delivers
-//        those of one direction. It is thus slower than any computation, however loaded the machine
-//        is. FILE holds the number of round trips that carried TCP data, as a 64-bit integer.
+// If the queue receives all packets that arrive at a host, each hold is one round trip of that
+// host. With `count` the link is slower than any computation, however loaded the machine is, and
+// FILE has the number of round trips as a 64-bit integer. The packets stay in the kernel and are
+// not copied. The program prints "ready" and runs until it is killed.
 
+#include <arpa/inet.h>
 #include <dirent.h>
 #include <err.h>
 #include <fcntl.h>
-#include <linux/if_tun.h>
-#include <linux/virtio_net.h>
-#include <net/ethernet.h>
-#include <net/if.h>
-#include <netinet/in.h>
+#include <libnetfilter_queue/libnetfilter_queue.h>
+#include <linux/netfilter.h>
 #include <poll.h>
 #include <sched.h>
 #include <stdbool.h>
@@ -26,28 +21,23 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
+enum { packets_max = 1 << 15 };  // the kernel drops further packets
 static const int64_t second_ns = 1000000000;
 
-struct frame {
-  struct frame* next;
-  int64_t due_ns;
-  size_t size;
-  unsigned char bytes[66000];  // a virtio header and up to 64 KiB of TCP segments
-};
+// A ring of the packets that are held, from `oldest` up to but not including `newest`.
+static struct {
+  uint32_t id;
+  int64_t arrived_ns;
+} held[packets_max];
+static uint32_t oldest, newest;
 
-// The frames that travel in one direction, oldest first.
-struct direction {
-  int from, to;
-  struct frame *first, *last;
-};
-
-static struct direction to_servers, to_client;
-static struct frame* unused_frames;
+static struct nfq_handle* netfilter;
+static struct nfq_q_handle* queue;
 static int own_pid;
 
 static int64_t clock_ns(clockid_t clock) {
@@ -56,70 +46,50 @@ static int64_t clock_ns(clockid_t clock) {
   return now.tv_sec * second_ns + now.tv_nsec;
 }
 
-// With segmentation and checksum offload, one system call moves 64 KiB whatever the MTU is.
-static int create_device(const char* name) {
-  struct ifreq request = {.ifr_flags = IFF_TAP | IFF_NO_PI | IFF_VNET_HDR};
-  snprintf(request.ifr_name, sizeof request.ifr_name, "%s", name);
-  int fd = open("/dev/net/tun", O_RDWR | O_NONBLOCK);
-  if (fd < 0 || ioctl(fd, TUNSETIFF, &request) || ioctl(fd, TUNSETOFFLOAD, TUN_F_CSUM | TUN_F_TSO4))
-    err(1, "cannot create the TAP device %s", name);
-  return fd;
+static int hold(struct nfq_q_handle* from, struct nfgenmsg* header, struct nfq_data* packet,
+                void* context) {
+  (void)from, (void)header, (void)context;
+  held[newest % packets_max].id = ntohl(nfq_get_msg_packet_hdr(packet)->packet_id);
+  held[newest++ % packets_max].arrived_ns = clock_ns(CLOCK_MONOTONIC);
+  return 0;
 }
 
-static void receive(struct direction* way, int64_t delay_ns) {
-  for (;;) {
-    if (!unused_frames) {
-      if (!(unused_frames = malloc(sizeof *unused_frames))) err(1, "cannot queue a frame");
-      unused_frames->next = NULL;
-    }
-    struct frame* frame = unused_frames;
-    ssize_t size = read(way->from, frame->bytes, sizeof frame->bytes);
-    if (size <= 0) return;
-    unused_frames = frame->next;
-    frame->next = NULL;
-    frame->size = (size_t)size;
-    frame->due_ns = clock_ns(CLOCK_MONOTONIC) + delay_ns;
-    *(way->first ? &way->last->next : &way->first) = frame;
-    way->last = frame;
-  }
+static void open_queue(void) {
+  if (!(netfilter = nfq_open()) || !(queue = nfq_create_queue(netfilter, 0, hold, NULL)) ||
+      nfq_set_mode(queue, NFQNL_COPY_META, 0) < 0 || nfq_set_queue_maxlen(queue, packets_max) < 0 ||
+      nfq_set_queue_flags(queue, NFQA_CFG_F_GSO, NFQA_CFG_F_GSO) < 0)
+    err(1, "cannot open a netfilter queue; the kernel needs nfnetlink_queue");
+  nfnl_rcvbufsiz(nfq_nfnlh(netfilter), packets_max * 1024);
 }
 
-static bool has_tcp_data(const struct frame* frame) {
-  const unsigned char* ip = frame->bytes + sizeof(struct virtio_net_hdr) + ETH_HLEN;
-  if ((ip[-2] << 8 | ip[-1]) != ETHERTYPE_IP || ip[9] != IPPROTO_TCP) return false;
-  const unsigned char* tcp = ip + 4 * (ip[0] & 15);
-  return tcp + 4 * (tcp[12] >> 4) < frame->bytes + frame->size;
+// Waits for a packet, at most for the given time, and takes in all that have arrived.
+static void receive(int64_t wait_ns) {
+  struct pollfd input = {nfq_fd(netfilter), POLLIN, 0};
+  if (ppoll(&input, 1, &(struct timespec){wait_ns / second_ns, wait_ns % second_ns}, NULL) <= 0)
+    return;
+  char message[4096];
+  for (ssize_t size; (size = recv(input.fd, message, sizeof message, MSG_DONTWAIT)) > 0;)
+    nfq_handle_packet(netfilter, message, (int)size);
 }
 
-static void deliver(struct direction* way) {
-  int64_t now_ns = clock_ns(CLOCK_MONOTONIC);
-  while (way->first && way->first->due_ns <= now_ns) {
-    struct frame* frame = way->first;
-    way->first = frame->next;
-    ssize_t written = write(way->to, frame->bytes, frame->size);
-    (void)written;  // a device that is down drops the frame, as a real one does
-    frame->next = unused_frames;
-    unused_frames = frame;
-  }
+static void release_until(int64_t arrived_ns) {
+  uint32_t first = oldest;
+  while (oldest != newest && held[oldest % packets_max].arrived_ns <= arrived_ns) ++oldest;
+  if (oldest != first &&
+      nfq_set_verdict_batch(queue, held[(oldest - 1) % packets_max].id, NF_ACCEPT) < 0)
+    err(1, "cannot release packets");
 }
 
-static void forward_with_delay(int64_t delay_ns) {
+static void delay(int64_t delay_ns) {
   // Without these, a busy machine adds its scheduling latency to the delay.
   prctl(PR_SET_TIMERSLACK, 1);
   if (sched_setscheduler(0, SCHED_FIFO, &(struct sched_param){.sched_priority = 1}))
     warn("the link has no real-time priority, so its delay will vary with the load");
-  struct direction* ways[] = {&to_servers, &to_client};
-  struct pollfd ends[] = {{to_servers.from, POLLIN, 0}, {to_client.from, POLLIN, 0}};
   for (;;) {
-    int64_t now_ns = clock_ns(CLOCK_MONOTONIC), wait_ns = second_ns - 1;
-    for (int i = 0; i < 2; ++i)
-      if (ways[i]->first && ways[i]->first->due_ns - now_ns < wait_ns)
-        wait_ns = ways[i]->first->due_ns - now_ns;
-    ppoll(ends, 2, &(struct timespec){0, wait_ns > 0 ? wait_ns : 0}, NULL);
-    for (int i = 0; i < 2; ++i) {
-      if (ends[i].revents) receive(ways[i], delay_ns);
-      deliver(ways[i]);
-    }
+    int64_t due_ns = clock_ns(CLOCK_MONOTONIC) - delay_ns;
+    release_until(due_ns);
+    int64_t wait_ns = held[oldest % packets_max].arrived_ns + delay_ns - clock_ns(CLOCK_MONOTONIC);
+    receive(oldest == newest ? second_ns : wait_ns > 0 ? wait_ns : 0);
   }
 }
 
@@ -184,47 +154,35 @@ static bool is_everyone_waiting(DIR* processes) {
   return total_cpu_ns(processes) == before_ns;
 }
 
-// Collects all that one end sends before it has to wait. Returns whether that includes TCP data.
-static bool collect(struct direction* way, DIR* processes) {
+static void wait_for_everyone(DIR* processes) {
   int64_t limit_ns = clock_ns(CLOCK_MONOTONIC) + 2 * second_ns;  // for a process that never waits
-  for (unsigned pause_us = 300;; pause_us += pause_us < 3000 ? pause_us / 2 : 0) {
+  unsigned pause_us = 400;
+  do {
     usleep(pause_us);
-    bool is_done = is_everyone_waiting(processes) || clock_ns(CLOCK_MONOTONIC) > limit_ns;
-    receive(way, 0);
-    if (is_done) break;
-  }
-  for (const struct frame* frame = way->first; frame; frame = frame->next)
-    if (has_tcp_data(frame)) return true;
-  return false;
+    if (pause_us < 3000) pause_us += pause_us / 2;
+  } while (!is_everyone_waiting(processes) && clock_ns(CLOCK_MONOTONIC) < limit_ns);
 }
 
-static void forward_and_count(int counter) {
+static void count(const char* file) {
   own_pid = getpid();
   DIR* processes = opendir("/proc");
-  if (!processes) err(1, "/proc");
-  struct pollfd ends[] = {{to_servers.from, POLLIN, 0}, {to_client.from, POLLIN, 0}};
-  for (uint64_t round_trips = 0;;) {
-    poll(ends, 2, -1);
-    bool has_data = collect(&to_servers, processes);
-    deliver(&to_servers);
-    has_data |= collect(&to_client, processes);
-    round_trips += has_data;
-    if (pwrite(counter, &round_trips, sizeof round_trips, 0) < 0) err(1, "cannot write the count");
-    deliver(&to_client);
+  int counter = open(file, O_WRONLY | O_CREAT, 0644);
+  if (!processes || counter < 0) err(1, "cannot open /proc or %s", file);
+  for (uint64_t round_trips = 1;; ++round_trips) {
+    while (oldest == newest) receive(second_ns);
+    wait_for_everyone(processes);
+    receive(0);
+    if (pwrite(counter, &round_trips, sizeof round_trips, 0) < 0) err(1, "cannot write %s", file);
+    release_until(INT64_MAX);
   }
 }
 
 int main(int argc, char** argv) {
-  if (argc != 6 || (strcmp(argv[4], "delay") != 0 && strcmp(argv[4], "count") != 0))
-    errx(2, "usage: slow_link NAME NETNS NAME_THERE (delay MICROSECONDS | count FILE)");
-  to_client.from = to_servers.to = create_device(argv[1]);
-  int there = open(argv[2], O_RDONLY);
-  if (there < 0 || setns(there, CLONE_NEWNET)) err(1, "cannot enter %s", argv[2]);
-  to_servers.from = to_client.to = create_device(argv[3]);
+  if (argc != 3 || (strcmp(argv[1], "delay") != 0 && strcmp(argv[1], "count") != 0))
+    errx(2, "usage: slow_link (delay MICROSECONDS | count FILE)");
+  open_queue();
   puts("ready");
   fflush(stdout);
-  if (strcmp(argv[4], "delay") == 0) forward_with_delay(atol(argv[5]) * 1000 / 2);
-  int counter = open(argv[5], O_WRONLY | O_CREAT, 0644);
-  if (counter < 0) err(1, "%s", argv[5]);
-  forward_and_count(counter);
+  if (strcmp(argv[1], "delay") == 0) delay(atol(argv[2]) * 1000);
+  count(argv[2]);
 }

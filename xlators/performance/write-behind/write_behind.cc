@@ -38,7 +38,8 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   struct Options {
     bool flush_behind = false;
     Size window{.bytes = 8 << 20};
-    Size aggregate{.bytes = 4 << 20};
+    /// A larger write would take two round trips: Linux limits a send buffer to 4 MiB by default.
+    Size aggregate{.bytes = 3 << 20};
     bool trickling = true;
     bool strict_direct = false;
     bool strict_order = false;

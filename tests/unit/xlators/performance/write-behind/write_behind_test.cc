@@ -265,7 +265,7 @@ TEST_F(WriteBehindTest, AStreamMovesMegabytesPerRoundTrip) {
       writes = 0;
       for (std::uint64_t i = 0; i < 256; ++i) write(i * block.size(), block);
       EXPECT_EQ(fsync(), Errno::ok);
-      EXPECT_LE(writes, 16) << pass;
+      EXPECT_LE(writes, 18) << pass;
     }
     EXPECT_EQ(content.size(), 32u << 20);
   });
