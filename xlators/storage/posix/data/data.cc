@@ -174,9 +174,12 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
   const bool lacks_space = !check_space(call, op.xdata);
   const bool wants_append = op.xdata.contains(keys::write_is_append);
   const std::optional<VersionedWrite> counted = VersionedWrite::of(op.xdata);
-  const bool is_atomic = wants_append || counted || op.xdata.contains(keys::write_update_atomic);
   const std::int32_t open_flags = target.open_flags();
   const bool is_direct = (open_flags & O_DIRECT) != 0 || settings.options.o_direct;
+  // Direct writes wait for the disk, so they must not take turns merely to tell whether they
+  // append. Without the lock they deny it, and replicate then syncs the file as after an overwrite.
+  const bool is_atomic =
+      (wants_append && !is_direct) || counted || op.xdata.contains(keys::write_update_atomic);
   std::vector<iovec> parts;
   op.data.append_iovecs(parts);
   IoBuf copy;
@@ -216,7 +219,8 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
     }
     TRY(reply.poststat, target.iatt_after_io(call, call.time_flags));
     if (wants_append) {
-      const bool is_append = reply.prestat.size == op.offset || (open_flags & O_APPEND) != 0;
+      const bool is_append =
+          (is_atomic && reply.prestat.size == op.offset) || (open_flags & O_APPEND) != 0;
       reply.xdata.set_uint(keys::write_is_append, is_append ? 1 : 0);
     }
     return Void{};
