@@ -21,6 +21,19 @@ std::string implicit_name(const GraphSpec& spec, const XlatorSpec& anchor, std::
   return name;
 }
 
+/// Only features/utime lets a client know a ctime in advance. Shard and stripe split the write that
+/// carries the attributes.
+std::optional<OptionMap> new_files_options(const XlatorSpec& write_behind, const GraphSpec& spec,
+                                           const Arguments&) {
+  const auto off = write_behind.options.find("pass-through");
+  if (off != write_behind.options.end() && option_text::parse_bool(off->second).value_or(false))
+    return {};
+  if (!find_type(spec, "features/utime") || find_type(spec, "features/shard") ||
+      find_type(spec, "cluster/stripe"))
+    return {};
+  return OptionMap{};
+}
+
 }  // namespace
 
 std::span<const ImplicitXlator> implicit_xlators() {
@@ -28,6 +41,8 @@ std::span<const ImplicitXlator> implicit_xlators() {
       // Bricks.
 
       // Clients.
+      {"performance/new-files", ImplicitXlator::Place::above, "performance/write-behind",
+       new_files_options},
   };
   return rules;
 }

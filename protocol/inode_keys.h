@@ -16,19 +16,25 @@ namespace ashlar::setattr_keys {
 inline constexpr KeyName only_from_mode{"ashlar.setattr-only-from-mode"};
 /// In a SETATTR: skip the change in the same way for a regular file with the mode of a linkto file.
 inline constexpr KeyName no_linkto{"ashlar.setattr-no-linkto"};
+/// In a SETATTR: skip the change in the same way if the object has the sticky bit, as a migrating
+/// file and a linkto file do. Needs compound_keys::has_steps.
+inline constexpr KeyName no_sticky{"ashlar.setattr-no-sticky"};
 
 inline bool has_conditions(const Dict& request) {
-  return request.contains(only_from_mode) || request.contains(no_linkto);
+  return request.contains(only_from_mode) || request.contains(no_linkto) ||
+         request.contains(no_sticky);
 }
 /// Whether an object that has this type and mode is to be changed.
 inline bool applies_to(const Dict& request, std::uint32_t mode) {
   if (mode == (S_IFREG | S_ISVTX) && request.contains(no_linkto)) return false;
+  if ((mode & S_ISVTX) != 0 && request.contains(no_sticky)) return false;
   const auto due = request.get_int(only_from_mode);
   return !due || *due == std::int64_t{mode & 07777};
 }
 inline void drop_conditions(Dict& request) {
   request.erase(only_from_mode);
   request.erase(no_linkto);
+  request.erase(no_sticky);
 }
 
 }  // namespace ashlar::setattr_keys

@@ -36,7 +36,7 @@ void ChildGroup::set_child_up(std::size_t child, bool is_up) {
   // A second ChildUp means a new connection, so the session changes in that case too.
   if (!state.is_up && !is_up) return;
   state.is_up = is_up;
-  state.supports_compound = false;
+  state.supports_compound = state.supports_steps = false;
   ++state.session;
   ++generation_;
   if (is_up)
@@ -48,6 +48,12 @@ void ChildGroup::set_child_up(std::size_t child, bool is_up) {
 bool ChildGroup::have_all_reported() const {
   for (const Child& child : children_)
     if (!child.has_reported) return false;
+  return true;
+}
+
+bool ChildGroup::all_support_steps() const {
+  for (const Child& child : children_)
+    if (!child.is_up || !child.supports_steps) return false;
   return true;
 }
 

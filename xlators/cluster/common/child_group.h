@@ -39,6 +39,8 @@ class ChildGroup {
     bool has_reported = false;
     /// The brick has done a compound operation (protocol/compound_keys.h) on this connection.
     bool supports_compound = false;
+    /// The brick has confirmed compound_keys::has_steps on this connection.
+    bool supports_steps = false;
     std::uint32_t session = 0;  ///< Grows on each connect and disconnect.
     std::uint32_t reading = 0;  ///< The number of reads in flight.
     Nanos latency{0};           ///< The smoothed latency of reads.
@@ -79,6 +81,8 @@ class ChildGroup {
   /// Records that a child has connected or disconnected.
   void set_child_up(std::size_t child, bool is_up);
   bool have_all_reported() const;
+  /// Whether every child is up and has Child::supports_steps.
+  bool all_support_steps() const;
   Sessions sessions() const;
   /// The children of `set` that are still on the connection that `sessions` recorded.
   ChildSet same_session(ChildSet set, const Sessions& sessions) const;
@@ -121,6 +125,9 @@ class ChildGroup {
   /// Creates the group's fd on top of the children's fds.
   FdPtr make_fd(const InodePtr& inode, std::int32_t flags, std::int32_t pid,
                 std::array<FdPtr, children_max> fds) const;
+
+  /// After contention, no change is sent together with its lock before this time.
+  Nanos lock_first_after{0};
 
  private:
   /// A child that crashed reports once that it has lost unsynced changes. If the children that had

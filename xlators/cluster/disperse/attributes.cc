@@ -59,22 +59,43 @@ Result<Void> check_counters(Group& group, HeldLock& held, Call& call, const F& o
 
 }  // namespace
 
-/// cost  under a held lock 1 round trip; while a brick is down 1 more for the first change.
-///       Suspends.
+/// cost  1 round trip for a setattr, and under a held lock; otherwise 2. While a brick is down 1 more
+///       for the first change. Suspends.
 template <AttributeChange F>
 Result<typename F::Reply> Disperse::change_attributes(Call& call, F& op) {
+  if (!target_inode(op))
+    return raise(Errno::inval, "the request has no inode, fd or parent directory");
+  Shield shield;
+  if constexpr (AnyOf<F, Setattr, Fsetattr>)
+    if (options_.optimistic && group_.unverified().empty() &&
+        SetattrWithLock::is_possible(group_, call, op)) {
+      SetattrWithLock change(group_, call, op);
+      Result<typename F::Reply> reply = lock_and_change_attributes(call, op, &change);
+      Dict dirty;
+      dirty.set_bytes(keys::dirty, encode(Counters{.data = 0, .metadata = 1}));
+      change.finish(reply.has_value(), dirty);
+      return reply;
+    }
+  return lock_and_change_attributes(call, op, nullptr);
+}
+
+template <AttributeChange F>
+Result<typename F::Reply> Disperse::lock_and_change_attributes(Call& call, F& op,
+                                                               SetattrWithLock* change) {
   const InodePtr inode(target_inode(op));
-  if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   FdPtr fd;
   if constexpr (FdFop<F>) fd = op.fd;
-  Shield shield;
-  TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, call, false));
+  TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, call, false, change));
   const LockRef held(locks_, std::move(acquired));
   const Turn turn(good_bricks_.state(*inode).attributes, Extent::whole(ChangeType::metadata));
   TRY_VOID(held->prepare(ChangeType::metadata));
   if constexpr (AnyOf<F, Xattrop, Fxattrop>) TRY_VOID(check_counters(group_, *held, call, op));
   const ChildSet targets = held->members();
-  Answers<F> answers = cluster::wind_attribute_change(group_, targets, targets, call, op);
+  std::optional<Answers<F>> sent;
+  if constexpr (AnyOf<F, Setattr, Fsetattr>)
+    if (change) sent = change->take_answers(targets);
+  Answers<F> answers =
+      cluster::wind_attribute_change(group_, targets, targets, call, op, std::move(sent));
   const ChildSet done = succeeded(answers);
   if (!group_.is_quorum(done)) {
     const Error error = group_.relevant_error(answers);

@@ -59,16 +59,25 @@ Result<Write::Reply> Disperse::fop(Call& call, Write& op) {
   const std::uint64_t offset = appends ? before : op.offset;
   const std::uint64_t after = std::max(before, offset + op.data.size());
   const auto flags = op.flag & ~static_cast<std::uint32_t>(O_SYNC);
-  TRY(PrePostReply done,
-      io_.write(call, *held, fd,
-                {.offset = offset, .data = op.data, .size = after, .flags = flags}));
+  StripeIo::Change change{.offset = offset, .data = op.data, .size = after, .flags = flags};
+  LocalOrder& attributes = good_bricks_.state(*inode).attributes;
+  std::optional<Turn> for_setattr;
+  // Otherwise the reply does not confirm the attached setattr, and the caller sends it by itself.
+  if (op.xdata.contains(compound_keys::then_setattr) && attributes.empty() && options_.optimistic &&
+      group_.all_support_steps() && held->version().metadata != 0) {
+    for_setattr.emplace(attributes, Extent::whole(ChangeType::metadata));
+    Dict xdata = op.xdata;
+    change.setattr = compound_keys::take_setattr(xdata);
+  }
+  TRY(PrePostReply done, io_.write(call, *held, fd, change));
   if (((static_cast<std::uint32_t>(fd->flags()) | op.flag) & O_DSYNC) != 0)
     TRY_VOID(sync_locked(*held, call, fd));
   group_.show_size(done.prestat, before);
   group_.show_size(done.poststat, after);
   return Write::Reply{.written = static_cast<std::uint32_t>(op.data.size()),
                       .prestat = done.prestat,
-                      .poststat = done.poststat};
+                      .poststat = done.poststat,
+                      .xdata = std::move(done.xdata)};
 }
 
 /// One write changes the size together with the last remaining stripe; then the fragments are

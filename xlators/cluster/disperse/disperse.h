@@ -104,6 +104,8 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   // attributes.cc
   template <AttributeChange F>
   Result<typename F::Reply> change_attributes(Call& call, F& op);
+  template <AttributeChange F>
+  Result<typename F::Reply> lock_and_change_attributes(Call& call, F& op, SetattrWithLock* change);
   template <ReadOfOne F>
   Result<typename F::Reply> ask_one(Call& call, F& op);
 
@@ -151,6 +153,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
 
   // lookup_subset.cc
   HeldLockPtr directory_lock(const Loc& loc);
+  bool is_known_absent(const Call& call, const Lookup& op);
   bool may_use_subset(const Call& call, const Lookup& op);
   std::optional<Result<Lookup::Reply>> lookup_on_subset(Call& call, const Lookup& op);
   std::optional<Result<Lookup::Reply>> merge_subset(const Lookup& op,

@@ -20,6 +20,13 @@ HeldLockPtr Disperse::directory_lock(const Loc& loc) {
   return names.has_conflict(Extent::of_names({loc.name})) ? HeldLockPtr() : held;
 }
 
+/// A directory that has been locked since its creation has only the names that this client made.
+bool Disperse::is_known_absent(const Call& call, const Lookup& op) {
+  if (!op.loc.is_named() || !op.loc.parent || call.is_internal()) return false;
+  const HeldLockPtr held = locks_.current(*op.loc.parent);
+  return held && held->is_from_creation && held->known_names.lack(op.loc.name);
+}
+
 /// Predicts from the last lookup whether the name exists.
 bool Disperse::may_use_subset(const Call& call, const Lookup& op) {
   if (group_.up() != group_.all() || !group_.unverified().empty() || call.is_internal())

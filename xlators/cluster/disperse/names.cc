@@ -121,6 +121,12 @@ bool roll_back_names(Group& group, Call& call, const F& op, const Answers<F>& an
 template <EntryWrite F>
 Answers<F> Disperse::send(ChildSet targets, Call& call, F& op) {
   const auto to_all = [&] { return group_.wind_all(targets, call, op); };
+  if constexpr (std::same_as<F, Mkdir>)
+    if (const HeldLockPtr held = locks_.request_with_mkdir(op, targets, call)) {
+      Answers<F> answers = to_all();
+      locks_.keep_new_directory(held, with_first_lock(answers));
+      return answers;
+    }
   if constexpr (AnyOf<F, Unlink, Rename>)
     if (group_.up() != group_.all() || !is_clean()) {
       const Answers<Lookup> found = send_lookup(call, cluster::lookup_of_removed(op));
@@ -188,7 +194,7 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
   std::list<Turn> turns;
   for (const LockedDirectory& one : directories) {
     TRY(HeldLockPtr acquired, locks_.acquire(one.directory, {}, call, false));
-    locks.emplace_back(locks_, std::move(acquired));
+    locks_.record_names(*locks.emplace_back(locks_, std::move(acquired)), one.names);
     turns.emplace_back(good_bricks_.state(*one.directory).names, Extent::of_names(one.names));
   }
   const auto members = [&] {

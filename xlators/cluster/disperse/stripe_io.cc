@@ -184,13 +184,17 @@ Result<PrePostReply> StripeIo::write(Call& call, HeldLock& held, const FdPtr& fd
     op.xdata.set_uint(keys::write_size, change.size);
     op.xdata.set_uint(keys::write_targets, members.bits());
   }
-  const Answers<Write> answers = group_.ask_all<Write>(targets, [&](std::size_t child) {
+  const bool sets_attributes = !change.setattr.empty() && held.is_complete();
+  if (sets_attributes) op.xdata.merge(change.setattr);
+  Answers<Write> answers = group_.ask_all<Write>(targets, [&](std::size_t child) {
     Write part = op;
     part.data = Payload(fragments[child]);
     if (base && members.contains(child)) part.xdata.set_bytes(keys::write_base, base->encode());
     return group_.wind(child, call, std::move(part));
   });
+  const bool may_differ = sets_attributes && has_partial_setattr(group_, answers);
   Result<PrePostReply> reply = evaluate_write(held, answers, bytes, change.size, step);
+  if (may_differ) held.leave_in_doubt(ChangeType::metadata);
   *group_.missed_changes(*held.inode()) |= group_.all() - held.members();
   if (reply)
     remember(held, parts);
@@ -221,7 +225,7 @@ Result<PrePostReply> StripeIo::evaluate_write(HeldLock& held, const Answers<Writ
   held.wrote(counting, size, step);
   if (!held.has_atomic_writes()) TRY_VOID(held.confirm(counting, ChangeType::data));
   const Write::Reply& one = **answers[counting.front()];
-  return PrePostReply{.prestat = one.prestat, .poststat = one.poststat};
+  return PrePostReply{.prestat = one.prestat, .poststat = one.poststat, .xdata = one.xdata};
 }
 
 // --- Length -------------------------------------------------------------------------------------

@@ -32,6 +32,7 @@ class StripeIo {
     Payload data;
     std::uint64_t size = 0;
     std::uint32_t flags = 0;  ///< As Write::flag.
+    Dict setattr = {};        ///< The keys of compound_keys::add_setattr(), or none.
   };
   /// Writes to enough bricks, or to none. The caller holds `held.writing`. Returns the attributes
   /// of one fragment before and after.

@@ -67,14 +67,19 @@ Result<Create::Reply> Replicate::fop(Call& call, Create& op) {
 
 /// Heals the directory before a rebalance lists it. Afterwards all clients regard a name that the
 /// rebalance did not see as absent, and may create it on another subvolume. So no name that only
-/// one brick has may stay in doubt.
+/// one brick has may stay in doubt. While a tree is being removed, this also locks the directory.
 /// cost  1 round trip; for a rebalance 1 more, and that of heal. Suspends.
 Result<Opendir::Reply> Replicate::fop(Call& call, Opendir& op) {
   if (call.pid == pids::rebalance && op.loc.inode)
     if (const auto healed = healer_.heal(call, op.loc.inode); !healed)
       log_.info("{} could not be healed before the rebalance lists it: {}", describe(op.loc),
                 describe(healed.error()));
-  return open(call, op, O_DIRECTORY);
+  Nursery ahead;
+  if (op.loc.inode && !call.is_internal() && locks_.expects_removal())
+    ahead.spawn([&] { locks_.lock_ahead(op.loc.inode, call); });
+  Result<Opendir::Reply> reply = open(call, op, O_DIRECTORY);
+  ahead.join();
+  return reply;
 }
 
 // --- Open on all children -----------------------------------------------------------------------

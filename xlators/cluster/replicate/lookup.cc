@@ -237,6 +237,7 @@ Error Replicate::absence_error(Call& call, const Lookup& op, const Answers<Looku
 Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
   if (is_hidden(op.loc, call)) return raise(Errno::noent);
   if (group_.up().empty()) return raise(Errno::notconn);
+  if (is_known_absent(call, op)) return raise(Errno::noent);
   if (may_use_subset(call, op))
     if (auto answered = lookup_on_subset(call, op)) return *std::move(answered);
   std::uint64_t asked_at = replicas_.epoch();

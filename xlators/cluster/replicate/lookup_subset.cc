@@ -50,6 +50,14 @@ HeldLockPtr Replicate::directory_lock(const Loc& loc) const {
   return held;
 }
 
+/// A directory that has been locked since its creation has only the names that this client made.
+bool Replicate::is_known_absent(const Call& call, const Lookup& op) const {
+  if (!op.loc.is_named() || !op.loc.parent || call.is_internal()) return false;
+  if (op.xdata.contains(heal_names::op)) return false;
+  const HeldLockPtr held = locks_.find_open(*op.loc.parent, ChangeType::entry);
+  return held && held->is_from_creation && held->known_names.lack(op.loc.name);
+}
+
 /// Predicts from the last lookup whether the name exists.
 bool Replicate::may_use_subset(const Call& call, const Lookup& op) const {
   const Options& options = group_.options();

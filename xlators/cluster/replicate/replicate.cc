@@ -31,7 +31,7 @@ Replicate::Replicate(Setup setup, Options options)
       group_(*this, children()),
       replicas_(group_),
       locks_(group_, replicas_, nursery_),
-      engine_{group_, locks_, replicas_, pending_heal_},
+      engine_{group_, locks_, replicas_, pending_heal_, clean_},
       healer_(engine_),
       daemon_(group_, healer_, nursery_),
       heals_(nursery_),

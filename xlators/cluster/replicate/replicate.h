@@ -84,6 +84,8 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   Result<typename F::Reply> change(Call& call, F& op) {
     if constexpr (std::same_as<F, Rmdir>) TRY_VOID(resolve_directory(*this, call, op));
     Result<typename F::Reply> reply = Transaction<F>(engine_, call, op).run();
+    if constexpr (std::same_as<F, Rmdir>)
+      if (reply) locks_.record_rmdir();
     if constexpr (Counts<F>)
       if (!reply && reply.error() == Errno::again)
         TRY_VOID(make_equal(call, InodePtr(target_inode(op))));
@@ -134,6 +136,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   void record_index_state(const Answers<Lookup>& answers, const Sessions& sessions, Nanos asked_at);
   bool may_use_subset(const Call& call, const Lookup& op) const;
   HeldLockPtr directory_lock(const Loc& loc) const;
+  bool is_known_absent(const Call& call, const Lookup& op) const;
   void learn_names(Call& call, HeldLock& held, std::size_t child);
   std::optional<Result<Lookup::Reply>> lookup_on_subset(Call& call, const Lookup& op);
 

@@ -8,6 +8,7 @@
 // source    docs/internals/brick-xattrs.md
 #include "core/xlator.h"
 #include "protocol/caller_flags.h"
+#include "protocol/compound_steps.h"
 
 namespace ashlar {
 namespace {
@@ -76,6 +77,11 @@ class Utime final : public EveryFopXlator<Utime> {
     } else {
       call.time_flags |= times_changed<F>(options_.noatime);
     }
+    if constexpr (AnyOf<F, Write, Fsetattr>)
+      if (const Iatt* reported = op.xdata.get_iatt(compound_keys::acknowledged_at)) {
+        call.time = reported->ctime;
+        op.xdata.erase(compound_keys::acknowledged_at);
+      }
     return next(call, op);
   }
 

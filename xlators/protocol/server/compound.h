@@ -2,7 +2,10 @@
 // (protocol/compound_keys.h).
 #pragma once
 
+#include <fcntl.h>
+
 #include "core/xlator.h"
+#include "protocol/caller_flags.h"
 #include "protocol/compound_keys.h"
 
 namespace ashlar::server {
@@ -43,19 +46,38 @@ class NewFileLock {
   LkOwner owner_;
 };
 
+/// The caller of a step that the client would send as its own work, not the user's.
+inline Call housekeeping_of(Call call) {
+  call.time_flags = caller_flags::housekeeping;
+  return call;
+}
+
 /// Runs the step that is attached to a successful fop. If the step fails, the reply lacks its keys,
 /// and the client repeats it as a separate request.
+/// errors  that of the step after an FSYNC
 template <class F>
-void run_compound_step(Xlator& brick, Call& call, const F& op, typename F::Reply& reply) {
-  if constexpr (AnyOf<F, Inodelk, Finodelk>) {
-    if (op.flock.type == Flock::unlock || op.xdata.empty()) return;
+Result<Void> run_compound_step(Xlator& brick, Call& call, const F& op, typename F::Reply& reply) {
+  if constexpr (AnyOf<F, Inodelk, Finodelk, Fsync>) {
+    if (op.xdata.empty()) return Void{};
+    if constexpr (!std::same_as<F, Fsync>)
+      if (op.flock.type == Flock::unlock) return Void{};
     Dict counters = compound_keys::extract(op.xdata, compound_keys::count);
-    if (counters.empty()) return;
+    if (counters.empty()) return Void{};
     const XattropFlags width =
         op.xdata.contains(compound_keys::wide) ? XattropFlags::add64 : XattropFlags::add32;
     Dict xdata = compound_keys::extract(op.xdata, compound_keys::along);
     Result<DictReply> counted = DictReply{};
-    if constexpr (std::same_as<F, Finodelk>) {
+    if constexpr (std::same_as<F, Fsync>) {
+      // The XATTROP may sync, and must not consume a write-back error of the application's fd.
+      Fxattrop add{.fd = Fd::anonymous(op.fd->inode(), O_RDWR),
+                   .flags = width,
+                   .dict = std::move(counters),
+                   .xdata = std::move(xdata)};
+      Call own = housekeeping_of(call);
+      counted = brick.fop(own, add);
+      // The brick reports a write-back error only once, so the client could not find it again.
+      if (!counted) return std::unexpected(std::move(counted).error());
+    } else if constexpr (std::same_as<F, Finodelk>) {
       Fxattrop add{
           .fd = op.fd, .flags = width, .dict = std::move(counters), .xdata = std::move(xdata)};
       counted = brick.fop(call, add);
@@ -64,12 +86,12 @@ void run_compound_step(Xlator& brick, Call& call, const F& op, typename F::Reply
           .loc = op.loc, .flags = width, .dict = std::move(counters), .xdata = std::move(xdata)};
       counted = brick.fop(call, add);
     }
-    if (!counted) return;
+    if (!counted) return Void{};
     compound_keys::add(reply.xdata, compound_keys::count, counted->dict);
     compound_keys::add(reply.xdata, compound_keys::along, counted->xdata);
   } else if constexpr (AnyOf<F, Xattrop, Fxattrop>) {
     const std::optional<std::string_view> domain = op.xdata.get_text(compound_keys::unlock);
-    if (!domain) return;
+    if (!domain) return Void{};
     const Flock range{.type = Flock::unlock,
                       .start = op.xdata.get_int(compound_keys::unlock_start).value_or(0)};
     Result<XdataReply> unlocked = XdataReply{};
@@ -82,6 +104,7 @@ void run_compound_step(Xlator& brick, Call& call, const F& op, typename F::Reply
     }
     if (unlocked) reply.xdata.set_int(compound_keys::unlock, 1);
   }
+  return Void{};
 }
 
 }  // namespace ashlar::server

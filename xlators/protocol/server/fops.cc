@@ -3,7 +3,7 @@
 
 #include "protocol/all_groups.h"
 #include "protocol/entry_keys.h"
-#include "xlators/protocol/server/compound.h"
+#include "xlators/protocol/server/compound_steps.h"
 #include "xlators/protocol/server/server.h"
 
 namespace ashlar::server {
@@ -132,12 +132,16 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   const CallInProgress in_progress(session.calls, call, F::name);
   std::optional<NewFileLock> lock;
   if constexpr (std::same_as<F, Create>) lock = NewFileLock::take_from(op);
-  Result<typename F::Reply> outcome = session.brick->fop(call, op);
+  bool asks_for_steps = false;
+  if constexpr (AnyOf<F, Inodelk, Finodelk, Entrylk, Setattr, Fsetattr>)
+    asks_for_steps = op.xdata.erase(compound_keys::has_steps);
+  Result<typename F::Reply> outcome = run_with_steps(*session.brick, call, op);
   if (!outcome) {
     translate_error(op, outcome.error());
     return outcome;
   }
-  run_compound_step(*session.brick, call, op, *outcome);
+  if (asks_for_steps) outcome->xdata.set_int(compound_keys::has_steps, 1);
+  TRY_VOID(run_compound_step(*session.brick, call, op, *outcome));
   if constexpr (std::same_as<F, Create>)
     if (lock) lock->apply(*session.brick, call, op, *outcome);
   if constexpr (requires { outcome->stat; } && (NewEntry<F> || std::same_as<F, Lookup>))

@@ -13,6 +13,7 @@ constexpr std::int64_t metadata_start = std::numeric_limits<std::int64_t>::max()
 
 Flock flock_of(const Extent& extent, LockAction ask) {
   Flock flock{.type = ask == LockAction::unlock ? Flock::unlock : Flock::write};
+  if (extent.is_shared && ask != LockAction::unlock) flock.type = Flock::read;
   if (extent.type == ChangeType::metadata) {
     flock.start = metadata_start;
   } else {
@@ -23,16 +24,27 @@ Flock flock_of(const Extent& extent, LockAction ask) {
   return flock;
 }
 
+void add_counters(Dict& xdata, const BrickLock& lock) {
+  if (lock.counters.empty()) return;
+  compound_keys::add(xdata, compound_keys::count, lock.counters);
+  compound_keys::add(xdata, compound_keys::along, lock.counter_xdata);
+  if (lock.width == XattropFlags::add64) xdata.set_int(compound_keys::wide, 1);
+}
+
+/// The xdata of a lock request, which asks a brick that is not known yet what it supports.
+Dict lock_xdata(const ChildGroup& group, std::size_t child, LockAction ask) {
+  Dict xdata;
+  if (ask == LockAction::try_lock && !group[child].supports_steps)
+    xdata.set_int(compound_keys::has_steps, 1);
+  return xdata;
+}
+
 Result<XdataReply> send_inodelk(ChildGroup& group, std::size_t child, BrickLock& lock,
                                 LockAction ask) {
   const LockCmd cmd = ask == LockAction::lock ? LockCmd::setlkw : LockCmd::setlk;
   const Flock flock = flock_of(lock.extent, ask);
-  Dict xdata;
-  if (ask == LockAction::try_lock && !lock.counters.empty()) {
-    compound_keys::add(xdata, compound_keys::count, lock.counters);
-    compound_keys::add(xdata, compound_keys::along, lock.counter_xdata);
-    if (lock.width == XattropFlags::add64) xdata.set_int(compound_keys::wide, 1);
-  }
+  Dict xdata = lock_xdata(group, child, ask);
+  if (ask == LockAction::try_lock) add_counters(xdata, lock);
   if (lock.fd)
     return group.wind(child, lock.call,
                       Finodelk{.fd = lock.fd,
@@ -53,9 +65,12 @@ Result<XdataReply> send_entrylk(ChildGroup& group, std::size_t child, BrickLock&
   EntrylkCmd cmd = EntrylkCmd::unlock;
   if (ask == LockAction::lock) cmd = EntrylkCmd::lock;
   if (ask == LockAction::try_lock) cmd = EntrylkCmd::lock_nb;
-  return group.wind(
-      child, lock.call,
-      Entrylk{.loc = Loc::of(lock.inode), .volume = lock.domain, .basename = name, .cmd = cmd});
+  return group.wind(child, lock.call,
+                    Entrylk{.loc = Loc::of(lock.inode),
+                            .volume = lock.domain,
+                            .basename = name,
+                            .cmd = cmd,
+                            .xdata = lock_xdata(group, child, ask)});
 }
 
 /// The parts that are locked by separate requests: each name, or "" for a whole directory, a byte
@@ -122,14 +137,13 @@ LockOutcome try_lock(ChildGroup& group, BrickLock& lock, ChildSet targets) {
                       .lacking = without_object(answers),
                       .error = most_relevant_error(answers),
                       .counted = Answers<Xattrop>(group.size())};
-  for (const std::size_t child : outcome.granted)
-    if (Dict counted = compound_keys::extract((*answers[child])->xdata, compound_keys::count);
-        !counted.empty()) {
-      outcome.counted[child].emplace(DictReply{
-          .dict = std::move(counted),
-          .xdata = compound_keys::extract((*answers[child])->xdata, compound_keys::along)});
-      group[child].supports_compound = true;
-    }
+  for (const std::size_t child : outcome.granted) {
+    const Dict& xdata = (*answers[child])->xdata;
+    outcome.counted[child] = counters_in(xdata);
+    if (outcome.counted[child]) group[child].supports_compound = true;
+    if (xdata.contains(compound_keys::has_steps))
+      group[child].supports_compound = group[child].supports_steps = true;
+  }
   return outcome;
 }
 
@@ -196,6 +210,22 @@ Result<DictReply> update_counters(ChildGroup& group, std::size_t child, BrickLoc
 
 bool is_unlocked(const Result<DictReply>& reply) {
   return reply && reply->xdata.get_int(compound_keys::unlock).value_or(0) != 0;
+}
+
+void request_lock_first(Dict& xdata, const BrickLock& lock) {
+  using Kind = compound_keys::FirstLock::Kind;
+  compound_keys::FirstLock first{.owner = lock.call.lk_owner, .domain = lock.domain};
+  if (lock.extent.type == ChangeType::metadata) first.kind = Kind::metadata;
+  if (lock.extent.type == ChangeType::entry) first.kind = Kind::entries;
+  xdata.set_bytes(compound_keys::lock_first, first.encode());
+  add_counters(xdata, lock);
+}
+
+std::optional<Result<DictReply>> counters_in(const Dict& reply_xdata) {
+  Dict counted = compound_keys::extract(reply_xdata, compound_keys::count);
+  if (counted.empty()) return std::nullopt;
+  return DictReply{.dict = std::move(counted),
+                   .xdata = compound_keys::extract(reply_xdata, compound_keys::along)};
 }
 
 }  // namespace ashlar::cluster

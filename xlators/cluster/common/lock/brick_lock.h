@@ -1,6 +1,7 @@
 // The internal locks that replicate and disperse take on their bricks.
 #pragma once
 
+#include "protocol/compound_steps.h"
 #include "xlators/cluster/common/child_group.h"
 #include "xlators/cluster/common/lock/extent.h"
 
@@ -52,5 +53,19 @@ void undo_lock(ChildGroup& group, BrickLock& lock, const LockOutcome& outcome);
 Result<DictReply> update_counters(ChildGroup& group, std::size_t child, BrickLock& lock,
                                   const Dict& counters, Dict xdata, bool is_last);
 bool is_unlocked(const Result<DictReply>& reply);
+
+/// Makes a request take the lock, which covers the whole object, before it is carried out. All
+/// bricks must have ChildGroup::Child::supports_steps.
+void request_lock_first(Dict& xdata, const BrickLock& lock);
+/// The children that granted the lock of request_lock_first().
+template <class A>
+ChildSet with_first_lock(const A& answers) {
+  ChildSet granted;
+  for (const std::size_t child : succeeded(answers))
+    if ((*answers[child])->xdata.contains(compound_keys::lock_first)) granted.add(child);
+  return granted;
+}
+/// The reply to the XATTROP that was attached to a request; nothing if the brick did not run it.
+std::optional<Result<DictReply>> counters_in(const Dict& reply_xdata);
 
 }  // namespace ashlar::cluster

@@ -4,12 +4,14 @@
 
 #include <fcntl.h>
 
+#include <algorithm>
 #include <list>
 #include <memory>
 #include <utility>
 
 #include "core/sync.h"
 #include "xlators/cluster/common/lock/brick_lock.h"
+#include "xlators/cluster/common/lock/known_names.h"
 
 namespace ashlar::cluster {
 
@@ -37,6 +39,8 @@ class SharedLock {
   bool is_ready = false;  ///< The bricks have granted the lock.
   bool is_closing = false;
   bool is_awaited = false;  ///< A fop or another client waits, so the unlock must not be deferred.
+  bool is_from_creation = false;  ///< The bricks granted it before the object existed.
+  KnownNames known_names;         ///< Used if a whole directory is locked.
   Nanos last_use{0};
   Condition changed;  ///< Signaled when a user leaves and when the lock is closed.
 
@@ -139,6 +143,17 @@ class EagerLockTable {
     });
   }
 
+  /// Whether a MKDIR should ask for the lock of the new directory. After three directories in a row
+  /// have stayed empty, it does not until record_entry_change() has seen the latest one.
+  bool expects_entries(const Gfid& directory) {
+    newest_directory_ = directory;
+    empty_directories_ = std::min(empty_directories_ + 1, empty_directories_max + 1);
+    return empty_directories_ <= empty_directories_max;
+  }
+  void record_entry_change(const Inode& directory) {
+    if (directory.gfid() == newest_directory_) empty_directories_ = 0;
+  }
+
   /// Ends one fop's use of a lock, and closes the lock if `closes` is set. Does not suspend.
   void remove_user(Lock& lock, bool closes) {
     --lock.users;
@@ -190,6 +205,9 @@ class EagerLockTable {
   std::list<LockPtr> kept_;
   std::size_t releasing_ = 0;  ///< The fibers of release_in_background().
   bool writes_new_files_ = true;
+  static constexpr int empty_directories_max = 3;
+  Gfid newest_directory_;
+  int empty_directories_ = 0;
   Condition released_;
 };
 

@@ -34,7 +34,7 @@ HeldLock::HeldLock(Group& group, const InodePtr& inode, const FdPtr& fd, const C
   recovery_keys::request(lock_.counter_xdata);
 }
 
-Result<Void> HeldLock::begin(bool writes) {
+Result<Void> HeldLock::begin(bool writes, SetattrWithLock* change) {
   Shield shield;
   sessions_ = group_.sessions();
   generation_ = group_.generation();
@@ -43,7 +43,7 @@ Result<Void> HeldLock::begin(bool writes) {
   const Counters dirty{.data = writes ? 1u : 0u, .metadata = 0};
   lock_.counters = query_counters(dirty);
   lock_.undo.set_bytes(keys::dirty, encode(Counters{}.minus(dirty)));
-  LockOutcome outcome = wait_lock(group_, lock_, group_.up());
+  LockOutcome outcome = change ? change->lock(lock_) : wait_lock(group_, lock_, group_.up());
   locked_ = outcome.granted;
   lacking_ = outcome.lacking;
   last_use = group_.lane().now();
@@ -71,6 +71,30 @@ void HeldLock::request_with_create(Create& op) {
   compound_keys::add(op.xdata, compound_keys::count, mark);
 }
 
+void HeldLock::admit_new_object() {
+  members_ = locked_;
+  version_ = first_version;
+  seen_.assign(group_.size(), EcXattrs{.version = version_, .dirty = dirty_added_, .size = 0});
+  fragments_.resize(group_.size());
+  has_atomic_writes_ = true;
+  base_ = current_point();
+  is_synced_ = true;
+}
+
+void HeldLock::request_with_mkdir(Mkdir& op) {
+  sessions_ = group_.sessions();
+  generation_ = group_.generation();
+  request_lock_first(op.xdata, lock_);
+}
+
+void HeldLock::adopt_new_directory(ChildSet granted) {
+  locked_ = granted;
+  last_use = group_.lane().now();
+  admit_new_object();
+  is_from_creation = true;
+  known_names.complete({});
+}
+
 bool HeldLock::adopt_created(const Answers<Create>& answers, const Create& op) {
   ChildSet marked;
   for (const std::size_t child : succeeded(answers)) {
@@ -80,13 +104,7 @@ bool HeldLock::adopt_created(const Answers<Create>& answers, const Create& op) {
   }
   last_use = group_.lane().now();
   if (locked_ == group_.all()) {
-    members_ = locked_;
-    version_ = first_version;
-    seen_.assign(group_.size(), EcXattrs{.version = version_, .dirty = dirty_added_, .size = 0});
-    fragments_.resize(group_.size());
-    has_atomic_writes_ = true;
-    base_ = current_point();
-    is_synced_ = true;
+    admit_new_object();
     return true;
   }
   Dict counters;

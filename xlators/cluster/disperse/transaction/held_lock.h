@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "xlators/cluster/common/lock/eager_lock_table.h"
+#include "xlators/cluster/common/lock/setattr_with_lock.h"
 #include "xlators/cluster/disperse/ec_xattrs.h"
 #include "xlators/cluster/disperse/fragment.h"
 #include "xlators/cluster/disperse/group.h"
@@ -26,10 +27,10 @@ class HeldLock : public SharedLock {
   // --- Operations, in calling order --------------------------------------------------------------
 
   /// Locks, and reads the bricks' versions. With `writes`, also sets the dirty counter. Bricks that
-  /// lack the object hold no lock.
+  /// lack the object hold no lock. `change` is sent with the lock, if it is not null.
   /// cost  1 round trip; more with contention or GlusterFS bricks. Suspends.
   /// errors  notconn: too few bricks are up · io: too few are consistent · noent, stale: it is gone
-  Result<Void> begin(bool writes);
+  Result<Void> begin(bool writes, SetattrWithLock* change = nullptr);
   /// Replaces begin(true) for a new file: adds the lock and the pre-op to `op`. All bricks must be
   /// in Group::atomic_writers().
   void request_with_create(Create& op);
@@ -37,6 +38,10 @@ class HeldLock : public SharedLock {
   /// locks and the pre-op, and returns false.
   /// cost  0; 1 round trip when some child does not take part. Suspends.
   bool adopt_created(const Answers<Create>& answers, const Create& op);
+  /// Replace begin(false) for a new directory: the first adds the lock to `op`, and the second
+  /// takes it over. Unless every child has granted it, the caller must call end().
+  void request_with_mkdir(Mkdir& op);
+  void adopt_new_directory(ChildSet granted);
   /// The pre-op of a write, unless begin() has done it.
   /// cost  0, or 1 round trip. Suspends.
   Result<Void> prepare_writes();
@@ -126,7 +131,7 @@ class HeldLock : public SharedLock {
 
   /// Makes the file durable on the members, with its version and size. A member that fails is
   /// behind from then on.
-  /// cost  2 round trips, 1 if nothing was written since the last sync. Suspends.
+  /// cost  1 round trip; 2 after writes on older bricks, 3 when a member fails. Suspends.
   /// errors  the bricks', when fewer than are needed succeed; unsynced writes are then rolled back
   Result<Fsync::Reply> sync(Call& call, const FdPtr& fd);
   /// Returns the state to which the bricks must be able to roll back after a write at fragment
@@ -168,6 +173,7 @@ class HeldLock : public SharedLock {
   Dict query_counters(const Counters& dirty) const;
   Result<Void> look(const Counters& dirty, Answers<Xattrop> answers);
   Replies read_answers(const Answers<Xattrop>& answers);
+  void admit_new_object();
   void admit(ChildSet members, const Replies& seen);
   bool roll_back_last_change(const Replies& seen);
   ChildSet send_roll_back(ChildSet targets, const Counters& version);

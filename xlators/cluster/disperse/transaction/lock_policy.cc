@@ -4,12 +4,14 @@
 namespace ashlar::disperse {
 
 Result<HeldLockPtr> EagerLocks::acquire(const InodePtr& inode, const FdPtr& fd, const Call& caller,
-                                        bool writes) {
-  return group_.retry_while_undecided([&] { return acquire_once(inode, fd, caller, writes); });
+                                        bool writes, SetattrWithLock* change) {
+  return group_.retry_while_undecided(
+      [&] { return acquire_once(inode, fd, caller, writes, change); });
 }
 
 Result<HeldLockPtr> EagerLocks::acquire_once(const InodePtr& inode, const FdPtr& fd,
-                                             const Call& caller, bool writes) {
+                                             const Call& caller, bool writes,
+                                             SetattrWithLock* change) {
   Shield shield;
   InodeState& state = good_bricks_.state(*inode);
   HeldLockPtr held = await_usable(state, Unlock::at_once);
@@ -19,7 +21,7 @@ Result<HeldLockPtr> EagerLocks::acquire_once(const InodePtr& inode, const FdPtr&
     held = std::make_shared<HeldLock>(group_, inode, fd, caller);
     reserve(state, held, writes);
     const std::uint64_t asked_at = good_bricks_.epoch();
-    const Result<Void> begun = held->begin(writes);
+    const Result<Void> begun = held->begin(writes, change);
     state.epoch = 0;  // the cache was filled without the lock, and is older
     if (auto error = held->take_sync_error()) state.sync_error = std::move(error);
     if (!begun) {
@@ -56,6 +58,32 @@ void EagerLocks::keep_created(const HeldLockPtr& held) {
   // Another fop or client has found the new name and requested the lock.
   if (state.held || state.is_wanted) return release_in_background(held);
   keep_from_create(state, held);
+}
+
+HeldLockPtr EagerLocks::request_with_mkdir(Mkdir& op, ChildSet targets, const Call& caller) {
+  const std::optional<Gfid> gfid = op.xdata.get_gfid(ashlar::keys::gfid_req);
+  // A directory that distribute creates again may have left remains on some bricks.
+  if (!gfid || caller.is_internal() || op.xdata.contains(ashlar::keys::internal_fop)) return {};
+  if (!expects_entries(*gfid) || targets != group_.all() || !group_.all_support_steps()) return {};
+  const InodePtr inode = group_.inodes().intern(*gfid, S_IFDIR);
+  if (idle_timeout(*inode) == Nanos(0)) return {};
+  good_bricks_.state(*inode).is_wanted = false;
+  auto held = std::make_shared<HeldLock>(group_, inode, FdPtr(), caller);
+  held->request_with_mkdir(op);
+  return held;
+}
+
+void EagerLocks::keep_new_directory(const HeldLockPtr& held, ChildSet granted) {
+  if (granted.empty()) return;
+  held->adopt_new_directory(granted);
+  InodeState& state = good_bricks_.state(*held->inode());
+  if (state.held || state.is_wanted || !held->is_complete()) return release_in_background(held);
+  keep(state, held);
+}
+
+void EagerLocks::record_names(HeldLock& held, const std::vector<std::string>& names) {
+  record_entry_change(*held.inode());
+  if (held.is_from_creation) held.known_names.add(names);
 }
 
 void EagerLocks::release(const HeldLockPtr& held) {

@@ -43,15 +43,23 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
   EagerLocks(Group& group, GoodBricks& good_bricks, Nursery& nursery)
       : EagerLockTable(group, nursery), group_(group), good_bricks_(good_bricks) {}
 
-  /// Returns the inode's lock; the caller must release() it.
+  /// Returns the inode's lock; the caller must release() it. `change` is sent with the lock, unless
+  /// that is held already.
   /// cost  0 if it is held already, else 1 round trip. Suspends. errors  as HeldLock::begin
   Result<HeldLockPtr> acquire(const InodePtr& inode, const FdPtr& fd, const Call& caller,
-                              bool writes);
+                              bool writes, SetattrWithLock* change = nullptr);
   /// Adds the lock for the file's first write to `op` and returns it; null if that is not possible
   /// or useful.
   HeldLockPtr request_with_create(Create& op, ChildSet targets, const Call& caller);
   /// Keeps a lock for which HeldLock::adopt_created() succeeded.
   void keep_created(const HeldLockPtr& held);
+  /// Adds the lock of the new directory to `op` and returns it; null if that is not possible or
+  /// useful.
+  HeldLockPtr request_with_mkdir(Mkdir& op, ChildSet targets, const Call& caller);
+  /// Keeps that lock if every child granted it, and otherwise releases it in the background.
+  void keep_new_directory(const HeldLockPtr& held, ChildSet granted);
+  /// Must precede a change of these names under the directory's lock.
+  void record_names(HeldLock& held, const std::vector<std::string>& names);
   /// Does not suspend: if the unlock is due, it happens in the background.
   void release(const HeldLockPtr& held);
 
@@ -68,7 +76,7 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
 
  private:
   Result<HeldLockPtr> acquire_once(const InodePtr& inode, const FdPtr& fd, const Call& caller,
-                                   bool writes);
+                                   bool writes, SetattrWithLock* change);
   /// How long an unused lock is kept.
   Nanos idle_timeout(const Inode& inode) const;
   Nanos expiry(const HeldLock& held) const override;

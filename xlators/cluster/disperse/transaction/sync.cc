@@ -1,6 +1,7 @@
 // Syncs under a lock, tracks the state to which bricks can roll back, and marks damaged fragments.
 #include <fcntl.h>
 
+#include "protocol/compound_keys.h"
 #include "xlators/cluster/disperse/transaction/held_lock.h"
 
 namespace ashlar::disperse {
@@ -11,6 +12,17 @@ namespace {
 constexpr std::chrono::seconds unsynced_age_max(30);
 /// The kernel has written back older writes, so a sync that fails now says nothing about them.
 constexpr std::uint64_t written_back_age_s = 300;
+
+/// Makes each brick record the sync in the same message, as record_sync() would. The mark speaks
+/// only of that brick's disk, and leaves the fragment able to roll back.
+void attach_mark(Dict& xdata, const SyncPoint& point) {
+  Dict counters, mark;
+  counters.set_bytes(keys::dirty, encode(Counters{}));
+  mark.set_bytes(keys::mark_synced, point.encode());
+  compound_keys::add(xdata, compound_keys::count, counters);
+  compound_keys::add(xdata, compound_keys::along, mark);
+  xdata.set_int(compound_keys::wide, 1);
+}
 
 }  // namespace
 
@@ -78,7 +90,9 @@ Result<Void> HeldLock::sync_internally() {
 Result<Fsync::Reply> HeldLock::sync(Call& call, const FdPtr& fd) {
   TRY_VOID(store_size());
   const ChildSet targets = members();
-  Answers<Fsync> answers = group_.wind_all(targets, call, Fsync{.fd = fd});
+  Fsync op{.fd = fd};
+  if (has_atomic_writes_ && !is_synced_) attach_mark(op.xdata, current_point());
+  Answers<Fsync> answers = group_.wind_all(targets, call, op);
   record_failed_sync(answers);
   const ChildSet done = succeeded(answers);
   if (!group_.is_enough(done)) {
@@ -88,6 +102,10 @@ Result<Fsync::Reply> HeldLock::sync(Call& call, const FdPtr& fd) {
     }
     return std::unexpected(group_.relevant_error(answers));
   }
+  ChildSet marked;
+  for (const std::size_t child : done)
+    if (counters_in((*answers[child])->xdata)) marked.add(child);
+  if (marked == targets) is_synced_ = true;
   if (done != targets && !confirm(done, ChangeType::data))
     return std::unexpected(group_.relevant_error(answers));
   if (has_atomic_writes_ ? !is_synced_ : done != targets) TRY_VOID(record_sync(call, fd));

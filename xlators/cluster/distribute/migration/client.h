@@ -1,6 +1,8 @@
 // What a client does about files that migrate while it uses them.
 #pragma once
 
+#include <map>
+
 #include "xlators/cluster/distribute/component.h"
 #include "xlators/cluster/distribute/namespace/lock_set.h"
 
@@ -79,11 +81,16 @@ class MigrationClient : Component {
 
  private:
   template <class F>
+  Result<typename F::Reply> follow_file(Call& call, F& op);
+  template <class F>
   Result<bool> has_left(Call& call, const F& op, Child child);
   template <class F>
   Result<bool> is_suspect_refusal(Call& call, const F& op, Child child);
   template <class F>
   Result<typename F::Reply> send_to(Child child, Call& call, F& op);
+  template <class F>
+  std::optional<PrePostReply> chmod_unless_migrating(Call& call, const F& op, Child child);
+  void record_support(Child child, const Dict& reply_xdata);
   Result<FdPtr> fd_on(Child child, Call& call, const FdPtr& fd);
   Result<bool> is_elsewhere(Call& call, const InodePtr& inode, Child child,
                             bool was_missing = false);
@@ -125,6 +132,8 @@ class MigrationClient : Component {
   NameLookup& lookup_;
   MigrationSteps& steps_;
   UnsyncedWrites& unsynced_;
+  /// The subvolumes whose bricks know setattr_keys::no_sticky, with their Context::connections.
+  std::map<Child, std::uint64_t> knows_no_sticky_;
 };
 
 }  // namespace ashlar::distribute

@@ -9,6 +9,7 @@
 #include <algorithm>
 
 #include "core/reply_attributes.h"
+#include "protocol/compound_steps.h"
 #include "protocol/inode_keys.h"
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/client.h"
@@ -156,9 +157,54 @@ Result<bool> MigrationClient::must_repeat(Call& call, const F& op, const F& sent
   return is_refused;
 }
 
+/// Stripe returns the reply of one child, which says nothing about the others.
+inline void MigrationClient::record_support(Child child, const Dict& reply_xdata) {
+  if (reply_xdata.contains(compound_keys::has_steps) &&
+      xlator().children()[child]->type() != "cluster/stripe")
+    knows_no_sticky_[child] = connections_[child];
+  else
+    knows_no_sticky_.erase(child);
+}
+
+/// Changes the mode without first reading the file's state: the bricks skip a file that migrates or
+/// has migrated. Returns nothing if the general path must decide. Suspends; cost 0 or 1 round trip
+template <class F>
+std::optional<PrePostReply> MigrationClient::chmod_unless_migrating(Call& call, const F& op,
+                                                                    Child child) {
+  const auto known = knows_no_sticky_.find(child);
+  if (known == knows_no_sticky_.end() || known->second != connections_[child]) return {};
+  if ((op.stbuf.mode & 07000) != 0 || setattr_keys::has_conditions(op.xdata)) return {};
+  F copy = op;
+  copy.xdata.set_int(setattr_keys::no_sticky, 1);
+  copy.xdata.set_int(compound_keys::has_steps, 1);
+  Result<PrePostReply> reply = send_to(child, call, copy);
+  if (!reply) return {};
+  record_support(child, reply->xdata);
+  if ((reply->prestat.mode & S_ISVTX) != 0) return {};
+  return *std::move(reply);
+}
+
 template <class F>
 Result<typename F::Reply> MigrationClient::on_file(Call& call, F& op) {
-  if constexpr (std::same_as<F, Lk>) return lock_range(call, op);
+  if constexpr (std::same_as<F, Lk>) {
+    return lock_range(call, op);
+  } else if constexpr (AnyOf<F, Setattr, Fsetattr>) {
+    if (!changes_mode(op)) return follow_file(call, op);
+    TRY(const Child child, lookup_.cached_of(call, inode_of(op)));
+    if (auto changed = chmod_unless_migrating(call, op, child)) return *std::move(changed);
+    F asking = op;
+    asking.xdata.set_int(compound_keys::has_steps, 1);
+    TRY(PrePostReply reply, follow_file(call, asking));
+    if (state_of(*inode_of(op)).cached == child) record_support(child, reply.xdata);
+    return reply;
+  } else {
+    return follow_file(call, op);
+  }
+}
+
+/// Sends the fop to where the file is, and again to where it has migrated.
+template <class F>
+Result<typename F::Reply> MigrationClient::follow_file(Call& call, F& op) {
   const InodePtr inode = inode_of(op);
   std::optional<typename F::Reply> done_before;
   std::vector<AppendRecord> appends;

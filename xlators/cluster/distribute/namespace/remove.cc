@@ -158,16 +158,20 @@ Result<Unlink::Reply> RemoveFops::unlink_file(Call& call, Unlink& op, const Plac
 
 Result<Rmdir::Reply> RemoveFops::fop(Call& call, Rmdir& op) {
   if (!op.loc.parent) return raise(Errno::inval);
-  TRY(const Place place, lookup_.find(call, op.loc, {}));
-  if (!place.exists()) return raise(Errno::noent);
-  if (!place.is_dir()) return raise(Errno::notdir);
-  const InodePtr inode = inodes().intern(place.stat);
-  op.loc.inode = inode;
-  if (op.xflags == 0) TRY_VOID(check_empty(call, inode));
   Result<Rmdir::Reply> reply = raise(Errno::noent);
+  bool is_lost = false;
+  if (auto removed = rmdir_if_consistent(call, op, is_lost)) {
+    if (!*removed || !is_lost) return *std::move(removed);
+    reply = *std::move(removed);
+  } else {
+    TRY(const Place place, lookup_.find(call, op.loc, {}));
+    if (!place.exists()) return raise(Errno::noent);
+    if (!place.is_dir()) return raise(Errno::notdir);
+    op.loc.inode = inodes().intern(place.stat);
+    if (op.xflags == 0) TRY_VOID(check_empty(call, op.loc.inode));
+  }
   for (int attempt = 0; attempt < retry_limits::remove; ++attempt) {
-    bool is_lost = false;
-    Result<Rmdir::Reply> removed = rmdir_locked(call, op, inode->gfid(), is_lost);
+    Result<Rmdir::Reply> removed = rmdir_locked(call, op, op.loc.gfid(), is_lost);
     if (reply && !removed && is_absent(removed.error().code)) return reply;
     if (!removed || !is_lost) return removed;
     reply = std::move(removed);
@@ -175,11 +179,42 @@ Result<Rmdir::Reply> RemoveFops::fop(Call& call, Rmdir& op) {
   return reply;
 }
 
+/// The common case: the caller knows the directory, and its copies are complete and empty. The
+/// checks then run beside the lock and each other. They only read, so they wait for no lock of
+/// distribute. Returns nothing, and has changed nothing, in any other case.
+std::optional<Result<Rmdir::Reply>> RemoveFops::rmdir_if_consistent(Call& call, Rmdir& op,
+                                                                    bool& is_lost) {
+  const InodePtr inode = op.loc.inode;
+  if (!inode || !inode->is_dir() || op.xflags != 0) return {};
+  const std::optional<Child> mds = state_of(*inode).mds;
+  if (!mds) return {};
+  Result<Void> is_empty = raise(Errno::canceled);
+  Nursery listing;
+  listing.spawn([&] {
+    is_empty = check_entries(call, inode, [&](Call&, Child, const DirEntry&) -> Result<Void> {
+      return raise(Errno::notempty);
+    });
+  });
+  const Result<NamespaceLock> lock = name_locks_.lock_names(call, {op.loc});
+  listing.join();
+  if (!lock || !is_empty) return {};
+  Result<Dict> xattrs = raise(Errno::canceled);
+  Call root = as_root(call);
+  Nursery reading;
+  reading.spawn([&] { xattrs = heal_.user_xattrs(root, inode, *mds); });
+  const DirectoryView view = directories_.merge(
+      inode->gfid(), ask_all(call, Loc::of(op.loc.parent, op.loc.name), with_own_keys({})));
+  reading.join();
+  const bool is_complete = std::ranges::all_of(
+      all_, [&](Child child) { return view.layout[child].presence == Presence::present; });
+  if (!xattrs || !is_complete || view.mds != mds || heal_.needs_heal(view)) return {};
+  return remove_copies(call, op, *lock, view, *xattrs, is_lost);
+}
+
 /// is_lost  set if the lock was lost; another holder may then have healed the removed copies
 Result<Rmdir::Reply> RemoveFops::rmdir_locked(Call& call, Rmdir& op, const Gfid& gfid,
                                               bool& is_lost) {
   TRY(const NamespaceLock lock, name_locks_.lock_names(call, {op.loc}));
-  const Child hashed = lock.hashed[0];
   const Loc loc = Loc::of(op.loc.parent, op.loc.name);
   const DirectoryView view = directories_.merge(gfid, ask_all(call, loc, with_own_keys({})));
   TRY_VOID(directories_.check_there(view));
@@ -192,6 +227,17 @@ Result<Rmdir::Reply> RemoveFops::rmdir_locked(Call& call, Rmdir& op, const Gfid&
   if (op.xflags == 0) {
     TRY(xattrs, heal_.user_xattrs(root, inodes().intern(view.stat), view.model()));
   }
+  return remove_copies(call, op, lock, view, xattrs, is_lost);
+}
+
+/// `view` and `xattrs` are needed to create the copies again after a failure.
+Result<Rmdir::Reply> RemoveFops::remove_copies(Call& call, Rmdir& op, const NamespaceLock& lock,
+                                               const DirectoryView& view, const Dict& xattrs,
+                                               bool& is_lost) {
+  const Child hashed = lock.hashed[0];
+  const Loc loc = Loc::of(op.loc.parent, op.loc.name);
+  const Gfid gfid = op.loc.gfid();
+  Call root = as_root(call);
   const std::vector<Child> others = others_than(hashed);
   const Answers<Rmdir> answers = at_some<Rmdir>(others, call, [&](Child) { return op; });
   std::optional<Error> failure;
@@ -237,7 +283,16 @@ Result<Rmdir::Reply> RemoveFops::rmdir_locked(Call& call, Rmdir& op, const Gfid&
   return reply;
 }
 
-Result<Void> RemoveFops::check_empty(Call& caller, const InodePtr& inode) {
+Result<Void> RemoveFops::check_empty(Call& call, const InodePtr& inode) {
+  return check_entries(call, inode, [&](Call& own, Child child, const DirEntry& entry) {
+    return check_entry(own, inode, child, entry);
+  });
+}
+
+/// Lists all copies in parallel, and stops at the first entry for which `check` fails.
+Result<Void> RemoveFops::check_entries(
+    Call& caller, const InodePtr& inode,
+    const std::function<Result<Void>(Call&, Child, const DirEntry&)>& check) {
   Call call = as_root(caller);
   const auto outcomes = parallel(all_, [&](Child child) -> Result<Void> {
     Call own = call;
@@ -253,7 +308,8 @@ Result<Void> RemoveFops::check_empty(Call& caller, const InodePtr& inode) {
       if (!batch && is_absent(batch.error().code))
         return Void{};  // heal finished an interrupted removal
       if (!batch) return std::unexpected(batch.error());
-      for (const DirEntry& entry : batch->entries) TRY_VOID(check_entry(own, inode, child, entry));
+      for (const DirEntry& entry : batch->entries)
+        if (!is_dot(entry.name)) TRY_VOID(check(own, child, entry));
       at_end = batch->at_end || batch->entries.empty();
       if (!batch->entries.empty()) offset = batch->entries.back().d_off;
     }
@@ -266,7 +322,6 @@ Result<Void> RemoveFops::check_empty(Call& caller, const InodePtr& inode) {
 
 Result<Void> RemoveFops::check_entry(Call& call, const InodePtr& inode, Child child,
                                      const DirEntry& entry) {
-  if (entry.name == "." || entry.name == "..") return Void{};
   const Loc loc = Loc::of(inode, entry.name);
   // Stripe and disperse list names without attributes.
   const MigrationState listed = migration_state(entry.stat, entry.dict);

@@ -14,6 +14,8 @@ class MigrationSteps;
 class NameLocks;
 class NameLookup;
 class ReplyEvaluator;
+struct DirectoryView;
+struct NamespaceLock;
 
 /// Removes a name from every subvolume that has it, in an order that is safe if the client dies.
 class RemoveFops : Component {
@@ -33,7 +35,8 @@ class RemoveFops : Component {
 
   /// cost  on the hashed subvolume 1 round trip, or 2 without a hint; elsewhere 6
   Result<Unlink::Reply> fop(Call& call, Unlink& op);
-  /// errors  notconn: a subvolume is down · notempty. cost  8 round trips
+  /// errors  notconn: a subvolume is down · notempty
+  /// cost  5 round trips; 9 if the caller has no inode or the copies need repair
   Result<Rmdir::Reply> fop(Call& call, Rmdir& op);
   /// Call before removing a name: anything else under it would bring the name back. That can be a
   /// leftover that `repair_locked` could not remove, or the other end of a migration that was
@@ -51,6 +54,12 @@ class RemoveFops : Component {
   Result<Unlink::Reply> unlink_locked(Call& call, Unlink& op);
   Result<Unlink::Reply> unlink_file(Call& call, Unlink& op, const Place& place);
   Result<Rmdir::Reply> rmdir_locked(Call& call, Rmdir& op, const Gfid& gfid, bool& is_lost);
+  std::optional<Result<Rmdir::Reply>> rmdir_if_consistent(Call& call, Rmdir& op, bool& is_lost);
+  Result<Rmdir::Reply> remove_copies(Call& call, Rmdir& op, const NamespaceLock& lock,
+                                     const DirectoryView& view, const Dict& xattrs, bool& is_lost);
+  Result<Void> check_entries(
+      Call& call, const InodePtr& inode,
+      const std::function<Result<Void>(Call&, Child, const DirEntry&)>& check);
   Result<Void> check_entry(Call& call, const InodePtr& inode, Child child, const DirEntry& entry);
 
   Durability& durability_;

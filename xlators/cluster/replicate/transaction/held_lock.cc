@@ -78,10 +78,23 @@ void HeldLock::adopt_created(const Answers<Create>& answers) {
   began_at_ = last_use = group_.lane().now();
 }
 
-Result<Void> HeldLock::begin() {
+void HeldLock::request_first(Dict& xdata) {
   prepare_request();
-  LockOutcome outcome =
-      plan_.gives_up ? try_lock(group_, lock_, group_.up()) : wait_lock(group_, lock_, group_.up());
+  request_lock_first(xdata, lock_);
+}
+
+void HeldLock::adopt_first(ChildSet granted) {
+  locked_ = granted;
+  began_at_ = last_use = group_.lane().now();
+  is_from_creation = true;
+  known_names.complete({});
+}
+
+Result<Void> HeldLock::begin(SetattrWithLock* change) {
+  prepare_request();
+  LockOutcome outcome = change           ? change->lock(lock_)
+                        : plan_.gives_up ? try_lock(group_, lock_, group_.up())
+                                         : wait_lock(group_, lock_, group_.up());
   locked_ = outcome.granted;
   began_at_ = last_use = group_.lane().now();
   Result<Void> begun = check_there(outcome.lacking);

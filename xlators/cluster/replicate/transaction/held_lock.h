@@ -4,42 +4,15 @@
 #include <memory>
 #include <span>
 #include <string>
-#include <unordered_set>
 #include <vector>
 
 #include "xlators/cluster/common/lock/eager_lock_table.h"
+#include "xlators/cluster/common/lock/setattr_with_lock.h"
 #include "xlators/cluster/replicate/group.h"
 
 namespace ashlar::replicate {
 
 class GoodReplicas;
-
-/// A superset of the names in a directory that no other client can change.
-class KnownNames {
- public:
-  void add(const std::vector<std::string>& names) {
-    if (!is_too_large_) names_.insert(names.begin(), names.end());
-  }
-  /// Adds a complete listing. From then on, other names are known to be absent.
-  void complete(const std::vector<DirEntry>& entries) {
-    for (const DirEntry& entry : entries) names_.insert(entry.name);
-    is_complete_ = true;
-  }
-  void give_up() {
-    is_too_large_ = true;
-    names_.clear();
-  }
-  bool lack(const std::string& name) const { return is_complete_ && !names_.contains(name); }
-  /// Counts a lookup of an absent name. Returns true once, when listing the directory starts to pay
-  /// off.
-  bool count_miss() { return ++misses_ == misses_until_listed; }
-
- private:
-  static constexpr int misses_until_listed = 8;
-  std::unordered_set<std::string> names_;
-  int misses_ = 0;
-  bool is_complete_ = false, is_too_large_ = false;
-};
 
 /// This client's lock on data, metadata or entries of an inode, from lock to unlock. It sets the
 /// dirty xattr before changes (pre-op) and clears it afterwards (post-op). An eager lock serves
@@ -58,17 +31,22 @@ class HeldLock : public SharedLock {
 
   // --- Operations, in calling order --------------------------------------------------------------
 
-  /// Locks. For data, Ashlar bricks do the pre-op in the same message.
+  /// Locks. For data, Ashlar bricks do the pre-op in the same message. `change` is sent with
+  /// the lock, if it is not null.
   /// cost  1 round trip, more with contention. Suspends.
   /// errors  again: contention, with `gives_up` · notconn: no quorum · stale: the object is gone ·
   ///         the bricks'
-  Result<Void> begin();
+  Result<Void> begin(SetattrWithLock* change = nullptr);
   /// Replaces begin() for a new file: adds the lock and the pre-op to `op`. All bricks must have
   /// ChildGroup::Child::supports_compound.
   void request_with_create(Create& op);
   /// Takes over the locks from the answers to that CREATE. Unless every child is a member, the
   /// caller must call end().
   void adopt_created(const Answers<Create>& answers);
+  /// Replace begin() for the attributes of a new file, or the entries of a new directory: the first
+  /// adds the lock to the request, and the second takes it over from the children that granted it.
+  void request_first(Dict& xdata);
+  void adopt_first(ChildSet granted);
   /// Sets the dirty xattr and blames absent children, as far as that is needed. Returns true if it
   /// also added `names` to the index of changed names, which is not needed while all children are
   /// up.
@@ -117,8 +95,6 @@ class HeldLock : public SharedLock {
   /// Records that written data is not on disk yet; `fd` is needed to sync it.
   void set_unsynced(const FdPtr& fd);
   void set_synced() { is_unsynced_ = false; }
-
-  KnownNames known_names;  ///< Used if the whole directory is locked.
 
  private:
   void prepare_request();

@@ -9,12 +9,17 @@ namespace ashlar::replicate {
 
 // --- Acquiring -----------------------------------------------------------------------------------
 
+bool EagerLocks::is_recent(Nanos time) const {
+  return time != Nanos(0) && group_.lane().now() - time < delay();
+}
+
 bool EagerLocks::may_lock_eagerly(const LockState& lock_state, ChangeType type) const {
   if (!group_.options().eager_lock) return false;
   const Nanos now = group_.lane().now();
   if (delay() == Nanos(0) || now < lock_state.eager_after) return type == ChangeType::data;
   if (type != ChangeType::entry) return true;
-  return lock_state.last_acquired != Nanos(0) && now - lock_state.last_acquired < delay();
+  return is_recent(lock_state.last_acquired) ||
+         (now >= uncontended_after_ && is_recent(last_entry_lock_));
 }
 
 bool EagerLocks::may_reuse(const HeldLock& held) const {
@@ -42,6 +47,10 @@ Result<EagerLocks::LockRef> EagerLocks::acquire(const Lockee& lockee, const Call
     }
   }
   lock_state.last_acquired = group_.lane().now();
+  if (type == ChangeType::entry) {
+    last_entry_lock_ = lock_state.last_acquired;
+    record_entry_change(*lockee.inode);
+  }
   if (!held) {
     lock_state.order.leave(ref.place);
     return std::unexpected(held.error());
@@ -68,7 +77,7 @@ Result<HeldLockPtr> EagerLocks::begin_single(LockState& lock_state, const Lockee
   auto held = std::make_shared<HeldLock>(group_, replicas_, make_lock(lockee, caller, false),
                                          HeldLock::Plan{});
   ++lock_state.single_count;
-  if (Result<Void> begun = held->begin(); !begun) {
+  if (Result<Void> begun = held->begin(lockee.change); !begun) {
     --lock_state.single_count;
     lock_state.changed.notify_all();
     return std::unexpected(begun.error());
@@ -87,7 +96,7 @@ Result<HeldLockPtr> EagerLocks::begin_eager(LockState& lock_state, const Lockee&
     Shield shield;
     lock_state.changed.wait_until([&] { return lock_state.single_count == 0; });
   }
-  const Result<Void> begun = held->begin();
+  const Result<Void> begun = held->begin(lockee.change);
   if (!begun) {
     clear(lock_state);
     if (is_entry && begun.error() == Errno::again) {
@@ -100,7 +109,22 @@ Result<HeldLockPtr> EagerLocks::begin_eager(LockState& lock_state, const Lockee&
   return held;
 }
 
-// --- New files ----------------------------------------------------------------------------------
+bool EagerLocks::expects_removal() const {
+  return is_recent(last_rmdir_) && group_.lane().now() >= uncontended_after_ &&
+         group_.up() == group_.all();
+}
+
+void EagerLocks::lock_ahead(const InodePtr& directory, const Call& caller) {
+  Shield shield;
+  auto& state = directory->slots().get_or_make<InodeState>(group_.index());
+  LockState& lock_state = state.lock_state(ChangeType::entry);
+  if (is_locked(*directory, ChangeType::entry) || !may_lock_eagerly(lock_state, ChangeType::entry))
+    return;
+  const Lockee whole{.inode = directory, .fd = {}, .extent = Extent::whole(ChangeType::entry)};
+  (void)begin_eager(lock_state, whole, caller);  // after a failure, the first change locks
+}
+
+// --- New objects --------------------------------------------------------------------------------
 
 HeldLockPtr EagerLocks::request_with_create(Create& op, ChildSet targets, const Call& caller) {
   if (!expects_write(op) || !group_.options().eager_lock || delay() == Nanos(0)) return {};
@@ -126,6 +150,62 @@ void EagerLocks::keep_created(const HeldLockPtr& held, const FdPtr& fd) {
   keep_from_create(lock_state, held);
 }
 
+HeldLockPtr EagerLocks::request_first(Create& op, ChildSet targets, const Call& caller) {
+  if (!sets_new_attributes_ || !expects_write(op) || !group_.options().optimistic) return {};
+  return request_first(op.xdata, targets, caller, ChangeType::metadata);
+}
+
+HeldLockPtr EagerLocks::request_first(Mkdir& op, ChildSet targets, const Call& caller) {
+  if (!expects_entries(op.xdata.get_gfid(keys::gfid_req).value_or(Gfid::null())) ||
+      group_.lane().now() < uncontended_after_)
+    return {};
+  return request_first(op.xdata, targets, caller, ChangeType::entry);
+}
+
+HeldLockPtr EagerLocks::request_first(Dict& xdata, ChildSet targets, const Call& caller,
+                                      ChangeType type) {
+  const std::optional<Gfid> gfid = xdata.get_gfid(keys::gfid_req);
+  // An object that distribute creates again may have left remains on some bricks.
+  if (!gfid || caller.is_internal() || xdata.contains(keys::internal_fop)) return {};
+  if (!group_.options().eager_lock || delay() == Nanos(0)) return {};
+  if (targets != group_.all() || !group_.all_support_steps()) return {};
+  const InodePtr inode =
+      group_.inodes().intern(*gfid, type == ChangeType::entry ? S_IFDIR : S_IFREG);
+  auto held = std::make_shared<HeldLock>(
+      group_, replicas_, BrickLock::make(group_, inode, Extent::whole(type), caller),
+      HeldLock::Plan{.is_eager = true});
+  held->request_first(xdata);
+  return held;
+}
+
+void EagerLocks::keep_first(const HeldLockPtr& held, ChildSet granted) {
+  if (granted.empty()) return;
+  held->adopt_first(granted);
+  if (is_locked(*held->inode(), held->type()) || held->members() != group_.all())
+    return release_in_background(held);
+  keep(held->inode()->slots().get_or_make<InodeState>(group_.index()).lock_state(held->type()),
+       held);
+}
+
+std::optional<EagerLocks::LockRef> EagerLocks::share_attributes(const InodePtr& file) {
+  sets_new_attributes_ = true;
+  const HeldLockPtr held = find_open(*file, ChangeType::metadata);
+  if (!held || !held->is_from_creation || held->members() != group_.all()) return {};
+  LockState& lock_state =
+      file->slots().get_or_make<InodeState>(group_.index()).lock_state(ChangeType::metadata);
+  if (!lock_state.order.empty()) return {};
+  ++held->users;
+  return LockRef{.held = held,
+                 .lock_state = &lock_state,
+                 .place = lock_state.order.enter(Extent::whole(ChangeType::metadata)),
+                 .index_names = {}};
+}
+
+void EagerLocks::on_released(HeldLock& held) {
+  if (held.is_from_creation && held.type() == ChangeType::metadata)
+    sets_new_attributes_ = held.has_changes();
+}
+
 HeldLockPtr EagerLocks::find_open(Inode& inode, ChangeType type) const {
   auto* state = inode.slots().get<InodeState>(group_.index());
   const LockState* lock_state = state ? state->find_lock_state(type) : nullptr;
@@ -136,6 +216,7 @@ HeldLockPtr EagerLocks::find_open(Inode& inode, ChangeType type) const {
 void EagerLocks::back_off(LockState& lock_state) {
   lock_state.backoff = std::clamp(lock_state.backoff * 2, backoff_min, backoff_max);
   lock_state.eager_after = group_.lane().now() + lock_state.backoff;
+  uncontended_after_ = group_.lane().now() + backoff_max;
 }
 
 // --- Releasing -----------------------------------------------------------------------------------

@@ -12,13 +12,15 @@ struct Lockee {
   Extent extent;
   bool uses_changelog = true;                 ///< False if the lock only keeps other clients out.
   std::vector<std::string> index_names = {};  ///< For the bricks' index of changed names.
+  SetattrWithLock* change = nullptr;  ///< Is sent with the lock, unless that is held already.
 };
 
 /// Gives changes the locks that they need, and reuses a held lock where possible.
 ///
 /// data, metadata  the first change locks the whole file, or its attributes, and keeps the lock
-/// entry           a change locks its names. The second change in a directory within the delay
-///                 locks the whole directory and keeps the lock, unless it is contended.
+/// entry           a change locks its names. A change that follows another within the delay locks
+///                 the whole directory and keeps the lock, unless it is contended. After contention
+///                 for any directory, both changes must be in the same one.
 ///
 /// An eager lock is released when a brick reports contention, a child connects or disconnects, a
 /// change fails, the file is closed, or the lock has been idle for the delay (post-op-delay-secs).
@@ -51,6 +53,21 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
   /// Keeps that lock after HeldLock::adopt_created(), for the new file that is open as `fd`.
   /// Releases it in the background unless every child granted it.
   void keep_created(const HeldLockPtr& held, const FdPtr& fd);
+  /// Adds to `op` the lock for the new file's attributes, or the new directory's entries, and
+  /// returns it; null if that is not possible or useful.
+  HeldLockPtr request_first(Create& op, ChildSet targets, const Call& caller);
+  HeldLockPtr request_first(Mkdir& op, ChildSet targets, const Call& caller);
+  /// Keeps that lock if every child granted it, and otherwise releases it in the background.
+  void keep_first(const HeldLockPtr& held, ChildSet granted);
+  /// As acquire(), for the attributes of a file whose lock came with its creation. Returns nothing
+  /// if that lock cannot be used at once. Does not suspend.
+  std::optional<LockRef> share_attributes(const InodePtr& file);
+  /// Whether a directory that is opened now is probably going to be emptied and removed.
+  bool expects_removal() const;
+  void record_rmdir() { last_rmdir_ = group_.lane().now(); }
+  /// Locks the directory eagerly, unless another owner has a lock on it.
+  /// cost  0 or 1 round trip; 2 with contention. Suspends.
+  void lock_ahead(const InodePtr& directory, const Call& caller);
   /// The inode's eager lock if it admits more users, else null.
   HeldLockPtr find_open(Inode& inode, ChangeType type) const;
 
@@ -65,9 +82,12 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
   static constexpr Nanos backoff_max = std::chrono::seconds(60);
 
   Nanos delay() const { return std::chrono::seconds(group_.options().post_op_delay.count); }
+  bool is_recent(Nanos time) const;
   bool may_lock_eagerly(const LockState& lock_state, ChangeType type) const;
   bool may_reuse(const HeldLock& held) const override;
   Nanos expiry(const HeldLock& held) const override;
+  void on_released(HeldLock& held) override;
+  HeldLockPtr request_first(Dict& xdata, ChildSet targets, const Call& caller, ChangeType type);
   void back_off(LockState& lock_state);
   BrickLock make_lock(const Lockee& lockee, const Call& caller, bool is_eager) const;
   Result<HeldLockPtr> begin_single(LockState& lock_state, const Lockee& lockee, const Call& caller);
@@ -76,6 +96,9 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
 
   Group& group_;
   GoodReplicas& replicas_;
+  Nanos last_entry_lock_{0}, last_rmdir_{0};
+  Nanos uncontended_after_{0};        ///< Until then, other clients may want the directories too.
+  bool sets_new_attributes_ = false;  ///< Recent new files got attributes with their data.
 };
 
 }  // namespace ashlar::replicate

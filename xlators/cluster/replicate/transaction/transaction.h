@@ -20,6 +20,7 @@ struct Engine {
   EagerLocks& locks;
   GoodReplicas& replicas;
   ChildSet& pending_heal;  ///< The children that are known to have pending heals.
+  const ChildSet& clean;   ///< The children that have reported an empty heal index.
 };
 
 /// One change on all children. Once it is acknowledged, it survives every failure that the quorum
@@ -27,8 +28,8 @@ struct Engine {
 ///
 /// order  lock, pre-op, change, blame, reply. The post-op and unlock follow later, see HeldLock and
 ///        EagerLocks. Unlike GlusterFS, it blames absent children before the change.
-/// cost   1 round trip under a held lock, and for the first write to a new file. Otherwise 2, or 3
-///        for data on GlusterFS bricks. While a child is down: +2 without a held lock, +1 to index
+/// cost   1 round trip under a held lock, for a setattr, and for the first change of a new object.
+///        Otherwise 2, or 3 for data on GlusterFS bricks. While a child is down: +2 without a held lock, +1 to index
 ///        names, +1 for a new object. When a child fails: +1. To remove a name while a heal is
 ///        pending: +1.
 template <Change F>
@@ -40,6 +41,7 @@ class Transaction {
         locks_(engine.locks),
         replicas_(engine.replicas),
         pending_heal_(engine.pending_heal),
+        clean_(engine.clean),
         call_(call),
         op_(op) {}
 
@@ -91,12 +93,54 @@ class Transaction {
     Shield shield;
     if (!is_complete(op_))
       return group_.raise(Errno::inval, "the request has no inode, fd or parent directory");
+    if constexpr (AnyOf<F, Setattr, Fsetattr>)
+      if (may_change_with_lock())
+        if (Result<Reply> reply = change_with_lock(); reply || is_sent_) return reply;
     TRY_VOID(may_begin());
     Result<Void> locked = lock();
     Result<Reply> reply = locked ? change() : Result<Reply>(std::unexpected(locked.error()));
+    release_locks();
+    return reply;
+  }
+
+  void release_locks() {
     // Without an fd, the post-op could not reach the file once it is unlinked.
     const bool ends_now = others_wait_ || std::same_as<F, Truncate>;
     for (EagerLocks::LockRef& ref : refs_) locks_.release(std::move(ref), ends_now);
+    refs_.clear();
+  }
+
+  /// Whether the change may precede the assessment of the replicas: none is expected to be stale.
+  bool may_change_with_lock() const {
+    if (!group_.options().optimistic || !SetattrWithLock::is_possible(group_, call_, op_))
+      return false;
+    const InodeState& known = replicas_.state(*changed_object(op_));
+    if (!replicas_.is_known(known)) return clean_ == group_.all() && pending_heal_.empty();
+    return !known.readable.has_unverified &&
+           (known.readable.metadata | group_.arbiters()) == group_.all();
+  }
+
+  /// Assesses the replicas in the same round trip, if they are not known. A failure before
+  /// `is_sent_` leaves the change to the ordinary path, which can wait for heal.
+  Result<Reply> change_with_lock() {
+    const InodePtr inode = changed_object(op_);
+    with_lock_.emplace(group_, call_, op_);
+    Nursery assessment;
+    if (!replicas_.is_known(replicas_.state(*inode)))
+      assessment.spawn([&] { (void)replicas_.look(call_, inode); });  // good_now() looks again
+    const Result<Void> locked = lock();
+    assessment.join();
+    Result<Reply> reply = [&]() -> Result<Reply> {
+      TRY_VOID(locked);
+      TRY(const ChildSet good, replicas_.good_now(type, call_, inode));
+      behind_ = group_.up() - good - group_.arbiters();
+      return change();
+    }();
+    Dict dirty;
+    group_.names().set_dirty(dirty, Counter::of(type, 1));
+    with_lock_->finish(reply.has_value(), dirty);
+    with_lock_.reset();
+    release_locks();
     return reply;
   }
 
@@ -132,7 +176,8 @@ class Transaction {
   }
 
   Result<Void> lock() {
-    for (const Lockee& lockee : lockees_of(op_)) {
+    for (Lockee& lockee : lockees_of(op_)) {
+      if (with_lock_) lockee.change = &*with_lock_;
       TRY(EagerLocks::LockRef ref, locks_.acquire(lockee, call_));
       refs_.push_back(std::move(ref));
     }
@@ -173,19 +218,44 @@ class Transaction {
     if (!is_quorum(targets)) return group_.raise(Errno::notconn);
     is_sent_ = true;
     F op = request();
-    if constexpr (std::same_as<F, Create>) {
-      const HeldLockPtr held = locks_.request_with_create(op, targets, call_);
-      Answers<F> answers = group_.wind_all(targets, call_, op);
-      if (held) held->adopt_created(answers);
-      Result<Reply> reply = evaluate(answers);
-      if (held) locks_.keep_created(held, reply ? reply->fd : FdPtr());
-      return reply;
+    if constexpr (AnyOf<F, Create, Mkdir>) {
+      return create_with_locks(op, targets);
     } else {
       if constexpr (AnyOf<F, Write, Fsync>)
         if (is_synchronous()) return change_durably(op, targets);
       Answers<F> answers = send(op, targets);
       return evaluate(answers);
     }
+  }
+
+  /// The request also takes the locks that the next changes of the new object will need.
+  Result<Reply> create_with_locks(F& op, ChildSet targets) {
+    HeldLockPtr for_data;
+    if constexpr (std::same_as<F, Create>)
+      for_data = locks_.request_with_create(op, targets, call_);
+    const HeldLockPtr first = locks_.request_first(op, targets, call_);
+    Answers<F> answers = group_.wind_all(targets, call_, op);
+    if (first) locks_.keep_first(first, with_first_lock(answers));
+    if constexpr (std::same_as<F, Create>)
+      if (for_data) for_data->adopt_created(answers);
+    Result<Reply> reply = evaluate(answers);
+    if constexpr (std::same_as<F, Create>)
+      if (for_data) locks_.keep_created(for_data, reply ? reply->fd : FdPtr());
+    return reply;
+  }
+
+  /// The attached setattr needs the metadata lock. Waiting for that could deadlock with heal, so it
+  /// is dropped unless the lock is held; the caller then sends it by itself.
+  Answers<F> write_with_setattr(F& op, ChildSet targets) {
+    std::optional<EagerLocks::LockRef> ref;
+    if (targets == group_.all()) ref = locks_.share_attributes(op.fd->inode());
+    if (!ref) compound_keys::take_setattr(op.xdata);
+    Answers<F> answers = group_.wind_all(targets, call_, op);
+    if (!ref) return answers;
+    ref->held->record_change();
+    if (has_partial_setattr(group_, answers)) ref->held->leave_in_doubt();
+    locks_.release(*std::move(ref), false);
+    return answers;
   }
 
   /// A child that failed before is not asked again, because it would succeed without the data.
@@ -210,7 +280,13 @@ class Transaction {
       if (!is_sent_) return removal.refused_by(targets, group_.raise(Errno::notconn).error());
       return removal.send_keeping_file(op, targets, found);
     } else {
-      return cluster::wind_attribute_change(group_, targets, good() - behind_, call_, op);
+      if constexpr (std::same_as<F, Write>)
+        if (op.xdata.contains(compound_keys::then_setattr)) return write_with_setattr(op, targets);
+      std::optional<Answers<F>> sent;
+      if constexpr (AnyOf<F, Setattr, Fsetattr>)
+        if (with_lock_) sent = with_lock_->take_answers(targets);
+      return cluster::wind_attribute_change(group_, targets, good() - behind_, call_, op,
+                                            std::move(sent));
     }
   }
 
@@ -568,9 +644,11 @@ class Transaction {
   EagerLocks& locks_;
   GoodReplicas& replicas_;
   ChildSet& pending_heal_;
+  const ChildSet& clean_;
   Call& call_;
   F& op_;
   std::vector<EagerLocks::LockRef> refs_;
+  std::optional<SetattrWithLock> with_lock_;
   ChildSet behind_;           ///< The children that were stale at the last assessment.
   Answers<F> sync_failures_;  ///< Of a synchronous change; only the failures among them matter.
   bool others_wait_ = false;

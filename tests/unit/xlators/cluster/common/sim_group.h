@@ -25,6 +25,7 @@ class Gate final : public EveryFopXlator<Gate> {
   Result<typename F::Reply> every(Call& call, F& op) {
     ++count;
     seen.emplace_back(F::name);
+    if (on_xdata) on_xdata(op.xdata);
     if (before) {
       if (const Errno code = before(F::name); code != Errno::ok) return raise(code);
     }
@@ -47,6 +48,8 @@ class Gate final : public EveryFopXlator<Gate> {
   std::function<Errno(std::string_view)> before, after;
   /// As `before`, for reads, checksums and writes: the fop, its offset and its size.
   std::function<Errno(std::string_view, std::uint64_t, std::uint64_t)> on_bytes;
+  /// May change the xdata of a request.
+  std::function<void(Dict&)> on_xdata;
   /// May change the reply of a read.
   std::function<void(const Read&, Read::Reply&)> on_read;
 
@@ -66,6 +69,8 @@ class SimGroup {
     std::size_t redundancy = 0;  ///< Not 0: of a disperse group.
     OptionMap options = {};      ///< Of the group's translator.
     bool has_times = false;      ///< Clients stamp their changes.
+    std::size_t subvolumes = 1;  ///< More than one: the bricks form groups below distribute.
+    std::vector<std::string> above = {};  ///< Types of translators above utime, lowest first.
   };
 
   static constexpr const char* volume_id = "11111111-2222-4333-8444-555555555555";
@@ -152,6 +157,7 @@ class SimGroup {
     if (plan_.has_arbiter) top.options["arbiter-count"] = "1";
     for (const auto& [option, value] : more) top.options[option] = value;
     std::string names;
+    XlatorSpec distribute{"vol-dht", "cluster/distribute", {{"min-free-disk", "0"}}, {}};
     for (std::size_t brick = 0; brick < size(); ++brick) {
       const OptionMap options = {
           {"transport-type", "sim"}, {"remote-host", host(brick)}, {"remote-subvolume", "/brick"}};
@@ -159,10 +165,18 @@ class SimGroup {
       spec.push_back({leaf, "protocol/client", options, {}});
       spec.push_back({child(brick), "test/gate", {}, {leaf}});
       top.children.push_back(child(brick));
+      if (top.children.size() < size() / plan_.subvolumes) continue;
+      spec.push_back(top);
+      distribute.children.push_back(top.name);
+      top.children.clear();
+      ++top.name.back();
     }
-    spec.push_back(top);
-    if (plan_.has_times && !more.contains("iam-self-heal-daemon"))
-      spec.push_back({"utime", "features/utime", {}, {top.name}});
+    if (plan_.subvolumes > 1) spec.push_back(distribute);
+    if (!more.contains("iam-self-heal-daemon")) {
+      if (plan_.has_times) spec.push_back({"utime", "features/utime", {}, {spec.back().name}});
+      for (const std::string& type : plan_.above)
+        spec.push_back({type, type, {}, {spec.back().name}});
+    }
     return ashlar::start_graph(lane_, loader_, spec);
   }
   static Gate& gate(Graph& client, std::size_t brick) {
