@@ -1,6 +1,8 @@
 // Sends a change of attributes with its lock, and falls back to the ordered lock.
 #include "xlators/cluster/common/lock/setattr_with_lock.h"
 
+#include <sys/stat.h>
+
 #include <chrono>
 #include <cstddef>
 
@@ -15,6 +17,8 @@ LockOutcome SetattrWithLock::lock(BrickLock& lock) {
     return wait_lock(group_, lock, group_.up());
   Dict request;
   request_lock_first(request, lock);
+  // The file may be migrating, and distribute must then see its mode from before the change.
+  request.set_int(setattr_keys::no_sticky, 1);
   Answers<Setattr> answers = group_.ask_all<Setattr>(
       group_.all(), [&](std::size_t child) { return send_(child, request); });
   LockOutcome outcome{.granted = with_first_lock(answers),
@@ -25,7 +29,9 @@ LockOutcome SetattrWithLock::lock(BrickLock& lock) {
   for (const std::size_t child : outcome.granted)
     outcome.counted[child] = counters_in((*answers[child])->xdata);
   if (outcome.granted == group_.all()) {
-    answers_ = std::move(answers);
+    bool is_skipped = false;
+    for (const auto& answer : answers) is_skipped |= ((*answer)->prestat.mode & S_ISVTX) != 0;
+    if (!is_skipped) answers_ = std::move(answers);
     return outcome;
   }
   if (!failed_with(answers, Errno::again).empty())
