@@ -29,7 +29,7 @@ class Archiver : public GroupClient {
   }
   /// Sets the time, the owner and the mode one after another. Returns the last reply.
   Iatt restore_attributes(const InodePtr& object) {
-    const Iatt wanted{.uid = user, .gid = user, .mtime = mtime};
+    const Iatt wanted{.mtime = mtime, .uid = user, .gid = user};
     for (const std::uint32_t valid :
          {setattr_valid::mtime, setattr_valid::uid | setattr_valid::gid})
       EXPECT_TRUE(send(Setattr{.loc = Loc::of(object), .stbuf = wanted, .valid = valid}));

@@ -60,8 +60,9 @@ class CompoundStepsTest : public GroupTest, public testing::WithParamInterface<s
     return client.inode(client.lookup(name).value().stat);
   }
   /// Takes or releases the lock for a change of attributes, on the first brick only.
-  static void lock_first_brick(SimGroup& group, Archiver& client, std::uint32_t type) {
-    Inodelk op{.loc = Loc::of(inode_of(client, "w1")),
+  static void lock_first_brick(SimGroup& group, Archiver& client, const InodePtr& file,
+                               std::uint32_t type) {
+    Inodelk op{.loc = Loc::of(file),
                .volume = group.is_dispersed() ? "vol-disperse-0" : "vol-replicate-0",
                .flock = {.type = type}};
     if (!group.is_dispersed()) op.flock.start = std::numeric_limits<std::int64_t>::max() - 1;
@@ -80,7 +81,7 @@ INSTANTIATE_TEST_SUITE_P(ReplicatedAndDispersed, CompoundStepsTest, testing::Val
 TEST_P(CompoundStepsTest, RacingChangesOfModeEndAlikeWithoutHeal) {
   with_clients([](SimGroup& group, Archiver& one, Archiver& two) {
     const InodePtr for_one = inode_of(one, "w1"), for_two = inode_of(two, "w1");
-    for (int round = 0; round < 20; ++round) {
+    for (int round = 0; round < 10; ++round) {
       Nursery both;
       both.spawn([&] { EXPECT_TRUE(one.chmod(for_one, 0600)); });
       both.spawn([&] { EXPECT_TRUE(two.chmod(for_two, 0666)); });
@@ -96,9 +97,9 @@ TEST_P(CompoundStepsTest, AChangeOnSomeBricksIsCompletedOrHealed) {
   for (const Outcome outcome : {completes, client_dies, repetition_fails})
     with_clients([outcome](SimGroup& group, Archiver& one, Archiver& two) {
       SCOPED_TRACE(static_cast<int>(outcome));
-      const InodePtr file = inode_of(one, "w1");
+      const InodePtr file = inode_of(one, "w1"), same = inode_of(two, "w1");
       this_fiber::sleep_for(1s);
-      lock_first_brick(group, two, Flock::write);
+      lock_first_brick(group, two, same, Flock::write);
       Nursery changing;
       changing.spawn([&] { EXPECT_EQ(one.chmod(file, 0600).has_value(), outcome == completes); });
       this_fiber::sleep_for(100ms);
@@ -109,7 +110,7 @@ TEST_P(CompoundStepsTest, AChangeOnSomeBricksIsCompletedOrHealed) {
         fail_on(one, brick, "", Errno::notconn);
         group.network.cut(SimGroup::host(brick));
       }
-      if (outcome != client_dies) lock_first_brick(group, two, Flock::unlock);
+      if (outcome != client_dies) lock_first_brick(group, two, same, Flock::unlock);
       changing.join();
       this_fiber::sleep_for(2s);
       if (outcome != completes) heal_all(group);

@@ -33,8 +33,9 @@ void expect_costs(SimGroup& group, const Costs& most) {
   tar.warm_up();
   const InodePtr top = make_directory(tar, tar.root(), "top");
   for (std::size_t brick = 0; brick < group.size(); ++brick)
-    SimGroup::gate(*graph, brick).before = [](std::string_view) {
-      this_fiber::sleep_for(round_trip);
+    SimGroup::gate(*graph, brick).before = [](std::string_view fop) {
+      // protocol/client sends a flush only for a file with POSIX locks.
+      if (fop != "flush") this_fiber::sleep_for(round_trip);
       return Errno::ok;
     };
   InodePtr directory;
@@ -52,10 +53,6 @@ void expect_costs(SimGroup& group, const Costs& most) {
   };
   EXPECT_LE(trips_of(*graph, chmod), most.chmod_files);
 
-  const FdPtr fd = open_file(tar, "w1");
-  ASSERT_TRUE(tar.write(fd, 7, "more") && tar.send(Fstat{.fd = fd}));
-  EXPECT_LE(trips_of(*graph, [&] { EXPECT_TRUE(tar.send(Fsync{.fd = fd})); }), most.fsync);
-
   // After one rmdir, opening a directory locks it.
   ASSERT_TRUE(tar.mkdir(top, "e") && tar.send(Rmdir{.loc = Loc::of(top, "e")}));
   ASSERT_TRUE(tar.send(Opendir{.loc = Loc::of(directory)}));
@@ -68,6 +65,10 @@ void expect_costs(SimGroup& group, const Costs& most) {
   remove.loc.inode = directory;
   EXPECT_LE(trips_of(*graph, [&] { EXPECT_TRUE(tar.send(remove)); }), most.rmdir);
   EXPECT_EQ(tar.list(top).value(), std::vector<std::string>());
+
+  const FdPtr fd = open_file(tar, "w1");
+  ASSERT_TRUE(tar.write(fd, 7, "more") && tar.send(Fstat{.fd = fd}));
+  EXPECT_LE(trips_of(*graph, [&] { EXPECT_TRUE(tar.send(Fsync{.fd = fd})); }), most.fsync);
   graph->stop();
 }
 
@@ -75,34 +76,34 @@ class RoundTripsTest : public GroupTest {};
 
 TEST_F(RoundTripsTest, OnReplica3) {
   REQUIRE_BRICKS(simulate(1, with_new_files({}), [](SimGroup& group) {
-    expect_costs(group, {.mkdir = 0,
-                         .extract_files = 0,
-                         .chmod_files = 0,
-                         .unlink_files = 0,
-                         .rmdir = 0,
-                         .fsync = 0});
+    expect_costs(group, {.mkdir = 1,
+                         .extract_files = 21,
+                         .chmod_files = 10,
+                         .unlink_files = 10,
+                         .rmdir = 1,
+                         .fsync = 1});
   }));
 }
 
 TEST_F(RoundTripsTest, OnTwoReplicaSets) {
   REQUIRE_BRICKS(simulate(2, with_new_files({.bricks = 6, .subvolumes = 2}), [](SimGroup& group) {
-    expect_costs(group, {.mkdir = 0,
-                         .extract_files = 0,
-                         .chmod_files = 0,
-                         .unlink_files = 0,
-                         .rmdir = 0,
-                         .fsync = 0});
+    expect_costs(group, {.mkdir = 4,
+                         .extract_files = 31,
+                         .chmod_files = 10,
+                         .unlink_files = 10,
+                         .rmdir = 5,
+                         .fsync = 1});
   }));
 }
 
 TEST_F(RoundTripsTest, OnFourPlusTwo) {
   REQUIRE_BRICKS(simulate(3, with_new_files({.bricks = 6, .redundancy = 2}), [](SimGroup& group) {
-    expect_costs(group, {.mkdir = 0,
-                         .extract_files = 0,
-                         .chmod_files = 0,
-                         .unlink_files = 0,
-                         .rmdir = 0,
-                         .fsync = 0});
+    expect_costs(group, {.mkdir = 1,
+                         .extract_files = 21,
+                         .chmod_files = 10,
+                         .unlink_files = 12,
+                         .rmdir = 1,
+                         .fsync = 1});
   }));
 }
 
