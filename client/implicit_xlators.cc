@@ -28,6 +28,19 @@ std::optional<OptionMap> sequential_read_options(const XlatorSpec& write_behind,
   return write_behind.options;
 }
 
+/// Only features/utime lets a client know a ctime in advance. Shard and stripe split the write that
+/// carries the attributes.
+std::optional<OptionMap> new_files_options(const XlatorSpec& write_behind, const GraphSpec& spec,
+                                           const Arguments&) {
+  const auto off = write_behind.options.find("pass-through");
+  if (off != write_behind.options.end() && option_text::parse_bool(off->second).value_or(false))
+    return {};
+  if (!find_type(spec, "features/utime") || find_type(spec, "features/shard") ||
+      find_type(spec, "cluster/stripe"))
+    return {};
+  return OptionMap{};
+}
+
 }  // namespace
 
 std::span<const ImplicitXlator> implicit_xlators() {
@@ -38,6 +51,9 @@ std::span<const ImplicitXlator> implicit_xlators() {
       {.type = "performance/sequential-read",
        .anchor_type = "performance/write-behind",
        .options = &sequential_read_options},
+      {.type = "performance/new-files",
+       .anchor_type = "performance/write-behind",
+       .options = &new_files_options},
   };
   return rules;
 }
