@@ -6,10 +6,14 @@ usage: make_volume_options.py IN.tsv OUT.inc
 import re
 import sys
 
+sys.dont_write_bytecode = True
+from option_reasons import reason_for  # noqa: E402
+
 FIELDS = 13
 SCOPES = {"volume", "all", "command"}
 # What `volume set help` adds to the description, by the effect column.
 EFFECTS = {"yes": "", "none": " Has no effect in Ashlar.", "refused": " Not built in Ashlar."}
+SUPPORT = {"yes": "works", "none": "unnecessary", "refused": "not_built"}
 FLAGS = {
     "client", "help", "get", "written", "toggles-translator", "never-reset", "reset-needs-force",
 }
@@ -39,6 +43,7 @@ def initialiser(fields):
         raise ValueError(f"unknown scope or flag: {scope} {flags - FLAGS}")
     if effect not in EFFECTS:
         raise ValueError(f"unknown effect: {effect}")
+    reason = reason_for(key, effect)
     values, least, greatest = limits(limit)
     kind = {"enum": "enumeration"}.get(kind, kind.replace("-", "_"))
     booleans = [name in flags for name in (
@@ -50,6 +55,7 @@ def initialiser(fields):
         quoted(option.removeprefix("!")), str(option.startswith("!")).lower(),
         f"OptionScope::{scope if scope != 'all' else 'cluster'}",
         *(str(flag).lower() for flag in booleans), quoted(text + EFFECTS[effect]),
+        f"OptionSupport::{SUPPORT[effect]}", quoted(reason["text"]), str(reason.get("blocks_start", False)).lower(),
     ]
     return "{" + ", ".join(parts) + "},\n"
 

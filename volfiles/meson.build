@@ -1,11 +1,13 @@
 volume_options_inc = custom_target('volume_options.inc',
   input: ['make_volume_options.py', 'volume_options.tsv'],
   output: 'volume_options.inc',
+  depend_files: ['option_reasons.py', 'option_reasons.toml'],
   command: [find_program('python3'), '@INPUT0@', '@INPUT1@', '@OUTPUT@'])
 
 volfiles_lib = shared_library('ashlar-volfiles',
   files('brick_graph.cc', 'client_graph.cc', 'graph_builder.cc', 'graph_parts.cc', 'lexer.cc', 'option_check.cc',
     'option_lists.cc', 'option_value.cc', 'parser.cc', 'service_graph.cc', 'volfile.cc', 'volfile_names.cc',
+    'option_support.cc',
     'volume.cc', 'volume_options.cc'),
   volume_options_inc,
   override_options: off_data_path,

@@ -38,6 +38,13 @@ enum class OptionType {
 
 enum class OptionScope { volume, cluster, command };
 
+/// The effect column of the table; see option_support.h.
+enum class OptionSupport {
+  works,
+  unnecessary,  // accepted and stored, with a note
+  not_built,    // switching it on is refused
+};
+
 inline constexpr std::int64_t option_no_minimum = std::numeric_limits<std::int64_t>::min();
 inline constexpr std::int64_t option_no_maximum = std::numeric_limits<std::int64_t>::max();
 
@@ -63,6 +70,9 @@ struct VolumeOption {
   bool is_never_reset;
   bool reset_needs_force;
   std::string_view help;
+  OptionSupport support;
+  std::string_view reason;  // why it has no effect, or the alternative; empty if it works
+  bool blocks_start;        // a volume that has this unbuilt feature on must not be served
 };
 
 /// Every option, in the order in which commands list them. Static.
