@@ -5,11 +5,8 @@
 #include <fnmatch.h>
 #include <unistd.h>
 
-#include <filesystem>
-#include <fstream>
-#include <iterator>
-
 #include "rpc/tls/secure_access.h"
+#include "volfiles/text_file.h"
 #include "volfiles/volfile.h"
 #include "volfiles/volfile_names.h"
 
@@ -21,18 +18,7 @@ constexpr std::int64_t op_version_min = 1, op_version_max = 100000;
 constexpr Nanos answer_wait = std::chrono::seconds(30);
 
 Result<std::string> read_file(const std::string& path) {
-  return offload([&]() -> Result<std::string> {
-    const auto unreadable = [&](Errno code) {
-      return fail(code, "glusterfs", fmt::format("cannot read volfile {}", path));
-    };
-    // A stream opens a directory without an error, and throws on the first read.
-    std::error_code error;
-    if (std::filesystem::is_directory(path, error)) return unreadable(Errno::isdir);
-    std::ifstream file(path, std::ios::binary);
-    std::string text(std::istreambuf_iterator<char>(file), {});
-    if (!file.is_open() || file.bad()) return unreadable(last_errno());
-    return text;
-  });
+  return offload([&] { return read_volfile_text(path); });
 }
 
 std::vector<Endpoint> servers_of(const Arguments& arguments) {

@@ -1,20 +1,25 @@
-// Formats, rate-limits and writes log lines.
+// Formats and rate-limits log lines, and writes them to the file or to syslog.
 #include "core/log.h"
 
 #include <fcntl.h>
 #include <pthread.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
+#include <syslog.h>
 #include <time.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <cerrno>
 #include <filesystem>
 #include <map>
 #include <mutex>
 
 #include "core/iatt.h"
+#include "core/log_settings.h"
 #include "core/log_text.h"
 #include "core/log_unmuted.h"
 #include "core/log_writer.h"
@@ -39,7 +44,12 @@ struct Sink {
   int fd = STDERR_FILENO;
   std::string path = "-";
   std::map<std::pair<const char*, std::uint32_t>, Place> places;
-  std::atomic<LogLevel> level = LogLevel::info;
+  std::atomic<LogLevel> level = LogLevel::info;      // the volume's, or else own_level
+  std::atomic<LogLevel> own_level = LogLevel::info;  // from the command line or the program
+  std::atomic<bool> uses_local_time = false;
+  bool uses_syslog = false;
+  log_sink::VolumeSettings volume;
+  int syslog_fd = -1;
   std::atomic<void (*)(LogLevel, std::string_view)> observer = nullptr;
 };
 
@@ -70,18 +80,48 @@ std::string_view plain_function(std::string_view pretty) {
   return start == std::string_view::npos ? pretty : pretty.substr(start + 1);
 }
 
+std::string timestamp_of(const timespec& now) {
+  if (!sink().uses_local_time)
+    return utc_text({.sec = now.tv_sec, .nsec = static_cast<std::uint32_t>(now.tv_nsec)});
+  tm local{};
+  ::localtime_r(&now.tv_sec, &local);
+  const long minutes = std::abs(local.tm_gmtoff) / 60;
+  return fmt::format("{:04}-{:02}-{:02} {:02}:{:02}:{:02}.{:06} {}{:02}{:02}", local.tm_year + 1900,
+                     local.tm_mon + 1, local.tm_mday, local.tm_hour, local.tm_min, local.tm_sec,
+                     now.tv_nsec / 1000, local.tm_gmtoff < 0 ? '-' : '+', minutes / 60,
+                     minutes % 60);
+}
+
 std::string line_of(LogLevel level, std::string_view name, std::string_view text, int message_id,
                     const std::source_location& where, const timespec& now) {
   std::string id = message_id ? fmt::format("[MSGID: {}] ", message_id) : std::string();
-  return fmt::format("[{}] {} {}[{}:{}:{}] 0-{}: {}\n",
-                     utc_text({.sec = now.tv_sec, .nsec = static_cast<std::uint32_t>(now.tv_nsec)}),
+  return fmt::format("[{}] {} {}[{}:{}:{}] 0-{}: {}\n", timestamp_of(now),
                      level_letters[static_cast<std::size_t>(level)], id,
                      base_name(where.file_name()), where.line(),
                      plain_function(where.function_name()), escape_for_log(name),
                      escape_for_log(text));
 }
 
-void emit(Sink& s, std::string_view line) {
+/// Returns false if syslog does not accept the line at once. syslog(3) is not used because it can
+/// block, and because its settings belong to the program that has loaded libgfapi.
+bool send_to_syslog(Sink& s, LogLevel level, std::string_view line) {
+  constexpr sockaddr_un address{.sun_family = AF_UNIX, .sun_path = "/dev/log"};
+  if (s.syslog_fd < 0) s.syslog_fd = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  // LogLevel has syslog's severities in their order, after `none`.
+  const int severity = std::min(static_cast<int>(level) - 1, LOG_DEBUG);
+  const std::string message =
+      fmt::format("<{}>{}[{}]: {}", LOG_DAEMON | severity, program_invocation_short_name,
+                  ::getpid(), line.substr(line.find("] ") + 2));  // syslog adds the time
+  return ::sendto(s.syslog_fd, message.data(), message.size() - 1, MSG_DONTWAIT | MSG_NOSIGNAL,
+                  reinterpret_cast<const sockaddr*>(&address), sizeof address) >= 0;
+}
+
+void emit(Sink& s, LogLevel level, std::string_view line) {
+  if (s.volume.uses_syslog.value_or(s.uses_syslog)) {
+    if (send_to_syslog(s, level, line)) return;
+  } else if (level <= s.volume.syslog_level) {
+    send_to_syslog(s, level, line);  // the file gets the line in any case
+  }
   if (log_writer::write(s.fd, line)) return;
   while (!line.empty()) {
     const ssize_t written = ::write(s.fd, line.data(), line.size());
@@ -134,9 +174,23 @@ bool open(const std::string& path) {
 }
 
 void reopen() { open(std::string(sink().path)); }
-void set_level(LogLevel level) { sink().level = level; }
+void set_level(LogLevel level) { sink().level = sink().own_level = level; }
 LogLevel level() { return sink().level.load(std::memory_order_relaxed); }
 void set_observer(void (*observer)(LogLevel, std::string_view)) { sink().observer = observer; }
+void set_uses_local_time(bool is_used) { sink().uses_local_time = is_used; }
+bool uses_local_time() { return sink().uses_local_time; }
+
+void set_uses_syslog(bool is_used) {
+  std::lock_guard lock(sink().mutex);
+  sink().uses_syslog = is_used;
+}
+
+void apply(const VolumeSettings& settings) {
+  Sink& s = sink();
+  std::lock_guard lock(s.mutex);
+  s.volume = settings;
+  s.level = settings.level.value_or(s.own_level);
+}
 
 namespace {
 
@@ -164,9 +218,10 @@ void write_line(LogLevel level, std::string_view name, std::string_view text, in
   int dropped = 0;
   const bool is_due = !may_mute || count_line(s, where, now.tv_sec, dropped);
   if (dropped > 0)
-    emit(s, line_of(level, name, fmt::format("{} similar messages were dropped", dropped),
-                    message_id, where, now));
-  if (is_due) emit(s, line);
+    emit(s, level,
+         line_of(level, name, fmt::format("{} similar messages were dropped", dropped), message_id,
+                 where, now));
+  if (is_due) emit(s, level, line);
 }
 
 }  // namespace

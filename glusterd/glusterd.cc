@@ -1,6 +1,7 @@
 // Constructs and connects glusterd's components, and orders their startup and shutdown.
 #include "glusterd/glusterd.h"
 
+#include <malloc.h>
 #include <signal.h>
 #include <unistd.h>
 
@@ -8,6 +9,8 @@
 
 #include "core/check.h"
 #include "core/daemon.h"
+#include "core/log_settings.h"
+#include "volfiles/option_value.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -23,6 +26,17 @@ TransportOptions transport_options(const Settings& settings) {
 // peers and the CLI.
 std::size_t remote_connections_max() {
   return std::min<std::size_t>(raise_descriptor_limit() / 4 * 3, 20'000);
+}
+
+void choose_log_time(const Settings& settings, const ClusterState& state) {
+  const std::string* value = find_value(state.options, "cluster.localtime-logging");
+  log_sink::set_uses_local_time(settings.logs_local_time ||
+                                (value != nullptr && parse_boolean(*value) == true));
+}
+
+// The C library would keep the memory of a large reply, such as that of `heal info`, for good.
+void return_free_memory() {
+  while (this_fiber::sleep_for(std::chrono::seconds(10)) != Wake::canceled) ::malloc_trim(0);
 }
 
 }  // namespace
@@ -89,6 +103,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
         pool_.run(
             [this](const cli_protocol::Request& request) { return cli_.answer_node(request); });
       });
+      nursery_.spawn(return_free_memory);
       ended_.wait_until([this] { return is_ending_; });
     }
   }
@@ -113,7 +128,9 @@ Result<Void> Glusterd::bring_up() {
   orphan_rollback_.recover();
   if (settings_.upgrades_only) return cluster_.rewrite_volfiles();
   rebalances_.load();
+  choose_log_time(settings_, cluster_.state());
   cluster_.on_change([this](const Change& change) {
+    choose_log_time(settings_, cluster_.state());
     portmap_program_.expect_new_bricks();
     handshake_.announce_change();
     self_heal_.wake();

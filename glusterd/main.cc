@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "core/daemon.h"
+#include "core/log_settings.h"
 #include "core/real_lane.h"
 #include "glusterd/glusterd.h"
 #include "glusterd/settings.h"
@@ -24,6 +25,8 @@ Result<Void> open_log(const Settings& settings) {
   if (!log_sink::open(settings.log_file))
     return fail(last_errno(), "glusterd", "cannot write the log " + settings.log_file);
   log_sink::set_level(settings.log_level);
+  log_sink::set_uses_syslog(settings.logs_to_syslog);
+  log_sink::set_uses_local_time(settings.logs_local_time);
   return Void{};
 }
 

@@ -105,7 +105,7 @@ Result<Void> read_volfile(Settings& settings, const std::string& given) {
 struct Flags {
   bool no_daemon = false, debug = false, version = false, logdir = false, statedumpdir = false,
        xlatordir = false;
-  std::string log_level = "INFO", volfile;
+  std::string log_level = "INFO", logger = "gluster-log", volfile;
   std::vector<std::string> xlator_options;
   std::string ignored_value;
   bool ignored_flag = false;
@@ -128,10 +128,12 @@ void declare(CLI::App& app, Flags& flags, Settings& settings) {
   app.add_flag("--print-logdir", flags.logdir, "Print the log directory");
   app.add_flag("--print-statedumpdir", flags.statedumpdir, "Print the state dump directory");
   app.add_flag("--print-xlatordir", flags.xlatordir, "Print the translator directory");
-  // Accepted for compatibility and ignored: the log has one format and goes to one file.
-  for (const char* name : {"--logger", "--log-format", "--log-buf-size", "--log-flush-timeout"})
+  app.add_option("--logger", flags.logger, "gluster-log (the log file) or syslog");
+  app.add_flag("--localtime-logging", settings.logs_local_time, "Log in local time instead of UTC");
+  // Accepted for compatibility and ignored: the log has one format, and there is one thread pool.
+  for (const char* name : {"--log-format", "--log-buf-size", "--log-flush-timeout"})
     app.add_option(name, flags.ignored_value)->group("");
-  app.add_flag("--localtime-logging", flags.ignored_flag)->group("");
+  app.add_flag("--global-threading", flags.ignored_flag)->group("");
 }
 
 std::string information(const Flags& flags, const Settings& settings) {
@@ -206,6 +208,9 @@ Result<ParsedArguments> parse_arguments(const std::vector<std::string>& argument
         "--log-level {}: give DEBUG, INFO, WARNING, ERROR, CRITICAL, TRACE or NONE",
         flags.log_level);
   }
+  if (flags.logger != "gluster-log" && flags.logger != "syslog")
+    return wrong_setting("--logger {}: give gluster-log or syslog", flags.logger);
+  settings.logs_to_syslog = flags.logger == "syslog";
   settings.stays_in_foreground = flags.no_daemon || flags.debug;
   if (flags.debug) settings.log_level = LogLevel::debug;
   TRY_VOID(read_volfile(settings, flags.volfile));

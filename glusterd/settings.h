@@ -26,6 +26,8 @@ struct Settings {
   std::string pid_file;
   std::string log_file;  // empty: glusterd.log in the log directory
   LogLevel log_level = LogLevel::info;
+  bool logs_to_syslog = false;
+  bool logs_local_time = false;  // whatever cluster.localtime-logging says
   bool stays_in_foreground = false;
   /// Regenerate every volfile and exit (`--xlator-option *.upgrade=on -N`).
   bool upgrades_only = false;

@@ -10,6 +10,7 @@
 #include <functional>
 
 #include "client/places.h"
+#include "core/log_settings.h"
 #include "core/options.h"
 #include "rpc/tls/secure_access.h"
 
@@ -152,6 +153,18 @@ Result<Void> set_log_level(Arguments& a, const std::string& value) {
   return Void{};
 }
 
+Result<Void> set_logger(Arguments&, const std::string& value) {
+  if (value != "gluster-log" && value != "syslog")
+    return fail(Errno::inval, {}, "gluster-log or syslog");
+  log_sink::set_uses_syslog(value == "syslog");
+  return Void{};
+}
+
+Result<Void> set_local_time(Arguments&, const std::string&) {
+  log_sink::set_uses_local_time(true);
+  return Void{};
+}
+
 Result<Void> set_debug(Arguments& a, const std::string&) {
   a.foreground = true;
   a.log_level = LogLevel::debug;
@@ -277,9 +290,9 @@ const std::vector<Row>& rows() {
       {"io-engine", 0, maybe, "ENGINE", "", no_effect("io-engine", "chosen by measurement")},
       {"event-history", 0, maybe, "BOOL", "", no_effect("event-history", "not kept")},
       {"mac-compat", 0, maybe, "BOOL", "", no_effect("mac-compat", "Linux only")},
-      {"localtime-logging", 0, none, "", "", no_effect("localtime-logging", "logs are in UTC")},
+      {"localtime-logging", 0, none, "", "Log in local time instead of UTC", set_local_time},
       {"log-format", 0, one, "FORMAT", "", no_effect("log-format", "one format")},
-      {"logger", 0, one, "LOGGER", "", no_effect("logger", "logs go to files")},
+      {"logger", 0, one, "LOGGER", "gluster-log (the log file) or syslog", set_logger},
       {"log-buf-size", 0, one, "N", "", no_effect("log-buf-size", "lines are written at once")},
       {"log-flush-timeout", 0, one, "T", "",
        no_effect("log-flush-timeout", "lines are written at once")},

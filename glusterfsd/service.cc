@@ -9,6 +9,7 @@
 
 #include "client/places.h"
 #include "core/check.h"
+#include "glusterfsd/statedump_directory.h"
 #include "rpc/rdma/module.h"
 #include "xlators/mount/front/statedump.h"
 
@@ -267,7 +268,7 @@ void Service::dump() {
     if (bridge_) bridge_->dump(out);
   };
   const Result<Void> written = front::write_statedump(
-      places::statedump_dir, statedump_prefix(arguments_), *graph_, dump_bridge);
+      statedump_directory(graph_->spec()), statedump_prefix(arguments_), *graph_, dump_bridge);
   if (!written) log_.error("{}", describe(written.error()));
 }
 

@@ -128,7 +128,7 @@ Result<Void> VolfileLexer::read_quoted() {
     if (c == '`') return std::unexpected(error_here(no_backticks));
     if (c == '\0') return std::unexpected(error_here(no_nul));
     advance();
-    if (c == '\n') continue;  // a raw line break is dropped
+    if (c == '\n' || (c == '\r' && !at_end() && peek() == '\n')) continue;  // drop line breaks
     if (c == '\\') {
       if (at_end()) break;
       if (peek() == '\0') return std::unexpected(error_here(no_nul));

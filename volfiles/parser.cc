@@ -1,18 +1,24 @@
 // The parser of volfiles; volfiles/README.md shows the grammar.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string>
 #include <unordered_map>
 #include <unordered_set>
 #include <utility>
 
 #include "volfiles/lexer.h"
+#include "volfiles/text_file.h"
 #include "volfiles/volfile.h"
 
 namespace ashlar {
 namespace {
 
 using Token = VolfileToken;
+
+/// Far above the graphs of the largest volume. A fop needs stack for each level, and building a
+/// graph compares the names of its translators.
+constexpr std::size_t translators_max = 16384, depth_max = 128;
 
 // Reads the grammar top down with one token of look-ahead; blocks do not nest, so nothing recurses.
 class VolfileParser {
@@ -31,6 +37,9 @@ class VolfileParser {
   Result<Void> read_block() {
     block_ = {.name = {}, .type = {}, .line = lexer_.line()};
     option_places_.clear();
+    depth_ = 1;
+    if (volfile_.volumes.size() == translators_max)
+      return refuse(fmt::format("a volfile may define at most {} volumes", translators_max));
     TRY_VOID(expect(Token::volume, "\"volume\""));
     TRY_VOID(read_name());
     TRY_VOID(expect(Token::type, "\"type\" right after the volume's name"));
@@ -38,7 +47,7 @@ class VolfileParser {
     block_.type = lexer_.word();
     TRY_VOID(lexer_.next());
     TRY_VOID(read_body());
-    lines_.emplace(block_.name, block_.line);
+    defined_.emplace(block_.name, Defined{.line = block_.line, .depth = depth_});
     volfile_.volumes.push_back(std::move(block_));
     return Void{};
   }
@@ -46,9 +55,9 @@ class VolfileParser {
   Result<Void> read_name() {
     TRY_VOID(expect_word("the volume's name"));
     block_.name = lexer_.word();
-    if (const auto earlier = lines_.find(block_.name); earlier != lines_.end()) {
+    if (const auto earlier = defined_.find(block_.name); earlier != defined_.end()) {
       return refuse(fmt::format("volume \"{}\" is already defined in line {}; rename one of them",
-                                printable(block_.name), earlier->second));
+                                printable(block_.name), earlier->second.line));
     }
     return lexer_.next();
   }
@@ -100,7 +109,8 @@ class VolfileParser {
     std::unordered_set<std::string> seen;
     while (lexer_.kind() == Token::word) {
       const std::string& child = lexer_.word();
-      if (!lines_.contains(child)) {
+      const auto below = defined_.find(child);
+      if (below == defined_.end()) {
         return refuse(fmt::format(
             "subvolume \"{}\" of volume \"{}\" is not defined before it; define it further up",
             printable(child), printable(block_.name)));
@@ -108,6 +118,11 @@ class VolfileParser {
       if (!seen.insert(child).second) {
         return refuse(fmt::format("volume \"{}\" names subvolume \"{}\" twice; remove one",
                                   printable(block_.name), printable(child)));
+      }
+      depth_ = std::max(depth_, below->second.depth + 1);
+      if (depth_ > depth_max) {
+        return refuse(fmt::format("volume \"{}\" makes the graph more than {} translators deep",
+                                  printable(block_.name), depth_max));
       }
       block_.subvolumes.push_back(child);
       TRY_VOID(lexer_.next());
@@ -129,8 +144,13 @@ class VolfileParser {
 
   VolfileLexer lexer_;
   Volfile volfile_;
-  std::unordered_map<std::string, std::size_t> lines_;  // volume name → line it is defined in
-  VolumeBlock block_;                                   // the one being read
+  struct Defined {
+    std::size_t line;
+    std::size_t depth;  // 1 for a leaf
+  };
+  std::unordered_map<std::string, Defined> defined_;            // by volume name
+  VolumeBlock block_;                                           // the one being read
+  std::size_t depth_ = 1;                                       // of block_
   std::unordered_map<std::string, std::size_t> option_places_;  // of block_: key → index
 };
 
@@ -143,7 +163,8 @@ Result<Volfile> parse_volfile(std::string_view text, std::string_view file_name)
                             "the right file?",
                             file_name, text.size(), volfile_bytes_max));
   }
-  return VolfileParser(text, file_name).run();
+  TRY(const std::string_view body, without_byte_order_mark(text, file_name));
+  return VolfileParser(body, file_name).run();
 }
 
 }  // namespace ashlar

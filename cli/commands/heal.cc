@@ -58,10 +58,12 @@ Parsed parse_heal(Session&, Args args) {
   if (std::ranges::none_of(heal_forms, [&](const HealForm& form) { return has_form(words, form); }))
     return std::unexpected(Refusal::usage());
   const bool is_info = !words.empty() && words[0] == "info";
-  return Request{.op = std::string(is_info ? cli_protocol::op::volume_heal_info
-                                           : cli_protocol::op::volume_heal),
-                 .args = {{"volname", args[0]}, {"words", Words(words.begin(), words.end())}},
-                 .command = ""};
+  Request heal{.op = std::string(is_info ? cli_protocol::op::volume_heal_info
+                                         : cli_protocol::op::volume_heal),
+               .args = {{"volname", args[0]}, {"words", Words(words.begin(), words.end())}},
+               .command = ""};
+  if (is_info && words.size() > 1) heal.args["list"] = words[1] == "summary" ? "none" : words[1];
+  return heal;
 }
 
 // --- Texts --------------------------------------------------------------------------------------
@@ -183,8 +185,9 @@ Output show_heal(const Exchange& exchange) {
   const HealWords words(exchange);
   if (exchange.failed()) return show_refusal(exchange, words);
   if (words.word(0) == "info") {
-    return success(exchange.xml ? render_xml_heal_info(exchange.reply, words.word(1))
-                                : render_text_heal_info(exchange.reply.data, words.word(1)));
+    return {.out = exchange.xml ? render_xml_heal_info(exchange.reply, words.word(1))
+                                : render_text_heal_info(exchange.reply.data, words.word(1)),
+            .err = render_heal_omissions(exchange.reply.data, words.word(1))};
   }
   if (words.word(0) == "split-brain")
     return show_split_brain(words, exchange.reply.data, exchange.xml);

@@ -101,7 +101,11 @@ Output show_set(const Exchange& exchange) {
                                          .done_output = "Set volume successful",
                                          .failed_output = "Set volume unsuccessful"});
   const std::string message = optional_text(exchange.reply.data, "message");
-  if (!exchange.xml && !exchange.failed() && !message.empty()) output.out += message + "\n";
+  if (exchange.xml || exchange.failed()) return output;
+  if (!message.empty()) output.out += message + "\n";
+  if (exchange.reply.data.contains("notes"))
+    for (const Json& note : list(exchange.reply.data, "notes"))
+      output.err += fmt::format("Note: {}\n", as_text(note));
   return output;
 }
 

@@ -16,18 +16,25 @@ using Json = nlohmann::json;
 struct BrickHeals {
   explicit BrickHeals(const Json& brick)
       : is_connected(field(brick, "entries").is_array()),
-        entries(is_connected ? list(brick, "entries") : Json::array()) {}
+        entries(field(brick, "entries")),
+        counts(field(brick, "counts")) {}
+  /// An earlier release sends no counts, and lists all entries that it knows.
   std::int64_t count(std::string_view state) const {
+    if (counts.is_object()) return counts.value(std::string(state), std::int64_t{0});
     return std::ranges::count_if(entries,
                                  [&](const Json& entry) { return text(entry, "state") == state; });
   }
   std::string number_text(std::int64_t number) const {
     return is_connected ? std::to_string(number) : "-";
   }
-  std::string all() const { return number_text(static_cast<std::int64_t>(entries.size())); }
+  std::int64_t total() const {
+    return count("heal") + count("split-brain") + count("possibly-healing");
+  }
+  std::string all() const { return number_text(total()); }
   std::string in_state(std::string_view state) const { return number_text(count(state)); }
   bool is_connected;
-  Json entries;
+  const Json& entries;
+  const Json& counts;
 };
 
 std::string status_of(const Json& brick, const BrickHeals& heals) {
@@ -109,6 +116,18 @@ std::string render_text_heal_info(const Json& data, std::string_view form) {
     else
       lines += fmt::format("Number of entries: {}\n", heals.all());
     lines += "\n";
+  }
+  return lines;
+}
+
+std::string render_heal_omissions(const Json& data, std::string_view form) {
+  std::string lines;
+  for (const Json& brick : list(data, "bricks")) {
+    const BrickHeals heals(brick);
+    const std::int64_t wanted = form == "split-brain" ? heals.count(form) : heals.total();
+    if (form == "summary" || wanted <= std::ssize(heals.entries)) continue;
+    lines += fmt::format("Note: only {} of the {} entries of brick {} are listed.\n",
+                         heals.entries.size(), wanted, text(brick, "name"));
   }
   return lines;
 }

@@ -45,5 +45,7 @@ std::string_view process_name(std::string_view kind);
 /// `volume heal … info [FORM]`; `form` is "", "summary" or "split-brain".
 std::string render_text_heal_info(const nlohmann::json& data, std::string_view form);
 std::string render_xml_heal_info(const Reply& reply, std::string_view form);
+/// A line for each brick that has more entries than its list shows.
+std::string render_heal_omissions(const nlohmann::json& data, std::string_view form);
 
 }  // namespace ashlar::cli

@@ -1,11 +1,33 @@
-// Builds a volume's brick, self-heal and client graphs as a dry run.
+// Builds a volume's brick, self-heal and client graphs, and starts them as a dry run.
 #include "glusterd/commands/graph_check.h"
+
+#include <memory>
+#include <string_view>
 
 #include "core/graph.h"
 #include "volfiles/generate.h"
+#include "volfiles/option_support.h"
 
 namespace ashlar::glusterd {
 namespace {
+
+/// Takes the place of a translator whose init() would open a brick or a connection, or change the
+/// settings of this process.
+class Placeholder final : public Xlator {
+ public:
+  explicit Placeholder(Setup setup) : Xlator(std::move(setup)) {}
+};
+
+constexpr XlatorModule placeholder_module{.abi_hash = xlator_abi_hash(),
+                                          .type = "check/placeholder",
+                                          .make = &XlatorFactory<Placeholder>::make,
+                                          .options = &XlatorFactory<Placeholder>::options};
+
+/// These compare their options with each other and with their children only in init().
+bool is_started_in_dry_run(std::string_view type) {
+  return type.starts_with("cluster/") || type == "debug/trace" || type == "debug/error-gen" ||
+         type == "debug/delay-gen";
+}
 
 GraphSpec graph_spec(const Volfile& volfile) {
   GraphSpec spec;
@@ -19,22 +41,36 @@ GraphSpec graph_spec(const Volfile& volfile) {
 
 }  // namespace
 
-Result<Void> GraphCheck::build(const Volfile& volfile) {
+GraphCheck::GraphCheck(Lane& lane, const Settings& settings)
+    : lane_(lane), settings_(settings), loader_(settings.xlator_path) {
+  loader_.add(placeholder_module);
+}
+
+Result<Void> GraphCheck::build(const Volfile& volfile, bool starts) {
   constexpr std::size_t no_inodes = 1;
-  TRY_VOID(Graph::build(graph_spec(volfile), loader_, lane_, 0, no_inodes));
+  GraphSpec spec = graph_spec(volfile);
+  TRY_VOID(Graph::build(spec, loader_, lane_, 0, no_inodes));
+  if (!starts) return Void{};
+  for (XlatorSpec& one : spec)
+    if (!is_started_in_dry_run(one.type)) one.type = placeholder_module.type;
+  TRY(const std::unique_ptr<Graph> graph, Graph::build(spec, loader_, lane_, 0, no_inodes));
+  TRY_VOID(graph->start());
+  graph->stop();
   return Void{};
 }
 
-Outcome<Void> GraphCheck::check(const Volume& volume) {
+Outcome<Void> GraphCheck::check(const Volume& stored) {
   if (settings_.allows_every_type) return Void{};
+  const Volume volume = with_effective_options(stored);
   const VolumeTransport transport =
       volume.transport == VolumeTransport::rdma ? VolumeTransport::rdma : VolumeTransport::tcp;
   const auto build_both = [&]() -> Result<Void> {
+    TRY_VOID(check_may_serve(volume));
     // All bricks of a volume have the same graph, except arbiters, which come last in their replica
     // set.
     TRY_VOID(build(brick_volfile(volume, volume.bricks.front(), 1, "/")));
     if (volume.arbiter > 0) TRY_VOID(build(brick_volfile(volume, volume.bricks.back(), 1, "/")));
-    if (volume.type != VolumeType::distribute) TRY_VOID(build(self_heal_volfile(volume)));
+    if (volume.type != VolumeType::distribute) TRY_VOID(build(self_heal_volfile(volume), false));
     return build(client_volfile(volume, true, transport));
   };
   if (const Result<Void> built = build_both(); !built)

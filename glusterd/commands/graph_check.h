@@ -9,14 +9,14 @@
 
 namespace ashlar::glusterd {
 
-/// Builds a volume's graphs without starting them. A missing translator or a rejected option then
-/// fails the command, instead of a later brick start.
+/// Builds a volume's graphs, and starts those translators that touch nothing outside the graph. A
+/// missing translator or a rejected option then fails the command, instead of a later mount.
 class GraphCheck {
  public:
   /// The arguments must outlive this object.
-  GraphCheck(Lane& lane, const Settings& settings)
-      : lane_(lane), settings_(settings), loader_(settings.xlator_path) {}
+  GraphCheck(Lane& lane, const Settings& settings);
 
+  /// Suspends.
   /// cost    builds a graph for each kind of process of the volume; loads each module once
   /// errors  not_supported, with the translator's message
   Outcome<Void> check(const Volume& volume);
@@ -24,7 +24,7 @@ class GraphCheck {
   Outcome<Void> check_change(const Volume& before, const Volume& after);
 
  private:
-  Result<Void> build(const Volfile& volfile);
+  Result<Void> build(const Volfile& volfile, bool starts = true);
 
   Lane& lane_;
   const Settings& settings_;

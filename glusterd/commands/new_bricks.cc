@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "glusterd/commands/brick_rules.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/state_text.h"
@@ -24,6 +25,7 @@ Outcome<Brick> parse_brick(const std::string& text) {
   if (colon == std::string::npos || colon == 0) {
     return refuse(fmt::format("Wrong brick type: {}, use <HOSTNAME>:<export-dir-abs-path>", text));
   }
+  TRY_VOID(check_brick_characters(text));
   return Brick{.host = text.substr(0, colon), .path = text.substr(colon + 1)};
 }
 
@@ -65,7 +67,7 @@ Outcome<Void> claim_remote_directories(Services& services, const Gfid& volume_id
       TRY(const Brick known,
           or_refuse(decode_brick(text.is_string() ? text.get<std::string>() : "")));
       for (Brick& brick : bricks) {
-        if (brick_name(brick) != brick_name(known)) continue;
+        if (brick.path != known.path || brick.host != known.host) continue;
         brick = known;
         ++taken;
       }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "glusterd/commands/brick_rules.h"
 #include "glusterd/commands/new_bricks.h"
 #include "glusterd/commands/new_replicas.h"
 #include "glusterd/services/brick_directory.h"
@@ -51,6 +52,7 @@ Outcome<AddBricks> read_add(Services& services, const Fields& fields) {
   AddBricks command;
   TRY(command.volume, fields.text("volname"));
   TRY(const std::vector<std::string> bricks, fields.texts("bricks"));
+  TRY_VOID(check_brick_count(bricks.size()));
   for (const std::string& text : bricks) {
     TRY(Brick brick, parse_brick(text));
     command.bricks.push_back(std::move(brick));
@@ -84,12 +86,15 @@ Outcome<Json> add(Services& services, const Fields& fields) {
     return refuse(fmt::format(
         "Volume name {} rebalance is in progress. Please retry after completion", command.volume));
   if (is_raise && !command.force) TRY_VOID(check_all_online(services, before));
+  TRY_VOID(check_brick_count(before.bricks.size() + command.bricks.size()));
+  const bool force = command.force;
+  command.force = force || is_well_placed_stripe(before, command.bricks);
   TRY(const ClusterState next, services.cluster.preview(command));
   TRY_VOID(services.graph_check.check_change(before, next.find(command.volume)->volume));
   const std::vector<std::string> arguments = grow_arguments(services, command.volume);
   services.hooks.before("add-brick", arguments);
   const auto grow = [&]() -> Outcome<Void> {
-    TRY_VOID(claim_directories(services, before.id, command.bricks, command.force));
+    TRY_VOID(claim_directories(services, before.id, command.bricks, force));
     if (is_raise) {
       TRY_VOID(set_dirty(services, before, command.bricks));
       TRY_VOID(blame_new_replicas(services, next.find(command.volume)->volume, command.bricks));

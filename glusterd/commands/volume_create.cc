@@ -1,6 +1,7 @@
 // Handler of volume create. It claims the brick directories, then commits the new volume.
 #include <fmt/format.h>
 
+#include "glusterd/commands/brick_rules.h"
 #include "glusterd/commands/new_bricks.h"
 
 namespace ashlar::glusterd {
@@ -26,9 +27,10 @@ Outcome<Void> take_type(Volume& volume, const Fields& fields) {
     volume.type = VolumeType::replicate;
   }
   if (thin_arbiter.empty()) return Void{};
-  TRY(const Brick brick, parse_brick(thin_arbiter));
-  volume.thin_arbiters.assign(volume.bricks.size() / 2, brick);
-  return Void{};
+  return refuse(
+      "thin arbiters are not supported by this version of glusterd. Use an arbiter brick, which "
+      "stores no file data either: replica 3 arbiter 1",
+      cli_protocol::op_errno::not_supported);
 }
 
 Outcome<CreateVolume> read_request(Services& services, const Fields& fields) {
@@ -36,6 +38,7 @@ Outcome<CreateVolume> read_request(Services& services, const Fields& fields) {
   Volume& volume = command.volume;
   TRY(volume.name, fields.text("volname"));
   TRY(const std::vector<std::string> bricks, fields.texts("bricks"));
+  TRY_VOID(check_brick_count(bricks.size()));
   for (const std::string& text : bricks) {
     TRY(Brick brick, parse_brick(text));
     volume.bricks.push_back(std::move(brick));
@@ -50,9 +53,9 @@ Outcome<CreateVolume> read_request(Services& services, const Fields& fields) {
   return command;
 }
 
-Outcome<Void> make_volume(Services& services, CreateVolume& command) {
+Outcome<Void> make_volume(Services& services, CreateVolume& command, bool force) {
   services.hooks.before("create", {"--volname=" + command.volume.name});
-  TRY_VOID(claim_directories(services, command.volume.id, command.volume.bricks, command.force));
+  TRY_VOID(claim_directories(services, command.volume.id, command.volume.bricks, force));
   TRY_VOID(services.cluster.commit(command));
   return Void{};
 }
@@ -60,11 +63,13 @@ Outcome<Void> make_volume(Services& services, CreateVolume& command) {
 Outcome<nlohmann::json> create(Services& services, const Fields& fields) {
   TRY(CreateVolume command, read_request(services, fields));
   command.node_names = locate_bricks(services, command.volume.bricks);
+  const bool force = command.force;
+  command.force = force || is_well_placed_stripe(command.volume, command.volume.bricks);
   TRY(const ClusterState next, services.cluster.preview(command));
   TRY_VOID(services.graph_check.check(next.find(command.volume.name)->volume));
   const Volume before{.name = command.volume.name, .id = command.volume.id};
   TRY_VOID(journaled(services, before, command.volume.bricks,
-                     [&] { return make_volume(services, command); }));
+                     [&] { return make_volume(services, command, force); }));
   services.hooks.after("create", {"--volname=" + command.volume.name});
   return nlohmann::json{{"volname", command.volume.name}, {"id", command.volume.id.text()}};
 }

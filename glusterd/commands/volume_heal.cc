@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include "glusterd/commands/operation.h"
+#include "glusterd/state/json_text.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
@@ -105,15 +106,16 @@ Outcome<Void> check_replicate(const HealQuery& query) {
 }
 
 /// Returns the daemon's report for each brick in volume order, with null for a brick without one.
-Outcome<std::vector<Json>> per_brick(Services& services, const HealQuery& query, HealOp operation) {
-  TRY(Json answer, or_refuse(ask(services, query, operation)));
+Outcome<std::vector<Json>> per_brick(Services& services, const HealQuery& query, HealOp operation,
+                                     const Json& more = {}) {
+  TRY(Json answer, or_refuse(ask(services, query, operation, more)));
   const std::size_t size = set_size(query.volume);
   std::vector<Json> facts(query.volume.bricks.size());
-  const Json groups = answer.value("groups", Json::array());
+  Json& groups = answer["groups"];
   for (std::size_t group = 0; group < groups.size(); ++group) {
-    const Json& bricks = groups[group];
+    Json& bricks = groups[group];
     for (std::size_t i = 0; i < bricks.size() && i < size && group * size + i < facts.size(); ++i)
-      facts[group * size + i] = bricks[i];
+      facts[group * size + i] = std::move(bricks[i]);
   }
   return facts;
 }
@@ -157,15 +159,34 @@ Outcome<Json> statistics(Services& services, const HealQuery& query) {
   return Json{{"bricks", std::move(bricks)}};
 }
 
+/// The daemon retries a connection every three seconds or so. This waits until it has reached the
+/// bricks that are running, so that one that has just started is not reported as disconnected.
+Outcome<Void> await_running_bricks(Services& services, const HealQuery& query) {
+  const Nanos until = services.lane.now() + std::chrono::milliseconds(4500);
+  for (;;) {
+    TRY(const std::vector<Json> facts, per_brick(services, query, HealOp::count));
+    bool is_waiting = false;
+    for (std::size_t i = 0; i < facts.size() && !is_waiting; ++i) {
+      is_waiting = text_in(facts[i], "status") == "Brick is not connected" &&
+                   services.bricks.is_online(query.volume.name, query.volume.bricks[i]);
+    }
+    if (!is_waiting || services.lane.now() >= until ||
+        this_fiber::sleep_for(std::chrono::milliseconds(200)) == Wake::canceled)
+      return Void{};
+  }
+}
+
 // GlusterFS runs a separate tool for this. Here the self-heal daemon answers, as it has the graph.
-Outcome<Json> heal_info(Services& services, const HealQuery& query) {
+Outcome<Json> heal_info(Services& services, const HealQuery& query, const std::string& listed) {
   TRY_VOID(check_for_tool(query, query.word(1) != "split-brain"));
-  TRY(const std::vector<Json> facts, per_brick(services, query, HealOp::info));
+  TRY_VOID(await_running_bricks(services, query));
+  const Json more = {{"list", listed}};
+  TRY(std::vector<Json> facts, per_brick(services, query, HealOp::info, more));
   Json bricks = Json::array();
   for (std::size_t i = 0; i < query.volume.bricks.size(); ++i) {
     const Brick& brick = query.volume.bricks[i];
-    Json one = {{"name", brick_name(brick)}, {"host_uuid", brick.node.text()}};
-    if (facts[i].is_object()) one.update(facts[i]);
+    Json one = facts[i].is_object() ? std::move(facts[i]) : Json::object();
+    one.update({{"name", brick_name(brick)}, {"host_uuid", brick.node.text()}});
     bricks.push_back(std::move(one));
   }
   return Json{{"bricks", std::move(bricks)}};
@@ -176,6 +197,7 @@ Outcome<Json> heal_info(Services& services, const HealQuery& query) {
 // Granular entry heal may be enabled only while no brick has pending heals, because earlier changes
 // have no per-name records.
 Outcome<Void> check_nothing_waits(Services& services, const HealQuery& query) {
+  TRY_VOID(await_running_bricks(services, query));
   TRY(const std::vector<Json> facts, per_brick(services, query, HealOp::info));
   for (const Json& brick : facts)
     if (!brick.is_object() || brick.contains("status"))
@@ -288,7 +310,7 @@ Outcome<Json> heal(Services& services, const Fields& fields) {
 
 Outcome<Json> heal_info(Services& services, const Fields& fields) {
   TRY(const HealQuery query, read_query(services, fields));
-  return heal_info(services, query);
+  return heal_info(services, query, fields.text("list").value_or("all"));
 }
 
 }  // namespace

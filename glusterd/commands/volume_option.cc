@@ -3,11 +3,16 @@
 
 #include <algorithm>
 #include <cstring>
+#include <optional>
 
 #include "glusterd/commands/operation.h"
+#include "glusterd/commands/option_rules.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/store/file_ops.h"
+#include "volfiles/option_input.h"
+#include "volfiles/option_support.h"
+#include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
@@ -55,17 +60,55 @@ Outcome<Change> change_options(Services& services, const Command& command, const
   return change;
 }
 
+/// Takes cluster.granular-entry-heal out of the command if the volume has never been started. Such
+/// a volume has no pending heals, so the option needs no check by `volume heal`.
+std::optional<SwitchGranularHeal> take_granular_heal(const ClusterState& state,
+                                                     SetOptions& command) {
+  const VolumeRecord* record = state.find(command.volume);
+  if (record == nullptr || record->volume.status != VolumeStatus::created ||
+      record->volume.type != VolumeType::replicate)
+    return std::nullopt;
+  std::optional<SwitchGranularHeal> taken;
+  std::erase_if(command.options, [&](const auto& pair) {
+    const std::optional<bool> is_on = parse_boolean(pair.second);
+    if (!is_on || find_option(pair.first) != find_option("cluster.granular-entry-heal"))
+      return false;
+    taken = SwitchGranularHeal{.volume = command.volume, .is_on = *is_on};
+    return true;
+  });
+  return taken;
+}
+
+Json notes_on(const ClusterState& state, const SetOptions& command) {
+  const VolumeRecord* record = state.find(command.volume);
+  Json notes = Json::array();
+  for (const auto& [key, value] : command.options) {
+    const VolumeOption* option = is_user_key(key) ? nullptr : find_option(key);
+    if (option == nullptr) continue;
+    std::string note = option_note(*option, record == nullptr ? nullptr : &record->volume);
+    if (!note.empty()) notes.push_back(std::move(note));
+  }
+  return notes;
+}
+
 Outcome<Json> set_option(Services& services, const Fields& fields) {
   SetOptions command;
   TRY(command.volume, fields.text("volname"));
-  TRY(command.options, fields.pairs("options"));
+  TRY(const KeyValues typed, fields.pairs("options"));
   std::vector<std::string> arguments = {"--volname=" + command.volume, "-o"};
-  for (const auto& [key, value] : command.options)
-    arguments.push_back(fmt::format("{}={}", key, value));
+  for (const auto& [key, value] : typed) {
+    TRY(OptionSetting setting, admit_setting(key, value));
+    arguments.push_back(fmt::format("{}={}", setting.key, setting.value));
+    command.options.emplace_back(std::move(setting.key), std::move(setting.value));
+  }
   arguments.push_back("--gd-workdir=" + services.settings.working_directory);
+  const auto granular_heal = take_granular_heal(services.cluster.state(), command);
   TRY(Change change, change_options(services, command, "set", arguments));
+  if (granular_heal) TRY_VOID(services.cluster.commit(*granular_heal));
   Json data = Json::object();
   if (!change.message.empty()) data["message"] = std::move(change.message);
+  if (Json notes = notes_on(services.cluster.state(), command); !notes.empty())
+    data["notes"] = std::move(notes);
   return data;
 }
 
@@ -98,22 +141,6 @@ std::unexpected<CommandError> bad_group(const std::string& path) {
   return refuse(fmt::format("'{}' file format not valid.", path));
 }
 
-Outcome<KeyValues> parse_group(const std::string& text, const std::string& path) {
-  KeyValues pairs;
-  for (std::size_t begin = 0; begin < text.size();) {
-    const std::size_t end = std::min(text.find('\n', begin), text.size());
-    const std::string line = text.substr(begin, end - begin);
-    begin = end + 1;
-    if (line.starts_with('#')) continue;
-    const std::size_t equals = line.find('=');
-    if (equals == std::string::npos || equals == 0 || equals + 1 == line.size())
-      return bad_group(path);
-    pairs.emplace_back(line.substr(0, equals), line.substr(equals + 1));
-  }
-  if (pairs.empty()) return bad_group(path);
-  return pairs;
-}
-
 // The operator's file, else the one that came with this release.
 Result<std::string> read_group(const Settings& settings, const std::string& name,
                                const std::string& path) {
@@ -133,7 +160,7 @@ Outcome<Json> option_group(Services& services, const Fields& fields) {
     return refuse(fmt::format("Unable to open file '{}'. Error: {}", path,
                               std::strerror(static_cast<int>(text.error().code))));
   }
-  TRY(const KeyValues pairs, parse_group(*text, path));
+  TRY(const std::vector<OptionSetting> pairs, or_refuse(parse_option_group(*text, path)));
   Json options = Json::array();
   for (const auto& [key, value] : pairs) options.push_back({{"key", key}, {"value", value}});
   return Json{{"options", std::move(options)}};

@@ -4,7 +4,8 @@
 #include <fmt/format.h>
 #include <sys/stat.h>
 
-#include <algorithm>
+#include <set>
+#include <string_view>
 
 #include "glusterd/services/brick_directory.h"
 
@@ -22,8 +23,10 @@ bool exists(const std::string& path) {
   return ::lstat(path.c_str(), &status) == 0;
 }
 
-bool lists_path(const std::vector<Brick>& bricks, const std::string& path) {
-  return std::ranges::find(bricks, path, &Brick::path) != bricks.end();
+std::set<std::string_view> paths_of(const std::vector<Brick>& bricks) {
+  std::set<std::string_view> paths;
+  for (const Brick& brick : bricks) paths.insert(brick.path);
+  return paths;
 }
 
 }  // namespace
@@ -45,7 +48,8 @@ Result<Void> CreationJournal::begin(const Gfid& volume_id, const std::vector<Bri
   const std::lock_guard lock(mutex_);
   ++generations_[volume_id];
   TRY(KeyValues intent, load(volume_id));
-  std::erase_if(intent, [&](const auto& entry) { return lists_path(claimed, entry.second); });
+  const std::set<std::string_view> paths = paths_of(claimed);
+  std::erase_if(intent, [&](const auto& entry) { return paths.contains(entry.second); });
   for (const Brick& brick : claimed)
     intent.emplace_back(exists(brick.path) ? was_there : was_missing, brick.path);
   return replace_file(ops_, file_of(volume_id), print_key_values(intent));
@@ -59,11 +63,12 @@ void CreationJournal::finish(const Gfid& volume_id,
   if (!intent)
     return log_.error("cannot read the record of new bricks: {}", describe(intent.error()));
   if (intent->empty() && !exists(file)) return;
+  const std::set<std::string_view> in_use = paths_of(bricks);
   KeyValues rest;
   for (const auto& [before, path] : *intent) {
     if (!is_finished(path))
       rest.emplace_back(before, path);
-    else if (!lists_path(bricks, path))
+    else if (!in_use.contains(path))
       release_brick_directory(path, volume_id, before == was_missing);
   }
   const Result<Void> stored =
@@ -80,7 +85,8 @@ void CreationJournal::keep(const Gfid& volume_id, const std::vector<Brick>& clai
 void CreationJournal::undo(const Gfid& volume_id, const std::vector<Brick>& claimed,
                            const std::vector<Brick>& bricks) {
   const std::lock_guard lock(mutex_);
-  finish(volume_id, [&](const std::string& path) { return lists_path(claimed, path); }, bricks);
+  const std::set<std::string_view> paths = paths_of(claimed);
+  finish(volume_id, [&](const std::string& path) { return paths.contains(path); }, bricks);
 }
 
 std::uint64_t CreationJournal::generation(const Gfid& volume_id) {

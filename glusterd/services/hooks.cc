@@ -68,6 +68,8 @@ void Hooks::run(const Job& job) const {
       log_.error("hook {}: {}", script, describe(status.error()));
     } else if (*status != 0) {
       log_.error("hook {} ended with status {}", script, *status);
+    } else {
+      log_.info("ran hook {}", script);
     }
   }
 }

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <mutex>
+#include <utility>
 
 #include "glusterd/services/process.h"
 #include "protocol/cli_protocol.h"
@@ -91,9 +92,13 @@ void SelfHeal::reconcile() {
     else if (is_first_pass_ && is_self_heal_compatible(record.volume))
       daemon_of(name);  // stops a daemon that a crash during `volume stop` left running
   }
+  // A daemon gets its log level on the command line, so a change restarts it.
+  const std::string* level = find_value(cluster_.state().options, "cluster.daemon-log-level");
+  const std::string old_level = std::exchange(log_level_, level == nullptr ? "" : *level);
+  const bool restarts_all = !is_first_pass_ && log_level_ != old_level;
   is_first_pass_ = false;
   for (const auto& [name, daemon] : daemons_)
-    if (std::ranges::find(wanted, name) == wanted.end()) others.push_back(name);
+    if (restarts_all || std::ranges::find(wanted, name) == wanted.end()) others.push_back(name);
   parallel(others, [this](const std::string& name) {
     const std::shared_ptr<ServiceProcess> process = daemons_.at(name).process;
     process->stop();
@@ -115,8 +120,9 @@ void SelfHeal::start(const std::string& volume, Daemon& daemon) {
   daemon.started = now;
   if (daemon.process->adopt()) return;
   log_.info("starting {}", daemon.process->service().label);
-  const std::vector<std::string> words =
+  std::vector<std::string> words =
       self_heal_command_line(settings_, daemon.process->service(), volume, cluster_.state().node);
+  if (!log_level_.empty()) words.push_back("--log-level=" + log_level_);
   if (const Result<Void> started = daemon.process->run(words); !started)
     log_.error("{}; retrying with a backoff of up to 60 s", started.error().detail);
 }

@@ -74,6 +74,7 @@ class SelfHeal {
   const Log log_{"management"};
   Mutex changing_;
   std::map<std::string, Daemon> daemons_;
+  std::string log_level_;  // cluster.daemon-log-level at the last reconcile(); empty if unset
   bool is_first_pass_ = true;
   bool is_woken_ = false;
   bool is_closing_ = false;

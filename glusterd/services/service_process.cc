@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "core/log_settings.h"
 #include "glusterd/services/process.h"
 #include "protocol/cli_protocol.h"
 
@@ -72,7 +73,9 @@ bool ServiceProcess::adopt() {
   return false;
 }
 
-Result<Void> ServiceProcess::run(const std::vector<std::string>& words) {
+Result<Void> ServiceProcess::run(const std::vector<std::string>& command) {
+  std::vector<std::string> words = command;
+  if (log_sink::uses_local_time()) words.emplace_back("--localtime-logging");
   TRY(const int status, offload([&]() -> Result<int> {
         TRY_VOID(make_directory_of(service_.pid_file));
         TRY_VOID(make_directory_of(service_.socket));

@@ -53,7 +53,7 @@ class ServiceProcess {
   bool adopt();
   /// Starts the process and waits until it responds. Suspends.
   /// errors  the program cannot be run · it failed during startup; its log has the reason
-  Result<Void> run(const std::vector<std::string>& words);
+  Result<Void> run(const std::vector<std::string>& command);
   /// Stops the process with a terminate request, then SIGTERM, then SIGKILL after `stop_wait`.
   /// Suspends.
   void stop();

@@ -2,6 +2,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
+#include <set>
 
 #include "glusterd/state/apply.h"
 
@@ -20,27 +22,21 @@ Outcome<Void> check_host(const ClusterState& state, const std::vector<std::strin
   return refuse(fmt::format("Host {} is not in 'Peer in Cluster' state", brick.host));
 }
 
-bool contains_path(std::string_view outer, std::string_view inner) {
-  return inner.starts_with(outer) && (inner.size() == outer.size() || inner[outer.size()] == '/');
+/// The directories of all bricks, the new ones included, by node.
+using BrickPlaces = std::map<Gfid, std::multiset<std::string>>;
+
+const std::string& place_of(const Brick& brick) {
+  return brick.real_path.empty() ? brick.path : brick.real_path;
 }
 
-bool overlap(const Brick& a, const Brick& b) {
-  if (a.node != b.node) return false;
-  const std::string& one = a.real_path.empty() ? a.path : a.real_path;
-  const std::string& other = b.real_path.empty() ? b.path : b.real_path;
-  return contains_path(one, other) || contains_path(other, one);
-}
-
-Outcome<Void> check_free(const ClusterState& state, const std::vector<Brick>& bricks,
-                         const Brick& brick) {
-  const auto is_taken_by = [&](const Brick& other) {
-    return &other != &brick && overlap(brick, other);
-  };
-  bool is_taken = false;
-  for (const auto& [name, record] : state.volumes)
-    is_taken = is_taken || std::ranges::any_of(record.volume.bricks, is_taken_by);
-  // One request may not nest its own bricks either.
-  is_taken = is_taken || std::ranges::any_of(bricks, is_taken_by);
+/// Refuses a brick whose directory is, contains or is inside that of another brick on its node.
+Outcome<Void> check_free(const std::multiset<std::string>& places, const Brick& brick) {
+  const std::string& path = place_of(brick);
+  const auto below = places.lower_bound(path + '/');
+  bool is_taken =
+      places.count(path) > 1 || (below != places.end() && below->starts_with(path + '/'));
+  for (std::size_t i = 0; i < path.size(); ++i)
+    is_taken = is_taken || (path[i] == '/' && places.contains(path.substr(0, i)));
   if (!is_taken) return Void{};
   return refuse(
       fmt::format("Brick: {} not available. Brick may be containing or be contained by an existing "
@@ -92,9 +88,13 @@ Outcome<Void> check_order(const Volume& volume, std::size_t group,
 
 Outcome<Void> check_places(const ClusterState& state, const std::vector<std::string>& node_names,
                            const std::vector<Brick>& bricks) {
+  BrickPlaces places;
+  for (const auto& [name, record] : state.volumes)
+    for (const Brick& brick : record.volume.bricks) places[brick.node].insert(place_of(brick));
+  for (const Brick& brick : bricks) places[brick.node].insert(place_of(brick));
   for (const Brick& brick : bricks) {
     TRY_VOID(check_host(state, node_names, brick));
-    TRY_VOID(check_free(state, bricks, brick));
+    TRY_VOID(check_free(places[brick.node], brick));
   }
   return Void{};
 }

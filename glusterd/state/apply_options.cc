@@ -35,17 +35,9 @@ Outcome<Void> check_option_version(const ClusterState& state, const OptionSettin
       setting.key, option->op_version, state.op_version));
 }
 
-Outcome<Void> check_in_state(const VolumeRecord& record, const OptionSetting& setting) {
+Outcome<Void> check_ganesha(const OptionSetting& setting) {
   if (setting.key == "ganesha.enable" && is_on(setting.value)) {
     return refuse("The option nfs-ganesha should be enabled before setting ganesha.enable.");
-  }
-  const bool needs_stop =
-      setting.key == "storage.linux-aio" || setting.key == "storage.linux-io_uring";
-  if (needs_stop && record.volume.status == VolumeStatus::started) {
-    return refuse(fmt::format(
-        "Changing '{}' is not supported when the volume is in started state. Please stop the "
-        "volume first.",
-        setting.key));
   }
   return Void{};
 }
@@ -198,7 +190,7 @@ Outcome<Change> apply_command(ClusterState& state, const SetOptions& command) {
     TRY(OptionSetting setting, or_refuse(validate_volume_setting(next.volume, key, value)));
     TRY_VOID(check_option_version(state, setting));
     TRY_VOID(check_is_served(setting));
-    TRY_VOID(check_in_state(next, setting));
+    TRY_VOID(check_ganesha(setting));
     if (setting.key == "config.transport") {
       set_transport(next.volume, setting.value);
       continue;

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "volfiles/generate.h"
+#include "volfiles/option_support.h"
 #include "volfiles/volfile.h"
 #include "volfiles/volfile_names.h"
 #include "volfiles/volume_options.h"
@@ -86,8 +87,9 @@ std::string dashed_path(std::string_view path) {
   return dashed;
 }
 
-VolfileSet make_volfiles(const Volume& volume, const Gfid& node,
+VolfileSet make_volfiles(const Volume& stored, const Gfid& node,
                          std::string_view working_directory) {
+  const Volume volume = with_effective_options(stored);
   VolfileSet files;
   for (const Brick& brick : volume.bricks) {
     files[brick_volfile_name(volume, brick)] = print_volfile(

@@ -79,12 +79,15 @@ struct Measure {
 };
 
 Result<Void> move_blocks(const Measure& measure, int fd, bool reads) {
-  std::string block(measure.block_size, '\0');
-  for (std::size_t i = 0; i < measure.block_count; ++i) {
-    const auto offset = static_cast<off_t>(i * block.size());
-    const ssize_t moved = reads ? ::pread(fd, block.data(), block.size(), offset)
-                                : ::pwrite(fd, block.data(), block.size(), offset);
-    if (moved == static_cast<ssize_t>(block.size())) continue;
+  constexpr std::size_t buffer_bytes_max = 16 << 20;  // a larger block takes several calls
+  std::string block(std::min(measure.block_size, buffer_bytes_max), '\0');
+  const std::size_t total = measure.block_size * measure.block_count;
+  for (std::size_t done = 0; done < total; done += block.size()) {
+    const std::size_t size = std::min(block.size(), total - done);
+    const auto offset = static_cast<off_t>(done);
+    const ssize_t moved =
+        reads ? ::pread(fd, block.data(), size, offset) : ::pwrite(fd, block.data(), size, offset);
+    if (moved == static_cast<ssize_t>(size)) continue;
     const Errno code = moved < 0 ? static_cast<Errno>(errno) : Errno::io;
     return fail(code, "brick", fmt::format("cannot measure {}", measure.directory));
   }

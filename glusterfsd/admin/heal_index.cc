@@ -10,8 +10,6 @@
 namespace ashlar {
 namespace {
 
-// More entries would not fit into one reply. For a larger backlog, heal-count gives the number.
-constexpr std::size_t entries_max = 50000;
 constexpr std::uint32_t readdir_bytes = 1 << 16;
 /// Reads one brick's indices through its protocol/client.
 class IndexReader {
@@ -44,7 +42,7 @@ class IndexReader {
     Opendir open{.loc = Loc::of(graph_.inodes().intern(gfid, S_IFDIR))};
     TRY(const Opendir::Reply opened, leaf_.fop(call, open));
     Readdir readdir{.fd = opened.fd, .size = readdir_bytes};
-    while (gfids_.size() < entries_max) {
+    for (;;) {
       TRY(const Readdir::Reply reply, leaf_.fop(call, readdir));
       for (const DirEntry& entry : reply.entries) {
         readdir.offset = entry.d_off;

@@ -20,9 +20,9 @@ Result<Dict> get_xattr(Xlator& xlator, const InodePtr& inode, std::string_view n
 /// errors  opnotsupp: a subvolume has another type
 Result<std::vector<Xlator*>> replica_sets(Graph& graph);
 
-/// Returns the distinct gfids in the three index directories of the brick behind `leaf`. It stops
-/// reading after about 50,000 entries. Suspends.
-/// cost    3 round trips for each directory
+/// Returns the distinct gfids in the three index directories of the brick behind `leaf`, sorted.
+/// Suspends.
+/// cost    3 round trips for each directory, and 1 for each further 64 KiB of entries
 /// errors  those of the brick
 Result<std::vector<Gfid>> indexed_objects(Graph& graph, Xlator& leaf);
 

@@ -1,4 +1,4 @@
-// Launches heals, and reports pending heals and crawl statistics for each brick.
+// Launches heals, and reports index sizes and crawl statistics for each brick.
 #include "glusterfsd/admin/heal_ops.h"
 
 #include <fmt/format.h>
@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "glusterfsd/admin/heal_index.h"
+#include "glusterfsd/admin/heal_info.h"
 #include "glusterfsd/admin/heal_split_brain.h"
 #include "protocol/heal.h"
-#include "protocol/recovery_keys.h"
 
 namespace ashlar {
 namespace {
@@ -18,65 +18,6 @@ namespace {
 using Json = nlohmann::json;
 
 constexpr std::string_view index_count = keys::xattrop_index_count.text;
-
-std::string path_on(Graph& graph, Xlator& leaf, const Gfid& gfid) {
-  constexpr std::string_view name = "glusterfs.gfidtopath";
-  if (gfid.is_root()) return "/";
-  const Result<Dict> dict = get_xattr(leaf, graph.inodes().intern(gfid), name);
-  const auto path = dict ? dict->get_text(name) : std::nullopt;
-  return path && path->starts_with('/') ? std::string(*path)
-                                        : fmt::format("<gfid:{}>", gfid.text());
-}
-
-/// Returns "heal", "split-brain" or "possibly-healing", or an empty string if no heal is needed.
-Result<std::string> state_of(Graph& graph, Xlator& group, const Gfid& gfid) {
-  TRY(const Dict dict, get_xattr(group, graph.inodes().intern(gfid), heal_names::info));
-  const std::string_view text = dict.get_text(heal_names::state).value_or("");
-  for (const std::string_view state : {"heal", "split-brain", "possibly-healing"})
-    if (text == state || text == std::string(state) + "-pending") return std::string(state);
-  return std::string();
-}
-
-Result<Json> entries_of(Graph& graph, Xlator& group, Xlator& leaf) {
-  TRY(const std::vector<Gfid> gfids, indexed_objects(graph, leaf));
-  Json entries = Json::array();
-  for (const Gfid& gfid : gfids) {
-    Result<std::string> state = state_of(graph, group, gfid);
-    // Skip a deleted file; the daemon drops it from the index. After any other error the state is
-    // unknown, so the file is listed.
-    if (!state && (state.error() == Errno::noent || state.error() == Errno::stale)) continue;
-    if (state && state->empty()) continue;
-    entries.push_back({{"gfid", gfid.text()},
-                       {"path", path_on(graph, leaf, gfid)},
-                       {"state", state ? *state : std::string("heal")}});
-  }
-  return entries;
-}
-
-/// The root directory represents everything that an unverified brick may have lost.
-void add_unverified_root(Json& entries) {
-  const std::string root = Gfid::root().text();
-  auto entry =
-      std::ranges::find_if(entries, [&](const Json& one) { return one.at("gfid") == root; });
-  if (entry == entries.end())
-    entry = entries.insert(entries.begin(), Json{{"gfid", root}, {"path", "/"}, {"state", "heal"}});
-  (*entry)["unverified"] = true;
-}
-
-Result<Json> brick_info(Graph& graph, Xlator& group, Xlator& leaf) {
-  Call call = heal_tool_call();
-  Lookup lookup{.loc = Loc::of(graph.inodes().root())};
-  if (const Result<Lookup::Reply> root = leaf.fop(call, lookup); !root)
-    return std::unexpected(root.error());
-  // Read this first: a brick is declared verified only after its index lists the remaining work.
-  const Result<Dict> unverified =
-      get_xattr(leaf, graph.inodes().root(), recovery_keys::unverified_since.text);
-  if (!unverified && unverified.error() != Errno::nodata && unverified.error() != Errno::opnotsupp)
-    return std::unexpected(unverified.error());
-  TRY(Json entries, entries_of(graph, group, leaf));
-  if (unverified) add_unverified_root(entries);
-  return Json{{"entries", std::move(entries)}};
-}
 
 Result<Json> brick_count(Graph& graph, Xlator&, Xlator& leaf) {
   TRY(const Dict dict, get_xattr(leaf, graph.inodes().root(), index_count));
@@ -144,12 +85,7 @@ Result<Json> for_each_brick(Graph& graph, Ask ask) {
     Json bricks = Json::array();
     for (Xlator* leaf : group->children()) {
       Result<Json> brick = ask(graph, *group, *leaf);
-      if (brick)
-        bricks.push_back(*std::move(brick));
-      else if (brick.error() == Errno::notconn)
-        bricks.push_back({{"status", "Brick is not connected"}});
-      else
-        bricks.push_back({{"status", describe(brick.error())}});
+      bricks.push_back(brick ? *std::move(brick) : brick_status_json(brick.error()));
     }
     all.push_back(std::move(bricks));
   }
@@ -166,7 +102,7 @@ Result<Json> answer_heal_question(Graph& graph, const Json& question) {
     case HealOp::full:
       return launch_heal(graph, heal_names::launch_full);
     case HealOp::info:
-      return for_each_brick(graph, brick_info);
+      return heal_info(graph, question.value("list", "all"));
     case HealOp::count:
       return for_each_brick(graph, brick_count);
     case HealOp::statistics:

@@ -5,12 +5,14 @@ namespace ashlar {
 
 std::shared_ptr<TlsCredentials> credentials_of(const TlsOptions& options) {
   if (!options.is_enabled) return {};
+  // GlusterFS documents the value NULL for switching revocation checks off.
+  const std::string revocations = options.revocations == "NULL" ? "" : options.revocations;
   return std::make_shared<TlsCredentials>(TlsFiles{.certificate = options.certificate,
                                                    .key = options.key,
                                                    .authorities = options.authorities},
                                           TlsRules{.needs_authority = true,
                                                    .depth_max = options.depth_max,
-                                                   .revocations = options.revocations,
+                                                   .revocations = revocations,
                                                    .ciphers = options.ciphers,
                                                    .curves = options.curves});
 }

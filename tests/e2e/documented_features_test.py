@@ -18,9 +18,6 @@ ARGUMENTS = {
     "system:: copy": "file /", "system:: execute": "x", "system:: mount": "label x", "system:: umount": "/x",
 }
 
-# `volume set` accepts these, and their translators refuse them only when they start. The descriptions say so.
-REFUSED_AT_START = {"cluster.halo-enabled", "diagnostics.fop-sample-interval"}
-
 
 def node_with_volume(box):
     node, store = box.node(), box.new_store()
@@ -56,8 +53,9 @@ def test_switches_are_refused_exactly_where_the_table_says(box):
             continue
         key, volume = option["key"], "all" if option["scope"] == "all" else "v"
         value = {"integer": "2", "enum": option["limits"].split(",")[0]}.get(option["type"], "on")
+        value = "off" if key == "nfs.disable" else value
         done = node.gluster("volume", "set", volume, key, value, check=False)
-        if (done.returncode != 0) != (option["effect"] == "refused" and key not in REFUSED_AT_START):
+        if (done.returncode != 0) != (option["effect"] == "refused"):
             wrong[key] = done.stdout + done.stderr
         if done.returncode == 0:
             node.gluster("volume", "reset", volume, key, "force")

@@ -192,6 +192,19 @@ TEST(VolumeHealInfo, ListsWhatIsPending) {
   expect_sample("3node-heal-info-nolog.txt", {up});
 }
 
+TEST(VolumeHealInfo, CountsEntriesThatAreNotListed) {
+  Json brick = heals(0, pending, "heal");
+  brick["counts"] = {{"heal", 200000}, {"split-brain", 7}};
+  const Answer answer = info(brick, heals(1, {}, ""), away(2));
+  const Ran all = run({"volume", "heal", "v", "info"}, {answer});
+  EXPECT_TRUE(all.out.contains("Number of entries: 200007\n")) << all.out;
+  EXPECT_TRUE(all.err.contains(" of the 200007 entries of brick ")) << all.err;
+  const Ran summary = run({"volume", "heal", "v", "info", "summary"}, {answer});
+  EXPECT_EQ(summary.requests.at(0).args.at("list"), "none");
+  EXPECT_TRUE(summary.out.contains("Number of entries in split-brain: 7\n")) << summary.out;
+  EXPECT_EQ(summary.err, "");
+}
+
 TEST(VolumeHealInfo, ListsSplitBrain) {
   const Answer answer = info(heals(0, split, "split-brain", true), heals(1, split, "split-brain"),
                              heals(2, split, "split-brain"));

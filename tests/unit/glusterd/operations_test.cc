@@ -80,6 +80,50 @@ TEST_F(Operations, OptionsAreSetShownAndReset) {
   });
 }
 
+TEST_F(Operations, ValuesOnWhichBricksOrConnectionsWouldFailAreRefused) {
+  with_daemon([&] {
+    data(op::volume_create, create_args("v", {brick("b")}));
+    for (const auto& [key, value] : KeyValues{{"storage.create-mask", "89"},
+                                              {"storage.reserve", "100%"},
+                                              {"ssl.cipher-list", "nonsense"},
+                                              {"ssl.ec-curve", "nonsense"},
+                                              {"ssl.certificate-depth", "101"},
+                                              {"auth.allow", "/a..b(c),d..e"}})
+      EXPECT_TRUE(error(op::volume_set, set("v", key, value)).contains("is not valid; give"))
+          << key;
+    data(op::volume_set, set("v", "auth.allow", "/a..b(c.d),e.f"));
+    data(op::volume_set, set("v", "performance.cache-size", "1GiB"));
+    EXPECT_EQ(option("performance.cache-size"), "1GB");
+  });
+}
+
+TEST_F(Operations, CreationRefusesTooManyBricksStrayCharactersAndThinArbiters) {
+  with_daemon([&] {
+    const auto refusal = [&](const std::vector<std::string>& bricks) {
+      return error(op::volume_create, create_args("v", bricks));
+    };
+    EXPECT_TRUE(refusal(std::vector(4097, brick("b"))).contains("at most 4096 bricks"));
+    EXPECT_TRUE(refusal({brick("b\r")}).contains("b\\x0d' ends in a blank or contains a control"));
+    EXPECT_TRUE(refusal({brick("b ")}).contains("ends in a blank"));
+    Json thin = create_args("v", {brick("a"), brick("b")});
+    thin.update({{"replica_count", 2}, {"thin_arbiter", brick("t")}});
+    EXPECT_TRUE(error(op::volume_create, thin).contains("replica 3 arbiter 1"));
+  });
+}
+
+TEST_F(Operations, OnlyTheReplicasOfAStripeNeedDifferentHosts) {
+  const auto on = [&](const char* host, const char* name) {
+    return std::string("127.0.0.") + host + ":" + directory_.path() + "/missing/" + name;
+  };
+  with_daemon([&] {
+    Json args = create_args("v", {on("1", "a"), on("2", "b"), on("1", "c"), on("2", "d")});
+    args.update({{"replica_count", 2}, {"stripe_count", 2}, {"force", false}});
+    EXPECT_TRUE(error(op::volume_create, args).starts_with("Failed to create brick directory"));
+    args["bricks"][3] = on("1", "d");
+    EXPECT_TRUE(error(op::volume_create, args).starts_with("Multiple bricks"));
+  });
+}
+
 TEST_F(Operations, ShardingStaysOnWhileFilesAreInShards) {
   const std::string shards = directory_.path() + "/b/.shard";
   with_daemon([&] {
@@ -125,7 +169,7 @@ TEST_F(Operations, GroupsComeFromTheOperatorOrTheRelease) {
     fs::create_directories(settings_.working_directory + "/groups");
     std::ofstream(own) << "# why\nnetwork.ping-timeout=20\nuser.x=a b\n";
     std::ofstream(settings_.groups_directory + "/ours") << "user.y=1\n";
-    std::ofstream(settings_.working_directory + "/groups/bad") << "user.y=1\n\n";
+    std::ofstream(settings_.working_directory + "/groups/bad") << "user.y=1\n\nuser.z\n";
     const auto group = [&](const char* name) { return Json{{"group", name}}; };
     EXPECT_EQ(data(op::option_group, group("mine"))["options"],
               Json({{{"key", "network.ping-timeout"}, {"value", "20"}},
@@ -135,7 +179,7 @@ TEST_F(Operations, GroupsComeFromTheOperatorOrTheRelease) {
     EXPECT_EQ(error(op::option_group, group("none")),
               "Unable to open file '" + directory + "none'. Error: No such file or directory");
     EXPECT_EQ(error(op::option_group, group("bad")),
-              "'" + directory + "bad' file format not valid.");
+              "'" + directory + "bad' file format not valid. Line 3 is not KEY=VALUE: user.z");
     EXPECT_EQ(error(op::option_group, group("../options")),
               "'" + directory + "../options' file format not valid.");
   });

@@ -114,6 +114,30 @@ TEST_F(HealOps, InfoNamesWhatHasToBeHealed) {
   });
 }
 
+TEST_F(HealOps, ASummaryCountsALargeBacklogAndInspectsEachEntryOnce) {
+  with_graph("cluster/replicate", [&] {
+    constexpr int backlog = 51'000;
+    std::vector<Gfid> named(backlog);
+    for (Gfid& gfid : named) gfid = lane_.new_gfid();
+    script_brick("v-client-0", named);
+    script_brick("v-client-1", {named[0], named[1]});
+    int inspections = 0;
+    fake("v-replicate-0").on<Getxattr>([&](Call&, Getxattr& op) {
+      ++inspections;
+      DictReply reply;
+      reply.dict.set_text(DictKey("heal-info"), op.loc.gfid() == named[0] ? "split-brain" : "heal");
+      return reply;
+    });
+    const Result<Json> answer = answer_heal_question(*graph_, {{"op", 3}, {"list", "none"}});
+    ASSERT_TRUE(answer);
+    const Json& bricks = (*answer)["groups"][0];
+    EXPECT_EQ(bricks[0]["counts"], Json({{"heal", backlog - 1}, {"split-brain", 1}}));
+    EXPECT_EQ(bricks[1]["counts"], Json({{"heal", 1}, {"split-brain", 1}}));
+    EXPECT_EQ(bricks[0]["entries"], Json::array());
+    EXPECT_EQ(inspections, backlog);
+  });
+}
+
 TEST_F(HealOps, CountsAreThoseOfTheIndex) {
   with_graph("cluster/replicate", [&] {
     script_brick("v-client-0", {file_gfid, split_gfid});

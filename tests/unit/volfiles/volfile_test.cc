@@ -8,6 +8,7 @@
 #include <sstream>
 
 #include "tests/lib/places.h"
+#include "volfiles/text_file.h"
 
 namespace ashlar {
 namespace {
@@ -176,16 +177,30 @@ TEST(Volfile, RefusesTextsThatAreTooLarge) {
   EXPECT_EQ(parse_volfile(text, "big.vol").error().code, Errno::toobig);
 }
 
-TEST(Volfile, ReadsDeepGraphsWithoutRecursion) {
-  std::string text = "volume v0 type t/t option d 1 end-volume\n";
-  constexpr int depth = 100'000;
-  for (int i = 1; i < depth; ++i) {
-    text += "volume v" + std::to_string(i) + " type t/t subvolumes v" + std::to_string(i - 1) +
+TEST(Volfile, LimitsTheDepthAndTheNumberOfTranslators) {
+  std::string deep = "volume v0 type t/t option d 1 end-volume\n", wide;
+  for (int i = 1; i < 128; ++i) {
+    deep += "volume v" + std::to_string(i) + " type t/t subvolumes v" + std::to_string(i - 1) +
             " end-volume\n";
   }
-  const Volfile volfile = parsed(text);
-  EXPECT_EQ(volfile.volumes.size(), static_cast<std::size_t>(depth));
-  EXPECT_EQ(select_root(volfile, "")->volumes.size(), static_cast<std::size_t>(depth));
+  EXPECT_EQ(select_root(parsed(deep), "")->volumes.size(), 128u);
+  EXPECT_EQ(error_of(deep + "volume x type t/t subvolumes v127 end-volume"),
+            "test.vol:129:30: volume \"x\" makes the graph more than 128 translators deep");
+  for (int i = 0; i <= 16384; ++i)
+    wide += "volume v" + std::to_string(i) + " type t/t option d 1 end-volume\n";
+  EXPECT_EQ(error_of(wide), "test.vol:16385:1: a volfile may define at most 16384 volumes");
+}
+
+TEST(Volfile, IsReadAsEditorsSaveIt) {
+  const Volfile volfile =
+      parsed("\xef\xbb\xbfvolume a\r\n type t/t\r\n option d \"x\r\ny\"\r\nend-volume\r\n");
+  EXPECT_EQ(*volfile.volumes.at(0).option("d"), "xy");
+  EXPECT_EQ(error_of("\xff\xfev"), "test.vol: the file is in UTF-16; save it as UTF-8");
+}
+
+TEST(Volfile, ReadingStopsAtTheSizeLimit) {
+  EXPECT_EQ(read_volfile_text("/dev/zero").error().code, Errno::toobig);
+  EXPECT_EQ(read_volfile_text("/").error().code, Errno::isdir);
 }
 
 constexpr std::string_view forest =

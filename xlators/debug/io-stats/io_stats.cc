@@ -6,6 +6,7 @@
 // Cost      one branch per fop while count-fop-hits and latency-measurement are off. Open and
 //           create always allocate a slot, because `volume top` can report the open fds at any
 //           time.
+#include "core/log_settings.h"
 #include "core/private_file.h"
 #include "core/xlator.h"
 #include "protocol/local_file.h"
@@ -39,6 +40,7 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource {
     std::int64_t dump_interval_s = 0;
     std::string dump_format = "json", dump_directory = "/var/run/gluster", log_level, unique_id;
     std::int64_t sample_interval = 0;
+    std::string logger, syslog_level = "CRITICAL";
     static constexpr auto keys = std::tuple{
         key("latency-measurement", &Options::measure_latency, "Measure how long fops take"),
         key("count-fop-hits", &Options::count_hits, "Count fops"),
@@ -51,6 +53,8 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource {
         key("ios-sample-interval", &Options::sample_interval, "Keep every n-th call; 0: none")
             .range(0, 65535),
         key("log-level", &Options::log_level, "Least severe log lines that are written"),
+        key("logger", &Options::logger, "Where log lines go").one_of("gluster-log|syslog"),
+        key("sys-log-level", &Options::syslog_level, "Least severe lines that also go to syslog"),
         key("unique-id", &Options::unique_id, "The brick's path; bricks only"),
     };
   };
@@ -168,13 +172,21 @@ Result<Void> IoStats::refuse_unbuilt(const Options& options, std::string_view na
   if (!options.log_level.empty() && !parse_log_level(options.log_level, level))
     return detail::bad_option(name, "log-level", options.log_level,
                               "DEBUG, WARNING, ERROR, INFO, CRITICAL, NONE or TRACE");
+  if (!parse_log_level(options.syslog_level, level))
+    return detail::bad_option(name, "sys-log-level", options.syslog_level,
+                              "INFO, WARNING, ERROR or CRITICAL");
   return Void{};
 }
 
 void IoStats::apply(const Options& fresh) {
   options_ = fresh;
   LogLevel level;
-  if (parse_log_level(options_.log_level, level)) log_sink::set_level(level);
+  log_sink::VolumeSettings logging;
+  // Volfiles carry INFO if the volume sets no level. That must not override --log-level.
+  if (parse_log_level(options_.log_level, level) && level != LogLevel::info) logging.level = level;
+  if (parse_log_level(options_.syslog_level, level)) logging.syslog_level = level;
+  if (!options_.logger.empty()) logging.uses_syslog = options_.logger == "syslog";
+  log_sink::apply(logging);
   if (options_.dump_interval_s > 0 && !dumper_runs_) {
     dumper_runs_ = true;
     nursery_.spawn([this] { dump_periodically(); });

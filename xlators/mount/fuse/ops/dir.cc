@@ -164,7 +164,7 @@ Result<Void> readdirplus(Request& request, fuse_ino_t id, std::size_t size, off_
     if (fuse_reply_buf(raw, text.data(), text.size()) != 0)
       for (const fuse_ino_t node : entered) nodes.forget(node, 1);
   });
-  request.bridge().trim_nodes();
+  for (std::size_t i = 0; i < entered.size(); ++i) request.bridge().trim_nodes();
   if (Result<FdPtr> fd = request.fd(info)) read_ahead(request, *fd, listing, size);
   return Void{};
 }

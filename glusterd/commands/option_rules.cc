@@ -1,0 +1,93 @@
+// Rules for the options of translators that GraphCheck cannot start, because they would open a
+// brick or a socket.
+#include "glusterd/commands/option_rules.h"
+
+#include <fmt/format.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <system_error>
+
+#include "core/lane.h"
+#include "rpc/transport/transport.h"
+#include "volfiles/option_input.h"
+#include "volfiles/option_support.h"
+#include "volfiles/option_value.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+bool is_known_to_openssl(std::string_view key, const std::string& list) {
+  const std::unique_ptr<SSL_CTX, void (*)(SSL_CTX*)> context(SSL_CTX_new(TLS_method()),
+                                                             SSL_CTX_free);
+  if (context == nullptr) return false;
+  const long accepted =
+      key == "ssl.ec-curve"      ? SSL_CTX_set1_groups_list(context.get(), list.c_str())
+      : list.starts_with("TLS_") ? SSL_CTX_set_ciphersuites(context.get(), list.c_str())
+                                 : SSL_CTX_set_cipher_list(context.get(), list.c_str());
+  ERR_clear_error();
+  return accepted == 1;
+}
+
+bool is_existing_directory(const std::string& path) {
+  std::error_code error;  // a path that cannot be examined cannot take dumps either
+  return offload([&] { return std::filesystem::is_directory(path, error); });
+}
+
+/// Whether a host name or address in the list has "..". Directories may.
+bool has_empty_label(std::string_view list) {
+  bool is_directory = list.starts_with('/');
+  for (std::size_t i = 0; i + 1 < list.size(); ++i) {
+    if (list[i] == ',' || list[i] == '(') is_directory = list[i + 1] == '/';
+    if (!is_directory && list[i] == '.' && list[i + 1] == '.') return true;
+  }
+  return false;
+}
+
+/// What the value should have been, or an empty string if it is usable.
+std::string_view expected_instead(const VolumeOption& option, const std::string& value) {
+  const std::string_view key = option.key;
+  const auto unless = [](bool is_usable, std::string_view expected) {
+    return is_usable ? std::string_view() : expected;
+  };
+  if (key.starts_with("storage.create-") || key.starts_with("storage.force-"))
+    return unless(value.find_first_not_of("01234567") == std::string::npos, "an octal mode");
+  if (key == "storage.gfid2path-separator") return unless(value.size() <= 7, "1 to 7 characters");
+  if (key == "storage.reserve" && value.ends_with('%'))
+    return unless(parse_percent(value) < 100.0, "a percentage below 100, or a size");
+  if (key == "diagnostics.stats-dump-format")
+    return unless(value == "json" || value == "text", "json or text; no other format is built");
+  if (key == "server.statedump-path")
+    return unless(value == option.default_value || is_existing_directory(value),
+                  "a directory that exists");
+  if (key == "transport.address-family")
+    return unless(parse_address_family(value).has_value(), "inet, inet6 or inet/inet6");
+  if (key == "ssl.certificate-depth")
+    return unless(parse_integer(value) >= 0 && parse_integer(value) <= 100, "0 to 100");
+  if (key == "ssl.cipher-list" || key == "ssl.ec-curve")
+    return unless(is_known_to_openssl(key, value), "names that OpenSSL knows");
+  if (key == "auth.allow" || key == "auth.reject")
+    return unless(!has_empty_label(value), "host names and addresses without empty parts");
+  return {};
+}
+
+}  // namespace
+
+Outcome<OptionSetting> admit_setting(std::string_view key, std::string_view value) {
+  TRY(OptionSetting setting, or_refuse(respell_setting(key, value)));
+  const VolumeOption* option = is_user_key(setting.key) ? nullptr : find_option(setting.key);
+  if (option == nullptr) return setting;
+  const Result<std::string> stored = validate_option(*option, setting.value);
+  if (!stored) return setting;
+  if (const Result<Void> built = check_is_built(*option, *stored); !built)
+    return refuse(built.error().detail, cli_protocol::op_errno::not_supported);
+  const std::string_view expected = expected_instead(*option, *stored);
+  if (expected.empty()) return setting;
+  return refuse(
+      fmt::format("option {}: '{}' is not valid; give {}", option->key, *stored, expected));
+}
+
+}  // namespace ashlar::glusterd
