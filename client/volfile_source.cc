@@ -5,6 +5,7 @@
 #include <fnmatch.h>
 #include <unistd.h>
 
+#include "client/implicit_xlators.h"
 #include "rpc/tls/secure_access.h"
 #include "volfiles/text_file.h"
 #include "volfiles/volfile.h"
@@ -293,6 +294,7 @@ Result<GraphSpec> graph_spec(const std::string& volfile_text, const std::string&
     // The handshake carries every option to the brick, which compares this one with its own.
     if (!volume_id.is_null()) one.options["volume-id"] = volume_id.text();
   }
+  add_implicit_xlators(spec, arguments);
   for (const XlatorOverride& override : arguments.overrides)
     TRY_VOID(apply_override(spec, override));
   return spec;
