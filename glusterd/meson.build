@@ -3,7 +3,7 @@ cli11_dep = dependency('CLI11')
 # The configuration, its files and the Raft core. This library starts no process and opens no connection.
 glusterd_sources = files(
   'state/apply_bricks.cc', 'state/apply_checks.cc', 'state/apply_options.cc', 'state/apply_volume.cc',
-  'state/key_values.cc', 'state/state.cc', 'state/state_text.cc',
+  'state/key_values.cc', 'state/pool_version.cc', 'state/state.cc', 'state/state_text.cc',
   'store/checksum.cc', 'store/file_ops.cc', 'store/store.cc', 'store/store_export.cc', 'store/store_load.cc',
   'store/volfile_set.cc', 'store/volume_text.cc',
   'raft/codec.cc', 'raft/journal.cc', 'raft/raft.cc', 'raft/raft_leader.cc',

@@ -6,6 +6,7 @@
 
 #include "glusterd/doctor/checks.h"
 #include "glusterd/state/json_text.h"
+#include "glusterd/state/pool_version.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -64,6 +65,10 @@ void check_peers(Services& services, Findings& findings) {
                      fmt::format("See whether glusterd runs there, and whether port {} is open",
                                  services.settings.listen_port));
   }
+  if (const std::string older = peers_older_than(services.cluster.state(), pool_version_max);
+      !older.empty())
+    findings.warning("peers", fmt::format("these nodes run an older release: {}", older),
+                     "Upgrade them. Until then, commands that they do not know are refused");
   parallel(others, [&](const Pool::Node& node) {
     if (node.is_connected) check_clock(services, node, findings);
     return Void{};

@@ -5,7 +5,7 @@
 
 namespace ashlar::glusterd {
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Contact, uuid, hostnames, port, key, pool)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Contact, uuid, hostnames, port, key, pool, version)
 
 std::string encode(const Contact& contact) { return text_of_value(contact); }
 
@@ -19,8 +19,10 @@ std::vector<Peer> peers_of(const raft::Members& members, const Gfid& self) {
   for (const raft::Member& member : members.list) {
     if (member.role == raft::Role::removed || member.id == self) continue;
     Contact contact = contact_of(member);
-    peers.push_back(
-        {.uuid = contact.uuid, .state = in_cluster, .hostnames = std::move(contact.hostnames)});
+    peers.push_back({.uuid = contact.uuid,
+                     .state = in_cluster,
+                     .hostnames = std::move(contact.hostnames),
+                     .pool_version = contact.version});
   }
   return peers;
 }

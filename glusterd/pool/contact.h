@@ -15,12 +15,14 @@ namespace ashlar::glusterd {
 /// key        the node's TLS public key, as TlsTransport::peer_key returns it
 /// pool       a secret that all members share. With it, a node that was down can authenticate a
 ///            member that joined in the meantime.
+/// version    the node's pool version; nodes of version 1 do not publish it
 struct Contact {
   Gfid uuid;
   std::vector<std::string> hostnames;
   std::uint16_t port = 0;
   std::string key;
   std::string pool;
+  std::uint32_t version = 1;
 };
 
 std::string encode(const Contact& contact);

@@ -69,6 +69,7 @@ Pool::Pool(Lane& lane, const Settings& settings, Cluster& cluster, FileOps& ops,
            .changed =
                [this] {
                  links_.follow(consensus_.members(), consensus_.self());
+                 members_changed_.notify_all();
                  notify_peer_change();
                }}) {}
 
@@ -87,7 +88,31 @@ void Pool::run(Answer answer) {
   answer_ = std::move(answer);
   // This node agreed to join a pool, but never received the configuration.
   if (consensus_.is_member() && !consensus_.has_configuration()) dissolve();
+  if (!is_closing_) nursery_.spawn([this] { publish_version(); });
   consensus_.run();
+}
+
+// Updates this node's entry in the member list after an upgrade, or after a node of an older
+// release has written the entry.
+void Pool::publish_version() {
+  const auto is_due = [this] {
+    const raft::Member* me = consensus_.members().find(consensus_.self());
+    return me != nullptr && me->role != Role::removed && !consensus_.leader().is_null() &&
+           contact_of(*me).version != pool_version_max;
+  };
+  while (members_changed_.wait_until(is_due) != Wake::canceled) {
+    // The change replaces the whole entry, so let this node catch up with the leader first.
+    if (this_fiber::sleep_for(std::chrono::seconds(1)) == Wake::canceled) return;
+    if (!is_due() || !consensus_.has_configuration() || !consensus_.are_members_committed())
+      continue;
+    raft::Member me = *consensus_.members().find(consensus_.self());
+    Contact contact = contact_of(me);
+    contact.version = pool_version_max;
+    me.about = encode(contact);
+    if (const Outcome<Void> changed = consensus_.change(me); !changed)
+      log_.warning("cannot tell the pool that this node was upgraded, and will try again: {}",
+                   changed.error().text);
+  }
 }
 
 void Pool::close() {

@@ -86,6 +86,7 @@ class Pool {
   const raft::Member* member_of(const std::string& key) const;
 
   void notify_peer_change() const;
+  void publish_version();
   Outcome<Void> add_member(const std::string& host, const std::string& token);
   Outcome<Void> wait_for(const Contact& contact, const Gfid& id);
   Outcome<Void> check_joinable(const nlohmann::json& args) const;
@@ -107,6 +108,7 @@ class Pool {
   Consensus consensus_;
   Answer answer_;
   Mutex changing_;  // serializes changes of this node's membership
+  Condition members_changed_;
   bool is_closing_ = false;
   Nursery nursery_;
 };

@@ -15,6 +15,7 @@
 #include "glusterd/pool/pool.h"
 #include "glusterd/raft/codec.h"
 #include "glusterd/state/json_text.h"
+#include "glusterd/state/pool_version.h"
 #include "glusterd/store/checksum.h"
 #include "glusterd/store/volume_text.h"
 
@@ -106,7 +107,8 @@ Contact Pool::own_contact() const {
           .hostnames = {},
           .port = settings_.listen_port,
           .key = links_.identity()->own_key(),
-          .pool = make_secret()};
+          .pool = make_secret(),
+          .version = pool_version_max};
 }
 
 Outcome<std::string> Pool::issue_join_token() {
@@ -165,6 +167,11 @@ Outcome<Void> Pool::add_member(const std::string& host, const std::string& token
                     "there gives it another",
                     host));
   contact.uuid = *uuid;
+  contact.version = static_cast<std::uint32_t>(
+      std::max<std::uint64_t>(number_in(invite_reply->data, "pool_version"), 1));
+  if (contact.version < pool_version(cluster_.state()))
+    return refuse(
+        fmt::format("{} runs an older release of Ashlar than this pool; upgrade it first", host));
   if (!consensus_.is_member()) {
     me.hostnames = {text_in(invite_reply->data, "caller")};
     TRY_VOID(or_refuse(consensus_.bootstrap(encode(me))));
@@ -242,6 +249,7 @@ Reply Pool::on_invite(const Request& request, InboundConnection& inbound) {
   const std::string caller = offload([&] { return name_of_address(transport.peer().host); });
   return {.data = {{"uuid", cluster_.state().node.text()},
                    {"caller", caller},
+                   {"pool_version", pool_version_max},
                    {"proof", join_token_.answer(proof, transport)}}};
 }
 

@@ -18,6 +18,8 @@ namespace ashlar::glusterd {
 
 /// The highest op-version that this release supports. A new cluster starts with it.
 inline constexpr std::uint32_t op_version_max = 100000;
+/// The pool version of this release; see pool_version.h.
+inline constexpr std::uint32_t pool_version_max = 2;
 
 /// A volume, with the additional data that its files contain. The member names are JSON field names
 /// in journals. Do not rename them.
@@ -37,6 +39,7 @@ struct Peer {
   Gfid uuid;
   std::uint32_t state = 0;
   std::vector<std::string> hostnames;
+  std::uint32_t pool_version = pool_version_max;  // known only for a member of this node's pool
 
   friend bool operator==(const Peer&, const Peer&) = default;
 };

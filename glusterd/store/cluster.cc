@@ -4,6 +4,7 @@
 #include <mutex>
 #include <utility>
 
+#include "glusterd/state/pool_version.h"
 #include "glusterd/state/state_text.h"
 
 namespace ashlar::glusterd {
@@ -27,6 +28,7 @@ Result<Void> Cluster::sync_files() {
 }
 
 Outcome<Change> Cluster::commit(const Command& command) {
+  TRY_VOID(check_pool_version(state_, command));
   if (committer_) return committer_(command);
   const std::lock_guard lock(changing_);
   ClusterState next = state_;
@@ -75,6 +77,7 @@ void Cluster::save(const ClusterState& next, Change change) {
 }
 
 Outcome<ClusterState> Cluster::preview(const Command& command) const {
+  TRY_VOID(check_pool_version(state_, command));
   ClusterState next = state_;
   TRY_VOID(next.apply(command));
   return next;

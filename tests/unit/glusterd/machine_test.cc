@@ -3,6 +3,7 @@
 #include "glusterd/pool/contact.h"
 #include "glusterd/pool/state_machine.h"
 #include "glusterd/raft/codec.h"
+#include "glusterd/state/pool_version.h"
 #include "glusterd/state/state_text.h"
 
 namespace ashlar::glusterd {
@@ -135,6 +136,23 @@ TEST(StateText, KeepsAllOfAVolume) {
   EXPECT_EQ(volume.bricks[1].fsid, UINT64_MAX);
   EXPECT_EQ(volume.password, command.volume.password);
   EXPECT_EQ(encode(volume), encode(command.volume));
+}
+
+TEST(PoolVersion, RefusesWhatAnOlderMemberCannotApply) {
+  raft::Members members;
+  members.list = {{.id = other, .role = raft::Role::voter, .about = R"({"hostnames":["old"]})"}};
+  ClusterState state = two_volumes();
+  state.peers = peers_of(members, me);
+  const SetOptions enable{"dist", {{"user.a", "1"}, {"nufa", "on"}}};
+  const Outcome<Void> refused = check_pool_version(state, enable);
+  ASSERT_FALSE(refused);
+  EXPECT_TRUE(refused.error().text.ends_with("on: old")) << refused.error().text;
+  EXPECT_TRUE(check_pool_version(state, SetOptions{"dist", {{"cluster.nufa", "off"}}}));
+  EXPECT_TRUE(check_pool_version(state, StartVolume{"dist"}));
+
+  members.list[0].about = encode(Contact{.hostnames = {"old"}, .version = pool_version_max});
+  state.peers = peers_of(members, me);
+  EXPECT_TRUE(check_pool_version(state, enable));
 }
 
 TEST(RaftCodec, RefusesWhatIsNoMessage) {

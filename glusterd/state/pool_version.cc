@@ -1,0 +1,66 @@
+// Lists what each pool version can apply, and refuses commands that are too new for a peer.
+#include "glusterd/state/pool_version.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "volfiles/option_value.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+template <class... Types>
+bool is_one_of(const Command& command) {
+  return (std::holds_alternative<Types>(command) || ...);
+}
+
+/// Whether the setting enables a feature that version 1 refuses or cannot run.
+bool enables_feature_of_version_2(const std::pair<std::string, std::string>& setting) {
+  static constexpr std::string_view keys[] = {"cluster.enable-shared-storage", "cluster.nufa",
+                                              "features.worm-file-level"};
+  const VolumeOption* option = find_option(setting.first);
+  return option != nullptr && std::ranges::find(keys, option->key) != std::end(keys) &&
+         parse_boolean(setting.second).value_or(true);
+}
+
+}  // namespace
+
+// A command that is not listed here needs the newest version, so a new command is safe by default.
+std::uint32_t required_pool_version(const Command& command) {
+  if (const auto* set = std::get_if<SetOptions>(&command))
+    return std::ranges::any_of(set->options, enables_feature_of_version_2) ? 2 : 1;
+  if (is_one_of<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks,
+                Decommission, ReplaceBrick, ResetOptions, ProfileVolume, SwitchGranularHeal,
+                BarrierVolume, ResetUuid>(command))
+    return 1;
+  return pool_version_max;
+}
+
+std::uint32_t pool_version(const ClusterState& state) {
+  std::uint32_t version = pool_version_max;
+  for (const Peer& peer : state.peers) version = std::min(version, peer.pool_version);
+  return version;
+}
+
+std::string peers_older_than(const ClusterState& state, std::uint32_t version) {
+  std::string names;
+  for (const Peer& peer : state.peers) {
+    if (peer.pool_version >= version) continue;
+    if (!names.empty()) names += ", ";
+    names += peer.hostnames.empty() ? peer.uuid.text() : peer.hostnames.front();
+  }
+  return names;
+}
+
+Outcome<Void> check_pool_version(const ClusterState& state, const Command& command) {
+  const std::string older = peers_older_than(state, required_pool_version(command));
+  if (older.empty()) return Void{};
+  return refuse(fmt::format("this command is not available until all nodes are upgraded. Upgrade "
+                            "Ashlar and restart glusterd on: {}",
+                            older),
+                cli_protocol::op_errno::not_supported);
+}
+
+}  // namespace ashlar::glusterd
