@@ -112,6 +112,9 @@ Result<Void> Glusterd::bring_up() {
   TRY_VOID(pool_.load());
   orphan_rollback_.recover();
   if (settings_.upgrades_only) return cluster_.rewrite_volfiles();
+  if (const Result<Void> upgraded = cluster_.upgrade_volfiles(ASHLAR_VERSION); !upgraded)
+    log_.error("cannot regenerate the volfiles: {}; glusterd tries again at its next start",
+               describe(upgraded.error()));
   rebalances_.load();
   cluster_.on_change([this](const Change& change) {
     portmap_program_.expect_new_bricks();

@@ -8,6 +8,7 @@
 
 #include "core/daemon.h"
 #include "core/real_lane.h"
+#include "glusterd/doctor/check_inherited.h"
 #include "glusterd/glusterd.h"
 #include "glusterd/settings.h"
 
@@ -46,6 +47,10 @@ int serve(const Settings& settings, Daemon& daemon) {
 }
 
 int run(const std::vector<std::string>& arguments) {
+  if (arguments.size() == 2 && arguments[0] == "--check-classic") {
+    const cli_protocol::Reply reply{.data = findings_json(check_classic(arguments[1]))};
+    return std::puts(cli_protocol::encode(reply).c_str()) < 0 ? 1 : 0;
+  }
   Result<ParsedArguments> parsed = parse_arguments(arguments);
   if (!parsed) {
     std::fprintf(stderr, "glusterd: %s\n", parsed.error().detail.c_str());

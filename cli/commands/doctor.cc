@@ -1,10 +1,11 @@
-// The doctor command: prints the problems that glusterd finds on this node, and their remedies.
+// The commands doctor and system check-classic, which print problems and their remedies.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <fstream>
 #include <string_view>
 
+#include "cli/commands/check_classic.h"
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
 #include "cli/render/fields.h"
@@ -86,6 +87,14 @@ std::string findings_xml(const Reply& reply, const Json& findings) {
   return xml.finish();
 }
 
+Output show_findings(const Options& options, const Reply& reply) {
+  const Json& findings = list(reply.data, "findings");
+  const bool is_document = options.xml || options.json;
+  Output output = success(is_document ? findings_xml(reply, findings) : findings_text(findings));
+  output.exit_code = count_of(findings, "problem") == 0 ? 0 : 1;
+  return options.json ? as_json(reply, std::move(output)) : output;
+}
+
 Output doctor(Session& session, Args args) {
   const Options& options = session.options();
   if (!args.empty())
@@ -94,11 +103,19 @@ Output doctor(Session& session, Args args) {
   const Reply reply =
       answer ? *answer : without_daemon(options.socket_path, describe(answer.error()));
   if (reply.op_ret != 0) return {.out = "", .err = failed_line("doctor", reply), .exit_code = 1};
-  const Json& findings = list(reply.data, "findings");
-  const bool is_document = options.xml || options.json;
-  Output output = success(is_document ? findings_xml(reply, findings) : findings_text(findings));
-  output.exit_code = count_of(findings, "problem") == 0 ? 0 : 1;
-  return options.json ? as_json(reply, std::move(output)) : output;
+  return show_findings(options, reply);
+}
+
+Output check_classic(Session& session, Args args) {
+  if (args.size() > 1 || (args.size() == 1 && args[0].empty()))
+    return {.out = "",
+            .err = fmt::format("\nUsage:\n{}\n\n", pattern::system_check_classic),
+            .exit_code = 1};
+  const Result<Reply> reply = run_classic_check(args.empty() ? "/var/lib/glusterd" : args[0]);
+  if (reply) return show_findings(session.options(), *reply);
+  return {.out = "",
+          .err = fmt::format("system check-classic: failed: {}\n", describe(reply.error())),
+          .exit_code = 1};
 }
 
 }  // namespace
@@ -106,6 +123,9 @@ Output doctor(Session& session, Args args) {
 std::span<const Command> doctor_commands() {
   static constexpr Command commands[] = {
       {.words = "doctor", .usage = pattern::doctor, .local = doctor},
+      {.words = "system:: check-classic",
+       .usage = pattern::system_check_classic,
+       .local = check_classic},
   };
   return commands;
 }

@@ -1,4 +1,4 @@
-// The commands peer probe, accept, detach, recover and status, and pool list.
+// The commands peer probe, accept, detach, replace, recover and status, and pool list.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -17,7 +17,8 @@ namespace {
 
 using Json = nlohmann::json;
 
-Parsed parse_probe(Session&, Args args) {
+/// HOST [token TOKEN]
+Parsed request_with_token(std::string_view op, Args args) {
   const bool has_token = args.size() == 3 && args[1] == "token";
   if (args.size() != 1 && !has_token) return std::unexpected(Refusal::usage());
   if (!is_internet_address(args[0])) {
@@ -25,8 +26,11 @@ Parsed parse_probe(Session&, Args args) {
     refusal.out = fmt::format("{} is an invalid address\n", args[0]);
     return std::unexpected(std::move(refusal));
   }
-  return request(cli_protocol::op::peer_probe,
-                 {{"hostname", args[0]}, {"token", has_token ? args[2] : ""}});
+  return request(op, {{"hostname", args[0]}, {"token", has_token ? args[2] : ""}});
+}
+
+Parsed parse_probe(Session&, Args args) {
+  return request_with_token(cli_protocol::op::peer_probe, args);
 }
 
 Output show_probe(const Exchange& exchange) {
@@ -67,27 +71,53 @@ Output show_detach(const Exchange& exchange) {
   return success("peer detach: success\n");
 }
 
-// --- Additions to GlusterFS: consent to a probe, and recovery from a lost majority --------------
+// --- Additions to GlusterFS: consent to a probe, and recovery from lost nodes --------------------
 
 Parsed parse_accept(Session&, Args args) {
-  if (!args.empty()) return std::unexpected(Refusal::usage());
-  return request(cli_protocol::op::peer_accept);
+  if (args.empty()) return request(cli_protocol::op::peer_accept);
+  if (args.size() > 1 || !is_internet_address(args[0])) return std::unexpected(Refusal::usage());
+  return request(cli_protocol::op::peer_accept, {{"hostname", args[0]}});
 }
 
 Output show_accept(const Exchange& exchange) {
   const Reply& reply = exchange.reply;
-  const std::string token = exchange.failed() ? "" : text(reply.data, "token");
+  const char* const field = exchange.request.args.contains("hostname") ? "hostname" : "token";
+  const std::string value = exchange.failed() ? "" : text(reply.data, field);
   if (exchange.xml) {
     XmlDocument xml;
     xml.begin_envelope(reply);
-    if (!exchange.failed()) xml.element("token", token);
+    if (!exchange.failed()) xml.element(field, value);
     return document(xml.finish());
   }
   if (exchange.failed()) return failure(exchange, failed_line("peer accept", reply));
+  if (reply.data.contains("hostname"))
+    return success(fmt::format("{} can probe this node during the next ten minutes.\n", value));
   return success(fmt::format(
       "A pool can take this node in during the next ten minutes. On one of its nodes, run\n"
       "gluster peer probe <THIS-HOST> token {}\n",
-      token));
+      value));
+}
+
+Parsed parse_peer_replace(Session&, Args args) {
+  return request_with_token(cli_protocol::op::peer_replace, args);
+}
+
+Output show_peer_replace(const Exchange& exchange) {
+  const Reply& reply = exchange.reply;
+  if (exchange.xml) return document(envelope_only(reply));
+  if (exchange.failed()) return failure(exchange, failed_line("peer replace", reply));
+  std::string commands;
+  for (const Json& one : list(reply.data, "empty_bricks")) {
+    const std::string& volume = text(one, "volume");
+    if (!flag(one, "is_started"))
+      commands += fmt::format("gluster volume start {} force\n", volume);
+    commands +=
+        fmt::format("gluster volume reset-brick {0} {1} {1} commit\n", volume, text(one, "brick"));
+  }
+  if (!commands.empty())
+    commands.insert(
+        0, "The host lacks some of its bricks. Mount their disks, and for each new disk run\n");
+  return success("peer replace: success\n" + commands);
 }
 
 Parsed parse_recover(Session& session, Args args) {
@@ -205,6 +235,10 @@ std::span<const Command> peer_commands() {
        .usage = pattern::peer_accept,
        .parse = parse_accept,
        .show = show_accept},
+      {.words = "peer replace",
+       .usage = pattern::peer_replace,
+       .parse = parse_peer_replace,
+       .show = show_peer_replace},
       {.words = "peer recover",
        .usage = pattern::peer_recover,
        .parse = parse_recover,

@@ -1,6 +1,9 @@
 // The snapshot commands.
 //
-// Snapshots are not built. The CLI checks the number of words and sends them; glusterd refuses.
+// Only list, info and delete work, on the records of GlusterFS's snapshots. For the other commands
+// the CLI checks the number of words and sends them, and glusterd refuses.
+#include "cli/render/snapshot.h"
+
 #include <fmt/format.h>
 
 #include <string_view>
@@ -37,19 +40,34 @@ Parsed parse_deactivate(Session& session, Args args) {
     return std::unexpected(Refusal::declined());
   return snapshot_request("deactivate", args, 1, 1);
 }
+
+/// Selects one snapshot, those of a volume, or all if both arguments are empty.
+Parsed selection(std::string_view op, std::string_view name, std::string_view volume) {
+  return request(op, {{"name", name}, {"volname", volume}});
+}
+
 Parsed parse_snapshot_delete(Session& session, Args args) {
-  if (!is_name_or_volume(args)) return std::unexpected(Refusal::usage());
-  if (args.size() == 1 && args[0] != "all" &&
-      !session.confirm("Deleting snap will erase all the information about the snap. Do you still "
-                       "want to continue?"))
+  if (args.empty() || args.size() > 2 || !is_name_or_volume(args) || args.back().empty())
+    return std::unexpected(Refusal::usage());
+  const bool is_one = args.size() == 1 && args[0] != "all";
+  if (!session.confirm(
+          is_one
+              ? "Deleting snap will erase all the information about the snap. Do you still want to "
+                "continue?"
+              : "This deletes the records of all these snapshots. Do you still want to continue?"))
     return std::unexpected(Refusal::declined());
-  return snapshot_request("delete", args, 1, 2);
+  return selection(cli_protocol::op::snapshot_delete, is_one ? args[0] : "",
+                   args.size() == 2 ? args[1] : "");
 }
 Parsed parse_snapshot_info(Session&, Args args) {
-  if (!is_name_or_volume(args)) return std::unexpected(Refusal::usage());
-  return snapshot_request("info", args, 0, 2);
+  if (args.size() > 2 || !is_name_or_volume(args)) return std::unexpected(Refusal::usage());
+  return selection(cli_protocol::op::snapshot_list, args.size() == 1 ? args[0] : "",
+                   args.size() == 2 ? args[1] : "");
 }
-Parsed parse_snapshot_list(Session&, Args args) { return snapshot_request("list", args, 0, 1); }
+Parsed parse_snapshot_list(Session&, Args args) {
+  if (args.size() > 1) return std::unexpected(Refusal::usage());
+  return selection(cli_protocol::op::snapshot_list, "", args.empty() ? "" : args[0]);
+}
 Parsed parse_restore(Session& session, Args args) {
   if (args.size() == 1 && !session.confirm("Restore operation will replace the original volume "
                                            "with the snapshotted volume. Do you still want to "
@@ -64,8 +82,7 @@ Parsed parse_snapshot_status(Session&, Args args) {
 
 /// How the refusal names the verb; the irregularities are GlusterFS's.
 std::string snapshot_prefix(std::string_view verb) {
-  if (verb == "info" || verb == "list" || verb == "status")
-    return fmt::format("Snapshot {} ", verb);
+  if (verb == "status") return fmt::format("Snapshot {} ", verb);
   if (verb == "config") return "Snapshot Config ";
   return fmt::format("snapshot {}", verb);
 }
@@ -79,8 +96,9 @@ Output show_snapshot(const Exchange& exchange) {
 }
 
 constexpr Command command(std::string_view words, std::string_view usage,
-                          Parsed (*parse)(Session&, Args)) {
-  return {.words = words, .usage = usage, .parse = parse, .show = show_snapshot};
+                          Parsed (*parse)(Session&, Args),
+                          Output (*show)(const Exchange&) = show_snapshot) {
+  return {.words = words, .usage = usage, .parse = parse, .show = show};
 }
 
 }  // namespace
@@ -92,9 +110,10 @@ std::span<const Command> snapshot_commands() {
       command("snapshot config", pattern::snapshot_config, parse_config),
       command("snapshot create", pattern::snapshot_create, parse_create),
       command("snapshot deactivate", pattern::snapshot_deactivate, parse_deactivate),
-      command("snapshot delete", pattern::snapshot_delete, parse_snapshot_delete),
-      command("snapshot info", pattern::snapshot_info, parse_snapshot_info),
-      command("snapshot list", pattern::snapshot_list, parse_snapshot_list),
+      command("snapshot delete", pattern::snapshot_delete, parse_snapshot_delete,
+              show_snapshot_delete),
+      command("snapshot info", pattern::snapshot_info, parse_snapshot_info, show_snapshot_info),
+      command("snapshot list", pattern::snapshot_list, parse_snapshot_list, show_snapshot_list),
       command("snapshot restore", pattern::snapshot_restore, parse_restore),
       command("snapshot status", pattern::snapshot_status, parse_snapshot_status),
   };

@@ -177,9 +177,13 @@ Output show_remove_brick(const Exchange& exchange) {
 /// Prints the reply to replace-brick or reset-brick, which carries a message on success.
 Output show_brick_change(const Exchange& exchange, std::string_view prefix) {
   const std::string message = optional_text(exchange.reply.data, "message");
-  if (exchange.xml) return document(envelope_only(with_message(exchange.reply, message)));
-  if (exchange.failed()) return failure(exchange, failed_line(prefix, exchange.reply));
-  return success(fmt::format("{}: success: {}\n", prefix, message));
+  if (!exchange.xml && exchange.failed())
+    return failure(exchange, failed_line(prefix, exchange.reply));
+  Output output = exchange.xml ? document(envelope_only(with_message(exchange.reply, message)))
+                               : success(fmt::format("{}: success: {}\n", prefix, message));
+  if (const std::string warning = optional_text(exchange.reply.data, "warning"); !warning.empty())
+    output.err = fmt::format("Warning: {}.\n", warning);
+  return output;
 }
 
 Parsed parse_replace_brick(Session&, Args args) {

@@ -10,7 +10,6 @@ Parsed parse_volume_create(Session& session, Args args);
 /// Asked before a volume gets two replicas and no arbiter.
 inline constexpr char replica_2_question[] =
     "Replica 2 volumes are prone to split-brain. Use Arbiter or Replica 3 to avoid this. See: "
-    "http://docs.gluster.org/en/latest/Administrator-Guide/"
-    "Split-brain-and-ways-to-deal-with-it/.\nDo you still want to continue?\n";
+    "docs/guide/heal-and-split-brain.md.\nDo you still want to continue?\n";
 
 }  // namespace ashlar::cli

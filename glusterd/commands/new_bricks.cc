@@ -51,6 +51,12 @@ std::vector<std::string> locate_bricks(Services& services, std::vector<Brick>& b
   return names;
 }
 
+bool is_claimed(Services& services, const Brick& brick) {
+  if (services.bricks.is_local(brick)) return offload([&] { return has_volume_id(brick.path); });
+  const auto answers = services.bricks.run_on_peers(brick_action::has_volume_id, Volume{}, {brick});
+  return answers && !answers->empty() && flag_in(answers->front(), "is_marked");
+}
+
 namespace {
 
 /// Makes the peers prepare and claim their directories, and copies the properties that they report.

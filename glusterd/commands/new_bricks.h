@@ -19,6 +19,9 @@ Outcome<Brick> parse_brick(const std::string& text);
 /// connected peer. Suspends.
 std::vector<std::string> locate_bricks(Services& services, std::vector<Brick>& bricks);
 
+/// Whether the brick's directory has a volume id. False if its node is not connected. Suspends.
+bool is_claimed(Services& services, const Brick& brick);
+
 /// Validates the directories on their nodes, creates missing ones, fills in their properties, and
 /// sets the volume's id on them. Suspends.
 /// force  also accept directories of another volume, mount points and the root file system

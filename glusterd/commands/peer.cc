@@ -1,11 +1,11 @@
-// Handlers of peer probe, accept, detach, recover and status, and of pool list.
+// Handlers of peer probe, accept, detach, replace, recover and status, and of pool list.
 #include "glusterd/commands/peer.h"
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <array>
 
+#include "glusterd/commands/new_bricks.h"
 #include "glusterd/commands/operation.h"
 
 namespace ashlar::glusterd {
@@ -44,8 +44,8 @@ Outcome<Json> probe(Services& services, const Fields& fields) {
   if (offload([&] { return services.node.is_local(host); }))
     return Json{{"message", "Probe on localhost not needed"}, {"op_errno", 1}};
   for (const Pool::Node& node : services.pool.others()) {
-    const auto& names = node.contact.hostnames;
-    if (std::ranges::find(names, host) == names.end()) continue;
+    if (!has_name(node.contact, host)) continue;
+    if (services.pool.is_reinstalled(node)) return not_connected(host, true);
     return Json{{"message", fmt::format("Host {} port {} already in peer list", host,
                                         cli_protocol::management_port)},
                 {"op_errno", 2}};
@@ -54,9 +54,32 @@ Outcome<Json> probe(Services& services, const Fields& fields) {
   return Json{{"message", std::move(message)}};
 }
 
-Outcome<Json> accept(Services& services, const Fields&) {
+Outcome<Json> accept(Services& services, const Fields& fields) {
+  if (const std::string host = fields.text("hostname").value_or(""); !host.empty()) {
+    TRY_VOID(services.pool.accept_probe_from(host));
+    return Json{{"hostname", host}};
+  }
   TRY(std::string token, services.pool.issue_join_token());
   return Json{{"token", std::move(token)}};
+}
+
+Outcome<Json> replace_peer(Services& services, const Fields& fields) {
+  TRY(const std::string host, fields.text("hostname"));
+  if (offload([&] { return services.node.is_local(host); }))
+    return refuse(fmt::format("{} is localhost; run the command on another node of the pool", host),
+                  1);
+  TRY(const Gfid uuid, services.pool.replace(host, fields.text("token").value_or("")));
+  Json empty = Json::array();
+  const auto volumes = services.cluster.state().volumes;
+  for (const auto& [name, record] : volumes) {
+    for (const Brick& brick : record.volume.bricks) {
+      if (brick.node != uuid || is_claimed(services, brick)) continue;
+      empty.push_back({{"volume", name},
+                       {"brick", brick_name(brick)},
+                       {"is_started", record.volume.status == VolumeStatus::started}});
+    }
+  }
+  return Json{{"empty_bricks", std::move(empty)}};
 }
 
 Outcome<Json> detach(Services& services, const Fields& fields) {
@@ -83,6 +106,15 @@ Outcome<Json> recover(Services& services, const Fields& fields) {
 
 }  // namespace
 
+std::unexpected<CommandError> not_connected(const std::string& host, bool is_reinstalled) {
+  if (!is_reinstalled)
+    return refuse(fmt::format("Host {} not connected", host), cli_protocol::op_errno::node_down);
+  return refuse(fmt::format("Host {} not connected: the glusterd there is not the node that joined "
+                            "the pool. {}",
+                            host, replace_advice(host)),
+                cli_protocol::op_errno::node_down);
+}
+
 std::string peer_state_text(std::uint32_t state) {
   static constexpr std::array<std::string_view, 11> texts = {"Establishing Connection",
                                                              "Probe Sent to Peer",
@@ -105,6 +137,7 @@ std::span<const Operation> peer_operations() {
       {cli_protocol::op::peer_probe, probe, Access::change, true},
       {cli_protocol::op::peer_accept, accept, Access::change, true},
       {cli_protocol::op::peer_detach, detach, Access::change, true},
+      {cli_protocol::op::peer_replace, replace_peer, Access::change, true},
       {cli_protocol::op::peer_recover, recover, Access::change, true},
   };
   return operations;

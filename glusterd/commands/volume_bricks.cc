@@ -5,6 +5,7 @@
 
 #include "glusterd/commands/new_bricks.h"
 #include "glusterd/commands/new_replicas.h"
+#include "glusterd/commands/peer.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/state/json_text.h"
 
@@ -114,6 +115,24 @@ Json done_with(std::string_view operation) {
   return {{"message", fmt::format("{} operation successful", operation)}};
 }
 
+// The syntax of replace-brick requires `force`, so the word cannot mean that the administrator
+// wants the root file system. A brick that has moved there most likely lacks its disk.
+Json replaced_with(std::string_view operation, const Brick& old, const Brick& fresh) {
+  const auto is_on_root = [](const Brick& brick) { return brick.mount_dir == brick.real_path; };
+  Json done = done_with(operation);
+  if (is_on_root(fresh) && !is_on_root(old))
+    done["warning"] = fmt::format(
+        "{} is on the root file system, which self-heal may now fill. If its disk is not mounted, "
+        "stop the brick with 'gluster volume reset-brick', and mount the disk",
+        brick_name(fresh));
+  return done;
+}
+
+Outcome<Void> check_connected(Services& services, const std::optional<Pool::Node>& node) {
+  if (!node || node->is_connected) return Void{};
+  return not_connected(node->name(), services.pool.is_reinstalled(*node));
+}
+
 // Replacing a brick loses its files unless another brick of its subvolume is online to heal from.
 Outcome<Void> check_has_source(Services& services, const Volume& volume, const std::string& brick) {
   if (volume.type == VolumeType::distribute) return Void{};
@@ -189,20 +208,31 @@ Outcome<Json> replace(Services& services, const Fields& fields) {
   std::vector<Brick> bricks = {std::move(brick)};
   command.node_names = locate_bricks(services, bricks);
   command.target = bricks.front();
+  if (command.node_names.empty())
+    TRY_VOID(check_connected(services, services.pool.find_host(command.target.host)));
   TRY(const ClusterState next, services.cluster.preview(command));
+  const Brick old =
+      *find_brick(services.cluster.state().find(command.volume)->volume, command.source);
   TRY_VOID(check_has_source(services, next.find(command.volume)->volume, target));
   TRY_VOID(put_in_place(services, command, true));
-  return done_with("replace-brick commit force");
+  return replaced_with("replace-brick commit force", old, command.target);
 }
 
-bool is_claimed(Services& services, const Brick& brick) {
-  if (services.bricks.is_local(brick)) return offload([&] { return has_volume_id(brick.path); });
-  const auto answers = services.bricks.run_on_peers(brick_action::has_volume_id, Volume{}, {brick});
-  return answers && !answers->empty() && flag_in(answers->front(), "is_marked");
+// A brick whose node has left the pool belongs to the node that has its host name now.
+Outcome<Brick> on_current_node(Services& services, const Brick& brick) {
+  const std::optional<Pool::Node> node = services.pool.find(brick.node);
+  TRY_VOID(check_connected(services, node));
+  if (node || services.bricks.is_local(brick)) return brick;
+  std::vector<Brick> bricks = {brick};
+  bricks.front().node = Gfid::null();
+  if (!locate_bricks(services, bricks).empty()) return bricks.front();
+  return refuse(fmt::format("Host {} is not in 'Peer in Cluster' state. {}", brick.host,
+                            replace_advice(brick.host)));
 }
 
-Outcome<Json> reset_commit(Services& services, ReplaceBrick& command, const Brick& brick,
+Outcome<Json> reset_commit(Services& services, ReplaceBrick& command, const Brick& old,
                            bool force) {
+  TRY(const Brick brick, on_current_node(services, old));
   if (services.bricks.is_online(command.volume, brick)) {
     return refuse(
         "Source brick must be stopped. Please use gluster volume reset-brick <volname> "
@@ -216,8 +246,9 @@ Outcome<Json> reset_commit(Services& services, ReplaceBrick& command, const Bric
   command.target = brick;
   const Volume volume = services.cluster.state().find(command.volume)->volume;
   TRY_VOID(check_has_source(services, volume, command.source));
-  TRY_VOID(put_in_place(services, command, true));
-  return done_with(force ? "reset-brick commit force" : "reset-brick commit");
+  TRY_VOID(put_in_place(services, command, force));
+  return replaced_with(force ? "reset-brick commit force" : "reset-brick commit", old,
+                       command.target);
 }
 
 Outcome<Json> reset_brick(Services& services, const Fields& fields) {

@@ -44,6 +44,10 @@ Outcome<nlohmann::json> start(Services& services, const Fields& fields) {
   TRY_VOID(services.cluster.preview(command));
   const Volume volume = services.cluster.state().find(command.volume)->volume;
   TRY_VOID(services.bricks.check_start(volume, command.force));
+  if (!volume.thin_arbiters.empty())
+    return refuse(
+        "Ashlar cannot serve a volume with a thin arbiter. " + thin_arbiter_advice(volume),
+        cli_protocol::op_errno::not_supported);
   TRY_VOID(services.graph_check.check(volume));
   const std::vector<std::string> arguments = start_arguments(services, volume.name);
   services.hooks.before("start", arguments);

@@ -207,6 +207,16 @@ Outcome<Json> force_removal(Services& services, const RemoveBricks& command) {
   return Json::object();
 }
 
+Outcome<Json> remove_thin_arbiter(Services& services, const Volume& volume,
+                                  const RemoveBricks& command, const std::string& action) {
+  if (action != "force" || command.bricks.size() != 1 ||
+      (command.replica != 0 && command.replica != 2))
+    return refuse(thin_arbiter_advice(volume));
+  TRY_VOID(services.cluster.commit(RemoveThinArbiter{.volume = volume.name}));
+  services.self_heal.start_now(volume.name);
+  return Json::object();
+}
+
 Outcome<Json> remove_brick(Services& services, const Fields& fields) {
   RemoveBricks command;
   TRY(command.volume, fields.text("volname"));
@@ -215,6 +225,9 @@ Outcome<Json> remove_brick(Services& services, const Fields& fields) {
   TRY(const std::string action, fields.text("action"));
   TRY(const VolumeRecord* record, services.cluster.state().get(command.volume));
   const Volume volume = record->volume;
+  if (!volume.thin_arbiters.empty() &&
+      std::ranges::count(command.bricks, brick_name(volume.thin_arbiters.front())) > 0)
+    return remove_thin_arbiter(services, volume, command, action);
   if (action == "start") return start_removal(services, volume, command);
   if (action == "status" || action == "stop")
     return watch_removal(services, volume, command, action == "stop");

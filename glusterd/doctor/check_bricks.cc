@@ -2,10 +2,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 #include "core/log.h"
 #include "glusterd/doctor/checks.h"
 #include "glusterd/services/brick_directory.h"
+#include "glusterd/state/json_text.h"
 #include "glusterd/store/file_ops.h"
 
 namespace ashlar::glusterd {
@@ -66,12 +68,46 @@ void check_disk(const Volume& volume, const Brick& brick, Findings& findings) {
 
 void check_volume(Services& services, const Volume& volume, Findings& findings) {
   if (volume.status != VolumeStatus::started) return;
+  if (!volume.thin_arbiters.empty())
+    return findings.problem(
+        "bricks",
+        fmt::format("volume {} has a thin arbiter, so Ashlar cannot mount or heal it", volume.name),
+        thin_arbiter_advice(volume));
   const Outcome<Void> fits = services.graph_check.check(volume);
   if (fits) return;
   findings.problem(
       "bricks",
       fmt::format("volume {} cannot be served by this release: {}", volume.name, fits.error().text),
       fmt::format("'gluster volume info {}' shows the option in question", volume.name));
+}
+
+/// Reports the files in split brain, which self-heal never repairs. Suspends.
+void check_split_brain(Services& services, const Volume& volume, Findings& findings) {
+  constexpr Nanos wait = std::chrono::seconds(10);
+  const Result<nlohmann::json> answer =
+      services.self_heal.ask(volume.name, msg::xlator_op,
+                             {{"action", "heal"}, {"op", static_cast<int>(HealOp::info)}}, wait);
+  if (!answer) return;  // the warning about pending heals names the command that lists them
+  std::set<std::string> files;
+  for (const nlohmann::json& group : list_in(*answer, "groups"))
+    for (const nlohmann::json& brick : group)
+      for (const nlohmann::json& entry : list_in(brick, "entries"))
+        if (text_in(entry, "state") == "split-brain") files.insert(text_in(entry, "gfid"));
+  if (files.empty()) return;
+  findings.problem("heals",
+                   fmt::format("volume {} has files in split brain: {}", volume.name, files.size()),
+                   fmt::format("'gluster volume heal {} info split-brain' lists them, and "
+                               "docs/guide/heal-and-split-brain.md explains how to resolve them",
+                               volume.name));
+}
+
+// Listing costs a lookup for each pending heal, so a long backlog gets only the warning.
+bool is_worth_listing(const Volume& volume, const NodeFacts& facts) {
+  constexpr std::uint64_t listed_max = 2000;
+  std::uint64_t pending = 0;
+  for (const BrickFacts& one : facts.bricks)
+    if (one.volume == volume.name && one.disk) pending += one.disk->heals_pending;
+  return volume.type == VolumeType::replicate && pending > 0 && pending <= listed_max;
 }
 
 // The count of pending heals includes files in split brain, which only replicated volumes list.
@@ -113,6 +149,10 @@ void check_bricks(Services& services, const NodeFacts& facts, Findings& findings
               one.name, one.disk->heals_pending),
           heal_advice(*volume));
   }
+  parallel(volumes, [&](const Volume& volume) {
+    if (is_worth_listing(volume, facts)) check_split_brain(services, volume, findings);
+    return Void{};
+  });
   for (const VolumeFacts& volume : facts.volumes)
     if (volume.is_self_heal_up && !*volume.is_self_heal_up)
       findings.problem("heals",

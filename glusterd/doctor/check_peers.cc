@@ -51,7 +51,8 @@ void check_peers(Services& services, Findings& findings) {
   if (others.empty() && !services.cluster.state().peers.empty()) {
     findings.problem("peers",
                      "this node knows peers of a GlusterFS pool, but is in no pool of its own yet",
-                     "See docs/guide/moving-from-glusterfs.md");
+                     "To move the pool to Ashlar, see docs/guide/moving-from-glusterfs.md. " +
+                         replace_advice("THIS-HOST"));
     return;
   }
   if (!services.pool.has_majority())
@@ -59,11 +60,21 @@ void check_peers(Services& services, Findings& findings) {
         "peers",
         "no majority of the voting nodes is reachable, so the configuration cannot be changed",
         "Bring them up; if they are gone for good, see 'gluster peer recover'");
-  for (const Pool::Node& node : others) {
-    if (node.is_connected) continue;
-    findings.problem("peers", fmt::format("{} is not connected", node.name()),
-                     fmt::format("See whether glusterd runs there, and whether port {} is open",
-                                 services.settings.listen_port));
+  const std::vector<int> reinstalled = parallel(
+      others, [&](const Pool::Node& node) { return services.pool.is_reinstalled(node) ? 1 : 0; });
+  for (std::size_t i = 0; i < others.size(); ++i) {
+    const std::string name = others[i].name();
+    if (reinstalled[i] != 0)
+      findings.problem(
+          "peers",
+          fmt::format("{} is not connected: the glusterd there has another key than the "
+                      "node that joined the pool, or does not know this pool",
+                      name),
+          replace_advice(name));
+    else if (!others[i].is_connected)
+      findings.problem("peers", fmt::format("{} is not connected", name),
+                       fmt::format("See whether glusterd runs there, and whether port {} is open",
+                                   services.settings.listen_port));
   }
   if (const std::string older = peers_older_than(services.cluster.state(), pool_version_max);
       !older.empty())

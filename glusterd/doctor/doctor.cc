@@ -1,4 +1,5 @@
 // Handler of `gluster doctor`, which checks this node and reports each problem with a remedy.
+#include "glusterd/doctor/check_inherited.h"
 #include "glusterd/doctor/checks.h"
 
 namespace ashlar::glusterd {
@@ -27,6 +28,16 @@ Outcome<Json> doctor(Services& services, const Fields&) {
   check_names(services, findings);
   check_ports(services, findings);
   check_certificates(services, findings);
+  const ClusterState& state = services.cluster.state();
+  check_inherited_options(state, findings);
+  for (const auto& [name, record] : state.volumes)
+    check_inherited_features(state, record, "features", findings);
+  return findings_json(findings);
+}
+
+}  // namespace
+
+Json findings_json(const Findings& findings) {
   Json list = Json::array();
   for (const Finding& one : findings.list())
     list.push_back({{"topic", one.topic},
@@ -35,8 +46,6 @@ Outcome<Json> doctor(Services& services, const Fields&) {
                     {"remedy", one.remedy}});
   return Json{{"findings", std::move(list)}};
 }
-
-}  // namespace
 
 std::span<const Operation> doctor_operations() {
   static constexpr Operation operations[] = {

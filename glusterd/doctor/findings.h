@@ -1,6 +1,7 @@
 // The results of `gluster doctor`.
 #pragma once
 
+#include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <utility>
 #include <vector>
@@ -23,17 +24,23 @@ class Findings {
   void warning(std::string topic, std::string text, std::string remedy) {
     add({std::move(topic), Finding::State::warning, std::move(text), std::move(remedy)});
   }
+  void good(std::string topic, std::string text) {
+    add({std::move(topic), Finding::State::good, std::move(text)});
+  }
   /// Adds a "good" finding, unless the topic already has a finding.
   void otherwise_good(std::string topic, std::string text) {
     for (const Finding& one : list_)
       if (one.topic == topic) return;
-    add({std::move(topic), Finding::State::good, std::move(text)});
+    good(std::move(topic), std::move(text));
   }
+  void add(Finding one) { list_.push_back(std::move(one)); }
   const std::vector<Finding>& list() const { return list_; }
 
  private:
-  void add(Finding one) { list_.push_back(std::move(one)); }
   std::vector<Finding> list_;
 };
+
+/// The data of the reply that lists the findings.
+nlohmann::json findings_json(const Findings& findings);
 
 }  // namespace ashlar::glusterd

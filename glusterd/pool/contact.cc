@@ -1,6 +1,10 @@
 // Encodes contacts and derives the peer list from the Raft membership.
 #include "glusterd/pool/contact.h"
 
+#include <strings.h>
+
+#include <algorithm>
+
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
@@ -11,6 +15,15 @@ std::string encode(const Contact& contact) { return text_of_value(contact); }
 
 Contact contact_of(const raft::Member& member) {
   return value_of_text<Contact>(member.about, "contact").value_or(Contact{});
+}
+
+bool is_same_name(const std::string& one, const std::string& other) {
+  return ::strcasecmp(one.c_str(), other.c_str()) == 0;
+}
+
+bool has_name(const Contact& contact, const std::string& host) {
+  return std::ranges::any_of(contact.hostnames,
+                             [&](const std::string& name) { return is_same_name(name, host); });
 }
 
 std::vector<Peer> peers_of(const raft::Members& members, const Gfid& self) {

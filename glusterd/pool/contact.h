@@ -29,6 +29,11 @@ std::string encode(const Contact& contact);
 /// Decodes the member's contact. All fields are empty if `about` is damaged.
 Contact contact_of(const raft::Member& member);
 
+/// Compares two host names without regard to letter case.
+bool is_same_name(const std::string& one, const std::string& other);
+/// Whether `host` is one of the contact's host names.
+bool has_name(const Contact& contact, const std::string& host);
+
 /// Returns the current members except `self`, as `peer status` and the directory peers/ list them.
 std::vector<Peer> peers_of(const raft::Members& members, const Gfid& self);
 

@@ -10,6 +10,7 @@ struct Pool::InboundConnection {
   Frames& frames;
   bool was_accepted = false;  // on_invite() accepted the peer, which may now send a join
   Gfid id = {};
+  Gfid replaces = {};  // the UUID that this node takes when it joins, or null
 
   const std::string& name() const { return transport.peer().text; }
 };

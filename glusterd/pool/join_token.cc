@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 
@@ -41,9 +42,28 @@ std::string JoinToken::make_token() {
     if (i > 0 && i % 6 == 0) token += '-';
     token += letters[std::stoul(secret.substr(2 * i, 2), nullptr, 16) % letters.size()];
   }
+  drop_token();
   token_ = plain(token);
   token_until_ = lane_.now() + token_life;
   return token;
+}
+
+void JoinToken::accept_addresses(std::vector<std::string> addresses) {
+  drop_token();
+  addresses_ = std::move(addresses);
+  token_until_ = lane_.now() + token_life;
+}
+
+bool JoinToken::accepts_address(const std::string& address) const {
+  const std::string unmapped = address.starts_with("::ffff:") ? address.substr(7) : address;
+  return lane_.now() < token_until_ && std::ranges::find(addresses_, unmapped) != addresses_.end();
+}
+
+bool JoinToken::has_credentials() const {
+  return offload([this] {
+    return ::access((directory_ + "/token").c_str(), F_OK) == 0 ||
+           ::access((directory_ + "/authorities.pem").c_str(), F_OK) == 0;
+  });
 }
 
 Outcome<std::string> JoinToken::token_of_file() const {

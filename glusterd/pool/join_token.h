@@ -4,10 +4,12 @@
 // `gluster peer accept` creates a token that is valid for one probe within ten minutes. For
 // scripted setups, the file pool/token in the working directory holds a permanent token, the same
 // on all nodes. No token is needed if a CA in pool/authorities.pem has signed the nodes'
-// certificates.
+// certificates. `gluster peer accept HOST` consents by address instead; docs/guide/security.md
+// compares the methods.
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "core/lane.h"
 #include "glusterd/state/command_error.h"
@@ -22,8 +24,16 @@ class JoinToken {
 
   /// Creates a one-time token, which replaces any earlier one.
   std::string make_token();
-  /// Invalidates the one-time token after its use.
-  void drop_token() { token_.clear(); }
+  /// Accepts one probe from these numeric addresses, in place of a one-time token.
+  void accept_addresses(std::vector<std::string> addresses);
+  bool accepts_address(const std::string& address) const;
+  /// Withdraws the one-time token or the accepted addresses after their use.
+  void drop_token() {
+    token_.clear();
+    addresses_.clear();
+  }
+  /// Whether the administrator has installed a token file or a CA on this node. Suspends.
+  bool has_credentials() const;
 
   /// Returns a proof of the token `typed`, or of the token file if `typed` is empty, bound to this
   /// TLS connection. `role` prevents one side from replaying the other's proof. Suspends.
@@ -48,6 +58,7 @@ class JoinToken {
   Lane& lane_;
   const std::string directory_;
   std::string token_;
+  std::vector<std::string> addresses_;
   Nanos token_until_{};
 };
 

@@ -20,13 +20,13 @@ constexpr Nanos greeting_wait = seconds(5);
 constexpr std::size_t mailbox_max = 256;
 
 // These options detect a dead host within five seconds.
-TransportOptions peer_options() {
+TransportOptions peer_options(TransportOptions::LocalPort from) {
   TransportOptions options;
   options.keepalive_idle_s = 2;
   options.keepalive_interval_s = 1;
   options.keepalive_count = 3;
   options.user_timeout_s = 5;
-  options.local_port = TransportOptions::LocalPort::any;
+  options.local_port = from;
   options.connect_timeout = seconds(4);
   return options;
 }
@@ -167,10 +167,11 @@ void Links::exchange_messages(Transport& transport, Frames& frames, Mailbox& mai
   listening.close();
 }
 
-Result<std::unique_ptr<TlsTransport>> Links::dial(const Contact& contact) const {
+Result<std::unique_ptr<TlsTransport>> Links::dial(const Contact& contact,
+                                                  TransportOptions::LocalPort from) const {
   Error reason(Errno::hostunreach, "pool", "no host name is known for node " + contact.uuid.text());
   for (const std::string& host : contact.hostnames) {
-    auto below = connect_transport(lane_, Endpoint::tcp(host, contact.port), peer_options());
+    auto below = connect_transport(lane_, Endpoint::tcp(host, contact.port), peer_options(from));
     if (!below) {
       reason = below.error();
       continue;
@@ -183,7 +184,7 @@ Result<std::unique_ptr<TlsTransport>> Links::dial(const Contact& contact) const 
     if (contact.key.empty() || (*transport)->peer_key() == contact.key) return transport;
     reason = Error(Errno::acces, "pool",
                    fmt::format("{} presents another key than the node that was probed under that "
-                               "name; if it was reinstalled, detach it and probe it again",
+                               "name; if it was reinstalled, see 'gluster peer replace'",
                                host));
     log_.error("{}", reason.detail);
   }

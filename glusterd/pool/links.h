@@ -66,7 +66,9 @@ class Links {
   /// Connects to the first of the contact's host names that responds. Suspends.
   /// errors  as connect_transport · acces: the contact has a key, and the host presented another
   ///         one
-  Result<std::unique_ptr<TlsTransport>> dial(const Contact& contact) const;
+  Result<std::unique_ptr<TlsTransport>> dial(
+      const Contact& contact,
+      TransportOptions::LocalPort from = TransportOptions::LocalPort::any) const;
   /// Sends one request on a new connection and waits for the reply. Suspends.
   /// errors  notconn: cannot connect, so nothing was sent · timedout, connreset: no reply, but the
   ///         peer may still execute the request

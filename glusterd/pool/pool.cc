@@ -147,8 +147,7 @@ std::optional<Pool::Node> Pool::find(const Gfid& uuid) const {
 std::optional<Pool::Node> Pool::find_host(const std::string& host) const {
   const std::vector<Node> nodes = others();
   for (const Node& node : nodes)
-    if (std::ranges::find(node.contact.hostnames, host) != node.contact.hostnames.end())
-      return node;
+    if (has_name(node.contact, host)) return node;
   if (nodes.empty()) return std::nullopt;
   return offload([&]() -> std::optional<Node> {
     const std::vector<std::string> wanted = addresses_of(host);

@@ -1,4 +1,4 @@
-// Pool: the trusted storage pool. It manages membership (probe, detach, recover) and requests
+// Pool: the trusted storage pool. It manages membership (probe, detach, replace, recover) and requests
 // between nodes. A node that is not in a pool is called standalone. See
 // docs/internals/consensus.md.
 #pragma once
@@ -17,6 +17,9 @@
 #include "rpc/transport/pending_connections.h"
 
 namespace ashlar::glusterd {
+
+/// The sentence that tells an administrator how a reinstalled host returns to the pool.
+std::string replace_advice(const std::string& host);
 
 class Pool {
  public:
@@ -60,6 +63,14 @@ class Pool {
   Outcome<Void> detach(const Node& node, bool is_forced);
   /// Creates a token with which this node can be probed for a limited time.
   Outcome<std::string> issue_join_token();
+  /// Lets root on `host` probe this node without a token, once and for a limited time. Suspends.
+  Outcome<Void> accept_probe_from(const std::string& host);
+
+  /// Whether a glusterd replies at the node's address that is not this member. Suspends.
+  bool is_reinstalled(const Node& node) const;
+  /// Adds the host in place of the lost node of that name, and returns the UUID that it takes over.
+  /// Suspends. errors  as probe
+  Outcome<Gfid> replace(const std::string& host, const std::string& token);
 
   /// Removes the named members by force after the permanent loss of a majority. Suspends.
   Outcome<Void> recover(const std::vector<std::string>& lost);
@@ -87,7 +98,15 @@ class Pool {
 
   void notify_peer_change() const;
   void publish_version();
-  Outcome<Void> add_member(const std::string& host, const std::string& token);
+  /// `replaces` is the UUID of the node that the new member replaces, or null.
+  Outcome<Void> add_member(const std::string& host, const std::string& token, const Gfid& replaces);
+  struct Invitation;
+  Outcome<nlohmann::json> invite(const Invitation& invitation, TlsTransport& transport,
+                                 Frames& frames) const;
+  Outcome<Void> check_consent(const nlohmann::json& args, const TlsTransport& transport) const;
+  Outcome<Gfid> uuid_to_replace(const std::string& host) const;
+  Outcome<Void> remove_replaced(Contact& successor);
+  Outcome<Void> take_uuid(const Gfid& uuid);
   Outcome<Void> wait_for(const Contact& contact, const Gfid& id);
   Outcome<Void> check_joinable(const nlohmann::json& args) const;
   void refused(const raft::Member& by, const cli_protocol::Reply& reply);

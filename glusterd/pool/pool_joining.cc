@@ -6,6 +6,7 @@
 // anything fails in between, the new node becomes standalone again.
 #include <fmt/format.h>
 #include <netdb.h>
+#include <netinet/in.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -80,6 +81,10 @@ Outcome<Void> check_not_newer(const ClusterState& state, const Json& theirs,
   return Void{};
 }
 
+Gfid replaced_in(const Json& invite) {
+  return Gfid::parse(text_in(invite, "replaces")).value_or(Gfid::null());
+}
+
 Json as_json(const raft::Members& members) {
   Json list = Json::array();
   for (const raft::Member& member : members.list) list.push_back(raft::encode(member));
@@ -98,7 +103,32 @@ std::unexpected<CommandError> unreachable(const Error& error) {
   return refuse("Probe returned with Transport endpoint is not connected", ENOTCONN);
 }
 
+std::unexpected<CommandError> already_in_a_pool() {
+  return refuse("this node is in a pool already; run 'gluster peer accept' on the one to be added");
+}
+
+/// Lists the ways in which `host` can consent to a probe from the address `caller`.
+std::string ways_to_consent(const std::string& host, const std::string& caller) {
+  return fmt::format(
+      "{0} has not agreed. Do one of the following:\n"
+      "- Run 'gluster peer accept {1}' on {0}, and repeat this command.\n"
+      "- Run 'gluster peer accept' on {0}, then 'gluster peer probe {0} token TOKEN' here.\n"
+      "- For Ansible and scripts, put one secret of 16 or more letters and digits into "
+      "/var/lib/glusterd/pool/token (mode 600) on all nodes.\n"
+      "docs/guide/security.md compares these methods, and describes certificate authorities",
+      host, caller);
+}
+
 }  // namespace
+
+/// trusts_address  the administrator gave no token and installed no credentials, so the host need
+///                 not prove who it is
+struct Pool::Invitation {
+  std::string host;
+  std::string token;
+  Gfid replaces;
+  bool trusts_address = false;
+};
 
 Contact Pool::own_contact() const {
   const raft::Member* me = consensus_.members().find(consensus_.self());
@@ -112,10 +142,19 @@ Contact Pool::own_contact() const {
 }
 
 Outcome<std::string> Pool::issue_join_token() {
-  if (consensus_.is_member())
-    return refuse(
-        "this node is in a pool already; run 'gluster peer accept' on the one to be added");
+  if (consensus_.is_member()) return already_in_a_pool();
   return join_token_.make_token();
+}
+
+Outcome<Void> Pool::accept_probe_from(const std::string& host) {
+  if (consensus_.is_member()) return already_in_a_pool();
+  if (offload([&] { return node_.is_local(host); }))
+    return refuse(fmt::format("{} is this node; name the node that will run the probe", host));
+  std::vector<std::string> addresses = offload([&] { return addresses_of(host); });
+  if (addresses.empty())
+    return refuse(fmt::format("{} has no address; add it to DNS or /etc/hosts", host));
+  join_token_.accept_addresses(std::move(addresses));
+  return Void{};
 }
 
 // --- The prober ----------------------------------------------------------------------------------
@@ -123,22 +162,56 @@ Outcome<std::string> Pool::issue_join_token() {
 Outcome<std::string> Pool::probe(const std::string& host, const std::string& token) {
   const std::lock_guard lock(changing_);
   const bool was_alone = !consensus_.is_member();
-  Outcome<Void> taken = add_member(host, token);
+  Outcome<Void> taken = add_member(host, token, Gfid::null());
   if (!taken && was_alone && consensus_.is_member() && others().empty()) dissolve();
   if (!taken) return std::unexpected(std::move(taken).error());
   return std::string("success");
 }
 
-Outcome<Void> Pool::add_member(const std::string& host, const std::string& token) {
+// Returns the host's reply once both sides have accepted each other.
+Outcome<Json> Pool::invite(const Invitation& invitation, TlsTransport& transport,
+                           Frames& frames) const {
+  const std::string& host = invitation.host;
+  TRY(const std::string proof, join_token_.prove(invitation.token, transport, "probe"));
+  const Result<Reply> reply = exchange(frames, pool_op::invite,
+                                       {{"proof", proof},
+                                        {"host", host},
+                                        {"uuid", cluster_.state().node.text()},
+                                        {"replaces", invitation.replaces.text()},
+                                        {"volumes", ids_of_volumes(cluster_.state())},
+                                        {"versions", versions_of(cluster_.state())}});
+  if (!reply) return unreachable(reply.error());
+  if (reply->op_ret != 0) return refuse(reply->op_errstr, reply->op_errno);
+  TRY(const std::string expected, join_token_.prove(invitation.token, transport, "accept"));
+  const bool is_proved =
+      !expected.empty() && is_same_secret(text_in(reply->data, "proof"), expected);
+  if (!is_proved && !transport.is_certified()) {
+    if (!invitation.trusts_address)
+      return refuse(fmt::format("{} has not shown that it knows the token", host), EACCES);
+    log_.warning("adding {} without a token: only its address identifies it", host);
+  }
+  return reply->data;
+}
+
+Outcome<Void> Pool::add_member(const std::string& host, const std::string& token,
+                               const Gfid& replaces) {
+  using LocalPort = TransportOptions::LocalPort;
+  const bool is_new = replaces.is_null();
+  const Invitation invitation{
+      .host = host,
+      .token = token,
+      .replaces = replaces,
+      .trusts_address = is_new && token.empty() && !join_token_.has_credentials()};
   Contact contact{.hostnames = {host}, .port = settings_.listen_port};
-  auto dialed = links_.dial(contact);
+  auto dialed =
+      links_.dial(contact, invitation.trusts_address ? LocalPort::privileged : LocalPort::any);
   if (!dialed) return unreachable(dialed.error());
   TlsTransport& transport = **dialed;
   const Deadline deadline(transport, answer_wait);
   Frames frames(transport);
   contact.key = transport.peer_key();
   if (const raft::Member* known = member_of(contact.key);
-      known != nullptr && known->role != Role::removed) {
+      is_new && known != nullptr && known->role != Role::removed) {
     raft::Member renamed = *known;  // a member is probed under an additional name
     Contact same = contact_of(renamed);
     same.hostnames.push_back(host);
@@ -146,34 +219,24 @@ Outcome<Void> Pool::add_member(const std::string& host, const std::string& token
     return consensus_.change(renamed);
   }
   Contact me = own_contact();
-  TRY(const std::string proof, join_token_.prove(token, transport, "probe"));
-  const Result<Reply> invite_reply = exchange(frames, pool_op::invite,
-                                              {{"proof", proof},
-                                               {"host", host},
-                                               {"uuid", me.uuid.text()},
-                                               {"volumes", ids_of_volumes(cluster_.state())},
-                                               {"versions", versions_of(cluster_.state())}});
-  if (!invite_reply) return unreachable(invite_reply.error());
-  if (invite_reply->op_ret != 0) return refuse(invite_reply->op_errstr, invite_reply->op_errno);
-  const std::string answer = text_in(invite_reply->data, "proof");
-  TRY(const std::string expected, join_token_.prove(token, transport, "accept"));
-  const bool is_proved = !expected.empty() && is_same_secret(answer, expected);
-  if (!is_proved && !transport.is_certified())
-    return refuse(fmt::format("{} has not shown that it knows the token", host), EACCES);
-  const auto uuid = Gfid::parse(text_in(invite_reply->data, "uuid"));
+  TRY(const Json invited, invite(invitation, transport, frames));
+  const auto uuid = Gfid::parse(text_in(invited, "uuid"));
   if (!uuid || *uuid == me.uuid)
     return refuse(
         fmt::format("{} has the same uuid as this node; 'gluster system:: uuid reset' "
                     "there gives it another",
                     host));
-  contact.uuid = *uuid;
-  contact.version = static_cast<std::uint32_t>(
-      std::max<std::uint64_t>(number_in(invite_reply->data, "pool_version"), 1));
-  if (contact.version < pool_version(cluster_.state()))
+  if (const std::optional<Node> twin = is_new ? find(*uuid) : std::nullopt)
     return refuse(
-        fmt::format("{} runs an older release of Ashlar than this pool; upgrade it first", host));
+        fmt::format("{} has the uuid of {}. {}", host, twin->name(), replace_advice(twin->name())));
+  contact.uuid = *uuid;
+  contact.version =
+      static_cast<std::uint32_t>(std::max<std::uint64_t>(number_in(invited, "pool_version"), 1));
+  if (contact.version < pool_version(cluster_.state()) || (!is_new && *uuid != replaces))
+    return refuse(fmt::format("{} runs an older release of Ashlar; upgrade it first", host));
+  if (!is_new) TRY_VOID(remove_replaced(contact));
   if (!consensus_.is_member()) {
-    me.hostnames = {text_in(invite_reply->data, "caller")};
+    me.hostnames = {text_in(invited, "caller")};
     TRY_VOID(or_refuse(consensus_.bootstrap(encode(me))));
   }
   contact.pool = me.pool;
@@ -220,7 +283,14 @@ Outcome<Void> Pool::check_joinable(const Json& args) const {
                               text_in(args, "host")),
                   in_another_pool);
   };
+  const auto prober = Gfid::parse(text_in(args, "uuid"));
+  if (const std::optional<Node> twin = prober ? find(*prober) : std::nullopt)
+    return refuse(fmt::format("{} has a peer with this node's uuid, but with another key. {}",
+                              text_in(args, "host"), replace_advice(twin->name())),
+                  in_another_pool);
   if (consensus_.is_member()) return refuse_it();
+  const Gfid replaces = replaced_in(args);
+  if (!replaces.is_null() && replaces != state.node && !state.volumes.empty()) return refuse_it();
   const Json theirs = object_in(args, "volumes");
   const bool was_peer = std::ranges::any_of(
       state.peers, [&](const Peer& peer) { return peer.uuid.text() == text_in(args, "uuid"); });
@@ -229,28 +299,43 @@ Outcome<Void> Pool::check_joinable(const Json& args) const {
   return check_not_newer(state, object_in(args, "versions"), text_in(args, "host"));
 }
 
+Outcome<Void> Pool::check_consent(const Json& args, const TlsTransport& transport) const {
+  if (transport.is_certified() || join_token_.is_proved(text_in(args, "proof"), transport, "probe"))
+    return Void{};
+  const PeerAddress& from = transport.peer();
+  const std::string host = text_in(args, "host");
+  const bool is_accepted = join_token_.accepts_address(from.host);
+  // Only root can connect from a privileged port, so the host's other users cannot use the consent.
+  if (is_accepted && from.port < IPPORT_RESERVED) return Void{};
+  log_.warning("rejected a probe from {} without a valid join token; see 'gluster peer accept'",
+               from.text);
+  if (!replaced_in(args).is_null())
+    return refuse(fmt::format("{} has not agreed. {}", host, replace_advice(host)), EACCES);
+  if (is_accepted)
+    return refuse(
+        fmt::format("{0} has not agreed: it accepts this address, but only from a privileged port. "
+                    "A probe does not use one if it has a token, or if this node has pool/token "
+                    "or pool/authorities.pem or runs an older release. Run 'gluster peer accept' "
+                    "on {0}, then 'gluster peer probe {0} token TOKEN' here",
+                    host),
+        EACCES);
+  return refuse(ways_to_consent(host, from.host.substr(from.host.starts_with("::ffff:") ? 7 : 0)),
+                EACCES);
+}
+
 Reply Pool::on_invite(const Request& request, InboundConnection& inbound) {
-  const Outcome<Void> joinable = check_joinable(request.args);
-  if (!joinable) return error_reply(joinable.error());
   TlsTransport& transport = inbound.transport;
-  const std::string proof = text_in(request.args, "proof");
-  if (!transport.is_certified() && !join_token_.is_proved(proof, transport, "probe")) {
-    const std::string host = text_in(request.args, "host");
-    log_.warning(
-        "rejected a probe from {} without a valid join token; run 'gluster peer accept' to get one",
-        inbound.name());
-    return error_reply(
-        {.text = fmt::format("{0} has not agreed. Run 'gluster peer accept' on {0}, then 'gluster "
-                             "peer probe {0} token TOKEN' here, with the token that it shows",
-                             host),
-         .op_errno = EACCES});
-  }
+  Outcome<Void> allowed = check_joinable(request.args);
+  if (allowed) allowed = check_consent(request.args, transport);
+  if (!allowed) return error_reply(allowed.error());
   inbound.was_accepted = true;
+  inbound.replaces = replaced_in(request.args);
+  const Gfid uuid = inbound.replaces.is_null() ? cluster_.state().node : inbound.replaces;
   const std::string caller = offload([&] { return name_of_address(transport.peer().host); });
-  return {.data = {{"uuid", cluster_.state().node.text()},
+  return {.data = {{"uuid", uuid.text()},
                    {"caller", caller},
                    {"pool_version", pool_version_max},
-                   {"proof", join_token_.answer(proof, transport)}}};
+                   {"proof", join_token_.answer(text_in(request.args, "proof"), transport)}}};
 }
 
 Reply Pool::on_join(const Request& request, InboundConnection& inbound) {
@@ -271,6 +356,9 @@ Reply Pool::on_join(const Request& request, InboundConnection& inbound) {
   if (!id || members.find(*id) == nullptr)
     return error_reply(
         {.text = "the member list in the join request lacks the new member", .op_errno = EINVAL});
+  if (const Outcome<Void> taken = inbound.replaces.is_null() ? Void{} : take_uuid(inbound.replaces);
+      !taken)
+    return error_reply(taken.error());
   const Result<Void> begun = consensus_.join(*id, std::move(members));
   if (!begun) return error_reply({.text = describe(begun.error())});
   join_token_.drop_token();

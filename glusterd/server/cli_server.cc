@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <mutex>
 
+#include "glusterd/commands/brick_names.h"
 #include "glusterd/commands/forwarding.h"
 #include "glusterd/commands/remote_brick_ops.h"
 #include "glusterd/doctor/checks.h"
@@ -36,8 +37,7 @@ Reply success(nlohmann::json data) {
 // Keeps join tokens out of cmd_history.log, even used ones.
 std::string recorded_words(const Request& request) {
   const std::size_t token = request.command.find(" token ");
-  if (request.op != cli_protocol::op::peer_probe || token == std::string::npos)
-    return request.command;
+  if (!request.args.contains("token") || token == std::string::npos) return request.command;
   return request.command.substr(0, token);
 }
 
@@ -82,7 +82,8 @@ void CliServer::serve(Transport& transport, PendingConnections::TicketPtr ticket
   }
 }
 
-Reply CliServer::answer(const Request& request, bool is_remote) {
+Reply CliServer::answer(const Request& typed, bool is_remote) {
+  const Request request = with_stored_brick_names(services_.cluster.state(), typed);
   const Operation* operation = find_operation(request.op);
   if (operation == nullptr) {
     const Reply reply = error_reply(

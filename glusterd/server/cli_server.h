@@ -18,7 +18,7 @@ class CliServer {
   void serve(Transport& transport, PendingConnections::TicketPtr ticket);
   /// Executes one request. `is_remote` means that it came over TCP or from a user other than root;
   /// only operations with Access::read are allowed then. Suspends.
-  cli_protocol::Reply answer(const cli_protocol::Request& request, bool is_remote);
+  cli_protocol::Reply answer(const cli_protocol::Request& typed, bool is_remote);
   /// Executes a request from another node of the pool: a forwarded operation, this node's part of
   /// an operation, a remote brick operation, hooks or a rebalance job. Suspends.
   cli_protocol::Reply answer_node(const cli_protocol::Request& request);

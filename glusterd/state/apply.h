@@ -15,6 +15,8 @@ Outcome<Change> apply_command(ClusterState& state, const AddBricks& command);
 Outcome<Change> apply_command(ClusterState& state, const RemoveBricks& command);
 Outcome<Change> apply_command(ClusterState& state, const Decommission& command);
 Outcome<Change> apply_command(ClusterState& state, const ReplaceBrick& command);
+Outcome<Change> apply_command(ClusterState& state, const RemoveThinArbiter& command);
+Outcome<Change> apply_command(ClusterState& state, const DeleteSnapshot& command);
 Outcome<Change> apply_command(ClusterState& state, const SetOptions& command);
 Outcome<Change> apply_command(ClusterState& state, const ResetOptions& command);
 Outcome<Change> apply_command(ClusterState& state, const ProfileVolume& command);

@@ -92,6 +92,18 @@ struct ReplaceBrick {
   std::vector<std::string> node_names;
 };
 
+/// Turns a volume with a thin arbiter, which only GlusterFS can serve, into a plain replica 2.
+struct RemoveThinArbiter {
+  std::string volume;
+};
+
+/// Deletes the record of a snapshot that GlusterFS took of the volume.
+/// name  empty: forget the volume's remaining snapshots, whose names the proposer does not know
+struct DeleteSnapshot {
+  std::string volume;
+  std::string name;
+};
+
 struct ProfileVolume {
   std::string volume;
   bool start = false;
@@ -113,8 +125,9 @@ struct ResetUuid {
   Gfid uuid;
 };
 
-using Command = std::variant<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks,
-                             RemoveBricks, Decommission, ReplaceBrick, SetOptions, ResetOptions,
-                             ProfileVolume, SwitchGranularHeal, BarrierVolume, ResetUuid>;
+using Command =
+    std::variant<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks,
+                 Decommission, ReplaceBrick, RemoveThinArbiter, DeleteSnapshot, SetOptions,
+                 ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume, ResetUuid>;
 
 }  // namespace ashlar::glusterd

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <span>
 
 #include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"
@@ -16,13 +17,22 @@ bool is_one_of(const Command& command) {
   return (std::holds_alternative<Types>(command) || ...);
 }
 
-/// Whether the setting enables a feature that version 1 refuses or cannot run.
-bool enables_feature_of_version_2(const std::pair<std::string, std::string>& setting) {
-  static constexpr std::string_view keys[] = {"cluster.enable-shared-storage", "cluster.nufa",
-                                              "features.worm-file-level"};
-  const VolumeOption* option = find_option(setting.first);
-  return option != nullptr && std::ranges::find(keys, option->key) != std::end(keys) &&
-         parse_boolean(setting.second).value_or(true);
+bool is_key_in(std::span<const std::string_view> keys, const std::string& key) {
+  const VolumeOption* option = find_option(key);
+  return option != nullptr && std::ranges::find(keys, option->key) != keys.end();
+}
+
+/// Version 1 does not know these keys, or has other rules for them.
+constexpr std::string_view keys_of_version_2[] = {"network.checksums", "storage.linux-aio",
+                                                  "storage.linux-io_uring"};
+/// Version 1 accepts only "off" for these keys, or cannot run a volume that has them on.
+constexpr std::string_view features_of_version_2[] = {"cluster.enable-shared-storage",
+                                                      "cluster.nufa", "features.worm-file-level"};
+
+bool is_setting_of_version_2(const std::pair<std::string, std::string>& setting) {
+  return is_key_in(keys_of_version_2, setting.first) ||
+         (is_key_in(features_of_version_2, setting.first) &&
+          parse_boolean(setting.second).value_or(true));
 }
 
 }  // namespace
@@ -30,10 +40,12 @@ bool enables_feature_of_version_2(const std::pair<std::string, std::string>& set
 // A command that is not listed here needs the newest version, so a new command is safe by default.
 std::uint32_t required_pool_version(const Command& command) {
   if (const auto* set = std::get_if<SetOptions>(&command))
-    return std::ranges::any_of(set->options, enables_feature_of_version_2) ? 2 : 1;
+    return std::ranges::any_of(set->options, is_setting_of_version_2) ? 2 : 1;
+  if (const auto* reset = std::get_if<ResetOptions>(&command))
+    return is_key_in(keys_of_version_2, reset->key) ? 2 : 1;
   if (is_one_of<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks,
-                Decommission, ReplaceBrick, ResetOptions, ProfileVolume, SwitchGranularHeal,
-                BarrierVolume, ResetUuid>(command))
+                Decommission, ReplaceBrick, ProfileVolume, SwitchGranularHeal, BarrierVolume,
+                ResetUuid>(command))
     return 1;
   return pool_version_max;
 }

@@ -20,6 +20,7 @@ void Change::add(const Change& other) {
   cluster_options = cluster_options || other.cluster_options;
   identity = identity || other.identity;
   peers = peers || other.peers;
+  snapshots = snapshots || other.snapshots;
 }
 
 const VolumeRecord* ClusterState::find(std::string_view volume) const {

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -50,10 +51,13 @@ struct Change {
   bool cluster_options = false;
   bool identity = false;  // uuid or op-version
   bool peers = false;
+  bool snapshots = false;
   bool is_from_pool = false;  // committed by the pool: this node must update its bricks
   std::string message;        // text to print in addition to "success"
 
-  bool is_empty() const { return volumes.empty() && !cluster_options && !identity && !peers; }
+  bool is_empty() const {
+    return volumes.empty() && !cluster_options && !identity && !peers && !snapshots;
+  }
   /// Merges the changed parts of `other` into this change.
   void add(const Change& other);
 };
@@ -68,6 +72,8 @@ struct ClusterState {
   std::uint64_t options_version = 0;
   std::vector<Peer> peers;
   std::map<std::string, std::uint32_t> snapshots;  // number of snapshots, by volume
+  /// The names of the snapshots whose records each node must remove from snaps/.
+  std::set<std::string> deleted_snapshots;
 
   /// Applies the command. On error it changes nothing and returns GlusterFS's text.
   Outcome<Change> apply(const Command& command);
@@ -82,6 +88,9 @@ Outcome<Change> check_create(const ClusterState& state, const CreateVolume& comm
 
 /// "HOST:/path".
 std::string brick_name(const Brick& brick);
+
+/// The sentence that tells an administrator how to remove the volume's thin arbiter.
+std::string thin_arbiter_advice(const Volume& volume);
 
 /// Returns the name of the brick's file, which `info` refers to: "solo:-a-b" for "solo:/a/b".
 std::string brick_file_name(const Brick& brick);

@@ -38,6 +38,8 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(AddBricks, volume, bricks, repli
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RemoveBricks, volume, bricks, replica)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Decommission, volume, bricks, is_on)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ReplaceBrick, volume, source, target, node_names)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RemoveThinArbiter, volume)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(DeleteSnapshot, volume, name)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetOptions, volume, options)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ResetOptions, volume, key, force)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ProfileVolume, volume, start)
@@ -52,9 +54,10 @@ using Json = nlohmann::json;
 
 // The names under which journals store commands, in the order of Command's alternatives.
 constexpr std::array<std::string_view, std::variant_size_v<Command>> command_names = {
-    "create-volume",  "start-volume",         "stop-volume",    "delete-volume", "add-bricks",
-    "remove-bricks",  "decommission",         "replace-brick",  "set-options",   "reset-options",
-    "profile-volume", "switch-granular-heal", "barrier-volume", "reset-uuid"};
+    "create-volume",       "start-volume",         "stop-volume",    "delete-volume",
+    "add-bricks",          "remove-bricks",        "decommission",   "replace-brick",
+    "remove-thin-arbiter", "delete-snapshot",      "set-options",    "reset-options",
+    "profile-volume",      "switch-granular-heal", "barrier-volume", "reset-uuid"};
 static_assert(!command_names.back().empty(), "each command has a name");
 
 template <std::size_t index = 0>
@@ -78,9 +81,10 @@ struct Common {
   KeyValues options;
   std::uint64_t options_version = 0;
   std::map<std::string, std::uint32_t> snapshots;
+  std::set<std::string> deleted_snapshots;
 };
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Common, op_version, volumes, options,
-                                                options_version, snapshots)
+                                                options_version, snapshots, deleted_snapshots)
 
 }  // namespace
 
@@ -108,7 +112,8 @@ std::string encode(const ClusterState& state) {
                               .volumes = state.volumes,
                               .options = state.options,
                               .options_version = state.options_version,
-                              .snapshots = state.snapshots});
+                              .snapshots = state.snapshots,
+                              .deleted_snapshots = state.deleted_snapshots});
 }
 
 Result<Void> decode(std::string_view text, ClusterState& state) {
@@ -118,6 +123,7 @@ Result<Void> decode(std::string_view text, ClusterState& state) {
   state.options = std::move(common.options);
   state.options_version = common.options_version;
   state.snapshots = std::move(common.snapshots);
+  state.deleted_snapshots = std::move(common.deleted_snapshots);
   return Void{};
 }
 

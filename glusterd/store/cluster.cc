@@ -47,6 +47,7 @@ Change Cluster::difference_to(const ClusterState& next) const {
               state_.options != next.options || state_.options_version != next.options_version,
           .identity = state_.op_version != next.op_version || state_.node != next.node,
           .peers = state_.peers != next.peers,
+          .snapshots = state_.deleted_snapshots != next.deleted_snapshots,
           .is_from_pool = true};
 }
 
@@ -73,6 +74,7 @@ void Cluster::save(const ClusterState& next, Change change) {
   if (change.identity) write({.identity = true});
   if (change.cluster_options) write({.cluster_options = true});
   if (change.peers) write({.peers = true});
+  if (change.snapshots) write({.snapshots = true});
   for (const std::string& name : change.volumes) write({.volumes = {name}});
 }
 
@@ -97,6 +99,11 @@ void Cluster::save_port(const std::string& volume, const Brick& brick, std::uint
 Result<Void> Cluster::rewrite_volfiles() {
   const std::lock_guard lock(changing_);
   return offload([&] { return store_.rewrite_volfiles(state_); });
+}
+
+Result<Void> Cluster::upgrade_volfiles(const std::string& release) {
+  const std::lock_guard lock(changing_);
+  return offload([&] { return store_.upgrade_volfiles(state_, release); });
 }
 
 Result<Void> Cluster::export_to(const ClusterState& state, const std::string& target) {

@@ -48,6 +48,8 @@ class Cluster {
   void save_port(const std::string& volume, const Brick& brick, std::uint16_t port);
   /// Regenerates every volfile. Suspends.
   Result<Void> rewrite_volfiles();
+  /// As Store::upgrade_volfiles. Suspends.
+  Result<Void> upgrade_volfiles(const std::string& release);
   /// As Store::export_to. Suspends.
   Result<Void> export_to(const ClusterState& state, const std::string& target);
   const std::string& directory() const { return store_.directory(); }

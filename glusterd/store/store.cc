@@ -34,6 +34,7 @@ Result<Void> Store::save(const ClusterState& after, const Change& change) {
   if (change.identity) TRY_VOID(save_identity(after));
   if (change.cluster_options) TRY_VOID(save_options(after));
   if (change.peers) TRY_VOID(save_peers(after));
+  if (change.snapshots) TRY_VOID(remove_snapshots(after));
   for (const std::string& name : change.volumes) TRY_VOID(save_volume(after, name));
   return Void{};
 }
@@ -64,6 +65,18 @@ Result<Void> Store::save_peers(const ClusterState& state) {
   for (const std::string& name : names)
     if (std::ranges::find(wanted, name) == wanted.end())
       TRY_VOID(disk_.remove_file(path("peers/" + name)));
+  return Void{};
+}
+
+Result<Void> Store::remove_snapshots(const ClusterState& state) {
+  TRY(const std::vector<std::string> names, list_directory(path("snaps")));
+  for (const std::string& name : names) {
+    if (!state.deleted_snapshots.contains(name)) continue;
+    const std::string trash_path = path(fmt::format("trash/{}.snapshot{}", name, deleted_suffix));
+    TRY_VOID(disk_.rename(path("snaps/" + name), trash_path));
+    TRY_VOID(disk_.sync_directory(path("snaps")));
+    TRY_VOID(remove_tree(disk_, trash_path));
+  }
   return Void{};
 }
 
@@ -220,6 +233,15 @@ Result<Void> Store::rewrite_volfiles(const ClusterState& state) {
     TRY_VOID(write_derived(state, record, info));
   }
   return Void{};
+}
+
+// The marker is in pool/, which an export for GlusterFS leaves out.
+Result<Void> Store::upgrade_volfiles(const ClusterState& state, const std::string& release) {
+  const std::string marker = path("pool/volfiles.version"), text = release + "\n";
+  if (read_file(marker).value_or("") == text) return Void{};
+  TRY_VOID(rewrite_volfiles(state));
+  TRY_VOID(disk_.make_directory(path("pool"), 0700));
+  return replace_file(disk_, marker, text);
 }
 
 Result<Void> Store::empty_trash() {

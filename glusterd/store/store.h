@@ -37,6 +37,9 @@ class Store {
   /// changes. `fresh_node` becomes this node's UUID if it has none yet. Blocks.
   /// errors  inval: a file is damaged, which the message names · errno of the file system
   Result<ClusterState> load(const Gfid& fresh_node);
+  /// Reads the configuration and writes nothing. The UUID is null if there is none. Blocks.
+  /// errors  as load
+  Result<ClusterState> read();
 
   /// Sets whether the pool's journal also holds the volumes. load() detects the initial value.
   void set_is_journaled(bool is_journaled) { ops_.set_is_journaled(is_journaled); }
@@ -56,6 +59,10 @@ class Store {
   /// Regenerates the volfiles of every volume, after an upgrade. Blocks.
   Result<Void> rewrite_volfiles(const ClusterState& state);
 
+  /// Regenerates all volfiles if GlusterFS or another release than `release` wrote them. They may
+  /// name translators that this release lacks. Blocks.
+  Result<Void> upgrade_volfiles(const ClusterState& state, const std::string& release);
+
   /// Creates a working directory for GlusterFS 10's glusterd at `target`, which must be missing or
   /// empty. It contains `state` and every file of this directory that is not specific to Ashlar.
   /// The directory appears atomically. Blocks.
@@ -63,16 +70,19 @@ class Store {
 
  private:
   Result<Void> make_layout();
-  Result<Void> load_identity(ClusterState& state, const Gfid& fresh_node);
+  Result<Void> load_identity(ClusterState& state);
+  Result<Void> complete_files(ClusterState& state, const Gfid& fresh_node);
   Result<Void> load_options(ClusterState& state);
   Result<Void> load_peers(ClusterState& state);
   Result<Void> load_snapshots(ClusterState& state);
   Result<Void> load_volume(ClusterState& state, const std::string& name);
+  Result<Void> leave_to_journal(const std::string& volume, const Error& damage) const;
   Result<Void> repair_volume(const ClusterState& state, const VolumeRecord& record);
 
   Result<Void> save_identity(const ClusterState& state);
   Result<Void> save_options(const ClusterState& state);
   Result<Void> save_peers(const ClusterState& state);
+  Result<Void> remove_snapshots(const ClusterState& state);
   Result<Void> save_volume(const ClusterState& state, const std::string& name);
   Result<Void> create_volume(const ClusterState& state, const VolumeRecord& record);
   Result<Void> update_volume(const ClusterState& state, const VolumeRecord& record);

@@ -5,12 +5,17 @@
 #include <algorithm>
 
 #include "glusterd/store/checksum.h"
+#include "glusterd/store/snapshot_records.h"
 #include "glusterd/store/store.h"
 #include "glusterd/store/volfile_set.h"
 #include "glusterd/store/volume_text.h"
 
 namespace ashlar::glusterd {
 namespace {
+
+// GlusterFS 11 raised the op-version only for options that Ashlar does not have, and also runs at
+// version 10's. Such a pool therefore continues at op_version_max.
+constexpr std::uint32_t op_version_readable = 110000;
 
 // errors  as read_file, but an absent file is an empty one
 Result<std::string> read_if_there(const std::string& path) {
@@ -28,23 +33,38 @@ bool exists(const std::string& path) {
 
 Result<ClusterState> Store::load(const Gfid& fresh_node) {
   TRY_VOID(make_layout());
-  ops_.set_is_journaled(exists(path("pool/journal")));
   TRY_VOID(empty_trash());
+  TRY(ClusterState state, read());
+  TRY_VOID(complete_files(state, fresh_node));
+  for (auto volume = state.volumes.begin(); volume != state.volumes.end();) {
+    const Result<Void> repaired = repair_volume(state, volume->second);
+    if (!repaired) TRY_VOID(leave_to_journal(volume->first, repaired.error()));
+    volume = repaired ? std::next(volume) : state.volumes.erase(volume);
+  }
+  return state;
+}
+
+Result<ClusterState> Store::read() {
+  ops_.set_is_journaled(exists(path("pool/journal")));
   ClusterState state;
-  TRY_VOID(load_identity(state, fresh_node));
+  TRY_VOID(load_identity(state));
   TRY_VOID(load_options(state));
   TRY_VOID(load_peers(state));
   TRY_VOID(load_snapshots(state));
   TRY(const std::vector<std::string> names, list_directory(path("vols")));
   for (const std::string& name : names) {
     if (!is_directory(volume_path(name))) continue;
-    const Result<Void> loaded = load_volume(state, name);
-    if (loaded) continue;
-    if (!ops_.is_journaled()) return std::unexpected(loaded.error());
-    log_.warning("{}; volume {} is regenerated from the pool's journal", describe(loaded.error()),
-                 name);
+    if (const Result<Void> loaded = load_volume(state, name); !loaded)
+      TRY_VOID(leave_to_journal(name, loaded.error()));
   }
   return state;
+}
+
+// Damaged files of a volume are an error only on a standalone node.
+Result<Void> Store::leave_to_journal(const std::string& volume, const Error& damage) const {
+  if (!ops_.is_journaled()) return std::unexpected(damage);
+  log_.warning("{}; volume {} is regenerated from the pool's journal", describe(damage), volume);
+  return Void{};
 }
 
 Result<Void> Store::make_layout() {
@@ -64,7 +84,7 @@ Result<Void> Store::make_layout() {
   return Void{};
 }
 
-Result<Void> Store::load_identity(ClusterState& state, const Gfid& fresh_node) {
+Result<Void> Store::load_identity(ClusterState& state) {
   const std::string file = path("glusterd.info");
   TRY(const std::string text, read_if_there(file));
   TRY(const KeyValues pairs, parse_key_values(text, file));
@@ -79,13 +99,18 @@ Result<Void> Store::load_identity(ClusterState& state, const Gfid& fresh_node) {
   const std::uint64_t newest = op_version_max;
   TRY(const std::uint64_t version,
       number_value(pairs, "operating-version", file, UINT32_MAX, &newest));
-  if (version > op_version_max) {
+  if (version > op_version_readable) {
     return fail(Errno::inval, "glusterd",
                 fmt::format("{}: operating-version={} is above {}, the highest this glusterd "
                             "supports; install a newer one",
-                            file, version, op_version_max));
+                            file, version, op_version_readable));
   }
-  state.op_version = static_cast<std::uint32_t>(version);
+  state.op_version = static_cast<std::uint32_t>(std::min(version, newest));
+  return Void{};
+}
+
+// Writes the files that a new directory lacks.
+Result<Void> Store::complete_files(ClusterState& state, const Gfid& fresh_node) {
   if (state.node.is_null()) {
     state.node = fresh_node;
     TRY_VOID(save_identity(state));
@@ -94,6 +119,8 @@ Result<Void> Store::load_identity(ClusterState& state, const Gfid& fresh_node) {
   const std::string maximum = fmt::format("maximum-operating-version={}\n", op_version_max);
   TRY(const std::string stored, read_if_there(upgrade));
   if (stored != maximum) TRY_VOID(replace_file(ops_, upgrade, maximum));
+  TRY(const std::string options, read_if_there(path("options")));
+  if (options.empty()) TRY_VOID(save_options(state));
   return Void{};
 }
 
@@ -106,7 +133,6 @@ Result<Void> Store::load_options(ClusterState& state) {
       number_value(pairs, "global-option-version", file, UINT64_MAX - 1, &none));
   std::erase_if(pairs, [](const auto& pair) { return pair.first == "global-option-version"; });
   state.options = std::move(pairs);
-  if (text.empty()) TRY_VOID(save_options(state));
   return Void{};
 }
 
@@ -136,20 +162,8 @@ Result<Void> Store::load_peers(ClusterState& state) {
 
 // Snapshots are preserved but not served. Their count prevents the deletion of the origin volume.
 Result<Void> Store::load_snapshots(ClusterState& state) {
-  TRY(const std::vector<std::string> snapshots, list_directory(path("snaps")));
-  for (const std::string& snapshot : snapshots) {
-    const std::string directory = path("snaps/" + snapshot);
-    if (!is_directory(directory)) continue;
-    TRY(const std::vector<std::string> inside, list_directory(directory));
-    for (const std::string& volume : inside) {
-      const std::string file = fmt::format("{}/{}/info", directory, volume);
-      const Result<std::string> text = read_file(file);
-      if (!text) continue;  // the snapshot's own `info` and other files
-      TRY(const KeyValues pairs, parse_key_values(*text, file));
-      if (const std::string* parent = find_value(pairs, "parent_volname"))
-        ++state.snapshots[*parent];
-    }
-  }
+  TRY(const std::vector<SnapshotRecord> records, read_snapshot_records(directory_));
+  for (const SnapshotRecord& record : records) ++state.snapshots[record.volume];
   return Void{};
 }
 
@@ -186,7 +200,6 @@ Result<Void> Store::load_volume(ClusterState& state, const std::string& name) {
             "{}/info: the brick count {} is not a positive multiple of the subvolume size {}",
             directory, record.volume.bricks.size(), group_size(record.volume)));
   }
-  TRY_VOID(repair_volume(state, record));
   state.volumes.emplace(name, std::move(record));
   return Void{};
 }

@@ -13,8 +13,8 @@ ROOT = Path(__file__).resolve().parents[2]
 ARGUMENTS = {
     "volume quota": "v enable", "volume inode-quota": "v enable", "volume bitrot": "v enable",
     "volume geo-replication": "status", "nfs-ganesha": "enable", "snapshot create": "s v", "snapshot clone": "c s",
-    "snapshot activate": "s", "snapshot deactivate": "s", "snapshot restore": "s", "snapshot delete": "s",
-    "snapshot list": "", "snapshot info": "", "snapshot status": "", "snapshot config": "",
+    "snapshot activate": "s", "snapshot deactivate": "s", "snapshot restore": "s",
+    "snapshot status": "", "snapshot config": "",
     "system:: copy": "file /", "system:: execute": "x", "system:: mount": "label x", "system:: umount": "/x",
 }
 

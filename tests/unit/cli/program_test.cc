@@ -158,8 +158,9 @@ TEST(Help, ListsEveryCommandOfItsGroupInOrder) {
 }
 
 TEST(Help, HasThePatternsOfGlusterfs) {
-  const std::vector<std::string> peer = {"peer accept", "peer probe <HOSTNAME> token <TOKEN>",
-                                         "peer recover {<LOST-HOSTNAME> ... | forget}"};
+  const std::vector<std::string> peer = {
+      "peer accept [<HOSTNAME>]", "peer probe <HOSTNAME> token <TOKEN>",
+      "peer replace <HOSTNAME> [token <TOKEN>]", "peer recover {<LOST-HOSTNAME> ... | forget}"};
   const std::vector<std::string> volume = {
       "volume create <NEW-VOLNAME> stripe <COUNT> [replica <COUNT>] "
       "[transport <tcp|rdma|tcp,rdma>] <NEW-BRICK>... [force]",
@@ -172,7 +173,8 @@ TEST(Help, HasThePatternsOfGlusterfs) {
   expect_help_syntax("peer-help.txt", peer);
   expect_help_syntax("volume-help.txt", volume);
   expect_help_syntax("global-help.txt", global);
-  expect_help_syntax("system-help.txt", {"system:: export-classic <directory>"});
+  expect_help_syntax("system-help.txt", {"system:: check-classic [<directory>]",
+                                         "system:: export-classic <directory>"});
   for (const char* file : {"bitrot-help.txt", "quota-help.txt", "snapshot-help.txt"})
     expect_help_syntax(file);
 }

@@ -132,7 +132,12 @@ Ran run(const std::vector<std::string>& arguments, std::deque<Answer> answers,
 
 Ran expect_sample(std::string_view file_name, std::deque<Answer> answers) {
   SCOPED_TRACE(std::string(file_name));
-  const Sample sample = load_sample(file_name);
+  Sample sample = load_sample(file_name);
+  // A question that cites GlusterFS's manual cites ours instead.
+  if (const std::size_t link = sample.printed.find("http://docs.gluster.org");
+      link != std::string::npos)
+    sample.printed.replace(link, sample.printed.find(".\n", link) - link,
+                           "docs/guide/heal-and-split-brain.md");
   Ran ran = run(sample.arguments, std::move(answers), sample.input);
   EXPECT_EQ(ran.printed(), sample.printed);
   EXPECT_EQ(ran.exit_code, sample.exit_code);

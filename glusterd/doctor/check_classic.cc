@@ -1,0 +1,111 @@
+// The checks of `gluster system check-classic`. A problem must be solved before the move from
+// GlusterFS, and a warning describes what changes.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "glusterd/doctor/check_inherited.h"
+#include "glusterd/monitor/disk_watch.h"
+#include "glusterd/rebalance/task.h"
+#include "glusterd/store/store.h"
+#include "volfiles/option_support.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+void check_classic_options(const Volume& volume, Findings& findings) {
+  std::vector<std::string> unknown;
+  for (const auto& [key, value] : volume.options) {
+    // A key without a dot is a record of GlusterFS's, not an option.
+    if (is_user_key(key) || !key.contains('.')) continue;
+    const VolumeOption* option = find_option(key);
+    if (option == nullptr)
+      unknown.push_back(key);
+    else if (option->blocks_start && enables_unbuilt(*option, value))
+      findings.problem(volume.name,
+                       fmt::format("{} is {}, so Ashlar does not start the volume. {}", key, value,
+                                   option->reason),
+                       fmt::format("Run 'gluster volume set {} {} off'", volume.name, key));
+    else if (option->support == OptionSupport::unnecessary && value != option->default_value)
+      findings.good(volume.name, option_note(*option, &volume));
+  }
+  if (!unknown.empty())
+    findings.warning(volume.name,
+                     fmt::format("Ashlar keeps these options, but does not know them: {}",
+                                 fmt::join(unknown, ", ")),
+                     "Check that you do not depend on them");
+}
+
+void check_unfinished_work(const std::string& directory, const Gfid& node, const Volume& volume,
+                           Findings& findings) {
+  const std::string file = fmt::format("{}/vols/{}/node_state.info", directory, volume.name);
+  const Result<RebalanceTask> task = parse_node_state(read_file(file).value_or(""), file);
+  if (!task)
+    findings.problem(volume.name, describe(task.error()), "Correct the file");
+  else if (task->is_running() || std::ranges::any_of(volume.bricks, &Brick::is_decommissioned))
+    findings.problem(volume.name, "a rebalance or a remove-brick is unfinished",
+                     "Wait until it has completed, and commit or stop a remove-brick");
+  for (const Brick& brick : volume.bricks) {
+    const std::uint64_t pending = brick.node == node ? count_pending_heals(brick.path) : 0;
+    if (pending == 0) continue;
+    findings.warning(
+        volume.name,
+        fmt::format("brick {} lists {} files that need heal or are being modified",
+                    brick_name(brick), pending),
+        fmt::format("Wait until 'gluster volume heal {} info' shows no entries", volume.name));
+  }
+}
+
+void check_classic_volume(const std::string& directory, const ClusterState& state,
+                          const VolumeRecord& record, Findings& findings) {
+  const Volume& volume = record.volume;
+  Findings own;
+  if (!volume.thin_arbiters.empty())
+    own.problem(volume.name, "the volume has a thin arbiter, so Ashlar cannot mount or heal it",
+                "GlusterFS cannot remove a thin arbiter. Plan for downtime until you have formed "
+                "the pool. " +
+                    thin_arbiter_advice(volume));
+  check_classic_options(volume, own);
+  check_inherited_features(state, record, volume.name, own);
+  check_unfinished_work(directory, state.node, volume, own);
+  if (std::ranges::count(own.list(), Finding::State::problem, &Finding::state) == 0)
+    findings.good(volume.name,
+                  fmt::format("carries over with its files and bricks: {}", volume.bricks.size()));
+  for (const Finding& one : own.list()) findings.add(one);
+}
+
+}  // namespace
+
+Findings check_classic(const std::string& working_directory) {
+  Findings findings;
+  DiskOps disk;
+  Store store(disk, working_directory);
+  const Result<ClusterState> state = store.read();
+  if (!state || state->node.is_null()) {
+    findings.problem(
+        "directory",
+        state ? working_directory + " has no glusterd.info with a UUID" : describe(state.error()),
+        "Run the command as root, on an intact working directory of GlusterFS 10 or 11");
+    return findings;
+  }
+  constexpr std::uint32_t in_cluster = 3;
+  for (const Peer& peer : state->peers)
+    if (peer.state != in_cluster)
+      findings.problem("peers",
+                       fmt::format("{} is not in the state 'Peer in Cluster', so its volume "
+                                   "definitions may differ",
+                                   peer.hostnames.front()),
+                       "Repair or detach the peer; see 'gluster peer status'");
+  if (!state->peers.empty())
+    findings.good("peers",
+                  fmt::format("peers to probe again after the move: {}", state->peers.size()));
+  check_inherited_options(*state, findings);
+  for (const auto& [name, record] : state->volumes)
+    check_classic_volume(working_directory, *state, record, findings);
+  if (state->volumes.empty()) findings.good("volumes", "there are no volumes");
+  return findings;
+}
+
+}  // namespace ashlar::glusterd

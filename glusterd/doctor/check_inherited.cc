@@ -1,0 +1,82 @@
+// Finds the options, snapshots and geo-replication sessions on which Ashlar does not act.
+#include "glusterd/doctor/check_inherited.h"
+
+#include <fmt/format.h>
+
+#include "volfiles/option_support.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+void warn_if_ignored(const VolumeOption& option, const std::string& value,
+                     const std::string& volume, const std::string& topic, Findings& findings) {
+  if (option.blocks_start || !enables_unbuilt(option, value)) return;
+  findings.warning(
+      topic,
+      fmt::format("{} is {} for {}, but Ashlar ignores it. {}", option.key, value,
+                  volume == "all" ? "the pool" : "volume " + volume, option.reason),
+      fmt::format("'gluster volume reset {} {} force' removes the option", volume, option.key));
+}
+
+// GlusterFS records a session as a key of the volume, such as secondary1.
+bool is_geo_replication_session(const std::string& key) {
+  return key.starts_with("secondary") || key.starts_with("slave");
+}
+
+// GlusterFS mounts the bricks of a restored or cloned snapshot itself whenever it starts.
+void check_snapshot_mount(const VolumeRecord& record, const Brick& brick, const std::string& topic,
+                          Findings& findings) {
+  const auto extras = record.brick_extras.find(brick_name(brick));
+  if (extras == record.brick_extras.end() || !brick.path.contains("/run/gluster/snaps/")) return;
+  const std::string* device = find_value(extras->second, "device_path");
+  if (device == nullptr) return;
+  const std::string* type = find_value(extras->second, "fs-type");
+  const std::string* options = find_value(extras->second, "mnt-opts");
+  std::string_view mount_point = brick.path;
+  if (mount_point.ends_with(brick.mount_dir)) mount_point.remove_suffix(brick.mount_dir.size());
+  findings.warning(
+      topic,
+      fmt::format("brick {} is on a restored or cloned LVM snapshot, which Ashlar does not mount",
+                  brick_name(brick)),
+      fmt::format("Make sure that LVM activates the device at boot (lvchange --setactivationskip "
+                  "n), and that /etc/fstab on {} has the line '{} {} {} {},X-mount.mkdir 0 0'",
+                  brick.host, *device, mount_point, type == nullptr ? "auto" : *type,
+                  options == nullptr ? "defaults" : *options));
+}
+
+}  // namespace
+
+void check_inherited_options(const ClusterState& state, Findings& findings) {
+  for (const auto& [key, value] : state.options)
+    if (const VolumeOption* option = find_option(key))
+      warn_if_ignored(*option, value, "all", "options", findings);
+}
+
+void check_inherited_features(const ClusterState& state, const VolumeRecord& record,
+                              const std::string& topic, Findings& findings) {
+  const Volume& volume = record.volume;
+  for (const auto& [key, value] : volume.options) {
+    if (is_user_key(key)) continue;
+    if (const VolumeOption* option = find_option(key))
+      warn_if_ignored(*option, value, volume.name, topic, findings);
+    else if (is_geo_replication_session(key))
+      findings.warning(
+          topic,
+          fmt::format("volume {} has a geo-replication session, which Ashlar does not "
+                      "run: {}",
+                      volume.name, value),
+          "Delete the session with GlusterFS, and copy changes with a tool such as rsync");
+  }
+  if (const auto count = state.snapshots.find(volume.name); count != state.snapshots.end())
+    findings.warning(
+        topic,
+        fmt::format("volume {} has snapshots, which Ashlar lists but does not serve: {}",
+                    volume.name, count->second),
+        fmt::format(
+            "Copy what you need from them. 'gluster snapshot delete volume {}' deletes them",
+            volume.name));
+  for (const Brick& brick : volume.bricks) check_snapshot_mount(record, brick, topic, findings);
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,144 @@
+"""A node of GlusterFS with one feature switched on in each volume is checked and taken over."""
+
+import json
+import os
+import re
+import shlex
+import shutil
+import signal
+from xml.etree import ElementTree
+
+from lib.case import timeout
+from lib.manual import ROOT
+from lib.shell import run, wait_for
+from lib.volume import Volume
+
+PROGRAMS = ("glusterd", "glusterfsd", "glusterfs")
+REPLICA_2 = {"form": ("replica", "2"), "bricks": 2}
+# The volume's name, its shape, and the commands that switch the feature on.
+FEATURES = {
+    "plain": ({}, []),
+    "quota": ({}, ["quota {} enable", "quota {} limit-usage / 1GB"]),
+    "bitrot": ({}, ["bitrot {} enable"]),
+    "changelog": ({}, ["set {} changelog.changelog on", "set {} geo-replication.indexing on"]),
+    "worm": ({}, ["set {} features.worm-file-level on"]),
+    "halo": (REPLICA_2, ["set {} cluster.halo-enabled yes"]),
+    "uss": ({}, ["set {} features.uss on"]),
+    "nufa": ({"bricks": 2}, ["set {} cluster.nufa on"]),
+    "compression": ({}, ["set {} network.compression on"]),
+    "sdfs": ({}, ["set {} features.sdfs on"]),
+    "snapv": ({}, []),
+}
+
+
+def switch_to_ours(box, node):
+    for program in PROGRAMS:
+        for pid in node.pids(program):
+            os.kill(pid, signal.SIGKILL)
+    wait_for("the end of GlusterFS", lambda: not any(node.pids(program) for program in PROGRAMS))
+    node.become(box.ours)
+    node.start_glusterd()
+
+
+def fill(node, name):
+    mount = node.mount(node, name)
+    (mount / "file").write_text(name * 1000)
+    mount.unmount()
+
+
+def check_classic(box, node, *arguments):
+    """Runs the check on a host without a daemon. Returns its status and {topic: [(state, text)]}."""
+    checker = box.node(glusterd=False)
+    ran = checker.gluster("system", "check-classic", *(arguments or [node.state]), "--json", check=False)
+    found = {}
+    for one in json.loads(ran.stdout)["doctor"]["checks"]["check"]:
+        found.setdefault(one["topic"], []).append((one["state"], f"{one['text']} {one['remedy']}"))
+    return ran.returncode, found
+
+
+def advised(text):
+    """The first command that a message quotes."""
+    return shlex.split(re.search(r"'gluster (volume [^']*)'", text)[1])
+
+
+def start_by_advice(node, name):
+    for _ in range(3):
+        started = node.gluster("volume", "start", name, "force", check=False)
+        if started.returncode == 0:
+            return
+        node.gluster(*advised(started.stderr))
+    raise AssertionError(f"{name}: {started.stderr}")
+
+
+def check_file(node, name):
+    mount = node.mount(node, name)
+    assert (mount / "file").read_text() == name * 1000, name
+    mount.unmount()
+
+
+@timeout(500)
+def test_every_volume_serves_its_files_at_once_or_after_the_advice(box):
+    node = box.node(box.theirs)
+    volumes = {}
+    for name, (shape, commands) in FEATURES.items():
+        volumes[name] = Volume.create(node, name, store=box.new_store(kind="dir"), **shape)
+        fill(node, name)
+        for command in commands:
+            node.gluster("volume", *command.format(name).split())
+    node.gluster("volume", "set", "all", "cluster.brick-multiplex", "on")
+    # Taking a snapshot needs LVM, so this one was recorded.
+    shutil.copytree(ROOT / "tests/data/glusterfs-10.3/glusterd/snaps", node.state / "snaps", dirs_exist_ok=True)
+
+    def listing():
+        return run(["find", node.state, "-printf", "%p %s %C@\n"]).stdout
+
+    before = listing()
+    status, found = check_classic(box, node)
+    assert listing() == before, "the check wrote to the directory"
+    blocked = {topic for topic, findings in found.items() if any(state == "problem" for state, _ in findings)}
+    assert status == 1 and blocked == {"changelog", "compression"}, found
+    for topic, word in (("halo", "halo-enabled"), ("uss", "features.uss"), ("snapv", "snapshots"), ("options", "multiplex")):
+        assert any(state == "warning" and word in text for state, text in found[topic]), found[topic]
+    assert "carries over" in found["plain"][0][1], found["plain"]
+    assert check_classic(box, node, box.local("empty"))[0] == 1
+
+    switch_to_ours(box, node)
+    for name, volume in volumes.items():
+        if name in blocked:
+            start_by_advice(node, name)
+        wait_for(f"the brick of {name}", volume.is_brick_up)
+        check_file(node, name)
+
+    assert node.gluster("snapshot", "list").stdout == "snap1\n"
+    info = ElementTree.fromstring(node.gluster("snapshot", "info", "--xml").stdout)
+    assert info.findtext(".//createTime") == "2026-11-22 06:44:52 +0000"
+    assert "Origin Volume name        : snapv" in node.gluster("snapshot", "info", "snap1").stdout
+    for command in re.findall(r"'gluster ((?:volume reset|snapshot delete) [^']*)'", node.gluster("doctor", check=False).stdout):
+        node.gluster(*command.split())
+    report = node.gluster("doctor", check=False).stdout
+    assert " features: " not in report and " options: " not in report, report
+    for verb in ("list", "info"):
+        empty = ElementTree.fromstring(node.gluster("snapshot", verb, "--xml").stdout)
+        assert (empty.findtext("opRet"), empty.findtext(".//count")) == ("0", "0")
+    node.gluster("volume", "stop", "snapv")
+    node.gluster("volume", "delete", "snapv")
+
+
+@timeout(240)
+def test_a_thin_arbiter_gives_way_to_an_arbiter(box):
+    node = box.node(box.theirs)
+    store = box.new_store(kind="dir")
+    bricks = [f"{node.address}:{store}/{name}" for name in ("b1", "b2", "thin", "arbiter")]
+    node.gluster("volume", "create", "ta", "replica", "2", "thin-arbiter", "1", *bricks[:3], "force")
+    volume = Volume(node, "ta", store / "b1", store / "b2")
+    volume.start()
+    fill(node, "ta")
+    status, found = check_classic(box, node)
+    assert status == 1 and "thin arbiter" in found["ta"][0][1], found
+
+    switch_to_ours(box, node)
+    assert shlex.join(advised(found["ta"][0][1])) in node.gluster("doctor", check=False).stdout
+    start_by_advice(node, "ta")
+    check_file(node, "ta")
+    node.gluster("volume", "add-brick", "ta", "replica", "3", "arbiter", "1", bricks[3], "force")
+    wait_for("the arbiter's entry", lambda: (store / "arbiter" / "file").exists(), timeout_s=60)
