@@ -30,6 +30,43 @@ static void attributes_are_set(void **state) {
   assert_errno(EINVAL, glfs_utimens(fs, "f", NULL));
 }
 
+static void paths_start_at_an_open_directory(void **state) {
+  struct stat stat;
+  char text[8];
+  glfs_t *fs = *state;
+  assert_ok(glfs_mkdir(fs, "at", 0755));
+  glfs_fd_t *dir = glfs_open(fs, "at", O_PATH | O_DIRECTORY);
+  assert_ok(glfs_mkdirat(dir, "sub", 0700));
+  glfs_fd_t *sub = glfs_openat(dir, "sub", O_RDONLY, 0), *file = glfs_openat(dir, "f", O_CREAT | O_EXCL | O_RDWR, 0640);
+  assert_true(sub && file);
+  assert_int_equal(glfs_write(file, "abc", 3, 0), 3);
+  assert_true(!glfs_openat(dir, "f", O_CREAT | O_EXCL, 0) && errno == EEXIST);
+  assert_errno(ENOTDIR, glfs_mkdirat(file, "x", 0700));
+  assert_ok(glfs_symlinkat("../f", sub, "link"));
+  assert_int_equal(glfs_readlinkat(dir, "sub/link", text, sizeof text), 4);
+  assert_ok(glfs_fchmodat(sub, "link", 0604, 0));
+  assert_ok(glfs_fchownat(sub, "link", 12, 34, AT_SYMLINK_NOFOLLOW));
+  assert_ok(glfs_fstatat(sub, "link", &stat, AT_SYMLINK_NOFOLLOW));
+  assert_true(S_ISLNK(stat.st_mode) && stat.st_uid == 12);
+  assert_ok(glfs_linkat(sub, "link", dir, "second", AT_SYMLINK_FOLLOW));
+  assert_ok(glfs_fstatat(file, "", &stat, AT_EMPTY_PATH));
+  assert_true(stat.st_mode == (S_IFREG | 0604) && stat.st_uid == 0 && stat.st_nlink == 2);
+  assert_errno(EINVAL, glfs_renameat2(dir, "second", sub, "third", 1));
+  assert_ok(glfs_renameat2(dir, "second", sub, "third", 0));
+  assert_string_equal(text_of(fs, "at/sub/third"), "abc");
+  assert_ok(glfs_mknodat(dir, "pipe", S_IFIFO | 0600, 0));
+  assert_ok(glfs_faccessat(dir, "pipe", R_OK, AT_EACCESS));
+  assert_errno(ENOENT, glfs_faccessat(dir, "/pipe", F_OK, 0));
+  assert_errno(ENOTEMPTY, glfs_unlinkat(dir, "sub", AT_REMOVEDIR));
+  assert_ok(glfs_unlinkat(sub, "third", 0));
+  assert_ok(glfs_unlinkat(sub, "link", 0));
+  assert_ok(glfs_close(sub));
+  assert_ok(glfs_unlinkat(dir, "sub", AT_REMOVEDIR));
+  assert_ok(glfs_close(file));
+  assert_ok(glfs_close(dir));
+  assert_errno(EBADF, glfs_unlinkat(dir, "f", 0));
+}
+
 static void directories_have_descriptors(void **state) {
   struct stat stat;
   char value[8];
@@ -155,6 +192,7 @@ int attribute_tests(void) {
   const struct CMUnitTest tests[] = {
       cmocka_unit_test(attributes_are_set),
       cmocka_unit_test(directories_have_descriptors),
+      cmocka_unit_test(paths_start_at_an_open_directory),
       cmocka_unit_test(xattrs_are_kept),
       cmocka_unit_test(samba_finds_names_in_any_case),
       cmocka_unit_test(the_thread_says_who_it_is),

@@ -105,6 +105,8 @@ def test_heal_and_split_brain(box):
     do(site, "client1", "echo outline > /mnt/pair/report.txt")
     split_pair(site, "echo first draft > report.txt", "echo final text > report.txt")
     assert "Input/output error" in site.shell("client1", "cat /mnt/pair/report.txt")[1]
+    status, report = site.shell("server1", "gluster doctor")
+    assert status == 1 and "problem  heals: volume pair has files in split brain: 1" in report, report
     site.follow(HEAL, "Resolve a split brain")
     assert do(site, "server1", "cat /srv/disk1/pair/report.txt") == "final text\n"
 

@@ -1,19 +1,17 @@
 """A node of GlusterFS with one feature switched on in each volume is checked and taken over."""
 
 import json
-import os
 import re
 import shlex
 import shutil
-import signal
 from xml.etree import ElementTree
 
 from lib.case import timeout
 from lib.manual import ROOT
+from lib.rolling import power_off
 from lib.shell import run, wait_for
 from lib.volume import Volume
 
-PROGRAMS = ("glusterd", "glusterfsd", "glusterfs")
 REPLICA_2 = {"form": ("replica", "2"), "bricks": 2}
 # The volume's name, its shape, and the commands that switch the feature on.
 FEATURES = {
@@ -32,10 +30,7 @@ FEATURES = {
 
 
 def switch_to_ours(box, node):
-    for program in PROGRAMS:
-        for pid in node.pids(program):
-            os.kill(pid, signal.SIGKILL)
-    wait_for("the end of GlusterFS", lambda: not any(node.pids(program) for program in PROGRAMS))
+    power_off([node])
     node.become(box.ours)
     node.start_glusterd()
 

@@ -3,25 +3,12 @@
 import difflib
 import os
 import shutil
-import signal
-import threading
-import time
 
 from lib import trees
 from lib.case import timeout
 from lib.pool import PoolVolume, connected, probe
+from lib.rolling import SteadyClient, healed, power_off, serve
 from lib.shell import run, wait_for
-
-PROGRAMS = ("glusterd", "glusterfsd", "glusterfs")
-
-
-def power_off(nodes):
-    """Ends all that runs, volumes being started, as a maintenance of the machines does."""
-    for node in nodes:
-        for program in PROGRAMS:
-            for pid in node.pids(program):
-                os.kill(pid, signal.SIGTERM)
-    wait_for("the end of all daemons", lambda: not any(n.pids(p) for n in nodes for p in PROGRAMS))
 
 
 def all_connected(nodes):
@@ -49,22 +36,6 @@ def check_definitions(node, expected):
     difference = difflib.ndiff(sorted(expected.splitlines()), sorted(definitions(node).splitlines()))
     changed = [line for line in difference if not line.startswith("  ")]
     assert not changed, f"{node.name}: {changed}"
-
-
-def serve(nodes, volumes):
-    """Waits until all bricks serve, by the word of every node."""
-    for volume in volumes:
-        for node in nodes:
-            wait_for(
-                f"all bricks of {volume.name}",
-                lambda volume=volume, node=node: volume.online(node) == len(volume.bricks),
-                timeout_s=60,
-            )
-
-
-def healed(volume, node=None):
-    out = (node or volume.node).gluster("volume", "heal", volume.name, "info", check=False).stdout
-    return out.count("Number of entries: 0") == len(volume.bricks)
 
 
 def check_files(node, volumes, expected, mark):
@@ -159,44 +130,6 @@ def test_a_stopped_pool_is_taken_over_and_handed_back(box):
     check_files(nodes[2], volumes, expected, "theirs")
     nodes[1].gluster("volume", "set", "copies", "user.note", "back")
     wait_for("one configuration", lambda: all("user.note: back" in definitions(node) for node in nodes))
-
-
-class SteadyClient:
-    """Reads old files and writes new ones on a volume until it is stopped; remembers what failed."""
-
-    def __init__(self, node, servers, volume):
-        self.name = volume.name
-        others = ":".join(server.address for server in servers[1:])
-        self.mount = node.mount(servers[0], volume.name, f"backup-volfile-servers={others}")
-        (self.mount / "old").write_text("as it was" * 1000)
-        self.written, self.read, self.problems = {}, 0, []
-        self._is_over = threading.Event()
-        self._worker = threading.Thread(target=self._work)
-        self._worker.start()
-
-    def _work(self):
-        number = 0
-        while not self._is_over.is_set():
-            number += 1
-            name = f"new{number % 200}"
-            try:
-                assert (self.mount / "old").read_text() == "as it was" * 1000, "other contents"
-                self.read += 1
-                (self.mount / name).write_text(f"{number}\n")
-                self.written[name] = f"{number}\n"
-            except (OSError, AssertionError) as error:
-                self.problems.append(f"{self.name}, step {number}: {error}")
-                time.sleep(0.5)
-            time.sleep(0.01)
-
-    def finish(self):
-        self._is_over.set()
-        self._worker.join()
-        assert not self.problems, self.problems[:10]
-        for name, text in self.written.items():
-            assert (self.mount / name).read_text() == text, f"{self.name}: {name}"
-        self.mount.unmount()
-        return self.read
 
 
 def nothing_waits(volumes):

@@ -22,6 +22,8 @@ FileTime time_of(const timespec& time, FileTime now) {
   return time.tv_nsec == UTIME_NOW ? now : front::to_file_time(time);
 }
 
+}  // namespace
+
 Change change_of_owner(uid_t uid, gid_t gid) {
   Change change;
   if (uid != static_cast<uid_t>(-1)) {
@@ -38,8 +40,6 @@ Change change_of_owner(uid_t uid, gid_t gid) {
 Change change_of_mode(mode_t mode) {
   return {.to = {.mode = mode & 07777}, .valid = setattr_valid::mode};
 }
-
-}  // namespace
 
 struct stat stat_for_caller(std::string_view volume_name, const Iatt& stat) {
   struct stat out = front::to_stat(stat);

@@ -20,6 +20,9 @@ struct Change {
   Iatt to;
   std::uint32_t valid = 0;
 };
+/// An id of -1 is left unchanged.
+Change change_of_owner(uid_t uid, gid_t gid);
+Change change_of_mode(mode_t mode);
 Change change_of_times(const timespec times[2], FileTime now);
 /// errors  inval: `stat` is null
 Result<Change> change_of(const struct glfs_stat* stat, FileTime now);

@@ -1,4 +1,5 @@
 // Bricks that come, go and are replaced, and healing, as the command line asks for them.
+#include "glusterd/commands/brick_names.h"
 #include "operations_fixture.h"
 
 namespace ashlar::glusterd {
@@ -157,6 +158,36 @@ TEST_F(BrickOperations, ResetWantsTheSameBrickAndAnEmptyDirectory) {
               std::string::npos);
     EXPECT_NE(error(op::volume_reset_brick, reset_args("b1", "b1", "commit")).find("'force'"),
               std::string::npos);
+  });
+}
+
+TEST(BrickNames, AreSpelledAsTheVolumeSpellsThem) {
+  const Json typed = {{"volname", "dist"},
+                      {"process", "SOLO:/bricks/dist/b1/"},
+                      {"bricks", {"Solo:/New", "Other:/a", "OTHER:/b"}},
+                      {"words", {"source-brick", "/SOLO:/file/", 7}}};
+  const Json args =
+      with_stored_brick_names(two_volumes(), {.op = "", .args = typed, .command = ""}).args;
+  EXPECT_EQ(args["process"], "solo:/bricks/dist/b1");
+  EXPECT_EQ(args["bricks"], Json({"solo:/New", "Other:/a", "Other:/b"}));
+  EXPECT_EQ(args["words"], typed["words"]);
+}
+
+TEST_F(BrickOperations, ASnapshotOfGlusterFSKeepsItsVolumeUntilItIsDeleted) {
+  fs::copy(samples + "/snaps", settings_.working_directory + "/snaps", fs::copy_options::recursive);
+  const Json all = {{"name", ""}, {"volname", ""}}, one = {{"name", "snap1"}, {"volname", ""}};
+  with_daemon([&] {
+    data(op::volume_create, create_args("snapv", {brick("b1")}));
+    EXPECT_NE(error(op::volume_delete, {{"volname", "snapv"}}).find("1 snapshots"),
+              std::string::npos);
+    EXPECT_EQ(data(op::snapshot_list, all)["snapshots"][0]["volume"], "snapv");
+    EXPECT_NE(ask(op::snapshot_delete, one, true).op_ret, 0) << "from a remote caller";
+    EXPECT_EQ(data(op::snapshot_delete, one)["snapshots"][0]["devices"].size(), 2U);
+    EXPECT_EQ(error(op::snapshot_delete, one), "Snapshot (snap1) does not exist");
+  });
+  with_daemon([&] {
+    EXPECT_TRUE(data(op::snapshot_list, all)["snapshots"].empty());
+    data(op::volume_delete, {{"volname", "snapv"}});
   });
 }
 

@@ -1,6 +1,7 @@
 #include "glusterd/store/store.h"
 
 #include "fixtures.h"
+#include "glusterd/state/state_text.h"
 #include "glusterd/store/checksum.h"
 #include "glusterd/store/volfile_set.h"
 #include "glusterd/store/volume_text.h"
@@ -191,6 +192,27 @@ TEST(Store, TakesOverWhatGlusterFS103Wrote) {
   }
 }
 
+TEST(Store, TakesOverGlusterFS11AndRegeneratesItsVolfilesOnce) {
+  const TempDir dir;
+  fs::copy(samples + "/glusterd-10.3", dir.path(), fs::copy_options::recursive);
+  const std::string identity = dir.path() + "/glusterd.info",
+                    volfile = dir.path() + "/vols/v/v.tcp-fuse.vol";
+  std::ofstream(identity) << "UUID=" << this_node.text() << "\noperating-version=110000\n";
+  std::ofstream(volfile) << "theirs";
+  DiskOps ops;
+  Store store(ops, dir.path());
+  const Result<ClusterState> state = store.load(this_node);
+  ASSERT_TRUE(state) << describe(state.error());
+  EXPECT_EQ(state->op_version, op_version_max);
+  ASSERT_TRUE(store.upgrade_volfiles(*state, "1"));
+  EXPECT_TRUE(text_of(volfile).starts_with("volume "));
+  std::ofstream(volfile) << "edited";
+  ASSERT_TRUE(store.upgrade_volfiles(*state, "1"));
+  EXPECT_EQ(text_of(volfile), "edited");
+  std::ofstream(identity) << "UUID=" << this_node.text() << "\noperating-version=120000\n";
+  EXPECT_FALSE(store.read());
+}
+
 TEST(Store, ExportsWhatGlusterFS103Wrote) {
   const TempDir dir;
   const std::string home = dir.path() + "/home", target = dir.path() + "/export";
@@ -223,6 +245,18 @@ TEST(Store, ExportsWhatGlusterFS103Wrote) {
   EXPECT_FALSE(store.export_to(*state, target)) << "it is not empty any more";
   const fs::directory_iterator begin(dir.path()), end;
   EXPECT_EQ(std::distance(begin, end), 2) << "something is left over";
+}
+
+TEST(Inherited, AThinArbiterIsRemovedOnce) {
+  ClusterState state = empty_state();
+  CreateVolume command = create_replicated("ta", 2, {brick("/b/1"), brick("/b/2", "10.0.0.1")});
+  command.volume.thin_arbiters = {brick("/b/thin")};
+  must(state, command);
+  const Result<Command> removal = decode_command(encode(Command(RemoveThinArbiter{"ta"})));
+  ASSERT_TRUE(removal);
+  must(state, *removal);
+  EXPECT_FALSE(print_volume_info(state.volumes.at("ta")).contains("ta-brick"));
+  EXPECT_EQ(refusal(state, *removal), "Volume ta has no thin arbiter");
 }
 
 TEST(Store, TheVolfilesAreThoseThatGlusterFSWrites) {

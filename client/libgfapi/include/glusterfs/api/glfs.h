@@ -232,6 +232,25 @@ int glfs_fchdir(glfs_fd_t* fd) __THROW;
  * glfs_free. */
 char* glfs_realpath(glfs_t* fs, const char* path, char* resolved_path) __THROW;
 
+/* As the POSIX functions of these names, with an open directory in place of a descriptor.
+ * glfs_renameat2 accepts no flags. */
+glfs_fd_t* glfs_openat(glfs_fd_t* dir, const char* path, int flags, mode_t mode) __THROW;
+int glfs_fstatat(glfs_fd_t* dir, const char* path, struct stat* buf, int flags) __THROW;
+int glfs_faccessat(glfs_fd_t* dir, const char* path, int mode, int flags) __THROW;
+int glfs_fchmodat(glfs_fd_t* dir, const char* path, mode_t mode, int flags) __THROW;
+int glfs_fchownat(glfs_fd_t* dir, const char* path, uid_t uid, gid_t gid, int flags) __THROW;
+int glfs_readlinkat(glfs_fd_t* dir, const char* path, char* buf, size_t bufsiz) __THROW;
+int glfs_mkdirat(glfs_fd_t* dir, const char* path, mode_t mode) __THROW;
+int glfs_mknodat(glfs_fd_t* dir, const char* path, mode_t mode, dev_t dev) __THROW;
+int glfs_symlinkat(const char* text, glfs_fd_t* dir, const char* path) __THROW;
+int glfs_unlinkat(glfs_fd_t* dir, const char* path, int flags) __THROW;
+int glfs_linkat(glfs_fd_t* olddir, const char* oldpath, glfs_fd_t* newdir, const char* newpath,
+                int flags) __THROW;
+int glfs_renameat(glfs_fd_t* olddir, const char* oldpath, glfs_fd_t* newdir,
+                  const char* newpath) __THROW;
+int glfs_renameat2(glfs_fd_t* olddir, const char* oldpath, glfs_fd_t* newdir, const char* newpath,
+                   int flags) __THROW;
+
 ssize_t glfs_getxattr(glfs_t* fs, const char* path, const char* name, void* value,
                       size_t size) __THROW;
 ssize_t glfs_lgetxattr(glfs_t* fs, const char* path, const char* name, void* value,

@@ -1,0 +1,117 @@
+"""A pool of the previous release is upgraded node by node while clients of both releases work."""
+
+import os
+import time
+
+from lib import product, trees
+from lib.case import Skipped, timeout
+from lib.pool import PoolVolume, connected, probe
+from lib.rolling import SteadyClient, healed, power_off, serve
+from lib.shell import wait_for
+
+# A client retries a lost connection only every few seconds; see docs/guide/installing.md.
+RECONNECT_S = 10
+
+
+def previous_release():
+    image = os.environ.get("ASHLAR_PREVIOUS_IMAGE")
+    if not image:
+        raise Skipped("ASHLAR_PREVIOUS_IMAGE is not set; run tools/test --deep upgrade")
+    return product.make("ashlar", image)
+
+
+def make_volumes(nodes):
+    """Returns the volumes that survive the loss of a node, and the others."""
+    redundant = [
+        PoolVolume.across(nodes, "replica", "3", name="copies"),
+        PoolVolume.across(nodes, "replica", "3", "arbiter", "1", name="arbitrated"),
+        PoolVolume.across(nodes, "disperse", "3", name="coded"),
+        PoolVolume.across(nodes * 2, "stripe", "2", "replica", "3", name="striped-copies"),
+        PoolVolume.across(nodes * 2, "replica", "3", name="sharded"),
+    ]
+    redundant[-1].set("features.shard", "on")
+    redundant[-1].set("features.shard-block-size", "4MB")
+    return redundant, [PoolVolume.across(nodes, name="spread"), PoolVolume.across(nodes, "stripe", "3", name="striped")]
+
+
+def fill(user, volume):
+    mount = user.mount(volume.node, volume.name, "acl")
+    (mount / "tree").mkdir()
+    trees.make_rich_tree(mount / "tree", files=30)
+    (mount / "tree" / "large").write_bytes(os.urandom(5 << 20))
+    manifest = trees.manifest(mount / "tree")
+    mount.unmount()
+    return manifest
+
+
+def definitions(node):
+    return node.gluster("volume", "info").stdout
+
+
+def upgrade(node, release):
+    power_off([node])
+    node.become(release)
+    node.start_glusterd()
+
+
+def try_newer_command(node):
+    """The previous release has other rules for this option."""
+    return node.gluster("volume", "reset", "copies", "storage.linux-aio", check=False)
+
+
+@timeout(900)
+def test_clients_of_both_releases_go_on_while_one_node_after_another_is_upgraded(box):
+    previous = previous_release()
+    nodes = [box.node(previous) for _ in range(3)]
+    for other in nodes[1:]:
+        probe(nodes[0], other)
+    users = [box.node(release, glusterd=False) for release in (previous, box.ours)]
+    redundant, others = make_volumes(nodes)
+    volumes = redundant + others
+    expected = {volume.name: fill(users[0], volume) for volume in volumes}
+    clients = [SteadyClient(user, nodes, volume, pause_s=0.3) for user in users for volume in redundant]
+
+    for node in nodes:
+        upgrade(node, box.ours)
+        wait_for("the pool", lambda: all(connected(one) == 2 for one in nodes), poll_s=0.5)
+        serve([node], volumes)
+        time.sleep(RECONNECT_S)
+        for volume in redundant:
+            wait_for(f"the heals of {volume.name}", lambda v=volume: healed(v), timeout_s=120, poll_s=1)
+        # Nodes of both releases change the configuration, and agree on the result.
+        for one in nodes:
+            one.gluster("volume", "set", "copies", f"user.from-{one.name}", node.name)
+        wait_for("one configuration", lambda: len({definitions(one) for one in nodes}) == 1)
+        if node is not nodes[-1]:
+            refused = try_newer_command(node)
+            assert refused.returncode != 0 and nodes[-1].address in refused.stderr, refused
+            assert "older release" in node.gluster("doctor", check=False).stdout
+    for client in clients:
+        assert client.finish() > 10
+
+    for node in nodes:
+        wait_for("the newer command", lambda n=node: try_newer_command(n).returncode == 0, poll_s=0.5)
+    for volume in volumes:
+        for user in users:
+            mount = user.mount(nodes[1], volume.name, "acl")
+            trees.assert_same(expected[volume.name], trees.manifest(mount / "tree"))
+            mount.unmount()
+
+    latecomer = box.node(previous)
+    token = latecomer.gluster("peer", "accept").stdout.split()[-1]
+    refused = nodes[0].gluster("peer", "probe", latecomer.address, "token", token, check=False)
+    assert refused.returncode != 0 and "older release" in refused.stderr, refused
+    # The pool remembers the version of a node that is down.
+    power_off([nodes[2]])
+    wait_for("the newer command", lambda: try_newer_command(nodes[0]).returncode == 0, poll_s=0.5)
+
+
+@timeout(120)
+def test_a_standalone_node_keeps_its_volume(box):
+    node = box.node(previous_release())
+    volume = PoolVolume.across([node] * 3, "replica", "3")
+    expected, before = fill(node, volume), definitions(node)
+    upgrade(node, box.ours)
+    serve([node], [volume])
+    assert definitions(node) == before
+    trees.assert_same(expected, trees.manifest(node.mount(node, volume.name, "acl") / "tree"))
