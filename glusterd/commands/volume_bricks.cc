@@ -115,12 +115,17 @@ Json done_with(std::string_view operation) {
   return {{"message", fmt::format("{} operation successful", operation)}};
 }
 
+// A brick that moves onto the root file system most likely lacks its disk.
+bool moves_to_root(const Brick& old, const Brick& fresh) {
+  return fresh.mount_dir == fresh.real_path && !old.mount_dir.empty() &&
+         old.mount_dir != old.real_path;
+}
+
 // The syntax of replace-brick requires `force`, so the word cannot mean that the administrator
-// wants the root file system. A brick that has moved there most likely lacks its disk.
+// wants the root file system.
 Json replaced_with(std::string_view operation, const Brick& old, const Brick& fresh) {
-  const auto is_on_root = [](const Brick& brick) { return brick.mount_dir == brick.real_path; };
   Json done = done_with(operation);
-  if (is_on_root(fresh) && !is_on_root(old))
+  if (moves_to_root(old, fresh))
     done["warning"] = fmt::format(
         "{} is on the root file system, which self-heal may now fill. If its disk is not mounted, "
         "stop the brick with 'gluster volume reset-brick', and mount the disk",
@@ -154,6 +159,7 @@ Outcome<Void> check_has_source(Services& services, const Volume& volume, const s
 }
 
 /// Replaces the source brick by the empty directory `command.target` and starts healing it.
+/// force  also if that moves the brick onto the root file system
 Outcome<Void> put_in_place(Services& services, ReplaceBrick& command, bool force) {
   const Volume before = services.cluster.state().find(command.volume)->volume;
   const Brick source = *find_brick(before, command.source);
@@ -161,8 +167,13 @@ Outcome<Void> put_in_place(Services& services, ReplaceBrick& command, bool force
   const bool was_online = services.bricks.is_online(before.name, source);
   std::vector<Brick> target = {command.target};
   const auto exchange = [&]() -> Outcome<Void> {
-    TRY_VOID(claim_directories(services, before.id, target, force));
+    TRY_VOID(claim_directories(services, before.id, target, true));
     command.target = target.front();
+    if (!force && moves_to_root(source, command.target))
+      return refuse(
+          fmt::format("The brick {} would now be in the root partition. Mount its disk, or "
+                      "append 'force' to the command",
+                      command.source));
     // Stop the old brick first. It has the same client name as the new one, so self-heal would
     // clear the blame as long as it can reach the old brick.
     services.bricks.stop(before, {source});

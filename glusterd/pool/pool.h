@@ -1,5 +1,5 @@
-// Pool: the trusted storage pool. It manages membership (probe, detach, replace, recover) and requests
-// between nodes. A node that is not in a pool is called standalone. See
+// Pool: the trusted storage pool. It manages membership (probe, detach, replace, recover) and
+// requests between nodes. A node that is not in a pool is called standalone. See
 // docs/internals/consensus.md.
 #pragma once
 

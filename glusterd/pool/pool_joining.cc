@@ -285,7 +285,7 @@ Outcome<Void> Pool::check_joinable(const Json& args) const {
   };
   const auto prober = Gfid::parse(text_in(args, "uuid"));
   if (const std::optional<Node> twin = prober ? find(*prober) : std::nullopt)
-    return refuse(fmt::format("{} has a peer with this node's uuid, but with another key. {}",
+    return refuse(fmt::format("{} already has a peer with this node's uuid. {}",
                               text_in(args, "host"), replace_advice(twin->name())),
                   in_another_pool);
   if (consensus_.is_member()) return refuse_it();

@@ -66,7 +66,7 @@ def test_quick_start_and_replacing_a_failed_disk(box):
     site.follow(DISK, "Replace a disk and keep the brick's path")
     assert do(site, "server2", "cat /srv/disk1/data/hello.txt") == "changed\n"
 
-    do(site, "server2", "mkdir /srv/disk2")
+    do(site, "server2", "mkdir /srv/disk2 && mount -t tmpfs tmpfs /srv/disk2")
     site.follow(DISK, "Move a brick to another path")
     wait_for_file(site, "server2", "/srv/disk2/data/hello.txt", "changed\n")
 

@@ -35,8 +35,7 @@ def replace(node, host):
     assert token not in (node.logs / "cmd_history.log").read_text()
     commands = [line.split()[1:] for line in lines if line.startswith("gluster ")]
     for words in commands:
-        # The tests' bricks may be on the root file system.
-        node.gluster(*words, *(["force"] if "commit" in words else []))
+        node.gluster(*words)
     return len(commands)
 
 
@@ -93,7 +92,8 @@ def test_one_procedure_serves_every_volume_type(box):
     for volume in redundant:
         first.gluster("volume", "heal", volume.name)
     for volume in redundant:
-        wait_for(f"the files of {volume.name}", lambda v=volume: len(list(v.bricks[1].glob("d/*"))) == len(FILES), timeout_s=90)
+        new = volume.bricks[1]
+        wait_for(f"the files in {new}", lambda b=new: len(list(b.glob("d/*"))) == len(FILES), timeout_s=90)
         wait_for(f"the heal of {volume.name}", lambda v=volume: is_healed(v), timeout_s=90, poll_s=1)
     for volume in (*redundant, survivor, spread):
         if volume in redundant:

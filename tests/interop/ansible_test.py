@@ -26,7 +26,8 @@ def do(site, host, command):
 
 def play(site, *tasks):
     """Runs the tasks, pairs of module and arguments, on server1. Returns how many changed something."""
-    book = [{"hosts": "localhost", "gather_facts": False, "tasks": [{f"gluster.gluster.{module}": arguments} for module, arguments in tasks]}]
+    listed = [{f"gluster.gluster.{module}": arguments} for module, arguments in tasks]
+    book = [{"hosts": "localhost", "gather_facts": False, "tasks": listed}]
     site.nodes["server1"].file("/root/book.json").write_text(json.dumps(book))
     output = do(site, "server1", "LC_ALL=C.UTF-8 ansible-playbook book.json")
     return int(re.search(r"changed=(\d+)", output)[1])

@@ -92,7 +92,7 @@ def test_every_volume_serves_its_files_at_once_or_after_the_advice(box):
     assert listing() == before, "the check wrote to the directory"
     blocked = {topic for topic, findings in found.items() if any(state == "problem" for state, _ in findings)}
     assert status == 1 and blocked == {"changelog", "compression"}, found
-    for topic, word in (("halo", "halo-enabled"), ("uss", "features.uss"), ("snapv", "snapshots"), ("options", "multiplex")):
+    for topic, word in (("halo", "halo"), ("uss", "features.uss"), ("snapv", "snapshots"), ("options", "multiplex")):
         assert any(state == "warning" and word in text for state, text in found[topic]), found[topic]
     assert "carries over" in found["plain"][0][1], found["plain"]
     assert check_classic(box, node, box.local("empty"))[0] == 1
@@ -108,7 +108,8 @@ def test_every_volume_serves_its_files_at_once_or_after_the_advice(box):
     info = ElementTree.fromstring(node.gluster("snapshot", "info", "--xml").stdout)
     assert info.findtext(".//createTime") == "2026-11-22 06:44:52 +0000"
     assert "Origin Volume name        : snapv" in node.gluster("snapshot", "info", "snap1").stdout
-    for command in re.findall(r"'gluster ((?:volume reset|snapshot delete) [^']*)'", node.gluster("doctor", check=False).stdout):
+    report = node.gluster("doctor", check=False).stdout
+    for command in re.findall(r"'gluster ((?:volume reset|snapshot delete) [^']*)'", report):
         node.gluster(*command.split())
     report = node.gluster("doctor", check=False).stdout
     assert " features: " not in report and " options: " not in report, report

@@ -32,9 +32,9 @@ def definitions(node):
 
 
 def check_definitions(node, expected):
-    """GlusterFS turns the order of options around at each start."""
+    """GlusterFS turns the order of options around at each start. Release 11 shows nfs.disable without storing it."""
     difference = difflib.ndiff(sorted(expected.splitlines()), sorted(definitions(node).splitlines()))
-    changed = [line for line in difference if not line.startswith("  ")]
+    changed = [line for line in difference if not line.startswith("  ") and line[2:] != "nfs.disable: on"]
     assert not changed, f"{node.name}: {changed}"
 
 
