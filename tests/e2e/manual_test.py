@@ -66,7 +66,7 @@ def test_quick_start_and_replacing_a_failed_disk(box):
     site.follow(DISK, "Replace a disk and keep the brick's path")
     assert do(site, "server2", "cat /srv/disk1/data/hello.txt") == "changed\n"
 
-    do(site, "server2", "mkdir /srv/disk2")
+    do(site, "server2", "mkdir /srv/disk2 && mount -t tmpfs tmpfs /srv/disk2")
     site.follow(DISK, "Move a brick to another path")
     wait_for_file(site, "server2", "/srv/disk2/data/hello.txt", "changed\n")
 
@@ -105,6 +105,8 @@ def test_heal_and_split_brain(box):
     do(site, "client1", "echo outline > /mnt/pair/report.txt")
     split_pair(site, "echo first draft > report.txt", "echo final text > report.txt")
     assert "Input/output error" in site.shell("client1", "cat /mnt/pair/report.txt")[1]
+    status, report = site.shell("server1", "gluster doctor")
+    assert status == 1 and "problem  heals: volume pair has files in split brain: 1" in report, report
     site.follow(HEAL, "Resolve a split brain")
     assert do(site, "server1", "cat /srv/disk1/pair/report.txt") == "final text\n"
 
