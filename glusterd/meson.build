@@ -3,6 +3,7 @@ cli11_dep = dependency('CLI11')
 # The configuration, its files and the Raft core. This library starts no process and opens no connection.
 glusterd_sources = files(
   'state/apply_bricks.cc', 'state/apply_checks.cc', 'state/apply_options.cc', 'state/apply_volume.cc',
+  'state/apply_bitrot.cc',
   'state/key_values.cc', 'state/state.cc', 'state/state_text.cc',
   'store/checksum.cc', 'store/file_ops.cc', 'store/store.cc', 'store/store_export.cc', 'store/store_load.cc',
   'store/volfile_set.cc', 'store/volume_text.cc',
@@ -34,6 +35,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'commands/volume_heal.cc', 'commands/volume_info.cc', 'commands/volume_lifecycle.cc',
   'commands/volume_maintenance.cc', 'commands/volume_option.cc', 'commands/volume_profile.cc',
   'commands/volume_rebalance.cc', 'commands/volume_status.cc',
+  'commands/volume_bitrot.cc', 'doctor/check_checksums.cc',
   'server/cli_server.cc', 'server/listener.cc',
   'monitor/disk_watch.cc', 'monitor/http_server.cc', 'monitor/metrics_text.cc', 'monitor/monitor.cc',
   'monitor/node_facts.cc',

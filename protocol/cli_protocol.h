@@ -69,6 +69,7 @@ inline constexpr std::string_view volume_heal_info = "volume-heal-info";
 inline constexpr std::string_view volume_quota = "volume-quota";
 inline constexpr std::string_view volume_inode_quota = "volume-inode-quota";
 inline constexpr std::string_view volume_bitrot = "volume-bitrot";
+inline constexpr std::string_view volume_scrub_status = "volume-scrub-status";
 inline constexpr std::string_view volume_geo_replication = "volume-geo-replication";
 inline constexpr std::string_view snapshot = "snapshot";
 inline constexpr std::string_view nfs_ganesha = "nfs-ganesha";

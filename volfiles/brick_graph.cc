@@ -51,6 +51,7 @@ class BrickGraph {
       graph_.copy_if_set(block, "storage.fips-mode-rchecksum", "fips-mode-rchecksum");
       block.set("shared-brick-count", std::to_string(shared_brick_count));
       graph_.copy_if_set(block, "features.ctime", "ctime");
+      if (graph_.is_on("features.bitrot") && !is_arbiter(volume_, brick_)) set_bitrot(block);
     });
     if (is_arbiter(volume_, brick_)) layer("features/arbiter");
     layer("features/trash", [&](VolumeBlock& block) {
@@ -58,6 +59,14 @@ class BrickGraph {
       block.set("brick-path", brick_.path);
       block.set("trash-internal-op", graph_.value("features.trash-internal-op"));
     });
+  }
+
+  // storage/posix does the work of features/bitrot-stub and of GlusterFS's two daemons.
+  void set_bitrot(VolumeBlock& posix) {
+    posix.set("ashlar.bitrot", "on");
+    if (graph_.value("features.scrub") == "pause") posix.set("ashlar.scrub-paused", "on");
+    graph_.copy_if_set(posix, "features.scrub-throttle", "ashlar.scrub-throttle");
+    graph_.copy_if_set(posix, "features.scrub-freq", "ashlar.scrub-frequency");
   }
 
   void add_change_tracking() {

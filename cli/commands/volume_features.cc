@@ -1,4 +1,4 @@
-// The commands volume quota, inode-quota, bitrot and geo-replication.
+// The commands volume quota, inode-quota and geo-replication.
 //
 // These features are not built. The CLI checks the syntax and sends the request anyway, so that
 // the refusal comes from glusterd and appears in its command history.
@@ -64,49 +64,6 @@ Output show_quota(const Exchange& exchange) {
                       fmt::format("quota command failed : {}\n", exchange.reply.op_errstr));
 }
 
-struct BitrotVerb {
-  std::string_view word;
-  std::string_view values;  ///< the words that may follow, between blanks; "#" is a number
-};
-
-constexpr std::array<BitrotVerb, 7> bitrot_verbs = {
-    {{"enable", ""},
-     {"disable", ""},
-     {"scrub-throttle", " lazy normal aggressive "},
-     {"scrub-frequency", " hourly daily weekly biweekly monthly minute "},
-     {"scrub", " pause resume status ondemand "},
-     {"signing-time", "#"},
-     {"signer-threads", "#"}}};
-
-std::string bitrot_value_complaint(std::string_view verb) {
-  if (verb == "scrub-frequency") return "Invalid frequency option for bitrot";
-  return fmt::format("Invalid {} option for bitrot", verb);
-}
-
-Parsed parse_bitrot(Session&, Args args) {
-  if (args.size() < 2 || args.size() > 3) return std::unexpected(Refusal::usage());
-  const auto verb = std::ranges::find(bitrot_verbs, std::string_view(args[1]), &BitrotVerb::word);
-  if (verb == bitrot_verbs.end()) {
-    Refusal refusal;
-    refusal.out = fmt::format("Invalid bit rot option : {}\n", args[1]);
-    return std::unexpected(std::move(refusal));
-  }
-  if (verb->values.empty() != (args.size() == 2)) {
-    if (args.size() == 3) return std::unexpected(Refusal::usage());
-    return std::unexpected(
-        Refusal::usage(fmt::format("Missing {} value for bitrot option", verb->word)));
-  }
-  if (args.size() == 3 && verb->values != "#" &&
-      verb->values.find(fmt::format(" {} ", args[2])) == std::string_view::npos)
-    return std::unexpected(Refusal::usage(bitrot_value_complaint(verb->word)));
-  return feature_request(cli_protocol::op::volume_bitrot, args[0], args.subspan(1));
-}
-
-Output show_bitrot(const Exchange& exchange) {
-  return show_message(exchange,
-                      fmt::format("Bitrot command failed : {}\n", exchange.reply.op_errstr));
-}
-
 Parsed parse_geo_replication(Session&, Args args) {
   static constexpr std::array<std::string_view, 8> verbs = {"create", "start",  "stop",   "pause",
                                                             "resume", "config", "status", "delete"};
@@ -137,10 +94,6 @@ std::span<const Command> volume_feature_commands() {
        .usage = pattern::inode_quota,
        .parse = parse_inode_quota,
        .show = show_quota},
-      {.words = "volume bitrot",
-       .usage = pattern::bitrot_usage,
-       .parse = parse_bitrot,
-       .show = show_bitrot},
       {.words = "volume geo-replication",
        .usage = pattern::volume_geo_replication,
        .parse = parse_geo_replication,

@@ -30,6 +30,9 @@ constexpr List lists[] = {
     {"healInfo/bricks/brick/file", "totalNumberOfEntries"},
     {"peerStatus/peer"},
     {"peerStatus/peer/hostnames/hostname"},
+    {"volBitrot/node"},
+    {"volBitrot/node/brick"},
+    {"volBitrot/node/brick/file"},
     {"volGetopts/Opt"},
     {"volInfo/volumes/volume"},
     {"volInfo/volumes/volume/bricks/brick"},
@@ -76,9 +79,11 @@ constexpr auto numbers = std::to_array<std::string_view>({
     "distCount",
     "duration",
     "entry",
+    "errorCount",
     "failures",
     "files",
     "filesPerSecond",
+    "filesWithoutChecksums",
     "firstFree",
     "flags",
     "fordblks",
@@ -110,6 +115,7 @@ constexpr auto numbers = std::to_array<std::string_view>({
     "opVersion",
     "optCount",
     "ordblks",
+    "percentDone",
     "pid",
     "port",
     "problems",
@@ -119,8 +125,10 @@ constexpr auto numbers = std::to_array<std::string_view>({
     "reads",
     "redundancyCount",
     "refCount",
+    "repairedBlocks",
     "replicaCount",
     "runtime",
+    "scrubbedFiles",
     "size",
     "sizeFree",
     "sizeTotal",
@@ -150,10 +158,10 @@ static_assert(std::ranges::is_sorted(numbers));
 
 constexpr std::string_view booleans[] = {"connected", "isArbiter"};
 // Strings that become null when they are unknown, as for an offline brick.
-constexpr std::string_view optional_texts[] = {"hostUuid", "maxOpenTime"};
+constexpr std::string_view optional_texts[] = {"hostUuid", "lastScrubTime", "maxOpenTime"};
 // Elements that become an object even when they are empty.
 constexpr std::string_view objects[] = {"callFrame", "connection", "uuidGenerate", "uuidReset"};
-// The member for the text of an element that also has attributes. Only heal info has such files.
+// The member for the text of an element that also has attributes. Only files are such elements.
 constexpr const char* text_member = "path";
 
 template <class Names>

@@ -64,6 +64,7 @@ struct Operation {
 /// Each returns the operations of one source file. operation_table.cc searches them all.
 std::span<const Operation> volume_create_operations();
 std::span<const Operation> volume_brick_operations();
+std::span<const Operation> volume_bitrot_operations();
 std::span<const Operation> volume_heal_operations();
 std::span<const Operation> volume_rebalance_operations();
 std::span<const Operation> volume_lifecycle_operations();

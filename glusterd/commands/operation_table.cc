@@ -6,14 +6,15 @@ namespace ashlar::glusterd {
 const Operation* find_operation(std::string_view name) {
   using Group = std::span<const Operation> (*)();
   static constexpr Group groups[] = {
-      volume_create_operations,  volume_brick_operations,
-      volume_heal_operations,    volume_lifecycle_operations,
-      volume_option_operations,  volume_get_operations,
-      volume_info_operations,    volume_status_operations,
-      volume_profile_operations, volume_maintenance_operations,
-      peer_operations,           get_state_operations,
-      system_operations,         volume_rebalance_operations,
-      export_operations,         doctor_operations,
+      volume_create_operations,    volume_brick_operations,
+      volume_heal_operations,      volume_lifecycle_operations,
+      volume_option_operations,    volume_get_operations,
+      volume_info_operations,      volume_status_operations,
+      volume_profile_operations,   volume_maintenance_operations,
+      volume_bitrot_operations,    peer_operations,
+      get_state_operations,        system_operations,
+      volume_rebalance_operations, export_operations,
+      doctor_operations,
   };
   for (const Group group : groups)
     for (const Operation& operation : group())

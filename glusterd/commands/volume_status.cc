@@ -51,7 +51,7 @@ Json brick_node(Services& services, const Volume& volume, const Brick& brick) {
           {"pid", facts.pid}};
 }
 
-// This release has only the self-heal daemon. The other daemons produce no row.
+// Of these daemons, only the self-heal daemon exists.
 Outcome<Void> check_daemon(const Volume& volume, const std::string& process) {
   if (process == "nfs" && is_enabled(volume, "nfs.disable"))
     return refuse(fmt::format("NFS server is disabled for volume {}", volume.name));
@@ -86,6 +86,21 @@ Json self_heal_node(Services& services, const Volume& volume) {
           {"pid", facts.pid}};
 }
 
+// The bricks do the work of GlusterFS's bitrot daemons, so a row shows one of their processes.
+void add_bitrot_nodes(Services& services, const Volume& volume, const std::string& process,
+                      Json& nodes) {
+  const std::vector<Brick> bricks = services.bricks.local_bricks(volume);
+  if (!is_enabled(volume, "features.bitrot") || bricks.empty()) return;
+  Bricks::Facts facts;
+  for (const Brick& brick : bricks)
+    if (!facts.is_online) facts = services.bricks.facts_of(volume.name, brick);
+  for (const char* kind : {"bitd", "scrub"}) {
+    if (!process.empty() && process != kind) continue;
+    nodes.push_back(self_heal_node(services, volume));
+    nodes.back().update({{"kind", kind}, {"online", facts.is_online}, {"pid", facts.pid}});
+  }
+}
+
 bool is_daemon(const std::string& process) {
   static constexpr std::string_view daemons[] = {"nfs", "shd", "quotad", "snapd", "bitd", "scrub"};
   return std::ranges::find(daemons, process) != std::end(daemons);
@@ -116,6 +131,7 @@ Outcome<Json> nodes_of(Services& services, const Volume& volume, const Query& qu
   if (is_daemon(query.process)) {
     TRY_VOID(check_daemon(volume, query.process));
     if (query.process == "shd") nodes.push_back(daemon_node(services, volume, query.what));
+    if (query.what.empty()) add_bitrot_nodes(services, volume, query.process, nodes);
     return nodes;
   }
   if (!query.process.empty() && find_brick(volume, query.process) == nullptr)
@@ -133,6 +149,7 @@ Outcome<Json> nodes_of(Services& services, const Volume& volume, const Query& qu
   const bool heals = is_self_heal_enabled(volume) && !services.bricks.local_bricks(volume).empty();
   if (query.what.empty() && query.process.empty() && heals)
     nodes.push_back(self_heal_node(services, volume));
+  if (query.what.empty() && query.process.empty()) add_bitrot_nodes(services, volume, "", nodes);
   return nodes;
 }
 

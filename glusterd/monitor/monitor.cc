@@ -96,6 +96,7 @@ NodeFacts Monitor::collect() {
   collect_volumes(facts);
   collect_disks(facts);
   ask_for_profiles(facts);
+  ask_for_checksums(facts);
   latest_ = std::move(facts);
   collected_at_ = lane_.now();
   return latest_;
@@ -136,6 +137,30 @@ void Monitor::collect_disks(NodeFacts& facts) {
   for (const BrickFacts& brick : facts.bricks) paths.push_back(brick.path);
   const std::vector<std::optional<DiskFacts>> disks = disks_.collect(paths, disk_timeout);
   for (std::size_t i = 0; i < disks.size(); ++i) facts.bricks[i].disk = disks[i];
+}
+
+void Monitor::ask_for_checksums(NodeFacts& facts) {
+  parallel(facts.bricks, [this](BrickFacts& brick) {
+    const VolumeRecord* record = cluster_.state().find(brick.volume);
+    if (record == nullptr || !is_enabled(record->volume, "features.bitrot")) return Void{};
+    const Brick* found = find_brick(record->volume, brick.name);
+    if (found == nullptr || is_arbiter(record->volume, *found)) return Void{};
+    BrickProcess* process = bricks_.find(brick.volume, *found);
+    if (process == nullptr) return Void{};
+    const Result<Json> status =
+        process->ask(msg::node_bitrot, {{"action", "status"}}, brick_timeout);
+    if (!status) return Void{};
+    brick.checksums = {.is_enabled = number_in(*status, "enabled") != 0,
+                       .is_paused = number_in(*status, "paused") != 0,
+                       .is_renewing = number_in(*status, "renewing") != 0,
+                       .is_overdue = number_in(*status, "overdue") != 0,
+                       .damaged_files = number_in(*status, "damaged_files"),
+                       .unprotected_files = number_in(*status, "unprotected_files"),
+                       .found_blocks = number_in(*status, "found_blocks"),
+                       .repaired_blocks = number_in(*status, "repaired_blocks"),
+                       .last_scrub_s = number_in(*status, "last_end_s")};
+    return Void{};
+  });
 }
 
 // Bricks count fops only while profiling is on, because counting costs time.

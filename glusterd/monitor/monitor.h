@@ -35,6 +35,7 @@ class Monitor {
   void collect_volumes(NodeFacts& facts);
   void collect_disks(NodeFacts& facts);
   void ask_for_profiles(NodeFacts& facts);
+  void ask_for_checksums(NodeFacts& facts);
 
   Lane& lane_;
   const Settings& settings_;

@@ -93,6 +93,26 @@ void add_disks(MetricsText& out, const NodeFacts& facts) {
       of_disk(&DiskFacts::heals_pending));
 }
 
+void add_checksums(MetricsText& out, const NodeFacts& facts) {
+  const auto add = [&](std::string_view name, std::string_view help, auto number) {
+    out.family(name, name.ends_with("_total") ? "counter" : "gauge", help);
+    add_bricks(out, facts, [&](const BrickFacts& brick) -> std::optional<double> {
+      if (!brick.checksums) return std::nullopt;
+      return static_cast<double>((*brick.checksums).*number);
+    });
+  };
+  add("ashlar_brick_corrupted_files", "Files with a corrupted block that is not repaired.",
+      &ChecksumFacts::damaged_files);
+  add("ashlar_brick_corrupted_blocks_total", "Corrupted blocks that the brick has found.",
+      &ChecksumFacts::found_blocks);
+  add("ashlar_brick_repaired_blocks_total", "Corrupted blocks that were rewritten.",
+      &ChecksumFacts::repaired_blocks);
+  add("ashlar_brick_computing_checksums", "Whether the brick is computing missing checksums.",
+      &ChecksumFacts::is_renewing);
+  add("ashlar_brick_last_scrub_timestamp_seconds", "When the last scrub ended; 0 if none has.",
+      &ChecksumFacts::last_scrub_s);
+}
+
 void add_profiles(MetricsText& out, const NodeFacts& facts) {
   const auto add_fops = [&](std::string_view name, std::string_view help, auto number) {
     out.family(name, "counter", help);
@@ -126,6 +146,7 @@ std::string metrics_of(const NodeFacts& facts, std::size_t bytes_max) {
   add_volumes(out, facts);
   add_disks(out, facts);
   add_rebalances(out, facts);
+  add_checksums(out, facts);
   add_profiles(out, facts);
   const bool is_complete = out.is_complete();
   return std::move(out).take() +

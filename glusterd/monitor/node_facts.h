@@ -23,6 +23,13 @@ struct ProfileFacts {
   std::vector<FopFacts> fops;
 };
 
+/// Available only while bitrot is enabled.
+struct ChecksumFacts {
+  bool is_enabled = false, is_paused = false, is_renewing = false, is_overdue = false;
+  std::uint64_t damaged_files = 0, unprotected_files = 0, found_blocks = 0, repaired_blocks = 0;
+  std::uint64_t last_scrub_s = 0;
+};
+
 /// A brick of this node whose volume is started.
 struct BrickFacts {
   std::string volume;
@@ -32,6 +39,7 @@ struct BrickFacts {
   bool is_held = false;  // stopped because server quorum is not met
   std::optional<DiskFacts> disk;
   std::optional<ProfileFacts> profile;
+  std::optional<ChecksumFacts> checksums;
 };
 
 struct VolumeFacts {

@@ -20,6 +20,12 @@ Outcome<Change> apply_command(ClusterState& state, const ResetOptions& command);
 Outcome<Change> apply_command(ClusterState& state, const ProfileVolume& command);
 Outcome<Change> apply_command(ClusterState& state, const SwitchGranularHeal& command);
 Outcome<Change> apply_command(ClusterState& state, const BarrierVolume& command);
+Outcome<Change> apply_command(ClusterState& state, const SetBitrot& command);
+
+/// errors  the volume is not started, or bitrot is not as `must_be_on` says
+Outcome<Void> check_bitrot(const Volume& volume, bool must_be_on);
+bool is_scrub_paused(const Volume& volume);
+
 Outcome<Change> apply_command(ClusterState& state, const ResetUuid& command);
 
 // Checks for both volume creation and expansion. Their errors use GlusterFS's texts.

@@ -104,6 +104,13 @@ struct SwitchGranularHeal {
   bool is_on = false;
 };
 
+/// verb, value  the words of `volume bitrot` after the volume's name
+struct SetBitrot {
+  std::string volume;
+  std::string verb;
+  std::string value;
+};
+
 struct BarrierVolume {
   std::string volume;
   std::string value;
@@ -113,8 +120,9 @@ struct ResetUuid {
   Gfid uuid;
 };
 
-using Command = std::variant<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks,
-                             RemoveBricks, Decommission, ReplaceBrick, SetOptions, ResetOptions,
-                             ProfileVolume, SwitchGranularHeal, BarrierVolume, ResetUuid>;
+using Command =
+    std::variant<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks,
+                 Decommission, ReplaceBrick, SetOptions, ResetOptions, ProfileVolume,
+                 SwitchGranularHeal, BarrierVolume, ResetUuid, SetBitrot>;
 
 }  // namespace ashlar::glusterd

@@ -42,6 +42,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetOptions, volume, options)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ResetOptions, volume, key, force)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ProfileVolume, volume, start)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SwitchGranularHeal, volume, is_on)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetBitrot, volume, verb, value)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BarrierVolume, volume, value)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ResetUuid, uuid)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(VolumeRecord, volume, option_order, brick_extras)
@@ -54,7 +55,7 @@ using Json = nlohmann::json;
 constexpr std::array<std::string_view, std::variant_size_v<Command>> command_names = {
     "create-volume",  "start-volume",         "stop-volume",    "delete-volume", "add-bricks",
     "remove-bricks",  "decommission",         "replace-brick",  "set-options",   "reset-options",
-    "profile-volume", "switch-granular-heal", "barrier-volume", "reset-uuid"};
+    "profile-volume", "switch-granular-heal", "barrier-volume", "reset-uuid",    "set-bitrot"};
 static_assert(!command_names.back().empty(), "each command has a name");
 
 template <std::size_t index = 0>

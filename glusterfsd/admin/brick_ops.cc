@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "glusterfsd/admin/brick_bitrot.h"
 #include "glusterfsd/admin/brick_files.h"
 #include "glusterfsd/admin/brick_profile.h"
 #include "glusterfsd/admin/brick_status.h"
@@ -98,6 +99,8 @@ Result<Json> BrickOps::answer(std::uint32_t procedure, const msg::BrickOpRequest
       case msg::xlator_op:
         return question.at("action") == "rebalance" ? answer_rebalance_question(*graph, question)
                                                     : answer_heal_question(*graph, question);
+      case msg::node_bitrot:
+        return answer_bitrot_question(*graph, question);
       case msg::brick_operation:
         return operate(*graph, question);
       default:

@@ -22,6 +22,7 @@ namespace ashlar {
 /// | xlator_info     | action top: what, list_count, block_size, block_count |
 /// | xlator_op       | action heal: op (self-heal daemons) |
 /// | xlator_op       | action rebalance: op status, stop (rebalance processes) |
+/// | node_bitrot     | action status, damage, scrub, accept: path |
 /// | brick_operation | action statedump |
 /// | brick_operation | action barrier: is_up; replies once it is in effect |
 /// | brick_operation | action clear-locks: path, kind, type, opts |

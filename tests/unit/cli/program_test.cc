@@ -167,14 +167,15 @@ TEST(Help, HasThePatternsOfGlusterfs) {
   const std::vector<std::string> global = {"doctor", "exit", "help", "help all", "quit"};
   std::vector<std::string> all = peer;
   all.insert(all.end(), volume.begin(), volume.end());
+  all.emplace_back("volume bitrot <VOLNAME> accept <PATH>");
   all.insert(all.end(), global.begin(), global.end());
   expect_help_syntax("help-all.txt", all);
   expect_help_syntax("peer-help.txt", peer);
   expect_help_syntax("volume-help.txt", volume);
   expect_help_syntax("global-help.txt", global);
   expect_help_syntax("system-help.txt", {"system:: export-classic <directory>"});
-  for (const char* file : {"bitrot-help.txt", "quota-help.txt", "snapshot-help.txt"})
-    expect_help_syntax(file);
+  expect_help_syntax("bitrot-help.txt", {"volume bitrot <VOLNAME> accept <PATH>"});
+  for (const char* file : {"quota-help.txt", "snapshot-help.txt"}) expect_help_syntax(file);
 }
 
 TEST(Help, ListsEveryCommandOfTheGrammarAndNoOther) {

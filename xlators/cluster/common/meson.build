@@ -1,7 +1,7 @@
 # The code that the cluster translators share. Each module links a copy of its own.
 cluster_common_sources = files(
   'child_group.cc', 'child_status.cc', 'directory_reader.cc', 'listing.cc', 'location_xattrs.cc',
-  'heal/anonymous_inodes.cc', 'heal/brick_verification.cc', 'heal/copy_attributes.cc', 'heal/heal_daemon.cc',
+  'heal/anonymous_inodes.cc', 'heal/brick_verification.cc', 'heal/copy_attributes.cc', 'heal/damage_repair.cc', 'heal/heal_daemon.cc',
   'heal/heal_index.cc',
   'lock/brick_lock.cc', 'lock/caller_locks.cc',
 )

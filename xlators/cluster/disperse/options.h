@@ -20,6 +20,7 @@ struct Options {
   bool heal_daemon_enabled = true;
   bool is_heal_daemon = false;
   std::string node_uuid;
+  bool repairs_damage = false;
   std::string read_policy = "gfid-hash";
   std::uint32_t heal_threads = 4;
   std::uint32_t heal_queue_length = 1024;
@@ -51,6 +52,8 @@ struct Options {
       key("self-heal-daemon", &Options::heal_daemon_enabled,
           "The self-heal daemon heals this volume"),
       key("iam-self-heal-daemon", &Options::is_heal_daemon, "This process is the heal daemon"),
+      key("ashlar.bitrot", &Options::repairs_damage,
+          "In the self-heal daemon: repair the blocks whose checksums are wrong"),
       key("node-uuid", &Options::node_uuid,
           "The id of this node, for the heal daemon; unset: bricks of this host are its own"),
       key("read-policy", &Options::read_policy, "How the bricks to read from are chosen")

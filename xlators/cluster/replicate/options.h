@@ -49,6 +49,7 @@ struct Options {
   bool use_anonymous_inode = false;
   std::string volume_id;
   std::string node_uuid;
+  bool repairs_damage = false;
   bool halo_enabled = false;
 
   bool heals_data() const { return data_heal_on_lookup() || data_heal == "open"; }
@@ -132,6 +133,8 @@ struct Options {
       key("use-anonymous-inode", &Options::use_anonymous_inode,
           "Heal sets renamed directories aside instead of removing them"),
       key("volume-id", &Options::volume_id, "The volume's id"),
+      key("ashlar.bitrot", &Options::repairs_damage,
+          "In the self-heal daemon: repair the blocks whose checksums are wrong"),
       key("node-uuid", &Options::node_uuid, "The id of this node"),
       key("halo-enabled", &Options::halo_enabled, "Not built"),
   };

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "protocol/bitrot.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/index_keys.h"
 
@@ -64,10 +65,19 @@ Result<Void> Index::init() {
   TRY_VOID(recount(pending_index));
   if (!dirty_.empty()) TRY_VOID(recount(dirty_index));
   if (options_.checkpoint_interval.count <= 0) return Void{};
+  // storage/posix needs the checkpoints to know which block checksums an unclean stop invalidates.
+  const auto report = [this](bool is_synced) {
+    Call call;
+    Ipc op = bitrot::request(is_synced ? bitrot::Request::checkpoint
+                                       : bitrot::Request::failed_checkpoint);
+    if (const auto done = next(call, op); !done && done.error() != Errno::nosys)
+      log_.warning("the checkpoint is incomplete: {}", describe(done.error()));
+  };
   return recovery_.start(
       {.directory = options_.base,
        .checkpoint_interval = std::chrono::seconds(options_.checkpoint_interval.count),
-       .mount = options_.mount_id},
+       .mount = options_.mount_id,
+       .on_checkpoint = report},
       nursery_);
 }
 

@@ -81,6 +81,7 @@ Result<Void> Recovery::checkpoint() {
 Result<Void> Recovery::sync() {
   const std::int64_t began_s = lane_.wall_time().sec;
   const Errno synced = offload([&] { return file_.sync_file_system(); }, Priority::low);
+  if (settings_.on_checkpoint) settings_.on_checkpoint(synced == Errno::ok);
   if (synced == Errno::ok) {
     if (!record_.is_unverified) record_.checkpoint_s = began_s;
     return Void{};

@@ -2,6 +2,8 @@
 // docs/reference/durability.md.
 #pragma once
 
+#include <functional>
+
 #include "core/xlator.h"
 #include "recovery_file.h"
 
@@ -20,6 +22,8 @@ class Recovery {
     std::string directory;  ///< Of the index.
     Nanos checkpoint_interval{0};
     std::string mount;  ///< Empty: ask the kernel.
+    /// Called after each sync of the file system, before the next begins. May suspend.
+    std::function<void(bool is_synced)> on_checkpoint;
   };
   Recovery(Lane& lane, const Log& log) : lane_(lane), log_(log) {}
 

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "core/file_read.h"
+#include "protocol/block_checksums.h"
 
 namespace ashlar::client {
 namespace {
@@ -13,12 +14,32 @@ constexpr std::size_t read_bytes_max = 64 * 1024 * 1024;
 
 }  // namespace
 
-LocalReader::LocalReader(int descriptor, bool is_direct, Pace& pace, Nanos good_until)
-    : descriptor_(descriptor), is_direct_(is_direct), pace_(pace), good_until_(good_until) {}
+LocalReader::LocalReader(int descriptor, int sums_descriptor, bool is_direct, Pace& pace,
+                         Nanos good_until)
+    : descriptor_(descriptor),
+      sums_descriptor_(sums_descriptor),
+      is_direct_(is_direct),
+      pace_(pace),
+      good_until_(good_until) {}
 
-LocalReader::~LocalReader() { ::close(descriptor_); }
+LocalReader::~LocalReader() {
+  ::close(descriptor_);
+  if (sums_descriptor_ >= 0) ::close(sums_descriptor_);
+}
+
+/// Only the brick can tell damage from a write that is in progress. Blocks.
+bool LocalReader::is_intact(std::span<const std::byte> data, const Read& op) const {
+  if (sums_descriptor_ < 0) return true;
+  const auto blocks = bitrot::Blocks::of_bytes(op.offset, data.size());
+  block_checksums::Sums sums(blocks.count());
+  const bool is_at_end = data.size() < std::min<std::size_t>(op.size, read_bytes_max);
+  return block_checksums::read_sums(sums_descriptor_, blocks.first, sums) &&
+         block_checksums::mismatches(descriptor_, data, op.offset, is_at_end, sums).empty();
+}
 
 std::optional<Read::Reply> LocalReader::read(const Read& op, Priority priority) {
+  if (sums_descriptor_ >= 0 && op.offset / bitrot::block_bytes < block_checksums::blocks_in_xattr)
+    return {};
   const std::size_t size = std::min<std::size_t>(op.size, read_bytes_max);
   IoBuf buffer = IoBuf::allocate(size);
   std::size_t done = 0;
@@ -26,24 +47,32 @@ std::optional<Read::Reply> LocalReader::read(const Read& op, Priority priority) 
   // it removes the data.
   struct stat st{};
   const auto look = [&] { return ::fstat(descriptor_, &st) == 0; };
+  bool is_verified = false;
   const auto read_cached_part = [&] {
     const ssize_t got = read_cached(descriptor_, buffer.data(), size, op.offset);
     if (got < 0 || !look()) return false;
     done = static_cast<std::size_t>(got);
-    return done == size || op.offset + done >= static_cast<std::uint64_t>(st.st_size);
+    if (done < size && op.offset + done < static_cast<std::uint64_t>(st.st_size)) return false;
+    is_verified = is_intact(buffer.bytes().first(done), op);
+    return true;
   };
   const auto read_rest = [&] {
     const ssize_t got =
         read_fully(descriptor_, buffer.data() + done, size - done, op.offset + done);
     if (got < 0 || !look()) return false;
     done += static_cast<std::size_t>(got);
+    is_verified = is_intact(buffer.bytes().first(done), op);
     return true;
   };
   const bool is_brief = size <= brief_bytes_max;
   const bool has_all =
       (is_brief && !is_direct_ && offload_brief(read_cached_part)) ||
       (is_brief ? offload_paced(pace_, read_rest, priority) : offload(read_rest, priority));
-  if (!has_all || (st.st_mode & S_ISVTX) != 0) return {};
+  if (!has_all || (st.st_mode & S_ISVTX) != 0) {
+    good_until_ = Nanos(0);
+    return {};
+  }
+  if (!is_verified) return {};
   return Read::Reply{
       .data = Payload(buffer.slice(0, done)),
       .at_end = done < size || op.offset + done >= static_cast<std::uint64_t>(st.st_size)};

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 
 #include "core/fops.h"
 #include "core/lane.h"
@@ -12,24 +13,28 @@ namespace ashlar::client {
 /// Reads one file of a brick on this host without a request to the brick.
 class LocalReader {
  public:
-  /// Takes ownership of the descriptor. `pace` measures the brick's disk and must outlive the
-  /// reader.
-  LocalReader(int descriptor, bool is_direct, Pace& pace, Nanos good_until);
+  /// Takes ownership of the descriptors: of the file, and of its checksum file or -1. `pace`
+  /// measures the brick's disk and must outlive the reader.
+  LocalReader(int descriptor, int sums_descriptor, bool is_direct, Pace& pace, Nanos good_until);
   ~LocalReader();
   LocalReader(const LocalReader&) = delete;
   LocalReader& operator=(const LocalReader&) = delete;
 
   bool is_good(Nanos now) const { return now < good_until_; }
-  /// The reply has no attributes. An empty result means that the read failed or the file is
-  /// migrating: the caller must then read through the brick. Suspends.
-  /// cost  2 system calls from the page cache; else 1 more, in the pool unless the disk is fast
+  /// The reply has no attributes. An empty result means that the caller must read through the
+  /// brick: the data could not be verified, or the read failed or the file is migrating, after
+  /// which the reader is no longer good. Suspends.
+  /// cost  2 system calls from the page cache; else 1 more, in the pool unless the disk is fast;
+  ///       1 more with checksums
   std::optional<Read::Reply> read(const Read& op, Priority priority);
 
  private:
-  const int descriptor_;
+  bool is_intact(std::span<const std::byte> data, const Read& op) const;
+
+  const int descriptor_, sums_descriptor_;
   const bool is_direct_;
   Pace& pace_;
-  const Nanos good_until_;
+  Nanos good_until_;
 };
 
 }  // namespace ashlar::client

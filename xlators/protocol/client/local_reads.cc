@@ -1,6 +1,8 @@
 // Decides when a file of a brick on this host is read directly (docs/internals/local-transport.md).
 #include <fcntl.h>
+#include <unistd.h>
 
+#include "protocol/block_checksums.h"
 #include "protocol/local_file.h"
 #include "xlators/protocol/client/client.h"
 
@@ -26,6 +28,7 @@ std::optional<Read::Reply> ProtocolClient::read_locally(const Call& call, const 
       ++local_read_count_;
       return reply;
     }
+    if (reader->is_good(lane().now())) return {};
   }
   fd->local_reader.reset();
   if (++fd->reads < reads_before_request || lane().now() < fd->ask_after) return {};
@@ -42,9 +45,14 @@ void ProtocolClient::open_local_reader(const FdPtr& fd, RemoteFd& remote) {
   const Nanos good_until = lane().now() + good_for;
   const ConnectionPtr asked = session_;
   const Result<Fgetxattr::Reply> answer = every(call, ask);
-  const auto file =
-      answer ? LocalFile::parse(answer->dict.get_text(LocalFile::key).value_or("")) : std::nullopt;
-  if (!file || asked != session_) return;
+  if (!answer || asked != session_) return;
+  const auto file_of = [&](KeyName key) {
+    return LocalFile::parse(answer->dict.get_text(key).value_or(""));
+  };
+  const std::optional<LocalFile> sums = file_of(block_checksums::local_sums);
+  const std::optional<LocalFile> file =
+      file_of(sums ? block_checksums::local_data : LocalFile::key);
+  if (!file) return;
   const Result<int> descriptor = offload_brief([&] { return file->open(remote.flags); });
   if (!descriptor) {
     log_.info(
@@ -53,8 +61,13 @@ void ProtocolClient::open_local_reader(const FdPtr& fd, RemoteFd& remote) {
     is_same_host_ = false;
     return;
   }
-  remote.local_reader = std::make_shared<LocalReader>(*descriptor, (remote.flags & O_DIRECT) != 0,
-                                                      local_pace_, good_until);
+  const Result<int> sums_descriptor = sums ? offload_brief([&] { return sums->open(0); }) : -1;
+  if (!sums_descriptor) {
+    ::close(*descriptor);  // the brick has closed its checksum file meanwhile
+    return;
+  }
+  remote.local_reader = std::make_shared<LocalReader>(
+      *descriptor, *sums_descriptor, (remote.flags & O_DIRECT) != 0, local_pace_, good_until);
 }
 
 }  // namespace ashlar::client

@@ -45,6 +45,8 @@ Result<Void> Posix::init() {
   TRY_VOID(apply(first_));
   const Options& options = settings_->options;
   const std::string boot = boot_id(lane());
+  std::optional<std::uint32_t> generation;
+  if (options.has_checksums) generation = static_cast<std::uint32_t>(lane().random());
   Result<std::unique_ptr<Brick>> brick = offload([&] {
     return Brick::open({.name = name(),
                         .directory = options.directory,
@@ -52,12 +54,14 @@ Result<Void> Posix::init() {
                         .boot_id = boot,
                         .mandate_attribute = options.mandate_attribute,
                         .uid = options.brick_uid,
-                        .gid = options.brick_gid},
+                        .gid = options.brick_gid,
+                        .checksum_generation = generation},
                        log_);
   });
   if (!brick) return raise(brick.error().code, std::move(brick.error().detail));
   brick_ = *std::move(brick);
   fds_.fit_to_limit();
+  scrubber_.emplace(lane(), brick_->checksums()).start(options);
   start_background();
   return Void{};
 }
@@ -72,6 +76,7 @@ void Posix::start_background() {
 
 void Posix::fini() {
   if (!brick_) return;
+  if (scrubber_) scrubber_->stop();
   flush_times();
   unflushed_.clear();
   if (is_failed_) return;
@@ -87,6 +92,7 @@ Result<Void> Posix::reconfigure(const OptionMap& map) {
   const bool owner_changes =
       options.brick_uid != now.brick_uid || options.brick_gid != now.brick_gid;
   TRY_VOID(apply(std::move(options)));
+  if (scrubber_) scrubber_->configure(settings_->options);
   if (owner_changes) {
     const auto id = [](std::int64_t value) {
       return value < 0 ? ~0u : static_cast<std::uint32_t>(value);

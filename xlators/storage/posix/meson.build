@@ -2,13 +2,15 @@ posix_sources = files(
   'dispatch.cc', 'health.cc', 'init.cc', 'options.cc', 'posix.cc', 'target.cc',
   'backend/back_refs.cc', 'backend/brick.cc', 'backend/durability.cc', 'backend/handle.cc', 'backend/inventory.cc',
   'backend/node.cc', 'backend/remove_tree.cc',
+  'checksums/checksums.cc', 'checksums/damage_list.cc', 'checksums/epochs.cc', 'checksums/file_checksums.cc',
+  'checksums/requests.cc', 'checksums/scrub_pass.cc', 'checksums/scrubber.cc', 'data/data_file.cc',
   'data/data.cc', 'data/open.cc', 'data/space.cc', 'data/sync.cc', 'data/writeback_errors.cc',
   'entry/create.cc', 'entry/link.cc', 'entry/lookup.cc', 'entry/readdir.cc', 'entry/remove.cc', 'entry/rename.cc',
   'entry/special.cc',
   'fragments/change_records.cc', 'fragments/fragment_sync.cc', 'fragments/last_change.cc', 'fragments/undo_logs.cc',
   'metadata/acl_text.cc', 'metadata/attributes.cc', 'metadata/getxattr.cc', 'metadata/mdata.cc', 'metadata/setxattr.cc',
   'metadata/xattr_room.cc', 'metadata/xattrop.cc', 'metadata/xattrs.cc')
-posix_deps = [core_dep, dependency('libxxhash'), dependency('libcrypto')]
+posix_deps = [core_dep, isal_dep, dependency('libxxhash'), dependency('libcrypto')]
 
 posix_lib = static_library('posix', posix_sources,
   dependencies: posix_deps, cpp_args: xlator_cpp_args, override_options: jumbo)

@@ -40,6 +40,10 @@ struct Options {
   std::uint32_t max_hardlinks = 100;
   bool fips_mode_rchecksum = false;
   bool ctime = true;
+  bool has_checksums = false;
+  bool is_scrub_paused = false;
+  std::string scrub_throttle = "lazy";
+  std::string scrub_frequency = "biweekly";
 
   static constexpr auto keys = std::tuple{
       key("directory", &Options::directory, "The brick directory"),
@@ -94,6 +98,12 @@ struct Options {
       key("max-hardlinks", &Options::max_hardlinks, "Links of one file; 0 for any number"),
       key("fips-mode-rchecksum", &Options::fips_mode_rchecksum, "rchecksum by SHA-256, not MD5"),
       key("ctime", &Options::ctime, "Keep clients' times in trusted.glusterfs.mdata"),
+      key("ashlar.bitrot", &Options::has_checksums, "Keep and verify a checksum for each block"),
+      key("ashlar.scrub-paused", &Options::is_scrub_paused, "Pause the scrubber"),
+      key("ashlar.scrub-throttle", &Options::scrub_throttle, "How fast the scrubber reads")
+          .one_of("lazy|normal|aggressive"),
+      key("ashlar.scrub-frequency", &Options::scrub_frequency, "How often all files are verified")
+          .one_of("minute|hourly|daily|weekly|biweekly|monthly"),
   };
 };
 

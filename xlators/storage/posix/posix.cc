@@ -64,9 +64,11 @@ void Posix::released(Inode& inode, Object& object, Descriptor descriptor) {
   }
   object.is_unlinked = false;
   fds_.drop(object);
-  auto remove = [brick = brick_.get(), name = inode.gfid().text(),
-                 fd = std::move(descriptor)]() mutable {
-    ::unlinkat(brick->unlink_dir(), name.c_str(), 0);  // the next start removes leftovers
+  auto remove = [brick = brick_.get(), gfid = inode.gfid(), fd = std::move(descriptor)]() mutable {
+    ::unlinkat(brick->unlink_dir(), gfid.text().c_str(), 0);  // the next start removes leftovers
+    struct stat st;
+    if (brick->checksums().epochs().is_enabled() && brick->handle(gfid).stat(st) == Errno::noent)
+      brick->checksums().remove(gfid);
     fd = Descriptor();
   };
   // Freeing a big file's blocks takes long.
@@ -227,7 +229,8 @@ void Posix::add_fd_counts(const Dict& request, const Inode* inode, Dict& reply) 
     reply.set_uint(keys::open_active_fd_count, count);
 }
 
-Result<Ipc::Reply> Posix::serve(Call&, Ipc& op) {
+Result<Ipc::Reply> Posix::serve(Call& call, Ipc& op) {
+  if (auto reply = serve_bitrot(call, op)) return *std::move(reply);
   return raise(Errno::opnotsupp,
                "no translator of this brick handles IPC " + std::to_string(op.op));
 }

@@ -17,7 +17,10 @@
 
 #include "core/pace.h"
 #include "core/xlator.h"
+#include "protocol/local_file.h"
 #include "xlators/storage/posix/backend/backend.h"
+#include "xlators/storage/posix/checksums/scrubber.h"
+#include "xlators/storage/posix/data/data_file.h"
 #include "xlators/storage/posix/data/writeback_errors.h"
 #include "xlators/storage/posix/metadata/mdata.h"
 #include "xlators/storage/posix/options.h"
@@ -141,6 +144,9 @@ class Target {
   OpenFile* file() const { return file_; }
   /// O_… flags that it was opened with.
   std::int32_t open_flags() const { return file_ ? file_->flags() : 0; }
+
+  /// The data of a resolved file.
+  DataFile data() const;
 
   /// before() as clients see it.
   Iatt iatt() const { return iatt(before_); }
@@ -310,6 +316,10 @@ class Posix final : public EveryFopXlator<Posix> {
   Result<Fxattrop::Reply> serve(Call& call, Fxattrop& op);
   // posix.cc
   Result<Ipc::Reply> serve(Call& call, Ipc& op);
+  // checksums/requests.cc
+  /// Returns nothing if the request is not about checksums.
+  std::optional<Result<Ipc::Reply>> serve_bitrot(const Call& call, const Ipc& op);
+  Result<Fgetxattr::Reply> describe_checked_file(const Target& target, const LocalFile& file);
 
   friend class FdCache;
   friend class LastNameRemoval;
@@ -403,6 +413,7 @@ class Posix final : public EveryFopXlator<Posix> {
   std::vector<std::unique_ptr<const Settings>> all_settings_;  ///< Kept: work in flight reads them.
   const Settings* settings_ = nullptr;
   std::unique_ptr<Brick> brick_;
+  std::optional<Scrubber> scrubber_;
   FdCache fds_{*this};
   std::vector<SharedFd> closing_;  ///< A fiber empties it while is_closer_running_.
   bool is_closer_running_ = false;

@@ -105,6 +105,10 @@ Result<Void> Target::resolve_open() {
   return Void{};
 }
 
+DataFile Target::data() const {
+  return {*posix_.brick_, gfid(), node_, before_.st_ino, (open_flags() & O_APPEND) != 0};
+}
+
 Iatt Target::iatt(const struct stat& st) const {
   Iatt iatt = attributes_of(st, gfid());
   if (settings_.options.ctime) object_.times.show_in(node_, iatt);

@@ -54,10 +54,8 @@ TEST_F(PassThroughTest, SaysThatAPerformanceXlatorIsNotBuilt) {
 }
 
 TEST_F(PassThroughTest, RefusesEveryOptionThatAsksForWhatIsNotBuilt) {
-  const std::array<std::array<const char*, 3>, 7> asked = {{
+  const std::array<std::array<const char*, 3>, 5> asked = {{
       {"features/changelog", "changelog", "changelog.changelog"},
-      {"features/changelog", "changelog-notification", "volume bitrot"},
-      {"features/bitrot-stub", "bitrot", "volume bitrot"},
       {"features/marker", "quota", "volume quota"},
       {"features/marker", "inode-quota", "volume quota"},
       {"features/marker", "xtime", "geo-replication.indexing"},

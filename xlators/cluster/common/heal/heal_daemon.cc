@@ -20,7 +20,8 @@ Call HealDaemon::daemon_call() { return {.pid = pids::self_heal, .priority = Pri
 
 void HealDaemon::start() {
   for (std::size_t child = 0; child < group_.size(); ++child)
-    for (const auto loop : {&HealDaemon::sweep_when_woken, &HealDaemon::crawl_when_asked})
+    for (const auto loop : {&HealDaemon::sweep_when_woken, &HealDaemon::crawl_when_asked,
+                            &HealDaemon::repair_when_damaged})
       nursery_.spawn([this, child, loop] { (this->*loop)(child); });
   nursery_.spawn([this] { verify_when_woken(); });
 }

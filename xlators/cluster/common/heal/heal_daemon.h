@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <list>
 
+#include "protocol/bitrot.h"
 #include "protocol/heal.h"
 #include "xlators/cluster/common/child_group.h"
 
@@ -31,6 +32,7 @@ class HealWork {
     std::string node_uuid;
     /// Each sweep heals the root first, because no index lists a replaced brick.
     bool begins_at_root = false;
+    bool repairs_damage = false;  ///< The bricks keep checksums, and list their bad blocks.
   };
   virtual Policy heal_policy() const = 0;
   /// Heals everything that the object needs.
@@ -42,6 +44,12 @@ class HealWork {
   /// index entries cover whatever that brick may have lost, so the brick can be declared verified.
   /// An object that no longer exists is a success. After an error the daemon retries later.
   virtual Result<Void> verify_object(const Call&, const InodePtr&) { return Void{}; }
+  /// Rewrites whole blocks of the child's file, which it has listed as bad, from the other
+  /// children. Does nothing if the child is behind. errors  io: they cannot supply the data
+  virtual Result<Void> repair_range(const Call&, const InodePtr&, std::size_t /*child*/,
+                                    std::uint64_t /*offset*/, std::uint32_t /*bytes*/) {
+    return fail(Errno::opnotsupp);
+  }
   /// An xattrop that adds zero. A brick that then finds all counters zero drops the index entry.
   virtual Xattrop zeros(const InodePtr& inode) const = 0;
   /// Called after a sweep that healed nothing. Returns the number of objects removed.
@@ -63,7 +71,7 @@ class HealDaemon {
     std::uint64_t crawls = 0, healed = 0, failed = 0, split_brain = 0;
   };
 
-  /// Starts two fibers for each child, and one that verifies bricks after an unclean stop.
+  /// Starts three fibers for each child, and one that verifies bricks after an unclean stop.
   void start();
   /// Starts an index sweep, because a child came up or an operator asked for one.
   void wake();
@@ -114,6 +122,11 @@ class HealDaemon {
     }
     fibers.join();
   }
+
+  // damage_repair.cc
+  void repair_when_damaged(std::size_t child);
+  Result<Void> repair_file(std::size_t child, const Gfid& gfid,
+                           const std::vector<bitrot::Blocks>& ranges);
 
   // heal_index.cc
   struct Listed;

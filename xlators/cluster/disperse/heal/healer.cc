@@ -18,7 +18,8 @@ HealWork::Policy Healer::heal_policy() const {
           .threads = options.heal_threads,
           .children_min = group_.needed() + 1,
           .node_uuid = options.node_uuid,
-          .begins_at_root = true};
+          .begins_at_root = true,
+          .repairs_damage = options.repairs_damage};
 }
 
 Xattrop Healer::zeros(const InodePtr& inode) const {

@@ -108,6 +108,20 @@ Result<Void> Healer::scrub(Call& call, const InodePtr& inode) {
   }
 }
 
+Result<Void> Healer::repair_range(const Call& caller, const InodePtr& inode, std::size_t child,
+                                  std::uint64_t offset, std::uint32_t bytes) {
+  Shield shield;
+  Call call = own_call(caller);
+  HeldLock held(group_, inode, {}, call);
+  TRY_VOID(held.begin(false));
+  const std::uint64_t length = group_.fragment_bytes(held.size());
+  Result<Void> done = Void{};
+  if (offset < length && held.members().contains(child))
+    done = scrub_range(call, held, offset, std::min<std::uint64_t>(bytes, length - offset));
+  held.end();
+  return done;
+}
+
 Result<Void> Healer::scrub_range(Call& call, HeldLock& held, std::uint64_t offset,
                                  std::uint64_t bytes) {
   const FdPtr fd = Fd::anonymous(held.inode(), O_RDWR);

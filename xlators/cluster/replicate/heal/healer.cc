@@ -170,7 +170,8 @@ HealWork::Policy Healer::heal_policy() const {
   return {.is_enabled = options.heal_daemon_enabled,
           .timeout_s = options.heal_timeout.count,
           .threads = options.heal_threads,
-          .node_uuid = options.node_uuid};
+          .node_uuid = options.node_uuid,
+          .repairs_damage = options.repairs_damage};
 }
 
 Xattrop Healer::zeros(const InodePtr& inode) const {

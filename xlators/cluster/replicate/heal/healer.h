@@ -80,6 +80,8 @@ class Healer final : public HealWork {
     return heal_name(call, directory, entry);
   }
   Result<Void> verify_object(const Call& caller, const InodePtr& inode) override;
+  Result<Void> repair_range(const Call& caller, const InodePtr& inode, std::size_t child,
+                            std::uint64_t offset, std::uint32_t bytes) override;
   Xattrop zeros(const InodePtr& inode) const override;
   Result<std::size_t> clean_up(Call& call) override { return anonymous_.clean(call); }
 

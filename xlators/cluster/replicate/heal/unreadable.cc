@@ -1,6 +1,8 @@
 // Repairing blocks that a good replica cannot read. They are rewritten in place from the other good
 // replicas. No replica is blamed for that, so replicas with different bad blocks complete each
 // other.
+#include <fcntl.h>
+
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 
@@ -16,6 +18,7 @@ struct Healer::Repair {
   ChildSet present;
   ChildSet unwritable;        ///< Good replicas that could not be repaired in place.
   std::optional<Error> lost;  ///< No good replica could read some part.
+  bool is_located = false;    ///< The caller names exactly the bad blocks.
 };
 
 /// If the file has the fault mark, checks every block of every good replica. The caller holds the
@@ -53,6 +56,22 @@ Result<Healed> Healer::repair_unreadable(Call& call, const FdPtr& fd, ChildSet p
   return repair.unwritable.empty() ? Healed::healed : Healed::incomplete;
 }
 
+Result<Void> Healer::repair_range(const Call& caller, const InodePtr& inode, std::size_t child,
+                                  std::uint64_t offset, std::uint32_t bytes) {
+  Repair repair{.present = present({}), .unwritable = {}, .lost = {}, .is_located = true};
+  Call call = own_call(caller);
+  BrickLock turn = BrickLock::of_healers(group_, inode, Extent::whole(ChangeType::data), call);
+  if (repair.present.empty() || !lock_all(turn, repair.present, true))
+    return group_.raise(Errno::again, "too few bricks are up, or the file is being healed");
+  Result<Void> outcome = repair_block(call, Fd::anonymous(inode, O_RDWR), repair,
+                                      ChildSet::of(child), {.offset = offset, .size = bytes});
+  unlock_all(turn, repair.present);
+  if (outcome && repair.lost) return std::unexpected(*repair.lost);
+  if (outcome && !repair.unwritable.empty())
+    return group_.raise(Errno::io, "the brick cannot write the blocks; check its disk");
+  return outcome;
+}
+
 /// The replicas that may be unable to read the block. A brick of GlusterFS sums up what it could
 /// read and reports no error, so all are suspect where the checksums differ.
 /// cost  1 round trip. Suspends.
@@ -77,7 +96,10 @@ Result<Void> Healer::repair_block(Call& call, const FdPtr& fd, Repair& repair, C
   const ChildSet good = assess(found.seen, group_.arbiters()).data;
   const auto repair_replica = [&](std::size_t child) -> Result<Void> {
     std::vector<Part> parts;
-    TRY_VOID(find_unreadable(call, fd, child, block, parts));
+    if (repair.is_located)
+      parts.push_back(block);
+    else
+      TRY_VOID(find_unreadable(call, fd, child, block, parts));
     const ChildSet copy = ChildSet::of(child);
     ChildSet written;
     for (const Part part : parts) {

@@ -8,6 +8,7 @@
 #include <array>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,6 +24,8 @@
 /// Nothing here uses lanes or inodes. Everything may run on any thread, and may block in its system
 /// calls.
 namespace ashlar::posix {
+
+class Checksums;
 
 /// Owns a file descriptor.
 class Descriptor {
@@ -164,15 +167,19 @@ struct BrickConfig {
   std::string boot_id;
   bool mandate_attribute = true;
   std::int64_t uid = -1, gid = -1;
+  /// Set if the brick keeps checksums: a random number, for Epochs::enable.
+  std::optional<std::uint32_t> checksum_generation;
 };
 
 /// The open brick directory and its handles. Immutable after open(), except for the change records,
-/// the undo logs and the change counter.
+/// the undo logs, the checksums and the change counter.
 class Brick {
  public:
   /// Checks the brick directory and prepares .glusterfs. Blocks.
+  /// `log` must outlive the brick.
   /// errors  each names the directory, the fault and the remedy
   static Result<std::unique_ptr<Brick>> open(BrickConfig config, const Log& log);
+  ~Brick();
 
   const std::string& path() const { return config_.directory; }
   std::string_view name() const { return config_.name; }
@@ -184,6 +191,7 @@ class Brick {
   dev_t device() const { return device_; }
   ChangeRecords& changes() const { return *changes_; }
   UndoLogs& undo_logs() const { return *undo_logs_; }
+  Checksums& checksums() const { return *checksums_; }
   int first_level(const Gfid& gfid) const { return first_level_[gfid.bytes[0]].get(); }
 
   /// See xattr_limit_of().
@@ -213,7 +221,7 @@ class Brick {
   /// cost  1 syscall; 3 when the second-level directory is new
   Result<Void> link_directory_handle(const Gfid& gfid, const Gfid& parent,
                                      std::string_view name) const;
-  /// Also succeeds if there was no handle. cost  1 syscall
+  /// Also succeeds if there was no handle. Removes the object's checksums too. cost  1 syscall
   Errno remove_handle(const Gfid& gfid) const;
   /// Call this before a file loses its last name. Removes the handle or, if the file is open, moves
   /// the handle to the unlink directory.
@@ -243,7 +251,7 @@ class Brick {
   }
 
  private:
-  explicit Brick(BrickConfig config) : config_(std::move(config)) {}
+  explicit Brick(BrickConfig config);
   Result<Void> check_directory();
   Result<Void> check_xattrs();
   Result<Void> check_volume_id();
@@ -253,6 +261,7 @@ class Brick {
   Result<Void> check_root_handle();
   Result<Void> prepare_landfill(const Log& log);
   Result<Void> prepare_unlink(const Log& log);
+  Result<Void> open_checksums(const Log& log);
   Result<Void> own_root();
   void begin_cache_epoch(const Log& log);
   Result<Descriptor> open_deep_directory(const Gfid& gfid) const;
@@ -272,12 +281,15 @@ class Brick {
   mutable ChangeCounter directory_changes_;
   std::unique_ptr<ChangeRecords> changes_ = std::make_unique<ChangeRecords>();
   std::unique_ptr<UndoLogs> undo_logs_ = std::make_unique<UndoLogs>();
+  std::unique_ptr<Checksums> checksums_;
 };
 
 /// Removes everything below `name` in `dirfd` and, if `also_itself`, that directory too. Calls
 /// `removing(dirfd, name, st)` before it removes each object. Bounded memory per level. Blocks.
+/// A file called `spared` stays.
 /// errors  the first one that occurred; the removal continues after an error
 Errno remove_tree(int dirfd, const char* name, bool also_itself,
-                  const std::function<void(int, const char*, const struct stat&)>& removing);
+                  const std::function<void(int, const char*, const struct stat&)>& removing,
+                  std::string_view spared = {});
 
 }  // namespace ashlar::posix

@@ -8,6 +8,7 @@
 
 #include "protocol/disperse_keys.h"
 #include "xlators/storage/posix/backend/backend.h"
+#include "xlators/storage/posix/checksums/checksums.h"
 #include "xlators/storage/posix/fragments/last_change.h"
 #include "xlators/storage/posix/metadata/xattr_room.h"
 
@@ -42,6 +43,9 @@ void raise_descriptor_limit(const Log& log) {
 
 }  // namespace
 
+Brick::Brick(BrickConfig config) : config_(std::move(config)) {}
+Brick::~Brick() = default;
+
 Result<std::unique_ptr<Brick>> Brick::open(BrickConfig config, const Log& log) {
   std::unique_ptr<Brick> brick(new Brick(std::move(config)));
   TRY_VOID(brick->check_directory());
@@ -53,6 +57,7 @@ Result<std::unique_ptr<Brick>> Brick::open(BrickConfig config, const Log& log) {
   TRY_VOID(brick->check_root_handle());
   TRY_VOID(brick->prepare_landfill(log));
   TRY_VOID(brick->prepare_unlink(log));
+  TRY_VOID(brick->open_checksums(log));
   TRY_VOID(brick->own_root());
   brick->begin_cache_epoch(log);
   if (const Errno opened = brick->changes_->open(brick->private_dir()); opened != Errno::ok)
@@ -217,11 +222,24 @@ Result<Void> Brick::prepare_unlink(const Log& log) {
     return fail(code, "cannot open or create " + path() + "/.glusterfs/unlink" + because(code));
   }
   // These files were unlinked while open when the brick went down. No client has them open now.
-  const Errno cleaned = remove_tree(unlink_.get(), ".", false, {});
+  const Errno cleaned = remove_tree(unlink_.get(), ".", false, {}, Epochs::file_name);
   if (cleaned != Errno::ok)
     log.error("cannot empty {}/.glusterfs/unlink: {}; its files take space until they are removed",
               path(), describe(cleaned));
   return Void{};
+}
+
+/// A brick whose checksums cannot be switched on runs without them, and its scrubber tries again.
+Result<Void> Brick::open_checksums(const Log& log) {
+  checksums_ = std::make_unique<Checksums>(*this, log);
+  Epochs& epochs = checksums_->epochs();
+  const std::optional<std::uint32_t> generation = config_.checksum_generation;
+  if (generation && epochs.enable(*generation) == Errno::ok) return Void{};
+  Errno code = epochs.disable();
+  if (code == Errno::ok) code = checksums_->remove_all();
+  if (code == Errno::ok) return Void{};
+  return fail(code, "cannot remove the outdated checksums of " + path() + because(code) +
+                        "; repair the file system or replace the brick");
 }
 
 Result<Void> Brick::own_root() {

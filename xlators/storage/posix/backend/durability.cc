@@ -9,6 +9,7 @@
 #include "core/mount_identity.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/storage/posix/backend/backend.h"
+#include "xlators/storage/posix/checksums/checksums.h"
 
 namespace ashlar::posix {
 namespace {
@@ -72,6 +73,8 @@ void Brick::begin_cache_epoch(const Log& log) {
 
 Errno Brick::sync_for_stop() const {
   if (::syncfs(private_dir()) != 0) return last_errno();
+  if (const Errno stored = checksums_->epochs().record_clean_stop(); stored != Errno::ok)
+    return stored;
   return store_epoch(Node::of_fd(private_dir()), cache_epoch_, stopped_cleanly);
 }
 

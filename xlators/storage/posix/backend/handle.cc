@@ -6,6 +6,7 @@
 #include <climits>
 
 #include "xlators/storage/posix/backend/back_refs.h"
+#include "xlators/storage/posix/checksums/checksums.h"
 
 namespace ashlar::posix {
 namespace {
@@ -130,9 +131,10 @@ Result<Void> Brick::link_directory_handle(const Gfid& gfid, const Gfid& parent,
 }
 
 Errno Brick::remove_handle(const Gfid& gfid) const {
-  if (::unlinkat(first_level(gfid), HandleName(gfid).c_str(), 0) == 0 || errno == ENOENT)
-    return Errno::ok;
-  return last_errno();
+  if (::unlinkat(first_level(gfid), HandleName(gfid).c_str(), 0) != 0 && errno != ENOENT)
+    return last_errno();
+  checksums_->remove(gfid);
+  return Errno::ok;
 }
 
 Errno Brick::retire_handle(const Gfid& gfid, bool is_open) const {

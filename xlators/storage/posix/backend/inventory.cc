@@ -17,23 +17,6 @@ namespace {
 
 constexpr unsigned directories_per_level = 256;
 
-/// Returns the sorted names in a directory, except those that begin with a dot.
-Result<std::vector<std::string>> names_in_directory(int parent, const char* name) {
-  const int fd = ::openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return fail(last_errno());
-  const OpenDir folder(::fdopendir(fd));
-  if (!folder) {
-    ::close(fd);
-    return fail(Errno::nomem);
-  }
-  std::vector<std::string> names;
-  for (errno = 0; const dirent* entry = ::readdir(folder.get()); errno = 0)
-    if (entry->d_name[0] != '.') names.emplace_back(entry->d_name);
-  if (errno != 0) return fail(last_errno());
-  std::ranges::sort(names);
-  return names;
-}
-
 struct CountedFile {
   Gfid gfid;
   struct stat st;
@@ -132,6 +115,22 @@ Result<std::string> list_files(const Brick& brick, unsigned digit) {
 }
 
 }  // namespace
+
+Result<std::vector<std::string>> names_in_directory(int parent, const char* name) {
+  const int fd = ::openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (fd < 0) return fail(last_errno());
+  const OpenDir folder(::fdopendir(fd));
+  if (!folder) {
+    ::close(fd);
+    return fail(Errno::nomem);
+  }
+  std::vector<std::string> names;
+  for (errno = 0; const dirent* entry = ::readdir(folder.get()); errno = 0)
+    if (entry->d_name[0] != '.') names.emplace_back(entry->d_name);
+  if (errno != 0) return fail(last_errno());
+  std::ranges::sort(names);
+  return names;
+}
 
 Result<std::string> read_inventory(const Brick& brick, std::string_view query) {
   if (query == inventory_keys::count) return estimate_files(brick);

@@ -30,28 +30,6 @@ bool is_zero(std::span<const unsigned char> data) {
          (data[0] == 0 && std::memcmp(data.data(), data.data() + 1, data.size() - 1) == 0);
 }
 
-/// Writes all of it. Returns the bytes written, or minus errno when none were. As with write(2), an
-/// error after some bytes gives a short count, and the write of the rest reports the error.
-ssize_t write_fully(int fd, std::vector<iovec> parts, std::uint64_t offset) {
-  std::size_t done = 0;
-  std::size_t first = 0;
-  while (first < parts.size()) {
-    const int count = static_cast<int>(std::min<std::size_t>(parts.size() - first, IOV_MAX));
-    const ssize_t put = ::pwritev(fd, &parts[first], count, static_cast<off_t>(offset + done));
-    if (put < 0 && errno == EINTR) continue;
-    if (put < 0) return done ? static_cast<ssize_t>(done) : -errno;
-    if (put == 0) break;
-    auto left = static_cast<std::size_t>(put);
-    done += left;
-    while (first < parts.size() && left >= parts[first].iov_len) left -= parts[first++].iov_len;
-    if (left > 0) {
-      parts[first].iov_base = static_cast<char*>(parts[first].iov_base) + left;
-      parts[first].iov_len -= left;
-    }
-  }
-  return static_cast<ssize_t>(done);
-}
-
 bool is_aligned(const std::vector<iovec>& parts) {
   return std::ranges::all_of(parts, [](const iovec& part) {
     return reinterpret_cast<std::uintptr_t>(part.iov_base) % page_bytes == 0 &&
@@ -93,11 +71,18 @@ Result<Read::Reply> Posix::serve(Call& call, Read& op) {
   Read::Reply reply;
   std::size_t done = 0;
   struct stat st{};
+  auto verify = [&]() -> Result<Void> {
+    const ssize_t good = target.data().verify(buffer.bytes(), done, op.offset);
+    if (good < 0) return fail(static_cast<Errno>(-good), name());
+    done = static_cast<std::size_t>(good);
+    return Void{};
+  };
   auto read_rest = [&]() -> Result<Void> {
     const ssize_t got =
         read_fully(target.fd(), buffer.data() + done, size - done, op.offset + done);
     if (got < 0) return fail(static_cast<Errno>(-got), name());
     done += static_cast<std::size_t>(got);
+    TRY_VOID(verify());
     if (::fstat(target.fd(), &st) != 0) return fail(last_errno(), name());
     reply.stat = target.iatt(st);
     return Void{};
@@ -115,7 +100,9 @@ Result<Read::Reply> Posix::serve(Call& call, Read& op) {
           return fail(static_cast<Errno>(-got), name());
         if (got < 0) return false;
         done = static_cast<std::size_t>(got);
-        return done == size || op.offset + done >= static_cast<std::uint64_t>(st.st_size);
+        if (done < size && op.offset + done < static_cast<std::uint64_t>(st.st_size)) return false;
+        TRY_VOID(verify());
+        return true;
       }));
   if (!is_done && size <= brief_bytes_max)
     TRY_VOID(offload_paced(uncached_read_pace_, read_rest, call.priority));
@@ -147,18 +134,19 @@ IoBuf aligned_copy(const Payload& data) {
 
 /// GlusterFS's clients repeat an append on the destination of a migration, where the migrator may
 /// have copied it already. So the data is written at its offset. If different bytes are there,
-/// another client has appended, and the data is appended after them. Returns as write_fully().
-ssize_t repeat_append(int fd, const Write& op, std::vector<iovec> parts) {
-  const Descriptor anywhere(
-      ::open(fmt::format("/proc/self/fd/{}", fd).c_str(), O_RDWR | O_CLOEXEC));
-  if (anywhere.get() < 0) return -errno;
+/// another client has appended, and the data is appended after them. Returns as DataFile::write.
+ssize_t repeat_append(const Brick& brick, const Target& target, const Write& op,
+                      std::vector<iovec> parts) {
+  const Descriptor opened(
+      ::open(fmt::format("/proc/self/fd/{}", target.fd()).c_str(), O_RDWR | O_CLOEXEC));
+  if (!opened) return -errno;
+  const DataFile anywhere(brick, target.gfid(), Node::of_fd(opened.get()));
   std::string there(op.data.size(), '\0');
-  const ssize_t got = read_fully(anywhere.get(), reinterpret_cast<std::byte*>(there.data()),
-                                 there.size(), op.offset);
+  const ssize_t got = anywhere.read(std::as_writable_bytes(std::span(there)), op.offset);
   if (got < 0) return got;
   there.resize(static_cast<std::size_t>(got));
-  const bool fits = op.data.to_string().starts_with(there);
-  return write_fully(fits ? anywhere.get() : fd, std::move(parts), op.offset);
+  return op.data.to_string().starts_with(there) ? anywhere.write(std::move(parts), op.offset)
+                                                : target.data().write(std::move(parts), op.offset);
 }
 
 }  // namespace
@@ -196,8 +184,8 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
     if (allowed != Errno::ok) return fail(allowed, name());
     const auto put_data = [&] {
       if ((open_flags & O_APPEND) && op.xdata.contains(names::protect_writes))
-        return repeat_append(target.fd(), op, std::move(parts));
-      return write_fully(target.fd(), std::move(parts), op.offset);
+        return repeat_append(*brick_, target, op, std::move(parts));
+      return target.data().write(std::move(parts), op.offset);
     };
     if (counted) {
       std::atomic<std::uint32_t>& sequence = target.object().versioned_writes;
@@ -233,6 +221,42 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
 
 // --- copy_file_range ----------------------------------------------------------------------------
 
+namespace {
+
+/// As copy_file_range(2), but through memory, so that checksums are verified and kept. Returns the
+/// bytes copied, or minus errno.
+ssize_t copy_through_memory(const Target& from, const Target& to, const CopyFileRange& op) {
+  const auto file_bytes = static_cast<std::uint64_t>(from.before().st_size);
+  const std::uint64_t size =
+      std::min<std::uint64_t>(op.size, file_bytes - std::min(file_bytes, op.off_in));
+  if ((to.open_flags() & O_APPEND) != 0) return -EBADF;
+  if (from.gfid() == to.gfid() && op.off_in < op.off_out + size && op.off_out < op.off_in + size)
+    return -EINVAL;
+  const IoBuf buffer = IoBuf::allocate(std::min<std::uint64_t>(op.size, 1 << 20));
+  std::uint64_t done = 0;
+  while (done < size) {
+    const auto part = buffer.bytes().first(std::min<std::uint64_t>(buffer.size(), op.size - done));
+    ssize_t moved = from.data().read(part, op.off_in + done);
+    const std::uint64_t count = std::min(static_cast<std::uint64_t>(moved), size - done);
+    if (moved > 0) moved = to.data().write({{buffer.data(), count}}, op.off_out + done);
+    if (moved < 0 && done == 0) return moved;
+    if (moved <= 0) break;
+    done += static_cast<std::uint64_t>(moved);
+  }
+  return static_cast<ssize_t>(done);
+}
+
+ssize_t copy_range(const Brick& brick, const Target& from, const Target& to,
+                   const CopyFileRange& op) {
+  const Epochs::Change running(brick.checksums().epochs());
+  if (running.keeps_checksums()) return copy_through_memory(from, to, op);
+  auto offset_in = static_cast<off64_t>(op.off_in), offset_out = static_cast<off64_t>(op.off_out);
+  const ssize_t copied = ::copy_file_range(from.fd(), &offset_in, to.fd(), &offset_out, op.size, 0);
+  return copied < 0 ? -errno : copied;
+}
+
+}  // namespace
+
 /// Runs in the thread pool, because it may copy a lot. cost  5 syscalls
 Result<CopyFileRange::Reply> Posix::serve(Call& call, CopyFileRange& op) {
   if (!op.from || !op.to) return raise(Errno::badf);
@@ -253,10 +277,8 @@ Result<CopyFileRange::Reply> Posix::serve(Call& call, CopyFileRange& op) {
     reply.prestat = to.iatt();
     const Errno allowed = check_overwrite(to.node(), op.xdata);
     if (allowed != Errno::ok) return fail(allowed, name());
-    auto offset_in = static_cast<off64_t>(op.off_in), offset_out = static_cast<off64_t>(op.off_out);
-    const ssize_t copied =
-        ::copy_file_range(from.fd(), &offset_in, to.fd(), &offset_out, op.size, 0);
-    if (copied < 0) return fail(last_errno(), name());
+    const ssize_t copied = copy_range(*brick_, from, to, op);
+    if (copied < 0) return fail(static_cast<Errno>(-copied), name());
     reply.copied = static_cast<std::uint32_t>(copied);
     TRY(reply.stat, from.iatt_after(call, call.time_flags & time_flags::atime));
     TRY(reply.poststat,
@@ -328,7 +350,7 @@ Result<Rchecksum::Reply> Posix::serve(Call& call, Rchecksum& op) {
   return offload(
       [&]() -> Result<Rchecksum::Reply> {
         TRY_VOID(target.resolve_open());
-        const ssize_t got = read_fully(target.fd(), buffer.data(), size, op.offset);
+        const ssize_t got = target.data().read(buffer.bytes().first(size), op.offset);
         if (got < 0) return fail(static_cast<Errno>(-got), name());
         const auto bytes = static_cast<std::size_t>(got);
         const auto* data = reinterpret_cast<const unsigned char*>(buffer.data());

@@ -5,15 +5,15 @@
 
 namespace ashlar::posix {
 
-/// cost  1 syscall; 2 for an inode whose type is not known yet
+/// cost  1 syscall; 1 more with O_TRUNC, and for an inode whose type is not known yet
 Result<Open::Reply> Posix::serve(Call& call, Open& op) {
   TRY(const InodePtr inode, inode_of(call, op.loc));
   if (op.flags & O_CREAT) TRY_VOID(check_space(call, op.xdata));
   Target target(*this, inode);
   const Settings& settings = *settings_;
   const std::uint32_t known_type = inode->type();
-  const int flags = (op.flags & ~(O_CREAT | O_EXCL | O_DIRECTORY | sync_open_flags)) | O_NOFOLLOW |
-                    O_CLOEXEC | (settings.options.o_direct ? O_DIRECT : 0);
+  const int flags = (op.flags & ~(O_CREAT | O_EXCL | O_TRUNC | O_DIRECTORY | sync_open_flags)) |
+                    O_NOFOLLOW | O_CLOEXEC | (settings.options.o_direct ? O_DIRECT : 0);
   Descriptor file;
   auto work = [&]() -> Result<Void> {
     std::uint32_t type = known_type;
@@ -29,6 +29,12 @@ Result<Open::Reply> Posix::serve(Call& call, Open& op) {
     if (!file && errno == ENOENT)
       file = Descriptor(::openat(brick_->unlink_dir(), gfid.text().c_str(), flags));
     if (!file) return fail(last_errno(), name());
+    if ((op.flags & O_TRUNC) != 0 && type == S_IFREG) {
+      const bool is_writable = (flags & O_ACCMODE) != O_RDONLY;
+      const Node node = is_writable ? Node::of_fd(file.get()) : brick_->handle(gfid);
+      if (const Errno cut = DataFile(*brick_, gfid, node).truncate(0); cut != Errno::ok)
+        return fail(cut, name());
+    }
     const std::uint32_t stamped = call.time_flags & time_flags::atime;
     if (stamped && settings.options.ctime)
       target.object().times.advance(Node::of_fd(file.get()), stamped, call.time);

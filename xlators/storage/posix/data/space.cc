@@ -16,21 +16,6 @@ bool is_range(std::uint64_t offset, std::uint64_t size) {
          size <= static_cast<std::uint64_t>(INT64_MAX) - offset;
 }
 
-/// Writes zeros where the file system has no operation for it.
-Errno write_zeros(int fd, std::uint64_t offset, std::uint64_t size) {
-  constexpr std::size_t chunk_bytes = 64 * 1024;
-  static const std::vector<char> zeros(chunk_bytes);
-  while (size > 0) {
-    const ssize_t put = ::pwrite(fd, zeros.data(), std::min<std::uint64_t>(size, chunk_bytes),
-                                 static_cast<off_t>(offset));
-    if (put < 0 && errno == EINTR) continue;
-    if (put < 0) return last_errno();
-    offset += static_cast<std::uint64_t>(put);
-    size -= static_cast<std::uint64_t>(put);
-  }
-  return Errno::ok;
-}
-
 /// Runs `change` in the thread pool, and returns the file's attributes before and after it.
 template <class F, class Change>
 Result<PrePostReply> change_allocation(const Brick& brick, const Call& call, F& op, Target& target,
@@ -63,11 +48,8 @@ Result<Truncate::Reply> Posix::serve(Call& call, Truncate& op) {
     if (target.is_dir()) return fail(Errno::isdir, name());
     if (!S_ISREG(target.before().st_mode)) return fail(Errno::inval, name());
     PrePostReply reply{.prestat = target.iatt()};
-    const auto size = static_cast<off_t>(op.offset);
-    const int outcome = target.node().is_open()
-                            ? ::ftruncate(target.fd(), size)
-                            : ::truncate(brick_->handle_path(target.gfid()).c_str(), size);
-    if (outcome != 0) return fail(last_errno(), name());
+    if (const Errno cut = target.data().truncate(op.offset); cut != Errno::ok)
+      return fail(cut, name());
     TRY(reply.poststat, target.iatt_after(call));
     return reply;
   });
@@ -81,8 +63,8 @@ Result<Ftruncate::Reply> Posix::serve(Call& call, Ftruncate& op) {
   return offload_brief([&]() -> Result<PrePostReply> {
     TRY_VOID(target.resolve_open());
     PrePostReply reply{.prestat = target.iatt()};
-    if (::ftruncate(target.fd(), static_cast<off_t>(op.offset)) != 0)
-      return fail(last_errno(), name());
+    if (const Errno cut = target.data().truncate(op.offset); cut != Errno::ok)
+      return fail(cut, name());
     TRY(reply.poststat, target.iatt_after(call));
     return reply;
   });
@@ -102,10 +84,7 @@ Result<Fallocate::Reply> Posix::serve(Call& call, Fallocate& op) {
         (op.flags & FALLOC_FL_KEEP_SIZE) != 0 ||
         op.offset + op.size <= static_cast<std::uint64_t>(target.before().st_size);
     if (lacks_space && !needs_none) return Errno::nospc;
-    return ::fallocate(target.fd(), static_cast<int>(op.flags), static_cast<off_t>(op.offset),
-                       static_cast<off_t>(op.size)) == 0
-               ? Errno::ok
-               : last_errno();
+    return target.data().allocate(static_cast<int>(op.flags), op.offset, op.size);
   });
 }
 
@@ -115,10 +94,7 @@ Result<Discard::Reply> Posix::serve(Call& call, Discard& op) {
   if (!is_range(op.offset, op.size)) return raise(Errno::inval);
   Target target(*this, op.fd);
   return change_allocation(*brick_, call, op, target, [&]() -> Errno {
-    return ::fallocate(target.fd(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
-                       static_cast<off_t>(op.offset), static_cast<off_t>(op.size)) == 0
-               ? Errno::ok
-               : last_errno();
+    return target.data().allocate(FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, op.offset, op.size);
   });
 }
 
@@ -128,12 +104,8 @@ Result<Zerofill::Reply> Posix::serve(Call& call, Zerofill& op) {
   if (!is_range(op.offset, op.size)) return raise(Errno::inval);
   Target target(*this, op.fd);
   return change_allocation(*brick_, call, op, target, [&]() -> Errno {
-    Errno outcome = Errno::ok;
-    if (::fallocate(target.fd(), FALLOC_FL_ZERO_RANGE, static_cast<off_t>(op.offset),
-                    static_cast<off_t>(op.size)) != 0)
-      outcome = last_errno();
-    if (outcome == Errno::opnotsupp) outcome = write_zeros(target.fd(), op.offset, op.size);
-    return outcome;
+    const Errno outcome = target.data().allocate(FALLOC_FL_ZERO_RANGE, op.offset, op.size);
+    return outcome == Errno::opnotsupp ? target.data().write_zeros(op.offset, op.size) : outcome;
   });
 }
 

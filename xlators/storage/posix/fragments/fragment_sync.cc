@@ -7,6 +7,7 @@
 #include <array>
 
 #include "protocol/disperse_keys.h"
+#include "xlators/storage/posix/data/data_file.h"
 #include "xlators/storage/posix/fragments/last_change.h"
 
 namespace ashlar::posix {
@@ -49,8 +50,9 @@ Result<Void> roll_fragment_back(const Brick& brick, const Gfid& gfid, const Node
   mark.has_failed = true;
   TRY_VOID(store_mark_durably(file, mark));
   remove_change_record(brick, gfid);
-  if (::ftruncate(file.fd(), static_cast<off_t>(target.length)) != 0) return fail(last_errno());
-  TRY_VOID(brick.undo_logs().restore(gfid, file.fd(), target));
+  const DataFile data(brick, gfid, file, st.st_ino);
+  TRY_VOID(checked(data.truncate(target.length)));
+  TRY_VOID(brick.undo_logs().restore(gfid, data, target));
   TRY_VOID(set_data_version(file, version, target.size));
   TRY_VOID(sync_fragment(file));
   mark.synced = SyncPoint{.version = version, .size = target.size, .length = target.length};
@@ -88,7 +90,7 @@ Result<Void> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, const 
     TRY_VOID(store_mark(file, mark));
   }
   if (!write.base) return Void{};
-  return brick.undo_logs().save(gfid, file.fd(), *write.base, offset, bytes);
+  return brick.undo_logs().save(gfid, {brick, gfid, file}, *write.base, offset, bytes);
 }
 
 Result<Void> describe_fragment(const Brick& brick, const Gfid& gfid, const Node& file,

@@ -7,10 +7,10 @@
 #include <algorithm>
 #include <cstring>
 
-#include "core/file_read.h"
 #include "core/lane.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/recovery_keys.h"
+#include "xlators/storage/posix/data/data_file.h"
 #include "xlators/storage/posix/metadata/xattrop.h"
 
 namespace ashlar::posix {
@@ -55,21 +55,14 @@ Result<std::uint64_t> read_size(const Node& node) {
 
 /// A fragment that has lost its end in a power loss is never extended, because that would hide the
 /// loss.
-Errno restore_data(int fd, const ChangeRecord& record, std::span<const std::byte> saved) {
+Errno restore_data(const DataFile& file, const ChangeRecord& record,
+                   std::span<const std::byte> saved) {
   struct stat st;
-  if (::fstat(fd, &st) != 0) return last_errno();
+  if (::fstat(file.fd(), &st) != 0) return last_errno();
   const auto length = static_cast<std::uint64_t>(st.st_size);
   if (length < record.offset) saved = {};
-  std::size_t done = 0;
-  while (done < saved.size()) {
-    const ssize_t put = ::pwrite(fd, saved.data() + done, saved.size() - done,
-                                 static_cast<off_t>(record.offset + done));
-    if (put < 0 && errno == EINTR) continue;
-    if (put < 0) return last_errno();
-    done += static_cast<std::size_t>(put);
-  }
-  if (length <= record.length) return Errno::ok;
-  return ::ftruncate(fd, static_cast<off_t>(record.length)) == 0 ? Errno::ok : last_errno();
+  if (const Errno put = file.write_all(saved, record.offset); put != Errno::ok) return put;
+  return length <= record.length ? Errno::ok : file.truncate(record.length);
 }
 
 /// Opens the object's file for reading and writing.
@@ -112,9 +105,10 @@ Result<Void> write_versioned(const Brick& brick, const Gfid& gfid, const Node& f
                       .targets = wanted.targets};
   record.after = advanced_version(record.before, big_endian(wanted.step) + std::string(8, '\0'));
   if (offset < length) record.saved_bytes = std::min(bytes, length - offset);
+  const DataFile data(brick, gfid, file, st.st_ino);
   std::vector<std::byte> saved(record.saved_bytes);
   if (!saved.empty()) {
-    const ssize_t got = read_fully(file.fd(), saved.data(), saved.size(), offset);
+    const ssize_t got = data.read(saved, offset);
     if (got < 0) return brick.fail(static_cast<Errno>(-got));
     saved.resize(static_cast<std::size_t>(got));
     record.saved_bytes = saved.size();
@@ -128,7 +122,7 @@ Result<Void> write_versioned(const Brick& brick, const Gfid& gfid, const Node& f
   if (outcome == Errno::ok && record.size_before != record.size_after)
     outcome = file.set_xattr(size_xattr, big_endian(record.size_after), 0);
   if (outcome == Errno::ok) return Void{};
-  const Errno restored = restore_data(file.fd(), record, saved);
+  const Errno restored = restore_data(data, record, saved);
   const Errno counted = file.set_xattr(version_xattr, text_of(record.before), 0);
   if (restored != Errno::ok || counted != Errno::ok)
     return brick.fail(Errno::io,
@@ -177,7 +171,8 @@ Errno roll_back_change(const Brick& brick, const Gfid& gfid, const Node& node,
     if (!mark) return mark.error().code;
     if (*mark && (*mark)->synced) return Errno::nodata;
     const Descriptor file = open_file(brick, gfid);
-    outcome = file ? restore_data(file.get(), *record, saved) : last_errno();
+    outcome =
+        file ? restore_data({brick, gfid, Node::of_fd(file.get())}, *record, saved) : last_errno();
     if (outcome == Errno::ok)
       outcome = node.set_xattr(size_xattr, big_endian(record->size_before), 0);
   }
@@ -218,7 +213,7 @@ void recover_changes(const Brick& brick, const Log& log) {
     if (!version) {
       recovered = version.error().code;
     } else if (version == record->before) {
-      recovered = restore_data(file.get(), *record, saved);
+      recovered = restore_data({brick, gfid, node}, *record, saved);
       if (recovered == Errno::ok) remove_change_record(brick, gfid);
     } else if (version == record->after) {
       recovered = node.set_xattr(size_xattr, big_endian(record->size_after), 0);

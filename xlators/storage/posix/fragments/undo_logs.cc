@@ -10,6 +10,7 @@
 
 #include "core/file_read.h"
 #include "xlators/storage/posix/backend/backend.h"
+#include "xlators/storage/posix/data/data_file.h"
 
 namespace ashlar::posix {
 namespace {
@@ -69,16 +70,9 @@ Result<bool> get_all(int fd, std::span<std::byte> data, std::uint64_t offset) {
   return static_cast<std::size_t>(got) == data.size();
 }
 
-Result<Void> put_zeros(int fd, std::uint64_t offset, std::uint64_t bytes) {
-  if (::fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, static_cast<off_t>(offset),
-                  static_cast<off_t>(bytes)) == 0)
-    return Void{};
-  if (errno != EOPNOTSUPP) return fail(last_errno());
-  const std::vector<std::byte> zeros(std::min(bytes, undo_record_bytes_max));
-  for (std::uint64_t done = 0; done < bytes; done += zeros.size())
-    TRY_VOID(
-        put_all(fd, std::span(zeros).first(std::min(zeros.size(), bytes - done)), offset + done));
-  return Void{};
+Errno put_zeros(const DataFile& file, std::uint64_t offset, std::uint64_t bytes) {
+  const Errno punched = file.allocate(FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset, bytes);
+  return punched == Errno::opnotsupp ? file.write_zeros(offset, bytes) : punched;
 }
 
 /// Calls `use(record, saved)` for each record, and returns the offset at which the log ends.
@@ -106,18 +100,20 @@ Result<std::uint64_t> for_each_record(int private_dir, const Gfid& gfid, Use use
 }
 
 /// Reads the next record from `offset` up to `end`. A hole is taken whole, up to `limit`.
-Result<UndoRecord> read_record(int fd, std::uint64_t offset, std::uint64_t end, std::uint64_t limit,
-                               std::vector<std::byte>& saved) {
+Result<UndoRecord> read_record(const DataFile& file, std::uint64_t offset, std::uint64_t end,
+                               std::uint64_t limit, std::vector<std::byte>& saved) {
   UndoRecord record{.base = {}, .offset = offset};
-  const off_t data = ::lseek(fd, static_cast<off_t>(offset), SEEK_DATA);
+  const off_t data = ::lseek(file.fd(), static_cast<off_t>(offset), SEEK_DATA);
   std::uint64_t hole_end = data < 0 ? offset : std::min(static_cast<std::uint64_t>(data), limit);
   if (data < 0 && errno == ENXIO) hole_end = limit;
   record.is_hole = hole_end > offset ? 1 : 0;
   record.bytes =
       hole_end > offset ? hole_end - offset : std::min(end - offset, undo_record_bytes_max);
   saved.resize(record.is_hole != 0 ? 0 : record.bytes);
-  TRY(const bool is_complete, get_all(fd, saved, offset));
-  if (!is_complete) return fail(Errno::io, {}, "the fragment is shorter than at its last sync");
+  const ssize_t got = file.read(saved, offset);
+  if (got < 0) return fail(static_cast<Errno>(-got));
+  if (got != std::ssize(saved))
+    return fail(Errno::io, {}, "the fragment is shorter than at its last sync");
   return record;
 }
 
@@ -186,8 +182,8 @@ Result<int> UndoLogs::open_for_writing(const Gfid& gfid, Index& index) const {
   return fd;
 }
 
-Result<Void> UndoLogs::save(const Gfid& gfid, int fd, const SyncPoint& base, std::uint64_t offset,
-                            std::uint64_t bytes) {
+Result<Void> UndoLogs::save(const Gfid& gfid, const DataFile& file, const SyncPoint& base,
+                            std::uint64_t offset, std::uint64_t bytes) {
   if (bytes == 0 || offset >= base.length) return Void{};
   TRY(std::shared_ptr<Index> index, find(gfid));
   if (!index) {
@@ -222,7 +218,7 @@ Result<Void> UndoLogs::save(const Gfid& gfid, int fd, const SyncPoint& base, std
       continue;
     }
     const std::uint64_t limit = next == index->saved.end() ? base.length : next->first;
-    TRY(UndoRecord record, read_record(fd, at, std::min(end, limit), limit, saved));
+    TRY(UndoRecord record, read_record(file, at, std::min(end, limit), limit, saved));
     record.base = base;
     record.hash = record.hash_with(saved);
     TRY_VOID(put_all(log.get(), std::as_bytes(std::span(&record, 1)), file_bytes));
@@ -237,12 +233,14 @@ Result<Void> UndoLogs::save(const Gfid& gfid, int fd, const SyncPoint& base, std
   return Void{};
 }
 
-Result<Void> UndoLogs::restore(const Gfid& gfid, int fd, const SyncPoint& base) {
+Result<Void> UndoLogs::restore(const Gfid& gfid, const DataFile& file, const SyncPoint& base) {
   TRY(const std::shared_ptr<Index> index, find(gfid));
   if (!index || index->base != base) return Void{};
-  const auto put = [&](const UndoRecord& record, std::span<const std::byte> saved) {
-    return record.is_hole != 0 ? put_zeros(fd, record.offset, record.bytes)
-                               : put_all(fd, saved, record.offset);
+  const auto put = [&](const UndoRecord& record, std::span<const std::byte> saved) -> Result<Void> {
+    const Errno outcome = record.is_hole != 0 ? put_zeros(file, record.offset, record.bytes)
+                                              : file.write_all(saved, record.offset);
+    if (outcome != Errno::ok) return fail(outcome);
+    return Void{};
   };
   TRY(const std::uint64_t end, for_each_record(private_dir_, gfid, put));
   if (end < index->file_bytes) return fail(Errno::io, {}, "the undo log is damaged");

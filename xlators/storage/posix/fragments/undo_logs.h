@@ -13,6 +13,8 @@
 
 namespace ashlar::posix {
 
+class DataFile;
+
 /// The synced bytes that writes have replaced in fragments of dispersed files. They are on the
 /// disk, in .glusterfs/undo/GFID, before the write begins, so that all bricks can return to the
 /// same state after a power loss.
@@ -27,12 +29,12 @@ class UndoLogs {
   /// The state to which the file's log leads back; empty if it has none.
   /// cost  none, except at the first use of a log of the last process. errors  those of reading it
   Result<std::optional<SyncPoint>> base_of(const Gfid& gfid);
-  /// Makes sure that the log holds what `fd` had at `base` in this range. A log for another base is
+  /// Makes sure that the log holds what `file` had at `base` in this range. A log for another base is
   /// replaced. cost  none for a range that is saved already or lies behind `base`, else 1 sync
-  Result<Void> save(const Gfid& gfid, int fd, const SyncPoint& base, std::uint64_t offset,
-                    std::uint64_t bytes);
-  /// Writes the saved bytes back to `fd`, if the log leads to `base`. The log stays.
-  Result<Void> restore(const Gfid& gfid, int fd, const SyncPoint& base);
+  Result<Void> save(const Gfid& gfid, const DataFile& file, const SyncPoint& base,
+                    std::uint64_t offset, std::uint64_t bytes);
+  /// Writes the saved bytes back to `file`, if the log leads to `base`. The log stays.
+  Result<Void> restore(const Gfid& gfid, const DataFile& file, const SyncPoint& base);
   /// Removes the file's log, if it has one.
   void remove(const Gfid& gfid);
 

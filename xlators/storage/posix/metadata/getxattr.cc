@@ -178,6 +178,7 @@ Result<Fgetxattr::Reply> Posix::describe_local_file(Target& target) {
                        .descriptor = target.fd(),
                        .device = target.before().st_dev,
                        .ino = target.before().st_ino};
+  if (brick_->checksums().epochs().is_enabled()) return describe_checked_file(target, file);
   Fgetxattr::Reply reply;
   reply.dict.set_text(LocalFile::key, file.text());
   return reply;

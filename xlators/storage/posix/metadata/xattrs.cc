@@ -7,9 +7,9 @@
 #include <algorithm>
 #include <array>
 
-#include "core/file_read.h"
 #include "protocol/disperse_keys.h"
 #include "xlators/storage/posix/backend/back_refs.h"
+#include "xlators/storage/posix/data/data_file.h"
 #include "xlators/storage/posix/metadata/acl_text.h"
 
 namespace ashlar::posix {
@@ -38,10 +38,13 @@ bool matches(const char* pattern, std::string_view text) {
 
 bool is_pattern(std::string_view key) { return key.find_first_of("*?[") != std::string_view::npos; }
 
+/// GlusterFS's bitrot detection leaves these. They describe one copy, so heal must not see them.
+bool is_of_bitrot(std::string_view name) { return name.starts_with("trusted.bit-rot."); }
+
 bool is_listed_by_list_xattr(std::string_view name) {
   return !is_identity(name) && name != "security.selinux" && !is_gfid2path(name) &&
          !is_georep(name) && !name.starts_with("trusted.glusterfs.quota.") &&
-         name != disperse_keys::sync_mark.text;
+         name != disperse_keys::sync_mark.text && !is_of_bitrot(name);
 }
 
 /// True for keys whose answers are xattrs on the disk.
@@ -69,7 +72,8 @@ Result<Void> add_text(std::string_view key, Result<std::string> text, Dict& repl
   return Void{};
 }
 
-void add_content(Node& node, const struct stat& st, const DictValue* limit, Dict& reply) {
+void add_content(const Brick& brick, const Gfid& gfid, Node& node, const struct stat& st,
+                 const DictValue* limit, Dict& reply) {
   const auto* unsigned_limit = std::get_if<std::uint64_t>(limit);
   const auto* signed_limit = std::get_if<std::int64_t>(limit);
   const std::uint64_t bytes_max = unsigned_limit ? *unsigned_limit
@@ -79,11 +83,12 @@ void add_content(Node& node, const struct stat& st, const DictValue* limit, Dict
   const auto size = static_cast<std::uint64_t>(st.st_size);
   if (!S_ISREG(st.st_mode) || size > std::min(bytes_max, content_bytes_max)) return;
   if (node.open_for_xattrs() != Errno::ok) return;
-  std::string bytes(size, '\0');
+  std::string bytes(size + 1, '\0');  // the short read proves that the last block ends here
   // The content is optional. Without it the client reads the file, and gets the error then.
-  const ssize_t got = read_fully(node.fd(), reinterpret_cast<std::byte*>(bytes.data()), size, 0);
+  const ssize_t got =
+      DataFile(brick, gfid, node, st.st_ino).read(std::as_writable_bytes(std::span(bytes)), 0);
   if (got < 0) return;
-  bytes.resize(static_cast<std::size_t>(got));
+  bytes.resize(std::min(static_cast<std::uint64_t>(got), size));
   reply.set_bytes(keys::content, std::move(bytes));
 }
 
@@ -98,7 +103,7 @@ Result<Void> add_special(const XattrRequest& request, const Dict::Entry& entry, 
                          const struct stat& st, const Gfid& gfid, Dict& reply) {
   const std::string_view key = entry.first.text();
   if (key == keys::content.text) {
-    add_content(node, st, &entry.second, reply);
+    add_content(request.brick, gfid, node, st, &entry.second, reply);
   } else if (key == keys::get_size.text) {
     if (S_ISREG(st.st_mode)) reply.set_uint(keys::get_size, static_cast<std::uint64_t>(st.st_size));
   } else if (key == keys::request_link_count.text) {
@@ -160,7 +165,7 @@ bool is_georep(std::string_view name) {
 }
 
 bool is_hidden_in_list(std::string_view name, std::int32_t pid) {
-  return is_identity(name) || is_gfid2path(name) || is_georep(name) ||
+  return is_identity(name) || is_gfid2path(name) || is_georep(name) || is_of_bitrot(name) ||
          name == disperse_keys::sync_mark.text || (name == names::mdata && pid >= 0);
 }
 

@@ -1,0 +1,224 @@
+// The command volume bitrot, and the text and XML of its scrub status.
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <ctime>
+#include <string>
+#include <string_view>
+
+#include "cli/commands/command.h"
+#include "cli/commands/patterns.h"
+#include "cli/render/fields.h"
+#include "cli/render/show.h"
+#include "cli/render/xml.h"
+#include "cli/shell/session.h"
+#include "cli/shell/words.h"
+
+namespace ashlar::cli {
+namespace {
+
+struct BitrotVerb {
+  std::string_view word;
+  std::string_view values;  ///< The words that may follow, between blanks; # a number; / a path.
+  std::string_view complaint = {};
+};
+
+constexpr std::array<BitrotVerb, 8> bitrot_verbs = {
+    {{"enable", ""},
+     {"disable", ""},
+     {"accept", "/"},
+     {"scrub-throttle", " lazy normal aggressive ", "Invalid scrub-throttle option for bitrot"},
+     {"scrub-frequency", " hourly daily weekly biweekly monthly minute ",
+      "Invalid frequency option for bitrot"},
+     {"scrub", " pause resume status ondemand ", "Invalid scrub option for bitrot"},
+     {"signing-time", "#", "Expiry time  value should not be less than 1"},
+     {"signer-threads", "#", "signer-threads value should not be less than 1"}}};
+
+bool is_value_of(const BitrotVerb& verb, const std::string& value) {
+  if (verb.values != "#")
+    return verb.values == "/" || verb.values.contains(fmt::format(" {} ", value));
+  int count = 0;
+  const char* end = value.data() + value.size();
+  return std::from_chars(value.data(), end, count).ptr == end && count > 0;
+}
+
+Parsed parse_bitrot(Session& session, Args args) {
+  if (args.size() < 2 || args.size() > 3) return std::unexpected(Refusal::usage());
+  const auto verb = std::ranges::find(bitrot_verbs, std::string_view(args[1]), &BitrotVerb::word);
+  if (verb == bitrot_verbs.end()) {
+    Refusal refusal;
+    refusal.out = fmt::format("Invalid bit rot option : {}\n", args[1]);
+    return std::unexpected(std::move(refusal));
+  }
+  if (verb->values.empty() != (args.size() == 2)) {
+    if (args.size() == 3) return std::unexpected(Refusal::usage());
+    return std::unexpected(
+        Refusal::usage(fmt::format("Missing {} value for bitrot option", verb->word)));
+  }
+  if (args.size() == 3 && !is_value_of(*verb, args[2]))
+    return std::unexpected(Refusal::usage(verb->complaint));
+  if (verb->word == "accept" &&
+      !session.confirm("The file's corrupted data will be served from now on, and will never be "
+                       "repaired. Do you want to continue?"))
+    return std::unexpected(Refusal::declined());
+  if (verb->word == "scrub" && args[2] == "status")
+    return request(cli_protocol::op::volume_scrub_status, {{"volname", args[0]}});
+  return request(cli_protocol::op::volume_bitrot,
+                 {{"volname", args[0]}, {"words", Words(args.begin() + 1, args.end())}});
+}
+
+// --- scrub status -------------------------------------------------------------------------------
+
+/// A brick that is offline has no numbers.
+std::int64_t of_scrubber(const nlohmann::json& brick, const char* name) {
+  return flag(brick, "online") ? number(brick, name) : 0;
+}
+
+struct NodeScrub {
+  std::int64_t scrubbed = 0, skipped = 0, errors = 0, repaired = 0, unprotected = 0;
+  std::int64_t end_s = 0, duration_s = 0;
+  bool is_pending = false, is_renewing = false;
+
+  explicit NodeScrub(const nlohmann::json& node) {
+    for (const nlohmann::json& brick : list(node, "bricks")) {
+      scrubbed += of_scrubber(brick, "scrubbed_files");
+      skipped += of_scrubber(brick, "skipped_files");
+      errors += of_scrubber(brick, "damaged_files");
+      repaired += of_scrubber(brick, "repaired_blocks");
+      unprotected += of_scrubber(brick, "unprotected_files");
+      end_s = std::max(end_s, of_scrubber(brick, "last_end_s"));
+      duration_s = std::max(duration_s, of_scrubber(brick, "last_duration_s"));
+      is_pending = is_pending || of_scrubber(brick, "last_end_s") == 0;
+      is_renewing = is_renewing || of_scrubber(brick, "renewing") != 0;
+    }
+  }
+  std::string end() const {
+    if (is_pending) return "Scrubber pending to complete.";
+    return fmt::format("{:%Y-%m-%d %H:%M:%S} +0000", fmt::gmtime(static_cast<std::time_t>(end_s)));
+  }
+};
+
+std::string scrub_duration(std::int64_t seconds) {
+  return fmt::format("{}:{}:{}:{}", seconds / 86400, seconds / 3600 % 24, seconds / 60 % 60,
+                     seconds % 60);
+}
+
+std::string_view scrub_activity(const nlohmann::json& brick) {
+  if (!flag(brick, "online")) return "offline";
+  if (number(brick, "enabled") == 0) return "failed";
+  if (number(brick, "renewing") != 0) return "computing checksums";
+  return number(brick, "scrubbing") != 0 ? "scrubbing" : "idle";
+}
+
+bool is_scrubber_busy(const nlohmann::json& brick) {
+  return of_scrubber(brick, "renewing") != 0 || of_scrubber(brick, "scrubbing") != 0;
+}
+
+std::string scrub_state(const nlohmann::json& data) {
+  if (flag(data, "paused")) return "pause (Idle)";
+  for (const nlohmann::json& node : list(data, "nodes"))
+    if (std::ranges::any_of(list(node, "bricks"), is_scrubber_busy)) return "Active (In Progress)";
+  return "Active (Idle)";
+}
+
+std::string scrub_node_text(const nlohmann::json& node) {
+  const NodeScrub total(node);
+  std::string out = fmt::format(
+      "Node: {}\n\nNumber of Scrubbed files: {}\n\nNumber of Skipped files: {}\n\n"
+      "Last completed scrub time: {}\n\nDuration of last scrub (D:M:H:M:S): {}\n\n"
+      "Error count: {}\n\n",
+      text(node, "name"), total.scrubbed, total.skipped, total.end(),
+      scrub_duration(total.duration_s), total.errors);
+  if (total.errors > 0) out += "Corrupted object's [GFID]:\n\n";
+  std::string progress;
+  for (const nlohmann::json& brick : list(node, "bricks")) {
+    progress += fmt::format("Brick {}: {}", text(brick, "path"), scrub_activity(brick));
+    if (is_scrubber_busy(brick))
+      progress += fmt::format(", {}% done", number(brick, "permille") / 10);
+    if (of_scrubber(brick, "permille") > 0)
+      progress += ", time left (D:H:M:S): " + scrub_duration(number(brick, "seconds_left"));
+    progress += "\n\n";
+    for (const nlohmann::json& file : field(brick, "files"))
+      out += fmt::format("{} ==> BRICK: {}\n path: {}\n\n", text(file, "gfid"), text(brick, "path"),
+                         text(file, "path"));
+  }
+  return fmt::format(
+      "{}Repaired blocks: {}\n\nFiles without checksums: {}\n\n{}", out, total.repaired,
+      total.is_renewing ? "not known yet" : std::to_string(total.unprotected), progress);
+}
+
+std::string scrub_text(const std::string& volume, const nlohmann::json& data) {
+  const std::string rule = std::string(57, '=') + "\n\n";
+  std::string out = fmt::format(
+      "\nVolume name : {0}\n\nState of scrub: {1}\n\nScrub impact: {2}\n\nScrub frequency: {3}\n\n"
+      "Bitrot error log location: {4}\n\nScrubber error log location: {4}\n\n",
+      volume, scrub_state(data), text(data, "throttle"), text(data, "frequency"),
+      text(data, "log_directory"));
+  for (const nlohmann::json& node : list(data, "nodes")) out += "\n" + rule + scrub_node_text(node);
+  return out + rule;
+}
+
+void add_scrub_node(XmlDocument& xml, const nlohmann::json& node) {
+  const NodeScrub total(node);
+  xml.begin("node");
+  xml.element("nodeName", text(node, "name"));
+  xml.element("scrubbedFiles", total.scrubbed);
+  xml.element("skipped", total.skipped);
+  xml.element("lastScrubTime", total.is_pending ? "N/A" : total.end());
+  xml.element("duration", total.duration_s);
+  xml.element("errorCount", total.errors);
+  xml.element("repairedBlocks", total.repaired);
+  xml.element("filesWithoutChecksums",
+              total.is_renewing ? "N/A" : std::to_string(total.unprotected));
+  for (const nlohmann::json& brick : list(node, "bricks")) {
+    xml.begin("brick");
+    xml.element("path", text(brick, "path"));
+    xml.element("activity", scrub_activity(brick));
+    xml.element("percentDone", of_scrubber(brick, "permille") / 10);
+    xml.element("timeLeft", of_scrubber(brick, "seconds_left"));
+    for (const nlohmann::json& file : field(brick, "files")) {
+      xml.begin("file");
+      xml.attribute("gfid", text(file, "gfid"));
+      xml.raw_text(text(file, "path"));
+      xml.end();
+    }
+    xml.end();
+  }
+  xml.end();
+}
+
+Output show_bitrot(const Exchange& exchange) {
+  if (exchange.failed() || exchange.request.op != cli_protocol::op::volume_scrub_status)
+    return show_message(exchange,
+                        fmt::format("Bitrot command failed : {}\n", exchange.reply.op_errstr));
+  const nlohmann::json& data = exchange.reply.data;
+  const std::string& volume = text(exchange.request.args, "volname");
+  if (!exchange.xml) return success(scrub_text(volume, data));
+  XmlDocument xml;
+  xml.begin_envelope(exchange.reply);
+  xml.begin("volBitrot");
+  xml.element("volName", volume);
+  xml.element("scrubState", scrub_state(data));
+  xml.element("scrubImpact", text(data, "throttle"));
+  xml.element("scrubFrequency", text(data, "frequency"));
+  xml.element("logLocation", text(data, "log_directory"));
+  for (const nlohmann::json& node : list(data, "nodes")) add_scrub_node(xml, node);
+  return document(xml.finish());
+}
+
+}  // namespace
+
+std::span<const Command> volume_bitrot_commands() {
+  static constexpr Command commands[] = {
+      {.words = "volume bitrot",
+       .usage = pattern::bitrot_usage,
+       .parse = parse_bitrot,
+       .show = show_bitrot},
+  };
+  return commands;
+}
+
+}  // namespace ashlar::cli

@@ -1,0 +1,87 @@
+// The checksums of a file's blocks, as bricks keep them and as short-circuit reads verify them.
+// See docs/internals/checksums.md.
+#pragma once
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "core/file_read.h"
+#include "core/iobuf.h"
+#include "core/keys.h"
+#include "protocol/bitrot.h"
+#include "protocol/crc32c.h"
+
+/// Any thread. The functions that take a descriptor block.
+namespace ashlar::block_checksums {
+
+using bitrot::block_bytes;
+using bitrot::Blocks;
+using Sums = std::vector<std::uint32_t>;
+
+/// The checksums of the first blocks are in an xattr. That of block N beyond them is at offset
+/// 4 * N of the file's checksum file.
+inline constexpr std::uint64_t blocks_in_xattr = 8;
+
+/// A brick with checksums answers a request for a LocalFile with these two, the file and its
+/// checksum file. Clients that cannot verify do not know them, and so read through the brick.
+inline constexpr KeyName local_data{"ashlar.near-data"}, local_sums{"ashlar.near-sums"};
+
+/// Completes the checksum of a block of which `crc` covers the first `bytes`; the rest is zeros.
+inline std::uint32_t padded(std::uint32_t crc, std::size_t bytes) {
+  static constexpr std::array<std::byte, block_bytes> zeros{};
+  return crc32c(std::span(zeros).subspan(bytes), crc);
+}
+
+/// The checksum of a block that begins with `data`. That of a hole is 0.
+inline std::uint32_t of(std::span<const std::byte> data) {
+  return padded(crc32c(data, 0), data.size());
+}
+
+/// Reads a block and returns its checksum, with `known` in place of its bytes from `known_at` on.
+/// Empty if the block cannot be read; errno has the cause.
+inline std::optional<std::uint32_t> of_block(int fd, std::uint64_t block,
+                                             std::span<const std::byte> known = {},
+                                             std::size_t known_at = 0) {
+  const IoBuf buffer = IoBuf::allocate(block_bytes);
+  const ssize_t got =
+      ::pread(fd, buffer.data(), block_bytes, static_cast<off_t>(block * block_bytes));
+  if (got < 0) return std::nullopt;
+  std::fill(buffer.data() + got, buffer.data() + block_bytes, std::byte{0});
+  std::ranges::copy(known, buffer.data() + known_at);
+  return of(buffer.bytes());
+}
+
+/// Fills `sums`, which holds zeros, from a checksum file. Returns false if it cannot be read.
+inline bool read_sums(int fd, std::uint64_t first_block, std::span<std::uint32_t> sums) {
+  const std::span<std::byte> bytes = std::as_writable_bytes(sums);
+  return read_fully(fd, bytes.data(), bytes.size(), first_block * sizeof(std::uint32_t)) >= 0;
+}
+
+/// Compares `data`, which was read from `fd` at `offset`, with `sums`, which begin with the block
+/// of that offset and may end early. Returns the blocks that differ.
+/// cost  1 syscall for each block of which `data` has only a part, unless the file ends there
+inline std::vector<std::uint64_t> mismatches(int fd, std::span<const std::byte> data,
+                                             std::uint64_t offset, bool is_end_of_file,
+                                             const Sums& sums) {
+  std::vector<std::uint64_t> bad;
+  std::uint64_t block = offset / block_bytes;
+  std::size_t at = offset % block_bytes;
+  for (const std::uint32_t expected : sums) {
+    const auto part = data.first(std::min<std::size_t>(data.size(), block_bytes - at));
+    const bool is_whole = at == 0 && (part.size() == block_bytes || is_end_of_file);
+    if ((is_whole ? of(part) : of_block(fd, block, part, at)) != expected) bad.push_back(block);
+    data = data.subspan(part.size());
+    at = 0;
+    ++block;
+  }
+  return bad;
+}
+
+}  // namespace ashlar::block_checksums

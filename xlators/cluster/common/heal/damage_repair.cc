@@ -1,0 +1,70 @@
+// The self-heal daemon's repair of the blocks in which bricks have found a wrong checksum.
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <utility>
+
+#include "protocol/bitrot.h"
+#include "xlators/cluster/common/heal/heal_daemon.h"
+
+namespace ashlar::cluster {
+namespace {
+
+constexpr Nanos damage_poll_interval = std::chrono::seconds(5);
+
+struct RepairRetry {
+  Nanos delay = damage_poll_interval, due{0};
+};
+
+}  // namespace
+
+/// A file that cannot be repaired is tried less and less often, until a brick comes up or an
+/// operator starts a heal.
+void HealDaemon::repair_when_damaged(std::size_t child) {
+  std::map<Gfid, RepairRetry> retries;
+  std::uint64_t seen_wakes = wakes_;
+  while (this_fiber::sleep_for(damage_poll_interval) != Wake::canceled) {
+    if (!work_.heal_policy().repairs_damage || !may_run(child) || !is_local(child)) continue;
+    if (std::exchange(seen_wakes, wakes_) != wakes_) retries.clear();
+    Call call = daemon_call();
+    const auto listed = group_.wind(child, call, bitrot::request(bitrot::Request::list_damage));
+    if (!listed) continue;  // the brick has just disconnected, or its release has no checksums
+    const bitrot::Damage damage =
+        bitrot::decode_damage(listed->xdata.get_bytes(bitrot::damage_key).value_or(""));
+    std::erase_if(retries, [&](const auto& retry) { return !damage.contains(retry.first); });
+    for (const auto& [gfid, ranges] : damage) {
+      RepairRetry& retry = retries[gfid];
+      if (group_.lane().now() < retry.due || !may_run(child) || this_fiber::stopping()) continue;
+      if (const Result<Void> repaired = repair_file(child, gfid, ranges); !repaired)
+        group_.log().warning("the bad blocks of <gfid:{}> on {} are not repaired: {}", gfid.text(),
+                             group_[child].xlator->name(), describe(repaired.error()));
+      retry.due = group_.lane().now() + retry.delay;
+      retry.delay =
+          std::min<Nanos>(retry.delay * 2, std::chrono::seconds(work_.heal_policy().timeout_s));
+    }
+  }
+}
+
+Result<Void> HealDaemon::repair_file(std::size_t child, const Gfid& gfid,
+                                     const std::vector<bitrot::Blocks>& ranges) {
+  constexpr std::uint64_t blocks_at_once = 256;
+  const Call call = daemon_call();
+  const InodePtr inode = group_.inodes().intern(gfid, S_IFREG);
+  Result<Void> outcome = Void{};
+  for (const bitrot::Blocks range : ranges) {
+    for (std::uint64_t first = range.first; first < range.end; first += blocks_at_once) {
+      if (this_fiber::stopping()) return group_.raise(Errno::canceled);
+      const std::uint64_t bytes = std::min(range.end - first, blocks_at_once) * bitrot::block_bytes;
+      Result<Void> repaired = work_.repair_range(call, inode, child, first * bitrot::block_bytes,
+                                                 static_cast<std::uint32_t>(bytes));
+      if (!repaired && repaired.error() != Errno::io) return repaired;
+      if (!repaired) outcome = std::move(repaired);
+    }
+  }
+  TRY_VOID(outcome);
+  // The child may be behind, or a reader that met the damage has listed the file for heal.
+  TRY_VOID(work_.heal_object(call, inode));
+  return Void{};
+}
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,66 @@
+// The block checksums of a brick: what all its files share. Fops use them through DataFile.
+// See docs/internals/checksums.md.
+#pragma once
+
+#include <atomic>
+#include <list>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <unordered_map>
+
+#include "xlators/storage/posix/backend/backend.h"
+#include "xlators/storage/posix/checksums/damage_list.h"
+#include "xlators/storage/posix/checksums/epochs.h"
+
+namespace ashlar::posix {
+
+class FileChecksums;
+
+/// Any thread. Everything may block.
+class Checksums {
+ public:
+  /// In .glusterfs. It holds the checksum files and the scrubber's state.
+  static constexpr const char* directory = "checksums";
+
+  /// The arguments must outlive this object. Checksums are off until epochs().enable().
+  Checksums(const Brick& brick, const Log& log)
+      : brick_(brick), log_(log), epochs_(brick.unlink_dir()) {}
+
+  const Brick& brick() const { return brick_; }
+  const Log& log() const { return log_; }
+  Epochs& epochs() { return epochs_; }
+  DamageList& damage() { return damage_; }
+
+  /// Returns the one object for the file. The inode number tells a file that is unlinked but open
+  /// from a new one with the same gfid.
+  std::shared_ptr<FileChecksums> of(const Gfid& gfid, ino_t ino);
+  /// Call this when the file is gone. cost  1 syscall; none while checksums are off
+  void remove(const Gfid& gfid);
+  /// Frees the space of all checksums, after epochs().disable().
+  Errno remove_all();
+
+  /// The path of a file's checksum file, relative to .glusterfs.
+  static std::string path_of(const Gfid& gfid);
+  /// Creates the directories of such a path.
+  Errno make_directories(const std::string& path) const;
+
+  /// The files that have lost their checksums to an error, or could not get any.
+  std::atomic<std::uint64_t> unprotected_files = 0;
+
+ private:
+  /// Each may hold a descriptor.
+  static constexpr std::size_t cached_files_max = 1024;
+  using Files = std::list<std::shared_ptr<FileChecksums>>;
+  void evict_locked(Files::iterator file, Files& evicted);
+
+  const Brick& brick_;
+  const Log& log_;
+  Epochs epochs_;
+  DamageList damage_;
+  std::mutex mutex_;
+  Files files_;  ///< Most recently used first.
+  std::unordered_multimap<Gfid, Files::iterator, GfidHash> by_gfid_;
+};
+
+}  // namespace ashlar::posix

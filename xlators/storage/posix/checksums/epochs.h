@@ -1,0 +1,91 @@
+// Epochs decides which files still have valid checksums after an unclean stop.
+// docs/internals/checksums.md has the argument.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "core/result.h"
+
+namespace ashlar::posix {
+
+/// When a file was last changed.
+struct Stamp {
+  std::uint32_t generation = 0;  ///< Drawn when checksums are switched on; never 0.
+  std::uint32_t epoch = 0;
+};
+
+/// An epoch is the time between two checkpoints of features/index. The data and the checksums of
+/// a file reach the disk separately, so an unclean stop invalidates the last three epochs.
+///
+/// Any thread. The methods that return an Errno block, and change nothing if they fail.
+class Epochs {
+ public:
+  /// In .glusterfs/unlink. GlusterFS and releases without checksums empty that directory when they
+  /// start, which invalidates all checksums before they change a file.
+  static constexpr const char* file_name = "checksum-epochs";
+
+  /// Registers a change of file data for as long as it lasts.
+  class Change {
+   public:
+    explicit Change(Epochs& epochs);
+    ~Change() { --*counter_; }
+    Change(const Change&) = delete;
+    Change& operator=(const Change&) = delete;
+    /// False while checksums are off.
+    bool keeps_checksums() const { return keeps_checksums_; }
+
+   private:
+    std::atomic<std::uint32_t>* counter_;
+    bool keeps_checksums_ = false;
+  };
+
+  /// `directory` stays open.
+  explicit Epochs(int directory) : directory_(directory) {}
+
+  /// Continues the generation that the file records, or else begins `new_generation`.
+  Errno enable(std::uint32_t new_generation);
+  /// Invalidates all checksums.
+  Errno disable();
+  /// Begins the next epoch after a checkpoint. If the sync has failed, it invalidates the last
+  /// ones.
+  Errno advance(bool is_synced);
+  /// Call this after the last change and a sync of the file system.
+  Errno record_clean_stop();
+
+  bool is_enabled() const { return is_enabled_; }
+  /// True while a change is running that began before checksums were switched on.
+  bool has_unchecked_changes() const { return unchecked_changes_ > 0; }
+  /// The stamp for a change that begins now.
+  Stamp current() const;
+  bool is_valid(Stamp stamp) const;
+  /// True once after checksums have become invalid.
+  bool take_invalidation() { return has_invalidated_.exchange(false); }
+
+ private:
+  struct Record {
+    Stamp current;
+    bool is_stopped = false;
+    std::vector<std::pair<std::uint32_t, std::uint32_t>> invalid;  ///< First and last epochs.
+    void skip_recent(bool are_valid);
+  };
+  std::optional<Record> read() const;
+  Errno commit(Record record);
+
+  const int directory_;
+  std::mutex transition_;  ///< Held while the record is replaced, which waits for the disk.
+  bool has_failed_sync_ = false;
+  mutable std::mutex mutex_;
+  Record record_;
+  std::atomic<bool> is_enabled_ = false, has_invalidated_ = false;
+  std::atomic<std::uint32_t> unchecked_changes_ = 0;
+  std::array<std::atomic<std::uint32_t>, 2> changes_{};  ///< Running, of even and of odd epochs.
+};
+
+}  // namespace ashlar::posix

@@ -1,0 +1,333 @@
+// Reads and writes the checksum xattr and the checksum file of one file.
+#include "xlators/storage/posix/checksums/file_checksums.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace ashlar::posix {
+namespace {
+
+using block_checksums::blocks_in_xattr;
+
+/// Ashlar and GlusterFS both hide names of this pattern from clients, heal and rebalance.
+constexpr const char* checksums_xattr = "trusted.glusterfs.sums.stime";
+/// Of GlusterFS's bitrot detection.
+constexpr const char* bad_file_xattr = "trusted.bit-rot.bad-file";
+constexpr const char* signature_xattr = "trusted.bit-rot.signature";
+
+constexpr std::size_t sum_bytes = sizeof(std::uint32_t);
+constexpr std::uint64_t sums_per_write = 16384;
+
+Errno write_sums(int fd, std::uint64_t first_block, std::span<const std::byte> bytes) {
+  errno = ENOSPC;  // the cause of a short write
+  const auto offset = static_cast<off_t>(first_block * sum_bytes);
+  return ::pwrite(fd, bytes.data(), bytes.size(), offset) == std::ssize(bytes) ? Errno::ok
+                                                                               : last_errno();
+}
+
+Errno zero_sums(int fd, bitrot::Blocks blocks) {
+  struct stat st{};
+  if (::fstat(fd, &st) != 0) return last_errno();
+  const auto begin = static_cast<off_t>(blocks.first * sum_bytes);
+  if (begin >= st.st_size) return Errno::ok;
+  if (blocks.end == bitrot::Blocks::infinity)
+    return ::ftruncate(fd, begin) == 0 ? Errno::ok : last_errno();
+  const off_t end = std::min(static_cast<off_t>(blocks.end * sum_bytes), st.st_size);
+  return ::fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, begin, end - begin) == 0
+             ? Errno::ok
+             : last_errno();
+}
+
+Errno remove_if_present(const Node& node, const char* name) {
+  const Errno removed = node.remove_xattr(name);
+  return removed == Errno::nodata ? Errno::ok : removed;
+}
+
+}  // namespace
+
+FileChecksums::Lock::Lock(FileChecksums& file, Blocks blocks) : file_(file) {
+  std::unique_lock lock(file_.locks_mutex_);
+  place_ = file_.locks_.insert(file_.locks_.end(), blocks);
+  file_.unlocked_.wait(lock, [&] {
+    return std::none_of(file_.locks_.begin(), place_,
+                        [&](Blocks earlier) { return earlier.overlaps(blocks); });
+  });
+}
+
+FileChecksums::Lock::~Lock() {
+  if (is_changing_) --file_.changes_;
+  const std::lock_guard lock(file_.locks_mutex_);
+  file_.locks_.erase(place_);
+  file_.unlocked_.notify_all();
+}
+
+// --- Reading ------------------------------------------------------------------------------------
+
+Errno FileChecksums::load(const Node& node) {
+  if (is_loaded_) return Errno::ok;
+  record_ = {};
+  const ssize_t got = node.get_xattr(checksums_xattr, &record_, sizeof record_);
+  if (got < 0 && got != -ENODATA && got != -ERANGE) return static_cast<Errno>(-got);
+  is_stored_ = owner_.epochs().is_valid(record_.stamp);
+  Errno outcome = Errno::ok;
+  if (!is_stored_)
+    outcome = adopt_bad_file_mark(node);
+  else if (record_.has_file != 0)
+    outcome = open_file(node);
+  is_loaded_ = outcome == Errno::ok;
+  return outcome;
+}
+
+/// A checksum file begins with the inode number of its file.
+Errno FileChecksums::open_file(const Node& node) {
+  Descriptor file(::openat(owner_.brick().private_dir(), Checksums::path_of(gfid_).c_str(),
+                           O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NOATIME));
+  std::uint64_t ino = 0;
+  const bool is_read = file && ::pread(file.get(), &ino, sizeof ino, 0) >= 0;
+  const Errno cause = is_read ? Errno::stale : last_errno();
+  if (!is_read && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) return cause;
+  if (ino == ino_)
+    file_ = std::make_shared<const Descriptor>(std::move(file));
+  else
+    discard_after(node, cause);
+  return Errno::ok;
+}
+
+/// GlusterFS does not know which part of a bad file is bad, so all blocks are. The mark stays until
+/// they are repaired, in case these checksums become invalid.
+Errno FileChecksums::adopt_bad_file_mark(const Node& node) {
+  const Result<bool> is_marked = node.has_xattr(bad_file_xattr);
+  if (!is_marked || !*is_marked) return is_marked ? Errno::ok : is_marked.error().code;
+  struct stat st{};
+  if (const Errno found = node.stat(st); found != Errno::ok) return found;
+  if (st.st_size == 0) return remove_if_present(node, bad_file_xattr);
+  const Epochs::Change change(owner_.epochs());
+  const Blocks blocks = Blocks::of_bytes(0, static_cast<std::uint64_t>(st.st_size));
+  restart(true);
+  Errno outcome = Errno::ok;
+  for (std::uint64_t at = 0; at < blocks.end && outcome == Errno::ok; at += sums_per_write)
+    outcome = store_sums(node, at, Sums(std::min(sums_per_write, blocks.end - at), bad_sum), false);
+  if (outcome == Errno::ok) report_bad(blocks);
+  if (outcome != Errno::ok) discard(node);  // the caller fails, and the next one tries again
+  return outcome;
+}
+
+std::uint64_t FileChecksums::covered_blocks() const {
+  if (!owner_.epochs().is_valid(record_.stamp)) return 0;
+  return record_.renewed_up_to == 0 ? Blocks::infinity : record_.renewed_up_to - 1;
+}
+
+Result<std::uint64_t> FileChecksums::covered(const Node& node) {
+  const std::lock_guard lock(mutex_);
+  if (const Errno loaded = load(node); loaded != Errno::ok) return fail(loaded);
+  return covered_blocks();
+}
+
+Result<FileChecksums::Sums> FileChecksums::get(const Node& node, Blocks blocks) {
+  std::unique_lock lock(mutex_);
+  if (const Errno loaded = load(node); loaded != Errno::ok) return fail(loaded);
+  blocks.end = std::min(blocks.end, covered_blocks());
+  Sums sums(blocks.count());
+  std::size_t done = 0;
+  for (; done < sums.size() && blocks.first + done < blocks_in_xattr; ++done)
+    sums[done] = record_.sums[blocks.first + done];
+  const SharedFd file = file_;
+  lock.unlock();
+  if (!file ||
+      block_checksums::read_sums(file->get(), blocks.first + done, std::span(sums).subspan(done)))
+    return sums;
+  const Errno cause = last_errno();
+  lock.lock();
+  if (file == file_) discard_after(node, cause);
+  return Sums();
+}
+
+SharedFd FileChecksums::checksum_file(const Node& node) {
+  const std::lock_guard lock(mutex_);
+  return load(node) == Errno::ok && covered_blocks() == Blocks::infinity ? file_ : nullptr;
+}
+
+// --- Changing -----------------------------------------------------------------------------------
+
+/// Begins anew without checksums. A valid stamp stays, because the xattr on the disk has it.
+void FileChecksums::restart(bool is_complete) {
+  const bool is_valid = owner_.epochs().is_valid(record_.stamp);
+  record_ = {.stamp = is_valid ? record_.stamp : owner_.epochs().current(),
+             .renewed_up_to = is_complete ? 0u : 1u};
+  file_.reset();
+  is_stored_ = false;
+}
+
+/// An overwritten block can reach the disk before any xattr does. So the disk must already have a
+/// stamp that an unclean stop would invalidate. The checkpoints ensure that for a file that is
+/// changed in every epoch; any other file waits for the journal here.
+Errno FileChecksums::update_stamp(const Node& node) {
+  for (;;) {
+    const Stamp now = owner_.epochs().current(), old = record_.stamp;
+    if (old.epoch == now.epoch || !owner_.epochs().is_valid(old)) return Errno::ok;
+    record_.stamp.epoch = now.epoch;
+    Errno outcome = store(node);
+    // An fsync of the file would take the report of a write-back error away from its writer.
+    if (outcome == Errno::ok && old.epoch + 1 < owner_.epochs().current().epoch)
+      outcome = owner_.brick().commit_metadata();
+    if (outcome == Errno::ok) continue;
+    record_.stamp = old;
+    return outcome;
+  }
+}
+
+Result<std::optional<std::uint64_t>> FileChecksums::begin_change(const Node& node, Lock& lock) {
+  const std::lock_guard guard(mutex_);
+  const bool is_alone = changes_++ == 0 && !owner_.epochs().has_unchecked_changes();
+  lock.is_changing_ = true;
+  struct stat st{};
+  if (const Errno found = node.stat(st); found != Errno::ok) return fail(found);
+  if (!S_ISREG(st.st_mode)) return std::nullopt;
+  if (const Errno loaded = load(node); loaded != Errno::ok) return fail(loaded);
+  // GlusterFS would take the file for corrupt if it served the brick again.
+  if (may_be_signed_ && st.st_size > 0) {
+    const Errno removed = remove_if_present(node, signature_xattr);
+    if (removed != Errno::ok) return fail(removed);
+  }
+  may_be_signed_ = false;
+  if (st.st_size == 0 && is_alone) restart(true);
+  if (const Errno stamped = update_stamp(node); stamped != Errno::ok) return fail(stamped);
+  if (covered_blocks() == 0) return std::nullopt;
+  return static_cast<std::uint64_t>(st.st_size);
+}
+
+Result<std::uint64_t> FileChecksums::begin_renewal(const Node& node) {
+  const std::lock_guard lock(mutex_);
+  if (covered_blocks() == 0) is_loaded_ = false;  // to look for GlusterFS's mark again
+  if (const Errno loaded = load(node); loaded != Errno::ok) return fail(loaded);
+  if (covered_blocks() == 0) restart(false);
+  if (const Errno stamped = update_stamp(node); stamped != Errno::ok) return fail(stamped);
+  return covered_blocks();
+}
+
+Errno FileChecksums::store(const Node& node) {
+  std::string_view bytes(reinterpret_cast<const char*>(&record_), sizeof record_);
+  bytes = bytes.substr(0, bytes.find_last_not_of('\0') + 1);
+  const Errno stored = node.set_xattr(checksums_xattr, bytes, 0);
+  is_stored_ = stored == Errno::ok;
+  return stored;
+}
+
+/// An existing file is replaced and not reused, because an unlinked file with this gfid may have it
+/// open.
+Errno FileChecksums::create_file() {
+  const std::string path = Checksums::path_of(gfid_);
+  const int directory = owner_.brick().private_dir();
+  const auto create = [&] {
+    return Descriptor(
+        ::openat(directory, path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC | O_NOATIME, 0600));
+  };
+  Descriptor file = create();
+  if (!file && errno == EEXIST && ::unlinkat(directory, path.c_str(), 0) == 0) file = create();
+  if (!file && errno == ENOENT && owner_.make_directories(path) == Errno::ok) file = create();
+  if (!file) return last_errno();
+  const std::uint64_t ino = ino_;
+  const Errno written = write_sums(file.get(), 0, std::as_bytes(std::span(&ino, 1)));
+  if (written != Errno::ok) return written;
+  file_ = std::make_shared<const Descriptor>(std::move(file));
+  record_.has_file = 1;
+  return Errno::ok;
+}
+
+Errno FileChecksums::store_sums(const Node& node, std::uint64_t first,
+                                std::span<const std::uint32_t> sums, bool is_record_changed) {
+  for (; first < blocks_in_xattr && !sums.empty(); ++first, sums = sums.subspan(1))
+    is_record_changed |= std::exchange(record_.sums[first], sums.front()) != sums.front();
+  Errno outcome = Errno::ok;
+  if (!file_ && std::ranges::any_of(sums, [](std::uint32_t sum) { return sum != 0; })) {
+    outcome = create_file();
+    is_record_changed = true;
+  }
+  if (file_ && !sums.empty()) outcome = write_sums(file_->get(), first, std::as_bytes(sums));
+  return outcome == Errno::ok && (is_record_changed || !is_stored_) ? store(node) : outcome;
+}
+
+void FileChecksums::put(const Node& node, std::uint64_t first, const Sums& sums) {
+  const std::lock_guard lock(mutex_);
+  const std::uint64_t count =
+      Blocks{first, std::min(first + sums.size(), covered_blocks())}.count();
+  if (count > 0) discard_after(node, store_sums(node, first, std::span(sums).first(count), false));
+}
+
+void FileChecksums::clear(const Node& node, Blocks blocks) {
+  const std::lock_guard lock(mutex_);
+  if (covered_blocks() == 0) return;
+  const Blocks in_xattr{blocks.first, std::min(blocks.end, blocks_in_xattr)};
+  const Blocks in_file{std::max(blocks.first, blocks_in_xattr), blocks.end};
+  Errno outcome = store_sums(node, in_xattr.first, Sums(in_xattr.count()), false);
+  if (outcome == Errno::ok && file_ && in_file.count() > 0)
+    outcome = zero_sums(file_->get(), in_file);
+  discard_after(node, outcome);
+}
+
+void FileChecksums::extend(const Node& node, const Sums& sums, bool is_end_of_file) {
+  const std::lock_guard lock(mutex_);
+  if (record_.renewed_up_to == 0) return;
+  const std::uint64_t first = record_.renewed_up_to - 1;
+  record_.renewed_up_to = is_end_of_file ? 0 : record_.renewed_up_to + sums.size();
+  // A hole stays one in the checksum file.
+  const bool is_hole = std::ranges::all_of(sums, [](std::uint32_t sum) { return sum == 0; });
+  discard_after(node, is_hole ? store(node) : store_sums(node, first, sums, true));
+}
+
+/// The removal is durable before the file is changed without a stamp.
+Errno FileChecksums::discard(const Node& node) {
+  record_ = {};
+  file_.reset();
+  const Errno removed = remove_if_present(node, checksums_xattr);
+  return removed == Errno::ok ? owner_.brick().commit_metadata() : removed;
+}
+
+/// Does nothing if `cause` is ok.
+void FileChecksums::discard_after(const Node& node, Errno cause) {
+  if (cause == Errno::ok) return;
+  ++owner_.unprotected_files;
+  owner_.log().warning("<gfid:{}> has no checksums until the next scrub: cannot use them: {}",
+                       gfid_.text(), describe(cause));
+  const Errno removed = discard(node);
+  if (removed != Errno::ok && removed != Errno::noent)
+    owner_.log().error(
+        "cannot remove the outdated checksums of <gfid:{}>: {}; check the disk, then disable and "
+        "enable bitrot",
+        gfid_.text(), describe(removed));
+}
+
+// --- Damage -------------------------------------------------------------------------------------
+
+void FileChecksums::report_bad(Blocks blocks) const {
+  if (owner_.damage().add(gfid_, blocks))
+    owner_.log().error(
+        "<gfid:{}> is corrupt at offset {} on {}; \"gluster volume bitrot VOLNAME scrub status\" "
+        "lists it until it is repaired",
+        gfid_.text(), blocks.first * bitrot::block_bytes, owner_.brick().path());
+}
+
+void FileChecksums::report_good(const Node& node, Blocks blocks, bool is_repair) const {
+  if (!owner_.damage().remove(gfid_, blocks, is_repair)) return;
+  owner_.log().info("<gfid:{}> has no bad blocks any more", gfid_.text());
+  if (const Errno removed = remove_if_present(node, bad_file_xattr); removed != Errno::ok)
+    owner_.log().warning("cannot remove {} of <gfid:{}>: {}", bad_file_xattr, gfid_.text(),
+                         describe(removed));
+}
+
+Errno FileChecksums::accept(const Node& node) {
+  const Lock whole(*this, {});
+  const std::lock_guard lock(mutex_);
+  Errno outcome = remove_if_present(node, bad_file_xattr);
+  if (outcome == Errno::ok) outcome = discard(node);
+  if (outcome == Errno::ok) owner_.damage().remove(gfid_, {}, false);
+  return outcome;
+}
+
+}  // namespace ashlar::posix

@@ -1,0 +1,114 @@
+// The stored checksums of one file, and the locks that keep them in step with its data. See
+// docs/internals/checksums.md.
+#pragma once
+
+#include <array>
+#include <condition_variable>
+#include <cstdint>
+#include <list>
+#include <mutex>
+#include <optional>
+
+#include "protocol/block_checksums.h"
+#include "xlators/storage/posix/checksums/checksums.h"
+
+namespace ashlar::posix {
+
+/// The checksums cover a prefix of the file: all of it, except while the scrubber computes them.
+/// If they cannot be read or stored, the file loses them and stays usable.
+///
+/// Any thread. Everything may block. `node` is the file.
+class FileChecksums {
+ public:
+  using Blocks = bitrot::Blocks;
+  using Sums = block_checksums::Sums;
+
+  /// Stands in for the checksum of a block whose right content is unknown.
+  static constexpr std::uint32_t bad_sum = 0xbadb10c5;
+
+  /// Exclusive use of some blocks, first come first served.
+  class Lock {
+   public:
+    Lock(FileChecksums& file, Blocks blocks);
+    ~Lock();
+    Lock(const Lock&) = delete;
+    Lock& operator=(const Lock&) = delete;
+
+   private:
+    friend class FileChecksums;
+    FileChecksums& file_;
+    std::list<Blocks>::iterator place_;
+    bool is_changing_ = false;
+  };
+
+  FileChecksums(Checksums& owner, const Gfid& gfid, ino_t ino)
+      : owner_(owner), gfid_(gfid), ino_(ino) {}
+  const Gfid& gfid() const { return gfid_; }
+  ino_t ino() const { return ino_; }
+
+  /// Returns the number of blocks that have checksums; Blocks::infinity for all.
+  /// cost  none; up to 3 syscalls at the first use. errors  the file system's
+  Result<std::uint64_t> covered(const Node& node);
+  /// Returns the checksums of those of `blocks` that have one.
+  /// cost  as covered(), and 1 syscall beyond the first blocks
+  Result<Sums> get(const Node& node, Blocks blocks);
+  /// Null unless the file has one and is covered completely.
+  SharedFd checksum_file(const Node& node);
+
+  /// Call this before a change of the locked blocks, within an Epochs::Change. Returns the file's
+  /// size, or nothing if it has no checksums. An empty file gets them here.
+  /// cost  1 syscall; 2 for the first change in an epoch, and a commit of the journal if the file
+  ///       had none in the previous epoch
+  Result<std::optional<std::uint64_t>> begin_change(const Node& node, Lock& lock);
+  /// As begin_change, for the scrubber, which has locked the whole file. Returns as covered().
+  Result<std::uint64_t> begin_renewal(const Node& node);
+  /// Stores checksums from the block `first` on, as far as the file is covered.
+  void put(const Node& node, std::uint64_t first, const Sums& sums);
+  /// As put, for blocks of zeros.
+  void clear(const Node& node, Blocks blocks);
+  /// Appends checksums to the covered prefix.
+  void extend(const Node& node, const Sums& sums, bool is_end_of_file);
+
+  void report_bad(Blocks blocks) const;
+  void report_good(const Node& node, Blocks blocks, bool is_repair) const;
+  /// Discards the checksums and the known damage.
+  Errno accept(const Node& node);
+
+ private:
+  /// The value of the xattr, which is stored without its trailing zero bytes.
+  struct Record {
+    Stamp stamp;
+    std::array<std::uint32_t, block_checksums::blocks_in_xattr> sums{};
+    std::uint64_t has_file = 0;
+    std::uint64_t renewed_up_to = 0;  ///< 1 + the covered blocks; 0 if all are.
+  };
+
+  // The caller holds the mutex.
+  Errno load(const Node& node);
+  Errno open_file(const Node& node);
+  Errno adopt_bad_file_mark(const Node& node);
+  std::uint64_t covered_blocks() const;
+  void restart(bool is_complete);
+  Errno update_stamp(const Node& node);
+  Errno store(const Node& node);
+  Errno store_sums(const Node& node, std::uint64_t first, std::span<const std::uint32_t> sums,
+                   bool is_record_changed);
+  Errno create_file();
+  Errno discard(const Node& node);
+  void discard_after(const Node& node, Errno cause);
+
+  Checksums& owner_;
+  const Gfid gfid_;
+  const ino_t ino_;
+  std::mutex locks_mutex_;
+  std::condition_variable unlocked_;
+  std::list<Blocks> locks_;
+  std::mutex mutex_;  ///< Protects the rest.
+  std::atomic<std::uint32_t> changes_ = 0;
+  bool is_loaded_ = false, may_be_signed_ = true;
+  bool is_stored_ = false;  ///< The xattr has the current stamp.
+  Record record_;
+  SharedFd file_;
+};
+
+}  // namespace ashlar::posix

@@ -1,0 +1,78 @@
+// The requests of protocol/bitrot.h, and short-circuit reads of files that have checksums.
+#include "protocol/bitrot.h"
+#include "protocol/local_file.h"
+#include "xlators/storage/posix/checksums/file_checksums.h"
+#include "xlators/storage/posix/checksums/scrubber.h"
+#include "xlators/storage/posix/posix.h"
+
+namespace ashlar::posix {
+namespace {
+
+Result<Void> accept_damage(Checksums& checksums, const Gfid& gfid) {
+  if (!checksums.damage().contents().damage.contains(gfid)) return fail(Errno::nodata);
+  const Node handle = checksums.brick().handle(gfid);
+  struct stat st{};
+  Errno outcome = handle.stat(st);
+  if (outcome == Errno::ok) outcome = checksums.of(gfid, st.st_ino)->accept(handle);
+  if (outcome != Errno::ok) return fail(outcome);
+  checksums.log().warning("the damage of <gfid:{}> is accepted", gfid.text());
+  return Void{};
+}
+
+}  // namespace
+
+std::optional<Result<Ipc::Reply>> Posix::serve_bitrot(const Call& call, const Ipc& op) {
+  using bitrot::Request;
+  const auto request = static_cast<Request>(op.op);
+  if (request < Request::list_damage || request > Request::failed_checkpoint) return std::nullopt;
+  const bool is_daemon = call.uid == 0 && call.pid == pids::self_heal;
+  if (call.client && !(is_daemon && request == Request::list_damage))
+    return raise(Errno::perm, "a client may not control the brick's checksums");
+  Checksums& checksums = brick_->checksums();
+  Ipc::Reply reply;
+  switch (request) {
+    case Request::list_damage:
+      reply.xdata.set_bytes(bitrot::damage_key,
+                            bitrot::encode(checksums.damage().contents().damage));
+      break;
+    case Request::status:
+      reply.xdata = scrubber_->status();
+      break;
+    case Request::start_scrub:
+      TRY_VOID(scrubber_->start_scrub());
+      break;
+    case Request::accept: {
+      const Gfid gfid = op.xdata.get_gfid(bitrot::gfid_key).value_or(Gfid::null());
+      TRY_VOID(offload([&] { return accept_damage(checksums, gfid); }));
+      scrubber_->start_renewal();
+      break;
+    }
+    case Request::checkpoint:
+    case Request::failed_checkpoint: {
+      if (!checksums.epochs().is_enabled()) break;
+      const Errno stored =
+          offload([&] { return checksums.epochs().advance(request == Request::checkpoint); });
+      if (stored != Errno::ok) return raise(stored, "cannot write the epoch of the checksums");
+    }
+  }
+  return reply;
+}
+
+/// Answers a request for a LocalFile while checksums are on. Suspends.
+/// errors  opnotsupp: the file has no checksum file, so the brick must serve the reads
+Result<Fgetxattr::Reply> Posix::describe_checked_file(const Target& target, const LocalFile& file) {
+  struct stat st{};
+  const SharedFd sums = offload_brief([&] {
+    SharedFd found = brick_->checksums().of(target.gfid(), file.ino)->checksum_file(target.node());
+    return found && ::fstat(found->get(), &st) == 0 ? found : nullptr;
+  });
+  if (!sums) return raise(Errno::opnotsupp);
+  const LocalFile sums_file{
+      .pid = file.pid, .descriptor = sums->get(), .device = st.st_dev, .ino = st.st_ino};
+  Fgetxattr::Reply reply;
+  reply.dict.set_text(block_checksums::local_data, file.text());
+  reply.dict.set_text(block_checksums::local_sums, sums_file.text());
+  return reply;
+}
+
+}  // namespace ashlar::posix

@@ -1,0 +1,209 @@
+// Walks the gfid handles, computes missing checksums, and compares the others with the disk.
+#include "xlators/storage/posix/checksums/scrub_pass.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+#include "core/file_read.h"
+#include "xlators/storage/posix/backend/inventory.h"
+#include "xlators/storage/posix/checksums/file_checksums.h"
+
+namespace ashlar::posix {
+namespace {
+
+using bitrot::block_bytes;
+using bitrot::Blocks;
+using block_checksums::Sums;
+
+constexpr std::uint64_t step_blocks = 256, step_hole_blocks = 16384, step_files = 32;
+
+/// The checksums of what the disk has in some blocks.
+struct DiskSums {
+  Sums sums;
+  std::vector<std::uint64_t> unreadable;
+  bool is_end_of_file = false;
+};
+
+/// Covers one step from the block `first` on. A hole is not read.
+Result<DiskSums> sums_on_disk(const Node& file, std::uint64_t first) {
+  struct stat st{};
+  if (const Errno found = file.stat(st); found != Errno::ok) return fail(found);
+  const std::uint64_t left =
+      Blocks{first, Blocks::of_bytes(0, static_cast<std::uint64_t>(st.st_size)).end}.count();
+  const std::uint64_t offset = first * block_bytes;
+  const off_t data = left > step_blocks ? ::lseek(file.fd(), static_cast<off_t>(offset), SEEK_DATA)
+                                        : static_cast<off_t>(offset);
+  std::uint64_t hole = data < 0 ? 0 : (static_cast<std::uint64_t>(data) - offset) / block_bytes;
+  if (data < 0 && errno == ENXIO) hole = left;
+  DiskSums disk;
+  disk.sums.resize(std::min({left, std::max(hole, step_blocks), step_hole_blocks}));
+  disk.is_end_of_file = disk.sums.size() == left;
+  if (disk.sums.size() <= hole) return disk;
+  const IoBuf buffer = IoBuf::allocate(disk.sums.size() * block_bytes);
+  const ssize_t got = read_fully(file.fd(), buffer.data(), buffer.size(), offset);
+  if (got >= 0) std::fill(buffer.data() + got, buffer.data() + buffer.size(), std::byte{0});
+  for (std::size_t i = 0; i < disk.sums.size(); ++i) {
+    const std::optional<std::uint32_t> sum =
+        got >= 0 ? block_checksums::of(buffer.bytes().subspan(i * block_bytes, block_bytes))
+                 : block_checksums::of_block(file.fd(), first + i);
+    if (!sum && errno != EIO) return fail(last_errno());
+    if (!sum) disk.unreadable.push_back(first + i);
+    disk.sums[i] = sum.value_or(FileChecksums::bad_sum);
+  }
+  return disk;
+}
+
+/// Extends the part of the file that has checksums.
+Result<DiskSums> renew_step(Epochs& epochs, FileChecksums& file, const Node& node) {
+  const Epochs::Change running(epochs);
+  const FileChecksums::Lock lock(file, {});
+  TRY(const std::uint64_t first, file.begin_renewal(node));
+  if (first == Blocks::infinity) return DiskSums{};
+  TRY(DiskSums disk, sums_on_disk(node, first));
+  file.extend(node, disk.sums, disk.is_end_of_file);
+  for (const std::uint64_t block : disk.unreadable) file.report_bad({block, block + 1});
+  if (file.covered(node).value_or(0) == 0) return fail(Errno::io, {}, "cannot store its checksums");
+  return disk;
+}
+
+/// Compares one step from the block `first` on. Writers are locked out only to confirm a mismatch.
+Result<DiskSums> verify_step(FileChecksums& file, const Node& node, std::uint64_t first) {
+  std::optional<FileChecksums::Lock> lock;
+  for (;; lock.emplace(file, Blocks{first, first + step_hole_blocks})) {
+    TRY(DiskSums disk, sums_on_disk(node, first));
+    const std::uint64_t end = first + disk.sums.size();
+    TRY(const Sums stored, file.get(node, {first, end}));
+    std::vector<std::uint64_t> bad = disk.unreadable;
+    for (std::size_t i = 0; i < stored.size(); ++i)
+      if (stored[i] != disk.sums[i]) bad.push_back(first + i);
+    if (bad.empty())
+      file.report_good(node, {first, disk.is_end_of_file ? Blocks::infinity : end}, false);
+    if (bad.empty()) return disk;
+    if (!lock) continue;
+    for (const std::uint64_t block : bad) file.report_bad({block, block + 1});
+    // The page cache may still have the good data, and would hide the damage from other readers.
+    ::posix_fadvise(node.fd(), 0, 0, POSIX_FADV_DONTNEED);
+    return disk;
+  }
+}
+
+Gfid successor_of(Gfid gfid) {
+  for (std::size_t i = gfid.bytes.size(); i > 0; --i)
+    if (++gfid.bytes[i - 1] != 0) break;
+  return gfid;
+}
+
+/// O_DIRECT reads the disk and not the page cache, and evicts nothing from that.
+Descriptor open_for_scrub(const Node& handle) {
+  constexpr int flags = O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NOATIME;
+  Descriptor file(::openat(handle.dirfd(), handle.name(), flags | O_DIRECT));
+  if (!file && errno == EINVAL) file = Descriptor(::openat(handle.dirfd(), handle.name(), flags));
+  return file;
+}
+
+}  // namespace
+
+void ScrubPass::rewind() {
+  first_level_ = -1;
+  second_level_.clear();
+  files_.clear();
+}
+
+/// Removes the checksum files, in the directory for `prefix`, whose files are gone.
+void ScrubPass::remove_orphans(const Gfid& prefix) const {
+  const Brick& brick = checksums_.brick();
+  const std::string path = Checksums::path_of(prefix);
+  const auto names =
+      names_in_directory(brick.private_dir(), path.substr(0, path.rfind('/')).c_str());
+  if (!names) return;  // there are none, or the next pass tries again
+  for (const std::string& name : *names) {
+    const std::optional<Gfid> gfid = Gfid::parse(name);
+    struct stat st{};
+    if (gfid && brick.handle(*gfid).stat(st) == Errno::noent &&
+        brick.unlinked(*gfid).stat(st) == Errno::noent)
+      checksums_.remove(*gfid);
+  }
+}
+
+/// Lists one more directory of handles. Returns false if there is none.
+bool ScrubPass::list_next_files(const Gfid& from) {
+  const Brick& brick = checksums_.brick();
+  const bool enters = second_level_.empty();
+  if (enters) first_level_ = std::max<int>(first_level_ + 1, from.bytes[0]);
+  if (first_level_ > UINT8_MAX) return false;
+  Gfid prefix;
+  prefix.bytes[0] = static_cast<std::uint8_t>(first_level_);
+  const std::string directory = enters ? "." : second_level_.front();
+  if (enters)
+    remove_orphans(prefix);
+  else
+    second_level_.pop_front();
+  const auto names = names_in_directory(brick.first_level(prefix), directory.c_str());
+  if (!names) {
+    checksums_.log().error("the scrubber skips {}/.glusterfs/{:02x}/{}: {}", brick.path(),
+                           first_level_, directory, describe(names.error()));
+    return true;
+  }
+  for (const std::string& name : *names) {
+    if (enters && (first_level_ > from.bytes[0] || name >= HandleName(from).second_level()))
+      second_level_.push_back(name);
+    if (const auto gfid = Gfid::parse(name); !enters && gfid && *gfid >= from)
+      files_.push_back(*gfid);
+  }
+  return true;
+}
+
+/// Does one step in the file at `progress`. Returns true when the file is done.
+Result<bool> ScrubPass::scrub_part(ScrubProgress& progress, std::uint64_t& blocks_read) const {
+  const Node handle = checksums_.brick().handle(progress.gfid);
+  struct stat st{};
+  if (const Errno found = handle.stat(st); found != Errno::ok) return fail(found);
+  if (!S_ISREG(st.st_mode) || is_linkto(st)) return true;
+  const Descriptor opened = open_for_scrub(handle);
+  if (!opened || ::fstat(opened.get(), &st) != 0) return fail(last_errno());
+  const Node node = Node::of_fd(opened.get());
+  const std::shared_ptr<FileChecksums> file = checksums_.of(progress.gfid, st.st_ino);
+  TRY(const std::uint64_t covered, file->covered(node));
+  bool is_done = true;
+  if (covered != Blocks::infinity) {
+    TRY(const DiskSums disk, renew_step(checksums_.epochs(), *file, node));
+    blocks_read += disk.sums.size();
+    is_done = disk.is_end_of_file;
+  } else if (verifies_) {
+    TRY(const DiskSums disk, verify_step(*file, node, progress.block));
+    blocks_read += disk.sums.size();
+    progress.block += disk.sums.size();
+    is_done = disk.is_end_of_file;
+  }
+  if (is_done) ++progress.files;
+  return is_done;
+}
+
+ScrubProgress ScrubPass::step(ScrubProgress progress) {
+  std::uint64_t blocks_read = 0;
+  for (std::uint64_t turn = 0; turn < step_files && blocks_read < step_blocks; ++turn) {
+    if (files_.empty()) {
+      progress.is_running = list_next_files(progress.gfid);
+      if (!progress.is_running) break;
+      continue;
+    }
+    if (std::exchange(progress.gfid, files_.front()) != files_.front()) progress.block = 0;
+    const Result<bool> is_done = scrub_part(progress, blocks_read);
+    if (!is_done && is_done.error() != Errno::noent) {
+      ++progress.skipped;
+      checksums_.log().warning("the scrubber skips <gfid:{}>: {}", progress.gfid.text(),
+                               describe(is_done.error()));
+    }
+    if (!is_done.value_or(true)) continue;
+    files_.pop_front();
+    progress.block = 0;
+    progress.gfid = successor_of(progress.gfid);
+  }
+  return progress;
+}
+
+}  // namespace ashlar::posix

@@ -1,0 +1,252 @@
+// The scrubber's schedule, its throttle, and its state in .glusterfs/checksums/scrub.
+#include "xlators/storage/posix/checksums/scrubber.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <cstdio>
+#include <fstream>
+#include <iterator>
+#include <sstream>
+#include <string_view>
+#include <utility>
+
+namespace ashlar::posix {
+namespace {
+
+constexpr const char* scrub_state_path = "checksums/scrub";
+constexpr const char* new_scrub_state_path = "checksums/scrub.new";
+constexpr int scrub_state_version = 1;
+constexpr Nanos scrub_save_interval = std::chrono::seconds(5);
+constexpr Nanos scrub_sleep_min = std::chrono::milliseconds(10);
+
+std::int64_t period_of(std::string_view frequency) {
+  constexpr std::int64_t hour = 3600, day = 24 * hour;
+  if (frequency == "minute") return 60;
+  if (frequency == "hourly") return hour;
+  if (frequency == "daily") return day;
+  if (frequency == "weekly") return 7 * day;
+  return frequency == "monthly" ? 30 * day : 14 * day;
+}
+
+std::string encode_progress(const ScrubProgress& progress) {
+  return fmt::format("{:d} {} {} {} {} {}\n", progress.is_running, progress.gfid.text(),
+                     progress.block, progress.files, progress.skipped, progress.elapsed_ms);
+}
+
+void decode_progress(std::istream& in, ScrubProgress& progress) {
+  std::string gfid;
+  in >> progress.is_running >> gfid >> progress.block >> progress.files >> progress.skipped >>
+      progress.elapsed_ms;
+  progress.gfid = Gfid::parse(gfid).value_or(Gfid::null());
+  if (progress.block >= bitrot::Blocks::infinity) progress.block = 0;
+}
+
+/// The file is not synced: after a power loss, an older state or none only repeats some work.
+Errno write_scrub_state(const Checksums& checksums, const std::string& text) {
+  const int directory = checksums.brick().private_dir();
+  if (const Errno made = checksums.make_directories(scrub_state_path); made != Errno::ok)
+    return made;
+  const Descriptor file(::openat(directory, new_scrub_state_path,
+                                 O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600));
+  if (!file) return last_errno();
+  errno = ENOSPC;  // the cause of a short write
+  const bool is_done =
+      ::write(file.get(), text.data(), text.size()) == std::ssize(text) &&
+      ::renameat(directory, new_scrub_state_path, directory, scrub_state_path) == 0;
+  return is_done ? Errno::ok : last_errno();
+}
+
+}  // namespace
+
+void Scrubber::start(const Options& options) {
+  configure(options);
+  if (checksums_.epochs().is_enabled()) load();
+  nursery_.spawn([this] { run(); });
+}
+
+void Scrubber::configure(const Options& options) {
+  is_wanted_ = options.has_checksums;
+  is_paused_ = options.is_scrub_paused;
+  idle_factor_ = options.scrub_throttle == "lazy" ? 9 : options.scrub_throttle == "normal" ? 2 : 0;
+  period_s_ = period_of(options.scrub_frequency);
+  is_woken_ = true;
+  woken_.notify_all();
+}
+
+void Scrubber::stop() {
+  nursery_.close();
+  if (checksums_.epochs().is_enabled()) save();
+}
+
+Result<Void> Scrubber::start_scrub() {
+  if (!checksums_.epochs().is_enabled()) return fail(Errno::inval, {}, "checksums are off");
+  if (state_.scrub.is_running) return fail(Errno::busy, {}, "a scrub is running");
+  state_.scrub = {.is_running = true};
+  scrub_.rewind();
+  is_woken_ = true;
+  woken_.notify_all();
+  return Void{};
+}
+
+void Scrubber::start_renewal() {
+  is_renewal_wanted_ = is_woken_ = true;
+  woken_.notify_all();
+}
+
+// --- The fiber ----------------------------------------------------------------------------------
+
+void Scrubber::run() {
+  Epochs& epochs = checksums_.epochs();
+  while (!this_fiber::stopping()) {
+    follow_option();
+    if (!epochs.is_enabled()) {
+      wait(is_wanted_ ? lane_.now() + scrub_save_interval : never);
+      continue;
+    }
+    if (epochs.take_invalidation()) is_renewal_wanted_ = true;
+    if (std::exchange(is_renewal_wanted_, false)) {
+      state_.renewal = {.is_running = true};
+      renewal_.rewind();
+    }
+    if (!state_.scrub.is_running && lane_.wall_time().sec >= state_.due_from_s + period_s_)
+      (void)start_scrub();  // cannot fail here
+    if (lane_.now() >= saved_at_ + scrub_save_interval) save();
+    if (is_paused_ || (!state_.renewal.is_running && !state_.scrub.is_running))
+      wait(lane_.now() + scrub_save_interval);
+    else if (epochs.has_unchecked_changes())
+      wait(lane_.now() + scrub_sleep_min);
+    else if (state_.renewal.is_running)
+      work(renewal_, state_.renewal);
+    else
+      work(scrub_, state_.scrub);
+  }
+}
+
+void Scrubber::wait(Nanos deadline) {
+  woken_.wait_until([&] { return std::exchange(is_woken_, false); }, deadline);
+}
+
+void Scrubber::follow_option() {
+  const bool is_wanted = is_wanted_;
+  if (is_wanted == checksums_.epochs().is_enabled()) return;
+  if (is_wanted) {
+    state_ = {.renewal = {}, .scrub = {}, .due_from_s = lane_.wall_time().sec};
+    is_renewal_wanted_ = true;
+  }
+  const auto generation = static_cast<std::uint32_t>(lane_.random());
+  const Errno outcome = offload([&] {
+    if (is_wanted) return checksums_.epochs().enable(generation);
+    const Errno disabled = checksums_.epochs().disable();
+    return disabled == Errno::ok ? checksums_.remove_all() : disabled;
+  });
+  const char* word = is_wanted ? "on" : "off";
+  if (outcome == Errno::ok)
+    checksums_.log().info("block checksums are {}", word);
+  else
+    checksums_.log().error("cannot switch the block checksums of {} {}: {}; check the disk",
+                           checksums_.brick().path(), word, describe(outcome));
+}
+
+void Scrubber::work(ScrubPass& pass, ScrubProgress& progress) {
+  const Nanos began = lane_.now();
+  const ScrubProgress after =
+      offload([&, before = progress] { return pass.step(before); }, Priority::least);
+  owed_sleep_ += (lane_.now() - began) * idle_factor_;
+  if (after.is_running && owed_sleep_ >= scrub_sleep_min)
+    wait(lane_.now() + std::exchange(owed_sleep_, Nanos(0)));
+  progress = after;
+  // Rounding both times keeps steps of less than a millisecond from being lost.
+  const auto ms = [](Nanos time) { return static_cast<std::uint64_t>(time.count() / 1'000'000); };
+  progress.elapsed_ms += ms(lane_.now()) - ms(began);
+  if (!progress.is_running) finish(progress);
+}
+
+void Scrubber::finish(const ScrubProgress& progress) {
+  const bool is_scrub = &progress == &state_.scrub;
+  checksums_.log().info("{} {} files, and skipped {}",
+                        is_scrub ? "the scrub has verified" : "there are checksums for",
+                        progress.files, progress.skipped);
+  checksums_.unprotected_files = progress.skipped;
+  if (is_scrub) {
+    state_.due_from_s = state_.last_end_s = lane_.wall_time().sec;
+    state_.last_duration_s = static_cast<std::int64_t>(progress.elapsed_ms / 1000);
+  }
+  save();
+}
+
+// --- State --------------------------------------------------------------------------------------
+
+void Scrubber::load() {
+  std::istringstream in(offload([&] {
+    std::ifstream file(
+        fmt::format("{}/.glusterfs/{}", checksums_.brick().path(), scrub_state_path));
+    std::ostringstream text;
+    text << file.rdbuf();
+    return text.str();
+  }));
+  int version = 0;
+  std::uint64_t unprotected = 0;
+  DamageList::Contents known;
+  in >> version >> state_.due_from_s >> state_.last_end_s >> state_.last_duration_s >>
+      known.found_blocks >> known.repaired_blocks >> unprotected;
+  decode_progress(in, state_.renewal);
+  decode_progress(in, state_.scrub);
+  if (!in || version != scrub_state_version) {
+    state_ = {.renewal = {.is_running = true}, .scrub = {}, .due_from_s = lane_.wall_time().sec};
+    return;
+  }
+  known.damage = bitrot::decode_damage(std::string(std::istreambuf_iterator<char>(in), {}));
+  checksums_.damage().assign(std::move(known));
+  checksums_.unprotected_files = unprotected;
+}
+
+void Scrubber::save() {
+  saved_at_ = lane_.now();
+  if (checksums_.epochs().take_invalidation()) is_renewal_wanted_ = true;
+  const DamageList::Contents known = checksums_.damage().contents();
+  std::string text =
+      fmt::format("{} {} {} {} {} {} {}\n", scrub_state_version, state_.due_from_s,
+                  state_.last_end_s, state_.last_duration_s, known.found_blocks,
+                  known.repaired_blocks, checksums_.unprotected_files.load()) +
+      encode_progress(is_renewal_wanted_ ? ScrubProgress{.is_running = true} : state_.renewal) +
+      encode_progress(state_.scrub) + bitrot::encode(known.damage);
+  if (text == saved_) return;
+  const Errno written = offload([&] { return write_scrub_state(checksums_, text); }, Priority::low);
+  if (written == Errno::ok)
+    saved_ = std::move(text);
+  else
+    checksums_.log().warning("cannot write {}/.glusterfs/{}: {}; trying again",
+                             checksums_.brick().path(), scrub_state_path, describe(written));
+}
+
+Dict Scrubber::status() const {
+  const bool is_renewing = state_.renewal.is_running || is_renewal_wanted_;
+  const ScrubProgress& active = is_renewing ? state_.renewal : state_.scrub;
+  const std::uint64_t done = active.is_running ? active.permille() : 0;
+  const DamageList::Contents known = checksums_.damage().contents();
+  Dict dict;
+  const auto set = [&dict](std::string_view name, auto number) {
+    dict.set_int(DictKey(name), static_cast<std::int64_t>(number));
+  };
+  set("enabled", checksums_.epochs().is_enabled());
+  set("paused", is_paused_);
+  set("renewing", is_renewing);
+  set("scrubbing", state_.scrub.is_running);
+  set("permille", done);
+  set("seconds_left", done == 0 ? 0 : active.elapsed_ms * (1000 - done) / done / 1000);
+  set("scrubbed_files", state_.scrub.files);
+  set("skipped_files", state_.scrub.skipped);
+  set("last_end_s", state_.last_end_s);
+  set("last_duration_s", state_.last_duration_s);
+  set("overdue", lane_.wall_time().sec > state_.due_from_s + 2 * period_s_);
+  set("damaged_files", known.damage.size());
+  set("found_blocks", known.found_blocks);
+  set("repaired_blocks", known.repaired_blocks);
+  set("unprotected_files", checksums_.unprotected_files.load());
+  return dict;
+}
+
+}  // namespace ashlar::posix

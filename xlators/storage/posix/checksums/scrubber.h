@@ -1,0 +1,63 @@
+// The scrubber of a brick: it switches checksums on and off, and schedules the passes that compute
+// missing checksums and verify the others. See docs/internals/checksums.md.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "core/dict.h"
+#include "core/sync.h"
+#include "xlators/storage/posix/checksums/scrub_pass.h"
+#include "xlators/storage/posix/options.h"
+
+namespace ashlar::posix {
+
+/// On the lane.
+class Scrubber {
+ public:
+  Scrubber(Lane& lane, Checksums& checksums) : lane_(lane), checksums_(checksums) {}
+
+  /// Reads the saved state and starts the fiber. Suspends.
+  void start(const Options& options);
+  /// Does not suspend; the fiber applies the options.
+  void configure(const Options& options);
+  /// Ends the fiber and saves the state. Suspends.
+  void stop();
+
+  /// errors  busy: a scrub is running · inval: checksums are off
+  Result<Void> start_scrub();
+  /// Computes the checksums that files lack, before it goes on with a scrub.
+  void start_renewal();
+  /// The reply to bitrot::Request::status.
+  Dict status() const;
+
+ private:
+  struct State {
+    ScrubProgress renewal, scrub;
+    std::int64_t due_from_s = 0;  ///< The next scrub is due one period after this time.
+    std::int64_t last_end_s = 0, last_duration_s = 0;
+  };
+
+  void run();
+  void follow_option();
+  void work(ScrubPass& pass, ScrubProgress& progress);
+  void finish(const ScrubProgress& progress);
+  void wait(Nanos deadline);
+  void load();
+  void save();
+
+  Lane& lane_;
+  Checksums& checksums_;
+  bool is_wanted_ = false, is_paused_ = false;
+  int idle_factor_ = 0;  ///< The scrubber sleeps this many times as long as it works.
+  std::int64_t period_s_ = 0;
+  State state_;
+  ScrubPass renewal_{checksums_, false}, scrub_{checksums_, true};
+  bool is_renewal_wanted_ = false, is_woken_ = false;
+  Nanos owed_sleep_{0}, saved_at_{0};
+  std::string saved_;
+  Condition woken_;
+  Nursery nursery_;
+};
+
+}  // namespace ashlar::posix

@@ -1,0 +1,261 @@
+// The system calls on file data, each with its effect on the block checksums.
+#include "xlators/storage/posix/data/data_file.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <climits>
+#include <optional>
+#include <utility>
+
+#include "core/file_read.h"
+#include "xlators/storage/posix/checksums/file_checksums.h"
+
+namespace ashlar::posix {
+namespace {
+
+using bitrot::block_bytes;
+using bitrot::Blocks;
+using block_checksums::Sums;
+
+ssize_t minus_errno_of(const Error& error) { return -static_cast<ssize_t>(error.code); }
+Errno errno_of(ssize_t outcome) { return outcome < 0 ? static_cast<Errno>(-outcome) : Errno::ok; }
+
+ssize_t write_fully(int fd, std::vector<iovec> parts, std::uint64_t offset) {
+  std::size_t done = 0;
+  std::size_t first = 0;
+  while (first < parts.size()) {
+    const int count = static_cast<int>(std::min<std::size_t>(parts.size() - first, IOV_MAX));
+    const ssize_t put = ::pwritev(fd, &parts[first], count, static_cast<off_t>(offset + done));
+    if (put < 0 && errno == EINTR) continue;
+    if (put < 0) return done ? static_cast<ssize_t>(done) : -errno;
+    if (put == 0) break;
+    auto left = static_cast<std::size_t>(put);
+    done += left;
+    while (first < parts.size() && left >= parts[first].iov_len) left -= parts[first++].iov_len;
+    if (left > 0) {
+      parts[first].iov_base = static_cast<char*>(parts[first].iov_base) + left;
+      parts[first].iov_len -= left;
+    }
+  }
+  return static_cast<ssize_t>(done);
+}
+
+/// The checksums of the blocks that the first `size` bytes of `parts` touch at `offset`, if those
+/// blocks have zeros elsewhere.
+Sums sums_of_write(const std::vector<iovec>& parts, std::uint64_t offset, std::uint64_t size) {
+  Sums sums;
+  sums.reserve(Blocks::of_bytes(offset, size).count());
+  std::size_t filled = offset % block_bytes;
+  std::uint32_t crc = 0;
+  for (const iovec& part : parts) {
+    std::span data(static_cast<const std::byte*>(part.iov_base), std::min(part.iov_len, size));
+    size -= data.size();
+    while (!data.empty()) {
+      const std::size_t count = std::min(data.size(), block_bytes - filled);
+      crc = crc32c(data.first(count), crc);
+      data = data.subspan(count);
+      filled = (filled + count) % block_bytes;
+      if (filled == 0) sums.push_back(std::exchange(crc, 0));
+    }
+  }
+  if (filled > 0) sums.push_back(block_checksums::padded(crc, filled));
+  return sums;
+}
+
+/// The first and the last block of a change, if they keep some of their old data. Their new
+/// checksums are off by as much as the old ones were, so that a bad block stays bad.
+class PartialBlocks {
+ public:
+  PartialBlocks(const Node& node, std::uint64_t offset, std::uint64_t file_bytes)
+      : node_(node), fd_(node.fd()), offset_(offset), file_bytes_(file_bytes) {}
+
+  /// Call this before the change of `size` bytes.
+  Errno examine(FileChecksums& file, std::uint64_t size) {
+    for (const std::uint64_t block : of(size)) {
+      const Result<Sums> stored = file.get(node_, {block, block + 1});
+      if (!stored) return stored.error().code;
+      if (stored->empty()) continue;
+      const std::optional<std::uint32_t> sum = read(block);
+      if (!sum && errno != EIO) return last_errno();
+      errors_.emplace_back(block, sum ? *sum ^ stored->front() : FileChecksums::bad_sum);
+    }
+    return Errno::ok;
+  }
+  /// Those blocks, if `size` bytes are changed.
+  std::vector<std::uint64_t> of(std::uint64_t size) const {
+    const Blocks blocks = Blocks::of_bytes(offset_, size);
+    const std::uint64_t end = offset_ + size;
+    std::vector<std::uint64_t> partial;
+    if (offset_ % block_bytes != 0 && blocks.first * block_bytes < file_bytes_)
+      partial.push_back(blocks.first);
+    if (end % block_bytes != 0 && end < file_bytes_ && (partial.empty() || blocks.count() > 1))
+      partial.push_back(blocks.end - 1);
+    return partial;
+  }
+  /// Call this after the change.
+  std::uint32_t new_sum(std::uint64_t block) {
+    std::uint32_t sum = read(block).value_or(FileChecksums::bad_sum);
+    for (const auto& [examined, error] : errors_)
+      if (examined == block) sum ^= error;
+    return sum;
+  }
+
+ private:
+  std::optional<std::uint32_t> read(std::uint64_t block) {
+    const std::optional<std::uint32_t> sum = block_checksums::of_block(fd_, block);
+    if (sum || errno != EBADF) return sum;
+    // The file is open only for writing, or not at all.
+    constexpr int flags = O_RDONLY | O_CLOEXEC | O_NOATIME;
+    reader_ = Descriptor(node_.is_open()
+                             ? ::open(fmt::format("/proc/self/fd/{}", node_.fd()).c_str(), flags)
+                             : ::openat(node_.dirfd(), node_.name(), flags | O_NOFOLLOW));
+    fd_ = reader_.get();
+    return reader_ ? block_checksums::of_block(fd_, block) : std::nullopt;
+  }
+
+  const Node& node_;
+  int fd_;
+  Descriptor reader_;
+  const std::uint64_t offset_, file_bytes_;
+  std::vector<std::pair<std::uint64_t, std::uint32_t>> errors_;
+};
+
+}  // namespace
+
+Result<std::shared_ptr<FileChecksums>> DataFile::checksums() const {
+  struct stat st{};
+  st.st_ino = ino_;
+  if (const Errno found = ino_ == 0 ? node_.stat(st) : Errno::ok; found != Errno::ok)
+    return fail(found);
+  return brick_.checksums().of(gfid_, st.st_ino);
+}
+
+// --- Reading ------------------------------------------------------------------------------------
+
+ssize_t DataFile::read(std::span<std::byte> buffer, std::uint64_t offset) const {
+  const ssize_t got = read_fully(fd(), buffer.data(), buffer.size(), offset);
+  return got < 0 ? got : verify(buffer, static_cast<std::size_t>(got), offset);
+}
+
+/// The first comparison takes no lock, so only the second one can tell damage from a change.
+ssize_t DataFile::verify(std::span<std::byte> buffer, std::size_t got, std::uint64_t offset) const {
+  if (got == 0 || !brick_.checksums().epochs().is_enabled()) return static_cast<ssize_t>(got);
+  const auto file = checksums();
+  if (!file) return minus_errno_of(file.error());
+  const auto compare = [&]() -> Result<std::vector<std::uint64_t>> {
+    TRY(const Sums sums, (*file)->get(node_, Blocks::of_bytes(offset, got)));
+    return block_checksums::mismatches(fd(), buffer.first(got), offset, got < buffer.size(), sums);
+  };
+  if (const auto bad = compare(); bad && bad->empty()) return static_cast<ssize_t>(got);
+  const FileChecksums::Lock lock(**file, Blocks::of_bytes(offset, buffer.size()));
+  const ssize_t again = read_fully(fd(), buffer.data(), buffer.size(), offset);
+  if (again <= 0) return again;
+  got = static_cast<std::size_t>(again);
+  const auto bad = compare();
+  if (!bad) return minus_errno_of(bad.error());
+  for (const std::uint64_t block : *bad) (*file)->report_bad({block, block + 1});
+  return bad->empty() ? again : -EIO;
+}
+
+// --- Changing -----------------------------------------------------------------------------------
+
+/// The bytes that a system call replaces: by `data`, or else by zeros.
+struct DataFile::Edit {
+  std::uint64_t offset = 0, size = 0;
+  const std::vector<iovec>* data = nullptr;
+};
+
+/// `apply` returns minus errno, or for a write the number of bytes.
+template <class Apply>
+ssize_t DataFile::change(Edit edit, Apply apply) const {
+  const Epochs::Change running(brick_.checksums().epochs());
+  if (!running.keeps_checksums()) return apply();
+  const auto found = checksums();
+  if (!found) return minus_errno_of(found.error());
+  FileChecksums& file = **found;
+  const bool is_append = edit.data != nullptr && appends_;
+  FileChecksums::Lock lock(file, is_append ? Blocks{} : Blocks::of_bytes(edit.offset, edit.size));
+  const Result<std::optional<std::uint64_t>> begun = file.begin_change(node_, lock);
+  if (!begun) return minus_errno_of(begun.error());
+  const std::optional<std::uint64_t> file_bytes = *begun;
+  if (!file_bytes) return apply();
+  if (is_append) edit.offset = *file_bytes;
+  PartialBlocks partial(node_, edit.offset, *file_bytes);
+  if (const Errno read = edit.size > 0 ? partial.examine(file, edit.size) : Errno::ok;
+      read != Errno::ok)
+    return -static_cast<ssize_t>(read);
+  const ssize_t done = apply();
+  if (done < 0 || (edit.data != nullptr && done == 0)) return done;
+  if (edit.data != nullptr) edit.size = static_cast<std::uint64_t>(done);
+  const Blocks blocks = Blocks::of_bytes(edit.offset, edit.size);
+  Sums sums = edit.data != nullptr ? sums_of_write(*edit.data, edit.offset, edit.size) : Sums();
+  if (edit.data == nullptr) file.clear(node_, blocks);
+  if (edit.size == 0) return done;
+  Blocks replaced = blocks;
+  for (const std::uint64_t block : partial.of(edit.size)) {
+    if (edit.data != nullptr)
+      sums[block - blocks.first] = partial.new_sum(block);
+    else
+      file.put(node_, block, {partial.new_sum(block)});
+    if (block == blocks.first)
+      ++replaced.first;
+    else
+      --replaced.end;
+  }
+  file.put(node_, blocks.first, sums);
+  file.report_good(node_, replaced, edit.data != nullptr);
+  return done;
+}
+
+ssize_t DataFile::write(std::vector<iovec> parts, std::uint64_t offset) const {
+  std::uint64_t size = 0;
+  for (const iovec& part : parts) size += part.iov_len;
+  return change({offset, size, &parts}, [&] { return write_fully(fd(), parts, offset); });
+}
+
+Errno DataFile::write_all(std::span<const std::byte> data, std::uint64_t offset) const {
+  while (!data.empty()) {
+    const ssize_t put = write({{const_cast<std::byte*>(data.data()), data.size()}}, offset);
+    if (put <= 0) return put < 0 ? errno_of(put) : Errno::nospc;
+    data = data.subspan(static_cast<std::size_t>(put));
+    offset += static_cast<std::uint64_t>(put);
+  }
+  return Errno::ok;
+}
+
+Errno DataFile::write_zeros(std::uint64_t offset, std::uint64_t size) const {
+  constexpr std::uint64_t chunk_bytes = 64 << 10;
+  const std::vector<std::byte> zeros(std::min(size, chunk_bytes));
+  for (const std::uint64_t end = offset + size; offset < end;) {
+    // The chunks end at block boundaries, so that they replace bad blocks completely.
+    const std::uint64_t count = std::min(end - offset, chunk_bytes - offset % chunk_bytes);
+    if (const Errno put = write_all(std::span(zeros).first(count), offset); put != Errno::ok)
+      return put;
+    offset += count;
+  }
+  return Errno::ok;
+}
+
+Errno DataFile::truncate(std::uint64_t size) const {
+  const auto length = static_cast<off_t>(size);
+  return errno_of(change({size, Blocks::infinity * block_bytes - size}, [&]() -> ssize_t {
+    const int outcome = node_.is_open() ? ::ftruncate(fd(), length)
+                                        : ::truncate(brick_.handle_path(gfid_).c_str(), length);
+    return outcome == 0 ? 0 : -errno;
+  }));
+}
+
+Errno DataFile::allocate(int mode, std::uint64_t offset, std::uint64_t size) const {
+  const bool zeroes = (mode & (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE)) != 0;
+  return errno_of(change({offset, zeroes ? size : 0}, [&]() -> ssize_t {
+    const int outcome =
+        ::fallocate(fd(), mode, static_cast<off_t>(offset), static_cast<off_t>(size));
+    return outcome == 0 ? 0 : -errno;
+  }));
+}
+
+}  // namespace ashlar::posix

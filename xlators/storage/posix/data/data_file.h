@@ -1,0 +1,63 @@
+// DataFile: the one way to read and change the data of a file on the brick. It keeps and verifies
+// the block checksums (docs/internals/checksums.md).
+#pragma once
+
+#include <sys/uio.h>
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <vector>
+
+#include "xlators/storage/posix/backend/backend.h"
+
+namespace ashlar::posix {
+
+class FileChecksums;
+
+/// While checksums are off, each method is just its system call. The costs below come on top of it
+/// while they are on. Any thread; everything blocks.
+class DataFile {
+ public:
+  /// node     must outlive this object, and be open except for truncate()
+  /// ino      its inode number; 0 costs a syscall
+  /// appends  it was opened with O_APPEND
+  DataFile(const Brick& brick, const Gfid& gfid, const Node& node, ino_t ino = 0,
+           bool appends = false)
+      : brick_(brick), gfid_(gfid), node_(node.borrow()), ino_(ino), appends_(appends) {}
+
+  int fd() const { return node_.fd(); }
+
+  /// As read_fully(). A block that does not match its checksum gives EIO.
+  ssize_t read(std::span<std::byte> buffer, std::uint64_t offset) const;
+  /// Verifies the `got` bytes that the caller has read into `buffer`, and returns as read(). If a
+  /// change was in progress, it reads again.
+  /// cost  1 syscall beyond the first 32 KiB, and 1 for each block that is read in part
+  ssize_t verify(std::span<std::byte> buffer, std::size_t got, std::uint64_t offset) const;
+
+  /// Writes all of it. Returns the bytes written, or minus errno when none were. As with write(2),
+  /// an error after some bytes gives a short count, and the write of the rest reports the error.
+  /// cost  2 syscalls, and 4 for each block that keeps some old data; see also
+  ///       FileChecksums::begin_change
+  ssize_t write(std::vector<iovec> parts, std::uint64_t offset) const;
+  /// As write. errors  those of write(2), also after some bytes
+  Errno write_all(std::span<const std::byte> data, std::uint64_t offset) const;
+  Errno write_zeros(std::uint64_t offset, std::uint64_t size) const;
+  Errno truncate(std::uint64_t size) const;
+  /// fallocate(2), with no other modes than KEEP_SIZE, PUNCH_HOLE and ZERO_RANGE.
+  Errno allocate(int mode, std::uint64_t offset, std::uint64_t size) const;
+
+ private:
+  struct Edit;
+  template <class Apply>
+  ssize_t change(Edit edit, Apply apply) const;
+  Result<std::shared_ptr<FileChecksums>> checksums() const;
+
+  const Brick& brick_;
+  const Gfid gfid_;
+  const Node node_;
+  const ino_t ino_;
+  const bool appends_;
+};
+
+}  // namespace ashlar::posix
