@@ -4,7 +4,7 @@
 #include "core/process.h"
 #include "protocol/caller_flags.h"
 #include "protocol/handshake_keys.h"
-#include "rpc/codec/record_checksum.h"
+#include "protocol/record_checksum_keys.h"
 #include "rpc/shm/link.h"
 #include "rpc/tls/secure_access.h"
 #include "xlators/protocol/client/client.h"
@@ -255,7 +255,7 @@ Dict ProtocolClient::handshake_dict() {
 Result<Void> ProtocolClient::set_volume(Connection& connection) {
   Dict request = handshake_dict();
   if (options_.uses_checksums && connection.benefits_from_checksums()) {
-    request.set_int(record_checksum::handshake_key, 1);
+    request.set_int(handshake_keys::record_checksums, 1);
     connection.accept_checksums();
   }
   TRY(const auto reply,

@@ -235,11 +235,12 @@ Result<Void> Brick::open_checksums(const Log& log) {
   Epochs& epochs = checksums_->epochs();
   const std::optional<std::uint32_t> generation = config_.checksum_generation;
   if (generation && epochs.enable(*generation) == Errno::ok) return Void{};
-  Errno code = epochs.disable();
-  if (code == Errno::ok) code = checksums_->remove_all();
-  if (code == Errno::ok) return Void{};
-  return fail(code, "cannot remove the outdated checksums of " + path() + because(code) +
-                        "; repair the file system or replace the brick");
+  if (const Errno code = epochs.disable(); code != Errno::ok)
+    return fail(code, "cannot invalidate the checksums of " + path() + because(code) +
+                          "; repair the file system or replace the brick");
+  if (const Errno code = checksums_->remove_all(); code != Errno::ok)
+    log.warning("cannot remove {}/.glusterfs/checksums: {}", path(), describe(code));
+  return Void{};
 }
 
 Result<Void> Brick::own_root() {

@@ -93,9 +93,11 @@ Errno Epochs::enable(std::uint32_t new_generation) {
 
 Errno Epochs::disable() {
   const std::lock_guard turn(transition_);
-  if (::unlinkat(directory_, file_name, 0) != 0) {
-    if (errno != ENOENT) return last_errno();
+  // On a read-only file system, unlinkat fails even if there is no such file.
+  if (::faccessat(directory_, file_name, F_OK, 0) != 0 && errno == ENOENT) {
     if (!is_enabled_) return Errno::ok;
+  } else if (::unlinkat(directory_, file_name, 0) != 0) {
+    return last_errno();
   }
   if (::fsync(directory_) != 0) return last_errno();
   is_enabled_ = false;

@@ -1,0 +1,325 @@
+// Block checksums and the scrubber of one brick.
+#include <chrono>
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <random>
+#include <string>
+#include <utility>
+
+#include "protocol/bitrot.h"
+#include "protocol/disperse_keys.h"
+#include "tests/unit/xlators/storage/posix/posix_test.h"
+
+namespace ashlar::posix {
+namespace {
+
+class ChecksumsTest : public PosixTest {
+ public:
+  static constexpr std::uint64_t block = 4096;
+  using Request = bitrot::Request;
+
+  void SetUp() override {
+    PosixTest::SetUp();
+    options["ashlar.bitrot"] = "on";
+    options["ashlar.scrub-throttle"] = "aggressive";
+  }
+  std::string noise(std::size_t size) {
+    std::string bytes(size, '\0');
+    for (char& byte : bytes) byte = static_cast<char>(random());
+    return bytes;
+  }
+  FdPtr make(const std::string& name, const std::string& content) {
+    FdPtr fd = create(root(), name);
+    write(fd, content);
+    return fd;
+  }
+  FdPtr open(const std::string& name, std::int32_t flags = O_RDWR) {
+    return must(Open{.loc = Loc::of(inode_of(lookup(root(), name).stat)), .flags = flags}).fd;
+  }
+  void flip(const std::string& name, std::uint64_t offset) const {
+    const Descriptor file(::open(path(name).c_str(), O_RDWR));
+    unsigned char byte = 0;
+    ASSERT_EQ(::pread(file.get(), &byte, 1, static_cast<off_t>(offset)), 1);
+    byte ^= 1u;
+    ASSERT_EQ(::pwrite(file.get(), &byte, 1, static_cast<off_t>(offset)), 1);
+  }
+  Errno read_error(const FdPtr& fd, std::uint64_t offset, std::uint32_t size = 1) {
+    return error_of(Read{.fd = fd, .offset = offset, .size = size});
+  }
+  std::int64_t status(const char* name) {
+    return must(bitrot::request(Request::status)).xdata.get_int(name).value_or(-1);
+  }
+  void await(const char* name, std::int64_t value) {
+    for (int tries = 0; tries < 20'000 && status(name) != value; ++tries)
+      this_fiber::sleep_for(std::chrono::milliseconds(1));
+    ASSERT_EQ(status(name), value) << name;
+  }
+  void scrub() {
+    must(bitrot::request(Request::start_scrub));
+    await("scrubbing", 0);
+  }
+  void checkpoints(int count) {
+    for (; count > 0; --count) must(bitrot::request(Request::checkpoint));
+  }
+  void reconfigure(const char* key, const char* value) {
+    options[key] = value;
+    ASSERT_TRUE(graph->top().reconfigure(options));
+  }
+  /// As serve(), but the brick seems to have been killed.
+  void serve_and_crash(const std::function<void()>& body) {
+    const std::string epochs = path(".glusterfs/unlink/checksum-epochs");
+    serve([&] {
+      body();
+      std::filesystem::copy_file(epochs, path("epochs"));
+    });
+    std::filesystem::rename(path("epochs"), epochs);
+  }
+  std::size_t checksum_files() const {
+    std::size_t count = 0;
+    for (const auto& one :
+         std::filesystem::recursive_directory_iterator(path(".glusterfs/checksums")))
+      count += Gfid::parse(one.path().filename().string()).has_value() ? 1 : 0;
+    return count;
+  }
+  /// Makes one random change of the file "f", and the same to `model`.
+  void change_at_random(const FdPtr& fd, std::string& model);
+
+  std::minstd_rand random{static_cast<unsigned>(testing::UnitTest::GetInstance()->random_seed())};
+};
+
+void ChecksumsTest::change_at_random(const FdPtr& fd, std::string& model) {
+  const auto draw = [&](std::uint64_t limit) {
+    const std::uint64_t number = random() % limit;
+    return random() % 3 == 0 ? number / block * block : number;
+  };
+  std::uint64_t offset = draw(400'000);
+  const std::uint64_t size = 1 + draw(random() % 8 == 0 ? 300'000 : 9000);
+  std::string data(size, '\0');
+  switch (random() % 8) {
+    case 0:
+      must(Truncate{.loc = Loc::of(fd->inode()), .offset = offset});
+      return model.resize(offset);
+    case 1:
+      must(Discard{.fd = fd, .offset = offset, .size = size});
+      if (offset >= model.size()) return;
+      data.resize(std::min(size, model.size() - offset));
+      break;
+    case 2:
+      must(Zerofill{.fd = fd, .offset = offset, .size = size});
+      break;
+    case 3:
+      must(Fallocate{.fd = fd, .offset = offset, .size = size});
+      return model.resize(std::max(model.size(), offset + size));
+    case 4:
+      write(open("f", O_WRONLY | O_APPEND), data = noise(size));
+      offset = model.size();
+      break;
+    case 5: {
+      if (model.empty()) return;
+      data = model.substr(0, size);
+      offset += size;
+      must(CopyFileRange{
+          .from = fd, .to = fd, .off_out = offset, .size = static_cast<std::uint32_t>(size)});
+      break;
+    }
+    default: {
+      data = noise(size);
+      const IoBuf whole = IoBuf::copy_of(data);
+      Payload parts(whole.slice(0, size / 3));
+      parts.append(whole.slice(size / 3, size - size / 3));
+      must(Write{.fd = fd, .offset = offset, .data = parts});
+    }
+  }
+  model.resize(std::max(model.size(), offset + data.size()));
+  model.replace(offset, data.size(), data);
+}
+
+TEST_F(ChecksumsTest, OnlyTheBadBlockFailsAndStaysBadUntilAllOfItIsWritten) {
+  serve([&] {
+    const std::string content = noise(20 * block + 100);
+    const FdPtr fd = make("f", content);
+    Dict wants_content;
+    wants_content.set_uint(keys::content, 1 << 20);
+    EXPECT_EQ(lookup(root(), "f", wants_content).xdata.get_bytes(keys::content), content);
+    for (const std::uint64_t at : {2 * block, 12 * block, 20 * block}) {
+      flip("f", at + 50);
+      EXPECT_EQ(read_error(fd, at + 90), Errno::io);
+      EXPECT_EQ(read(fd, at - block), content.substr(at - block, block));
+      EXPECT_FALSE(lookup(root(), "f", wants_content).xdata.contains(keys::content));
+      EXPECT_EQ(error_of(Rchecksum{.fd = fd, .offset = 0, .len = 1 << 20}), Errno::io);
+      write(fd, "x", at + 7);
+      EXPECT_EQ(read_error(fd, at), Errno::io);
+      EXPECT_EQ(status("damaged_files"), 1);
+      write(fd, content.substr(at, block), at);
+      EXPECT_EQ(read(fd, 0, 1 << 20), content);
+      EXPECT_EQ(status("damaged_files"), 0);
+    }
+    EXPECT_EQ(status("repaired_blocks"), 3);
+    EXPECT_FALSE(
+        must(Getxattr{.loc = Loc::of(fd->inode())}).dict.contains("trusted.glusterfs.sums.stime"));
+  });
+}
+
+TEST_F(ChecksumsTest, NoChangeRaisesAFalseAlarmBesideReadersAndTheScrubber) {
+  std::string model;
+  serve([&] {
+    const FdPtr fd = create(root(), "f");
+    bool is_done = false;
+    Nursery others;
+    others.spawn([&] {
+      while (!is_done) EXPECT_EQ(read_error(fd, random() % 100'000, 500'000), Errno::ok);
+    });
+    others.spawn([&] {
+      for (; !is_done; scrub()) checkpoints(1);
+    });
+    for (int round = 0; round < 400; ++round) {
+      change_at_random(fd, model);
+      if (round % 100 == 50) must(bitrot::request(Request::failed_checkpoint));
+      if (round % 100 == 50) must(bitrot::request(Request::checkpoint));
+    }
+    is_done = true;
+    others.join();
+    scrub();
+    EXPECT_EQ(status("found_blocks"), 0);
+  });
+  serve([&] {
+    const FdPtr fd = open("f");
+    EXPECT_TRUE(read(fd, 0, 8 << 20) == model);
+    for (std::uint64_t at = 0; at < model.size(); at += block) flip("f", at);
+    scrub();
+    EXPECT_EQ(status("found_blocks"), (model.size() + block - 1) / block);
+    open("f", O_RDONLY | O_TRUNC);
+    write(fd, "new", 10 * block);
+    EXPECT_EQ(read(fd, 0, 1 << 20), std::string(10 * block, '\0') + "new");
+    EXPECT_EQ(status("damaged_files"), 0);
+  });
+}
+
+TEST_F(ChecksumsTest, ARollbackKeepsThemAndNeverSavesABadBlock) {
+  serve([&] {
+    const std::string content = noise(10 * block);
+    const FdPtr fd = make("f", content);
+    Write op{.fd = fd, .offset = 9 * block, .data = Payload(IoBuf::copy_of(noise(block + 512)))};
+    op.xdata.set_uint(disperse_keys::write_step, 1);
+    op.xdata.set_uint(disperse_keys::write_size, 1);
+    must(op);
+    Setxattr undo{.loc = Loc::of(fd->inode())};
+    undo.dict.set_bytes(disperse_keys::undo_last_write, xattr(path("f"), "trusted.ec.version"));
+    must(undo);
+    EXPECT_TRUE(read(fd, 0, 1 << 20) == content);
+    flip("f", 9 * block);
+    EXPECT_EQ(error_of(op), Errno::io);
+  });
+}
+
+TEST_F(ChecksumsTest, AnUncleanStopInvalidatesOnlyTheLastThreeEpochs) {
+  serve_and_crash([&] {
+    await("renewing", 0);
+    make("old", noise(100));
+    const FdPtr rewritten = make("rewritten", noise(100));
+    checkpoints(1);
+    make("recent", noise(100));
+    checkpoints(2);
+    write(rewritten, "x");
+  });
+  for (const char* name : {"old", "recent", "rewritten"}) flip(name, 5);
+  serve([&] {
+    EXPECT_EQ(read_error(open("old"), 0), Errno::io);
+    for (const char* name : {"recent", "rewritten"})
+      EXPECT_EQ(read_error(open(name), 0), Errno::ok);
+    await("renewing", 0);
+  });
+  flip("recent", 5);
+  serve([&] { EXPECT_EQ(read_error(open("recent"), 0), Errno::io); });
+}
+
+TEST_F(ChecksumsTest, ChangesWhileTheyWereOffRaiseNoAlarm) {
+  serve([&] {
+    make("f", noise(20 * block));
+    reconfigure("ashlar.bitrot", "off");
+    await("enabled", 0);
+    write(open("f"), "changed");
+    reconfigure("ashlar.bitrot", "on");
+    await("enabled", 1);
+    EXPECT_EQ(read(open("f"), 0, 7), "changed");
+    await("renewing", 0);
+  });
+  // What GlusterFS and releases without checksums do.
+  std::filesystem::remove_all(path(".glusterfs/unlink"));
+  flip("f", 10 * block);
+  serve([&] { EXPECT_EQ(read_error(open("f"), 10 * block), Errno::ok); });
+}
+
+TEST_F(ChecksumsTest, AFileThatGlusterfsFoundBadIsBadUntilRewrittenOrAccepted) {
+  options["ashlar.bitrot"] = "off";
+  serve([&] {
+    for (const char* name : {"bad", "accepted", "signed"}) make(name, std::string(10 * block, 'x'));
+  });
+  for (const char* name : {"bad", "accepted"})
+    ASSERT_EQ(::setxattr(path(name).c_str(), "trusted.bit-rot.bad-file", "1", 1, 0), 0);
+  ASSERT_EQ(::setxattr(path("signed").c_str(), "trusted.bit-rot.signature", "1", 1, 0), 0);
+  options["ashlar.bitrot"] = "on";
+  serve([&] {
+    const FdPtr bad = open("bad"), accepted = open("accepted");
+    EXPECT_EQ(read_error(bad, 9 * block), Errno::io);
+    EXPECT_FALSE(
+        must(Getxattr{.loc = Loc::of(bad->inode())}).dict.contains("trusted.bit-rot.bad-file"));
+    await("renewing", 0);
+    EXPECT_EQ(status("damaged_files"), 2);
+    write(bad, noise(10 * block));
+    Ipc accept = bitrot::request(Request::accept);
+    accept.xdata.set_gfid(bitrot::gfid_key, accepted->gfid());
+    must(accept);
+    EXPECT_EQ(error_of(accept), Errno::nodata);
+    for (const FdPtr& fd : {bad, accepted}) EXPECT_EQ(read_error(fd, 0, 1 << 20), Errno::ok);
+    write(open("signed"), "y");
+  });
+  for (const char* name : {"bad", "accepted"})
+    EXPECT_EQ(xattr(path(name), "trusted.bit-rot.bad-file"), "-");
+  EXPECT_EQ(xattr(path("signed"), "trusted.bit-rot.signature"), "-");
+}
+
+TEST_F(ChecksumsTest, ChecksumFilesAreSparseAndGoWithTheirFiles) {
+  serve([&] {
+    for (const char* name : {"closed", "replaced", "lost"}) make(name, noise(9 * block));
+    FdPtr sparse = make("sparse", "x");
+    write(sparse, "y", std::uint64_t{8} << 30);
+    const std::string gfid = sparse->gfid().text();
+    must(bitrot::request(Request::failed_checkpoint));
+    scrub();
+    EXPECT_LT(stat_of(path("sparse")).st_blocks, 100);
+    EXPECT_LT(stat_of(path(".glusterfs/checksums/" + gfid.substr(0, 2) + "/" + gfid)).st_blocks,
+              300);
+    EXPECT_EQ(checksum_files(), 4u);
+    ASSERT_EQ(::unlink(handle(lookup(root(), "lost").stat.gfid).c_str()), 0);
+    must(Rename{.from = Loc::of(root(), "closed"), .to = Loc::of(root(), "replaced")});
+    for (const char* name : {"replaced", "sparse"}) must(Unlink{.loc = Loc::of(root(), name)});
+    EXPECT_EQ(checksum_files(), 2u);
+    scrub();
+    EXPECT_EQ(checksum_files(), 1u) << "of the file that is open";
+  });
+  EXPECT_EQ(checksum_files(), 0u);
+}
+
+TEST_F(ChecksumsTest, AFileThatHasLostItsChecksumFileStaysReadable) {
+  serve([&] { make("f", noise(20 * block)); });
+  std::filesystem::remove_all(path(".glusterfs/checksums"));
+  serve([&] {
+    EXPECT_EQ(read_error(open("f"), 0, 1 << 20), Errno::ok);
+    await("renewing", 0);
+    flip("f", 15 * block);
+    EXPECT_EQ(read_error(open("f"), 0, 1 << 20), Errno::io);
+  });
+}
+
+TEST_F(ChecksumsTest, ClientsCannotReportACheckpoint) {
+  serve([&] {
+    call.client = ClientPtr(new Client("client"));
+    EXPECT_EQ(error_of(bitrot::request(Request::checkpoint)), Errno::perm);
+    EXPECT_EQ(error_of(bitrot::request(Request::list_damage)), Errno::perm);
+  });
+}
+
+}  // namespace
+}  // namespace ashlar::posix
