@@ -171,7 +171,10 @@ TEST_F(ChecksumsTest, NoChangeRaisesAFalseAlarmBesideReadersAndTheScrubber) {
       while (!is_done) EXPECT_EQ(read_error(fd, random() % 100'000, 500'000), Errno::ok);
     });
     others.spawn([&] {
-      for (; !is_done; scrub()) checkpoints(1);
+      while (!is_done) {
+        checkpoints(1);
+        scrub();
+      }
     });
     for (int round = 0; round < 400; ++round) {
       change_at_random(fd, model);
