@@ -33,6 +33,9 @@ constexpr List lists[] = {
     {"snapDelete/snapshots/snapshot"},
     {"snapInfo/snapshots/snapshot"},
     {"snapList/snapshot"},
+    {"volBitrot/node"},
+    {"volBitrot/node/brick"},
+    {"volBitrot/node/brick/file"},
     {"volGetopts/Opt"},
     {"volInfo/volumes/volume"},
     {"volInfo/volumes/volume/bricks/brick"},
@@ -79,9 +82,11 @@ constexpr auto numbers = std::to_array<std::string_view>({
     "distCount",
     "duration",
     "entry",
+    "errorCount",
     "failures",
     "files",
     "filesPerSecond",
+    "filesWithoutChecksums",
     "firstFree",
     "flags",
     "fordblks",
@@ -113,6 +118,7 @@ constexpr auto numbers = std::to_array<std::string_view>({
     "opVersion",
     "optCount",
     "ordblks",
+    "percentDone",
     "pid",
     "port",
     "problems",
@@ -122,8 +128,10 @@ constexpr auto numbers = std::to_array<std::string_view>({
     "reads",
     "redundancyCount",
     "refCount",
+    "repairedBlocks",
     "replicaCount",
     "runtime",
+    "scrubbedFiles",
     "size",
     "sizeFree",
     "sizeTotal",
@@ -156,10 +164,10 @@ static_assert(std::ranges::is_sorted(numbers));
 
 constexpr std::string_view booleans[] = {"connected", "isArbiter"};
 // Strings that become null when they are unknown, as for an offline brick.
-constexpr std::string_view optional_texts[] = {"hostUuid", "maxOpenTime"};
+constexpr std::string_view optional_texts[] = {"hostUuid", "lastScrubTime", "maxOpenTime"};
 // Elements that become an object even when they are empty.
 constexpr std::string_view objects[] = {"callFrame", "connection", "uuidGenerate", "uuidReset"};
-// The member for the text of an element that also has attributes. Only heal info has such files.
+// The member for the text of an element that also has attributes. Only files are such elements.
 constexpr const char* text_member = "path";
 
 template <class Names>

@@ -116,6 +116,13 @@ struct SwitchGranularHeal {
   bool is_on = false;
 };
 
+/// verb, value  the words of `volume bitrot` after the volume's name
+struct SetBitrot {
+  std::string volume;
+  std::string verb;
+  std::string value;
+};
+
 struct BarrierVolume {
   std::string volume;
   std::string value;
@@ -128,6 +135,6 @@ struct ResetUuid {
 using Command =
     std::variant<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks,
                  Decommission, ReplaceBrick, RemoveThinArbiter, DeleteSnapshot, SetOptions,
-                 ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume, ResetUuid>;
+                 ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume, ResetUuid, SetBitrot>;
 
 }  // namespace ashlar::glusterd
