@@ -41,7 +41,7 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
       self_heal_(lane, settings, cluster_),
       rebalances_(lane, settings, cluster_, pool_, disk_),
       monitor_(lane, settings, cluster_, pool_, bricks_, self_heal_, rebalances_, quorum_),
-      hooks_(settings.working_directory + "/hooks/1"),
+      hooks_(settings.working_directory + "/hooks/1", ASHLAR_HOOKS_DIR),
       graph_check_(lane, settings),
       portmap_program_(portmap_, [this](const std::string& path,
                                         std::uint16_t port) { record_port(path, port); }),

@@ -32,6 +32,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'commands/operation_table.cc', 'commands/orphan_rollback.cc', 'commands/peer.cc', 'commands/remote_brick_ops.cc',
   'commands/system.cc', 'commands/volume_bricks.cc', 'commands/volume_create.cc', 'commands/volume_get.cc',
   'commands/volume_heal.cc', 'commands/volume_info.cc', 'commands/volume_lifecycle.cc',
+  'commands/shared_storage.cc',
   'commands/volume_maintenance.cc', 'commands/volume_option.cc', 'commands/volume_profile.cc',
   'commands/volume_rebalance.cc', 'commands/volume_status.cc',
   'server/cli_server.cc', 'server/listener.cc',
@@ -46,6 +47,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),
     '-DASHLAR_SBINDIR="@0@"'.format(get_option('prefix') / get_option('sbindir')),
     '-DASHLAR_GROUPS_DIR="@0@"'.format(get_option('prefix') / get_option('datadir') / 'ashlar' / 'groups'),
+    '-DASHLAR_HOOKS_DIR="@0@"'.format(get_option('prefix') / get_option('libexecdir') / 'ashlar' / 'hooks'),
     '-DASHLAR_XLATOR_DIR="@0@"'.format(get_option('prefix') / xlator_dir),
   ],
   dependencies: [glusterd_dep, rpc_dep, cli11_dep, dependency('openssl', version: '>=3.0')])
@@ -64,3 +66,8 @@ configure_file(input: 'systemd/glusterfsd.service.in', output: 'glusterfsd.servi
   configuration: {'LIBEXEC_DIR': libexec_dir},
   install_dir: get_option('prefix') / 'lib' / 'systemd' / 'system')
 install_data('systemd/stop-bricks', install_dir: libexec_dir, install_mode: 'rwxr-xr-x')
+install_data('hooks/samba', install_dir: libexec_dir / 'hooks', install_mode: 'rwxr-xr-x')
+configure_file(input: 'hooks/mounts.in', output: 'mounts',
+  configuration: {'SBIN_DIR': get_option('prefix') / get_option('sbindir'),
+    'RUN_DIR': get_option('localstatedir') / 'run' / 'gluster'},
+  install_dir: libexec_dir / 'hooks', install_mode: 'rwxr-xr-x')

@@ -119,7 +119,8 @@ Result<Void> Service::bring_up() {
                  arguments_, source_.pinned_id()));
   TRY(graph_, make_graph(spec));
   if (!arguments_.socket_file.empty()) {
-    BrickOps::Process process{.graph = [this] { return graph_.get(); },
+    BrickOps::Process process{.brick = arguments_.brick_name,
+                              .graph = [this] { return graph_.get(); },
                               .terminate = [this] { end("requested by glusterd"); },
                               .dump = [this] { dump(); }};
     brick_ops_ = std::make_unique<BrickOps>(lane_, std::move(process));

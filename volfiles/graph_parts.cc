@@ -174,6 +174,7 @@ VolumeBlock& add_server(GraphBuilder& graph, const std::string& export_name,
   block.set("auth.login." + export_name + ".allow", volume.username);
   block.set("auth.login." + volume.username + ".password", volume.password);
   block.set("auth-path", export_name);
+  if (volume.name == shared_storage_volume) block.set("strict-auth-accept", "true");
   return block;
 }
 

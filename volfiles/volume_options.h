@@ -14,6 +14,9 @@
 
 namespace ashlar {
 
+/// The volume that cluster.enable-shared-storage creates. Only the pool's nodes may mount it.
+inline constexpr std::string_view shared_storage_volume = "gluster_shared_storage";
+
 enum class OptionType {
   boolean,
   integer,  // also 0x…, 0…

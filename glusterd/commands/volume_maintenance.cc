@@ -69,13 +69,18 @@ Outcome<Json> clear_locks(Services& services, const Fields& fields) {
   const std::vector<Result<Json>> answers =
       services.bricks.ask(volume, bricks, msg::brick_operation, question);
   Json lines = Json::array();
-  for (std::size_t i = 0; i < bricks.size(); ++i) {
-    if (!answers[i]) {
-      return refuse(fmt::format("clear-locks getxattr command failed. Reason: {}",
-                                std::strerror(static_cast<int>(answers[i].error().code))));
-    }
-    lines.push_back(answers[i]->value("cleared", ""));
+  const auto failure = [](Errno code) {
+    return refuse(fmt::format("clear-locks getxattr command failed. Reason: {}",
+                              std::strerror(static_cast<int>(code))));
+  };
+  for (const Result<Json>& answer : answers) {
+    // On a distributed volume, only the bricks of one subvolume have the file.
+    if (answer)
+      lines.push_back(answer->value("cleared", ""));
+    else if (answer.error() != Errno::noent && answer.error() != Errno::stale)
+      return failure(answer.error().code);
   }
+  if (lines.empty()) return failure(answers.empty() ? Errno::notconn : Errno::noent);
   return Json{{"lines", std::move(lines)}};
 }
 

@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "glusterd/commands/operation.h"
+#include "glusterd/commands/shared_storage.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/store/file_ops.h"
@@ -63,6 +64,7 @@ Outcome<Json> set_option(Services& services, const Fields& fields) {
   for (const auto& [key, value] : command.options)
     arguments.push_back(fmt::format("{}={}", key, value));
   arguments.push_back("--gd-workdir=" + services.settings.working_directory);
+  TRY_VOID(apply_shared_storage(services, command));
   TRY(Change change, change_options(services, command, "set", arguments));
   Json data = Json::object();
   if (!change.message.empty()) data["message"] = std::move(change.message);

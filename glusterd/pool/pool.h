@@ -42,6 +42,8 @@ class Pool {
   };
   /// The other members. Empty on a standalone node.
   std::vector<Node> others() const;
+  /// How the other members reach this node. A standalone node has no host names.
+  Contact own_contact() const;
   std::optional<Node> find(const Gfid& uuid) const;
   /// Finds a member by host name or address. Suspends.
   std::optional<Node> find_host(const std::string& host) const;
@@ -92,7 +94,6 @@ class Pool {
   void refused(const raft::Member& by, const cli_protocol::Reply& reply);
   void dissolve();
   ClusterState state_alone(bool keeps_volumes) const;
-  Contact own_contact() const;
 
   Lane& lane_;
   const Settings& settings_;

@@ -41,9 +41,8 @@ void Hooks::run_everywhere(const std::string& phase, const std::string& event,
 
 void Hooks::run_local(const std::string& phase, const std::string& event,
                       const std::vector<std::string>& arguments) {
-  const std::string directory = directory_ + "/" + event + "/" + phase;
-  if (phase == "pre") return run({directory, arguments});
-  queued_.push_back({directory, arguments});
+  if (phase == "pre") return run({event, phase, arguments});
+  queued_.push_back({event, phase, arguments});
   if (is_running_) return;
   is_running_ = true;
   nursery_.spawn([this] { run_queued(); });
@@ -59,9 +58,16 @@ void Hooks::run_queued() {
 }
 
 void Hooks::run(const Job& job) const {
-  const std::vector<std::string> scripts = offload([&] { return hook_scripts(job.directory); });
-  for (const std::string& script : scripts) {
-    std::vector<std::string> words = {script};
+  std::vector<std::vector<std::string>> commands;
+  offload([&] {
+    for (const char* name : {"/mounts", "/samba"})
+      if (!shipped_.empty() && is_executable_file(shipped_ + name))
+        commands.push_back({shipped_ + name, job.event, job.phase});
+    for (const std::string& script : hook_scripts(directory_ + "/" + job.event + "/" + job.phase))
+      commands.push_back({script});
+  });
+  for (std::vector<std::string>& words : commands) {
+    const std::string script = words.front();
     words.insert(words.end(), job.arguments.begin(), job.arguments.end());
     const Result<int> status = offload([&] { return run_program(words, script_wait); });
     if (!status) {

@@ -14,7 +14,10 @@ namespace ashlar::glusterd {
 
 class Hooks {
  public:
-  explicit Hooks(std::string directory) : directory_(std::move(directory)) {}
+  /// `shipped` is the directory of the scripts that come with this release; empty for none. Each of
+  /// them runs at every event, with the event and the phase as its first arguments.
+  explicit Hooks(std::string directory, std::string shipped = {})
+      : directory_(std::move(directory)), shipped_(std::move(shipped)) {}
 
   /// Makes the other nodes of the pool run their scripts. `phase` is "pre" or "post". May suspend.
   using Others = std::function<void(const std::string& phase, const std::string& event,
@@ -37,7 +40,7 @@ class Hooks {
 
  private:
   struct Job {
-    std::string directory;
+    std::string event, phase;
     std::vector<std::string> arguments;
   };
   void run_everywhere(const std::string& phase, const std::string& event,
@@ -46,6 +49,7 @@ class Hooks {
   void run_queued();
 
   const std::string directory_;  // hooks/1 of the working directory
+  const std::string shipped_;
   const Log log_{"management"};
   Others others_;
   std::deque<Job> queued_;

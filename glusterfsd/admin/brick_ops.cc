@@ -70,6 +70,12 @@ void BrickOps::serve(IncomingCall& call) {
   Result<msg::BrickOpRequest> request = xdr::read<msg::BrickOpRequest>(in);
   if (!request) return call.refuse(onc::AcceptStatus::garbage_arguments);
   const bool is_terminate = call.procedure() == msg::terminate;
+  if (is_terminate && !process_.brick.empty() && request->name != process_.brick) {
+    return call.reply_message(
+        msg::BrickOpReply{.op_ret = -1,
+                          .op_errno = ENOENT,
+                          .op_errstr = "this process serves the brick " + process_.brick});
+  }
   msg::BrickOpReply reply;
   if (Result<Json> json = is_terminate ? Json::object() : answer(call.procedure(), *request)) {
     // File names may contain any bytes, so invalid UTF-8 is replaced.

@@ -16,7 +16,7 @@ namespace ashlar {
 ///
 /// | procedure       | question |
 /// |-----------------|----------|
-/// | terminate       | – ; the process exits |
+/// | terminate       | – ; the process exits, unless it serves another brick than the named one |
 /// | brick_status    | what: clients, client-list, mem, inode, fd, callpool |
 /// | xlator_info     | action profile: info, peek |
 /// | xlator_info     | action top: what, list_count, block_size, block_count |
@@ -31,6 +31,7 @@ class BrickOps final : private Program {
   /// Callbacks into the process. `graph` returns the active graph or nullptr. `dump` writes a
   /// statedump and may suspend; the other two must not suspend.
   struct Process {
+    std::string brick;  ///< The path of the brick; empty in other processes.
     std::function<Graph*()> graph;
     std::function<void()> terminate;
     std::function<void()> dump;

@@ -48,6 +48,33 @@ class Resolver {
     return std::string(answer->get_text(heal_names::failure).value_or(""));
   }
 
+  /// Resolves the gfid split brains among the names that `source` has in a directory. Returns
+  /// whether there were any; false also if `inode` is not a directory.
+  /// errors  the last one, after all names were tried
+  Result<bool> heal_names_in(Xlator& group, Xlator& source, const InodePtr& inode) const {
+    Call call = heal_tool_call();
+    Lookup look{.loc = Loc::of(inode)};
+    const Result<Lookup::Reply> found = source.fop(call, look);
+    if (!found || !found->stat.is_dir()) return false;  // heal() reports a failed lookup
+    Opendir open{.loc = look.loc};
+    TRY(const Opendir::Reply opened, source.fop(call, open));
+    bool was_healed = false;
+    Result<Void> outcome = Void{};
+    for (std::uint64_t offset = 0;;) {
+      Readdir read{.fd = opened.fd, .offset = offset, .size = 128 * 1024};
+      TRY(const Readdir::Reply batch, source.fop(call, read));
+      for (const DirEntry& entry : batch.entries) {
+        offset = entry.d_off;
+        if (entry.name == "." || entry.name == "..") continue;
+        if (auto healed = look_up(group, Loc::of(inode, entry.name), was_healed); !healed)
+          outcome = std::unexpected(std::move(healed).error());
+      }
+      if (batch.at_end || batch.entries.empty()) break;
+    }
+    TRY_VOID(outcome);
+    return was_healed;
+  }
+
  private:
   Result<InodePtr> look_up(Xlator& group, const Loc& loc, bool& was_healed) const {
     Call call = heal_tool_call();
@@ -96,7 +123,12 @@ Result<Json> resolve_all(Graph& graph, const Resolver& resolver, Xlator& group, 
   TRY(const std::vector<Gfid> gfids, indexed_objects(graph, leaf));
   Json files = Json::array();
   for (const Gfid& gfid : gfids) {
-    const std::string failure = resolver.heal(group, graph.inodes().intern(gfid));
+    const InodePtr inode = graph.inodes().intern(gfid);
+    std::string failure = resolver.heal(group, inode);
+    if (const Result<bool> had_names = resolver.heal_names_in(group, leaf, inode); !had_names)
+      failure = describe(had_names.error());
+    else if (*had_names)
+      failure.clear();
     files.push_back(file_result(fmt::format("gfid:{}", gfid.text()), failure));
   }
   return Json{{"files", std::move(files)}};

@@ -11,8 +11,9 @@ namespace ashlar {
 
 Result<nlohmann::json> answer_rebalance_question(Graph& graph, const nlohmann::json& question) {
   const auto& xlators = graph.xlators();
-  const auto dht = std::ranges::find_if(
-      xlators, [](const auto& one) { return one->type() == "cluster/distribute"; });
+  const auto dht = std::ranges::find_if(xlators, [](const auto& one) {
+    return one->type() == "cluster/distribute" || one->type() == "cluster/nufa";
+  });
   if (dht == xlators.end())
     return fail(Errno::opnotsupp, "rebalance", "the volfile has no cluster/distribute");
   const bool is_stop = question.at("op") == "stop";

@@ -147,8 +147,6 @@ def test_written_once_read_many(box):
     for change in (os.unlink, lambda name: os.rename(name, mount / "other"), lambda name: open(name, "a").close()):
         expect_errno(errno.EROFS, change, mount / "file")
     assert (mount / "file").read_text() == "for ever"
-    refused = volume.node.gluster("volume", "set", volume.name, "features.worm-file-level", "on", check=False)
-    assert refused.returncode != 0 and "not supported yet" in refused.stderr, refused
 
 
 def test_what_is_deleted_lies_in_the_trash(box):

@@ -105,6 +105,33 @@ def test_commands_end_split_brains_beside_an_arbiter(box):
     check_commands(box, ("replica", "3", "arbiter", "1"))
 
 
+def test_source_brick_without_a_file_resolves_gfid_split_brains_too(box):
+    volume, mount = make(box, ("replica", "2"), NO_QUORUM)
+    (mount / "folder").mkdir()
+    (mount / "data").write_text("base")
+    paths = ["data", "name", "folder/one", "folder/two"]
+    split(volume, mount, paths)
+    (volume.brick / "folder/one").write_text("x" * len(NEWER))
+    (mount / "sound").touch()
+    source = ("source-brick", volume.brick_name(1))
+    for words, text in ((("bigger-file", "/folder/one"), "sizes"), ((*source, "/sound"), "not in split-brain")):
+        done = volume.node.gluster("volume", "heal", volume.name, "split-brain", *words, check=False)
+        assert done.returncode == 1 and text in done.stdout + done.stderr, done
+    heal(volume, "split-brain", *source)
+    for path in paths:
+        assert [(place / path).read_text() for place in (*volume.bricks, mount)] == [NEWER] * 3, path
+    assert heal(volume, "info", "split-brain").count("in split-brain: 0") == 2
+
+
+def test_a_mount_alone_heals_the_root(box):
+    options = [(f"cluster.{kind}-self-heal", "on") for kind in ("data", "metadata", "entry")]
+    volume, mount = make(box, ("replica", "2"), [*NO_QUORUM, *options])
+    volume.kill_brick(index=0)
+    (mount / "file").write_text("new")
+    restart(volume, mount)
+    wait_for("heal", lambda: (mount / "file").stat() and heal(volume, "info").count("entries: 0") == 2, poll_s=0.5)
+
+
 def test_a_mount_alone_applies_the_majority_policy(box):
     volume, mount = make(box, ("replica", "3"), [*NO_QUORUM, ("cluster.favorite-child-policy", "majority")])
     (mount / "data").write_text("base")

@@ -112,3 +112,12 @@ class Volume:
             return None
 
         return wait_for(f"a complete statedump of {pid}", complete, timeout_s=10)
+
+    def wait_for_bricks(self, mount, count):
+        """Waits until the mount is connected to exactly `count` bricks."""
+        graph = mount / ".meta/graphs/active"
+
+        def connected():
+            return sum("\nconnected = 1\n" in path.read_text() for path in graph.glob("*-client-*/private"))
+
+        wait_for(f"{count} connected bricks", lambda: connected() == count)

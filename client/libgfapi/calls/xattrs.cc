@@ -16,6 +16,11 @@ Result<Void> check_name(const char* name) {
   return Void{};
 }
 
+Result<Void> check_name_to_change(const char* name) {
+  TRY_VOID(check_name(name));
+  return front::check_changeable(name);
+}
+
 std::string_view bytes_of(const Gfid& gfid) {
   return {reinterpret_cast<const char*>(gfid.bytes.data()), gfid.bytes.size()};
 }
@@ -74,7 +79,7 @@ Result<std::string> xattr_names(Request& request, const Iatt& object) {
 
 Result<Void> set_xattr(Request& request, const Iatt& object, const char* name, const void* value,
                        std::size_t size, int flags) {
-  TRY_VOID(check_name(name));
+  TRY_VOID(check_name_to_change(name));
   if (!value && size > 0) return fail(Errno::inval);
   Setxattr set{.loc = Loc::of(request.inode(object.gfid, object.type())),
                .flags = static_cast<std::uint32_t>(flags),
@@ -84,7 +89,7 @@ Result<Void> set_xattr(Request& request, const Iatt& object, const char* name, c
 }
 
 Result<Void> remove_xattr(Request& request, const Iatt& object, const char* name) {
-  TRY_VOID(check_name(name));
+  TRY_VOID(check_name_to_change(name));
   Removexattr remove{.loc = Loc::of(request.inode(object.gfid, object.type())), .name_ = name};
   TRY_VOID(request.send(remove));
   return Void{};
@@ -186,7 +191,7 @@ int glfs_lsetxattr(glfs_t* fs, const char* path, const char* name, const void* v
 int glfs_fsetxattr(glfs_fd_t* fd, const char* name, const void* value, size_t size,
                    int flags) noexcept {
   return status_of(serve_file(fd, [&](Request& request, const FdPtr& open) -> Result<Void> {
-    TRY_VOID(check_name(name));
+    TRY_VOID(check_name_to_change(name));
     if (!value && size > 0) return fail(Errno::inval);
     const auto bits = static_cast<std::uint32_t>(flags);
     TRY_VOID(send_to(request, open, Fsetxattr{.flags = bits, .dict = entry(name, value, size)},
@@ -203,7 +208,7 @@ int glfs_lremovexattr(glfs_t* fs, const char* path, const char* name) noexcept {
 }
 int glfs_fremovexattr(glfs_fd_t* fd, const char* name) noexcept {
   return status_of(serve_file(fd, [&](Request& request, const FdPtr& open) -> Result<Void> {
-    TRY_VOID(check_name(name));
+    TRY_VOID(check_name_to_change(name));
     TRY_VOID(send_to(request, open, Fremovexattr{.name_ = name}, Removexattr{.name_ = name}));
     return Void{};
   }));

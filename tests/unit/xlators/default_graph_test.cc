@@ -86,7 +86,6 @@ const std::vector<Variant>& variants() {
 const std::vector<Variant>& unbuilt() {
   static const std::vector<Variant> all = {
       {"changelog.changelog", {{"changelog.changelog", "on"}}},
-      {"features.worm-file-level", {{"features.worm-file-level", "on"}}},
   };
   return all;
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -21,6 +22,9 @@ struct OpenFd final : Slot {
   std::int32_t flags = 0;  ///< The flags with which the children open the file.
   /// How many of the inode's failed syncs this fd has reported, or need not report.
   std::uint32_t sync_errors_seen = 0;
+  /// Set while the fd has POSIX locks under client.strict-locks. Returns the children that still
+  /// have them all; none if those are too few to exclude other clients.
+  std::function<ChildSet()> lock_holders;
   /// A directory entry that was returned, kept for resuming the listing on another child.
   struct ListedEntry {
     std::uint64_t offset;  ///< The offset after the entry; offsets differ between children.
@@ -88,6 +92,8 @@ class ChildGroup {
   template <class F>
   Result<typename F::Reply> wind(std::size_t child, Call& call, F op) {
     if (!children_[child].is_up) return raise(Errno::notconn);
+    if constexpr (AnyOf<F, Read, Write, Ftruncate, Fallocate, Discard, Zerofill>)
+      if (op.fd && has_lost_locks(*op.fd)) return raise(Errno::badfd);
     if constexpr (FdFop<F>) {
       TRY(op.fd, child_fd(child, op.fd));
     }
@@ -116,6 +122,10 @@ class ChildGroup {
   }
 
   OpenFd* open_fd(Fd& fd) const { return fd.slots().get<OpenFd>(index()); }
+  bool has_lost_locks(Fd& fd) const {
+    const OpenFd* open = open_fd(fd);
+    return open && open->lock_holders && open->lock_holders().empty();
+  }
   /// Returns the child's own fd. Opens the file on a child that was down at open time. May suspend.
   Result<FdPtr> child_fd(std::size_t child, const FdPtr& fd);
   /// Creates the group's fd on top of the children's fds.

@@ -51,12 +51,24 @@ void Disperse::notify(Xlator& from, const Event& event) {
 }
 
 void Disperse::dump(StateDump& out) const {
-  out.section("xlator.cluster.disperse." + name());
+  std::string mask;  // the first child is the rightmost digit
+  for (const std::size_t child : group_.all()) mask.insert(0, group_[child].is_up ? "1" : "0");
+  out.section("cluster/disperse." + name());
+  out.value("up", group_.is_enough(group_.up()) ? 1 : 0);
   out.value("nodes", group_.size());
   out.value("redundancy", options_.redundancy);
   out.value("fragments", group_.needed());
+  out.value("fragment_size", group_.stripe_bytes() / group_.needed());
   out.value("stripe_size", group_.stripe_bytes());
   out.value("childs_up", group_.up().size());
+  out.value("childs_up_mask", mask);
+  out.value("background-heals", options_.background_heals_max);
+  out.value("heal-wait-qlength", options_.waiting_heals_max);
+  out.value("self-heal-window-size", options_.heal_window);
+  out.value("healers", heals_.running());
+  out.value("heal-waiters", heals_.waiting());
+  out.value("read-policy", options_.read_policy);
+  out.value("quorum-count", options_.quorum_count);
   out.value("coded_with", group_.codec().variant());
   out.value("locks_kept", locks_.size());
 }

@@ -24,7 +24,11 @@ Result<Inodelk::Reply> Disperse::fop(Call& call, Inodelk& op) { return pass_lock
 Result<Finodelk::Reply> Disperse::fop(Call& call, Finodelk& op) { return pass_lock(call, op); }
 Result<Entrylk::Reply> Disperse::fop(Call& call, Entrylk& op) { return pass_lock(call, op); }
 Result<Fentrylk::Reply> Disperse::fop(Call& call, Fentrylk& op) { return pass_lock(call, op); }
-Result<Lk::Reply> Disperse::fop(Call& call, Lk& op) { return pass_lock(call, op); }
+Result<Lk::Reply> Disperse::fop(Call& call, Lk& op) {
+  if (op.xdata.get_int(ashlar::keys::lock_mode).value_or(0) != 0)
+    return raise(Errno::opnotsupp, "dispersed volumes have no mandatory locks");
+  return pass_lock(call, op);
+}
 Result<Lease::Reply> Disperse::fop(Call& call, Lease& op) { return pass_lock(call, op); }
 
 }  // namespace ashlar::disperse

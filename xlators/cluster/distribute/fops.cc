@@ -1,5 +1,6 @@
 // Dispatches each fop to the component that implements it. A volume with a single subvolume takes
 // a shorter path, because it has nothing to distribute.
+#include "xlators/cluster/distribute/commands.h"
 #include "xlators/cluster/distribute/directory/directory_fops.h"
 #include "xlators/cluster/distribute/distribute.h"
 #include "xlators/cluster/distribute/migration/client_fops.h"
@@ -32,6 +33,11 @@ Result<typename F::Reply> Distribute::every(Call& call, F& op) {
   } else {
     const InodePtr inode = inode_of(op);
     if (!inode) return raise(FdFop<F> ? Errno::badf : Errno::inval);
+    if constexpr (AnyOf<F, Setxattr, Fsetxattr>)
+      if (Commands::is_command(op.dict)) {
+        TRY_VOID(Commands(rebalance_parts()).run(call, inode, op.dict));
+        return XdataReply{};
+      }
     if constexpr (AnyOf<F, Setxattr, Fsetxattr, Removexattr, Fremovexattr>)
       TRY_VOID(parts_.virtual_xattrs.refuse_own(call, op));
     if constexpr (AnyOf<F, Getxattr, Fgetxattr>) {

@@ -1,5 +1,6 @@
 distribute_sources = files(
   'component.cc', 'distribute.cc', 'durability.cc', 'fops.cc', 'single_subvolume.cc', 'virtual_xattrs.cc',
+  'commands.cc',
   'layout/hash.cc', 'layout/layout.cc', 'layout/name_rules.cc', 'layout/placement.cc', 'layout/space.cc',
   'directory/directories.cc', 'directory/directory_fops.cc', 'directory/heal.cc', 'directory/orphaned_copies.cc',
   'directory/readdir.cc', 'directory/subdirectories.cc',
@@ -10,7 +11,7 @@ distribute_sources = files(
   'migration/small_files.cc', 'migration/special_files.cc', 'migration/state.cc', 'migration/steps.cc',
   'rebalance/decommission.cc', 'rebalance/node_job.cc', 'rebalance/rebalance.cc',
 )
-distribute_lib = static_library('distribute', distribute_sources, 'module.cc', dependencies: core_dep,
+distribute_lib = static_library('distribute', distribute_sources, dependencies: core_dep,
   override_options: jumbo, cpp_args: xlator_cpp_args, pic: true)
-distribute_module = shared_module('distribute', link_whole: distribute_lib, name_prefix: '', dependencies: core_dep,
-  link_args: xlator_link_args, install: true, install_dir: xlator_dir / 'cluster')
+distribute_module = shared_module('distribute', 'module.cc', link_whole: distribute_lib, name_prefix: '', dependencies: core_dep,
+  cpp_args: xlator_cpp_args, link_args: xlator_link_args, install: true, install_dir: xlator_dir / 'cluster')

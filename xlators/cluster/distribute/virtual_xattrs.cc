@@ -5,7 +5,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <tuple>
 
 #include "xlators/cluster/distribute/directory/directories.h"
@@ -23,10 +22,8 @@ bool is_node_uuid(std::string_view name) {
   return name == "trusted.glusterfs.node-uuid" || name == "trusted.glusterfs.list-node-uuids";
 }
 
-/// Commands of GlusterFS that move data or names; set on a file or directory.
-constexpr std::array commands = {"distribute.fix.layout", "trusted.distribute.fix.layout",
-                                 "trusted.distribute.migrate-data", "distribute.migrate-data",
-                                 "glusterfs.dht.nuke"};
+/// GlusterFS's command that removes a whole tree.
+constexpr std::string_view nuke_command = "glusterfs.dht.nuke";
 
 DictReply one_text(std::string_view name, std::string text) {
   DictReply reply;
@@ -40,7 +37,7 @@ template <class F>
 Result<Void> VirtualXattrs::refuse_own(const Call& call, const F& op) const {
   auto check = [&](std::string_view name) -> Result<Void> {
     if (xattrs_.is_own(name) && !call.is_internal()) return raise(Errno::opnotsupp);
-    if (std::ranges::find(commands, name) != commands.end())
+    if (name == nuke_command)
       return raise(Errno::opnotsupp, fmt::format("the xattr command {} is not supported", name));
     return Void{};
   };

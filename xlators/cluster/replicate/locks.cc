@@ -19,7 +19,10 @@ Result<Fentrylk::Reply> Replicate::fop(Call& call, Fentrylk& op) { return pass_l
 /// cost  1 round trip for each child; the next read of the file 1 more
 Result<Lk::Reply> Replicate::fop(Call& call, Lk& op) {
   const InodePtr inode = op.fd ? op.fd->inode() : InodePtr();
-  Result<Lk::Reply> reply = pass_lock(call, op);
+  if (!mandatory_.is_on() && op.xdata.get_int(keys::lock_mode).value_or(0) != 0)
+    return raise(Errno::opnotsupp, "set locks.mandatory-locking to optimal for mandatory locks");
+  Result<Lk::Reply> reply =
+      mandatory_.applies_to(op) ? mandatory_.lock(call, op) : pass_lock(call, op);
   const bool is_lock = op.cmd != LockCmd::getlk && op.flock.type != Flock::unlock;
   if (reply && inode && is_lock) replicas_.forget(*inode);
   return reply;

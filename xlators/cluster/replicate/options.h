@@ -50,6 +50,7 @@ struct Options {
   std::string volume_id;
   std::string node_uuid;
   bool halo_enabled = false;
+  std::string mandatory_locking = "off";
 
   bool heals_data() const { return data_heal_on_lookup() || data_heal == "open"; }
   bool data_heal_on_lookup() const {
@@ -131,6 +132,8 @@ struct Options {
           .one_of("none|size|ctime|mtime|majority"),
       key("use-anonymous-inode", &Options::use_anonymous_inode,
           "Heal sets renamed directories aside instead of removing them"),
+      key("mandatory-locking", &Options::mandatory_locking, "As on the bricks' features/locks")
+          .one_of("off|file|forced|optimal"),
       key("volume-id", &Options::volume_id, "The volume's id"),
       key("node-uuid", &Options::node_uuid, "The id of this node"),
       key("halo-enabled", &Options::halo_enabled, "Not built"),

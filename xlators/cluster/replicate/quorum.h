@@ -28,6 +28,9 @@ class Quorum {
   bool is_needed(ChildSet children) const { return is_met(children) && !is_met(others(children)); }
   /// The number of accusers that rules out a replica as a source of entries, see find_direction().
   std::size_t majority() const;
+  std::string_view type_name() const {
+    return type_ == Type::none ? "none" : type_ == Type::fixed ? "fixed" : "auto";
+  }
 
  private:
   enum class Type { none, automatic, fixed };

@@ -9,6 +9,10 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
   const InodePtr inode(target_inode(op));
   if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   constexpr ChangeType type = ReadsData<F> ? ChangeType::data : ChangeType::metadata;
+  // The kernel never looks up the root, so a stat of it starts the heals that a lookup would.
+  if constexpr (std::same_as<F, Stat>)
+    if (inode->is_root() && (options_.entry_heal || options_.metadata_heal))
+      if (const auto seen = replicas_.look(call, inode)) heal_if_wanted(call, inode, *seen);
   ChildSet tried;
   bool has_looked_again = false;
   Error last(Errno::notconn);

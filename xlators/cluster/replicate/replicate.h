@@ -8,6 +8,7 @@
 #include "xlators/cluster/common/directory_removal.h"
 #include "xlators/cluster/common/heal/background_heals.h"
 #include "xlators/cluster/replicate/heal/healer.h"
+#include "xlators/cluster/replicate/mandatory_locks.h"
 
 namespace ashlar::replicate {
 
@@ -42,6 +43,12 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   /// cost  changes: see Transaction · reads: see read()
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
+    if constexpr (BlockedByLocks<F>)
+      if (mandatory_.is_on()) return mandatory_.admit(call, op, [&] { return serve(call, op); });
+    return serve(call, op);
+  }
+  template <class F>
+  Result<typename F::Reply> serve(Call& call, F& op) {
     if constexpr (Change<F>)
       return change(call, op);
     else if constexpr (InodeRead<F>)
@@ -193,6 +200,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   HealDaemon daemon_;
   BackgroundHeals heals_;
   ChildStatus status_;
+  MandatoryLocks mandatory_{group_};
   /// The children that have reported an empty heal index on their current connection.
   ChildSet clean_;
   ChildSet pending_heal_;  ///< The children that are known to have pending heals.

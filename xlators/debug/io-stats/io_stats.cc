@@ -3,9 +3,8 @@
 // Place     top of every client graph, and of every brick graph below protocol/server.
 // Promise   changes no fop, except that a setxattr of trusted.io-stats-dump ends here: on a client
 //           it writes the counters to a file in the run directory, on a brick it is dropped.
-// Cost      one branch per fop while count-fop-hits and latency-measurement are off. Open and
-//           create always allocate a slot, because `volume top` can report the open fds at any
-//           time.
+// Cost      while count-fop-hits and latency-measurement are off: a slot for each open file, and on
+//           bricks an increment for each open, read, write and listing, which `volume top` reports.
 #include "core/private_file.h"
 #include "core/xlator.h"
 #include "protocol/local_file.h"
@@ -16,19 +15,6 @@ namespace {
 
 constexpr Nanos unmeasured{-1};
 constexpr KeyName dump_key{"trusted.io-stats-dump"};
-
-/// The counters of one file.
-struct FileStats final : Slot {
-  explicit FileStats(Tally* cumulative_, Tally* interval_)
-      : cumulative(cumulative_), interval(interval_) {}
-  ~FileStats() override {
-    cumulative->count(forget_index);
-    interval->count(forget_index);
-  }
-  Tally* cumulative;
-  Tally* interval;
-  std::array<std::uint64_t, top_kinds> calls{};
-};
 
 }  // namespace
 
@@ -66,6 +52,7 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource {
     if (!options_.count_hits && !options_.measure_latency) {
       Result<typename F::Reply> reply = next(call, op);
       if (reply) track_fd<F>(*reply);
+      if (reply && is_on_brick()) count_for_top(op, *reply);
       return reply;
     }
     if (asks_for_local_file(op)) return raise(Errno::opnotsupp, "reads are counted here");
@@ -76,7 +63,9 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource {
     count<F>(took);
     if (reply) {
       track_fd<F>(*reply);
-      record_file(op, *reply, took);
+      count_for_top(op, *reply);
+      if constexpr (AnyOf<F, Read>) transferred(op.fd, TopKind::read, reply->data.size(), took);
+      if constexpr (AnyOf<F, Write>) transferred(op.fd, TopKind::write, reply->written, took);
     }
     return reply;
   }
@@ -88,13 +77,23 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource {
   IoProfile cumulative_profile() const override { return finished(cumulative_, started_); }
   IoProfile interval_profile(bool peek) override;
   void clear_profile() override;
-  std::vector<TopEntry> top_files(TopKind kind, std::size_t count) const override {
-    return top_[static_cast<std::size_t>(kind)].first(count);
-  }
+  std::vector<TopEntry> top_files(TopKind kind, std::size_t count) const override;
   OpenFds open_fds() const override { return open_fds_; }
   void clear_top() override;
 
  private:
+  /// The counters of one file. They enter the top lists only when its inode is forgotten, so that
+  /// counting a fop needs no search.
+  struct FileStats final : Slot {
+    FileStats(IoStats& owner_, Gfid gfid_) : owner(owner_), gfid(gfid_) {}
+    ~FileStats() override { owner.forgotten(*this); }
+    void add_to(TopList& list, std::size_t kind) const {
+      if (calls[kind] > 0) list.record(gfid, static_cast<double>(calls[kind]), FileTime{});
+    }
+    IoStats& owner;
+    Gfid gfid;
+    std::array<std::uint64_t, top_kinds> calls{};
+  };
   /// The counters of one open file or directory. Its destruction counts as the release.
   struct FdStats final : Slot {
     FdStats(IoStats& owner_, Gfid gfid_, bool is_dir_)
@@ -113,6 +112,8 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource {
   Result<Void> dump_to(const std::string& file);
   void dump_periodically();
   void released(const FdStats& fd);
+  void forgotten(const FileStats& file);
+  bool is_on_brick() const { return !options_.unique_id.empty(); }
 
   template <class F>
   void count(Nanos took) {
@@ -128,20 +129,20 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource {
     if constexpr (AnyOf<F, Open, Create, Opendir>) opened(reply.fd, AnyOf<F, Opendir>);
   }
   template <class F>
-  void record_file(const F& op, const typename F::Reply& reply, Nanos took) {
-    if constexpr (AnyOf<F, Read>)
-      transferred(op.fd, TopKind::read, reply.data.size(), took);
-    else if constexpr (AnyOf<F, Write>)
-      transferred(op.fd, TopKind::write, reply.written, took);
-    else if constexpr (AnyOf<F, Open, Create>)
-      bump(*reply.fd->inode(), TopKind::open);
+  void count_for_top(const F& op, const typename F::Reply& reply) {
+    if constexpr (AnyOf<F, Open, Create>)
+      bump(reply.fd, TopKind::open);
     else if constexpr (AnyOf<F, Opendir>)
-      bump(*reply.fd->inode(), TopKind::opendir);
+      bump(reply.fd, TopKind::opendir);
+    else if constexpr (AnyOf<F, Read>)
+      bump(op.fd, TopKind::read);
+    else if constexpr (AnyOf<F, Write>)
+      bump(op.fd, TopKind::write);
     else if constexpr (AnyOf<F, Readdir, Readdirp>)
-      if (op.fd) bump(*op.fd->inode(), TopKind::readdir);
+      bump(op.fd, TopKind::readdir);
   }
   void opened(const FdPtr& fd, bool is_dir);
-  void bump(Inode& inode, TopKind kind);
+  void bump(const FdPtr& fd, TopKind kind);
   void transferred(const FdPtr& fd, TopKind kind, std::size_t bytes, Nanos took);
 
   Options options_;
@@ -248,12 +249,27 @@ void IoStats::released(const FdStats& fd) {
               fd.reads, fd.read_bytes, fd.writes, fd.written_bytes);
 }
 
-void IoStats::bump(Inode& inode, TopKind kind) {
-  auto* file = inode.slots().get<FileStats>(index());
-  if (!file)
-    file = &inode.slots().put(index(), std::make_unique<FileStats>(&cumulative_, &interval_));
+void IoStats::bump(const FdPtr& fd, TopKind kind) {
+  if (!fd) return;
+  Slots& slots = fd->inode()->slots();
+  auto* file = slots.get<FileStats>(index());
+  if (!file) file = &slots.put(index(), std::make_unique<FileStats>(*this, fd->gfid()));
+  ++file->calls[static_cast<std::size_t>(kind)];
+}
+
+void IoStats::forgotten(const FileStats& file) {
+  for (std::size_t kind = 0; kind < top_kinds; ++kind) file.add_to(top_[kind], kind);
+  if (options_.count_hits || options_.measure_latency)
+    for (Tally* tally : {&cumulative_, &interval_}) tally->count(forget_index);
+}
+
+std::vector<TopEntry> IoStats::top_files(TopKind kind, std::size_t count) const {
   const auto place = static_cast<std::size_t>(kind);
-  top_[place].record(inode.gfid(), static_cast<double>(++file->calls[place]), FileTime{});
+  TopList list = top_[place];
+  inodes().for_each([&](Inode& inode) {
+    if (const auto* file = inode.slots().get<FileStats>(index())) file->add_to(list, place);
+  });
+  return list.first(count);
 }
 
 void IoStats::transferred(const FdPtr& fd, TopKind kind, std::size_t bytes, Nanos took) {
@@ -261,7 +277,6 @@ void IoStats::transferred(const FdPtr& fd, TopKind kind, std::size_t bytes, Nano
   for (Tally* tally : {&cumulative_, &interval_})
     is_read ? tally->count_read(bytes) : tally->count_write(bytes);
   if (!fd) return;
-  bump(*fd->inode(), kind);
   if (auto* stats = fd->slots().get<FdStats>(index())) {
     ++(is_read ? stats->reads : stats->writes);
     (is_read ? stats->read_bytes : stats->written_bytes) += bytes;
@@ -279,7 +294,7 @@ Result<Setxattr::Reply> IoStats::fop(Call& call, Setxattr& op) {
   if (call.uid != 0) return raise(Errno::perm, "only root may dump statistics");
   const std::string name_asked(*file);
   op.dict.erase(dump_key);
-  if (options_.unique_id.empty()) {
+  if (!is_on_brick()) {
     TRY_VOID(dump_to(name_asked));
   } else {
     log_.warning("statistics are dumped on clients only: {} ignored", dump_key.text);

@@ -88,12 +88,14 @@ class FileLeases final : public Slot {
     if (found->reads + found->read_writes == 0) grants.erase(found);
     return true;
   }
-  /// Returns the strongest lease on the file.
-  LeaseType type() const {
-    if (grants.empty()) return LeaseType::none;
-    const bool is_written =
-        std::ranges::any_of(grants, [](const Grant& one) { return one.read_writes > 0; });
-    return is_written ? LeaseType::read_write : LeaseType::read;
+  /// Returns the kinds of leases on the file, as bits of lease_type.
+  std::uint32_t types() const {
+    std::uint32_t bits = lease_type::none;
+    for (const Grant& grant : grants) {
+      if (grant.reads > 0) bits |= lease_type::read;
+      if (grant.read_writes > 0) bits |= lease_type::read_write;
+    }
+    return bits;
   }
 
  private:

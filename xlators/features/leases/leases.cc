@@ -226,7 +226,7 @@ Result<Lease::Reply> Leases::fop(Call& call, Lease& op) {
   Lease::Reply reply{.lease = op.lease};
   if (op.lease.cmd == lease_cmd::get) {
     const FileLeases* leases = find(*inode);
-    reply.lease.lease_type = static_cast<std::uint32_t>(leases ? leases->type() : LeaseType::none);
+    reply.lease.lease_type = leases ? leases->types() : lease_type::none;
     return reply;
   }
   const bool is_known = type == LeaseType::read || type == LeaseType::read_write;

@@ -1,4 +1,5 @@
 // features/locks: lk and flush, and the release of POSIX locks when their fd closes.
+#include "protocol/lock_keys.h"
 #include "xlators/features/locks/fd_locks.h"
 #include "xlators/features/locks/locks.h"
 
@@ -42,6 +43,16 @@ Result<Lk::Reply> Locks::fop(Call& call, Lk& op) {
 Result<Lk::Reply> Locks::get_lock(const Call& call, const Lk& op) {
   const Result<ByteRange> range = ByteRange::of_posix(op.flock.start, op.flock.len);
   if (!range) return raise(range.error().code);
+  if (op.xdata.contains(lock_keys::tests_io)) {
+    // Without an fd, admit() does not wait.
+    const Errno outcome =
+        admit(call, {.inode = inode_of(op.fd),
+                     .offset = static_cast<std::uint64_t>(range->start),
+                     .size = static_cast<std::uint64_t>(range->end - range->start) + 1,
+                     .is_write = op.flock.type == Flock::write});
+    if (outcome != Errno::ok) return raise(outcome);
+    return Lk::Reply{.flock = {.type = Flock::unlock}};
+  }
   InodeLocks* locks = find_locks(*op.fd->inode());
   const PosixLock* conflicting = nullptr;
   if (locks)
@@ -62,7 +73,9 @@ Result<Lk::Reply> Locks::set_lock(const Call& call, const Lk& op) {
   trace("REQUEST", call, op);
   InodeLocks& locks = locks_of(*op.fd->inode());
   bool is_fencing = false;
-  if (is_mandatory(op) && op.flock.type != Flock::unlock) {
+  // A holder that was fenced while it was disconnected must not preempt its successor.
+  const bool is_reclaim = op.xdata.contains(keys::lock_reclaim);
+  if (is_mandatory(op) && op.flock.type != Flock::unlock && !is_reclaim) {
     TRY(is_fencing, is_enforced(*op.fd->inode()));
   }
   if (const Errno outcome = wait_for_migration(locks); outcome != Errno::ok) return raise(outcome);

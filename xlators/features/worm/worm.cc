@@ -3,12 +3,14 @@
 // Place     brick graph, in the place of read-only. One child.
 // Promise   with option worm on, a user can write a file only through the descriptor that created
 //           it. Removing, renaming and linking files fail with rofs. Internal callers (heal,
-//           rebalance) pass. Retention of single files is not built.
+//           rebalance) pass. With option worm-file-level on, the rules of retention.h apply.
 #include <fcntl.h>
 
 #include <utility>
 
 #include "core/xlator.h"
+#include "protocol/caller_flags.h"
+#include "xlators/features/worm/retention.h"
 
 namespace ashlar {
 namespace {
@@ -36,36 +38,29 @@ bool is_refused(const F& op) {
 
 }  // namespace
 
-/// A switch that can only be off. The parser refuses "on", so that `volume set` refuses it too.
-struct Unbuilt {};
-
-template <>
-struct detail::OptionType<Unbuilt> {
-  static constexpr std::string_view name = "bool";
-  static Result<Unbuilt> parse(std::string_view text) {
-    TRY(const bool is_on, option_text::parse_bool(text));
-    if (!is_on) return Unbuilt{};
-    return fail(Errno::inval, {},
-                "off: retention of single files is not supported yet (volume key "
-                "features.worm-file-level)");
-  }
-  static double number(Unbuilt) { return 0; }
-  static std::string print(Unbuilt) { return "off"; }
-};
-
 class Worm final : public EveryFopXlator<Worm> {
  public:
   struct Options {
     bool worm = false;
-    Unbuilt file_level;
+    bool file_level = false;
     bool files_deletable = true;
+    Seconds retention{120}, auto_commit{180};
+    std::string mode = "relax";
     static constexpr auto keys = std::tuple{
         key("worm", &Options::worm, "Files are written once, and not removed"),
-        key("worm-file-level", &Options::file_level, "Keep single files for a time (not built)"),
+        key("worm-file-level", &Options::file_level, "Commit and retain each new file"),
         key("worm-files-deletable", &Options::files_deletable,
-            "No effect without worm-file-level")};
+            "Committed files may be removed after their retention"),
+        key("default-retention-period", &Options::retention, "How long a file is retained")
+            .range(0, 1e12),
+        key("auto-commit-period", &Options::auto_commit,
+            "Idle time after which a file is committed")
+            .range(0, 1e12),
+        key("retention-mode", &Options::mode, "With enterprise, a retention cannot be shortened")
+            .one_of("relax|enterprise")};
   };
-  Worm(Setup setup, Options options) : EveryFopXlator<Worm>(std::move(setup)), options_(options) {}
+  Worm(Setup setup, Options options)
+      : EveryFopXlator<Worm>(std::move(setup)), options_(std::move(options)) {}
 
   Result<Void> reconfigure(const OptionMap& map) override {
     TRY(options_, load_options<Options>(map, name()));
@@ -74,17 +69,70 @@ class Worm final : public EveryFopXlator<Worm> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    if (!options_.worm || call.is_internal()) return next(call, op);
-    if (is_refused(op)) return raise(Errno::rofs);
-    if constexpr (AnyOf<F, Create>) {
-      if (opens_for_writing(op.flags)) return create_new(call, op, op.flags);
-    } else if constexpr (AnyOf<F, Put>) {
-      return create_new(call, op, op.flag);
+    if (call.is_internal()) return next(call, op);
+    if (options_.worm) {
+      if (is_refused(op)) return raise(Errno::rofs);
+      if constexpr (AnyOf<F, Create>) {
+        if (opens_for_writing(op.flags)) return create_new(call, op, op.flags);
+      } else if constexpr (AnyOf<F, Put>) {
+        return create_new(call, op, op.flag);
+      }
     }
+    if constexpr (InodeWrite<F> || EntryWrite<F> || AnyOf<F, Open, Put>)
+      if (options_.file_level) return under_retention(call, op);
     return next(call, op);
   }
 
  private:
+  template <class F>
+  Result<typename F::Reply> under_retention(Call& call, F& op) {
+    worm::Retention retention(*this, {.auto_commit_s = options_.auto_commit.count,
+                                      .period_s = options_.retention.count,
+                                      .is_enterprise = options_.mode == "enterprise",
+                                      .allows_removal = options_.files_deletable});
+    const Loc target = Loc::of(InodePtr(target_inode(op)));
+    if (!target.inode) return next(call, op);  // malformed; the brick rejects it
+    if constexpr (AnyOf<F, Create>) {
+      return create_retained(retention, call, op);
+    } else if constexpr (AnyOf<F, Setattr, Fsetattr>) {
+      return retention.set_attributes(call, op);
+    } else {
+      if constexpr (ChangeOfOpenFile<F> || AnyOf<F, Truncate>)
+        TRY_VOID(retention.check_write(call, target));
+      if constexpr (AnyOf<F, CopyFileRange>)
+        if (op.to) TRY_VOID(retention.check_write(call, Loc::of(op.to->inode())));
+      // After a reconnect a client reopens its files, and may go on reading them.
+      if constexpr (AnyOf<F, Open>)
+        if ((op.flags & O_TRUNC) != 0 ||
+            (opens_for_writing(op.flags) && !caller_flags::has(call, caller_flags::housekeeping)))
+          TRY_VOID(retention.check_change(call, target));
+      if constexpr (AnyOf<F, Put>) TRY_VOID(retention.check_change(call, op.loc));
+      if constexpr (AnyOf<F, Rename, Link>) TRY_VOID(retention.check_change(call, op.from));
+      if constexpr (AnyOf<F, Rename>) TRY_VOID(retention.check_removal(call, op.to));
+      if constexpr (AnyOf<F, Unlink>) TRY_VOID(retention.check_removal(call, op.loc));
+      if constexpr (AnyOf<F, Removexattr, Fremovexattr>)
+        if (worm::Retention::is_own_xattr(op.name_)) return raise(Errno::perm);
+      if constexpr (AnyOf<F, Setxattr, Fsetxattr>) {
+        for (const auto& [key, value] : op.dict)
+          if (worm::Retention::is_own_xattr(key.text())) return raise(Errno::perm);
+        // Distribute sets this first if a rename on another subvolume is to replace the file.
+        if (op.dict.contains(keys::dht_linkto)) TRY_VOID(retention.check_removal(call, target));
+      }
+      return next(call, op);
+    }
+  }
+
+  /// Only a new file gets the xattrs. An existing one is checked as for an open.
+  Result<Create::Reply> create_retained(worm::Retention& retention, Call& call, Create& op) {
+    Create exclusive = op;
+    exclusive.flags |= O_EXCL;
+    retention.mark_new(call, exclusive.xdata);
+    Result<Create::Reply> reply = next(call, exclusive);
+    if (reply || reply.error() != Errno::exist || (op.flags & O_EXCL) != 0) return reply;
+    if (opens_for_writing(op.flags)) TRY_VOID(retention.check_change(call, op.loc));
+    return next(call, op);
+  }
+
   /// Without O_EXCL the brick would open an existing file for writing. `flags` is part of `op`.
   template <class F, class Flags>
   Result<typename F::Reply> create_new(Call& call, F& op, Flags& flags) {

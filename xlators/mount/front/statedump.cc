@@ -4,6 +4,8 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <fstream>
+
 #include "core/private_file.h"
 
 namespace ashlar::front {
@@ -23,6 +25,15 @@ void dump_inodes(StateDump& out, Graph& graph) {
   });
 }
 
+/// A line "path=DIRECTORY" in the file glusterdump.options redirects the dumps. Blocks.
+std::string redirected(const std::string& directory) {
+  constexpr std::string_view key = "path=";
+  std::ifstream options(directory + "/glusterdump.options");
+  for (std::string word; options >> word;)
+    if (word.starts_with(key) && word.size() > key.size()) return word.substr(key.size());
+  return directory;
+}
+
 }  // namespace
 
 Result<Void> write_statedump(const std::string& directory, const std::string& prefix, Graph& graph,
@@ -38,9 +49,8 @@ Result<Void> write_statedump(const std::string& directory, const std::string& pr
   graph.dump(out);
   out.line("");
   out.line(fmt::format("DUMP-END-TIME: {}", utc_text(Lane::current().wall_time())));
-  const std::string path =
-      fmt::format("{}/{}.{}.dump.{}", directory, prefix, ::getpid(), start.sec);
-  return offload([&] { return write_private_file(path, out.text()); });
+  const std::string name = fmt::format("/{}.{}.dump.{}", prefix, ::getpid(), start.sec);
+  return offload([&] { return write_private_file(redirected(directory) + name, out.text()); });
 }
 
 }  // namespace ashlar::front

@@ -16,8 +16,19 @@ bool is_internal_name(std::string_view name) {
   constexpr std::array<std::string_view, 8> prefixes = {
       "trusted.gfid2path.", "trusted.glusterfs.", "trusted.afr.", "trusted.ec.",
       "trusted.bit-rot.",   "trusted.pgfid.",     "glusterfs.",   "trusted.distribute."};
-  return name == keys::trusted_gfid.text ||
+  constexpr std::array<std::string_view, 4> names = {keys::trusted_gfid.text, "trusted.start_time",
+                                                     "trusted.worm_file", "trusted.reten_state"};
+  return std::ranges::count(names, name) > 0 ||
          std::ranges::any_of(prefixes, [name](auto prefix) { return name.starts_with(prefix); });
+}
+
+Result<Void> check_changeable(std::string_view name) {
+  constexpr std::array<std::string_view, 4> names = {keys::trusted_gfid.text, keys::volume_id.text,
+                                                     "trusted.glusterfs.set-signature",
+                                                     "trusted.glusterfs.get-signature"};
+  if (name.starts_with("trusted.bit-rot.") || std::ranges::count(names, name) > 0)
+    return fail(Errno::perm);
+  return Void{};
 }
 
 std::string shown_value(std::string_view name, const DictValue& value) {

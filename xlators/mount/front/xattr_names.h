@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "core/dict.h"
+#include "core/result.h"
 
 namespace ashlar::front {
 
@@ -14,6 +15,9 @@ bool is_acl_name(std::string_view name);
 /// True for the internal xattrs of bricks and cluster translators. Bricks list them, and clients
 /// remove them from the list.
 bool is_internal_name(std::string_view name);
+
+/// errors  perm: no application may set or remove this xattr, not even as root
+Result<Void> check_changeable(std::string_view name);
 
 /// Returns the value of an xattr in the form that applications expect.
 std::string shown_value(std::string_view name, const DictValue& value);

@@ -20,6 +20,7 @@
 #include "xlators/mount/fuse/cache/recent_parents.h"
 #include "xlators/mount/fuse/fuse_api.h"
 #include "xlators/mount/fuse/identity/credentials.h"
+#include "xlators/mount/fuse/meta/nodes.h"
 #include "xlators/mount/fuse/mount_options.h"
 #include "xlators/mount/fuse/node_table.h"
 #include "xlators/mount/fuse/ops/listing.h"
@@ -76,6 +77,7 @@ class Bridge {
   /// Asks the kernel to drop inodes while it knows more than lru_limit.
   void trim_nodes();
   void dump(StateDump& out) const;
+  const std::string& mount_point() const { return mount_point_; }
 
   /// Returns null for an unknown handle number.
   Handle* find_handle(std::uint64_t id) const {
@@ -116,6 +118,7 @@ class Bridge {
   const MountOptions options_;
   const Log log_{"fuse"};
   NodeTable nodes_;
+  MetaNodes meta_;
   KernelCache cache_{options_, lane_};
   PathRetries retries_{*this};
   RecentParents parents_;

@@ -63,6 +63,16 @@ Node& NodeTable::enter_aux_dir() {
   return *node;
 }
 
+Node& NodeTable::enter_root_alias() {
+  Node* node = find(root_alias_);
+  if (!node) {
+    node = &add(find(root_id)->inode);
+    root_alias_ = node->id;
+  }
+  ++node->nlookup;
+  return *node;
+}
+
 Node* NodeTable::find(const Gfid& gfid) const {
   auto found = by_gfid_.find(gfid);
   return found == by_gfid_.end() ? nullptr : found->second;
@@ -93,7 +103,10 @@ void NodeTable::forget(std::uint64_t id, std::uint64_t count) {
   node->nlookup -= std::min(node->nlookup, count);
   if (node->nlookup > 0) return;
   displace(*node);
-  if (node->inode) by_gfid_.erase(node->inode->gfid());
+  if (id == root_alias_)
+    root_alias_ = 0;
+  else if (node->inode)
+    by_gfid_.erase(node->inode->gfid());
   if (id == aux_dir_) aux_dir_ = 0;
   unlink(*node);
   nodes_[id - 1].reset();
@@ -107,7 +120,7 @@ void NodeTable::clear() {
   nodes_.clear();
   free_.clear();
   count_ = 0;
-  aux_dir_ = 0;
+  aux_dir_ = root_alias_ = 0;
   lru_first_ = lru_last_ = nullptr;
 }
 

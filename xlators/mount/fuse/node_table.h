@@ -65,6 +65,8 @@ class NodeTable {
   Node& set_root(InodePtr inode);
   /// The virtual directory of --aux-gfid-mount, counting one more lookup.
   Node& enter_aux_dir();
+  /// The node under which that directory shows the root, counting one more lookup.
+  Node& enter_root_alias();
   /// Returns null for an unknown nodeid.
   Node* find(std::uint64_t id) const {
     return id == 0 || id > nodes_.size() ? nullptr : nodes_[id - 1].get();
@@ -83,8 +85,8 @@ class NodeTable {
   void touch(Node& node);
   std::size_t size() const { return count_; }
   template <class Visit>
-  void for_each(Visit visit) {
-    for (auto& node : nodes_)
+  void for_each(Visit visit) const {
+    for (const auto& node : nodes_)
       if (node) visit(*node);
   }
 
@@ -101,6 +103,7 @@ class NodeTable {
   std::map<std::tuple<std::uint64_t, std::string>, std::uint64_t, std::less<>> directories_;
   std::uint64_t generation_ = 0;
   std::uint64_t aux_dir_ = 0;
+  std::uint64_t root_alias_ = 0;
   std::size_t count_ = 0;
   Node* lru_first_ = nullptr;
   Node* lru_last_ = nullptr;

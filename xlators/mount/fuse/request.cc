@@ -68,6 +68,7 @@ void Request::change_graph() {
 }
 
 Result<InodePtr> Request::inode(fuse_ino_t id) {
+  if (MetaNodes::owns(id)) return ashlar::fail(Errno::perm);
   Node* node = bridge_.nodes_.find(id);
   if (!node) return ashlar::fail(Errno::stale, "fuse", fmt::format("unknown nodeid {}", id));
   if (node->kind == Node::Kind::aux_gfid_dir) return ashlar::fail(Errno::perm);

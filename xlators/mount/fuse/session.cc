@@ -13,6 +13,7 @@
 #include "core/check.h"
 #include "xlators/mount/fuse/atime_flags.h"
 #include "xlators/mount/fuse/bridge.h"
+#include "xlators/mount/fuse/meta/operations.h"
 #include "xlators/mount/fuse/request.h"
 
 namespace ashlar::fuse {
@@ -49,6 +50,7 @@ fuse_lowlevel_ops operations_of(const MountOptions& options) {
   add_dir_operations(ops, options.use_readdirp);
   add_xattr_operations(ops);
   add_lock_operations(ops);
+  add_meta_operations(ops);
   return ops;
 }
 

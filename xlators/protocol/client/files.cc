@@ -167,6 +167,7 @@ Result<Void> ProtocolClient::reclaim_locks(const ConnectionPtr& connection, Remo
     FdPtr nameless(new Fd(inodes().intern(fd.gfid), fd.flags));
     Lk request{.fd = nameless, .cmd = LockCmd::setlk, .flock = lock.range};
     request.xdata.set_int(keys::lock_reclaim, 1);
+    if (lock.is_mandatory) request.xdata.set_uint(keys::lock_mode, 1);
     std::int64_t ignored = 0;
     auto taken = ask_brick(*connection, caller, request, number, ignored);
     if (taken || !connection->is_open()) continue;

@@ -230,7 +230,8 @@ Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call,
   } else if constexpr (std::same_as<F, Lk>) {
     RemoteFd* known = remote(*op.fd);
     if (known && (op.cmd == LockCmd::setlk || op.cmd == LockCmd::setlkw))
-      known->locks.record(call.lk_owner, call.pid, op.flock);
+      known->locks.record(call.lk_owner, call.pid, op.flock,
+                          op.xdata.get_int(keys::lock_mode) == 1);
   } else if constexpr (std::same_as<F, Flush>) {
     drop_locks(op.fd->gfid(), call.lk_owner);
   }

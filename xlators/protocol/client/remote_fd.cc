@@ -31,7 +31,8 @@ HeldLocks::Held with_range(HeldLocks::Held held, Range range) {
 
 }  // namespace
 
-void HeldLocks::record(const LkOwner& owner, std::int32_t pid, const Flock& lock) {
+void HeldLocks::record(const LkOwner& owner, std::int32_t pid, const Flock& lock,
+                       bool is_mandatory) {
   const Range changed = range_of(lock);
   if (changed.first < 0 || changed.last < changed.first) return;
   std::vector<Held> kept;
@@ -45,7 +46,8 @@ void HeldLocks::record(const LkOwner& owner, std::int32_t pid, const Flock& lock
     if (changed.last < old.last) kept.push_back(with_range(held, {changed.last + 1, old.last}));
   }
   if (lock.type != Flock::unlock)
-    kept.push_back(with_range({.owner = owner, .pid = pid, .range = lock}, changed));
+    kept.push_back(with_range(
+        {.owner = owner, .pid = pid, .range = lock, .is_mandatory = is_mandatory}, changed));
   held_ = std::move(kept);
 }
 

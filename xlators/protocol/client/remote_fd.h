@@ -19,10 +19,12 @@ class HeldLocks {
     LkOwner owner;
     std::int32_t pid = 0;
     Flock range;  ///< Start and length as granted; `len` 0: to the end.
+    bool is_mandatory = false;
   };
 
   /// Records a granted lock or unlock. As in POSIX, it replaces the owner's overlapping ranges.
-  void record(const LkOwner& owner, std::int32_t pid, const Flock& range);
+  void record(const LkOwner& owner, std::int32_t pid, const Flock& range,
+              bool is_mandatory = false);
   /// Removes all locks of the owner, which has closed the file.
   void drop(const LkOwner& owner);
   bool empty() const { return held_.empty(); }

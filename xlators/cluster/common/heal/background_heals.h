@@ -29,6 +29,8 @@ class BackgroundHeals {
     });
     return true;
   }
+  std::size_t running() const { return running_; }
+  std::size_t waiting() const { return waiting_; }
 
  private:
   Nursery& nursery_;

@@ -1,7 +1,7 @@
 // Takes the locks that applications and higher translators request on all children.
 #include "xlators/cluster/common/lock/caller_locks.h"
 
-#include "core/keys.h"
+#include "core/graph.h"
 #include "core/lease.h"
 
 namespace ashlar::cluster {
@@ -42,6 +42,26 @@ F not_waiting(F op) {
 bool is_refusal(Errno code) {
   return code == Errno::again || code == Errno::deadlk || code == Errno::intr ||
          code == Errno::canceled || code == Errno::acces;
+}
+
+/// client.strict-locks is an option of the children.
+bool has_strict_locks(const ChildGroup& group) {
+  const Xlator& child = *group[0].xlator;
+  const OptionMap& options = child.graph().spec()[child.index()].options;
+  const auto found = options.find("strict-locks");
+  return found != options.end() && option_text::parse_bool(found->second) == true;
+}
+
+/// With strict locks, a child does not reclaim a lock after a reconnect. The children that never
+/// had the lock must not stand in for it, because another client can take the lock by then.
+void watch_strict_lock(ChildGroup& group, Fd& fd, ChildSet holders, const IsEnough& is_enough) {
+  OpenFd* open = group.open_fd(fd);
+  if (!open || !has_strict_locks(group)) return;
+  if (open->lock_holders) holders &= open->lock_holders();
+  open->lock_holders = [&group, holders, sessions = group.sessions(), is_enough] {
+    const ChildSet left = group.same_session(holders, sessions);
+    return is_enough(left) ? left : ChildSet();
+  };
 }
 
 }  // namespace
@@ -85,10 +105,6 @@ template Result<XdataReply> pass_lock(ChildGroup&, Call&, Fentrylk&, const IsEno
 
 Result<Lk::Reply> pass_lock(ChildGroup& group, Call& call, Lk& op, const IsEnough& is_enough) {
   if (!op.fd) return group.raise(Errno::badf);
-  if (op.xdata.get_int(keys::lock_mode).value_or(0) != 0)
-    return group.raise(Errno::opnotsupp,
-                       "mandatory locks are not built for volumes with redundancy; switch off "
-                       "locks.mandatory-locking");
   const FdPtr keep = op.fd;
   const ChildSet up = group.up();
   if (up.empty() || !is_enough(up)) return group.raise(Errno::notconn);
@@ -111,7 +127,18 @@ Result<Lk::Reply> pass_lock(ChildGroup& group, Call& call, Lk& op, const IsEnoug
     }
   }
   const ChildSet granted = succeeded(answers);
-  if (!granted.empty() && is_enough(granted)) return std::move(**answers[granted.front()]);
+  if (!granted.empty() && is_enough(granted)) {
+    Lk::Reply& reply = **answers[granted.front()];
+    if (!is_unlock(op)) {
+      watch_strict_lock(group, *keep, granted, is_enough);
+    } else if (OpenFd* open = group.open_fd(*keep); open && open->lock_holders) {
+      // A brick's reply has the type `unlock` if the fd has no lock left.
+      const ChildSet holders = granted & open->lock_holders();
+      if (!holders.empty() && (*answers[holders.front()])->flock.type == Flock::unlock)
+        open->lock_holders = nullptr;
+    }
+    return std::move(reply);
+  }
   if (!is_unlock(op)) {
     Shield shield;
     (void)group.wind_all(granted, call, unlocking(op));

@@ -19,7 +19,6 @@ Result<XdataReply> pass_lock(ChildGroup& group, Call& call, F& op, const IsEnoug
 /// Locks one child after another, because undoing a POSIX lock that merged with an older one would
 /// release that too.
 /// cost  1 round trip for each child; unlocking 1. Suspends.
-/// errors  opnotsupp: mandatory locks, which are not built across bricks
 Result<Lk::Reply> pass_lock(ChildGroup& group, Call& call, Lk& op, const IsEnough& is_enough);
 
 /// Grants a lease on enough children, or on none.

@@ -1,7 +1,11 @@
 // Placement by free space, and the statfs fop.
 #include "xlators/cluster/distribute/layout/placement.h"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <array>
+#include <climits>
 
 namespace ashlar::distribute {
 
@@ -33,6 +37,40 @@ Result<Child> Placement::place_for(Call& call, const InodePtr& parent, const Lay
            layout[child].presence == Presence::present;
   });
   return chosen.value_or(hashed);
+}
+
+/// The option local-volume-name names a subvolume or a host. Suspends
+bool Placement::is_local(Child child) {
+  std::string host = options_.local_volume_name;
+  if (const auto named = child_named(xlator(), host)) return named == child;
+  if (host.empty()) {
+    std::array<char, HOST_NAME_MAX + 1> own{};
+    ::gethostname(own.data(), own.size() - 1);
+    host = own.data();
+  }
+  if (const std::uint64_t now = connections_[child]; locations_[child].connection != now) {
+    Call call = as_root({});
+    Getxattr ask{.loc = Loc::of(inodes().root()), .name_ = "trusted.glusterfs.pathinfo"};
+    const Result<Getxattr::Reply> reply = at(child, call, ask);
+    if (!reply) return false;  // the next file asks again
+    locations_[child] = {now, std::string(reply->dict.get_text(ask.name_).value_or(""))};
+  }
+  return locations_[child].path_info.contains("):" + host + ":");
+}
+
+Result<Child> Placement::place_new_file(Call& call, const InodePtr& parent, const Layout& layout,
+                                        Child hashed) {
+  if (prefers_local_) {
+    refresh_space(call, parent);
+    // Starting at the hashed subvolume avoids a linkto file, and spreads files over local bricks.
+    for (std::size_t step = 0; step < all_.size(); ++step) {
+      const Child child = all_[(hashed + step) % all_.size()];
+      if (is_up_[child] && !is_decommissioned_[child] && !is_full(child) &&
+          layout[child].presence == Presence::present && is_local(child))
+        return child;
+    }
+  }
+  return place_for(call, parent, layout, hashed);
 }
 
 Assignment Placement::assignment_for(const Gfid& gfid, std::uint32_t commit) const {

@@ -20,9 +20,13 @@ class Placement : Component {
   /// use the old values meanwhile.
   /// Suspends; cost 1 round trip per du-refresh-interval-sec, and near the limit per 20 ms
   void refresh_space(Call& call, const InodePtr& parent);
-  /// The subvolume for a new file: the hashed one, unless that is full or decommissioned. Suspends;
+  /// The subvolume for a file: the hashed one, unless that is full or decommissioned. Suspends;
   /// cost as refresh_space
   Result<Child> place_for(Call& call, const InodePtr& parent, const Layout& layout, Child hashed);
+  /// As `place_for`, but cluster/nufa prefers a subvolume of this host. Migrations do not use this.
+  /// Suspends; cost as place_for, and for nufa 1 round trip after a subvolume has connected
+  Result<Child> place_new_file(Call& call, const InodePtr& parent, const Layout& layout,
+                               Child hashed);
   /// The parameters of a new layout for the directory `gfid`.
   Assignment assignment_for(const Gfid& gfid, std::uint32_t commit) const;
   /// Flags the full and decommissioned subvolumes, so that `assign_ranges` skips them.
@@ -32,8 +36,16 @@ class Placement : Component {
   void set_limits(const SpaceLimits& limits) { limits_ = limits; }
 
  private:
+  /// Where a subvolume's bricks are, as of one connection.
+  struct Location {
+    std::uint64_t connection = 0;
+    std::string path_info;
+  };
   bool is_full(Child child) const;
+  bool is_local(Child child);
 
+  const bool prefers_local_ = xlator().type() == "cluster/nufa";
+  std::vector<Location> locations_{xlator().children().size()};  ///< By child.
   SpaceLimits limits_;
   std::vector<Space> space_;  ///< By child.
   Nanos space_read_at_ = Nanos::min();

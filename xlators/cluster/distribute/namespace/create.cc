@@ -35,7 +35,7 @@ Result<typename F::Reply> CreateFops::make(Call& call, F& op) {
     TRY(const Child hashed, directories_.hashed_child(*layout, op.loc.name));
     Child target = hashed;
     if constexpr (!std::same_as<F, Symlink>) {
-      TRY(target, placement_.place_for(call, op.loc.parent, *layout, hashed));
+      TRY(target, placement_.place_new_file(call, op.loc.parent, *layout, hashed));
     }
     F copy = op;
     Result<typename F::Reply> made = target == hashed ? make_at(call, copy, hashed, *layout)

@@ -208,6 +208,15 @@ Result<Void> Rebalance::visit(const Loc& name, std::vector<Loc>& found) {
   return Void{};
 }
 
+Result<Void> Rebalance::fix_directory(const InodePtr& directory) {
+  Call call = call_;
+  TRY_VOID(heal_.heal_path(call, directory));
+  placement_.refresh_space(call, directory);
+  TRY_VOID(fix_layout(directory));
+  TRY_VOID(directories_.refresh_layout(call, directory));
+  return sync_all(directory);
+}
+
 /// The subvolumes in lock order.
 std::vector<Child> Rebalance::by_name() const {
   std::vector<Child> order = all_;

@@ -43,6 +43,9 @@ class Rebalance : Component {
   /// Makes `run` return after the migrations in progress. Does not suspend.
   void stop() { is_stopping_ = true; }
 
+  /// Instead of `run`: gives one directory its new layout, and migrates nothing. Suspends
+  Result<Void> fix_directory(const InodePtr& directory);
+
   Status status() const { return status_; }
   Counters counters() const;
   const std::string& failure() const { return failure_; }

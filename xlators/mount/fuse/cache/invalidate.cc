@@ -49,12 +49,12 @@ void Bridge::trim_nodes() {
 
 void Bridge::dump(StateDump& out) const {
   out.section("xlator.mount.fuse.itable");
-  if (graph_) {
-    InodeTable& inodes = graph_->graph->inodes();
-    out.value("lru_limit", inodes.lru_max());
-    out.value("active_size", inodes.size() - inodes.lru_size());
-    out.value("lru_size", inodes.lru_size());
-  }
+  std::size_t active = 0;  // the others are inodes that only the kernel's cache holds
+  nodes_.for_each(
+      [&](const Node& node) { active += node.open_handles > 0 || node.id == NodeTable::root_id; });
+  out.value("lru_limit", options_.lru_limit);
+  out.value("active_size", active);
+  out.value("lru_size", nodes_.size() - active);
   out.section("xlator.mount.fuse.priv");
   out.value("mount_point", mount_point_);
   out.value("volfile_source", options_.source);

@@ -5,6 +5,7 @@
 
 #include "protocol/entry_keys.h"
 #include "protocol/lookup_keys.h"
+#include "xlators/mount/fuse/meta/operations.h"
 #include "xlators/mount/fuse/request.h"
 
 namespace ashlar::fuse {
@@ -29,13 +30,40 @@ Result<Void> lookup_aux_dir(Request& request) {
   return Void{};
 }
 
+/// The kernel does not accept the root's nodeid from a lookup, so the root gets a second node.
+Result<Void> reply_with_root_alias(Request& request, const Iatt& stat) {
+  NodeTable& nodes = request.bridge().nodes_;
+  const Node& node = nodes.enter_root_alias();
+  fuse_entry_param entry{};
+  entry.ino = node.id;
+  entry.generation = node.generation;
+  entry.attr = request.bridge().to_stat(stat);
+  request.with([&](fuse_req_t raw) {
+    if (fuse_reply_entry(raw, &entry) != 0) nodes.forget(entry.ino, 1);
+  });
+  return Void{};
+}
+
 Result<Void> lookup_by_gfid(Request& request, fuse_ino_t parent, std::string_view name) {
   const std::optional<Gfid> gfid = Gfid::parse(name);
   if (!gfid || gfid->is_null()) return fail(Errno::noent);
   Lookup op{.loc = Loc::of(request.graph().inodes().intern(*gfid))};
   auto found = request.send(op);
   if (!found) return fail(found.error() == Errno::stale ? Errno::noent : found.error().code);
+  if (*gfid == request.bridge().nodes_.find(NodeTable::root_id)->inode->gfid())
+    return reply_with_root_alias(request, found->stat);
   return request.entry(found->stat, parent, name);
+}
+
+/// An object of the volume that has this name hides the virtual directory. Bricks that do not
+/// answer do not.
+Result<Void> lookup_meta(Request& request) {
+  request.call().deadline = request.began() + std::chrono::seconds(1);
+  TRY(Loc loc, request.loc(NodeTable::root_id, meta_name));
+  Lookup op{.loc = std::move(loc)};
+  if (const auto found = request.send(op))
+    return request.entry(found->stat, NodeTable::root_id, meta_name);
+  return reply_with_meta_directory(request);
 }
 
 Result<Void> lookup(Request& request, fuse_ino_t parent, const char* name) {
@@ -45,6 +73,7 @@ Result<Void> lookup(Request& request, fuse_ino_t parent, const char* name) {
       return lookup_by_gfid(request, parent, name);
     if (parent == NodeTable::root_id && name == aux_dir_name) return lookup_aux_dir(request);
   }
+  if (parent == NodeTable::root_id && name == meta_name) return lookup_meta(request);
   TRY(Loc loc, request.loc(parent, name));
   Lookup op{.loc = std::move(loc), .xdata = request.new_gfid_xdata()};
   Bridge& bridge = request.bridge();

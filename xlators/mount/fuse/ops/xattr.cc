@@ -2,6 +2,7 @@
 #include <sys/xattr.h>
 
 #include "xlators/mount/front/xattr_names.h"
+#include "xlators/mount/fuse/ops/new_file.h"
 #include "xlators/mount/fuse/request.h"
 
 namespace ashlar::fuse {
@@ -32,7 +33,10 @@ Result<Void> allowed(const MountOptions& options, std::string_view name, Errno r
 
 Result<Void> setxattr(Request& request, fuse_ino_t id, const char* name, const char* value,
                       std::size_t size, int flags) {
+  if (request.options().aux_gfid_mount && name == new_file_xattr)
+    return create_with_gfid(request, id, {value, size});
   TRY_VOID(allowed(request.options(), name, Errno::opnotsupp));
+  TRY_VOID(front::check_changeable(name));
   TRY(InodePtr inode, request.inode(id));
   Setxattr op{.loc = Loc::of(std::move(inode)), .flags = static_cast<std::uint32_t>(flags)};
   op.dict.set_bytes(DictKey(std::string_view(name)), std::string(value, size));
@@ -84,6 +88,7 @@ Result<Void> listxattr(Request& request, fuse_ino_t id, std::size_t size) {
 
 Result<Void> removexattr(Request& request, fuse_ino_t id, const char* name) {
   TRY_VOID(allowed(request.options(), name, Errno::opnotsupp));
+  TRY_VOID(front::check_changeable(name));
   TRY(InodePtr inode, request.inode(id));
   Removexattr op{.loc = Loc::of(std::move(inode)), .name_ = name};
   TRY_VOID(request.send(

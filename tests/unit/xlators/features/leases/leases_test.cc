@@ -111,6 +111,7 @@ TEST_F(LeasesTest, GivesAndTakesBackAsOftenAsAsked) {
     EXPECT_EQ(lease('b', get, none), Answer(rw));
     EXPECT_EQ(lease('a', set, rw), Answer(rw));
     EXPECT_EQ(lease('a', set, rd), Answer(rd));
+    EXPECT_EQ(lease('a', get, none), Answer(rd | rw));
     EXPECT_EQ(lease('a', unlock, rd), Answer(rd));
     EXPECT_EQ(lease('a', unlock, rd), Answer(Errno::inval));
     EXPECT_EQ(lease('a', unlock, rw), Answer(rw));

@@ -71,13 +71,21 @@ TEST_F(WormTest, BindsNeitherInternalCallersNorAnybodyWhileOff) {
   with_worm("off", [&] { EXPECT_EQ(outcome(Unlink{}), Errno::nosys); });
 }
 
-TEST_F(WormTest, SaysThatRetentionIsNotBuilt) {
-  with_worm("off", [&] {
-    const auto refused = graph->top().reconfigure({{"worm-file-level", "on"}});
-    ASSERT_FALSE(refused);
-    EXPECT_NE(refused.error().detail.find("features.worm-file-level"), std::string::npos);
-    EXPECT_TRUE(graph->top().reconfigure({{"worm", "on"}}));
-    EXPECT_EQ(outcome(Unlink{}), Errno::rofs);
+TEST_F(WormTest, HonorsRetentionThatGlusterFsHasRecorded) {
+  with(ashlar_xlator, {{"worm-file-level", "on"}}, [&] {
+    const auto unlink = [&](const char* state, std::int64_t left_s) {
+      child->on<Lookup>([&](Call&, Lookup&) -> Result<Lookup::Reply> {
+        Lookup::Reply reply{.stat = {.atime = {lane.wall_time().sec + left_s}, .mode = S_IFREG}};
+        reply.xdata.set_text(DictKey("trusted.reten_state"), state);
+        return reply;
+      });
+      return outcome(Unlink{.loc = Loc::of(inode(8, S_IFDIR), "file")});
+    };
+    EXPECT_EQ(unlink("3/120/180", 1), Errno::rofs);
+    EXPECT_EQ(unlink("3/120/180", 0), Errno::nosys);
+    EXPECT_EQ(unlink("1/0/0", 1), Errno::nosys);
+    EXPECT_EQ(unlink("5/0/0", -1), Errno::rofs);  // a legal hold
+    EXPECT_EQ(unlink("3/", -1), Errno::io);
   });
 }
 

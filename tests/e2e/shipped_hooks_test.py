@@ -1,0 +1,102 @@
+"""The hook scripts that come with the product: shared storage, CTDB's lock volume and Samba shares."""
+
+import contextlib
+import os
+
+from lib.case import timeout
+from lib.pool import make_pool
+from lib.reexport import Samba
+from lib.shell import CommandFailed, wait_for
+from lib.volume import Volume
+
+SHARED, POINT = "gluster_shared_storage", "/run/gluster/shared_storage"
+FSTAB = "/dev/sda1 / ext4 defaults 0 1"
+
+
+def give_own_etc(box, node):
+    """The scripts edit files in /etc, so the node gets a copy of it."""
+    copy = box.local(f"etc{node.index}")
+    node.run(["cp", "-a", "/etc/.", copy])
+    (copy / "fstab").write_text(FSTAB)
+    node.run(["mount", "--bind", copy, "/etc"])
+    return copy
+
+
+def is_mounted(node, point):
+    return node.run(["findmnt", point], check=False).returncode == 0
+
+
+def shared_storage(node, value):
+    return node.gluster("volume", "set", "all", "cluster.enable-shared-storage", value, check=False)
+
+
+@timeout(240)
+def test_shared_storage_is_created_mounted_and_deleted(box):
+    nodes = make_pool(box, 4)
+    copies = [give_own_etc(box, node) for node in nodes]
+    stranger = box.node()
+    assert "at least two connected nodes" in shared_storage(stranger, "enable").stderr
+    for _ in range(2):
+        done = shared_storage(nodes[1], "enable")
+        assert done.returncode == 0, done
+        for node, etc in zip(nodes, copies):
+            wait_for("the entry", lambda: f"\nlocalhost:/{SHARED} " in (etc / "fstab").read_text())
+            assert is_mounted(node, POINT)
+        assert Volume(nodes[0], SHARED, "").info()["Number of Bricks"] == "1 x 3 = 3"
+        assert nodes[0].run(["ls", POINT]).stdout == ""
+        nodes[0].run(["touch", f"{POINT}/file"])
+        assert nodes[3].run(["ls", POINT]).stdout == "file\n"
+        with contextlib.suppress(CommandFailed):
+            stranger.mount(nodes[0], SHARED)
+        assert not box.mounts, "a host outside of the pool has mounted the volume"
+        done = shared_storage(nodes[2], "disable")
+        assert done.returncode == 0 and SHARED not in nodes[2].gluster("volume", "list").stdout, done
+        assert [(etc / "fstab").read_text() for etc in copies] == [FSTAB + "\n"] * 4
+        assert not any(is_mounted(node, POINT) for node in nodes)
+
+
+def test_the_ctdb_volume_is_mounted_while_it_is_started(box):
+    node = box.node()
+    etc = give_own_etc(box, node)
+    with contextlib.ExitStack() as cleanup:
+        if not os.path.exists("/gluster"):
+            os.mkdir("/gluster")
+            cleanup.callback(os.rmdir, "/gluster")
+        node.run(["mount", "-t", "tmpfs", "tmpfs", "/gluster"])
+        Volume.create(node, "other")
+        volume = Volume.create(node, "ctdb", options=[("user.ctdb", "on")])
+        wait_for("the entry", lambda: "localhost:/ctdb /gluster/lock glusterfs" in (etc / "fstab").read_text())
+        node.run(["flock", "/gluster/lock/lockfile", "true"])
+        assert (volume.brick / "lockfile").exists()
+        volume.stop()
+        assert not is_mounted(node, "/gluster/lock") and (etc / "fstab").read_text() == FSTAB + "\n"
+
+
+def test_a_volume_is_shared_through_samba_on_request(box):
+    node = box.node()
+    config = give_own_etc(box, node) / "samba/smb.conf"
+    own = "[gluster-own]\n  path = /srv\n  available = yes\n"
+    config.write_text(own)
+    server = Samba(box, node, box.local("share"), more=f"[global]\nguest account = root\ninclude = {config}")
+    Volume.create(node, "private")
+    Volume.create(node, "own", options=[("user.smb", "on")]).stop()
+    volume = Volume.create(node, options=[("user.smb", "on")])
+
+    def wait_until(available):
+        wait_for("the share", lambda: f"available = {available}\n  path = /\n" in config.read_text())
+
+    wait_until("yes")
+    assert config.read_text().startswith(own + "\n[gluster-vol]\n") and "private" not in config.read_text()
+    config.write_text(config.read_text() + "  guest ok = yes\n")
+    node.run(["smbclient", f"//{node.address}/gluster-vol", "-N", "-s", server.config, "-c", "put /etc/fstab copy"])
+    assert (volume.brick / "copy").read_text() == FSTAB
+    server.stop()
+    for change, available in (
+        (volume.stop, "no"),
+        (volume.start, "yes"),
+        (lambda: volume.set("user.cifs", "off"), "no"),
+        (lambda: volume.set("user.cifs", "enable"), "yes"),
+    ):
+        change()
+        wait_until(available)
+    assert config.read_text().count("available =") == 2 and config.read_text().endswith("guest ok = yes\n")

@@ -1,0 +1,50 @@
+// The nodeids and handles that the kernel has for entries of .meta.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ashlar::fuse {
+
+/// These numbers have their highest bit set, which tells them from those of the volume's objects.
+/// The tree is small, so a path keeps its nodeid for the life of the mount.
+class MetaNodes {
+ public:
+  static bool owns(std::uint64_t id) { return (id & first_id) != 0; }
+
+  /// Each `version` of a path has its own nodeid.
+  std::uint64_t id_of(const std::string& path, std::uint32_t version = 0) {
+    const auto [place, is_new] = ids_.emplace(std::pair(path, version), first_id + paths_.size());
+    if (is_new) paths_.push_back(path);
+    return place->second;
+  }
+  /// Returns null for an unknown nodeid.
+  const std::string* path_of(std::uint64_t id) const {
+    return id - first_id < paths_.size() ? &paths_[id - first_id] : nullptr;
+  }
+
+  /// Keeps the content that a file has now, so that all reads of one handle agree.
+  std::uint64_t open(std::string content) {
+    contents_.emplace(++last_handle_, std::move(content));
+    return last_handle_;
+  }
+  /// Returns null for an unknown handle.
+  const std::string* content_of(std::uint64_t handle) const {
+    const auto found = contents_.find(handle);
+    return found == contents_.end() ? nullptr : &found->second;
+  }
+  void close(std::uint64_t handle) { contents_.erase(handle); }
+
+ private:
+  static constexpr std::uint64_t first_id = std::uint64_t{1} << 63;
+
+  std::vector<std::string> paths_;
+  std::map<std::pair<std::string, std::uint32_t>, std::uint64_t> ids_;
+  std::map<std::uint64_t, std::string> contents_;
+  std::uint64_t last_handle_ = first_id;
+};
+
+}  // namespace ashlar::fuse
