@@ -7,6 +7,7 @@
 
 #include "glusterd/commands/operation.h"
 #include "glusterd/commands/option_rules.h"
+#include "glusterd/commands/shared_storage.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/store/file_ops.h"
@@ -103,6 +104,7 @@ Outcome<Json> set_option(Services& services, const Fields& fields) {
   }
   arguments.push_back("--gd-workdir=" + services.settings.working_directory);
   const auto granular_heal = take_granular_heal(services.cluster.state(), command);
+  TRY_VOID(apply_shared_storage(services, command));
   TRY(Change change, change_options(services, command, "set", arguments));
   if (granular_heal) TRY_VOID(services.cluster.commit(*granular_heal));
   Json data = Json::object();
