@@ -9,6 +9,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "client/implicit_xlators.h"
 #include "rpc/tls/secure_access.h"
 #include "volfiles/volfile.h"
 #include "volfiles/volfile_names.h"
@@ -307,6 +308,7 @@ Result<GraphSpec> graph_spec(const std::string& volfile_text, const std::string&
     // The handshake carries every option to the brick, which compares this one with its own.
     if (!volume_id.is_null()) one.options["volume-id"] = volume_id.text();
   }
+  add_implicit_xlators(spec, arguments);
   for (const XlatorOverride& override : arguments.overrides)
     TRY_VOID(apply_override(spec, override));
   return spec;

@@ -84,7 +84,8 @@ class VolfileSource {
   Nursery nursery_;
 };
 
-/// Returns the graph that a volfile describes, with the command line's overrides applied.
+/// Returns the graph that a volfile describes, with the implicit translators added and the command
+/// line's overrides applied.
 /// volume_id  unless it is null, only bricks of the volume with this id accept the graph's clients
 /// errors     inval, noent: see parse_volfile and select_root; an override whose exact name matches
 ///            no translator

@@ -5,6 +5,7 @@
 
 #include <fstream>
 
+#include "client/implicit_xlators.h"
 #include "core/real_lane.h"
 #include "rpc/server.h"
 
@@ -342,6 +343,28 @@ TEST(GraphSpecOf, TakesAnotherRoot) {
   const auto none = spec_with({}, "v-client-9");
   ASSERT_FALSE(none);
   EXPECT_NE(none.error().detail.find("v-client-9"), std::string::npos) << none.error().detail;
+}
+
+TEST(ImplicitXlators, StandNextToTheirAnchorIfTheGraphNeedsThem) {
+  using enum ImplicitXlator::Place;
+  const auto always = [](const XlatorSpec&, const GraphSpec&, const Arguments&) {
+    return std::optional(OptionMap{{"key", "value"}});
+  };
+  const auto never = [](const XlatorSpec&, const GraphSpec&, const Arguments&) {
+    return std::optional<OptionMap>();
+  };
+  const ImplicitXlator rules[] = {{"x/low", above, "storage/posix", always},
+                                  {"x/high", below, "protocol/server", always},
+                                  {"x/low", above, "protocol/server", always},
+                                  {"x/unwanted", above, "storage/posix", never},
+                                  {"x/unanchored", above, "cluster/distribute", always}};
+  GraphSpec spec = {{"v-posix", "storage/posix", {}, {}},
+                    {"v-server", "protocol/server", {}, {"v-posix"}}};
+  add_implicit_xlators(spec, Arguments{}, rules);
+  EXPECT_EQ(spec, (GraphSpec{{"v-posix", "storage/posix", {}, {}},
+                             {"v-low", "x/low", {{"key", "value"}}, {"v-posix"}},
+                             {"v-high", "x/high", {{"key", "value"}}, {"v-low"}},
+                             {"v-server", "protocol/server", {}, {"v-high"}}}));
 }
 
 TEST(GraphSpecOf, NamesTheFileAndLineOfAMistake) {

@@ -1,0 +1,63 @@
+// The table of implicit translators, and their insertion into a graph.
+#include "client/implicit_xlators.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ashlar {
+namespace {
+
+std::string implicit_name(const GraphSpec& spec, const XlatorSpec& anchor, std::string_view type) {
+  const auto suffix = [](std::string_view of) {
+    return '-' + std::string(of.substr(of.rfind('/') + 1));
+  };
+  std::string name = anchor.name;
+  const std::string anchor_suffix = anchor.name.ends_with("-dht") ? "-dht" : suffix(anchor.type);
+  if (name.ends_with(anchor_suffix)) name.resize(name.size() - anchor_suffix.size());
+  name += suffix(type);
+  while (std::ranges::find(spec, name, &XlatorSpec::name) != spec.end()) name += '_';
+  return name;
+}
+
+}  // namespace
+
+std::span<const ImplicitXlator> implicit_xlators() {
+  static const std::vector<ImplicitXlator> rules = {
+      // Bricks.
+
+      // Clients.
+  };
+  return rules;
+}
+
+const XlatorSpec* find_type(const GraphSpec& spec, std::string_view type) {
+  const auto found = std::find_if(spec.rbegin(), spec.rend(),
+                                  [&](const XlatorSpec& one) { return one.type == type; });
+  return found == spec.rend() ? nullptr : &*found;
+}
+
+void add_implicit_xlators(GraphSpec& spec, const Arguments& arguments,
+                          std::span<const ImplicitXlator> rules) {
+  for (const ImplicitXlator& rule : rules) {
+    const XlatorSpec* found = find_type(spec, rule.anchor_type);
+    if (!found || find_type(spec, rule.type)) continue;
+    std::optional<OptionMap> options = rule.options(*found, spec, arguments);
+    if (!options) continue;
+    XlatorSpec added{.name = implicit_name(spec, *found, rule.type),
+                     .type = std::string(rule.type),
+                     .options = std::move(*options)};
+    const auto anchor = spec.begin() + (found - spec.data());
+    if (rule.place == ImplicitXlator::Place::below) {
+      added.children = std::exchange(anchor->children, {added.name});
+      spec.insert(anchor, std::move(added));
+    } else {
+      for (XlatorSpec& one : spec) std::ranges::replace(one.children, anchor->name, added.name);
+      added.children = {anchor->name};
+      spec.insert(anchor + 1, std::move(added));
+    }
+  }
+}
+
+}  // namespace ashlar
