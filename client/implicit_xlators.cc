@@ -21,11 +21,27 @@ std::string implicit_name(const GraphSpec& spec, const XlatorSpec& anchor, std::
   return name;
 }
 
+/// Quota is configured through the two translators with which GlusterFS implements it.
+std::optional<OptionMap> accounting_options(const XlatorSpec& posix, const GraphSpec& spec,
+                                            const Arguments&) {
+  const XlatorSpec* quota = find_type(spec, "features/quota");
+  if (!quota) return std::nullopt;
+  OptionMap options;
+  const auto copy = [&](const XlatorSpec* from, const char* key) {
+    if (from && from->options.contains(key)) options[key] = from->options.at(key);
+  };
+  copy(&posix, "directory");
+  copy(find_type(spec, "features/marker"), "quota-version");
+  for (const char* key : {"server-quota", "deem-statfs", "alert-time"}) copy(quota, key);
+  return options;
+}
+
 }  // namespace
 
 std::span<const ImplicitXlator> implicit_xlators() {
   static const std::vector<ImplicitXlator> rules = {
       // Bricks.
+      {"features/accounting", ImplicitXlator::Place::above, "storage/posix", accounting_options},
 
       // Clients.
   };

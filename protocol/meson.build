@@ -7,3 +7,8 @@ protocol_sources = files('heal.cc', 'local_file.cc')
 cli_protocol_lib = static_library('ashlar-cli-protocol', 'cli_protocol.cc', override_options: off_data_path,
   dependencies: [core_dep, nlohmann_json_dep])
 cli_protocol_dep = declare_dependency(link_with: cli_protocol_lib, dependencies: [core_dep, nlohmann_json_dep])
+
+# What bricks and glusterd both know about quota.
+quota_protocol_lib = static_library('ashlar-quota-protocol', 'quota.cc', 'quota_charge.cc', override_options: jumbo,
+  dependencies: core_dep, cpp_args: '-fvisibility=hidden')
+quota_protocol_dep = declare_dependency(link_with: quota_protocol_lib, dependencies: core_dep)

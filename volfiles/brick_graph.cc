@@ -27,13 +27,18 @@ class BrickGraph {
     add_top();
     graph_.apply_options();
     // The operator's storage.build-pgfid must not switch off what quota and trash need.
-    if (has_quota_ || graph_.is_on("features.trash")) {
+    if (needs_pgfid()) {
       graph_.blocks().front().set("update-link-count-parent", "on");
     }
     return graph_.take_finished();
   }
 
  private:
+  // Quota finds a file's directory by gfid2path, which only a volume from GlusterFS can have off.
+  bool needs_pgfid() const {
+    return graph_.is_on("features.trash") || (has_quota_ && !graph_.is_on("storage.gfid2path"));
+  }
+
   // Adds a layer, lets `fill` set its options, and stacks any debug xlators above it.
   void layer(std::string_view type, const std::function<void(VolumeBlock&)>& fill = {}) {
     VolumeBlock& block = graph_.stack(type);
@@ -45,7 +50,7 @@ class BrickGraph {
     layer("storage/posix", [&](VolumeBlock& block) {
       block.set("directory", brick_.path);
       block.set("volume-id", volume_.id.text());
-      if (has_quota_ || graph_.is_on("features.trash")) {
+      if (needs_pgfid()) {
         block.set("update-link-count-parent", "on");
       }
       graph_.copy_if_set(block, "storage.fips-mode-rchecksum", "fips-mode-rchecksum");

@@ -11,6 +11,7 @@
 #include "glusterfsd/admin/brick_profile.h"
 #include "glusterfsd/admin/brick_status.h"
 #include "glusterfsd/admin/heal_ops.h"
+#include "glusterfsd/admin/quota_ops.h"
 #include "glusterfsd/admin/rebalance_ops.h"
 
 namespace ashlar {
@@ -119,6 +120,7 @@ Result<Json> BrickOps::operate(Graph& graph, const Json& question) {
                                                  .range = question.at("opts")}));
     return Json{{"cleared", std::move(cleared)}};
   }
+  if (question.at("action") == "quota") return answer_quota_question(graph, question);
   if (question.at("action") == "blame") {
     TRY_VOID(blame_replicas(graph, question.at("counters"), question.at("is_granular")));
     return Json{{"has_noted", true}};

@@ -20,10 +20,7 @@ constexpr std::array refusals = {
     Refusal{"features/changelog", "changelog", "volume key changelog.changelog"},
     Refusal{"features/changelog", "changelog-notification", "command \"volume bitrot\""},
     Refusal{"features/bitrot-stub", "bitrot", "command \"volume bitrot\""},
-    Refusal{"features/marker", "quota", "command \"volume quota\""},
-    Refusal{"features/marker", "inode-quota", "command \"volume quota\""},
     Refusal{"features/marker", "xtime", "volume key geo-replication.indexing"},
-    Refusal{"features/quota", "server-quota", "command \"volume quota\""},
 };
 
 Result<Void> refuse_unbuilt(std::string_view type, std::string_view name,

@@ -147,8 +147,12 @@ TEST_P(GeneratedVolfile, EqualsTheRecordedOne) {
   const Volume volume = volume_of(*GetParam().recording);
   const std::optional<Volfile> generated = generate(volume, GetParam().file);
   ASSERT_TRUE(generated) << "no generator for " << GetParam().file;
-  const std::string text = recorded::volfile_text(
-      recorded::folder() / GetParam().recording->kind.folder / GetParam().file);
+  std::string text = recorded::volfile_text(recorded::folder() / GetParam().recording->kind.folder /
+                                            GetParam().file);
+  // GlusterFS's quota needs an xattr on every file that ours does not.
+  constexpr std::string_view pgfid = "    option update-link-count-parent on\n";
+  if (volume.options.contains("features.quota") && text.contains(pgfid))
+    text.erase(text.find(pgfid), pgfid.size());
   // Nothing promises the order of options, but glusterd's own makes files easy to compare.
   EXPECT_EQ(print_volfile(*generated), text);
 }

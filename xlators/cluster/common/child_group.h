@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/xlator.h"
+#include "protocol/quota_keys.h"
 #include "xlators/cluster/common/answers.h"
 
 namespace ashlar::cluster {
@@ -63,6 +64,8 @@ class ChildGroup {
   virtual std::string_view anonymous_id() const { return {}; }
   /// Whether a change is safe if only these children have it.
   virtual bool can_restore_from(ChildSet children) const { return children == all(); }
+  /// The children whose acceptance of a change under a quota holds for all children.
+  virtual ChildSet quota_deciders() const { return {}; }
   /// The children that missed one of this client's changes to the object since its last sync; null
   /// if that is not recorded.
   virtual ChildSet* missed_changes(Inode&) const { return nullptr; }
@@ -102,7 +105,29 @@ class ChildGroup {
     if constexpr (AnyOf<F, Fsync, Fsyncdir>)
       return sync_all(targets, call, op);
     else
-      return ask_all<F>(targets, [&](std::size_t child) { return wind(child, call, op); });
+      return wind_each<F>(targets, call, [&](std::size_t) { return op; });
+  }
+  /// Sends `make(child)` to each of `targets` in parallel. Bricks near a quota limit can disagree.
+  /// If one has accepted the change, the others are told to follow it, so that the copies stay
+  /// equal.
+  /// cost  1 round trip; 2 after such a disagreement. Suspends.
+  template <class F, class Make>
+  Answers<F> wind_each(ChildSet targets, Call& call, Make make) {
+    bool is_accepted = false;
+    const auto send = [&](std::size_t child) {
+      F op = make(child);
+      if (is_accepted) op.xdata.set_int(quota_keys::accepted, 1);
+      return wind(child, call, std::move(op));
+    };
+    Answers<F> answers = ask_all<F>(targets, send);
+    if constexpr (InodeWrite<F> || EntryWrite<F>) {
+      const ChildSet refused = failed_with(answers, Errno::dquot);
+      is_accepted = !refused.empty() && !(succeeded(answers) & quota_deciders()).empty();
+      if (!is_accepted) return answers;
+      Answers<F> repeated = ask_all<F>(refused, send);
+      for (const std::size_t child : refused) answers[child] = std::move(repeated[child]);
+    }
+    return answers;
   }
   /// Runs `ask(child)`, which returns a Result<F::Reply>, for all of `targets` at once. Suspends.
   template <class F, class Ask>

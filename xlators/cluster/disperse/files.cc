@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "protocol/caller_flags.h"
+#include "protocol/quota_keys.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
@@ -166,6 +167,8 @@ Result<Statfs::Reply> Disperse::fop(Call& call, Statfs& op) {
   Answers<Statfs> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet known = succeeded(answers);
   if (!group_.is_enough(known)) return std::unexpected(group_.relevant_error(answers));
+  for (const std::size_t child : known)
+    if ((*answers[child])->xdata.contains(quota_keys::deem_statfs)) return **answers[child];
   Statfs::Reply reply = std::move(**answers[known.front()]);
   Statvfs& least = reply.statfs;
   for (const std::size_t child : known - ChildSet::of(known.front())) {

@@ -184,11 +184,11 @@ Result<PrePostReply> StripeIo::write(Call& call, HeldLock& held, const FdPtr& fd
     op.xdata.set_uint(keys::write_size, change.size);
     op.xdata.set_uint(keys::write_targets, members.bits());
   }
-  const Answers<Write> answers = group_.ask_all<Write>(targets, [&](std::size_t child) {
+  const Answers<Write> answers = group_.wind_each<Write>(targets, call, [&](std::size_t child) {
     Write part = op;
     part.data = Payload(fragments[child]);
     if (base && members.contains(child)) part.xdata.set_bytes(keys::write_base, base->encode());
-    return group_.wind(child, call, std::move(part));
+    return part;
   });
   Result<PrePostReply> reply = evaluate_write(held, answers, bytes, change.size, step);
   *group_.missed_changes(*held.inode()) |= group_.all() - held.members();

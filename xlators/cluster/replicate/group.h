@@ -30,6 +30,8 @@ class Group : public ChildGroup {
   Result<Read::Reply> read(std::size_t child, Call& call, const Read& op);
 
   /// The children that store no file data.
+  /// An arbiter has no data, so it accepts any length.
+  ChildSet quota_deciders() const override { return all() - arbiters_; }
   ChildSet arbiters() const { return arbiters_; }
   ChildSet local() const { return local_; }
   void set_local(std::size_t child) { local_.add(child); }

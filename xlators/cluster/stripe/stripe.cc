@@ -10,6 +10,7 @@
 #include "core/reply_attributes.h"
 #include "protocol/caller_flags.h"
 #include "protocol/inode_keys.h"
+#include "protocol/quota_keys.h"
 #include "xlators/cluster/common/location_xattrs.h"
 
 namespace ashlar::stripe {
@@ -211,6 +212,7 @@ Result<Statfs::Reply> Stripe::fop(Call& call, Statfs& op) {
   Answers<Statfs> answers = group_.wind_all(group_.all(), call, op);
   if (const ChildSet lost = failed(answers); !lost.empty())
     return std::move(*answers[lost.front()]);
+  if ((*answers[0])->xdata.contains(quota_keys::deem_statfs)) return **answers[0];
   const auto available = [&](std::size_t child) {
     const Statvfs& one = (*answers[child])->statfs;
     return one.bavail * one.frsize;

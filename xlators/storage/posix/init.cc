@@ -200,6 +200,7 @@ void Posix::janitor_loop() {
     }
     if (is_last_link || is_dangling) brick_->remove_handle(*gfid);  // a stale handle is harmless
     if (!is_last_link && !S_ISDIR(st.st_mode)) remove_back_ref_below(*brick_, dirfd, entry, st);
+    ++brick_->repairs();
   };
   while (!this_fiber::stopping()) {
     if (!settings_->options.disable_landfill_purge) {

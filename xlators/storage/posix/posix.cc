@@ -4,6 +4,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "protocol/quota_keys.h"
+
 namespace ashlar::posix {
 
 Object::~Object() {
@@ -228,6 +230,11 @@ void Posix::add_fd_counts(const Dict& request, const Inode* inode, Dict& reply) 
 }
 
 Result<Ipc::Reply> Posix::serve(Call&, Ipc& op) {
+  if (op.op == quota_keys::repairs_ipc) {
+    Ipc::Reply reply;
+    reply.xdata.set_int(quota_keys::repairs, brick_->repairs());
+    return reply;
+  }
   return raise(Errno::opnotsupp,
                "no translator of this brick handles IPC " + std::to_string(op.op));
 }

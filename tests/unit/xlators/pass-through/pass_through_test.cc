@@ -54,14 +54,11 @@ TEST_F(PassThroughTest, SaysThatAPerformanceXlatorIsNotBuilt) {
 }
 
 TEST_F(PassThroughTest, RefusesEveryOptionThatAsksForWhatIsNotBuilt) {
-  const std::array<std::array<const char*, 3>, 7> asked = {{
+  const std::array<std::array<const char*, 3>, 4> asked = {{
       {"features/changelog", "changelog", "changelog.changelog"},
       {"features/changelog", "changelog-notification", "volume bitrot"},
       {"features/bitrot-stub", "bitrot", "volume bitrot"},
-      {"features/marker", "quota", "volume quota"},
-      {"features/marker", "inode-quota", "volume quota"},
       {"features/marker", "xtime", "geo-replication.indexing"},
-      {"features/quota", "server-quota", "volume quota"},
   }};
   for (const auto& [type, option, remedy] : asked) {
     EXPECT_TRUE(make(type, {{option, "off"}})) << type << ' ' << option;
@@ -74,15 +71,15 @@ TEST_F(PassThroughTest, RefusesEveryOptionThatAsksForWhatIsNotBuilt) {
 }
 
 TEST_F(PassThroughTest, RefusesAValueThatIsNoBoolean) {
-  auto refused = make("features/marker", {{"quota", "maybe"}});
+  auto refused = make("features/marker", {{"xtime", "maybe"}});
   ASSERT_FALSE(refused);
   EXPECT_NE(refused.error().detail.find("maybe"), std::string::npos);
 }
 
 TEST_F(PassThroughTest, RefusesInReconfigureWhatItRefusesAtStart) {
-  with(module("features/marker"), {{"quota", "off"}}, [&] {
-    EXPECT_TRUE(graph->top().reconfigure({{"quota", "off"}}));
-    EXPECT_FALSE(graph->top().reconfigure({{"quota", "on"}}));
+  with(module("features/marker"), {{"xtime", "off"}}, [&] {
+    EXPECT_TRUE(graph->top().reconfigure({{"xtime", "off"}}));
+    EXPECT_FALSE(graph->top().reconfigure({{"xtime", "on"}}));
   });
 }
 

@@ -14,6 +14,7 @@
 #include <array>
 #include <functional>
 
+#include "protocol/quota_keys.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/view.h"
@@ -289,6 +290,7 @@ Result<Void> DirectoryHeal::make_copy(Call& call, const Loc& loc, Child child,
   TRY(const std::optional<Loc> elsewhere, other_name(call, child, inode));
   if (elsewhere) {
     Rename finish{.from = *elsewhere, .to = place};
+    finish.xdata.set_text(keys::internal_fop, "yes");
     TRY_VOID(at(child, call, finish));
     log_.warning("{}: finished an interrupted rename from {} on {}", describe(loc),
                  describe(*elsewhere), child_name(child));
@@ -478,6 +480,7 @@ Result<Void> DirectoryHeal::heal_ranges(Call& call, const InodePtr& inode) {
 
 Result<Mkdir::Reply> DirectoryHeal::make_next_copy(const Call& caller, Mkdir op, Child child) {
   Call call = caller;
+  op.xdata.set_int(quota_keys::accepted, 1);
   Result<Mkdir::Reply> made = at(child, call, op);
   if (made || made.error() != Errno::exist) return made;
   Call root = as_root(caller);

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "protocol/quota_keys.h"
+
 namespace ashlar::distribute {
 
 bool Placement::is_full(Child child) const { return !limits_.has_room(space_[child]); }
@@ -61,6 +63,8 @@ void Placement::exclude_unusable(Layout& layout) const {
 
 Result<Statfs::Reply> Placement::fop(Call& call, Statfs& op) {
   const Answers<Statfs> answers = at_all(call, op);
+  for (const auto& answer : answers)
+    if (answer && answer->xdata.contains(quota_keys::deem_statfs)) return answer;
   Statfs::Reply sum;
   std::uint64_t unit = 0;
   for (const auto& answer : answers)

@@ -14,7 +14,9 @@ template <Change F>
 ChildSet refused_by_most(const Answers<F>& answers, std::size_t size) {
   for (const Errno code : errors_of_state)
     if (const ChildSet alike = refused_as(answers, code); alike.size() * 2 > size) return alike;
-  return {};
+  // An arbiter accepts the rename of a file that does not fit a quota.
+  const ChildSet over_quota = failed_with(answers, Errno::dquot);
+  return over_quota.size() * 2 > size ? over_quota : ChildSet();
 }
 
 /// The error for a change that some children may have carried out. A child's error about the

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include <array>
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -186,6 +187,10 @@ class Brick {
   UndoLogs& undo_logs() const { return *undo_logs_; }
   int first_level(const Gfid& gfid) const { return first_level_[gfid.bytes[0]].get(); }
 
+  /// Counts the handles that were added or removed without a request to do so. Quota accounting
+  /// does not see those changes, and counts the brick again.
+  std::atomic<std::int64_t>& repairs() const { return repairs_; }
+
   /// See xattr_limit_of().
   std::size_t xattr_limit() const { return xattr_limit_; }
 
@@ -270,6 +275,7 @@ class Brick {
   std::size_t xattr_limit_ = 0;
   std::string cache_epoch_;
   mutable ChangeCounter directory_changes_;
+  mutable std::atomic<std::int64_t> repairs_ = 0;
   std::unique_ptr<ChangeRecords> changes_ = std::make_unique<ChangeRecords>();
   std::unique_ptr<UndoLogs> undo_logs_ = std::make_unique<UndoLogs>();
 };

@@ -71,6 +71,7 @@ Result<Void> heal_file_handle(const NamedLookup& lookup, int dirfd, Found& found
     if (gfid != found.gfid) return Void{};
     TRY_VOID(
         lookup.brick.link_handle(dirfd, lookup.op.loc.name.c_str(), gfid, st.st_dev, st.st_ino));
+    ++lookup.brick.repairs();
     outcome = node.stat(st);  // the new link has changed the link count and the ctime
     if (outcome == Errno::ok && st.st_ino == found.st.st_ino) found.st = st;
   }
@@ -91,7 +92,9 @@ Result<Void> heal_directory_handle(const NamedLookup& lookup, const Found& found
                      place->parent.text(), place->name, describe(lookup.op.loc), found.gfid.text());
     return Void{};
   }
-  return brick.link_directory_handle(found.gfid, lookup.parent(), lookup.name());
+  TRY_VOID(brick.link_directory_handle(found.gfid, lookup.parent(), lookup.name()));
+  ++brick.repairs();
+  return Void{};
 }
 
 /// Builds the ENOENT for a missing name. Distribute needs to know whether the parent still has the

@@ -1,0 +1,86 @@
+// Resolves the directories of limits, reads GlusterFS's limits, and passes other requests to
+// features/accounting.
+#include "glusterfsd/admin/quota_ops.h"
+
+#include <endian.h>
+
+#include <array>
+#include <cstdint>
+#include <cstring>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+
+#include "glusterfsd/admin/brick_files.h"
+#include "protocol/quota_keys.h"
+
+namespace ashlar {
+namespace {
+
+using Json = nlohmann::json;
+
+/// Nothing if the directory or the xattr does not exist.
+Result<std::optional<std::string>> read_directory_xattr(Graph& graph, const std::string& gfid,
+                                                        const std::string& name) {
+  const std::optional<Gfid> parsed = Gfid::parse(gfid);
+  if (!parsed || parsed->is_null()) return fail(Errno::inval, "brick", gfid + " is not a gfid");
+  Call call;
+  Getxattr op{.loc = Loc::of(graph.inodes().intern(*parsed)), .name_ = name};
+  const Result<Getxattr::Reply> reply = brick_xlator(graph).fop(call, op);
+  if (reply) return std::string(reply->dict.get_bytes(name).value_or(""));
+  const Errno code = reply.error().code;
+  if (code == Errno::noent || code == Errno::stale || code == Errno::nodata) return std::nullopt;
+  return std::unexpected(reply.error());
+}
+
+Result<Json> resolve_directories(Graph& graph, const Json& question) {
+  Json found = Json::object();
+  for (const std::string name : question.at("names")) {
+    if (!name.starts_with('/')) {
+      TRY(const auto path, read_directory_xattr(graph, name, "glusterfs.gfidtopath"));
+      if (path) found[name] = path->c_str();  // without a terminating NUL
+    } else if (const Result<InodePtr> inode = find_path(graph, name)) {
+      found[name] = ((*inode)->is_dir() ? (*inode)->gfid() : Gfid::null()).text();
+    } else if (inode.error() != Errno::noent && inode.error() != Errno::notdir) {
+      return std::unexpected(inode.error());
+    }
+  }
+  return found;
+}
+
+Result<Json> read_limit_xattrs(Graph& graph, const Json& question) {
+  Json found = Json::object();
+  for (const std::string gfid : question.at("names")) {
+    for (const std::string xattr : question.at("xattrs")) {
+      TRY(const auto value, read_directory_xattr(graph, gfid, xattr));
+      std::array<std::uint64_t, 2> numbers{};
+      if (!value || value->size() != sizeof numbers) continue;
+      std::memcpy(numbers.data(), value->data(), sizeof numbers);
+      for (const std::uint64_t number : numbers)
+        found[gfid][xattr].push_back(static_cast<std::int64_t>(be64toh(number)));
+    }
+  }
+  return found;
+}
+
+}  // namespace
+
+Result<Json> answer_quota_question(Graph& graph, const Json& question) {
+  if (question.at("request") == "resolve") return resolve_directories(graph, question);
+  if (question.at("request") == "xattrs") return read_limit_xattrs(graph, question);
+  for (const auto& xlator : graph.xlators()) {
+    if (xlator->type() != "features/accounting") continue;
+    Call call;
+    Ipc op{.op = quota_keys::control_ipc};
+    for (const auto& field : question.items())
+      op.xdata.set_text(DictKey(field.key()), field.value().get<std::string>());
+    TRY(const Ipc::Reply reply, xlator->fop(call, op));
+    Json answer = Json::object();
+    for (const auto& [key, value] : reply.xdata)
+      answer[std::string(key.text())] = reply.xdata.get_text(key.text()).value_or("");
+    return answer;
+  }
+  return fail(Errno::opnotsupp, "brick", "the brick's volfile has no features/quota");
+}
+
+}  // namespace ashlar

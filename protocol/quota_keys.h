@@ -1,0 +1,55 @@
+// The keys that concern quota in requests to a brick (docs/internals/quota.md).
+#pragma once
+
+#include <cstdint>
+
+#include "core/keys.h"
+
+namespace ashlar::quota_keys {
+
+/// In a request, with the value 1: another brick has accepted the change, so this brick follows it
+/// even slightly beyond a limit. GlusterFS's bricks ignore keys with this prefix.
+inline constexpr KeyName accepted{"glusterfs.internal-ctx.quota-accepted"};
+/// GlusterFS's keys. In the reply to a STATFS: the figures are those of a limit on the whole
+/// volume. In the request: report the brick's disk instead.
+inline constexpr KeyName deem_statfs{"quota-deem-statfs"};
+inline constexpr KeyName ignore_deem_statfs{"ignore-deem-statfs"};
+
+/// An IPC within a brick. storage/posix replies with `repairs`, the number of gfid handles that it
+/// has added or removed without a request to do so.
+inline constexpr std::uint32_t repairs_ipc = 0x41510001;
+inline constexpr KeyName repairs{"repairs"};
+
+/// An IPC within a brick, with which its control socket passes glusterd's request to
+/// features/accounting. All values are text.
+///
+/// | request | fields                    | reply                                            |
+/// |---------|---------------------------|--------------------------------------------------|
+/// | report  | accounts, wait            | usage, state, unreadable, refusals, digest       |
+/// | update  | revision, digest, limits, | -                                                |
+/// |         | elsewhere, missing        |                                                  |
+/// | recount | -                         | -                                                |
+inline constexpr std::uint32_t control_ipc = 0x41510002;
+inline constexpr KeyName request{"request"};
+/// In every request: the volume's quota-version, which the brick must have.
+inline constexpr KeyName version{"version"};
+/// A UsageTable whose accounts are wanted.
+inline constexpr KeyName accounts{"accounts"};
+/// If present, the brick gives a count in progress a moment to finish.
+inline constexpr KeyName wait{"wait"};
+inline constexpr KeyName usage{"usage"};
+/// "exact"; "recounting" while exact figures are verified; "counting" while they are estimates.
+inline constexpr KeyName state{"state"};
+inline constexpr KeyName unreadable{"unreadable"};
+inline constexpr KeyName refusals{"refusals"};
+/// Identifies the content of an update, so that glusterd need not send it twice.
+inline constexpr KeyName digest{"digest"};
+/// The volume's version. A brick ignores an update that is older than the one it has.
+inline constexpr KeyName revision{"revision"};
+inline constexpr KeyName limits{"limits"};
+/// A UsageTable with what the volume holds in addition to this brick's own usage.
+inline constexpr KeyName elsewhere{"elsewhere"};
+/// Names the sets of bricks that did not report, and that `elsewhere` therefore leaves out.
+inline constexpr KeyName missing{"missing"};
+
+}  // namespace ashlar::quota_keys

@@ -1,0 +1,80 @@
+// Reads and writes .glusterfs/quota: a header and four tables, each followed by a line
+// with a dash.
+#include "xlators/features/accounting/state_file.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <charconv>
+#include <cstddef>
+#include <cstdio>
+#include <fstream>
+#include <sstream>
+#include <string_view>
+#include <vector>
+
+#include "core/private_file.h"
+
+namespace ashlar::quota {
+namespace {
+
+constexpr std::string_view separator = "-\n", exact_word = " exact\n",
+                           estimate_word = " estimate\n";
+
+/// `sync` is fsync or syncfs.
+Result<Void> sync_path(const std::string& path, int (*sync)(int)) {
+  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  const Errno code = fd >= 0 && sync(fd) == 0 ? Errno::ok : last_errno();
+  if (fd >= 0) ::close(fd);
+  if (code != Errno::ok) return fail(code, "quota", "cannot sync " + path);
+  return Void{};
+}
+
+}  // namespace
+
+Result<SavedState> StateFile::read() const {
+  const std::ifstream file(path(), std::ios::binary);
+  if (!file) return fail(last_errno(), "quota", "cannot open " + path());
+  std::ostringstream content;
+  content << file.rdbuf();
+  std::vector<std::string_view> parts;
+  std::string_view rest = content.view();
+  for (std::size_t end = 0; (end = rest.find(separator)) != std::string_view::npos;
+       rest.remove_prefix(end + separator.size()))
+    parts.push_back(rest.substr(0, end));
+  if (parts.size() != 5 || !rest.empty())
+    return fail(Errno::inval, "quota", path() + " is incomplete");
+  SavedState state{.is_exact = parts[0].ends_with(exact_word)};
+  std::from_chars(parts[0].begin(), parts[0].end(), state.quota_version);
+  TRY(state.limits, decode_limits(parts[1]));
+  TRY(state.elsewhere, decode_usage(parts[2]));
+  TRY(const UsageTable own, decode_usage(parts[3]));
+  for (const auto& [account, usage] : own) state.ledger.set_usage(account, usage);
+  TRY_VOID(state.ledger.decode_parents(parts[4]));
+  return state;
+}
+
+Result<Void> StateFile::write(const SavedState& state) const {
+  std::string text = std::to_string(state.quota_version);
+  text.append(state.is_exact ? exact_word : estimate_word).append(separator);
+  text.append(encode(state.limits)).append(separator);
+  text.append(encode(state.elsewhere)).append(separator);
+  text.append(encode(state.ledger.all_usage())).append(separator);
+  text.append(state.is_exact ? state.ledger.encode_parents() : "").append(separator);
+  const std::string fresh = path() + ".new";
+  TRY_VOID(write_private_file(fresh, text));
+  if (state.is_exact) TRY_VOID(sync_path(directory_, ::syncfs));
+  TRY_VOID(sync_path(fresh, ::fsync));
+  if (std::rename(fresh.c_str(), path().c_str()) != 0)
+    return fail(last_errno(), "quota", "cannot replace " + path());
+  return sync_path(directory_, ::fsync);
+}
+
+Result<Void> StateFile::remove() const {
+  if (::unlink(path().c_str()) != 0 && errno != ENOENT)
+    return fail(last_errno(), "quota", "cannot remove " + path());
+  return sync_path(directory_, ::fsync);
+}
+
+}  // namespace ashlar::quota

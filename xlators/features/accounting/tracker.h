@@ -1,0 +1,118 @@
+// Tracker: keeps a brick's ledger in step with its disk, through fops and through counts.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "core/xlator.h"
+#include "protocol/quota_charge.h"
+#include "xlators/features/accounting/ledger.h"
+
+namespace ashlar::quota {
+
+/// What the translator keeps with an inode.
+struct InodeState final : Slot {
+  Charge charge;  ///< As last entered. Valid if is_loaded.
+  bool is_loaded = false;
+  std::uint32_t changes = 0;        ///< In progress.
+  std::uint32_t changes_begun = 0;  ///< Ever.
+  Mutex reading;                    ///< Held while the charge is read from the disk and entered.
+  /// On a directory: held while one of its names changes, so that a name keeps leading to the
+  /// object that was looked up.
+  Mutex names;
+};
+
+/// Invariant: an exact ledger is the sum over all objects of the charge in the object's InodeState,
+/// or on the disk if none is loaded. So every fop that can alter a charge runs within a Change.
+///
+/// Lock order: InodeState::names (by gfid), InodeState::reading, directory_renames().
+class Tracker {
+ public:
+  /// `owner` is the translator directly above storage/posix. Unless `is_exact`, the ledger has
+  /// estimates for some accounts, which serve until count() has finished.
+  Tracker(Xlator& owner, std::string brick, Ledger ledger, bool is_exact)
+      : owner_(owner), brick_(std::move(brick)), ledger_(std::move(ledger)), is_exact_(is_exact) {}
+
+  /// One fop on one object, from before it starts until its effect is entered.
+  class Change {
+   public:
+    /// Loads the object's charge, and the ancestry of its directory. Suspends.
+    Change(Tracker& tracker, InodePtr inode);
+    ~Change();
+    Change(const Change&) = delete;
+    Change& operator=(const Change&) = delete;
+
+    Gfid gfid() const { return inode_->gfid(); }
+    const Charge& charge() const { return state_.charge; }
+    /// Enters a provisional charge, so that concurrent fops see it. finish() must follow.
+    void expect(const Charge& charge) { tracker_.enter(gfid(), state_, charge); }
+    /// Enters the fop's effect. `known` is the new charge if the reply tells it. The disk is read
+    /// if it does not, or if another fop has overlapped with this one. Suspends.
+    void finish(const std::optional<Charge>& known);
+
+   private:
+    Tracker& tracker_;
+    InodePtr inode_;
+    InodeState& state_;
+    const bool began_alone_;
+    const std::uint32_t number_;
+  };
+
+  /// Replaces the ledger with a count of all gfid handles, while fops continue. Suspends.
+  /// errors  canceled · those of listing a directory of handles; the old ledger stays
+  Result<Void> count();
+
+  /// Also loads the ancestry of the object's directory. Suspends.
+  Charge charge_of(const InodePtr& inode) { return Change(*this, inode).charge(); }
+  /// Makes the ledger know the ancestors of `directory`. Suspends unless the ledger is exact.
+  void load_ancestry(Gfid directory);
+
+  const Ledger& ledger() const { return ledger_; }
+  bool is_exact() const { return is_exact_; }
+  /// How often an object could not be read since the last count began. It then counts as absent.
+  std::uint64_t unreadable() const { return unreadable_; }
+  InodeState& state_of(Inode& inode) const {
+    return inode.slots().get_or_make<InodeState>(owner_.index());
+  }
+  /// A directory's handle is missing during its rename, which makes all directories below it
+  /// unreachable. Renames of directories hold this mutex, and so do reads of directories.
+  Mutex& directory_renames() { return directory_renames_; }
+
+ private:
+  /// A count takes the gfids in the order of their first byte. The objects with one first byte are
+  /// a group.
+  struct Count {
+    Ledger ledger;       ///< Of the groups before `group`.
+    unsigned group = 0;  ///< Being read.
+    /// The objects of the group that fops have touched meanwhile. What was read of them may be out
+    /// of date, so their InodeState is used instead.
+    std::unordered_map<Gfid, InodePtr, GfidHash> touched;
+  };
+  using Charges = std::vector<std::pair<Gfid, Charge>>;
+
+  void enter(const Gfid& gfid, InodeState& state, const Charge& charge);
+  Charge read(const Gfid& gfid, bool is_directory);
+  Charge read_handle(const Gfid& gfid);
+  Charge read_directory(const Gfid& gfid);
+  Charge treat_as_absent(const Gfid& gfid, const Error& error);
+
+  // count.cc
+  Result<Void> count_group(Count& count);
+  Result<Charges> read_group(unsigned group);
+
+  Xlator& owner_;
+  const std::string brick_;
+  const Log log_{"quota"};
+  Ledger ledger_;
+  bool is_exact_;
+  Count* count_ = nullptr;
+  std::vector<Inode*> changing_;  ///< One element for each Change.
+  std::uint64_t unreadable_ = 0;
+  Mutex directory_renames_;
+};
+
+}  // namespace ashlar::quota
