@@ -13,6 +13,7 @@ cli_sources = files(
   'commands/volume_create.cc', 'commands/volume_features.cc', 'commands/volume_lifecycle.cc',
   'commands/volume_maintenance.cc', 'commands/volume_options.cc', 'commands/volume_profile.cc',
   'commands/volume_view.cc',
+  'commands/volume_quota.cc', 'render/quota.cc',
   'render/heal.cc', 'render/json.cc', 'render/profile.cc', 'render/rebalance.cc', 'render/show.cc',
   'render/text_info.cc', 'render/text_node.cc', 'render/text_status.cc', 'render/top.cc', 'render/xml.cc',
   'render/xml_info.cc', 'render/xml_status.cc',

@@ -40,7 +40,8 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
       quorum_(lane, cluster_, pool_, bricks_),
       self_heal_(lane, settings, cluster_),
       rebalances_(lane, settings, cluster_, pool_, disk_),
-      monitor_(lane, settings, cluster_, pool_, bricks_, self_heal_, rebalances_, quorum_),
+      quotas_(lane, cluster_, pool_, bricks_),
+      monitor_(lane, settings, cluster_, pool_, bricks_, self_heal_, rebalances_, quorum_, quotas_),
       hooks_(settings.working_directory + "/hooks/1"),
       graph_check_(lane, settings),
       portmap_program_(portmap_, [this](const std::string& path,
@@ -57,6 +58,7 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
                 .quorum = quorum_,
                 .self_heal = self_heal_,
                 .rebalances = rebalances_,
+                .quotas = quotas_,
                 .monitor = monitor_,
                 .portmap = portmap_,
                 .handshake = handshake_,
@@ -83,6 +85,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
         nursery_.spawn([this] { rebalances_.supervise(); });
         nursery_.spawn([this] { bricks_.supervise(); });
         nursery_.spawn([this] { quorum_.supervise(); });
+        nursery_.spawn([this] { quotas_.supervise(); });
         self_heal_.supervise();
       });
       nursery_.spawn([this] {
@@ -101,6 +104,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
   quorum_.close();
   self_heal_.close();
   rebalances_.close();
+  quotas_.close();
   nursery_.close();
   hooks_.stop();
   bricks_.disconnect();
@@ -118,10 +122,14 @@ Result<Void> Glusterd::bring_up() {
     handshake_.announce_change();
     self_heal_.wake();
     quorum_.wake();
+    quotas_.wake();
     if (change.is_from_pool && !is_ending_)
       nursery_.spawn([this, volumes = change.volumes] { bricks_.follow(volumes); });
   });
-  pool_.on_peer_change([this] { quorum_.wake(); });
+  pool_.on_peer_change([this] {
+    quorum_.wake();
+    quotas_.wake();
+  });
   bricks_.set_gate([this](const Volume& volume) { return quorum_.may_start(volume); });
   forward_hooks();
   listen_to_signals();

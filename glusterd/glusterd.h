@@ -50,6 +50,7 @@ class Glusterd {
   ServerQuorum quorum_;
   SelfHeal self_heal_;
   Rebalances rebalances_;
+  Quotas quotas_;
   Monitor monitor_;
   Hooks hooks_;
   GraphCheck graph_check_;

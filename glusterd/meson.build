@@ -4,12 +4,13 @@ cli11_dep = dependency('CLI11')
 glusterd_sources = files(
   'state/apply_bricks.cc', 'state/apply_checks.cc', 'state/apply_options.cc', 'state/apply_volume.cc',
   'state/key_values.cc', 'state/state.cc', 'state/state_text.cc',
+  'state/apply_quota.cc', 'store/quota_file.cc', 'quota/classic.cc', 'quota/survey.cc',
   'store/checksum.cc', 'store/file_ops.cc', 'store/store.cc', 'store/store_export.cc', 'store/store_load.cc',
   'store/volfile_set.cc', 'store/volume_text.cc',
   'raft/codec.cc', 'raft/journal.cc', 'raft/raft.cc', 'raft/raft_leader.cc',
   'pool/contact.cc', 'pool/state_machine.cc',
 )
-glusterd_deps = [cli_protocol_dep, core_dep, volfiles_dep, fmt_dep, nlohmann_json_dep]
+glusterd_deps = [cli_protocol_dep, core_dep, quota_protocol_dep, volfiles_dep, fmt_dep, nlohmann_json_dep]
 glusterd_lib = static_library('ashlar-glusterd', glusterd_sources,
   override_options: off_data_path,
   include_directories: root_inc,
@@ -39,6 +40,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'monitor/node_facts.cc',
   'doctor/check_bricks.cc', 'doctor/check_certificates.cc', 'doctor/check_names.cc', 'doctor/check_peers.cc',
   'doctor/check_ports.cc', 'doctor/check_space.cc', 'doctor/doctor.cc',
+  'quota/quotas.cc', 'commands/volume_quota.cc', 'doctor/check_quota.cc', 'monitor/quota_metrics.cc',
   'rebalance/node_state.cc', 'rebalance/rebalance.cc',
   'rebalance/process.cc', 'rebalance/node_jobs.cc', 'rebalance/task.cc',
   override_options: off_data_path,

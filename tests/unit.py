@@ -28,6 +28,7 @@ SLOW_CASES = [
         "Write", "WriteBeyondTheEnd", "TwoClients*", "PunchAHoleAndFillAnother", "OpenByNameAndByGfid",
         "OwnerOfAProgram", "*AfterFreshLookups", "ACounterThatWasReadIsCountedOnce")),
     # The quick suite keeps the seeds whose number has one digit.
+    "Seeds/AccountingTest.*/??*",
     *(f"Seeds/{suite}.*/??*" for suite in ("DistributeFailure", "DistributeRace", "SharedFolder", "WholeTask")),
     *(f"Seeds/{suite}.*seed_??*" for suite in ("ChaosTest", "ReconnectTest", "ReuseTest")),
 ]

@@ -199,6 +199,11 @@ Output show_export_classic(const Exchange& exchange) {
   for (const Json& one : list(reply.data, "dropped"))
     lines += fmt::format("Left out, as GlusterFS does not know it: {} of volume {}\n",
                          text(one, "option"), text(one, "volume"));
+  if (reply.data.contains("quota_scripts"))
+    for (const Json& script : list(reply.data, "quota_scripts"))
+      lines += fmt::format(
+          "Quota is off in the export. Once GlusterFS serves all bricks, run {} on one node.\n",
+          as_text(script));
   return success(lines);
 }
 

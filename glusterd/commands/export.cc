@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "glusterd/commands/operation.h"
+#include "glusterd/quota/classic.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/store/file_ops.h"
 #include "volfiles/volume_options.h"
@@ -36,6 +37,23 @@ Json drop_own_options(ClusterState& state) {
     if (is_changed) update_op_versions(record);
   }
   return dropped;
+}
+
+/// GlusterFS's usage xattrs are out of date, so it must start with quota off. Returns the script
+/// that enables quota again for each such volume, by its path in the export. Suspends.
+std::map<std::string, std::string> switch_off_quota(Services& services, ClusterState& state) {
+  std::map<std::string, std::string> scripts;
+  for (auto& [name, stored] : state.volumes) {
+    VolumeRecord& record = stored;
+    if (!record.has_quota_limits) continue;
+    const std::vector<Brick> bricks = services.bricks.local_bricks(record.volume);
+    scripts["/vols/" + name + "/restore-quota.sh"] =
+        offload([&] { return restore_quota_script(record, bricks); });
+    for (const char* key : {"features.quota", "features.inode-quota"})
+      set_option(record, key, "off");
+    record.has_quota_limits = false;
+  }
+  return scripts;
 }
 
 /// Validates the target directory and returns its path with symbolic links resolved. Blocks.
@@ -80,8 +98,19 @@ Outcome<Json> export_classic(Services& services, const Fields& fields) {
       offload([&] { return check_target(given, services.settings.working_directory, bricks); }));
   TRY_VOID(check_no_rebalance(services, state));
   Json dropped = drop_own_options(state);
+  const std::map<std::string, std::string> scripts = switch_off_quota(services, state);
   TRY_VOID(or_refuse(services.cluster.export_to(state, target)));
-  return Json{{"path", target}, {"dropped", std::move(dropped)}};
+  Json script_paths = Json::array();
+  for (const auto& script : scripts) {
+    TRY_VOID(or_refuse(offload([&] {
+      DiskOps disk;
+      return replace_file(disk, target + script.first, script.second, 0700);
+    })));
+    script_paths.push_back(target + script.first);
+  }
+  return Json{{"path", target},
+              {"dropped", std::move(dropped)},
+              {"quota_scripts", std::move(script_paths)}};
 }
 
 }  // namespace

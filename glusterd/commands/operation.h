@@ -12,6 +12,7 @@
 #include "glusterd/commands/orphan_rollback.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/pool/pool.h"
+#include "glusterd/quota/quotas.h"
 #include "glusterd/rebalance/rebalance.h"
 #include "glusterd/services/bricks.h"
 #include "glusterd/services/creation_journal.h"
@@ -38,6 +39,7 @@ struct Services {
   ServerQuorum& quorum;
   SelfHeal& self_heal;
   Rebalances& rebalances;
+  Quotas& quotas;
   Monitor& monitor;
   Portmap& portmap;
   HandshakeProgram& handshake;
@@ -72,6 +74,7 @@ std::span<const Operation> volume_get_operations();
 std::span<const Operation> volume_info_operations();
 std::span<const Operation> volume_status_operations();
 std::span<const Operation> volume_profile_operations();
+std::span<const Operation> volume_quota_operations();
 std::span<const Operation> volume_maintenance_operations();
 std::span<const Operation> peer_operations();
 std::span<const Operation> get_state_operations();

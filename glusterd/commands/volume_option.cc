@@ -47,6 +47,10 @@ Outcome<Change> change_options(Services& services, const Command& command, const
   if (const VolumeRecord* record = state.find(command.volume)) {
     const Volume before = record->volume, after = next.find(command.volume)->volume;
     TRY_VOID(services.graph_check.check_change(before, after));
+    if (is_enabled(after, "features.quota") && is_enabled(before, "storage.gfid2path") &&
+        !is_enabled(after, "storage.gfid2path"))
+      return refuse(
+          "quota needs storage.gfid2path to find a file's directory; disable quota first");
     if (!is_forced(command)) TRY_VOID(check_shards(services, before, after));
   }
   services.hooks.before(event, hook_arguments);

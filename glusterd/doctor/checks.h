@@ -11,6 +11,8 @@ namespace ashlar::glusterd {
 void check_bricks(Services& services, const NodeFacts& facts, Findings& findings);
 /// Checks the free space for bricks, the configuration and logs.
 void check_space(Services& services, const NodeFacts& facts, Findings& findings);
+/// Checks that the usage of volumes with quota is known and below the soft limits.
+void check_quota(Services& services, Findings& findings);
 /// Checks that peers are connected and that their clocks agree.
 void check_peers(Services& services, Findings& findings);
 /// Checks that node names resolve to the right hosts, forward and in reverse.

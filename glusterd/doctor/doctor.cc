@@ -23,6 +23,7 @@ Outcome<Json> doctor(Services& services, const Fields&) {
   const NodeFacts facts = services.monitor.collect();
   check_bricks(services, facts, findings);
   check_space(services, facts, findings);
+  check_quota(services, findings);
   check_peers(services, findings);
   check_names(services, findings);
   check_ports(services, findings);

@@ -43,7 +43,8 @@ ProfileFacts profile_of(const Json& answer) {
 }  // namespace
 
 Monitor::Monitor(Lane& lane, const Settings& settings, Cluster& cluster, Pool& pool, Bricks& bricks,
-                 SelfHeal& self_heal, Rebalances& rebalances, ServerQuorum& quorum)
+                 SelfHeal& self_heal, Rebalances& rebalances, ServerQuorum& quorum,
+                 const Quotas& quotas)
     : lane_(lane),
       settings_(settings),
       cluster_(cluster),
@@ -52,6 +53,7 @@ Monitor::Monitor(Lane& lane, const Settings& settings, Cluster& cluster, Pool& p
       self_heal_(self_heal),
       rebalances_(rebalances),
       quorum_(quorum),
+      quotas_(quotas),
       disks_(lane),
       server_(lane, [this](std::string_view path) { return answer(path); }) {}
 
@@ -96,6 +98,7 @@ NodeFacts Monitor::collect() {
   collect_volumes(facts);
   collect_disks(facts);
   ask_for_profiles(facts);
+  for (const auto& [volume, survey] : quotas_.latest()) facts.quotas.push_back(survey);
   latest_ = std::move(facts);
   collected_at_ = lane_.now();
   return latest_;

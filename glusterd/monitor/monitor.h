@@ -8,6 +8,7 @@
 #include "glusterd/monitor/disk_watch.h"
 #include "glusterd/monitor/http_server.h"
 #include "glusterd/monitor/node_facts.h"
+#include "glusterd/quota/quotas.h"
 #include "glusterd/rebalance/rebalance.h"
 #include "glusterd/services/bricks.h"
 #include "glusterd/services/self_heal.h"
@@ -19,7 +20,7 @@ class Monitor {
  public:
   /// The arguments must outlive this object.
   Monitor(Lane& lane, const Settings& settings, Cluster& cluster, Pool& pool, Bricks& bricks,
-          SelfHeal& self_heal, Rebalances& rebalances, ServerQuorum& quorum);
+          SelfHeal& self_heal, Rebalances& rebalances, ServerQuorum& quorum, const Quotas& quotas);
 
   /// Listens on the unix socket, and on the TCP port if the settings have one. Suspends.
   /// errors  as listen_transport
@@ -44,6 +45,7 @@ class Monitor {
   SelfHeal& self_heal_;
   Rebalances& rebalances_;
   ServerQuorum& quorum_;
+  const Quotas& quotas_;
   DiskWatch disks_;
   HttpServer server_;
   Mutex collecting_;

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "glusterd/monitor/metrics_text.h"
+#include "glusterd/monitor/quota_metrics.h"
 
 #ifndef ASHLAR_VERSION
 #define ASHLAR_VERSION "unknown"  // the build sets it; linters read the file without that
@@ -127,6 +128,7 @@ std::string metrics_of(const NodeFacts& facts, std::size_t bytes_max) {
   add_disks(out, facts);
   add_rebalances(out, facts);
   add_profiles(out, facts);
+  add_quota_metrics(out, facts.quotas);
   const bool is_complete = out.is_complete();
   return std::move(out).take() +
          fmt::format(

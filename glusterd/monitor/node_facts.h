@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "glusterd/monitor/disk_watch.h"
+#include "glusterd/quota/survey.h"
 
 namespace ashlar::glusterd {
 
@@ -59,6 +60,7 @@ struct NodeFacts {
   std::vector<PeerFacts> peers;
   std::vector<VolumeFacts> volumes;
   std::vector<BrickFacts> bricks;
+  std::vector<Survey> quotas;  // of the volumes whose quota this node supervises
 };
 
 /// Returns the Prometheus text. `bytes_max` limits its size; see MetricsText.

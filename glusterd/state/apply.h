@@ -20,7 +20,11 @@ Outcome<Change> apply_command(ClusterState& state, const ResetOptions& command);
 Outcome<Change> apply_command(ClusterState& state, const ProfileVolume& command);
 Outcome<Change> apply_command(ClusterState& state, const SwitchGranularHeal& command);
 Outcome<Change> apply_command(ClusterState& state, const BarrierVolume& command);
+Outcome<Change> apply_command(ClusterState& state, const SwitchQuota& command);
+Outcome<Change> apply_command(ClusterState& state, const SetQuotaLimits& command);
 Outcome<Change> apply_command(ClusterState& state, const ResetUuid& command);
+
+Outcome<Void> check_quota_is_enabled(const Volume& volume);
 
 // Checks for both volume creation and expansion. Their errors use GlusterFS's texts.
 

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "core/gfid.h"
+#include "glusterd/state/quota_limit.h"
 #include "volfiles/volume.h"
 
 namespace ashlar::glusterd {
@@ -109,12 +110,28 @@ struct BarrierVolume {
   std::string value;
 };
 
+/// Disabling removes all limits.
+struct SwitchQuota {
+  std::string volume;
+  bool is_on = false;
+};
+
+/// Adds or replaces limits. A limit whose `hard` is 0 is removed.
+/// is_import  these are the limits that GlusterFS has set; only the first import counts
+struct SetQuotaLimits {
+  std::string volume;
+  std::uint32_t quota_version = 0;
+  std::vector<QuotaLimit> limits;
+  bool is_import = false;
+};
+
 struct ResetUuid {
   Gfid uuid;
 };
 
-using Command = std::variant<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks,
-                             RemoveBricks, Decommission, ReplaceBrick, SetOptions, ResetOptions,
-                             ProfileVolume, SwitchGranularHeal, BarrierVolume, ResetUuid>;
+using Command =
+    std::variant<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks,
+                 Decommission, ReplaceBrick, SetOptions, ResetOptions, ProfileVolume,
+                 SwitchGranularHeal, BarrierVolume, ResetUuid, SwitchQuota, SetQuotaLimits>;
 
 }  // namespace ashlar::glusterd

@@ -28,6 +28,10 @@ struct VolumeRecord {
   /// Lines of brick files that only snapshots use, by brick_name(). They are written back
   /// unchanged.
   std::map<std::string, KeyValues> brick_extras = {};
+  /// In the order in which they were first set.
+  std::vector<QuotaLimit> quota_limits = {};
+  /// False while quota is disabled, and until the limits that GlusterFS has set are imported.
+  bool has_quota_limits = false;
 
   friend bool operator==(const VolumeRecord&, const VolumeRecord&) = default;
 };

@@ -43,8 +43,14 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ResetOptions, volume, key, force
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ProfileVolume, volume, start)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SwitchGranularHeal, volume, is_on)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BarrierVolume, volume, value)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(QuotaLimit, account, is_objects, hard, soft_percent,
+                                                name)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SwitchQuota, volume, is_on)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetQuotaLimits, volume, quota_version, limits,
+                                                is_import)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ResetUuid, uuid)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(VolumeRecord, volume, option_order, brick_extras)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(VolumeRecord, volume, option_order, brick_extras,
+                                                quota_limits, has_quota_limits)
 
 namespace {
 
@@ -52,9 +58,10 @@ using Json = nlohmann::json;
 
 // The names under which journals store commands, in the order of Command's alternatives.
 constexpr std::array<std::string_view, std::variant_size_v<Command>> command_names = {
-    "create-volume",  "start-volume",         "stop-volume",    "delete-volume", "add-bricks",
-    "remove-bricks",  "decommission",         "replace-brick",  "set-options",   "reset-options",
-    "profile-volume", "switch-granular-heal", "barrier-volume", "reset-uuid"};
+    "create-volume",  "start-volume",  "stop-volume",    "delete-volume",
+    "add-bricks",     "remove-bricks", "decommission",   "replace-brick",
+    "set-options",    "reset-options", "profile-volume", "switch-granular-heal",
+    "barrier-volume", "reset-uuid",    "switch-quota",   "set-quota-limits"};
 static_assert(!command_names.back().empty(), "each command has a name");
 
 template <std::size_t index = 0>

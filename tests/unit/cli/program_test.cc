@@ -165,7 +165,16 @@ TEST(Help, HasThePatternsOfGlusterfs) {
       "[transport <tcp|rdma|tcp,rdma>] <NEW-BRICK>... [force]",
       "volume set {help|help-xml}"};
   const std::vector<std::string> global = {"doctor", "exit", "help", "help all", "quit"};
+  const std::vector<std::string> quota = {
+      "volume quota <VOLNAME> recount",
+      "volume quota <VOLNAME> {limit-user|limit-group} <name> <size> [<percent>]",
+      "volume quota <VOLNAME> {limit-user-objects|limit-group-objects} <name> <number> [<percent>]",
+      "volume quota <VOLNAME> {list-users|list-groups|list-user-objects|list-group-objects} "
+      "[<name> ...]",
+      "volume quota <VOLNAME> {remove-user|remove-group|remove-user-objects|remove-group-objects} "
+      "<name>"};
   std::vector<std::string> all = peer;
+  all.insert(all.end(), quota.begin(), quota.end());
   all.insert(all.end(), volume.begin(), volume.end());
   all.insert(all.end(), global.begin(), global.end());
   expect_help_syntax("help-all.txt", all);
@@ -173,8 +182,8 @@ TEST(Help, HasThePatternsOfGlusterfs) {
   expect_help_syntax("volume-help.txt", volume);
   expect_help_syntax("global-help.txt", global);
   expect_help_syntax("system-help.txt", {"system:: export-classic <directory>"});
-  for (const char* file : {"bitrot-help.txt", "quota-help.txt", "snapshot-help.txt"})
-    expect_help_syntax(file);
+  expect_help_syntax("quota-help.txt", quota);
+  for (const char* file : {"bitrot-help.txt", "snapshot-help.txt"}) expect_help_syntax(file);
 }
 
 TEST(Help, ListsEveryCommandOfTheGrammarAndNoOther) {

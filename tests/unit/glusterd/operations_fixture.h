@@ -40,7 +40,8 @@ struct Parts {
         quorum(lane, cluster, pool, bricks),
         self_heal(lane, settings, cluster),
         rebalances(lane, settings, cluster, pool, disk),
-        monitor(lane, settings, cluster, pool, bricks, self_heal, rebalances, quorum),
+        quotas(lane, cluster, pool, bricks),
+        monitor(lane, settings, cluster, pool, bricks, self_heal, rebalances, quorum, quotas),
         hooks(settings.working_directory + "/hooks/1"),
         graph_check(lane, settings),
         handshake(settings, cluster),
@@ -55,6 +56,7 @@ struct Parts {
                  .quorum = quorum,
                  .self_heal = self_heal,
                  .rebalances = rebalances,
+                 .quotas = quotas,
                  .monitor = monitor,
                  .portmap = portmap,
                  .handshake = handshake,
@@ -69,6 +71,7 @@ struct Parts {
     hooks.stop();
     self_heal.close();
     rebalances.close();
+    quotas.close();
     bricks.disconnect();
   }
 
@@ -84,6 +87,7 @@ struct Parts {
   ServerQuorum quorum;
   SelfHeal self_heal;
   Rebalances rebalances;
+  Quotas quotas;
   Monitor monitor;
   Hooks hooks;
   GraphCheck graph_check;

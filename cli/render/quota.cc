@@ -1,0 +1,159 @@
+// The text and XML of volume quota. Scripts depend on GlusterFS's columns and exit codes.
+#include "cli/render/quota.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdint>
+#include <string>
+
+#include "cli/render/fields.h"
+#include "cli/render/show.h"
+#include "cli/render/xml.h"
+
+namespace ashlar::cli {
+namespace {
+
+/// One line of a list. The texts are "N/A" for an account without a limit.
+struct QuotaRow {
+  std::string name;
+  std::int64_t id = 0, bytes = 0, files = 0, directories = 0;
+  bool has_limit = false;
+  std::string hard = "N/A", soft = "N/A", percent = "N/A", available = "N/A";
+  std::string is_over_soft = "N/A", is_over_hard = "N/A";
+};
+
+std::string quota_size_text(std::int64_t bytes) {
+  constexpr const char* units[] = {"KB", "MB", "GB", "TB", "PB"};
+  for (int i = 4; i >= 0; --i)
+    if (const std::int64_t unit = std::int64_t{1} << (10 * (i + 1)); bytes >= unit)
+      return fmt::format("{:.1f}{}", static_cast<double>(bytes) / static_cast<double>(unit),
+                         units[i]);
+  return fmt::format("{}Bytes", bytes);
+}
+
+QuotaRow quota_row(const nlohmann::json& data, bool is_objects, bool has_units) {
+  QuotaRow row{.name = text(data, "name"),
+               .id = number(data, "id"),
+               .bytes = number(data, "bytes"),
+               .files = number(data, "files"),
+               .directories = number(data, "directories"),
+               .has_limit = data.contains("hard")};
+  if (!row.has_limit) return row;
+  const auto amount = [&](std::int64_t value) {
+    return has_units ? quota_size_text(value) : std::to_string(value);
+  };
+  const std::int64_t hard = number(data, "hard"), soft = number(data, "soft");
+  const std::int64_t used = is_objects ? row.files + row.directories : row.bytes;
+  row.hard = amount(hard);
+  row.soft = amount(soft);
+  row.percent = fmt::format("{:g}%", real(data, "soft_percent"));
+  row.available = amount(hard - std::clamp<std::int64_t>(used, 0, hard));
+  row.is_over_soft = used > soft || used >= hard ? "Yes" : "No";
+  row.is_over_hard = used >= hard ? "Yes" : "No";
+  return row;
+}
+
+std::string quota_heading(const std::string& kind, bool is_objects) {
+  const char* const title = kind == "directory" ? "Path" : kind == "user" ? "User" : "Group";
+  return fmt::format("{:18}{:23}{}  Soft-limit exceeded? Hard-limit exceeded?\n{}\n", "", title,
+                     is_objects ? "Hard-limit   Soft-limit      Files       Dirs     Available"
+                                : "Hard-limit  Soft-limit      Used  Available",
+                     std::string(is_objects ? 143 : 127, '-'));
+}
+
+std::string quota_line(const QuotaRow& row, bool is_objects) {
+  const std::string soft = row.has_limit ? fmt::format("({})", row.soft) : "";
+  if (is_objects)
+    return fmt::format("{:40} {:>9} {:>9}{} {:10} {:9} {:>11} {:>15} {:>20}\n", row.name, row.hard,
+                       row.percent, soft, row.files, row.directories, row.available,
+                       row.is_over_soft, row.is_over_hard);
+  if (!row.has_limit)
+    return fmt::format("{0:40} {1:>6} {1:>10} {2:>14} {1:>9} {1:>15} {1:>18}\n", row.name, "N/A",
+                       quota_size_text(row.bytes));
+  return fmt::format("{:40} {:>7} {:>7}{} {:>8} {:>7} {:>15} {:>20}\n", row.name, row.hard,
+                     row.percent, soft, quota_size_text(row.bytes), row.available, row.is_over_soft,
+                     row.is_over_hard);
+}
+
+void add_quota_row(XmlDocument& xml, const QuotaRow& row, const std::string& kind,
+                   bool is_objects) {
+  xml.begin("limit");
+  xml.element(kind == "directory" ? "path" : kind.c_str(), row.name);
+  if (kind != "directory") xml.element(kind == "user" ? "uid" : "gid", row.id);
+  xml.element("hard_limit", row.hard);
+  xml.element("soft_limit_percent", row.percent);
+  xml.element("soft_limit_value", row.soft);
+  if (is_objects) {
+    xml.element("file_count", row.files);
+    xml.element("dir_count", row.directories);
+  } else {
+    xml.element("used_space", row.bytes);
+  }
+  xml.element(is_objects ? "available" : "avail_space", row.available);
+  xml.element("sl_exceeded", row.is_over_soft);
+  xml.element("hl_exceeded", row.is_over_hard);
+  xml.end();
+}
+
+std::string quota_envelope(const Reply& reply) {
+  XmlDocument xml;
+  xml.begin_envelope(reply);
+  xml.element("cliOp", "volQuota");
+  return xml.finish();
+}
+
+Output show_quota_list(const Exchange& exchange) {
+  const nlohmann::json& args = exchange.request.args;
+  const nlohmann::json& rows = list(exchange.reply.data, "rows");
+  const std::string& kind = text(args, "kind");
+  const bool is_objects = flag(args, "objects");
+  if (rows.empty()) {
+    const std::string none =
+        fmt::format("No {}{}quota configured on volume {}", kind == "directory" ? "" : kind + " ",
+                    is_objects ? "inode " : "", text(args, "volname"));
+    return success(exchange.xml ? quota_envelope({.op_ret = -1, .op_errstr = none})
+                                : fmt::format("quota: {}\n", none));
+  }
+  Output output = success(quota_heading(kind, is_objects));
+  XmlDocument xml;
+  xml.begin_envelope(exchange.reply);
+  xml.begin("volQuota");
+  for (const nlohmann::json& data : rows) {
+    if (data.contains("error"))
+      output.err += fmt::format("{:40} {}\n", text(data, "name"), text(data, "error"));
+    else if (exchange.xml)
+      add_quota_row(xml, quota_row(data, is_objects, false), kind, is_objects);
+    else
+      output.out += quota_line(quota_row(data, is_objects, !is_objects), is_objects);
+  }
+  if (exchange.xml) output.out = xml.finish();
+  return output;
+}
+
+Output show_quota_failure(const Exchange& exchange, bool is_list) {
+  const Reply& reply = exchange.reply;
+  if (exchange.xml) return {.out = quota_envelope(reply), .err = "", .exit_code = is_list ? 2 : 0};
+  const bool lacks_path = reply.op_ret == -ENOENT;
+  return {.out = "",
+          .err = fmt::format("quota command failed : {}\n{}", reply.op_errstr,
+                             lacks_path ? "please enter the path relative to the volume\n" : ""),
+          .exit_code = is_list ? 2 : 1};
+}
+
+}  // namespace
+
+Output show_quota(const Exchange& exchange) {
+  const bool is_list = exchange.request.op == cli_protocol::op::volume_quota_list;
+  if (exchange.failed()) return show_quota_failure(exchange, is_list);
+  Output output =
+      is_list ? show_quota_list(exchange)
+              : success(exchange.xml ? quota_envelope(exchange.reply) : "volume quota : success\n");
+  if (exchange.reply.data.contains("warnings"))
+    for (const nlohmann::json& warning : list(exchange.reply.data, "warnings"))
+      output.err += fmt::format("Warning: {}\n", as_text(warning));
+  return output;
+}
+
+}  // namespace ashlar::cli

@@ -1,0 +1,58 @@
+// Doctor checks of quota: usage that is uncertain, and limits that are reached.
+#include <fmt/format.h>
+
+#include <string>
+#include <vector>
+
+#include "glusterd/doctor/checks.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+void check_quota_survey(const Survey& survey, Findings& findings) {
+  const std::string& volume = survey.volume.name;
+  for (const std::string& caveat : survey.caveats())
+    findings.warning(
+        "quota", fmt::format("volume {}: {}", volume, caveat),
+        fmt::format("Start the bricks that are down, and wait for counts to end. After "
+                    "a disk error, run 'gluster volume quota {} recount'",
+                    volume));
+  const SoftLimits soft(survey.volume);
+  for (const QuotaLimit& limit : survey.limits) {
+    const std::int64_t used = amount_for(limit, survey.usage_of(limit));
+    if (used <= soft.value(limit) && used < limit.hard) continue;
+    findings.warning(
+        "quota",
+        fmt::format("{} {} on volume {} {}: {} of {} {}", kind_name(account_of(limit)), limit.name,
+                    volume,
+                    used >= limit.hard ? "has reached its hard limit" : "is over its soft limit",
+                    used, limit.hard, limit.is_objects ? "objects" : "bytes"),
+        "Remove files, or raise the limit; see 'gluster volume quota help'");
+  }
+}
+
+}  // namespace
+
+void check_quota(Services& services, Findings& findings) {
+  std::vector<std::string> names;
+  for (const auto& [name, record] : services.cluster.state().volumes)
+    if (record.volume.status == VolumeStatus::started &&
+        is_enabled(record.volume, "features.quota"))
+      names.push_back(name);
+  if (names.empty()) return;
+  const auto surveys =
+      parallel(names, [&](const std::string& name) { return services.quotas.survey(name); });
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    if (surveys[i])
+      check_quota_survey(*surveys[i], findings);
+    else
+      findings.problem(
+          "quota",
+          fmt::format("the usage of volume {} is unknown: {}", names[i], surveys[i].error().text),
+          "Bricks enforce their last known limits until this is fixed");
+  }
+  findings.otherwise_good("quota", "usage is known, and below the soft limits");
+}
+
+}  // namespace ashlar::glusterd

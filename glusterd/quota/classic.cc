@@ -1,0 +1,184 @@
+// Reads GlusterFS's limits, predicts their usage under Ashlar, and writes the script that sets them
+// again.
+#include "glusterd/quota/classic.h"
+
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+
+#include <algorithm>
+#include <cstring>
+#include <filesystem>
+#include <optional>
+#include <set>
+#include <string_view>
+#include <system_error>
+
+#include "glusterd/quota/survey.h"
+#include "glusterd/store/file_ops.h"
+#include "protocol/quota_charge.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+namespace fs = std::filesystem;
+
+/// The path in the volume of the directory that has this limit; nothing if the brick lacks it.
+std::optional<std::string> path_on(const Brick& brick, const QuotaLimit& limit) {
+  std::error_code error;
+  const std::string root = fs::canonical(brick.path, error);
+  if (error) return std::nullopt;
+  const std::string path = fs::canonical(quota::handle_path(root, account_of(limit).gfid), error);
+  if (error || !path.starts_with(root)) return std::nullopt;
+  return path == root ? "/" : path.substr(root.size());
+}
+
+/// The bytes that Ashlar would count below `path`. Files that vanish during the walk are skipped.
+Result<std::int64_t> bytes_below(const Brick& brick, const std::string& path) {
+  quota::Usage sum;
+  std::set<ino_t> linked;
+  std::error_code error;
+  for (fs::recursive_directory_iterator at(brick.path + path, error), end; !error && at != end;
+       at.increment(error)) {
+    if (path == "/" && at.depth() == 0 && at->path().filename() == ".glusterfs")
+      at.disable_recursion_pending();
+    struct stat file{};
+    if (::lstat(at->path().c_str(), &file) != 0 || !S_ISREG(file.st_mode)) continue;
+    if (file.st_nlink > 2 && !linked.insert(file.st_ino).second) continue;
+    TRY(const quota::Charge charge, quota::read_charge(brick.path, at->path()));
+    sum += charge.usage();
+  }
+  if (error) return fail(static_cast<Errno>(error.value()), "glusterd", "cannot walk " + path);
+  return sum.bytes;
+}
+
+/// The warning about one limit; empty if there is none.
+Result<std::string> warning_for(const Volume& volume, const std::vector<Brick>& local_bricks,
+                                const QuotaLimit& limit) {
+  std::int64_t hard = 0;
+  double bytes = 0;
+  std::size_t sets_seen = 0;
+  std::string name;
+  for (const std::span<const Brick> set : brick_sets(volume)) {
+    const auto brick = std::ranges::find_if(set, [&](const Brick& one) {
+      return std::ranges::find(local_bricks, one) != local_bricks.end() && !is_arbiter(volume, one);
+    });
+    const std::optional<std::string> path =
+        brick == set.end() ? std::nullopt : path_on(*brick, limit);
+    if (!path) continue;
+    name = *path;
+    std::string value(16, '\0');
+    if (::lgetxattr((brick->path + name).c_str(), limit_xattr(volume, false).c_str(), value.data(),
+                    value.size()) > 0)
+      hard = static_cast<std::int64_t>(quota::leading_number(value));
+    TRY(const std::int64_t here, bytes_below(*brick, name));
+    bytes += static_cast<double>(here);
+    ++sets_seen;
+  }
+  if (hard <= 0) return "";
+  bytes *= static_cast<double>(brick_sets(volume).size()) / static_cast<double>(sets_seen);
+  if (bytes <= static_cast<double>(hard)) return "";
+  return fmt::format(
+      "Ashlar will count about {0:.0f} bytes in {1} of volume {2}, more than its limit of {3}, and "
+      "refuse new data there. It counts sparse and sharded files at their full length. Raise the "
+      "limit with 'gluster volume quota {2} limit-usage {1} SIZE'.",
+      bytes, name, volume.name, hard);
+}
+
+std::string shell_quoted(std::string_view word) {
+  std::string text = "'";
+  for (const char c : word) text += c == '\'' ? std::string("'\\''") : std::string(1, c);
+  return text + "'";
+}
+
+}  // namespace
+
+Result<std::vector<QuotaLimit>> read_quota_conf(const std::string& volume_directory) {
+  constexpr std::string_view header = "GlusterFS Quota conf | version: v1.";
+  constexpr char objects_kind = 2;
+  const std::string file = volume_directory + "/quota.conf";
+  std::vector<QuotaLimit> limits;
+  const Result<std::string> text = read_file(file);
+  if (!text && text.error() == Errno::noent) return limits;
+  if (!text) return std::unexpected(text.error());
+  std::string_view rest = *text;
+  // A record is a gfid, followed since version 1.2 by the kind of limit.
+  const std::size_t record_bytes =
+      sizeof(Gfid) + (rest.starts_with(std::string(header) + "1") ? 0 : 1);
+  rest.remove_prefix(std::min(rest.size(), header.size() + 2));
+  if (!text->empty() && (!text->starts_with(header) || rest.size() % record_bytes != 0))
+    return fail(Errno::inval, "glusterd",
+                file + " is damaged; copy it from another node, or disable quota");
+  for (; !rest.empty(); rest.remove_prefix(record_bytes)) {
+    Gfid gfid;
+    std::memcpy(gfid.bytes.data(), rest.data(), gfid.bytes.size());
+    if (gfid.is_null()) continue;
+    limits.push_back(
+        {.account = gfid.text(),
+         .is_objects = record_bytes > sizeof gfid && rest[sizeof gfid] == objects_kind});
+  }
+  return limits;
+}
+
+std::string limit_xattr(const Volume& volume, bool is_objects) {
+  const std::string name =
+      is_objects ? "trusted.glusterfs.quota.limit-objects" : "trusted.glusterfs.quota.limit-set";
+  return volume.quota_version == 0 ? name : fmt::format("{}.{}", name, volume.quota_version);
+}
+
+std::vector<std::string> classic_quota_warnings(const Volume& volume,
+                                                const std::vector<Brick>& local_bricks,
+                                                const std::string& volume_directory) {
+  if (!is_enabled(volume, "features.quota")) return {};
+  const auto unchecked = [&](const Error& error) {
+    return fmt::format("The quota of volume {} cannot be checked: {}.", volume.name,
+                       describe(error));
+  };
+  const Result<std::vector<QuotaLimit>> limits = read_quota_conf(volume_directory);
+  if (!limits) return {unchecked(limits.error())};
+  std::vector<std::string> warnings;
+  for (const QuotaLimit& limit : *limits) {
+    if (limit.is_objects) continue;
+    const Result<std::string> warning = warning_for(volume, local_bricks, limit);
+    if (!warning || !warning->empty())
+      warnings.push_back(warning ? *warning : unchecked(warning.error()));
+  }
+  return warnings;
+}
+
+std::string restore_quota_script(const VolumeRecord& record,
+                                 const std::vector<Brick>& local_bricks) {
+  const std::string volume = shell_quoted(record.volume.name);
+  std::string script = fmt::format(
+      "#!/bin/sh\n"
+      "# Enables quota and sets the limits. Run it on one node when GlusterFS serves all bricks.\n"
+      "status=0\n"
+      "quota() {{ gluster --mode=script volume quota {} \"$@\" || status=1; }}\n"
+      "quota enable\n",
+      volume);
+  for (const QuotaLimit& limit : record.quota_limits) {
+    const quota::Account account = account_of(limit);
+    if (account.kind != quota::Account::Kind::directory) {
+      script += fmt::format("echo 'GlusterFS has no limits for a {}. Left out:' {} >&2\n",
+                            kind_name(account), shell_quoted(limit.name));
+      continue;
+    }
+    std::optional<std::string> path;
+    for (const Brick& brick : local_bricks)
+      if (!path) path = path_on(brick, limit);
+    script += fmt::format("quota {} {} {}{}\n", limit.is_objects ? "limit-objects" : "limit-usage",
+                          shell_quoted(path.value_or(limit.name)), limit.hard,
+                          limit.soft_percent < 0 ? "" : fmt::format(" {}", limit.soft_percent));
+  }
+  return script +
+         fmt::format(
+             "# GlusterFS counts a file only after it has been looked up.\n"
+             "mount=$(mktemp -d) && mount -t glusterfs localhost:/{} \"$mount\" || exit 1\n"
+             "find \"$mount\" -exec stat {{}} + >/dev/null || status=1\n"
+             "umount \"$mount\" && rmdir \"$mount\"\n"
+             "exit $status\n",
+             volume);
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,31 @@
+// Quota on the way from GlusterFS and back to it. All functions block, and none needs a daemon.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "core/result.h"
+#include "glusterd/state/state.h"
+
+namespace ashlar::glusterd {
+
+/// Returns the limits that GlusterFS lists in quota.conf in the volume's directory, without their
+/// values. A missing file lists none.
+/// errors  inval: the file has an unknown format · those of the file system
+Result<std::vector<QuotaLimit>> read_quota_conf(const std::string& volume_directory);
+
+/// The xattr of a directory in which GlusterFS keeps the hard limit and the soft percentage.
+std::string limit_xattr(const Volume& volume, bool is_objects);
+
+/// Returns a warning for each directory that would exceed its limit when counted by length.
+/// GlusterFS counts allocated blocks instead, and no shards. The usage is extrapolated from
+/// `local_bricks`, whose limited directories are walked.
+std::vector<std::string> classic_quota_warnings(const Volume& volume,
+                                                const std::vector<Brick>& local_bricks,
+                                                const std::string& volume_directory);
+
+/// Returns a shell script that enables quota under GlusterFS and sets the record's limits.
+std::string restore_quota_script(const VolumeRecord& record,
+                                 const std::vector<Brick>& local_bricks);
+
+}  // namespace ashlar::glusterd

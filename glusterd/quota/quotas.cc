@@ -1,0 +1,268 @@
+// Collects the usage of all bricks, and tells each brick what the others hold.
+#include "glusterd/quota/quotas.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <charconv>
+#include <chrono>
+#include <memory>
+#include <utility>
+
+#include "core/options.h"
+#include "glusterd/quota/classic.h"
+#include "glusterd/state/apply.h"
+#include "glusterd/state/json_text.h"
+#include "protocol/quota_keys.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using Json = nlohmann::json;
+
+std::string field(KeyName key) { return std::string(key.text); }
+
+Nanos exchange_interval(const Volume& volume) {
+  const auto timeout = option_text::parse_seconds(effective_value(volume, "features.hard-timeout"));
+  return std::chrono::milliseconds(timeout && timeout->count == 0 ? 100 : 1000);
+}
+
+Result<BrickUsage> brick_usage_of(const Json& answer) {
+  const auto number = [&](KeyName key) {
+    const std::string text = text_in(answer, field(key));
+    std::uint64_t value = 0;
+    std::from_chars(text.data(), text.data() + text.size(), value);
+    return value;
+  };
+  TRY(quota::UsageTable usage, quota::decode_usage(text_in(answer, field(quota_keys::usage))));
+  return BrickUsage{.usage = std::move(usage),
+                    .state = text_in(answer, field(quota_keys::state)),
+                    .unreadable = number(quota_keys::unreadable),
+                    .refusals = number(quota_keys::refusals),
+                    .digest = text_in(answer, field(quota_keys::digest))};
+}
+
+bool has_answered(const Result<Json>& answer) { return answer.has_value(); }
+
+/// Reports the first brick that did not answer.
+std::unexpected<CommandError> unanswered(const Volume& volume,
+                                         const std::vector<Result<Json>>& answers) {
+  const auto first = std::ranges::find_if_not(answers, has_answered);
+  return refuse(
+      fmt::format("brick {} failed: {}; see 'gluster volume status {}'",
+                  brick_name(volume.bricks[static_cast<std::size_t>(first - answers.begin())]),
+                  describe(first->error()), volume.name));
+}
+
+}  // namespace
+
+// --- The periodic exchange ----------------------------------------------------------------------
+
+bool Quotas::is_supervised(const Volume& volume) const {
+  if (volume.status != VolumeStatus::started || !is_enabled(volume, "features.quota")) return false;
+  const std::vector<Brick> reachable = bricks_.reachable_bricks(volume);
+  return !reachable.empty() && bricks_.is_local(reachable.front());
+}
+
+void Quotas::supervise() {
+  while (!nursery_.is_closing()) {
+    Nanos next = never;
+    const auto& volumes = cluster_.state().volumes;
+    std::erase_if(latest_, [&](const auto& one) {
+      return !volumes.contains(one.first) || !is_supervised(volumes.at(one.first).volume);
+    });
+    for (const auto& [name, record] : volumes) {
+      if (!is_supervised(record.volume)) continue;
+      Nanos& due = due_[name];
+      if (due <= lane_.now()) {
+        due = never;
+        nursery_.spawn([this, volume = name] { run_due_exchange(volume); });
+      }
+      next = std::min(next, due);
+    }
+    if (woken_.wait(next) == Wake::canceled) return;
+  }
+}
+
+void Quotas::run_due_exchange(const std::string& volume) {
+  const Nanos start = lane_.now();
+  Nanos interval = std::chrono::seconds(1);
+  if (Outcome<Survey> survey = collect(volume, {}, Caller::timer)) {
+    distribute(*survey, Caller::timer);
+    interval = exchange_interval(survey->volume);
+    latest_.insert_or_assign(volume, *std::move(survey));
+  } else {
+    log_.debug("volume {}: no exchange of quota usage: {}", volume, survey.error().text);
+    latest_.erase(volume);
+  }
+  due_[volume] = start + interval;
+  wake();
+}
+
+void Quotas::close() {
+  nursery_.close();
+  wake();
+}
+
+Outcome<Void> Quotas::exchange(const std::string& volume) {
+  TRY(const Survey survey, collect(volume, {}, Caller::command));
+  distribute(survey, Caller::command);
+  return Void{};
+}
+
+Outcome<Survey> Quotas::collect(const std::string& volume, quota::UsageTable accounts,
+                                Caller caller) {
+  TRY(VolumeRecord record, record_of(volume));
+  Survey survey{
+      .volume = std::move(record.volume), .limits = std::move(record.quota_limits), .bricks = {}};
+  for (const QuotaLimit& limit : survey.limits) accounts[account_of(limit)] = {};
+  Json question = {{field(quota_keys::request), "report"},
+                   {field(quota_keys::accounts), quota::encode(accounts)}};
+  if (caller == Caller::command) question[field(quota_keys::wait)] = "yes";
+  const Answers answers = ask(survey.volume, caller, [&](std::size_t) { return question; });
+  if (std::ranges::none_of(answers, has_answered)) return unanswered(survey.volume, answers);
+  for (const Result<Json>& answer : answers) {
+    std::optional<BrickUsage>& brick = survey.bricks.emplace_back();
+    if (!answer) continue;
+    TRY(brick, or_refuse(brick_usage_of(*answer)));
+  }
+  survey.add_up();
+  return survey;
+}
+
+void Quotas::distribute(const Survey& survey, Caller caller) {
+  const std::string limits = quota::encode(limit_table(survey.volume, survey.limits));
+  const std::string missing = fmt::format("{}", fmt::join(survey.missing_sets, " "));
+  // A brick that misses an update gets the next one.
+  ask(survey.volume, caller, [&](std::size_t i) -> Json {
+    const std::optional<BrickUsage>& brick = survey.bricks[i];
+    if (!brick) return nullptr;
+    const std::string elsewhere = quota::encode(survey.elsewhere(i));
+    const std::string digest =
+        std::to_string(std::hash<std::string>()(limits + elsewhere + missing));
+    if (digest == brick->digest) return nullptr;
+    return {{field(quota_keys::request), "update"},
+            {field(quota_keys::revision), std::to_string(survey.volume.version)},
+            {field(quota_keys::digest), digest},
+            {field(quota_keys::limits), limits},
+            {field(quota_keys::elsewhere), elsewhere},
+            {field(quota_keys::missing), missing}};
+  });
+}
+
+// --- Commands -----------------------------------------------------------------------------------
+
+Outcome<VolumeRecord> Quotas::record_of(const std::string& volume) {
+  TRY(const VolumeRecord* current, cluster_.state().get(volume));
+  VolumeRecord record = *current;
+  if (record.volume.status != VolumeStatus::started)
+    return refuse("Volume is stopped, start volume before executing quota command.");
+  TRY_VOID(check_quota_is_enabled(record.volume));
+  if (record.has_quota_limits) return record;
+  TRY(record.quota_limits, read_classic_limits(record.volume));
+  // The limits apply even while the pool cannot commit them. The next call tries again.
+  const SetQuotaLimits command{.volume = volume,
+                               .quota_version = record.volume.quota_version,
+                               .limits = record.quota_limits,
+                               .is_import = true};
+  if (pool_.has_majority() && cluster_.commit(command))
+    log_.info("volume {}: imported {} quota limits of GlusterFS", volume, command.limits.size());
+  return record;
+}
+
+/// GlusterFS lists the directories in quota.conf, and keeps their limits in xattrs.
+Outcome<std::vector<QuotaLimit>> Quotas::read_classic_limits(const Volume& volume) {
+  const std::string directory = cluster_.directory() + "/vols/" + volume.name;
+  TRY(const std::vector<QuotaLimit> listed,
+      or_refuse(offload([&] { return read_quota_conf(directory); })));
+  std::vector<std::string> gfids;
+  gfids.reserve(listed.size());
+  for (const QuotaLimit& limit : listed) gfids.push_back(limit.account);
+  const Answers answers = ask(volume, Caller::command, [&](std::size_t) -> Json {
+    return {{"request", "xattrs"},
+            {"names", gfids},
+            {"xattrs", Json::array({limit_xattr(volume, false), limit_xattr(volume, true)})}};
+  });
+  TRY(auto paths, resolve(volume, gfids));
+  std::vector<QuotaLimit> limits;
+  for (QuotaLimit limit : listed) {
+    for (const Result<Json>& answer : answers) {
+      if (!answer || limit.hard != 0) continue;
+      const std::vector<Json> numbers =
+          list_in(object_in(*answer, limit.account), limit_xattr(volume, limit.is_objects));
+      if (numbers.size() != 2) continue;
+      limit.hard = numbers[0].get<std::int64_t>();
+      limit.soft_percent = numbers[1].get<std::int64_t>();
+    }
+    limit.name = paths[limit.account];
+    if (limit.hard > 0)
+      limits.push_back(std::move(limit));
+    else if (!limit.name.empty() && !std::ranges::all_of(answers, has_answered))
+      return unanswered(volume, answers);  // the missing brick may have the limit
+  }
+  return limits;
+}
+
+Outcome<Void> Quotas::recount(const Volume& volume) {
+  const Answers answers = ask(volume, Caller::command, [](std::size_t) -> Json {
+    return {{field(quota_keys::request), "recount"}};
+  });
+  if (!std::ranges::all_of(answers, has_answered)) return unanswered(volume, answers);
+  return Void{};
+}
+
+Outcome<std::map<std::string, std::string>> Quotas::resolve(const Volume& volume,
+                                                            const std::vector<std::string>& names) {
+  const Answers answers = ask(volume, Caller::command, [&](std::size_t) -> Json {
+    return {{"request", "resolve"}, {"names", names}};
+  });
+  if (std::ranges::none_of(answers, has_answered)) return unanswered(volume, answers);
+  // A brick that waits for heal may be out of date, so the most frequent answer counts.
+  std::map<std::string, std::map<std::string, int>> votes;
+  for (const Result<Json>& answer : answers) {
+    if (!answer) continue;
+    for (const auto& one : answer->items()) ++votes[one.key()][text_in(*answer, one.key())];
+  }
+  std::map<std::string, std::string> resolved;
+  for (const auto& [name, counts] : votes)
+    resolved[name] =
+        std::ranges::max_element(counts, {}, [](const auto& one) { return one.second; })->first;
+  return resolved;
+}
+
+// --- Requests to bricks -------------------------------------------------------------------------
+
+Quotas::Answers Quotas::ask(const Volume& volume, Caller caller,
+                            const std::function<Json(std::size_t)>& question) {
+  struct Shared {
+    Volume volume;
+    Answers answers;
+    std::set<std::size_t> pending;
+    Condition answered;
+  };
+  const auto shared = std::make_shared<Shared>();
+  shared->volume = volume;
+  shared->answers.assign(volume.bricks.size(), fail(Errno::timedout, "glusterd"));
+  for (std::size_t i = 0; i < volume.bricks.size() && !nursery_.is_closing(); ++i) {
+    Json request = question(i);
+    if (request.is_null() || late_.contains(brick_name(volume.bricks[i]))) continue;
+    request["action"] = "quota";
+    request[field(quota_keys::version)] = std::to_string(volume.quota_version);
+    shared->pending.insert(i);
+    nursery_.spawn([this, shared, i, sent = std::move(request)] {
+      const Brick& brick = shared->volume.bricks[i];
+      shared->answers[i] = bricks_.ask(shared->volume, {brick}, msg::brick_operation, sent).front();
+      late_.erase(brick_name(brick));
+      shared->pending.erase(i);
+      shared->answered.notify_all();
+    });
+  }
+  const Nanos timeout = std::chrono::seconds(caller == Caller::command ? 10 : 2);
+  shared->answered.wait_until([&] { return shared->pending.empty(); }, lane_.now() + timeout);
+  for (const std::size_t i : shared->pending) late_.insert(brick_name(volume.bricks[i]));
+  return shared->answers;
+}
+
+}  // namespace ashlar::glusterd

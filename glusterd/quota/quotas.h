@@ -1,0 +1,80 @@
+// Quotas: exchanges limits and usage with the bricks of volumes that have quota enabled
+// (docs/internals/quota.md).
+#pragma once
+
+#include <functional>
+#include <map>
+#include <nlohmann/json_fwd.hpp>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "glusterd/quota/survey.h"
+#include "glusterd/services/bricks.h"
+
+namespace ashlar::glusterd {
+
+/// An exchange depends on no earlier one, so any node may run one at any time. All methods that
+/// take a volume suspend. They fail if it does not exist, is stopped or has quota disabled, or if
+/// none of its bricks answers.
+class Quotas {
+ public:
+  /// The arguments must outlive this object.
+  Quotas(Lane& lane, Cluster& cluster, Pool& pool, Bricks& bricks)
+      : lane_(lane), cluster_(cluster), pool_(pool), bricks_(bricks) {}
+
+  /// Runs the periodic exchanges of the volumes whose first reachable brick is on this node.
+  /// Suspends until close().
+  void supervise();
+  /// Call this after a change of the configuration.
+  void wake() { woken_.notify_all(); }
+  /// Suspends.
+  void close();
+
+  /// Returns the volume with its limits, which are first imported if GlusterFS has set them.
+  Outcome<VolumeRecord> record_of(const std::string& volume);
+  /// Asks the bricks for the usage of the accounts that have limits, and of `more_accounts`.
+  Outcome<Survey> survey(const std::string& volume, const quota::UsageTable& more_accounts = {}) {
+    return collect(volume, more_accounts, Caller::command);
+  }
+  /// Sends every brick the limits and the usage on the other bricks.
+  Outcome<Void> exchange(const std::string& volume);
+  /// Starts a count on every brick.
+  /// errors  also if some brick does not answer
+  Outcome<Void> recount(const Volume& volume);
+  /// Maps each path to the gfid of its directory, and each gfid to its path. Leaves out those that
+  /// do not exist. Something other than a directory has the null gfid.
+  Outcome<std::map<std::string, std::string>> resolve(const Volume& volume,
+                                                      const std::vector<std::string>& names);
+
+  /// The last survey of each volume that this node supervises. Does not suspend.
+  const std::map<std::string, Survey>& latest() const { return latest_; }
+
+ private:
+  using Answers = std::vector<Result<nlohmann::json>>;
+  /// A command waits longer for bricks, and for a count in progress.
+  enum class Caller : std::uint8_t { timer, command };
+
+  bool is_supervised(const Volume& volume) const;
+  void run_due_exchange(const std::string& volume);
+  Outcome<Survey> collect(const std::string& volume, quota::UsageTable accounts, Caller caller);
+  void distribute(const Survey& survey, Caller caller);
+  Outcome<std::vector<QuotaLimit>> read_classic_limits(const Volume& volume);
+  /// `question(i)` is the request for brick i, or null if there is none.
+  Answers ask(const Volume& volume, Caller caller,
+              const std::function<nlohmann::json(std::size_t)>& question);
+
+  Lane& lane_;
+  Cluster& cluster_;
+  Pool& pool_;
+  Bricks& bricks_;
+  const Log log_{"management"};
+  std::map<std::string, Survey> latest_;
+  std::map<std::string, Nanos> due_;  ///< The next exchange; `never` while one is running.
+  /// Bricks with an overdue request. They are not asked again, so that they delay nothing else.
+  std::set<std::string> late_;
+  Condition woken_;
+  Nursery nursery_;
+};
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,61 @@
+"""Quota commands, and the usage that a walk of a mount finds."""
+
+import errno
+import os
+import stat
+from xml.etree import ElementTree
+
+from lib.shell import wait_for
+
+MIB = 1 << 20
+
+
+def quota(volume, *words, **options):
+    return volume.node.gluster("volume", "quota", volume.name, *words, **options)
+
+
+def rows(volume, verb, *names):
+    """The rows of a list command, each as a dict of its XML elements."""
+    document = ElementTree.fromstring(quota(volume, verb, *names, "--xml").stdout)
+    return [{field.tag: field.text for field in row} for row in document.iter("limit")]
+
+
+def used(volume, name, verb="list"):
+    return int(rows(volume, verb, name)[0]["used_space"])
+
+
+def listed(volume, path):
+    """Bytes, files and directories below `path`, according to the list commands."""
+    objects = rows(volume, "list-objects", path)[0]
+    return used(volume, path), int(objects["file_count"]), int(objects["dir_count"])
+
+
+def walked(folder, unit=512):
+    """The same figures from a walk. Lengths are rounded up to `unit`, and hard links count once."""
+    files, directories = {}, 0
+    for parent, _, names in os.walk(folder):
+        directories += 1
+        for name in names:
+            status = os.lstat(os.path.join(parent, name))
+            files[status.st_ino] = status.st_size if stat.S_ISREG(status.st_mode) else 0
+    return sum(-(-size // unit) * unit for size in files.values()), len(files), directories
+
+
+def wait_until_counted(volume):
+    wait_for("exact usage", lambda: not quota(volume, "list", "/").stderr)
+
+
+def fill(path, bytes_max, block=b"x" * (256 << 10)):
+    """Writes until EDQUOT, and returns the number of bytes that were acknowledged. Fails on any other outcome."""
+    written = 0
+    try:
+        fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_DSYNC)
+        try:
+            while written < bytes_max:
+                written += os.write(fd, block)
+        finally:
+            os.close(fd)
+    except OSError as error:
+        assert error.errno == errno.EDQUOT, error
+        return written
+    raise AssertionError(f"{path} took {written} bytes without EDQUOT")

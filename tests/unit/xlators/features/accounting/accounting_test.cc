@@ -1,0 +1,341 @@
+// features/accounting above storage/posix, in virtual time.
+#include <fcntl.h>
+#include <gtest/gtest.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "core/graph.h"
+#include "core/sim_lane.h"
+#include "protocol/quota.h"
+#include "protocol/quota_charge.h"
+#include "protocol/quota_keys.h"
+#include "tests/lib/places.h"
+#include "tests/unit/xlators/temporary_brick.h"
+
+namespace ashlar::quota {
+namespace {
+
+namespace fs = std::filesystem;
+
+class AccountingTest : public testing::TestWithParam<int> {
+ public:
+  void SetUp() override {
+    if (!brick.exists()) GTEST_SKIP() << "needs root and a file system with trusted.* xattrs";
+  }
+  void run(int seed, const std::function<void()>& body) {
+    SimLane lane(static_cast<std::uint64_t>(seed));
+    lane.spawn([&] {
+      start();
+      body();
+      stop();
+    });
+    lane.run();
+  }
+  GraphSpec spec() const {
+    return {{"posix",
+             "storage/posix",
+             {{"directory", brick.path()}, {"health-check-interval", "0"}},
+             {}},
+            {"accounting",
+             "features/accounting",
+             {{"directory", brick.path()},
+              {"server-quota", "on"},
+              {"quota-version", std::to_string(version)}},
+             {"posix"}}};
+  }
+  /// The inode table is tiny, so that charges are often loaded again.
+  void start() {
+    graph = Graph::build(spec(), loader, Lane::current(), 0, 4).value();
+    ASSERT_TRUE(graph->start());
+  }
+  void stop() {
+    graph->stop();
+    graph.reset();
+  }
+  /// Leaves the state file as it is while the brick runs.
+  void crash_and_start() {
+    const fs::path file = brick.path() + "/.glusterfs/quota", kept = file.string() + ".kept";
+    if (fs::exists(file)) fs::copy_file(file, kept);
+    stop();
+    fs::remove(file);
+    if (fs::exists(kept)) fs::rename(kept, file);
+    start();
+  }
+
+  template <class F>
+  Result<typename F::Reply> send(F op, Call call = {}) {
+    return graph->top().fop(call, op);
+  }
+  Dict control(const char* request, Dict fields = {}) {
+    fields.set_text(quota_keys::request, request);
+    fields.set_text(quota_keys::version, std::to_string(version));
+    return send(Ipc{.op = quota_keys::control_ipc, .xdata = std::move(fields)}).value().xdata;
+  }
+  void update(const LimitTable& limits, const UsageTable& elsewhere = {},
+              const char* missing = "") {
+    Dict fields;
+    fields.set_text(quota_keys::limits, encode(limits));
+    fields.set_text(quota_keys::elsewhere, encode(elsewhere));
+    fields.set_text(quota_keys::missing, missing);
+    control("update", fields);
+  }
+  std::string state() {
+    return std::string(control("report").get_text(quota_keys::state).value_or(""));
+  }
+  void await_count() {
+    while (state() != "exact") this_fiber::sleep_for(std::chrono::milliseconds(50));
+  }
+
+  InodePtr inode(const Gfid& gfid) { return graph->inodes().intern(gfid); }
+  Dict new_gfid() {
+    Dict xdata;
+    Gfid gfid = graph->lane().new_gfid();
+    gfid.bytes[0] %= 4;  // a count then often reads the group that a fop is changing
+    xdata.set_gfid(keys::gfid_req, gfid);
+    return xdata;
+  }
+  Gfid mkdir(const Gfid& parent, const char* name) {
+    return send(Mkdir{.loc = Loc::of(inode(parent), name), .mode = 0777, .xdata = new_gfid()})
+        .value()
+        .stat.gfid;
+  }
+  Gfid mknod(const Gfid& parent, const char* name) {
+    return send(Mknod{.loc = Loc::of(inode(parent), name), .mode = 0644, .xdata = new_gfid()})
+        .value()
+        .stat.gfid;
+  }
+  Errno resize(const Gfid& file, std::uint64_t size, Dict xdata = {}, Call call = {}) {
+    const auto reply =
+        send(Truncate{.loc = Loc::of(inode(file)), .offset = size, .xdata = std::move(xdata)},
+             std::move(call));
+    return reply ? Errno::ok : reply.error().code;
+  }
+
+  /// Compares the ledger with a walk of the directory tree, which shares no code with it.
+  void expect_exact() {
+    await_count();
+    std::map<Gfid, Gfid> parents;
+    std::map<Gfid, struct stat> objects;
+    const auto visit = [&](const fs::path& path, const Gfid& parent) {
+      Gfid gfid;
+      EXPECT_EQ(::lgetxattr(path.c_str(), "trusted.gfid", gfid.bytes.data(), 16), 16) << path;
+      EXPECT_EQ(::lstat(path.c_str(), &objects[gfid]), 0);
+      if (!parents.contains(gfid) || parent < parents[gfid]) parents[gfid] = parent;
+      return gfid;
+    };
+    std::vector<Gfid> ancestry = {visit(brick.path(), Gfid::null())};
+    for (fs::recursive_directory_iterator at(brick.path()), end; at != end; ++at) {
+      ancestry.resize(static_cast<std::size_t>(at.depth()) + 1);
+      if (at->path().filename() == ".glusterfs")
+        at.disable_recursion_pending();
+      else
+        ancestry.push_back(visit(at->path(), ancestry.back()));
+    }
+    UsageTable expected;
+    for (const Gfid& gfid : directories) expected[Account::directory(gfid)] = {};
+    for (std::uint32_t id = 0; id < 3; ++id)
+      expected[Account::user(id)] = expected[Account::group(id)] = {};
+    for (const auto& [gfid, st] : objects) {
+      const bool is_directory = S_ISDIR(st.st_mode);
+      const Usage usage = {S_ISREG(st.st_mode) ? (st.st_size + 511) / 512 * 512 : 0, !is_directory,
+                           is_directory};
+      expected[Account::user(st.st_uid)] += usage;
+      expected[Account::group(st.st_gid)] += usage;
+      for (Gfid at = is_directory ? gfid : parents[gfid]; !at.is_null(); at = parents[at])
+        expected[Account::directory(at)] += usage;
+    }
+    Dict fields;
+    fields.set_text(quota_keys::accounts, encode(expected));
+    EXPECT_EQ(control("report", fields).get_text(quota_keys::usage), encode(expected));
+  }
+
+  /// Many of these fail, which must not affect the ledger either.
+  void random_fop() {
+    Lane& lane = graph->lane();
+    const auto below = [&](std::size_t bound) {
+      return static_cast<std::uint32_t>(lane.random() % bound);
+    };
+    const auto recent = [&](const std::vector<Gfid>& all) {
+      return inode(
+          all[below(3) == 0 ? below(all.size())
+                            : all.size() - 1 - below(std::min<std::size_t>(all.size(), 2))]);
+    };
+    const auto place = [&] {
+      return Loc::of(below(3) == 0 ? inode(Gfid::root()) : recent(directories),
+                     std::string(1, static_cast<char>('a' + below(3))));
+    };
+    const Call call{.uid = below(3), .gid = below(3)};
+    const std::uint64_t size = below(20'000);
+    switch (const std::uint32_t choice = below(13)) {
+      case 0:
+        if (auto made = send(Mkdir{.loc = place(), .mode = 02777, .xdata = new_gfid()}, call))
+          directories.push_back(made->stat.gfid);
+        return;
+      case 1:
+      case 2:
+        if (auto made = send(Create{.loc = place(),
+                                    .flags = O_CREAT | O_RDWR | (choice == 1 ? O_TRUNC : 0),
+                                    .mode = 0644,
+                                    .xdata = new_gfid()},
+                             call))
+          files.push_back(made->stat.gfid);
+        return;
+      case 3:
+        return (void)send(Unlink{.loc = place()});
+      case 4:
+        return (void)send(Rmdir{.loc = place()});
+      case 5:
+      case 6:
+        return (void)send(Rename{.from = place(), .to = place()});
+      case 7:
+        return (void)send(Link{.from = Loc::of(recent(files)), .to = place()});
+      case 8:
+        return (void)resize(recent(files)->gfid(), size);
+      case 9:
+        return (void)send(Setattr{.loc = Loc::of(recent(below(2) == 0 ? files : directories)),
+                                  .stbuf = {.uid = call.uid, .gid = call.gid},
+                                  .valid = setattr_valid::uid | setattr_valid::gid});
+      case 10:
+        return (void)send(Symlink{.loc = place(), .linkname = "target", .xdata = new_gfid()}, call);
+      default:
+        return (void)send(Write{.fd = Fd::anonymous(recent(files), O_RDWR),
+                                .offset = size,
+                                .data = Payload(IoBuf::copy_of("data"))});
+    }
+  }
+
+  TemporaryBrick brick;
+  XlatorLoader loader{places::built_xlators()};
+  std::unique_ptr<Graph> graph;
+  int version = 1;
+  std::vector<Gfid> directories = {Gfid::root()}, files;
+};
+
+TEST_P(AccountingTest, TheLedgerEqualsAWalkAfterConcurrentFopsCountsAndRestarts) {
+  run(GetParam(), [&] {
+    files.push_back(mknod(Gfid::root(), "first"));
+    update({{Account::directory(Gfid::root()), {.bytes = 100'000}},
+            {Account::user(1), {.objects = 6}}});
+    for (int phase = 0; phase < 4; ++phase) {
+      Nursery workers;
+      for (int worker = 0; worker < 4; ++worker)
+        workers.spawn([&] {
+          for (int step = 0; step < 25; ++step) random_fop();
+        });
+      this_fiber::sleep_for(std::chrono::microseconds(graph->lane().random() % 5000));
+      const std::uint64_t event = graph->lane().random() % 6;
+      if (event < 2) control("recount");
+      if (event == 2) {
+        ++version;
+        ASSERT_TRUE(graph->reconfigure(spec()));
+      }
+      workers.join();
+      if (event == 3) crash_and_start();
+      if (event == 4) {
+        stop();
+        start();
+      }
+      if (event != 3 && event != 4) expect_exact();
+    }
+    expect_exact();
+  });
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, AccountingTest, testing::Range(0, 500));
+
+TEST_F(AccountingTest, OnlyACleanStopSparesTheCountAndLimitsHoldMeanwhile) {
+  run(1, [&] {
+    const Gfid top = mkdir(Gfid::root(), "top"), file = mknod(mkdir(top, "below"), "file");
+    ASSERT_EQ(resize(file, 8192), Errno::ok);
+    await_count();
+    update({{Account::directory(top), {.bytes = 10'240}}});
+    this_fiber::sleep_for(std::chrono::seconds(6));
+    stop();
+    start();
+    EXPECT_EQ(state(), "exact");
+    crash_and_start();
+    EXPECT_EQ(resize(file, 10'241), Errno::dquot);
+    EXPECT_EQ(state(), "counting");
+    EXPECT_EQ(resize(file, 10'240), Errno::ok);
+    expect_exact();
+  });
+}
+
+TEST_F(AccountingTest, ARepairedHandleIsCounted) {
+  run(1, [&] {
+    const Gfid file = mknod(Gfid::root(), "file");
+    ASSERT_EQ(resize(file, 4096), Errno::ok);
+    fs::remove(handle_path(brick.path(), file));
+    crash_and_start();
+    await_count();
+    ASSERT_TRUE(send(Lookup{.loc = Loc::of(inode(Gfid::root()), "file")}));
+    this_fiber::sleep_for(std::chrono::seconds(6));
+    expect_exact();
+  });
+}
+
+TEST_F(AccountingTest, ASetThatStopsReportingKeepsItsUsage) {
+  run(1, [&] {
+    const Account root = Account::directory(Gfid::root());
+    const LimitTable limits = {{root, {.bytes = 10'240}}};
+    const Gfid file = mknod(Gfid::root(), "file");
+    update(limits, {{root, {.bytes = 8192}}});
+    update(limits, {{root, {.bytes = 2048}}}, "second");
+    EXPECT_EQ(resize(file, 2049), Errno::dquot);
+    update(limits, {}, "second");
+    EXPECT_EQ(resize(file, 4097), Errno::dquot);
+    EXPECT_EQ(resize(file, 4096), Errno::ok);
+    update(limits, {});
+    EXPECT_EQ(resize(file, 10'240), Errno::ok);
+  });
+}
+
+TEST_F(AccountingTest, HealIsNeverRefusedAndAnotherBricksAcceptanceCountsNearTheLimit) {
+  run(1, [&] {
+    update({{Account::user(0), {.bytes = 512}}});
+    const Gfid file = mknod(Gfid::root(), "file");
+    Dict accepted;
+    accepted.set_int(quota_keys::accepted, 1);
+    EXPECT_EQ(resize(file, 1024, {}, {.pid = pids::no_root_squash}), Errno::dquot);
+    EXPECT_EQ(resize(file, 1024, accepted), Errno::ok);
+    EXPECT_EQ(resize(file, 1 << 30, accepted), Errno::dquot);
+    EXPECT_EQ(resize(file, UINT64_MAX), Errno::dquot);
+    EXPECT_EQ(resize(file, 1 << 30, {}, {.pid = pids::self_heal}), Errno::ok);
+    EXPECT_EQ(resize(file, 1 << 20), Errno::ok);
+  });
+}
+
+TEST(QuotaCharge, ThePiecesOfAStripeAddUpToTheFile) {
+  constexpr std::uint64_t chunk = 1024;
+  constexpr std::array<std::uint64_t, 3> lengths = {4 * chunk, 4 * chunk + 512, 3 * chunk};
+  Usage sum;
+  for (std::uint32_t index = 0; index < lengths.size(); ++index)
+    sum += Charge{.mode = S_IFREG,
+                  .length = lengths[index],
+                  .stripe_index = index,
+                  .stripe_count = 3,
+                  .stripe_chunk_bytes = chunk,
+                  .is_coalesced = false}
+               .usage();
+  EXPECT_EQ(sum, (Usage{.bytes = 4 * chunk + 512, .files = 1}));
+}
+
+TEST(QuotaTable, RejectsMalformedLines) {
+  EXPECT_EQ(encode(decode_usage("user:7 1 -2 3\n").value()), "user:7 1 -2 3\n");
+  for (const char* text :
+       {"user:7 1 2\n", "user:7 1 2 3 4\n", "user:-1 1 2 3\n", "x 1 2 3\n", "\n"})
+    EXPECT_FALSE(decode_usage(text)) << text;
+}
+
+}  // namespace
+}  // namespace ashlar::quota
