@@ -21,6 +21,21 @@ std::string implicit_name(const GraphSpec& spec, const XlatorSpec& anchor, std::
   return name;
 }
 
+/// Quota is configured through the two translators with which GlusterFS implements it.
+std::optional<OptionMap> accounting_options(const XlatorSpec& posix, const GraphSpec& spec,
+                                            const Arguments&) {
+  const XlatorSpec* quota = find_type(spec, "features/quota");
+  if (!quota) return std::nullopt;
+  OptionMap options;
+  const auto copy = [&](const XlatorSpec* from, const char* key) {
+    if (from && from->options.contains(key)) options[key] = from->options.at(key);
+  };
+  copy(&posix, "directory");
+  copy(find_type(spec, "features/marker"), "quota-version");
+  for (const char* key : {"server-quota", "deem-statfs", "alert-time"}) copy(quota, key);
+  return options;
+}
+
 /// A mount that bypasses the page cache wants every read to reach the bricks.
 std::optional<OptionMap> sequential_read_options(const XlatorSpec& write_behind, const GraphSpec&,
                                                  const Arguments& arguments) {
@@ -46,6 +61,7 @@ std::optional<OptionMap> new_files_options(const XlatorSpec& write_behind, const
 std::span<const ImplicitXlator> implicit_xlators() {
   static const std::vector<ImplicitXlator> rules = {
       // Bricks.
+      {.type = "features/accounting", .anchor_type = "storage/posix", .options = &accounting_options},
 
       // Clients.
       {.type = "performance/sequential-read",

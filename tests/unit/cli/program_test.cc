@@ -166,7 +166,16 @@ TEST(Help, HasThePatternsOfGlusterfs) {
       "[transport <tcp|rdma|tcp,rdma>] <NEW-BRICK>... [force]",
       "volume set {help|help-xml}"};
   const std::vector<std::string> global = {"doctor", "exit", "help", "help all", "quit"};
+  const std::vector<std::string> quota = {
+      "volume quota <VOLNAME> recount",
+      "volume quota <VOLNAME> {limit-user|limit-group} <name> <size> [<percent>]",
+      "volume quota <VOLNAME> {limit-user-objects|limit-group-objects} <name> <number> [<percent>]",
+      "volume quota <VOLNAME> {list-users|list-groups|list-user-objects|list-group-objects} "
+      "[<name> ...]",
+      "volume quota <VOLNAME> {remove-user|remove-group|remove-user-objects|remove-group-objects} "
+      "<name>"};
   std::vector<std::string> all = peer;
+  all.insert(all.end(), quota.begin(), quota.end());
   all.insert(all.end(), volume.begin(), volume.end());
   all.emplace_back("volume bitrot <VOLNAME> accept <PATH>");
   all.insert(all.end(), global.begin(), global.end());
@@ -177,8 +186,8 @@ TEST(Help, HasThePatternsOfGlusterfs) {
   expect_help_syntax("system-help.txt", {"system:: check-classic [<directory>]",
                                          "system:: export-classic <directory>"});
   expect_help_syntax("bitrot-help.txt", {"volume bitrot <VOLNAME> accept <PATH>"});
-  for (const char* file : {"quota-help.txt", "snapshot-help.txt"})
-    expect_help_syntax(file);
+  expect_help_syntax("quota-help.txt", quota);
+  expect_help_syntax("snapshot-help.txt");
 }
 
 TEST(Help, ListsEveryCommandOfTheGrammarAndNoOther) {

@@ -186,11 +186,11 @@ Result<PrePostReply> StripeIo::write(Call& call, HeldLock& held, const FdPtr& fd
   }
   const bool sets_attributes = !change.setattr.empty() && held.is_complete();
   if (sets_attributes) op.xdata.merge(change.setattr);
-  Answers<Write> answers = group_.ask_all<Write>(targets, [&](std::size_t child) {
+  Answers<Write> answers = group_.wind_each<Write>(targets, call, [&](std::size_t child) {
     Write part = op;
     part.data = Payload(fragments[child]);
     if (base && members.contains(child)) part.xdata.set_bytes(keys::write_base, base->encode());
-    return group_.wind(child, call, std::move(part));
+    return part;
   });
   const bool may_differ = sets_attributes && has_partial_setattr(group_, answers);
   Result<PrePostReply> reply = evaluate_write(held, answers, bytes, change.size, step);
