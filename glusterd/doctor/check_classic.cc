@@ -7,6 +7,7 @@
 
 #include "glusterd/doctor/check_inherited.h"
 #include "glusterd/monitor/disk_watch.h"
+#include "glusterd/quota/classic.h"
 #include "glusterd/rebalance/task.h"
 #include "glusterd/store/store.h"
 #include "volfiles/option_support.h"
@@ -58,6 +59,15 @@ void check_unfinished_work(const std::string& directory, const Gfid& node, const
   }
 }
 
+void check_classic_quota(const std::string& directory, const Gfid& node, const Volume& volume,
+                         Findings& findings) {
+  std::vector<Brick> local_bricks = volume.bricks;
+  std::erase_if(local_bricks, [&](const Brick& brick) { return brick.node != node; });
+  for (const QuotaWarning& warning : classic_quota_warnings(
+           volume, local_bricks, fmt::format("{}/vols/{}", directory, volume.name)))
+    findings.warning(volume.name, warning.text, warning.remedy);
+}
+
 void check_classic_volume(const std::string& directory, const ClusterState& state,
                           const VolumeRecord& record, Findings& findings) {
   const Volume& volume = record.volume;
@@ -70,6 +80,7 @@ void check_classic_volume(const std::string& directory, const ClusterState& stat
   check_classic_options(volume, own);
   check_inherited_features(state, record, volume.name, own);
   check_unfinished_work(directory, state.node, volume, own);
+  check_classic_quota(directory, state.node, volume, own);
   if (std::ranges::count(own.list(), Finding::State::problem, &Finding::state) == 0)
     findings.good(volume.name,
                   fmt::format("carries over with its files and bricks: {}", volume.bricks.size()));

@@ -53,8 +53,8 @@ Result<std::int64_t> bytes_below(const Brick& brick, const std::string& path) {
   return sum.bytes;
 }
 
-/// The warning about one limit; empty if there is none.
-Result<std::string> warning_for(const Volume& volume, const std::vector<Brick>& local_bricks,
+/// Returns the warning about one limit, if the directory would exceed it.
+Result<std::optional<QuotaWarning>> warning_for(const Volume& volume, const std::vector<Brick>& local_bricks,
                                 const QuotaLimit& limit) {
   std::int64_t hard = 0;
   double bytes = 0;
@@ -76,14 +76,16 @@ Result<std::string> warning_for(const Volume& volume, const std::vector<Brick>& 
     bytes += static_cast<double>(here);
     ++sets_seen;
   }
-  if (hard <= 0) return "";
+  if (hard <= 0) return std::nullopt;
   bytes *= static_cast<double>(brick_sets(volume).size()) / static_cast<double>(sets_seen);
-  if (bytes <= static_cast<double>(hard)) return "";
-  return fmt::format(
-      "Ashlar will count about {0:.0f} bytes in {1} of volume {2}, more than its limit of {3}, and "
-      "refuse new data there. It counts sparse and sharded files at their full length. Raise the "
-      "limit with 'gluster volume quota {2} limit-usage {1} SIZE'.",
-      bytes, name, volume.name, hard);
+  if (bytes <= static_cast<double>(hard)) return std::nullopt;
+  return QuotaWarning{
+      .text = fmt::format("Ashlar will count about {:.0f} bytes in {}, more than its quota of {}, "
+                          "and refuse new data there. It counts sparse and sharded files at their "
+                          "full length",
+                          bytes, name, hard),
+      .remedy = fmt::format("Raise the limit with 'gluster volume quota {} limit-usage {} SIZE'",
+                            volume.name, name)};
 }
 
 std::string shell_quoted(std::string_view word) {
@@ -127,22 +129,24 @@ std::string limit_xattr(const Volume& volume, bool is_objects) {
   return volume.quota_version == 0 ? name : fmt::format("{}.{}", name, volume.quota_version);
 }
 
-std::vector<std::string> classic_quota_warnings(const Volume& volume,
-                                                const std::vector<Brick>& local_bricks,
-                                                const std::string& volume_directory) {
+std::vector<QuotaWarning> classic_quota_warnings(const Volume& volume,
+                                                 const std::vector<Brick>& local_bricks,
+                                                 const std::string& volume_directory) {
   if (!is_enabled(volume, "features.quota")) return {};
-  const auto unchecked = [&](const Error& error) {
-    return fmt::format("The quota of volume {} cannot be checked: {}.", volume.name,
-                       describe(error));
+  const auto unchecked = [](const Error& error) {
+    return QuotaWarning{.text = "a quota limit cannot be checked: " + describe(error),
+                        .remedy = "Compare the limits with 'du --apparent-size' on a mount"};
   };
   const Result<std::vector<QuotaLimit>> limits = read_quota_conf(volume_directory);
   if (!limits) return {unchecked(limits.error())};
-  std::vector<std::string> warnings;
+  std::vector<QuotaWarning> warnings;
   for (const QuotaLimit& limit : *limits) {
     if (limit.is_objects) continue;
-    const Result<std::string> warning = warning_for(volume, local_bricks, limit);
-    if (!warning || !warning->empty())
-      warnings.push_back(warning ? *warning : unchecked(warning.error()));
+    const Result<std::optional<QuotaWarning>> warning = warning_for(volume, local_bricks, limit);
+    if (!warning)
+      warnings.push_back(unchecked(warning.error()));
+    else if (*warning)
+      warnings.push_back(**warning);
   }
   return warnings;
 }

@@ -17,10 +17,15 @@ Result<std::vector<QuotaLimit>> read_quota_conf(const std::string& volume_direct
 /// The xattr of a directory in which GlusterFS keeps the hard limit and the soft percentage.
 std::string limit_xattr(const Volume& volume, bool is_objects);
 
+struct QuotaWarning {
+  std::string text;
+  std::string remedy;
+};
+
 /// Returns a warning for each directory that would exceed its limit when counted by length.
 /// GlusterFS counts allocated blocks instead, and no shards. The usage is extrapolated from
 /// `local_bricks`, whose limited directories are walked.
-std::vector<std::string> classic_quota_warnings(const Volume& volume,
+std::vector<QuotaWarning> classic_quota_warnings(const Volume& volume,
                                                 const std::vector<Brick>& local_bricks,
                                                 const std::string& volume_directory);
 

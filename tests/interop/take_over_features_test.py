@@ -17,6 +17,7 @@ REPLICA_2 = {"form": ("replica", "2"), "bricks": 2}
 FEATURES = {
     "plain": ({}, []),
     "quota": ({}, ["quota {} enable", "quota {} limit-usage / 1GB"]),
+    "sparse": ({}, ["quota {} enable", "quota {} limit-usage / 1MB"]),
     "bitrot": ({}, ["bitrot {} enable"]),
     "changelog": ({}, ["set {} changelog.changelog on", "set {} geo-replication.indexing on"]),
     "worm": ({}, ["set {} features.worm-file-level on"]),
@@ -38,6 +39,8 @@ def switch_to_ours(box, node):
 def fill(node, name):
     mount = node.mount(node, name)
     (mount / "file").write_text(name * 1000)
+    with open(mount / "holes", "wb") as sparse:
+        sparse.truncate(10 << 20)
     mount.unmount()
 
 
@@ -92,9 +95,11 @@ def test_every_volume_serves_its_files_at_once_or_after_the_advice(box):
     assert listing() == before, "the check wrote to the directory"
     blocked = {topic for topic, findings in found.items() if any(state == "problem" for state, _ in findings)}
     assert status == 1 and blocked == {"changelog", "compression"}, found
-    for topic, word in (("halo", "halo"), ("uss", "features.uss"), ("snapv", "snapshots"), ("options", "multiplex")):
+    for topic, word in (("halo", "halo"), ("uss", "features.uss"), ("snapv", "snapshots"), ("options", "multiplex"),
+                        ("sparse", "volume quota sparse limit-usage /")):
         assert any(state == "warning" and word in text for state, text in found[topic]), found[topic]
     assert "carries over" in found["plain"][0][1], found["plain"]
+    assert all(state != "warning" for name in ("quota", "bitrot") for state, _ in found[name]), found
     assert check_classic(box, node, box.local("empty"))[0] == 1
 
     switch_to_ours(box, node)
