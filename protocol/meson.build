@@ -3,6 +3,9 @@ nlohmann_json_dep = dependency('nlohmann_json')
 # The RPC library carries these objects, because every user of them links that library.
 protocol_sources = files('heal.cc', 'local_file.cc')
 
+# Bricks and clients must evaluate permissions alike.
+permissions_sources = files('permissions.cc')
+
 # The requests and replies between the gluster command and glusterd.
 cli_protocol_lib = static_library('ashlar-cli-protocol', 'cli_protocol.cc', override_options: off_data_path,
   dependencies: [core_dep, nlohmann_json_dep])

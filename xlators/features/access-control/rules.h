@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "core/dict.h"
-#include "permissions.h"
+#include "protocol/permissions.h"
 
 namespace ashlar::acl {
 

@@ -5,8 +5,8 @@
 
 #include "protocol/caller_flags.h"
 #include "protocol/entry_keys.h"
+#include "protocol/permissions.h"
 #include "tests/unit/xlators/xlator_test.h"
-#include "xlators/features/access-control/permissions.h"
 
 extern "C" const ashlar::XlatorModule ashlar_xlator;
 

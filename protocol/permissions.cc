@@ -1,5 +1,5 @@
 // Evaluates a mode and a POSIX ACL for a caller.
-#include "permissions.h"
+#include "protocol/permissions.h"
 
 #include <algorithm>
 
