@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "client/delegation_options.h"
+
 namespace ashlar {
 namespace {
 
@@ -26,8 +28,12 @@ std::string implicit_name(const GraphSpec& spec, const XlatorSpec& anchor, std::
 std::span<const ImplicitXlator> implicit_xlators() {
   static const std::vector<ImplicitXlator> rules = {
       // Bricks.
+      {"features/delegations", ImplicitXlator::Place::above, "features/index",
+       brick_delegation_options},
 
       // Clients.
+      {"performance/delegations", ImplicitXlator::Place::below, "features/utime",
+       client_delegation_options, true},
   };
   return rules;
 }
@@ -51,6 +57,8 @@ void add_implicit_xlators(GraphSpec& spec, const Arguments& arguments,
     const auto anchor = spec.begin() + (found - spec.data());
     if (rule.place == ImplicitXlator::Place::below) {
       added.children = std::exchange(anchor->children, {added.name});
+      for (const XlatorSpec& one : spec)
+        if (rule.talks_to_bricks && one.type == "protocol/client") added.children.push_back(one.name);
       spec.insert(anchor, std::move(added));
     } else {
       for (XlatorSpec& one : spec) std::ranges::replace(one.children, anchor->name, added.name);

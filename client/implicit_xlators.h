@@ -26,6 +26,8 @@ struct ImplicitXlator {
   /// options reach it as options of a translator that the volfile does name.
   std::optional<OptionMap> (*options)(const XlatorSpec& anchor, const GraphSpec& spec,
                                       const Arguments& arguments) = nullptr;
+  /// A translator below its anchor also gets every protocol/client as a further child.
+  bool talks_to_bricks = false;
 };
 
 /// The rules of this build, in the order in which they apply.

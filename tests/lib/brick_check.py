@@ -21,7 +21,7 @@ from lib.xxh64 import xxh64  # noqa: E402
 
 ROOT = uuid.UUID(int=1)
 _LINKS_WITH_GFID2PATH = 500  # beyond that many names no more gfid2path xattrs are written
-_KNOWN = {"indices", "last-changes", "unlink", "landfill", "health_check", "changelogs", "quarantine"}
+_KNOWN = {"indices", "last-changes", "unlink", "landfill", "health_check", "leases", "changelogs", "quarantine"}
 
 
 class BrickCheck:

@@ -1,0 +1,156 @@
+// The protocol of delegations, and the rules that bricks and clients must apply alike: which fops
+// change something, and what a fop touches (docs/internals/delegations.md).
+#pragma once
+
+#include <fcntl.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/fops.h"
+#include "core/keys.h"
+
+namespace ashlar::delegation {
+
+/// The time for which a brick honors a client's delegations after a RENEW.
+inline constexpr Nanos lease_time = std::chrono::seconds(4);
+/// Larger directories are not delegated.
+inline constexpr std::size_t entries_max = 16384;
+
+/// The operation of the IPC fop that is a RENEW, and the lease type of the RECALL_LEASE callback
+/// that asks for one.
+inline constexpr std::uint32_t renew_op = 0x41534844;
+/// In a RENEW: the delegations that the client returns. In the reply: those that are recalled.
+inline constexpr KeyName ids_key{"ashlar.delegation.ids"};
+/// In a RENEW: the client returns everything and needs no lease.
+inline constexpr KeyName last_key{"ashlar.delegation.last"};
+/// In the reply to a RENEW or an ACQUIRE, with the value 1.
+inline constexpr KeyName granted_key{"ashlar.delegation.granted"};
+
+/// Makes a LEASE fop on a directory an ACQUIRE. The value is an id that the client chooses.
+inline constexpr KeyName id_key{"ashlar.delegation.id"};
+/// In an ACQUIRE: the client wants a write delegation.
+inline constexpr KeyName write_key{"ashlar.delegation.write"};
+/// In an ACQUIRE: refuse it if the directory has more entries than this.
+inline constexpr KeyName limit_key{"ashlar.delegation.limit"};
+/// In an ACQUIRE: it is for this subdirectory, which the client is about to create.
+inline constexpr KeyName new_gfid_key{"ashlar.delegation.new-gfid"};
+inline constexpr KeyName new_name_key{"ashlar.delegation.new-name"};
+
+/// In a LOOKUP or READDIRP: asks for all xattrs for which is_cached_xattr() holds. The brick
+/// repeats the key for each object whose xattrs it has returned.
+inline constexpr KeyName xattrs_key{"ashlar.delegation.xattrs"};
+/// In an UNLINK: fail with ESTALE unless the name leads to this gfid.
+inline constexpr KeyName expected_key{"ashlar.delegation.expected"};
+
+/// A bit of Call::time_flags: the client's cache accounts for this change. A client's other
+/// changes, such as heal, recall its own delegations.
+inline constexpr std::uint32_t tracked_flag = 1u << 29;
+
+/// Leaves out security.selinux, which on a brick is the label of its own host, and the xattrs of
+/// geo-replication, which bricks hide.
+inline bool is_cached_xattr(std::string_view name) {
+  if (name == keys::acl_access.text || name == keys::acl_default.text) return true;
+  return (name.starts_with("user.") || name.starts_with("security.")) && !name.ends_with('.') &&
+         !name.starts_with("security.s") && !name.contains(".glusterfs.");
+}
+
+using Id = std::uint64_t;
+
+inline std::string encode_ids(const std::vector<Id>& ids) {
+  std::string bytes;
+  for (const Id id : ids)
+    for (int shift = 56; shift >= 0; shift -= 8) bytes += static_cast<char>(id >> shift);
+  return bytes;
+}
+
+inline std::vector<Id> ids_in(const Dict& xdata) {
+  const std::string_view bytes = xdata.get_bytes(ids_key).value_or("");
+  std::vector<Id> ids(bytes.size() / sizeof(Id));
+  for (std::size_t at = 0; at < ids.size() * sizeof(Id); ++at)
+    ids[at / sizeof(Id)] = ids[at / sizeof(Id)] << 8 | static_cast<std::uint8_t>(bytes[at]);
+  return ids;
+}
+
+/// The hash of something that a delegation covers. A collision causes only a needless recall or
+/// cache miss.
+using Key = std::uint64_t;
+
+inline Key object_key(const Gfid& gfid) { return GfidHash()(gfid); }
+inline Key name_key(const Gfid& parent, std::string_view name) {
+  return object_key(parent) * 31 + std::hash<std::string_view>()(name);
+}
+/// Stands for the attributes of the subdirectories, which a listing shows.
+inline Key listing_key(const Gfid& directory) { return name_key(directory, "/"); }
+
+/// The objects and names that one fop touches, each once.
+class Touched {
+ public:
+  void add(Key key) {
+    if (!contains(key)) keys_.at(size_++) = key;
+  }
+  void add(const Loc& loc) {
+    if (loc.inode) add(object_key(loc.gfid()));
+    if (!loc.parent) return;
+    add(object_key(loc.pargfid()));
+    add(name_key(loc.pargfid(), loc.name));
+  }
+  void add(const FdPtr& fd) {
+    if (fd) add(object_key(fd->gfid()));
+  }
+  bool contains(Key key) const { return std::find(begin(), end(), key) != end(); }
+  const Key* begin() const { return keys_.data(); }
+  const Key* end() const { return keys_.data() + size_; }
+
+ private:
+  std::array<Key, 8> keys_{};
+  std::size_t size_ = 0;
+};
+
+template <class F>
+Touched touched_by(const F& op) {
+  Touched touched;
+  if constexpr (FdFop<F>) {
+    touched.add(op.fd);
+  } else if constexpr (LocFop<F>) {
+    touched.add(op.loc);
+  } else if constexpr (AnyOf<F, Rename, Link, CopyFileRange>) {
+    touched.add(op.from);
+    touched.add(op.to);
+  }
+  if constexpr (AnyOf<F, Readdir, Readdirp>)
+    if (op.fd) touched.add(listing_key(op.fd->gfid()));
+  if constexpr (NewEntry<F>)
+    if (const auto gfid = op.xdata.get_gfid(keys::gfid_req)) touched.add(object_key(*gfid));
+  return touched;
+}
+
+template <class F>
+concept ChangesNames = EntryWrite<F> || AnyOf<F, Put, Namelink>;
+
+/// Disperse reads its counters by adding zero to them.
+inline bool adds_zero(XattropFlags flags, const Dict& operands) {
+  if (flags != XattropFlags::add32 && flags != XattropFlags::add64) return false;
+  return std::ranges::all_of(operands, [](const Dict::Entry& entry) {
+    const auto* value = std::get_if<DictBytes>(&entry.second);
+    return value && value->bytes.find_first_not_of('\0') == std::string::npos;
+  });
+}
+
+template <class F>
+bool is_change(const F& op) {
+  if constexpr (AnyOf<F, Xattrop, Fxattrop>)
+    return !adds_zero(op.flags, op.dict);
+  else if constexpr (std::same_as<F, Open>)
+    return (op.flags & O_TRUNC) != 0;
+  else
+    return InodeWrite<F> || ChangesNames<F>;
+}
+
+}  // namespace ashlar::delegation

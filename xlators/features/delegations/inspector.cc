@@ -1,0 +1,156 @@
+// Lists a directory, and checks its entries for pending heal and for the locks of other clients.
+#include "inspector.h"
+
+#include <fcntl.h>
+
+#include <string_view>
+
+#include "protocol/disperse_keys.h"
+#include "protocol/recovery_keys.h"
+
+namespace ashlar::delegation {
+namespace {
+
+constexpr KeyName afr_counters{"trusted.afr.*"};
+constexpr KeyName dirty_index_count{"glusterfs.xattrop_dirty_count"};
+constexpr KeyName ancestry{"glusterfs.ancestry.dentry"};
+constexpr std::uint32_t page_bytes = 128 * 1024;
+
+std::unexpected<Error> refusal(std::string reason) {
+  return fail(Errno::again, {}, std::move(reason));
+}
+
+void request_counters(Dict& xdata) {
+  xdata.set_int(afr_counters, 0);
+  xdata.set_int(disperse_keys::dirty, 0);
+}
+
+}  // namespace
+
+void Inspector::record_lock_request(Inode& inode, HolderId sender) {
+  Lockers& lockers = inode.slots().get_or_make<Lockers>(self_.index());
+  lockers.are_several |= lockers.last_request != 0 && lockers.last != sender;
+  lockers.last = sender;
+  lockers.last_request = ++lock_requests_;
+}
+
+Inspector::Lockers* Inspector::lockers_of(const Gfid& gfid) const {
+  const InodePtr inode = self_.inodes().find(gfid);
+  return inode ? inode->slots().get<Lockers>(self_.index()) : nullptr;
+}
+
+bool Inspector::was_locked_meanwhile(const Findings& findings, HolderId sender) const {
+  return std::ranges::any_of(findings.objects, [&](const Gfid& gfid) {
+    const Lockers* lockers = lockers_of(gfid);
+    return lockers && lockers->last_request > findings.began && !lockers->is_only(sender);
+  });
+}
+
+/// The sender's own change in progress is no obstacle, although it has made the object dirty.
+Result<Void> Inspector::check_object(Call& call, HolderId sender, const Gfid& gfid,
+                                     const Dict& counters) {
+  bool is_dirty = false;
+  for (const auto& [key, value] : counters) {
+    const bool is_dirty_key = key == keys::afr_dirty || key == disperse_keys::dirty;
+    if (!is_dirty_key && !key.text().starts_with("trusted.afr.")) continue;
+    if (on_disk(value).find_first_not_of('\0') == std::string::npos) continue;
+    if (!is_dirty_key) return refusal("an object needs heal");
+    is_dirty = true;
+  }
+  const Lockers* lockers = lockers_of(gfid);
+  if (!is_dirty && (!lockers || lockers->is_only(sender))) return Void{};
+  const std::uint64_t began = lock_requests_;
+  Lookup count{.loc = Loc::of(self_.inodes().intern(gfid))};
+  count.xdata.set_int(keys::inodelk_count, 0);
+  count.xdata.set_int(keys::entrylk_count, 0);
+  TRY(const Lookup::Reply counted, self_.next(call, count));
+  lockers = lockers_of(gfid);
+  if (counted.xdata.get_int(keys::inodelk_count).value_or(0) > 0 ||
+      counted.xdata.get_int(keys::entrylk_count).value_or(0) > 0) {
+    if (lockers && lockers->is_only(sender)) return Void{};
+    return refusal("another client may have a lock");
+  }
+  if (lockers && lockers->last_request <= began) count.loc.inode->slots().drop(self_.index());
+  return is_dirty ? Result<Void>(refusal("an object may need heal")) : Void{};
+}
+
+Result<bool> Inspector::has_heal_backlog(Call& call) {
+  Getxattr ask{.loc = Loc::of(self_.inodes().root()), .name_ = std::string(dirty_index_count.text)};
+  TRY(const Getxattr::Reply reply, self_.next(call, ask));
+  return reply.dict.get_int(dirty_index_count) != 0;
+}
+
+/// Reads names only, so that a directory that is too large costs little.
+Result<Void> Inspector::check_size(Call& call, const FdPtr& fd, std::size_t limit) {
+  std::uint64_t offset = 0;
+  for (std::size_t count = 0;;) {
+    Readdir read{.fd = fd, .offset = offset, .size = page_bytes};
+    TRY(const Readdir::Reply page, self_.next(call, read));
+    count += page.entries.size();
+    if (count > limit) return refusal("the directory is too large");
+    if (page.at_end || page.entries.empty()) return Void{};
+    offset = page.entries.back().d_off;
+  }
+}
+
+Result<Void> Inspector::find_name(Call& call, const InodePtr& directory, Findings& findings) {
+  if (directory->is_root()) return Void{};
+  Readdirp ask{.fd = Fd::anonymous(directory, O_RDONLY | O_DIRECTORY), .size = page_bytes};
+  ask.xdata.set_int(ancestry, 1);
+  TRY(const Readdirp::Reply path, self_.next(call, ask));
+  if (path.entries.size() < 2) return refusal("the directory has no name");
+  findings.parent = path.entries[path.entries.size() - 2].stat.gfid;
+  findings.name = path.entries.back().name;
+  return Void{};
+}
+
+Result<Inspector::Findings> Inspector::inspect(const ClientPtr& client, HolderId sender,
+                                               const InodePtr& directory, std::size_t limit) {
+  Call call{.client = client};
+  Findings findings{.objects = {directory->gfid()}, .began = lock_requests_};
+  Lookup look{.loc = Loc::of(directory)};
+  look.xdata.set_text(keys::link_count, std::string(keys::xattrop_index_count.text));
+  recovery_keys::request(look.xdata);
+  request_counters(look.xdata);
+  TRY(const Lookup::Reply found, self_.next(call, look));
+  if (recovery_keys::unverified_in(found.xdata)) return refusal("the brick is unverified");
+  TRY_VOID(check_object(call, sender, directory->gfid(), found.xdata));
+  // The counters of the entries are read only if the heal index has any entry.
+  bool reads_counters = found.xdata.get_int(keys::link_count) != 0;
+  if (!reads_counters) {
+    TRY(reads_counters, has_heal_backlog(call));
+  }
+  Opendir open{.loc = Loc::of(directory)};
+  TRY(const Opendir::Reply opened, self_.next(call, open));
+  const bool has_low_limit = limit < entries_max;
+  if (has_low_limit) TRY_VOID(check_size(call, opened.fd, limit));
+  for (std::uint64_t offset = 0;;) {
+    Readdirp read{.fd = opened.fd, .offset = offset, .size = page_bytes};
+    if (reads_counters) request_counters(read.xdata);
+    TRY(const Readdirp::Reply page, self_.next(call, read));
+    for (const DirEntry& entry : page.entries) {
+      if (entry.name == "." || entry.name == "..") continue;
+      if (!entry.stat.is_valid()) return refusal("an entry is being changed or has no gfid");
+      TRY_VOID(check_object(call, sender, entry.stat.gfid, entry.dict));
+      findings.objects.push_back(entry.stat.gfid);
+    }
+    if (page.at_end || page.entries.empty()) break;
+    if (offset == 0 && !has_low_limit) TRY_VOID(check_size(call, opened.fd, entries_max));
+    offset = page.entries.back().d_off;
+  }
+  TRY_VOID(find_name(call, directory, findings));
+  return findings;
+}
+
+bool Inspector::has_room() {
+  constexpr std::uint64_t bytes_min = 256 << 20, inodes_min = 10'000;
+  Call call;
+  Statfs ask{.loc = Loc::of(self_.inodes().root())};
+  const Result<Statfs::Reply> reply = self_.next(call, ask);
+  if (!reply) return false;
+  const Statvfs& space = reply->statfs;
+  // btrfs does not count inodes.
+  return space.bavail * space.frsize >= bytes_min && (space.files == 0 || space.ffree >= inodes_min);
+}
+
+}  // namespace ashlar::delegation

@@ -1,0 +1,249 @@
+// Lookups, attributes, xattrs, opens, reads and listings from the cache.
+#include "answers.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/caller_flags.h"
+#include "protocol/permissions.h"
+
+namespace ashlar::delegation {
+namespace {
+
+constexpr std::size_t name_bytes_max = 255;
+/// Samba asks a directory for the entry whose name differs from this one only in case.
+constexpr std::string_view real_filename_prefix = "glusterfs.get_real_filename:";
+
+}  // namespace
+
+bool permits(const Call& call, const Object& object, std::uint32_t rights) {
+  if (call.uid == 0 || rights == 0 || caller_flags::has(call, caller_flags::acls_checked))
+    return true;
+  if (!object.stat.is_valid() || object.xattr_state != Object::Xattrs::cached) return false;
+  acl::Permissions permissions(object.stat);
+  if (const auto bytes = object.xattrs.get_bytes(keys::acl_access)) {
+    Result<Acl> parsed = Acl::parse(*bytes);
+    if (!parsed) return false;
+    permissions.access = *std::move(parsed);
+  }
+  if (caller_flags::has(call, caller_flags::modes_checked) && !permissions.has_extended_acl())
+    return true;
+  return permissions.permits(call, rights);
+}
+
+bool is_ordinary_name(const Loc& loc) {
+  if (!loc.parent || !loc.is_named() || loc.name.size() > name_bytes_max || is_dot(loc.name) ||
+      loc.name.contains('/'))
+    return false;
+  return !loc.parent->is_root() || !(loc.name.starts_with(".glusterfs") || loc.name == ".landfill");
+}
+
+Object* Answers::current(const Gfid& gfid) {
+  if (!cache_.stable_object(gfid) || !directories_.leases().use()) return nullptr;
+  return cache_.stable_object(gfid);
+}
+
+Object* Answers::permitted(const Call& call, const Gfid& gfid, std::uint32_t rights) {
+  fetcher_.fetch_attributes(gfid);
+  Object* object = current(gfid);
+  return object && permits(call, *object, rights) ? object : nullptr;
+}
+
+// --- Names and attributes -----------------------------------------------------------------------
+
+Answers::Answer<Lookup> Answers::answer(const Call& call, const Lookup& op) {
+  Gfid gfid = op.loc.gfid();
+  if (op.loc.is_named()) {
+    const Gfid parent = op.loc.pargfid();
+    if (!is_ordinary_name(op.loc)) return {};
+    if (!cache_.complete_directory(parent)) {
+      directories_.count_miss(parent);
+      return {};
+    }
+    if (call.uid != 0) fetcher_.fetch_attributes(parent);
+    Directory* directory = directories_.leases().use() ? cache_.complete_directory(parent) : nullptr;
+    if (!directory || !permits(call, *cache_.object(parent), acl::execute)) return {};
+    if (cache_.activity.is_changing(name_key(parent, op.loc.name))) return {};
+    cache_.touch(*directory);
+    gfid = cache_.find_name(op.loc);
+    if (gfid.is_null()) return fail(Errno::noent, self_.name());
+    if (op.loc.inode && op.loc.gfid() != gfid) return {};
+  }
+  const Object* object = op.loc.is_named() ? cache_.stable_object(gfid) : current(gfid);
+  // features/utime has to learn of an object without stored times.
+  if (!object || !object->has_stored_times) return {};
+  Lookup::Reply reply{.stat = object->stat};
+  if (op.xdata.contains(keys::mdata)) reply.xdata.set_int(keys::mdata, 1);
+  return reply;
+}
+
+Answers::Answer<Stat> Answers::stat(const Gfid& gfid) {
+  const Object* object = current(gfid);
+  if (!object) return {};
+  return Stat::Reply{.stat = object->stat};
+}
+
+/// Only the bricks know whether they are read-only, and whether root may execute a file.
+Answers::Answer<Access> Answers::answer(const Call& call, const Access& op) {
+  const std::uint32_t known = call.uid == 0 ? R_OK : R_OK | X_OK;
+  if ((op.mask & ~known) != 0 || !permitted(call, op.loc.gfid(), op.mask)) return {};
+  return Access::Reply{};
+}
+
+Answers::Answer<Readlink> Answers::answer(const Call&, const Readlink& op) {
+  Object* link = current(op.loc.gfid());
+  if (!link || !link->stat.is_link() || !link->content || link->content->bytes.size() > op.size)
+    return {};
+  cache_.record_read(*link->content);
+  return Readlink::Reply{.path = link->content->bytes, .stat = link->stat};
+}
+
+// --- Xattrs -------------------------------------------------------------------------------------
+
+Answers::Answer<Getxattr> Answers::xattr(const Call& call, const Gfid& gfid,
+                                         const std::string& name) {
+  if (name.starts_with(real_filename_prefix)) return real_filename(call, gfid, name);
+  if (name.empty()) {
+    const Object* object = current(gfid);
+    const XattrListing* listing = object ? object->xattr_listing.get() : nullptr;
+    if (!listing || listing->uid != call.uid ||
+        listing->privileges != (call.time_flags & caller_flags::privileges))
+      return {};
+    return DictReply{.dict = listing->xattrs};
+  }
+  if (!is_cached_xattr(name) || name.size() > name_bytes_max) return {};
+  const Object* object = permitted(call, gfid, name.starts_with("user.") ? acl::read : 0);
+  if (!object || object->xattr_state != Object::Xattrs::cached) return {};
+  if (object->stat.is_link() && name.starts_with("system.")) return {};
+  const DictValue* value = object->xattrs.find(name);
+  if (!value) return fail(Errno::nodata, self_.name());
+  DictReply reply;
+  reply.dict.set(DictKey(name), *value);
+  return reply;
+}
+
+Answers::Answer<Getxattr> Answers::real_filename(const Call& call, const Gfid& gfid,
+                                                 const std::string& name) {
+  if (!cache_.complete_directory(gfid) || !permitted(call, gfid, acl::read)) return {};
+  const Directory* directory = cache_.complete_directory(gfid);
+  const char* wanted = name.c_str() + real_filename_prefix.size();
+  if (!directory || is_dot(wanted)) return {};
+  for (const auto& [entry, object] : directory->names) {
+    if (::strcasecmp(entry.c_str(), wanted) != 0) continue;
+    DictReply reply;
+    reply.dict.set_text(DictKey(name), entry);
+    return reply;
+  }
+  return fail(Errno::nodata, self_.name());
+}
+
+// --- Files --------------------------------------------------------------------------------------
+
+Answers::Answer<Open> Answers::answer(const Call& call, const Open& op) {
+  constexpr std::int32_t to_execute = 0x20;  // the kernel's FMODE_EXEC
+  if ((op.flags & (O_ACCMODE | O_TRUNC | O_DIRECT)) != O_RDONLY) return {};
+  const Object* file = permitted(call, op.loc.gfid(), op.flags & to_execute ? acl::execute : acl::read);
+  if (!file || !file->stat.is_regular() || file->stat.size > file_bytes_max || file->parent.is_null()) return {};
+  if ((op.flags & O_NOATIME) != 0 && call.uid != 0 && call.uid != file->stat.uid) return {};
+  return Open::Reply{.fd = opens_.open_file(op.loc.inode, op.flags, call.pid, file->parent)};
+}
+
+Answers::Answer<Read> Answers::answer(const Call&, const Read& op) {
+  const std::int32_t flags = op.fd->flags() | static_cast<std::int32_t>(op.flag);
+  if ((flags & O_DIRECT) != 0 || (op.fd->flags() & O_ACCMODE) == O_WRONLY) return {};
+  const Gfid& gfid = op.fd->gfid();
+  Object* file = cache_.stable_object(gfid);
+  if (!file || !file->stat.is_regular() || file->stat.size > file_bytes_max) return {};
+  if (!file->content && file->stat.size > 0) {
+    if (!opens_.is_unopened(op.fd)) return {};
+    prefetcher_.file_read(file->parent);
+    fetcher_.fetch_content(gfid, {}, false);
+  }
+  file = current(gfid);
+  if (!file || (!file->content && file->stat.size > 0)) return {};
+  Read::Reply reply{.stat = file->stat, .at_end = true};
+  if (!file->content) return reply;
+  if (cache_.record_read(*file->content)) prefetcher_.file_read(file->parent);
+  std::string_view rest = file->content->bytes;
+  rest.remove_prefix(std::min<std::uint64_t>(op.offset, rest.size()));
+  reply.at_end = rest.size() <= op.size;
+  if (!rest.empty()) reply.data.append(IoBuf::copy_of(rest.substr(0, op.size)));
+  return reply;
+}
+
+// --- Directories --------------------------------------------------------------------------------
+
+Answers::Answer<Opendir> Answers::answer(const Call& call, const Opendir& op) {
+  const Object* directory = permitted(call, op.loc.gfid(), acl::read);
+  if (!directory || !directory->stat.is_dir()) return {};
+  return Opendir::Reply{.fd = opens_.open_directory(op.loc.inode, call.pid, {})};
+}
+
+/// Returns null if the listing is better read from the bricks: an entry without attributes costs
+/// the caller a lookup.
+std::shared_ptr<const Listing> Answers::begin_listing(const Gfid& gfid) {
+  constexpr std::size_t bare_max = 2;
+  directories_.acquire(gfid);
+  for (bool is_fresh = false;; is_fresh = true) {
+    Directory* directory = cache_.complete_directory(gfid);
+    if (directory) directory = directories_.leases().use() ? cache_.complete_directory(gfid) : nullptr;
+    if (!directory || cache_.activity.is_changing(object_key(gfid))) return {};
+    if (!is_fresh) prefetcher_.listed(*directory);
+    std::size_t linked = 0, unknown = 0;
+    for (const auto& [name, entry] : directory->names)
+      if (const Object& object = *cache_.object(entry); !object.stat.is_valid())
+        ++(object.has_links ? linked : unknown);
+    if (linked > bare_max) return {};
+    if (is_fresh || (directory->listing && unknown <= bare_max)) return directory->listing;
+    directories_.list_again(gfid);
+  }
+}
+
+/// An fd reads to the end of the listing with which it began, even if the delegation ends. It then
+/// returns names only.
+Answers::Answer<Readdirp> Answers::answer(const Call&, const Readdirp& op) {
+  constexpr std::size_t entry_bytes = 209;  // as the bricks count
+  DeferredFd* open = opens_.find(op.fd);
+  const Gfid& gfid = op.fd->gfid();
+  if (!open || !op.fd->inode()->is_dir()) return {};
+  // An NFS server opens the directory anew for each batch.
+  if (op.offset == 0 || (!open->listing && !open->real && cache_.complete_directory(gfid)))
+    open->listing = begin_listing(gfid);
+  const bool is_current = open->listing && cache_.directory(gfid) && directories_.leases().use();
+  if (!open->listing) return {};
+  const std::vector<Listing::Entry>& entries = open->listing->entries;
+  std::size_t at = op.offset == 0 ? 0 : open->next_entry;
+  if (op.offset != 0 && (at == 0 || at > entries.size() || entries[at - 1].d_off != op.offset)) {
+    const auto last = std::ranges::find(entries, op.offset, &Listing::Entry::d_off);
+    if (last == entries.end()) return {};
+    at = static_cast<std::size_t>(last - entries.begin()) + 1;
+  }
+  const Directory* directory = is_current ? cache_.complete_directory(gfid) : nullptr;
+  Readdirp::Reply reply;
+  for (std::size_t used = 0; at < entries.size(); ++at) {
+    const Listing::Entry& entry = entries[at];
+    DirEntry shown{
+        .d_ino = entry.d_ino, .d_off = entry.d_off, .d_type = entry.d_type, .name = entry.name};
+    if (directory && !entry.gfid.is_null()) {
+      // This client may have removed or replaced the entry since the listing.
+      const auto name = directory->names.find(entry.name);
+      if (name == directory->names.end()) continue;
+      shown.d_ino = name->second.ino();
+      shown.d_type = IFTODT(cache_.object(name->second)->type);
+      if (const Object* object = cache_.stable_object(name->second)) shown.stat = object->stat;
+    }
+    used += entry_bytes + entry.name.size();
+    if (op.size != 0 && used > op.size && !reply.entries.empty()) break;
+    reply.entries.push_back(std::move(shown));
+  }
+  open->next_entry = at;
+  reply.at_end = at == entries.size();
+  return reply;
+}
+
+}  // namespace ashlar::delegation

@@ -1,0 +1,172 @@
+// What the client knows of the directories that are delegated to it, and of their entries.
+#pragma once
+
+#include <cstdint>
+#include <list>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "activity.h"
+#include "core/statedump.h"
+
+namespace ashlar::delegation {
+
+/// The contents of larger files are not cached.
+inline constexpr std::uint64_t file_bytes_max = 1 << 20;
+
+/// The data of a file, or the target of a symbolic link.
+struct Content {
+  std::string bytes;
+  bool is_unread = false;  ///< It was prefetched, and no application has read it yet.
+  std::list<Gfid>::iterator place;
+};
+
+/// The reply to a request for all xattrs, which depends on the caller.
+struct XattrListing {
+  std::uint32_t uid = 0, privileges = 0;
+  Dict xattrs;
+};
+
+/// A file or directory that at least one delegation covers.
+struct Object {
+  enum class Xattrs : std::uint8_t { unknown, cached, too_large };
+
+  /// Not valid if it is unknown. It stays unknown for a file with several links, because the
+  /// removal of a link elsewhere recalls nothing.
+  Iatt stat;
+  std::uint32_t type = 0;
+  Xattrs xattr_state = Xattrs::unknown;
+  bool has_stored_times = false;  ///< The bricks have the mdata xattr.
+  bool has_links = false;
+  bool is_fetching = false;
+  Dict xattrs;  ///< Those for which is_cached_xattr() holds.
+  std::unique_ptr<XattrListing> xattr_listing;
+  std::unique_ptr<Content> content;
+  Gfid parent;  ///< A cached directory in which it has a name, or null.
+  Tick covered_since = 0;
+  std::uint32_t covers = 0;  ///< Its cached names, plus its own delegation.
+  std::uint32_t xattr_bytes = 0;
+};
+
+/// The entries of a directory in the bricks' order and with their offsets, which stay valid without
+/// the delegation.
+struct Listing {
+  struct Entry {
+    std::string name;
+    Gfid gfid;  ///< Null for "." and "..".
+    std::uint64_t d_off = 0, d_ino = 0;
+    std::uint32_t d_type = 0;
+  };
+  std::vector<Entry> entries;
+};
+
+struct Directory {
+  enum class State : std::uint8_t {
+    requested,
+    granted,
+    complete,  ///< `names` has all entries.
+  };
+
+  Gfid gfid;
+  Id id = 0;
+  State state = State::requested;
+  bool is_new = false;   ///< It was requested together with its mkdir.
+  bool is_busy = false;  ///< An ACQUIRE or a listing is under way.
+  Tick granted_at = 0;
+  Nanos expires = never;
+  std::map<std::string, Gfid, std::less<>> names;
+  /// Null after this client has added a name, whose offset it does not know. Removed names stay.
+  std::shared_ptr<const Listing> listing;
+  /// During a listing: the names that this client has changed since it began.
+  std::optional<std::set<std::string, std::less<>>> changed_names;
+  std::list<Directory*>::iterator place;
+
+  // For the prefetcher.
+  std::vector<Gfid> subdirectories, sorted_subdirectories;
+  std::size_t next_subdirectory = 0, next_file = 0;
+  std::uint64_t reading_period = 0;
+  Nanos visited_at = Nanos::min();
+};
+
+/// Holds no inode references. Nothing here suspends, and a pointer is valid until a suspension.
+class Cache {
+ public:
+  Activity activity;
+
+  /// Names and attributes may use a quarter of it, and contents the rest.
+  void set_capacity(std::uint64_t bytes);
+  /// The number of entries that fit.
+  std::size_t entry_capacity() const;
+  std::uint64_t content_capacity() const { return capacity_ - capacity_ / 4; }
+  std::uint64_t unread_bytes() const { return unread_bytes_; }
+
+  // Directories
+
+  Directory* directory(const Gfid& gfid);
+  Directory* complete_directory(const Gfid& gfid);
+  Directory* by_id(Id id);
+  /// The directory that was requested first, or null.
+  Directory* oldest() { return by_id_.empty() ? nullptr : by_id_.begin()->second; }
+  /// The least recently used directory if the cache is over its capacity, or null.
+  Directory* surplus();
+  Directory& add_directory(const Gfid& gfid, Nanos expires);
+  void granted(Directory& directory);
+  void touch(Directory& directory) { used_.splice(used_.end(), used_, directory.place); }
+  void remove_directory(Directory& directory);
+
+  /// Replaces the names with a listing that was requested at `sent`. Entries that have a gfid but
+  /// no type keep their cached attributes.
+  void set_entries(Directory& directory, std::vector<DirEntry> entries, Tick sent);
+  /// These two record a change by this client.
+  Object& add_name(Directory& directory, const std::string& name, const Iatt& object);
+  void remove_name(Directory& directory, const std::string& name);
+  /// The gfid to which the name leads; null if it is absent or the directory is not cached.
+  Gfid find_name(const Loc& loc);
+
+  // Objects
+
+  Object* object(const Gfid& gfid);
+  /// Null unless its attributes are known and this client is not changing it.
+  Object* stable_object(const Gfid& gfid);
+  /// The object, if the reply to a request that was sent at `sent` may be cached for it.
+  Object* fillable(const Gfid& gfid, Tick sent);
+  void set_stat(Object& object, const Iatt& stat);
+  /// xdata  of a lookup or a listed entry for which xattrs_key and the mdata xattr were requested
+  void set_xattrs(Object& object, const Dict& xdata);
+  void set_xattr_listing(Object& object, XattrListing listing);
+  void forget_xattrs(Object& object);
+  void set_content(Object& object, const Gfid& gfid, std::string bytes);
+  void set_unread(Content& content);
+  /// Returns true for the first read of a prefetched content.
+  bool record_read(Content& content);
+  void forget_content(Object& object);
+  /// Prefetched contents that nobody has read so far no longer count as unread.
+  void forget_unread();
+
+  void dump(StateDump& out) const;
+
+ private:
+  Object& cover(const Gfid& gfid, std::uint32_t type);
+  void uncover(const Gfid& gfid);
+  Object& set_name(Directory& directory, const std::string& name, const Iatt& object);
+  void erase_name(Directory& directory, std::string_view name);
+  void count_xattr_bytes(Object& object, const Dict& xattrs);
+  void trim_contents();
+
+  std::unordered_map<Gfid, Object, GfidHash> objects_;
+  std::unordered_map<Gfid, Directory, GfidHash> directories_;
+  std::map<Id, Directory*> by_id_;
+  std::list<Directory*> used_;  ///< Least recently used first, as in contents_.
+  std::list<Gfid> contents_;
+  Id last_id_ = 0;
+  std::uint64_t capacity_ = 0, metadata_bytes_ = 0, content_bytes_ = 0, unread_bytes_ = 0;
+};
+
+inline bool is_dot(std::string_view name) { return name == "." || name == ".."; }
+
+}  // namespace ashlar::delegation

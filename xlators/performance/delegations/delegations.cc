@@ -1,0 +1,253 @@
+// performance/delegations: caches the directories that the bricks have delegated to this client.
+//
+// Place     client graph, below features/utime. The first child is the top cluster translator, and
+//           the others are the protocol/client of every brick.
+// Promise   an answer from the cache is the answer that the bricks would give at that moment.
+//           Everything else goes to the first child unchanged.
+// Cost      a cached answer: none, or 1 round trip after an idle period.
+// Memory    cache-size.
+// source    docs/internals/delegations.md
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "answers.h"
+#include "core/xlator.h"
+#include "own_change.h"
+#include "protocol/caller_flags.h"
+#include "protocol/lookup_keys.h"
+
+namespace ashlar::delegation {
+namespace {
+
+template <class F>
+concept Answerable = AnyOf<F, Lookup, Stat, Fstat, Access, Readlink, Getxattr, Fgetxattr, Open,
+                           Opendir, Read, Readdirp>;
+
+/// Whether the request asks for nothing but what the cache has. A lookup may omit the content.
+template <class F>
+bool is_plain(const Call& call, const F& op) {
+  if (call.is_internal() || !target_inode(op)) return false;
+  return std::ranges::all_of(op.xdata, [](const Dict::Entry& entry) {
+    return std::same_as<F, Lookup> &&
+           (entry.first == keys::gfid_req || entry.first == keys::mdata ||
+            entry.first == keys::content || entry.first == lookup_keys::may_be_old);
+  });
+}
+
+}  // namespace
+
+class ClientDelegations final : public EveryFopXlator<ClientDelegations> {
+ public:
+  struct Options {
+    std::string mode = "read";
+    Size cache_size{.bytes = 128 << 20};
+    static constexpr auto keys = std::tuple{
+        key("mode", &Options::mode, "The delegations that the client asks for").one_of("off|read"),
+        key("cache-size", &Options::cache_size, "Memory for names, attributes and contents")
+            .range(1 << 20, 1e15),
+    };
+  };
+
+  ClientDelegations(Setup setup, const Options& options)
+      : EveryFopXlator<ClientDelegations>(std::move(setup)) {
+    apply(options);
+  }
+
+  template <class F>
+  Result<typename F::Reply> every(Call& call, F& op) {
+    if (is_change(op)) return change(call, op);
+    if constexpr (Answerable<F>) {
+      if (is_plain(call, op) && directories_.mode() != Mode::off) {
+        if (auto answer = answers_.answer(call, op)) {
+          ++hits_;
+          return *std::move(answer);
+        }
+        ++misses_;
+        return miss(call, op);
+      }
+    }
+    if constexpr (std::same_as<F, Flush>)
+      if (opens_.is_unopened(op.fd)) return Flush::Reply{};
+    return send(call, op);
+  }
+
+  Result<Void> init() override {
+    if (children().size() > 1) return Void{};
+    return raise(Errno::inval, "name the cluster translator and then every brick as subvolumes");
+  }
+  void fini() override {
+    directories_.set_mode(Mode::off);
+    directories_.leases().end();
+  }
+  Result<Void> reconfigure(const OptionMap& map) override {
+    TRY(const Options options, load_options<Options>(map, name()));
+    apply(options);
+    return Void{};
+  }
+  void notify(Xlator& from, const Event& event) override;
+  void dump(StateDump& out) const override {
+    out.section("xlator.performance.delegations." + name());
+    directories_.dump(out);
+    cache_.dump(out);
+    out.value("hits", hits_);
+    out.value("misses", misses_);
+  }
+
+ private:
+  void apply(const Options& options) {
+    cache_.set_capacity(options.cache_size.bytes);
+    directories_.set_mode(options.mode == "off" ? Mode::off : Mode::read);
+    directories_.trim();
+  }
+
+  template <class F>
+  Result<typename F::Reply> send(Call& call, F& op);
+  template <class F>
+  Result<typename F::Reply> miss(Call& call, F& op);
+  template <class F>
+  Result<typename F::Reply> change(Call& call, F& op);
+  Result<Lookup::Reply> look_up(Call& call, Lookup& op);
+  Result<Mkdir::Reply> make_directory(Call& call, Mkdir& op, OwnChange& change);
+
+  Cache cache_;
+  Fetcher fetcher_{*this, cache_};
+  DeferredOpens opens_{*this, nursery_};
+  Directories directories_{*this, nursery_, cache_, fetcher_, opens_};
+  Prefetcher prefetcher_{lane(), nursery_, cache_, directories_, fetcher_};
+  Answers answers_{*this, cache_, directories_, fetcher_, opens_, prefetcher_};
+  std::uint64_t hits_ = 0, misses_ = 0;
+};
+
+/// Passes the fop on with the child's fds.
+template <class F>
+Result<typename F::Reply> ClientDelegations::send(Call& call, F& op) {
+  if constexpr (std::same_as<F, CopyFileRange>) {
+    CopyFileRange below = op;
+    TRY(below.from, opens_.real(op.from));
+    TRY(below.to, opens_.real(op.to));
+    return next(call, below);
+  } else if constexpr (FdFop<F>) {
+    if (!opens_.find(op.fd)) return next(call, op);
+    const FdPtr given = op.fd;
+    Result<FdPtr> real = opens_.real(given);
+    // A directory that has been removed is empty, and has nothing to sync.
+    if constexpr (AnyOf<F, Readdir, Readdirp, Fsyncdir>)
+      if (!real && (real.error() == Errno::stale || real.error() == Errno::noent))
+        return typename F::Reply{};
+    TRY(op.fd, std::move(real));
+    Result<typename F::Reply> reply = next(call, op);
+    op.fd = given;  // the caller may send the fop again
+    return reply;
+  } else {
+    return next(call, op);
+  }
+}
+
+/// A name that leads elsewhere than the cache says was changed behind the bricks' back, or by a
+/// repair in the cluster translators.
+Result<Lookup::Reply> ClientDelegations::look_up(Call& call, Lookup& op) {
+  const Gfid expected = op.loc.is_named() ? cache_.find_name(op.loc) : op.loc.gfid();
+  if (!cache_.object(expected)) return next(call, op);
+  const Tick sent = cache_.activity.now();
+  Result<Lookup::Reply> reply = fetcher_.look_up(call, op);
+  const bool differs = reply ? reply->stat.gfid != expected : reply.error() == Errno::noent;
+  if (differs && op.loc.is_named() &&
+      cache_.activity.is_unchanged_since(name_key(op.loc.pargfid(), op.loc.name), sent))
+    directories_.drop(op.loc.pargfid());
+  directories_.trim();
+  return reply;
+}
+
+/// Sends a fop that the cache could not answer, and caches the reply if a delegation covers it.
+template <class F>
+Result<typename F::Reply> ClientDelegations::miss(Call& call, F& op) {
+  if constexpr (std::same_as<F, Lookup>) {
+    return look_up(call, op);
+  } else if constexpr (std::same_as<F, Opendir>) {
+    TRY(Opendir::Reply reply, next(call, op));
+    reply.fd = opens_.open_directory(op.loc.inode, call.pid, std::move(reply.fd));
+    return reply;
+  } else {
+    if constexpr (std::same_as<F, Fstat>) {
+      if (opens_.is_unopened(op.fd)) {
+        Stat by_inode{.loc = Loc::of(op.fd->inode())};
+        return miss(call, by_inode);
+      }
+    }
+    const Gfid gfid = target_inode(op)->gfid();
+    const Tick sent = cache_.activity.now();
+    TRY(typename F::Reply reply, send(call, op));
+    Object* object = cache_.fillable(gfid, sent);
+    if (!object) return reply;
+    if constexpr (AnyOf<F, Stat, Fstat>) {
+      if (reply.stat.is_valid()) cache_.set_stat(*object, reply.stat);
+    } else if constexpr (std::same_as<F, Readlink>) {
+      if (reply.path.size() < op.size) cache_.set_content(*object, gfid, reply.path);
+    } else if constexpr (AnyOf<F, Getxattr, Fgetxattr>) {
+      if (op.name_.empty()) {
+        cache_.set_xattr_listing(
+            *object, {call.uid, call.time_flags & caller_flags::privileges, reply.dict});
+        directories_.trim();
+      }
+    }
+    return reply;
+  }
+}
+
+/// The ACQUIRE travels beside the mkdir, and costs no round trip of its own.
+Result<Mkdir::Reply> ClientDelegations::make_directory(Call& call, Mkdir& op, OwnChange& change) {
+  const Mkdir request = op;
+  const Gfid gfid = op.xdata.get_gfid(keys::gfid_req).value_or(Gfid::null());
+  const Id id = gfid.is_null() || call.is_internal()
+                    ? 0
+                    : directories_.expect_new(op.loc.pargfid(), gfid);
+  bool is_granted = false;
+  Nursery beside;
+  if (id != 0) beside.spawn([&] { is_granted = directories_.acquire_new(id, request.loc, gfid); });
+  Result<Mkdir::Reply> reply = next(call, op);
+  beside.join();
+  change.finish(request, reply);
+  change.hold_new_directory(id, request, reply && is_granted ? reply->stat : Iatt{});
+  return reply;
+}
+
+template <class F>
+Result<typename F::Reply> ClientDelegations::change(Call& call, F& op) {
+  if constexpr (!InodeWrite<F> && !ChangesNames<F> && !std::same_as<F, Open>) {
+    return send(call, op);
+  } else {
+    // With the gfid, the bricks leave the directory's delegation to this client.
+    if constexpr (std::same_as<F, Rmdir>)
+      if (const Gfid gfid = cache_.find_name(op.loc); !op.loc.inode && !gfid.is_null())
+        op.loc.inode = inodes().intern(gfid, cache_.object(gfid)->type);
+    OwnChange change(cache_, directories_, op);
+    call.time_flags |= tracked_flag;
+    if constexpr (std::same_as<F, Unlink>) opens_.open_files_in(op.loc.pargfid());
+    if constexpr (std::same_as<F, Rename>)
+      for (const Loc* name : {&op.from, &op.to}) opens_.open_files_in(name->pargfid());
+    if constexpr (std::same_as<F, Mkdir>) {
+      return make_directory(call, op, change);
+    } else if constexpr (ChangesNames<F>) {
+      const F request = op;  // the child may alter it
+      Result<typename F::Reply> reply = next(call, op);
+      change.finish(request, reply);
+      return reply;
+    } else {
+      Result<typename F::Reply> reply = send(call, op);
+      change.finish(op, reply);
+      return reply;
+    }
+  }
+}
+
+/// Each event of a brick arrives twice if the cluster translators pass it on.
+void ClientDelegations::notify(Xlator& from, const Event& event) {
+  if (&from != children().front()) return directories_.leases().notify(from, event);
+  const auto* recall = std::get_if<RecallLease>(&event);
+  if (!recall || recall->lease_type != renew_op) notify_parents(event);
+}
+
+}  // namespace ashlar::delegation
+
+ASHLAR_XLATOR(ashlar::delegation::ClientDelegations, "performance/delegations")

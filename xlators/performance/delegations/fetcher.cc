@@ -1,0 +1,158 @@
+// Fetches attributes, xattrs, contents and listings through the cluster translators.
+#include "fetcher.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+
+#include <algorithm>
+#include <iterator>
+#include <span>
+#include <unordered_set>
+#include <utility>
+
+#include "protocol/caller_flags.h"
+#include "protocol/lookup_keys.h"
+
+namespace ashlar::delegation {
+namespace {
+
+/// Larger contents are read, because a lookup may get them from every replica.
+constexpr std::uint64_t lookup_content_max = 64 << 10;
+
+void request_xattrs(Dict& xdata) {
+  xdata.set_int(xattrs_key, 1);
+  xdata.set_int(keys::mdata, 1);
+}
+
+/// Under a delegation no replica needs heal, so one replica's answer is as good as that of all.
+Lookup lookup_for_cache(Loc loc) {
+  Lookup op{.loc = std::move(loc)};
+  op.xdata.set_int(lookup_keys::may_be_old, 1);
+  return op;
+}
+
+}  // namespace
+
+Result<Lookup::Reply> Fetcher::look_up(Call& call, Lookup& op) {
+  const Tick sent = cache_.activity.now();
+  Lookup request = op;
+  request_xattrs(request.xdata);
+  TRY(Lookup::Reply reply, self_.next(call, request));
+  if (Object* object = cache_.fillable(reply.stat.gfid, sent)) {
+    cache_.set_stat(*object, reply.stat);
+    cache_.set_xattrs(*object, reply.xdata);
+    const auto content = reply.xdata.get_bytes(keys::content);
+    if (content && content->size() == reply.stat.size && !object->content && !object->has_links)
+      cache_.set_content(*object, reply.stat.gfid, std::string(*content));
+  }
+  return reply;
+}
+
+void Fetcher::fetch_attributes(const Gfid& gfid) {
+  const Object* object = cache_.object(gfid);
+  if (!object || object->has_links || cache_.activity.is_changing(object_key(gfid))) return;
+  if (object->stat.is_valid() && object->xattr_state != Object::Xattrs::unknown) return;
+  Call call = caller_flags::for_housekeeping();
+  Lookup op = lookup_for_cache(Loc::of(self_.inodes().intern(gfid, object->type)));
+  (void)look_up(call, op);
+}
+
+void Fetcher::read_content(const Gfid& gfid, std::uint64_t size) {
+  const Tick sent = cache_.activity.now();
+  Call call = caller_flags::for_housekeeping();
+  Read op{.fd = Fd::anonymous(self_.inodes().intern(gfid, S_IFREG), O_RDONLY),
+          .size = static_cast<std::uint32_t>(size)};
+  const Result<Read::Reply> reply = self_.next(call, op);
+  Object* object = cache_.fillable(gfid, sent);
+  if (reply && object && reply->data.size() == size)
+    cache_.set_content(*object, gfid, reply->data.to_string());
+}
+
+void Fetcher::fetch_content(const Gfid& gfid, const std::string& name, bool is_prefetch) {
+  Object* object = nullptr;
+  const auto is_missing = [&] {
+    object = cache_.stable_object(gfid);
+    return object && !object->content && object->stat.size <= file_bytes_max;
+  };
+  while (is_missing() && object->is_fetching)
+    if (is_prefetch || fetched_.wait() == Wake::canceled) return;
+  if (!is_missing()) return;
+  object->is_fetching = true;
+  if (object->stat.size <= lookup_content_max) {
+    const InodePtr inode = self_.inodes().intern(gfid, S_IFREG);
+    Call call = caller_flags::for_housekeeping();
+    Lookup op = lookup_for_cache(
+        name.empty() ? Loc::of(inode)
+                     : Loc::of(self_.inodes().intern(object->parent, S_IFDIR), name, inode));
+    op.xdata.set_uint(keys::content, lookup_content_max);
+    (void)look_up(call, op);  // if it fails or brings no content, the read below is tried
+  }
+  if (is_missing()) read_content(gfid, object->stat.size);
+  object = cache_.object(gfid);
+  if (object) object->is_fetching = false;
+  if (object && object->content && is_prefetch) cache_.set_unread(*object->content);
+  fetched_.notify_all();
+}
+
+/// An entry that has vanished loses its name.
+Result<Void> Fetcher::complete_entry(const InodePtr& directory, DirEntry& entry) {
+  Call call = caller_flags::for_housekeeping();
+  Lookup op = lookup_for_cache(Loc::of(directory, entry.name));
+  request_xattrs(op.xdata);
+  Result<Lookup::Reply> reply = self_.next(call, op);
+  if (!reply && reply.error() != Errno::noent) return std::unexpected(std::move(reply).error());
+  if (!reply) {
+    entry.name.clear();
+    return Void{};
+  }
+  entry.stat = reply->stat;
+  entry.dict = std::move(reply->xdata);
+  entry.d_ino = entry.stat.ino;
+  entry.d_type = IFTODT(entry.stat.mode);
+  return Void{};
+}
+
+/// The cluster translators list some entries without attributes, in particular directories.
+Result<Void> Fetcher::complete_entries(const InodePtr& directory, std::vector<DirEntry>& entries) {
+  constexpr std::size_t lookups_max = 64;
+  std::vector<DirEntry*> bare;
+  for (DirEntry& entry : entries) {
+    if (is_dot(entry.name) || entry.stat.is_valid()) continue;
+    entry.stat = {.gfid = cache_.find_name(Loc::of(directory, entry.name))};
+    if (!cache_.stable_object(entry.stat.gfid)) bare.push_back(&entry);
+  }
+  for (std::span rest(bare); !rest.empty();) {
+    const std::span batch = rest.first(std::min(rest.size(), lookups_max));
+    rest = rest.subspan(batch.size());
+    for (Result<Void>& outcome :
+         parallel(batch, [&](DirEntry* entry) { return complete_entry(directory, *entry); }))
+      TRY_VOID(std::move(outcome));
+  }
+  std::erase_if(entries, [](const DirEntry& entry) { return entry.name.empty(); });
+  return Void{};
+}
+
+Result<std::vector<DirEntry>> Fetcher::read_entries(const Gfid& directory) {
+  const InodePtr inode = self_.inodes().intern(directory, S_IFDIR);
+  Call call = caller_flags::for_housekeeping();
+  Opendir open{.loc = Loc::of(inode)};
+  TRY(const Opendir::Reply opened, self_.next(call, open));
+  std::vector<DirEntry> entries;
+  for (bool at_end = false; !at_end;) {
+    Readdirp read{.fd = opened.fd,
+                  .offset = entries.empty() ? 0 : entries.back().d_off,
+                  .size = 128 * 1024};
+    request_xattrs(read.xdata);
+    TRY(Readdirp::Reply page, self_.next(call, read));
+    at_end = page.at_end || page.entries.empty();
+    std::ranges::move(page.entries, std::back_inserter(entries));
+    if (entries.size() > entries_max) return fail(Errno::again, {}, "it has too many entries");
+  }
+  std::unordered_set<std::string_view> names;
+  for (const DirEntry& entry : entries)
+    if (!names.insert(entry.name).second) return fail(Errno::again, {}, "a name is listed twice");
+  TRY_VOID(complete_entries(inode, entries));
+  return entries;
+}
+
+}  // namespace ashlar::delegation

@@ -1,0 +1,158 @@
+// Renews leases, receives recalls and returns delegations.
+#include "leases.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ashlar::delegation {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+/// Allows for clocks that run at different rates, and for the time that an answer takes.
+constexpr Nanos client_lease_time = lease_time - milliseconds(200);
+/// A brick that does not answer must not hold up fops that do not need it.
+constexpr Nanos renewal_wait = milliseconds(250);
+constexpr std::size_t returned_max = 1024;
+
+}  // namespace
+
+Leases::Leases(Xlator& self, Nursery& nursery, Hooks hooks)
+    : lane_(self.lane()), nursery_(nursery), hooks_(std::move(hooks)) {
+  for (std::size_t child = 1; child < self.children().size(); ++child)
+    bricks_.push_back({.xlator = self.children()[child]});
+}
+
+bool Leases::are_possible() const {
+  const Nanos now = lane_.now();
+  return !has_ended_ && std::ranges::all_of(bricks_, [&](const Brick& brick) {
+    return brick.is_up && brick.retry_at <= now;
+  });
+}
+
+/// The lane's clock stands still while the host is suspended, but the time of day does not.
+void Leases::check_clock() {
+  const FileTime wall = lane_.wall_time();
+  const Nanos offset = seconds(wall.sec) + Nanos(wall.nsec) - lane_.now();
+  if (offset - std::exchange(wall_offset_, offset) > milliseconds(100))
+    for (Brick& brick : bricks_) expire(brick);
+}
+
+void Leases::refresh() {
+  check_clock();
+  const Nanos soon = lane_.now() + lease_time / 2;
+  if (valid_until_ > soon || !are_possible()) return;
+  for (Brick& brick : bricks_)
+    if (brick.valid_until <= soon && !brick.is_renewing) start_renewal(brick);
+}
+
+bool Leases::use() {
+  refresh();
+  while (!are_running()) {
+    Nanos deadline = never;
+    for (const Brick& brick : bricks_)
+      if (brick.is_renewing) deadline = std::min(deadline, brick.sent_at + renewal_wait);
+    if (deadline == never || deadline <= lane_.now() || !are_possible()) return false;
+    if (renewed_.wait(deadline) == Wake::canceled) return false;
+  }
+  return true;
+}
+
+void Leases::expire(Brick& brick) {
+  ++brick.generation;
+  brick.valid_until = valid_until_ = Nanos::min();
+}
+
+void Leases::start_renewal(Brick& brick) {
+  brick.must_renew = true;
+  if (!brick.is_up || has_ended_ || std::exchange(brick.is_renewing, true)) return;
+  brick.sent_at = lane_.now();
+  nursery_.spawn([this, &brick] {
+    while (brick.is_up && !has_ended_ && std::exchange(brick.must_renew, false)) renew(brick);
+    brick.is_renewing = false;
+    renewed_.notify_all();
+  });
+}
+
+/// The recalls in the reply take effect before the new lease does.
+void Leases::renew(Brick& brick) {
+  const std::uint64_t generation = brick.generation;
+  const std::vector<Id> returned = std::exchange(brick.returned, {});
+  const Nanos sent_at = brick.sent_at = lane_.now();
+  Call call{.deadline = sent_at + 2 * lease_time};
+  Ipc request{.op = renew_op};
+  if (!returned.empty()) request.xdata.set_bytes(ids_key, encode_ids(returned));
+  const Result<Ipc::Reply> reply = brick.xlator->fop(call, request);
+  if (!reply || !reply->xdata.contains(granted_key)) {
+    brick.returned.insert(brick.returned.end(), returned.begin(), returned.end());
+    const bool is_unsupported = reply || reply.error() == Errno::opnotsupp;
+    if (generation == brick.generation)
+      brick.retry_at = is_unsupported ? never : lane_.now() + seconds(1);
+    return;
+  }
+  const std::vector<Id> recalled = ids_in(reply->xdata);
+  brick.has_recalls = !recalled.empty();
+  for (const Id id : recalled)
+    if (!hooks_.recalled(id)) brick.returned.push_back(id);
+  brick.must_renew |= brick.has_recalls && !brick.returned.empty();
+  if (generation != brick.generation) return;
+  brick.valid_until = sent_at + client_lease_time;
+  valid_until_ = std::ranges::min_element(bricks_, {}, &Brick::valid_until)->valid_until;
+  renewed_.notify_all();
+}
+
+bool Leases::acquire(const Lease& request) {
+  const std::vector<bool> grants = parallel(bricks_, [&](const Brick& brick) {
+    Call call{.deadline = lane_.now() + seconds(30)};
+    Lease copy = request;
+    const Result<Lease::Reply> reply = brick.xlator->fop(call, copy);
+    return reply && reply->xdata.contains(granted_key);
+  });
+  return std::ranges::count(grants, false) == 0;
+}
+
+void Leases::give_back(Id id) {
+  for (Brick& brick : bricks_) {
+    brick.returned.push_back(id);
+    if (brick.has_recalls || brick.returned.size() >= returned_max) start_renewal(brick);
+  }
+}
+
+void Leases::end() {
+  has_ended_ = true;
+  valid_until_ = Nanos::min();
+  const Nanos deadline = lane_.now() + seconds(1);
+  renewed_.wait_until([&] { return std::ranges::none_of(bricks_, &Brick::is_renewing); }, deadline);
+  // If a request fails, the lease runs out instead.
+  parallel(bricks_, [&](const Brick& brick) {
+    if (!brick.is_up || brick.retry_at == never || brick.sent_at + lease_time < lane_.now())
+      return true;
+    Call call{.deadline = deadline};
+    Ipc request{.op = renew_op};
+    request.xdata.set_int(last_key, 1);
+    return brick.xlator->fop(call, request).has_value();
+  });
+}
+
+void Leases::notify(const Xlator& from, const Event& event) {
+  const auto brick = std::ranges::find(bricks_, &from, &Brick::xlator);
+  if (brick == bricks_.end()) return;
+  const bool is_up = std::holds_alternative<ChildUp>(event);
+  if (const auto* recall = std::get_if<RecallLease>(&event)) {
+    if (recall->lease_type != renew_op) return;
+    // A recall for this client's own change does not wait, so the cache stops answering now.
+    expire(*brick);
+    start_renewal(*brick);
+  } else if (is_up || std::holds_alternative<ChildDown>(event) ||
+             std::holds_alternative<ChildConnecting>(event)) {
+    expire(*brick);
+    brick->is_up = is_up;
+    brick->retry_at = Nanos::min();
+    hooks_.lost();
+    if (brick->has_recalls) start_renewal(*brick);
+    renewed_.notify_all();
+  }
+}
+
+}  // namespace ashlar::delegation

@@ -1,0 +1,73 @@
+// The client's side of RENEW and ACQUIRE, which go straight to every brick.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <vector>
+
+#include "core/xlator.h"
+#include "protocol/delegation.h"
+
+namespace ashlar::delegation {
+
+/// The cache may answer only while the client has a running lease of every brick. Leases are
+/// renewed only while the cache is in use.
+class Leases {
+ public:
+  struct Hooks {
+    /// A brick has recalled the delegation. Returns true if give_back() will follow or has just
+    /// been called, and false if the delegation is unknown.
+    std::function<bool(Id)> recalled;
+    /// A connection has ended, so no delegation counts any longer.
+    std::function<void()> lost;
+  };
+
+  /// The bricks are the children of `self` after the first.
+  Leases(Xlator& self, Nursery& nursery, Hooks hooks);
+
+  /// Whether the cache may answer now. After an idle period this suspends for one round trip.
+  bool use();
+  /// Renews the leases that are about to end, in the background.
+  void refresh();
+  bool are_running() const { return lane_.now() < valid_until_; }
+  /// Whether all bricks are connected and, as far as is known, support delegations.
+  bool are_possible() const;
+
+  /// Sends the ACQUIRE to every brick, and returns true if all have granted it. Suspends.
+  /// cost  1 round trip
+  bool acquire(const Lease& request);
+  /// Returns a delegation: at once to bricks that wait for one, and otherwise with the next RENEW.
+  void give_back(Id id);
+  /// Returns everything, for good. Suspends for at most a second.
+  void end();
+
+  /// Handles an event of a brick's protocol/client.
+  void notify(const Xlator& from, const Event& event);
+
+ private:
+  struct Brick {
+    Xlator* xlator = nullptr;
+    bool is_up = false;
+    bool is_renewing = false, must_renew = false, has_recalls = false;
+    /// Counts the events after which the reply to an earlier RENEW gives no lease.
+    std::uint64_t generation = 0;
+    Nanos sent_at = Nanos::min(), valid_until = Nanos::min(), retry_at = Nanos::min();
+    std::vector<Id> returned;
+  };
+
+  void expire(Brick& brick);
+  void start_renewal(Brick& brick);
+  void renew(Brick& brick);
+  void check_clock();
+
+  Lane& lane_;
+  Nursery& nursery_;
+  const Hooks hooks_;
+  std::vector<Brick> bricks_;
+  Nanos valid_until_ = Nanos::min();  ///< The earliest end of a lease.
+  Nanos wall_offset_{0};
+  bool has_ended_ = false;
+  Condition renewed_;
+};
+
+}  // namespace ashlar::delegation

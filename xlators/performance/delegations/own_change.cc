@@ -1,0 +1,143 @@
+// Applies the outcome of this client's changes to the cache.
+#include "own_change.h"
+
+#include <algorithm>
+
+namespace ashlar::delegation {
+
+/// A new mode changes the ACL, and a new owner or a write removes capabilities. Some xattrs are
+/// commands that choose another replica, so they may change the data.
+void OwnChange::forget(const Gfid& gfid, Part part) {
+  Object* object = cache_.object(gfid);
+  if (!object) return;
+  object->stat = {};
+  object->has_links = false;
+  if (part != Part::attributes) cache_.forget_content(*object);
+  if (part == Part::xattrs || object->xattr_listing || object->xattrs.contains(keys::acl_access) ||
+      object->xattrs.contains(keys::capability))
+    cache_.forget_xattrs(*object);
+}
+
+/// A create can truncate the object that has the name, and other changes set its ctime.
+void OwnChange::touch_entry(const Loc& loc) {
+  const Gfid gfid = loc.is_named() ? cache_.find_name(loc) : loc.gfid();
+  if (gfid.is_null()) return;
+  touched_.add(object_key(gfid));
+  forget(gfid, Part::data);
+}
+
+Directory* OwnChange::changed_directory(const Loc& loc) {
+  Directory* directory = cache_.directory(loc.pargfid());
+  if (!directory) return nullptr;
+  // The listing that follows the grant will show the change. A new directory gets no listing.
+  if (directory->state == Directory::State::requested && !directory->is_new) return nullptr;
+  if (directory->state != Directory::State::requested && directory->names.size() < entries_max &&
+      cache_.activity.is_alone(name_key(loc.pargfid(), loc.name), began_))
+    return directory;
+  directories_.drop(loc.pargfid());
+  return nullptr;
+}
+
+/// The reply describes one subvolume's copy of the directory, and applications see the latest times
+/// of all copies. That is the time of this change, unless the mtime was set to a future date.
+void OwnChange::update_parent(const Loc& loc, const Iatt& postparent) {
+  Object* parent = cache_.object(loc.pargfid());
+  if (!parent) return;
+  Iatt& stat = parent->stat;
+  if (!stat.is_valid() || postparent.gfid != stat.gfid || stat.mtime > stat.ctime ||
+      !cache_.activity.is_alone(object_key(stat.gfid), began_)) {
+    stat = {};
+    return;
+  }
+  stat.mtime = std::max(stat.mtime, postparent.mtime);
+  stat.ctime = std::max(stat.ctime, postparent.ctime);
+  stat.nlink = postparent.nlink;
+  stat.size = postparent.size;
+  stat.blocks = postparent.blocks;
+}
+
+void OwnChange::attributes_set(const Iatt& stat) {
+  Object* object = stat.is_valid() ? cache_.object(stat.gfid) : nullptr;
+  if (object && object->covered_since < began_ &&
+      cache_.activity.is_alone(object_key(stat.gfid), began_))
+    cache_.set_stat(*object, stat);
+}
+
+void OwnChange::added(const Loc& loc, const Iatt& stat, const Iatt& postparent) {
+  if (!stat.is_valid()) return failed(loc, Errno::io);
+  update_parent(loc, postparent);
+  forget(stat.gfid, Part::data);
+  cache_.activity.outdate(object_key(stat.gfid));
+  if (Directory* directory = changed_directory(loc)) cache_.add_name(*directory, loc.name, stat);
+}
+
+/// A new object has no xattrs, unless it inherits an ACL or the request names some.
+void OwnChange::set_new_object(Object& object, const Loc& loc, const Dict& request,
+                               const Iatt& stat) {
+  if (!cache_.activity.is_alone(object_key(stat.gfid), began_)) return;
+  cache_.set_stat(object, stat);
+  object.has_stored_times = true;
+  const Object* parent = cache_.object(loc.pargfid());
+  if (parent && parent->xattr_state == Object::Xattrs::cached &&
+      !parent->xattrs.contains(keys::acl_default) &&
+      std::ranges::none_of(request, [](const auto& key) { return is_cached_xattr(key.first.text()); }))
+    object.xattr_state = Object::Xattrs::cached;
+}
+
+void OwnChange::created(const Loc& loc, const Dict& request, const Iatt& stat,
+                        const Iatt& postparent) {
+  added(loc, stat, postparent);
+  const Directory* directory = cache_.directory(loc.pargfid());
+  Object* object = cache_.object(stat.gfid);
+  // The bricks have covered the object from its creation only if they had granted the delegation.
+  if (object && directory && directory->granted_at < began_ &&
+      request.get_gfid(keys::gfid_req) == stat.gfid)
+    set_new_object(*object, loc, request, stat);
+  directories_.trim();
+}
+
+void OwnChange::hold_new_directory(Id id, const Mkdir& op, const Iatt& stat) {
+  Directory* directory = cache_.by_id(id);
+  if (!directory) return;
+  if (stat.gfid != directory->gfid) return directories_.drop(directory->gfid);
+  cache_.granted(*directory);
+  directory->state = Directory::State::complete;
+  set_new_object(*cache_.object(stat.gfid), op.loc, op.xdata, stat);
+  directories_.trim();
+}
+
+void OwnChange::removed(const Loc& loc, const Iatt& postparent) {
+  update_parent(loc, postparent);
+  directories_.drop(cache_.find_name(loc));
+  directories_.drop(loc.gfid());
+  if (Directory* directory = changed_directory(loc)) cache_.remove_name(*directory, loc.name);
+}
+
+void OwnChange::renamed(const Rename& op, const Rename::Reply& reply) {
+  // If both names are links to one file, both stay.
+  if (!reply.stat.is_valid() || (!reply.stat.is_dir() && reply.stat.nlink != 1) ||
+      (op.from.parent == op.to.parent && op.from.name == op.to.name)) {
+    failed(op.from, Errno::io);
+    return failed(op.to, Errno::io);
+  }
+  // A directory's delegation covers its name, and its listing has the entry "..".
+  directories_.drop(reply.stat.gfid);
+  directories_.drop(cache_.find_name(op.to));
+  // Distribute renames in several steps, so the reply need not show the last change of a parent.
+  removed(Loc::of(op.from.parent, op.from.name), {});
+  added(op.to, reply.stat, {});
+}
+
+void OwnChange::failed(const Loc& loc, const Error& error) {
+  update_parent(loc, {});
+  const Gfid entry = cache_.find_name(loc);
+  const bool has_no_effect = error == Errno::acces || error == Errno::perm ||
+                             error == Errno::notempty ||
+                             (error == Errno::exist && !entry.is_null());
+  if (has_no_effect) return;
+  directories_.drop(entry);
+  directories_.drop(loc.gfid());
+  directories_.drop(loc.pargfid());
+}
+
+}  // namespace ashlar::delegation

@@ -1,0 +1,60 @@
+// Fetches the directories and files that a program which walks a tree will need next.
+#pragma once
+
+#include <cstdint>
+#include <unordered_set>
+#include <vector>
+
+#include "cache.h"
+#include "directories.h"
+#include "fetcher.h"
+
+namespace ashlar::delegation {
+
+/// Assumes a depth-first walk, either in the order of the listings or by name. It starts when a
+/// program lists a subdirectory of a directory that was listed shortly before, and it fetches
+/// contents too once the program has read several files.
+class Prefetcher {
+ public:
+  Prefetcher(Lane& lane, Nursery& nursery, Cache& cache, Directories& directories, Fetcher& fetcher)
+      : lane_(lane), nursery_(nursery), cache_(cache), directories_(directories), fetcher_(fetcher) {}
+
+  /// A program begins to list the directory.
+  void listed(Directory& directory);
+  /// A program reads a file of the directory that was not in the cache, or was prefetched.
+  void file_read(const Gfid& directory);
+
+ private:
+  struct Window {
+    std::vector<Gfid> directories;
+    std::size_t entries = 0;
+  };
+
+  const std::vector<Gfid>& subdirectories(const Directory& directory) const {
+    return is_sorted_ ? directory.sorted_subdirectories : directory.subdirectories;
+  }
+  Directory* visited_parent(const Directory& directory);
+  void visit(Directory& directory);
+  bool extend(Window& window, const Directory& directory, std::size_t first);
+  void schedule();
+  void run();
+  void fetch_directory(const Gfid& gfid);
+  void fetch_files(Directory& directory);
+
+  Lane& lane_;
+  Nursery& nursery_;
+  Cache& cache_;
+  Directories& directories_;
+  Fetcher& fetcher_;
+  Gfid current_;
+  bool is_sorted_ = false, is_scheduled_ = false;
+  Nanos descended_at_ = Nanos::min(), read_at_ = Nanos::min();
+  std::uint64_t reading_period_ = 0, files_read_ = 0;
+  std::size_t typical_entries_ = 0;
+  /// The directories that are being fetched, or could not be fetched during this walk.
+  std::unordered_set<Gfid, GfidHash> tried_;
+  std::size_t directories_running_ = 0, files_running_ = 0;
+  std::uint64_t bytes_running_ = 0;
+};
+
+}  // namespace ashlar::delegation
