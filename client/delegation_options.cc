@@ -69,7 +69,9 @@ std::optional<OptionMap> brick_delegation_options(const XlatorSpec&, const Graph
     return one.type.starts_with("user/") || one.type == "debug/error-gen";
   });
   const bool may_read = is_met(for_reading, spec) && !has_unknown_xlator;
-  return OptionMap{{"grant", !may_read ? "none" : is_met(for_writing, spec) ? "write" : "read"},
+  return OptionMap{{"grant", !may_read                   ? "none"
+                             : is_met(for_writing, spec) ? "write"
+                                                         : "read"},
                    {"lease-file", storage->options.at("directory") + "/.glusterfs/leases"}};
 }
 
@@ -83,8 +85,8 @@ std::optional<OptionMap> client_delegation_options(const XlatorSpec& utime, cons
       arguments.mount.client_pid.value_or(0) < 0)
     return {};
   OptionMap options;
-  for (const auto& [name, own_name] : {std::pair("ashlar.delegations", "mode"),
-                                       {"ashlar.delegation-cache-size", "cache-size"}})
+  for (const auto& [name, own_name] :
+       {std::pair("ashlar.delegations", "mode"), {"ashlar.delegation-cache-size", "cache-size"}})
     if (const auto set = utime.options.find(name); set != utime.options.end())
       options[own_name] = set->second;
   if (!is_met(on_clients, spec)) options["mode"] = "off";

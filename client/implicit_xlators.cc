@@ -23,17 +23,31 @@ std::string implicit_name(const GraphSpec& spec, const XlatorSpec& anchor, std::
   return name;
 }
 
+/// A mount that bypasses the page cache wants every read to reach the bricks.
+std::optional<OptionMap> sequential_read_options(const XlatorSpec& write_behind, const GraphSpec&,
+                                                 const Arguments& arguments) {
+  if (arguments.mount.direct_io == MountOptions::DirectIo::on) return std::nullopt;
+  return write_behind.options;
+}
+
 }  // namespace
 
 std::span<const ImplicitXlator> implicit_xlators() {
   static const std::vector<ImplicitXlator> rules = {
       // Bricks.
-      {"features/delegations", ImplicitXlator::Place::above, "features/index",
-       brick_delegation_options},
+      {.type = "features/delegations",
+       .anchor_type = "features/index",
+       .options = &brick_delegation_options},
 
       // Clients.
-      {"performance/delegations", ImplicitXlator::Place::below, "features/utime",
-       client_delegation_options, true},
+      {.type = "performance/delegations",
+       .place = ImplicitXlator::Place::below,
+       .anchor_type = "features/utime",
+       .options = &client_delegation_options,
+       .talks_to_bricks = true},
+      {.type = "performance/sequential-read",
+       .anchor_type = "performance/write-behind",
+       .options = &sequential_read_options},
   };
   return rules;
 }
@@ -58,7 +72,8 @@ void add_implicit_xlators(GraphSpec& spec, const Arguments& arguments,
     if (rule.place == ImplicitXlator::Place::below) {
       added.children = std::exchange(anchor->children, {added.name});
       for (const XlatorSpec& one : spec)
-        if (rule.talks_to_bricks && one.type == "protocol/client") added.children.push_back(one.name);
+        if (rule.talks_to_bricks && one.type == "protocol/client")
+          added.children.push_back(one.name);
       spec.insert(anchor, std::move(added));
     } else {
       for (XlatorSpec& one : spec) std::ranges::replace(one.children, anchor->name, added.name);

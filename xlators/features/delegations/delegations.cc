@@ -65,8 +65,7 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
     const Touched touched = touched_by(op);
     std::optional<Table::Request> request;
     if (changes || DomainLock<F>) request.emplace(table_, sender, touched);
-    if (changes || table_.has_write_delegations())
-      TRY_VOID(admit(sender, touched, changes));
+    if (changes || table_.has_write_delegations()) TRY_VOID(admit(sender, touched, changes));
     const bool is_heal = call.pid == pids::self_heal && !AnyOf<F, Xattrop, Fxattrop>;
     if (changes && (call.time_flags & tracked_flag) == 0 && (ChangesNames<F> || is_heal))
       recall_from_sender(sender, touched);
@@ -114,10 +113,10 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
                                             Delegation& delegation);
 
   Options options_;
-  Table table_{lane(), [this](const ClientPtr& client) {
-                 notify_parents(
-                     RecallLease{.client = client, .gfid = Gfid::root(), .lease_type = renew_op});
-               }};
+  Table table_{
+      lane(), [this](const ClientPtr& client) {
+        notify_parents(RecallLease{.client = client, .gfid = Gfid::root(), .lease_type = renew_op});
+      }};
   LeaseFile leases_{lane(), options_.lease_file};
   Inspector inspector_{*this};
   Nanos next_space_check_{0};
@@ -141,8 +140,7 @@ HolderId BrickDelegations::identify(const Call& call) {
 
 /// Waits until no other client's delegation is in the way. The brick's own requests only flag
 /// objects for heal, which must not be delayed. Suspends.
-Result<Void> BrickDelegations::admit(HolderId sender, const Touched& touched,
-                                     bool changes) {
+Result<Void> BrickDelegations::admit(HolderId sender, const Touched& touched, bool changes) {
   if (changes && sender != 0 && leases_.wait_for_grace() == Wake::canceled)
     return raise(Errno::canceled);
   for (;;) {
@@ -266,7 +264,8 @@ Result<Lease::Reply> BrickDelegations::acquire(const Call& call, const Lease& op
   }
   if (is_new && table_.find(sender, id)) table_.remove(*table_.find(sender), id);
   ++refusals_;
-  last_refusal_ = granted.error().detail.empty() ? describe(granted.error()) : granted.error().detail;
+  last_refusal_ =
+      granted.error().detail.empty() ? describe(granted.error()) : granted.error().detail;
   log_.debug("no delegation of {}: {}", describe(op.loc), last_refusal_);
   return reply;
 }

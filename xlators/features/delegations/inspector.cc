@@ -150,7 +150,8 @@ bool Inspector::has_room() {
   if (!reply) return false;
   const Statvfs& space = reply->statfs;
   // btrfs does not count inodes.
-  return space.bavail * space.frsize >= bytes_min && (space.files == 0 || space.ffree >= inodes_min);
+  return space.bavail * space.frsize >= bytes_min &&
+         (space.files == 0 || space.ffree >= inodes_min);
 }
 
 }  // namespace ashlar::delegation

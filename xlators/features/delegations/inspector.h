@@ -27,7 +27,8 @@ class Inspector {
   void record_lock_request(Inode& inode, HolderId sender);
   /// Lists the directory, unless it has more than `limit` entries. Suspends.
   /// errors  again, with the reason for the refusal · those of the child
-  Result<Findings> inspect(const ClientPtr& client, HolderId sender, const InodePtr& directory, std::size_t limit);
+  Result<Findings> inspect(const ClientPtr& client, HolderId sender, const InodePtr& directory,
+                           std::size_t limit);
   /// Whether another client has asked for a lock on one of the objects since inspect() began.
   bool was_locked_meanwhile(const Findings& findings, HolderId sender) const;
   /// Whether the brick has room for what clients may log until they learn of a recall. Suspends.

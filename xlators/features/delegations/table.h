@@ -25,7 +25,7 @@ struct Delegation {
   bool is_write = false;
   Key directory = 0;
   Key parent_listing = 0;  ///< Covered by write delegations only.
-  std::vector<Key> keys;  ///< All that it covers.
+  std::vector<Key> keys;   ///< All that it covers.
   /// After a recall: the time at which the brick stops waiting for the holder.
   Nanos revoke_at = never;
 };

@@ -66,7 +66,8 @@ Answers::Answer<Lookup> Answers::answer(const Call& call, const Lookup& op) {
       return {};
     }
     if (call.uid != 0) fetcher_.fetch_attributes(parent);
-    Directory* directory = directories_.leases().use() ? cache_.complete_directory(parent) : nullptr;
+    Directory* directory =
+        directories_.leases().use() ? cache_.complete_directory(parent) : nullptr;
     if (!directory || !permits(call, *cache_.object(parent), acl::execute)) return {};
     if (cache_.activity.is_changing(name_key(parent, op.loc.name))) return {};
     cache_.touch(*directory);
@@ -147,8 +148,11 @@ Answers::Answer<Getxattr> Answers::real_filename(const Call& call, const Gfid& g
 Answers::Answer<Open> Answers::answer(const Call& call, const Open& op) {
   constexpr std::int32_t to_execute = 0x20;  // the kernel's FMODE_EXEC
   if ((op.flags & (O_ACCMODE | O_TRUNC | O_DIRECT)) != O_RDONLY) return {};
-  const Object* file = permitted(call, op.loc.gfid(), op.flags & to_execute ? acl::execute : acl::read);
-  if (!file || !file->stat.is_regular() || file->stat.size > file_bytes_max || file->parent.is_null()) return {};
+  const Object* file =
+      permitted(call, op.loc.gfid(), op.flags & to_execute ? acl::execute : acl::read);
+  if (!file || !file->stat.is_regular() || file->stat.size > file_bytes_max ||
+      file->parent.is_null())
+    return {};
   if ((op.flags & O_NOATIME) != 0 && call.uid != 0 && call.uid != file->stat.uid) return {};
   return Open::Reply{.fd = opens_.open_file(op.loc.inode, op.flags, call.pid, file->parent)};
 }
@@ -191,7 +195,8 @@ std::shared_ptr<const Listing> Answers::begin_listing(const Gfid& gfid) {
   directories_.acquire(gfid);
   for (bool is_fresh = false;; is_fresh = true) {
     Directory* directory = cache_.complete_directory(gfid);
-    if (directory) directory = directories_.leases().use() ? cache_.complete_directory(gfid) : nullptr;
+    if (directory)
+      directory = directories_.leases().use() ? cache_.complete_directory(gfid) : nullptr;
     if (!directory || cache_.activity.is_changing(object_key(gfid))) return {};
     if (!is_fresh) prefetcher_.listed(*directory);
     std::size_t linked = 0, unknown = 0;

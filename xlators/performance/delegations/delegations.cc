@@ -199,9 +199,8 @@ Result<typename F::Reply> ClientDelegations::miss(Call& call, F& op) {
 Result<Mkdir::Reply> ClientDelegations::make_directory(Call& call, Mkdir& op, OwnChange& change) {
   const Mkdir request = op;
   const Gfid gfid = op.xdata.get_gfid(keys::gfid_req).value_or(Gfid::null());
-  const Id id = gfid.is_null() || call.is_internal()
-                    ? 0
-                    : directories_.expect_new(op.loc.pargfid(), gfid);
+  const Id id =
+      gfid.is_null() || call.is_internal() ? 0 : directories_.expect_new(op.loc.pargfid(), gfid);
   bool is_granted = false;
   Nursery beside;
   if (id != 0) beside.spawn([&] { is_granted = directories_.acquire_new(id, request.loc, gfid); });

@@ -22,9 +22,9 @@ Directories::Directories(Xlator& self, Nursery& nursery, Cache& cache, Fetcher& 
       cache_(cache),
       fetcher_(fetcher),
       opens_(opens),
-      leases_(self, nursery,
-              {.recalled = [this](Id id) { return recalled(id); },
-               .lost = [this] { drop_all(); }}) {}
+      leases_(
+          self, nursery,
+          {.recalled = [this](Id id) { return recalled(id); }, .lost = [this] { drop_all(); }}) {}
 
 void Directories::set_mode(Mode mode) {
   if (std::exchange(mode_, mode) != mode) drop_all();

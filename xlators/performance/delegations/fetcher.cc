@@ -139,9 +139,8 @@ Result<std::vector<DirEntry>> Fetcher::read_entries(const Gfid& directory) {
   TRY(const Opendir::Reply opened, self_.next(call, open));
   std::vector<DirEntry> entries;
   for (bool at_end = false; !at_end;) {
-    Readdirp read{.fd = opened.fd,
-                  .offset = entries.empty() ? 0 : entries.back().d_off,
-                  .size = 128 * 1024};
+    Readdirp read{
+        .fd = opened.fd, .offset = entries.empty() ? 0 : entries.back().d_off, .size = 128 * 1024};
     request_xattrs(read.xdata);
     TRY(Readdirp::Reply page, self_.next(call, read));
     at_end = page.at_end || page.entries.empty();

@@ -80,7 +80,8 @@ void OwnChange::set_new_object(Object& object, const Loc& loc, const Dict& reque
   const Object* parent = cache_.object(loc.pargfid());
   if (parent && parent->xattr_state == Object::Xattrs::cached &&
       !parent->xattrs.contains(keys::acl_default) &&
-      std::ranges::none_of(request, [](const auto& key) { return is_cached_xattr(key.first.text()); }))
+      std::ranges::none_of(request,
+                           [](const auto& key) { return is_cached_xattr(key.first.text()); }))
     object.xattr_state = Object::Xattrs::cached;
 }
 

@@ -17,7 +17,11 @@ namespace ashlar::delegation {
 class Prefetcher {
  public:
   Prefetcher(Lane& lane, Nursery& nursery, Cache& cache, Directories& directories, Fetcher& fetcher)
-      : lane_(lane), nursery_(nursery), cache_(cache), directories_(directories), fetcher_(fetcher) {}
+      : lane_(lane),
+        nursery_(nursery),
+        cache_(cache),
+        directories_(directories),
+        fetcher_(fetcher) {}
 
   /// A program begins to list the directory.
   void listed(Directory& directory);
