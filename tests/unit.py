@@ -27,6 +27,8 @@ SLOW_CASES = [
     *(f"MoveRace.{case}" for case in (
         "Write", "WriteBeyondTheEnd", "TwoClients*", "PunchAHoleAndFillAnother", "OpenByNameAndByGfid",
         "OwnerOfAProgram", "*AfterFreshLookups", "ACounterThatWasReadIsCountedOnce")),
+    # The quick suite counts round trips on replica 3 only.
+    "Layouts/*TreeTest.*/1", "Layouts/*TreeTest.*/2",
     # The quick suite keeps the seeds whose number has one digit.
     *(f"Seeds/{suite}.*/??*" for suite in ("DistributeFailure", "DistributeRace", "SharedFolder", "WholeTask")),
     *(f"Seeds/{suite}.*seed_??*" for suite in ("ChaosTest", "ReconnectTest", "ReuseTest")),

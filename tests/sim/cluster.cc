@@ -23,6 +23,10 @@ Cluster::Cluster(SimLane& lane, const Shape& shape, Streams& streams, Trace& tra
                                    &XlatorFactory<Tap>::options};
   static const XlatorModule disk = {xlator_abi_hash(), "test/disk", &XlatorFactory<Disk>::make,
                                     &XlatorFactory<Disk>::options};
+  static const XlatorModule audit = {xlator_abi_hash(), "test/delegation-audit",
+                                     &XlatorFactory<DelegationAudit>::make,
+                                     &XlatorFactory<DelegationAudit>::options};
+  loader_.add(audit);
   loader_.add(tap);
   loader_.add(disk);
   for (std::size_t i = 0; i < volume_.bricks().size(); ++i)
@@ -73,10 +77,20 @@ void Cluster::start_brick(std::size_t brick) {
     lane_.set_boot_id(boot_id);
     one.graph = start_graph(volume_.brick_graph(brick, path(brick), boot_id));
     booting_.unlock();
+    if (one.graph && !shape().delegations.empty()) audit(one);
   }
   if (one.graph) static_cast<Disk&>(*one.graph->find("disk")).faults = &one.disk;
   one.directory.forget_times();
   one.changing.unlock();
+}
+
+void Cluster::audit(Brick& brick) {
+  if (!brick.ledger) brick.ledger = std::make_unique<DelegationLedger>(lane_, trace_, is_calm);
+  brick.ledger->restarted();
+  auto& above = static_cast<DelegationAudit&>(*brick.graph->find("/brick"));
+  above.is_above = true;
+  above.ledger = static_cast<DelegationAudit&>(*brick.graph->find("audit")).ledger =
+      brick.ledger.get();
 }
 
 /// All from `first` on. The mode of their roots matters only where they check permissions.

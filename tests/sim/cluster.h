@@ -8,6 +8,7 @@
 #include "core/sync.h"
 #include "rpc/transport/sim.h"
 #include "tests/sim/brick_directory.h"
+#include "tests/sim/delegation_audit.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/file_system.h"
 #include "tests/sim/progress.h"
@@ -129,11 +130,13 @@ class Cluster {
     BrickDirectory directory;
     DiskFaults disk;
     std::unique_ptr<FileSystem> file_system;
+    std::unique_ptr<DelegationLedger> ledger;
     std::size_t boot = 0;
     std::unique_ptr<Graph> graph;
     Mutex changing;
   };
 
+  void audit(Brick& brick);
   void stop_graph(std::size_t brick);
   void start_new_bricks(std::size_t first, unsigned root_mode);
   std::unique_ptr<Graph> start_graph(const GraphSpec& spec, bool* is_up = nullptr);

@@ -2,9 +2,9 @@
 system_calls = static_library('system_calls', 'system_calls.cc', include_directories: root_inc,
   cpp_args: '-U_FORTIFY_SOURCE')
 # Whole clusters on simulated lanes and networks; `meson test` builds the modules first.
-cluster_sim = executable('cluster_sim', 'check.cc', 'cluster.cc', 'copies.cc', 'faults.cc', 'file_system.cc',
+cluster_sim = executable('cluster_sim', 'check.cc', 'cluster.cc', 'copies.cc', 'delegation_audit.cc', 'faults.cc', 'file_system.cc',
   'main.cc', 'model.cc', 'operator.cc', 'run.cc', 'session.cc', 'synced_file.cc', 'syncing_worker.cc',
-  'tree_image.cc', 'volume.cc', 'worker.cc', 'worker_files.cc',
+  'tree_image.cc', 'volume.cc', 'worker.cc', 'worker_delegations.cc', 'worker_files.cc',
   '../../xlators/cluster/distribute/layout/hash.cc', '../../xlators/cluster/distribute/layout/layout.cc',
   '../../xlators/cluster/distribute/layout/name_rules.cc',
   override_options: jumbo, link_with: disperse_codec_lib, link_whole: system_calls,
@@ -27,6 +27,9 @@ foreach volume, seeds : {'rebalance': 300, 'rebalance2x3': 60, 'shard': 100, 're
   test('cluster-sim-long-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '4-@0@'.format(last + 3)],
     suite: 'long', timeout: 1800)
 endforeach
+test('cluster-sim-delegations', cluster_sim, args: ['--volume', '2x3-[rw][er]*', '--seeds', '1-2'], timeout: 300)
+test('cluster-sim-long-delegations', cluster_sim,
+  args: ['--volume', '*-[rw][er][ai]*', '--seeds', is_sanitized ? '3-4' : '3-42'], suite: 'long', timeout: 1800)
 # Power loss and disk errors.
 foreach volume : ['replica3+redundancy', 'arbiter+redundancy', 'disperse3+redundancy', 'rebalance2x3+redundancy',
     'replica3+durability', 'disperse3+durability', 'rebalance+durability', 'shard+durability', 'rebalance-stripe+durability']

@@ -171,6 +171,7 @@ Step change(Gfid gfid, std::function<void(Object&)> how) {
 }  // namespace steps
 
 void Domain::succeeded(const Step& step, const std::string& what) {
+  if (!checkpoint_.empty()) steps_.push_back(step);
   std::set<State> after;
   for (State state : states_)
     if (step(state) == Errno::ok) after.insert(std::move(state));
@@ -188,10 +189,21 @@ void Domain::refused(const Step& step, Errno code, const std::string& what) {
 }
 
 void Domain::unknown(const Step& step) {
+  if (!checkpoint_.empty()) steps_.push_back(step);
   std::set<State> also;
   for (State state : states_)
     if (step(state) == Errno::ok) also.insert(std::move(state));
   states_.merge(also);
+}
+
+void Domain::checkpoint() {
+  checkpoint_ = states_;
+  steps_.clear();
+}
+
+void Domain::doubt_since_checkpoint() {
+  states_ = std::exchange(checkpoint_, {});
+  for (const Step& step : steps_) unknown(step);
 }
 
 void Domain::seen(const std::function<bool(const State&)>& fits, const std::string& what) {

@@ -5,6 +5,8 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "core/gfid.h"
 #include "core/result.h"
@@ -78,6 +80,11 @@ class Domain {
   /// All that is in it was seen, and nothing can change it any more.
   void settled(const State& found, const std::string& who);
 
+  /// Begins to record the steps, for the next function.
+  void checkpoint();
+  /// Any of the steps since the checkpoint may have been lost.
+  void doubt_since_checkpoint();
+
   bool may(const std::function<bool(const State&)>& fits) const;
   void drop_nameless();
   /// Too much is uncertain to go on here.
@@ -91,7 +98,8 @@ class Domain {
  private:
   std::string some_states() const;
   Trace& trace_;
-  std::set<State> states_;
+  std::set<State> states_, checkpoint_;
+  std::vector<Step> steps_;  ///< Since the checkpoint.
 };
 
 }  // namespace ashlar::sim

@@ -43,6 +43,7 @@ class Run {
 
   void test_against_model() {
     const Shape& shape = cluster_.shape();
+    if (!shape.delegations.empty()) share_delegations();
     if (shape.has_disk_faults() && shape.grows)
       change([&] { fail_redundant_disks(bursts); });
     else if (shape.has_disk_faults())
@@ -59,6 +60,28 @@ class Run {
     // Locks that were kept for more are given back, and shards of files that were removed go.
     this_fiber::sleep_for(shape.is_sharded ? 300s : 20s);
     check_bricks(cluster_, seen);
+  }
+
+  /// First nothing fails. Then all bricks restart while a client that has delegations is cut off.
+  void share_delegations() {
+    cluster_.is_calm = true;
+    work(bursts / 2);
+    this_fiber::sleep_for(2s);  // for the changes that clients have logged
+    cluster_.is_calm = false;
+    if (draw(4) > 0) return;
+    this_fiber::sleep_for(1min);
+    const std::vector<std::size_t> bricks = cluster_.volume().bricks();
+    const Using holder(cluster_.client(0)), other(cluster_.client(1));
+    Session looking(*holder->graph, 100, 0), changing(*other->graph, 101, 0);
+    looking.list(looking.root());
+    trace_.add(Trace::fault, "* client 0 is cut off silently, and all bricks restart");
+    for (const std::size_t brick : bricks) cluster_.part(cluster_.link(0, brick), true);
+    for (const std::size_t brick : bricks) cluster_.kill_brick(brick);
+    for (const std::size_t brick : bricks) cluster_.start_brick(brick);
+    this_fiber::sleep_for(2s);
+    changing.send(Setattr{.loc = Loc::of(changing.root())});
+    for (const std::size_t brick : bricks) cluster_.reunite(cluster_.link(0, brick));
+    this_fiber::sleep_for(5s);
   }
 
   /// Other disks may fail only after the previous ones have recovered.

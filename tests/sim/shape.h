@@ -38,6 +38,8 @@ struct Shape {
   /// Whose applications they are. Unless that is root, bricks check permissions, and the root directory is as /tmp.
   std::uint32_t user = 0;
   Guarantee guarantee = Guarantee::crashes;
+  /// The clients' performance.delegations. Empty: the graphs lack these translators.
+  std::string delegations = {};
 
   bool has_disk_faults() const { return guarantee != Guarantee::crashes; }
   bool allows_hard_links() const { return has_links || !has_redundancy(); }

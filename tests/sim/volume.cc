@@ -57,6 +57,12 @@ std::vector<Shape> kinds_of_volumes() {
        .user = 1000}};
 }
 
+Shape with_delegations(Shape shape, const std::string& mode) {
+  shape.name += "-" + mode;
+  shape.delegations = mode;
+  return shape;
+}
+
 Shape with_disk_faults(Shape shape, Guarantee guarantee) {
   shape.name += guarantee == Guarantee::redundancy ? "+redundancy" : "+durability";
   shape.guarantee = guarantee;
@@ -73,6 +79,10 @@ const std::vector<Shape>& shapes() {
       if (kind.has_redundancy()) kinds.push_back(with_disk_faults(kind, Guarantee::redundancy));
       kinds.push_back(with_disk_faults(kind, Guarantee::durability));
     }
+    for (const Shape& kind : kinds_of_volumes())
+      for (const char* name : {"replica3", "distribute", "2x3", "disperse3", "rebalance-user"})
+        for (const char* mode : {"read"})
+          if (kind.name == name) kinds.push_back(with_delegations(kind, mode));
     return kinds;
   }();
   return all;
@@ -165,7 +175,14 @@ GraphSpec Volume::brick_graph(std::size_t brick, const std::string& directory,
     index["xattrop-dirty-watchlist"] = "trusted.afr.dirty";
     index["xattrop-pending-watchlist"] = "trusted.afr.vol-";
   }
-  spec.push_back({"/brick", "features/index", std::move(index), {"locks"}});
+  spec.push_back({"index", "features/index", std::move(index), {"locks"}});
+  if (!shape_.delegations.empty()) {
+    const OptionMap options = {{"lease-file", directory + "/.glusterfs/leases"}};
+    spec.push_back({"audit", "test/delegation-audit", {}, {"index"}});
+    spec.push_back({"delegations", "features/delegations", options, {"audit"}});
+    spec.push_back({"", "test/delegation-audit", {}, {"delegations"}});
+  }
+  spec.back().name = "/brick";
   spec.push_back({"server",
                   "protocol/server",
                   {{"transport-type", "sim"},
@@ -244,6 +261,13 @@ GraphSpec Volume::graph_for(User user, const std::string& process) {
                     "features/shard",
                     {{"shard-block-size", std::to_string(shard_bytes)}},
                     {spec.back().name}});
+  if (!shape_.delegations.empty()) {
+    spec.push_back({"vol-delegations",
+                    "performance/delegations",
+                    {{"mode", shape_.delegations}},
+                    {spec.back().name}});
+    for (const std::size_t brick : bricks()) spec.back().children.push_back(child(brick));
+  }
   spec.push_back({"vol-utime", "features/utime", {}, {spec.back().name}});
   return spec;
 }

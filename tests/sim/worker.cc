@@ -16,6 +16,9 @@ void Worker::run(int bursts) {
     if (!domain.is_vague()) burst(domain, random);
     domain.mutex.unlock();
     this_fiber::sleep_for(Nanos(plan_.below(300'000'000)));
+    // Leases run out, and clients ask again for the delegations that they have lost.
+    if (!cluster_.shape().delegations.empty() && plan_.one_in(2))
+      this_fiber::sleep_for(Nanos(plan_.below(6'000'000'000)));
   }
 }
 
@@ -26,12 +29,22 @@ void Worker::burst(Domain& domain, RandomStream random) {
   domain_ = &domain;
   session_ = &session;
   user_ = fmt::format("{}/{}", process->name, owner_);
+  const std::string& delegations = cluster_.shape().delegations;
+  const bool may_lose_log = delegations == "write" && !cluster_.is_calm;
+  if (may_lose_log) domain.checkpoint();
+  if (!delegations.empty()) {
+    random_ = random.fork();
+    acquire_directories();
+  }
   for (std::uint64_t left = 2 + random.below(5); left > 0 && !process->is_killed; --left) {
     random_ = random.fork();
     cluster_.progress.count_operation();
     act();
   }
   close_all();
+  if (may_lose_log) sync_logged_changes();
+  if (!delegations.empty() && cluster_.is_calm && !cluster_.shape().grows && random.one_in(2))
+    compare_with_bricks();
   domain.drop_nameless();
   domain.left_at[client_] = cluster_.lane().now();
 }
@@ -61,9 +74,9 @@ void Worker::act() {
     case 0:
     case 1:
     case 2:
-      return make(false);
+      return make(path(), false);
     case 3:
-      return make(true);
+      return make(path(), true);
     case 4:
       return unlink();
     case 5:
@@ -106,7 +119,7 @@ std::string Worker::path() {
 std::string Worker::path_there() {
   const Shape& shape = cluster_.shape();
   if (!shape.is_sharded && !shape.is_dispersed() && !shape.has_bad_disks && !shape.is_striped &&
-      !shape.has_disk_faults())
+      !shape.has_disk_faults() && shape.delegations.empty())
     return path();
   const auto& names = domain_->states().begin()->names;
   if (names.empty() || draw(4) == 0) return path();
@@ -157,8 +170,7 @@ std::optional<Session::Place> Worker::find_there(const std::string& path, const 
 
 // --- Names --------------------------------------------------------------------------------------
 
-void Worker::make(bool is_dir) {
-  const std::string path = this->path();
+void Worker::make(const std::string& path, bool is_dir) {
   const Gfid gfid = new_gfid(random_);
   const std::uint32_t mode = is_dir ? 0755 : 0644;
   const Step step = steps::make(path, gfid, {.is_dir = is_dir, .mode = mode});

@@ -37,7 +37,7 @@ class Worker {
   bool may_see_old_attributes() const;
   bool may_see_discarded_data() const;
   void act();
-  void make(bool is_dir);
+  void make(const std::string& path, bool is_dir);
   void make_special();
   void unlink();
   void rmdir();
@@ -58,6 +58,10 @@ class Worker {
   void lock(const Opened& file);
   void keep_lock(Opened& file);
   void close_all();
+  // worker_delegations.cc
+  void acquire_directories();
+  void compare_with_bricks();
+  void sync_logged_changes();
 
   /// Files move, or lie in pieces or fragments, or disks are bad: then applications do more of what is different there.
   bool does_more() const {

@@ -22,9 +22,9 @@ Directories::Directories(Xlator& self, Nursery& nursery, Cache& cache, Fetcher& 
       cache_(cache),
       fetcher_(fetcher),
       opens_(opens),
-      leases_(
-          self, nursery,
-          {.recalled = [this](Id id) { return recalled(id); }, .lost = [this] { drop_all(); }}) {}
+      leases_(self, nursery,
+              {.recalled = [this](Id id, bool is_contended) { return recalled(id, is_contended); },
+               .lost = [this] { drop_all(); }}) {}
 
 void Directories::set_mode(Mode mode) {
   if (std::exchange(mode_, mode) != mode) drop_all();
@@ -180,11 +180,11 @@ void Directories::trim() {
   while (const Directory* directory = cache_.surplus()) drop(directory->gfid);
 }
 
-bool Directories::recalled(Id id) {
+bool Directories::recalled(Id id, bool is_contended) {
   const Directory* directory = cache_.by_id(id);
   if (!directory) return returning_.contains(id);
   ++recalls_;
-  pause(directory->gfid);
+  if (is_contended) pause(directory->gfid);
   drop(directory->gfid);
   return true;
 }

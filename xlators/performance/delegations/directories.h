@@ -61,7 +61,7 @@ class Directories {
   Directory& add(const Gfid& gfid);
   bool list(Id id);
   void set_idle(Id id);
-  bool recalled(Id id);
+  bool recalled(Id id, bool is_contended);
   void drop_expired();
 
   Xlator& self_;

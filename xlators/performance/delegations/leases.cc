@@ -78,6 +78,7 @@ void Leases::start_renewal(Brick& brick) {
 /// The recalls in the reply take effect before the new lease does.
 void Leases::renew(Brick& brick) {
   const std::uint64_t generation = brick.generation;
+  const bool has_asked = std::exchange(brick.has_asked, false);
   const std::vector<Id> returned = std::exchange(brick.returned, {});
   const Nanos sent_at = brick.sent_at = lane_.now();
   Call call{.deadline = sent_at + 2 * lease_time};
@@ -94,7 +95,7 @@ void Leases::renew(Brick& brick) {
   const std::vector<Id> recalled = ids_in(reply->xdata);
   brick.has_recalls = !recalled.empty();
   for (const Id id : recalled)
-    if (!hooks_.recalled(id)) brick.returned.push_back(id);
+    if (!hooks_.recalled(id, has_asked || brick.has_asked)) brick.returned.push_back(id);
   brick.must_renew |= brick.has_recalls && !brick.returned.empty();
   if (generation != brick.generation) return;
   brick.valid_until = sent_at + client_lease_time;
@@ -143,6 +144,7 @@ void Leases::notify(const Xlator& from, const Event& event) {
     if (recall->lease_type != renew_op) return;
     // A recall for this client's own change does not wait, so the cache stops answering now.
     expire(*brick);
+    brick->has_asked = true;
     start_renewal(*brick);
   } else if (is_up || std::holds_alternative<ChildDown>(event) ||
              std::holds_alternative<ChildConnecting>(event)) {

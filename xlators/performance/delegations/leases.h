@@ -17,7 +17,8 @@ class Leases {
   struct Hooks {
     /// A brick has recalled the delegation. Returns true if give_back() will follow or has just
     /// been called, and false if the delegation is unknown.
-    std::function<bool(Id)> recalled;
+    /// is_contended  the recall came while the client was using its cache
+    std::function<bool(Id id, bool is_contended)> recalled;
     /// A connection has ended, so no delegation counts any longer.
     std::function<void()> lost;
   };
@@ -48,7 +49,7 @@ class Leases {
   struct Brick {
     Xlator* xlator = nullptr;
     bool is_up = false;
-    bool is_renewing = false, must_renew = false, has_recalls = false;
+    bool is_renewing = false, must_renew = false, has_recalls = false, has_asked = false;
     /// Counts the events after which the reply to an earlier RENEW gives no lease.
     std::uint64_t generation = 0;
     Nanos sent_at = Nanos::min(), valid_until = Nanos::min(), retry_at = Nanos::min();

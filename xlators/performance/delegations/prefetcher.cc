@@ -22,27 +22,39 @@ Directory* Prefetcher::visited_parent(const Directory& directory) {
   return parent && parent->visited_at > lane_.now() - walk_timeout ? parent : nullptr;
 }
 
-/// Records the program's position. If it has moved backward, it follows the other order.
+std::size_t Prefetcher::position_in(const Directory& parent, const Gfid& gfid) const {
+  const std::vector<Gfid>& all = subdirectories(parent);
+  for (const std::size_t likely : {parent.next_subdirectory, parent.next_subdirectory - 1})
+    if (likely < all.size() && all[likely] == gfid) return likely;
+  return static_cast<std::size_t>(std::ranges::find(all, gfid) - all.begin());
+}
+
+/// A program follows the other order if it moves backward, or begins where the other order does.
+void Prefetcher::choose_order(const Directory& parent) {
+  const std::size_t position = position_in(parent, current_);
+  if (position + 1 < parent.next_subdirectory) {
+    is_sorted_ = !is_sorted_;
+  } else if (position > 0 && parent.next_subdirectory == 0) {
+    is_sorted_ = !is_sorted_;
+    if (position_in(parent, current_) > 0) is_sorted_ = !is_sorted_;
+  }
+}
+
+/// Records the program's position in the directory and all above it.
 void Prefetcher::visit(Directory& directory) {
   constexpr int depth_max = 256;
   current_ = directory.gfid;
-  if (Directory* parent = visited_parent(directory)) {
+  if (const Directory* parent = visited_parent(directory)) {
     if (descended_at_ < lane_.now() - walk_timeout) tried_.clear();
     descended_at_ = lane_.now();
-    const auto position = [&] {
-      const std::vector<Gfid>& all = subdirectories(*parent);
-      const std::size_t next = parent->next_subdirectory;
-      for (const std::size_t likely : {next, next - 1})
-        if (likely < all.size() && all[likely] == current_) return likely;
-      return static_cast<std::size_t>(std::ranges::find(all, current_) - all.begin());
-    };
-    if (position() + 1 < parent->next_subdirectory) is_sorted_ = !is_sorted_;
-    const std::size_t next = position() + 1;
-    if (std::exchange(parent->next_subdirectory, next) != next) directory.next_subdirectory = 0;
+    choose_order(*parent);
+    if (position_in(*parent, current_) + 1 != parent->next_subdirectory)
+      directory.next_subdirectory = 0;
   }
   Directory* at = &directory;
   for (int depth = 0; at && depth < depth_max; ++depth) {
     Directory* parent = visited_parent(*at);
+    if (parent) parent->next_subdirectory = position_in(*parent, at->gfid) + 1;
     at->visited_at = lane_.now();
     cache_.touch(*at);
     at = parent;

@@ -38,6 +38,8 @@ class Prefetcher {
     return is_sorted_ ? directory.sorted_subdirectories : directory.subdirectories;
   }
   Directory* visited_parent(const Directory& directory);
+  std::size_t position_in(const Directory& parent, const Gfid& gfid) const;
+  void choose_order(const Directory& parent);
   void visit(Directory& directory);
   bool extend(Window& window, const Directory& directory, std::size_t first);
   void schedule();

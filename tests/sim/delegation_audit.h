@@ -1,0 +1,105 @@
+// Checks on a brick that no fop passes features/delegations against a delegation in force.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/xlator.h"
+#include "protocol/delegation.h"
+#include "tests/sim/trace.h"
+
+namespace ashlar::sim {
+
+/// What one brick has promised, reconstructed from its replies alone. It outlives the brick's
+/// restarts, as the clients' trust does.
+class DelegationLedger {
+ public:
+  struct Access {
+    std::string_view fop;
+    bool is_change = false;
+    std::vector<Gfid> objects;
+  };
+
+  DelegationLedger(Lane& lane, Trace& trace, const bool& is_calm)
+      : lane_(lane), trace_(trace), is_calm_(is_calm) {}
+
+  /// A restarted brick delays only changes.
+  void restarted();
+  void renewing(const Call& call, const Dict& request);
+  void renewed(const Call& call, Nanos arrived, const Dict& reply);
+  void granted(const Call& call, const Lease& request);
+  void listed(const Gfid& directory, bool is_first, const std::vector<DirEntry>& entries);
+  void passed(const Call& call, const Access& access);
+  void answered(std::string_view fop, Nanos arrived);
+
+ private:
+  struct Grant {
+    std::set<Gfid> objects;
+    bool is_write = false;
+    Nanos usable_until{0}, recalled_at = never;
+  };
+  struct Holder {
+    std::string connection;
+    Nanos lease_end{0};
+    std::map<delegation::Id, Grant> grants;
+    std::set<delegation::Id> returned;
+  };
+
+  Holder& holder_of(const Call& call);
+
+  Lane& lane_;
+  Trace& trace_;
+  const bool& is_calm_;
+  std::map<std::string, Holder> holders_;
+  std::map<Gfid, std::set<Gfid>> entries_;
+};
+
+/// Stands once directly above features/delegations, and once directly below it.
+class DelegationAudit final : public EveryFopXlator<DelegationAudit> {
+ public:
+  using EveryFopXlator<DelegationAudit>::EveryFopXlator;
+
+  template <class F>
+  Result<typename F::Reply> every(Call& call, F& op) {
+    if (!ledger || !call.client) return next(call, op);
+    return is_above ? above(call, op) : below(call, op);
+  }
+
+  DelegationLedger* ledger = nullptr;
+  bool is_above = false;
+
+ private:
+  template <class F>
+  Result<typename F::Reply> above(Call& call, F& op) {
+    const Nanos arrived = lane().now();
+    if constexpr (std::same_as<F, Ipc>) ledger->renewing(call, op.xdata);
+    Result<typename F::Reply> reply = next(call, op);
+    if (delegation::is_change(op) || std::same_as<F, Lookup>) ledger->answered(F::name, arrived);
+    if (!reply || !reply->xdata.contains(delegation::granted_key)) return reply;
+    if constexpr (std::same_as<F, Ipc>) ledger->renewed(call, arrived, reply->xdata);
+    if constexpr (std::same_as<F, Lease>) ledger->granted(call, op);
+    return reply;
+  }
+
+  /// The translator's own requests have no call id.
+  template <class F>
+  Result<typename F::Reply> below(Call& call, F& op) {
+    bool is_exempt = call.id == 0 || AnyOf<F, Flush, Statfs, Ipc>;
+    if constexpr (requires { op.flock; }) is_exempt |= op.flock.type == Flock::unlock;
+    if constexpr (requires { op.basename; }) is_exempt |= op.cmd == EntrylkCmd::unlock;
+    DelegationLedger::Access access{.fop = F::name, .is_change = delegation::is_change(op)};
+    if (const Inode* inode = target_inode(op)) access.objects.push_back(inode->gfid());
+    if constexpr (LocFop<F>) access.objects.push_back(op.loc.pargfid());
+    if constexpr (AnyOf<F, Rename, Link>) access.objects.push_back(op.to.pargfid());
+    if (!is_exempt) ledger->passed(call, access);
+    Result<typename F::Reply> reply = next(call, op);
+    if constexpr (std::same_as<F, Readdirp>)
+      if (reply && call.id == 0 && !op.fd->is_anonymous())
+        ledger->listed(op.fd->gfid(), op.offset == 0, reply->entries);
+    return reply;
+  }
+};
+
+}  // namespace ashlar::sim

@@ -1,0 +1,43 @@
+// What applications do in addition on volumes with delegations.
+#include "tests/sim/worker.h"
+
+namespace ashlar::sim {
+
+/// A listing acquires a directory. Other workers change the root meanwhile.
+void Worker::acquire_directories() {
+  if (draw(2) == 0) session_->list(session_->root());
+  for (const char* name : {"d", "e"}) {
+    const auto place = session_->find(domain_->name + name);
+    if (place && !place->stat)
+      make(domain_->name + name, true);
+    else if (place && place->stat->is_dir() && draw(4) > 0)
+      session_->list(place->loc.inode);
+  }
+}
+
+/// The model has no times, so the cached attributes are compared with those of the bricks.
+void Worker::compare_with_bricks() {
+  for (const auto& [path, gfid] : domain_->states().begin()->names) {
+    const auto place = session_->find(path);
+    if (!place || !place->stat) continue;
+    Lookup uncached{.loc = place->loc};
+    uncached.xdata.set_int(DictKey("sim.uncached"), 1);
+    const auto real = session_->send(uncached);
+    const Iatt& seen = *place->stat;
+    if (real && (seen.mtime != real->stat.mtime || seen.ctime != real->stat.ctime ||
+                 seen.nlink != real->stat.nlink || seen.mode != real->stat.mode))
+      cluster_.trace().wrong("{} has cached times, links or a mode of {} that the bricks lack",
+                             user_, path);
+  }
+}
+
+/// Until the sync, any of the changes that the client has logged may be lost with it.
+void Worker::sync_logged_changes() {
+  const auto opened = session_->send(Opendir{.loc = Loc::of(session_->root())});
+  const Result<XdataReply> synced =
+      opened ? session_->send(Fsyncdir{.fd = opened->fd}) : std::unexpected(opened.error());
+  said("fsync of the root", synced ? nullptr : &synced.error());
+  if (!synced) domain_->doubt_since_checkpoint();
+}
+
+}  // namespace ashlar::sim

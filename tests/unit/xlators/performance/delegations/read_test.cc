@@ -1,0 +1,283 @@
+// Read delegations: what they save, and that no client ever sees an old state.
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "core/acl.h"
+#include "volume_test.h"
+
+namespace ashlar::delegation_test {
+namespace {
+
+using Names = std::vector<std::string>;
+
+class ReadTreeTest : public VolumeTest, public testing::WithParamInterface<const char*> {};
+INSTANTIATE_TEST_SUITE_P(Layouts, ReadTreeTest, testing::Values("replica3", "2x3", "4+2"));
+
+TEST_P(ReadTreeTest, ATreeTakesFewRoundTripsAndThenNone) {
+  run(GetParam(), [&] {
+    App writer = mount("writer");
+    const std::size_t entries = writer.untar(writer.mkdir(writer.name("t")), 3);
+    EXPECT_LT(counter(writer, "misses"), entries / 8);
+    unmount(writer);
+    App lister = mount("lister"), reader = mount("reader");
+    lister.sorts = true;
+    const auto list = [&] { return lister.walk(lister.at("t").inode, {}); };
+    const auto read = [&, top = reader.at("t").inode] {
+      return reader.walk(top, [&](const Loc& loc, const Iatt& stat) {
+        if (stat.is_regular()) {
+          EXPECT_EQ(reader.read(loc), "content");
+        }
+      });
+    };
+    EXPECT_LE(round_trips_per_entry(list), std::string(GetParam()) == "replica3" ? 0.15 : 0.22);
+    EXPECT_LE(round_trips_per_entry(read), 0.3);
+    this_fiber::sleep_for(1min);
+    EXPECT_EQ(fops_of([&] { EXPECT_EQ(read(), entries); }), 0u);
+    // The client's own changes leave its cache in use.
+    const std::uint64_t misses = counter(reader, "misses");
+    reader.walk(reader.at("t").inode,
+                [&](const Loc& loc, const Iatt&) { reader.chmod(loc.inode, 0750); });
+    reader.walk(reader.at("t").inode, {}, [&](const Loc& loc, const Iatt& stat) {
+      EXPECT_EQ(reader.send(Lookup{.loc = loc}).stat.mode & 07777, 0750u);
+      if (stat.is_dir())
+        reader.send(Rmdir{.loc = loc});
+      else
+        reader.send(Unlink{.loc = loc});
+    });
+    EXPECT_LE(counter(reader, "misses") - misses, 2u);
+    EXPECT_EQ(counter(reader, "recalls"), 0u);
+    EXPECT_EQ(lister.names("t"), Names{});
+  });
+}
+
+class ReadDelegationTest : public VolumeTest {
+ public:
+  /// `holder` has the directory d with the file f in its cache. `other` does not cache.
+  void share(const std::string& layout, const std::function<void(App& holder, App& other)>& body) {
+    run(layout, [&] {
+      App other = mount("other", "off"), holder = mount("holder");
+      other.create(Loc::of(other.mkdir(other.name("d")), "f"), "old");
+      hold(holder);
+      body(holder, other);
+    });
+  }
+  void hold(App& holder) {
+    this_fiber::sleep_for(61s);
+    holder.list(holder.root());
+    holder.list(holder.at("d").inode);
+    EXPECT_EQ(fops_of([&] { EXPECT_EQ(holder.error_of("d/absent"), Errno::noent); }), 0u);
+    // The lease is renewed.
+    EXPECT_EQ(holder.error_of("d/absent"), Errno::noent);
+    this_fiber::sleep_for(2 * round_trip);
+  }
+  static std::string xattr(App& app, const std::string& path, const std::string& name) {
+    const auto reply = app.attempt(Getxattr{.loc = app.at(path), .name_ = name});
+    return reply ? std::string(reply->dict.get_bytes(name).value_or("?")) : "none";
+  }
+  static void set_xattr(App& app, const std::string& path, const std::string& name,
+                        const std::string& value) {
+    Setxattr op{.loc = app.at(path)};
+    op.dict.set_bytes(DictKey(name), value);
+    app.send(op);
+  }
+};
+
+TEST_F(ReadDelegationTest, EveryKindOfChangeByAnotherClientIsSeenAtOnce) {
+  share("replica3", [&](App& holder, App& other) {
+    EXPECT_EQ(holder.read("d/f"), "old");
+    EXPECT_LT(time_of([&] { other.overwrite("d/f", "new"); }), 15 * round_trip);
+    EXPECT_EQ(holder.read("d/f"), "new");
+    hold(holder);
+    other.create(other.name("d/g"), "x");
+    EXPECT_EQ(holder.names("d"), (Names{"f", "g"}));
+    hold(holder);
+    other.chmod(other.at("d/f").inode, 0400);
+    EXPECT_EQ(holder.stat("d/f"), other.stat("d/f"));
+    hold(holder);
+    set_xattr(other, "d/f", "user.DOSATTRIB", "x");
+    EXPECT_EQ(xattr(holder, "d/f", "user.DOSATTRIB"), "x");
+    other.send(Link{.from = other.at("d/f"), .to = other.name("link")});
+    hold(holder);
+    other.send(Unlink{.loc = other.name("link")});
+    EXPECT_EQ(holder.stat("d/f").nlink, 1u);
+    hold(holder);
+    const InodePtr directory = holder.at("d").inode;
+    other.send(Rename{.from = other.name("d"), .to = other.name("e")});
+    EXPECT_EQ(holder.send(Stat{.loc = Loc::of(directory)}).stat, other.stat("e"));
+  });
+}
+
+TEST_F(ReadDelegationTest, OwnChangesLeaveTheCacheEqualToTheBricks) {
+  share("2x3", [&](App& holder, App& other) {
+    const auto expect_same = [&] {
+      EXPECT_EQ(holder.names("d"), other.names("d"));
+      for (const std::string& path : {std::string("d"), "d/" + other.names("d").back()}) {
+        Iatt cached = holder.stat(path), real = other.stat(path);
+        cached.dev = real.dev;
+        EXPECT_EQ(cached, real) << path;
+      }
+    };
+    holder.create(holder.name("d/g"), "x");
+    expect_same();
+    holder.send(Rename{.from = holder.name("d/g"), .to = holder.name("d/f")});
+    expect_same();
+    EXPECT_EQ(holder.read("d/f"), "x");
+    holder.mkdir(holder.name("d/sub"));
+    expect_same();
+    holder.send(Rmdir{.loc = holder.name("d/sub")});
+    expect_same();
+  });
+}
+
+TEST_F(ReadDelegationTest, XattrsAndSambasNameSearchAreCached) {
+  share("replica3", [&](App& holder, App& other) {
+    set_xattr(other, "d/f", "security.NTACL", "acl");
+    set_xattr(other, "d", "user.large", std::string(20000, 'x'));
+    hold(holder);
+    EXPECT_EQ(fops_of([&] {
+                EXPECT_EQ(xattr(holder, "d/f", "security.NTACL"), "acl");
+                EXPECT_EQ(xattr(holder, "d/f", "user.DOSATTRIB"), "none");
+                EXPECT_EQ(xattr(holder, "d/f", "system.posix_acl_access"), "none");
+                EXPECT_EQ(xattr(holder, "d", "glusterfs.get_real_filename:F"), "f");
+              }),
+              0u);
+    EXPECT_EQ(xattr(holder, "d", "user.large").size(), 20000u);
+  });
+}
+
+TEST_F(ReadDelegationTest, ModesAndAclsDecideAsOnTheBricks) {
+  share("1", [&](App& holder, App& other) {
+    const Acl acl({{Acl::user_obj, 6},
+                   {Acl::user, 0, 1001},
+                   {Acl::user, 4, 1002},
+                   {Acl::group_obj, 0},
+                   {Acl::mask, 4},
+                   {Acl::other, 4}});
+    set_xattr(other, "d/f", "system.posix_acl_access", acl.xattr());
+    hold(holder);
+    holder.uid = 1001;
+    EXPECT_EQ(holder.attempt(Open{.loc = holder.at("d/f")}).error(), Errno::acces);
+    holder.uid = 1002;
+    EXPECT_EQ(fops_of([&] { holder.send(Open{.loc = holder.at("d/f")}); }), 0u);
+    holder.uid = 0;
+    holder.chmod(holder.at("d").inode, 0700);
+    holder.uid = 1002;
+    EXPECT_EQ(holder.error_of("d/absent"), Errno::acces);
+  });
+}
+
+TEST_F(ReadDelegationTest, AnOpenFileOutlivesItsName) {
+  share("replica3", [&](App& holder, App& other) {
+    for (App* remover : {&other, &holder}) {
+      for (const Nanos delay : {Nanos(0), Nanos(1min)}) {
+        const FdPtr fd = holder.send(Open{.loc = holder.at("d/f")}).fd;
+        this_fiber::sleep_for(delay);
+        remover->send(Unlink{.loc = remover->name("d/f")});
+        EXPECT_EQ(holder.read(fd), "old");
+        other.create(other.name("d/f"), "old");
+        hold(holder);
+      }
+    }
+  });
+}
+
+TEST_F(ReadDelegationTest, OnlyAHolderThatIsCutOffDelaysAChangeAndOnlyForTheLease) {
+  share("replica3", [&](App& holder, App& other) {
+    const InodePtr file = other.at("d/f").inode;
+    const Loc name = holder.name("d/f");
+    cut_off("holder");
+    const Nanos delay = time_of([&] { other.chmod(file, 0400); });
+    EXPECT_GT(delay, 1s);
+    EXPECT_LT(delay, 4s + 4 * round_trip);
+    EXPECT_FALSE(holder.attempt(Lookup{.loc = name}));
+  });
+}
+
+TEST_F(ReadDelegationTest, AnIdleHolderDelaysNobodyAndStillLearnsOfTheChange) {
+  share("1", [&](App& holder, App& other) {
+    const InodePtr file = other.at("d/f").inode;
+    this_fiber::sleep_for(5s);
+    EXPECT_LT(time_of([&] { other.chmod(file, 0400); }), 1.5 * round_trip);
+    EXPECT_EQ(holder.stat("d/f").mode & 0777, 0400u);
+  });
+}
+
+TEST_F(ReadDelegationTest, ARestartedBrickWaitsOnlyForHoldersThatHaveNotReconnected) {
+  share("1", [&](App& holder, App& other) {
+    const InodePtr file = other.at("d/f").inode;
+    const auto change_after_restart = [&] {
+      stop_brick(0);
+      start_brick(0);
+      return time_of([&] { other.chmod(file, 0400); });
+    };
+    EXPECT_LT(change_after_restart(), 2s);
+    hold(holder);
+    cut_off("holder");
+    EXPECT_GT(change_after_restart(), 3s);
+    this_fiber::sleep_for(5s);
+    EXPECT_LT(change_after_restart(), 2s);
+  });
+}
+
+TEST_F(ReadDelegationTest, AListingContinuesWithoutItsDelegationAndOnAnotherFd) {
+  share("2x3", [&](App& holder, App& other) {
+    for (int i = 0; i < 9; ++i)
+      other.send(Symlink{.loc = other.name("d/" + std::to_string(i)), .linkname = "x"});
+    hold(holder);
+    const Loc directory = holder.at("d");
+    const FdPtr fd = holder.send(Opendir{.loc = directory}).fd;
+    const auto first = holder.send(Readdirp{.fd = fd, .size = 1000}).entries;
+    other.chmod(other.at("d").inode, 0700);
+    for (const FdPtr& next : {fd, holder.send(Opendir{.loc = directory}).fd}) {
+      std::size_t count = first.size();
+      for (auto page = first; !page.empty(); count += page.size())
+        page = holder.send(Readdirp{.fd = next, .offset = page.back().d_off, .size = 1000}).entries;
+      EXPECT_EQ(count, 12u);
+    }
+  });
+}
+
+TEST_F(ReadDelegationTest, NothingIsDelegatedWhileItNeedsHealOrIdentitiesAreMapped) {
+  share("replica3", [&](App& holder, App& other) {
+    const auto is_cached = [&] {
+      this_fiber::sleep_for(61s);
+      holder.names("d");
+      return fops_of([&] { holder.names("d"); }) == 0;
+    };
+    set_brick_option("server.manage-gids", "on");
+    EXPECT_FALSE(is_cached());
+    set_brick_option("server.manage-gids", "off");
+    holder.list(holder.root());
+    stop_brick(2);
+    other.overwrite("d/f", "new");
+    start_brick(2);
+    EXPECT_FALSE(is_cached());
+    EXPECT_EQ(holder.read("d/f"), "new");
+  });
+}
+
+TEST_F(ReadDelegationTest, TheCacheStaysWithinItsSize) {
+  volume.options["performance.delegation-cache-size"] = "1MB";
+  run("1", [&] {
+    App app = mount("app");
+    for (int i = 0; i < 6; ++i) {
+      const InodePtr directory = app.mkdir(app.name(std::to_string(i)));
+      app.create(Loc::of(directory, "f"), std::string(300 << 10, 'x'));
+      for (int k = 0; k < 90; ++k)
+        app.send(Symlink{.loc = Loc::of(directory, std::to_string(k)), .linkname = "x"});
+    }
+    EXPECT_EQ(app.walk(app.root(),
+                       [&](const Loc& loc, const Iatt& stat) {
+                         if (stat.is_regular()) {
+                           EXPECT_EQ(app.read(loc).size(), 300u << 10);
+                         }
+                       }),
+              6u * 92);
+    EXPECT_GT(counter(app, "content-bytes"), 0u);
+    EXPECT_LE(counter(app, "metadata-bytes") + counter(app, "content-bytes"), 1u << 20);
+  });
+}
+
+}  // namespace
+}  // namespace ashlar::delegation_test
