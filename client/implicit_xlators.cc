@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "client/delegation_options.h"
+
 namespace ashlar {
 namespace {
 
@@ -62,8 +64,16 @@ std::span<const ImplicitXlator> implicit_xlators() {
   static const std::vector<ImplicitXlator> rules = {
       // Bricks.
       {.type = "features/accounting", .anchor_type = "storage/posix", .options = &accounting_options},
+      {.type = "features/delegations",
+       .anchor_type = "features/index",
+       .options = &brick_delegation_options},
 
       // Clients.
+      {.type = "performance/delegations",
+       .place = ImplicitXlator::Place::below,
+       .anchor_type = "features/utime",
+       .options = &client_delegation_options,
+       .talks_to_bricks = true},
       {.type = "performance/sequential-read",
        .anchor_type = "performance/write-behind",
        .options = &sequential_read_options},
@@ -93,6 +103,9 @@ void add_implicit_xlators(GraphSpec& spec, const Arguments& arguments,
     const auto anchor = spec.begin() + (found - spec.data());
     if (rule.place == ImplicitXlator::Place::below) {
       added.children = std::exchange(anchor->children, {added.name});
+      for (const XlatorSpec& one : spec)
+        if (rule.talks_to_bricks && one.type == "protocol/client")
+          added.children.push_back(one.name);
       spec.insert(anchor, std::move(added));
     } else {
       for (XlatorSpec& one : spec) std::ranges::replace(one.children, anchor->name, added.name);

@@ -40,6 +40,8 @@ struct Shape {
   /// Power fails right after a sync, when a step that depends on the sync has just begun.
   bool fails_after_sync = false;
   Guarantee guarantee = Guarantee::crashes;
+  /// The clients' performance.delegations. Empty: the graphs lack these translators.
+  std::string delegations = {};
 
   bool has_disk_faults() const { return guarantee != Guarantee::crashes; }
   bool allows_hard_links() const { return has_links || !has_redundancy(); }

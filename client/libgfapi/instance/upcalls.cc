@@ -78,7 +78,19 @@ void Upcalls::handle_event(const Event& event, CallbackThread& callbacks) {
   }
 }
 
+/// A brick reports changes only of objects that the client has recently asked it for, so a program
+/// with a cache of its own must not get its answers from another cache.
+void Upcalls::disable_delegations() {
+  if (has_disabled_delegations_.exchange(true)) return;
+  const Result<Void> done = instance_.serve([](Request& request) -> Result<Void> {
+    request.volume().set_option({.pattern = "*-delegations", .key = "mode", .value = "off"});
+    return Void{};
+  });
+  has_disabled_delegations_ = done.has_value();
+}
+
 void Upcalls::listen(std::uint32_t events, glfs_upcall_cbk callback, void* data) {
+  if (events & GLFS_EVENT_INODE_INVALIDATE) disable_delegations();
   std::lock_guard lock(mutex_);
   wanted_ |= events;
   callback_ = callback;
@@ -94,6 +106,7 @@ std::uint32_t Upcalls::ignore(std::uint32_t events) {
 }
 
 glfs_upcall* Upcalls::next() {
+  disable_delegations();
   std::lock_guard lock(mutex_);
   is_polled_ = true;
   if (queue_.empty()) return nullptr;

@@ -1,6 +1,7 @@
 // Delivery of upcalls to a libgfapi program.
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <mutex>
 
@@ -35,8 +36,10 @@ class Upcalls {
   static constexpr std::size_t queue_max = 16384;
 
   glfs_upcall* make(const Event& event) const;
+  void disable_delegations();
 
   Instance& instance_;
+  std::atomic<bool> has_disabled_delegations_ = false;
   std::mutex mutex_;
   std::uint32_t wanted_ = 0;
   glfs_upcall_cbk callback_ = nullptr;
