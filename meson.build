@@ -74,7 +74,8 @@ subdir('docs/man')
 if get_option('tests')
   # What is tested is optimised. The tests themselves compile faster with little of it.
   # What a function calls its variables, a neighbour that is compiled with it may call a helper.
-  test_args = pic_args + ['-Wno-shadow', '-fmacro-prefix-map=' + meson.project_source_root() + '/='] + (get_option('optimization') == '3' ? ['-O1'] : [])
+  test_args = pic_args + ['-Wno-shadow', '-fmacro-prefix-map=' + meson.project_source_root() + '/=']
+  test_args += get_option('optimization') == '3' ? ['-Og', '-Wno-frame-larger-than'] : []
   gtest_dep = declare_dependency(dependencies: dependency('gtest'), compile_args: test_args)
   gmock_dep = dependency('gmock')
   gtest_main_dep = declare_dependency(dependencies: dependency('gtest_main'), compile_args: test_args)
