@@ -141,8 +141,7 @@ LockOutcome try_lock(ChildGroup& group, BrickLock& lock, ChildSet targets) {
     const Dict& xdata = (*answers[child])->xdata;
     outcome.counted[child] = counters_in(xdata);
     if (outcome.counted[child]) group[child].supports_compound = true;
-    if (xdata.contains(compound_keys::has_steps))
-      group[child].supports_compound = group[child].supports_steps = true;
+    if (xdata.contains(compound_keys::has_steps)) group[child].supports_steps = true;
   }
   return outcome;
 }
