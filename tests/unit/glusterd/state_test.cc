@@ -168,13 +168,12 @@ TEST(State, NewKeysComeFirstAndSetOnesKeepTheirPlace) {
   EXPECT_EQ(dist.volume.options.at("user.note"), "hello world");
 }
 
-TEST(State, AStartedVolumeRefusesWhatNeedsItStopped) {
+TEST(State, AStartedVolumeTakesTheOptionsOfIoEngines) {
   ClusterState state = two_volumes();
   must(state, set("dist", "storage.linux-aio", "on"));
   must(state, StartVolume{"dist"});
-  EXPECT_EQ(refusal(state, set("dist", "storage.linux-aio", "off")),
-            "Changing 'storage.linux-aio' is not supported when the volume is in started state. "
-            "Please stop the volume first.");
+  EXPECT_EQ(refusal(state, set("dist", "storage.linux-aio", "off")), "");
+  EXPECT_EQ(refusal(state, set("dist", "storage.linux-io_uring", "on")), "");
 }
 
 TEST(State, DebugTranslatorsTellThatARestartIsDue) {
