@@ -68,7 +68,8 @@ Outcome<Json> execute(Services& services, RemoteBrickOp& remote_op, const Json& 
   if (remote_op.action == brick_action::is_online)
     return Json{{"is_online", services.bricks.is_online(volume.name, first)}};
   if (remote_op.action == brick_action::has_volume_id)
-    return Json{{"is_marked", offload([&] { return has_volume_id(first.path); })}};
+    return Json{{"is_marked", offload([&] { return has_volume_id(first.path); })},
+                {"is_on_root", offload([&] { return is_on_root_file_system(first.path); })}};
   if (remote_op.action == brick_action::has_shards)
     return Json{{"has_shards", offload([&] { return has_shards(remote_op.bricks); })}};
   if (remote_op.action == brick_action::check) {

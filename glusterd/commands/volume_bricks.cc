@@ -116,16 +116,20 @@ Json done_with(std::string_view operation) {
 }
 
 // A brick that moves onto the root file system most likely lacks its disk.
-bool moves_to_root(const Brick& old, const Brick& fresh) {
-  return fresh.mount_dir == fresh.real_path && !old.mount_dir.empty() &&
-         old.mount_dir != old.real_path;
+bool moves_to_root(Services& services, const Brick& old, const Brick& fresh) {
+  if (old.mount_dir.empty() || old.mount_dir == old.real_path) return false;
+  if (services.bricks.is_local(fresh))
+    return offload([&] { return is_on_root_file_system(fresh.path); });
+  const auto answers = services.bricks.run_on_peers(brick_action::has_volume_id, Volume{}, {fresh});
+  return answers && !answers->empty() && flag_in(answers->front(), "is_on_root");
 }
 
 // The syntax of replace-brick requires `force`, so the word cannot mean that the administrator
 // wants the root file system.
-Json replaced_with(std::string_view operation, const Brick& old, const Brick& fresh) {
+Json replaced_with(Services& services, std::string_view operation, const Brick& old,
+                   const Brick& fresh) {
   Json done = done_with(operation);
-  if (moves_to_root(old, fresh))
+  if (moves_to_root(services, old, fresh))
     done["warning"] = fmt::format(
         "{} is on the root file system, which self-heal may now fill. If its disk is not mounted, "
         "stop the brick with 'gluster volume reset-brick', and mount the disk",
@@ -159,8 +163,7 @@ Outcome<Void> check_has_source(Services& services, const Volume& volume, const s
 }
 
 /// Replaces the source brick by the empty directory `command.target` and starts healing it.
-/// force  also if that moves the brick onto the root file system
-Outcome<Void> put_in_place(Services& services, ReplaceBrick& command, bool force) {
+Outcome<Void> put_in_place(Services& services, ReplaceBrick& command) {
   const Volume before = services.cluster.state().find(command.volume)->volume;
   const Brick source = *find_brick(before, command.source);
   const bool is_replicated = before.type == VolumeType::replicate;
@@ -169,11 +172,6 @@ Outcome<Void> put_in_place(Services& services, ReplaceBrick& command, bool force
   const auto exchange = [&]() -> Outcome<Void> {
     TRY_VOID(claim_directories(services, before.id, target, true));
     command.target = target.front();
-    if (!force && moves_to_root(source, command.target))
-      return refuse(
-          fmt::format("The brick {} would now be in the root partition. Mount its disk, or "
-                      "append 'force' to the command",
-                      command.source));
     // Stop the old brick first. It has the same client name as the new one, so self-heal would
     // clear the blame as long as it can reach the old brick.
     services.bricks.stop(before, {source});
@@ -225,8 +223,8 @@ Outcome<Json> replace(Services& services, const Fields& fields) {
   const Brick old =
       *find_brick(services.cluster.state().find(command.volume)->volume, command.source);
   TRY_VOID(check_has_source(services, next.find(command.volume)->volume, target));
-  TRY_VOID(put_in_place(services, command, true));
-  return replaced_with("replace-brick commit force", old, command.target);
+  TRY_VOID(put_in_place(services, command));
+  return replaced_with(services, "replace-brick commit force", old, command.target);
 }
 
 // A brick whose node has left the pool belongs to the node that has its host name now.
@@ -254,11 +252,16 @@ Outcome<Json> reset_commit(Services& services, ReplaceBrick& command, const Bric
         "Brick not available.It may be containing or be contained by an existing "
         "brick.Use 'force' option to override this.");
   }
+  if (!force && moves_to_root(services, old, brick))
+    return refuse(
+        fmt::format("The brick {} would now be in the root partition. Mount its disk, or "
+                    "append 'force' to the command",
+                    command.source));
   command.target = brick;
   const Volume volume = services.cluster.state().find(command.volume)->volume;
   TRY_VOID(check_has_source(services, volume, command.source));
-  TRY_VOID(put_in_place(services, command, force));
-  return replaced_with(force ? "reset-brick commit force" : "reset-brick commit", old,
+  TRY_VOID(put_in_place(services, command));
+  return replaced_with(services, force ? "reset-brick commit force" : "reset-brick commit", old,
                        command.target);
 }
 

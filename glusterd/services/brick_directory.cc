@@ -254,6 +254,12 @@ void release_brick_directory(const std::string& path, const Gfid& volume_id, boo
 
 bool has_volume_id(const std::string& path) { return has_xattr(path, volume_id_xattr); }
 
+bool is_on_root_file_system(const std::string& path) {
+  std::string at = real_path_of(path);
+  while (at != "/" && ::access(at.c_str(), F_OK) != 0) at = parent_of(at);
+  return mount_point_of(at) == "/";
+}
+
 bool has_shards(const std::vector<Brick>& bricks) {
   for (const Brick& brick : bricks) {
     std::error_code error;

@@ -39,6 +39,9 @@ Outcome<Void> add_pending_xattrs(const Brick& brick, const std::vector<std::stri
 /// Whether the directory has a volume-id xattr.
 bool has_volume_id(const std::string& path);
 
+/// Whether the directory is on the root file system, or would be if it were created.
+bool is_on_root_file_system(const std::string& path);
+
 /// Whether any of the bricks has shards in its `.shard` directory.
 bool has_shards(const std::vector<Brick>& bricks);
 
