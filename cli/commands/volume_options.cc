@@ -36,7 +36,9 @@ Parsed parse_group(Session& session, const std::string& volume, const std::strin
 bool confirm_setting(Session& session, std::string_view volume, std::string_view key,
                      std::string_view value) {
   const bool is_off = !option_text::parse_bool(value).value_or(true);
-  if (volume == "all" && key == "cluster.enable-shared-storage" && is_off)
+  // glusterd also accepts the key without its prefix.
+  if (volume == "all" && key.contains("enable-shared-storage") &&
+      option_text::parse_bool(value) != true)
     return session.confirm(
         "Disabling cluster.enable-shared-storage will delete the shared storage "
         "volume(gluster_shared_storage), which is used by snapshot scheduler, geo-replication and "

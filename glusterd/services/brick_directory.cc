@@ -159,7 +159,9 @@ Outcome<Void> prepare_brick(Brick& brick, const std::string& working_directory, 
   if (brick.path.size() >= PATH_MAX) {
     return refuse(fmt::format("brick path {}:{} is too long.", brick.host, brick.path));
   }
-  if (is_inside(brick.real_path, real_path_of(working_directory))) {
+  const std::string own = real_path_of(working_directory);
+  // The bricks of the shared storage volume are the exception.
+  if (is_inside(brick.real_path, own) && !brick.real_path.starts_with(own + "/ss_brick")) {
     return refuse("Brick isn't allowed to be created inside glusterd's working directory.");
   }
   TRY_VOID(make_or_find(brick));

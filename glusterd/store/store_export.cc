@@ -16,10 +16,11 @@ namespace {
 namespace fs = std::filesystem;
 using IsSkipped = bool (*)(std::string_view name);
 
-// Entries that are specific to Ashlar or that the export regenerates.
+// Entries that are specific to Ashlar or that the export regenerates, and the bricks of the shared
+// storage volume, whose copies would lack their xattrs and hard links.
 bool is_not_copied(std::string_view name) {
   constexpr std::string_view names[] = {"pool", "trash", "vols", "peers"};
-  return std::ranges::find(names, name) != std::end(names);
+  return std::ranges::find(names, name) != std::end(names) || name.starts_with("ss_brick");
 }
 
 // Entries that the export regenerates, and runtime files of processes.

@@ -38,6 +38,10 @@ def test_meta_shows_the_graph_and_no_credentials(box):
     assert (active / "vol-replicate-0/subvolumes/1/options/remote-subvolume").read_text() == f"{volume.bricks[1]}\n"
     state = values(active / "vol-replicate-0/private")
     assert (state["up"], state["child_up[2]"], state["quorum-type"]) == ("1", "1", "auto"), state
+    assert (active / "vol-replicate-0/private").read_text().count("child_up[2]") == 1
+    dump = volume.statedump(mount.client_pid())
+    for section in ("cluster/replicate", "xlator.cluster.replicate"):
+        assert f"[{section}.vol-replicate-0]\nchild_count=3\nchild_up[0]=1\npending_key[0]=" in dump
 
     info = (volume.node.state / "vols/vol/info").read_text().splitlines()
     secrets = [line.split("=")[1] for line in info if line.startswith(("username=", "password="))]
@@ -94,6 +98,7 @@ def test_gf_attach_stops_bricks_and_meta_and_statedumps_show_it(box):
     dump = volume.statedump(mount.client_pid())
     section = dump.split("[cluster/disperse.vol-disperse-0]\n")[1].split("\n\n")[0].splitlines()
     assert {"up=1", "childs_up=2", "childs_up_mask=110", "fragment_size=512"} <= set(section), section
+    assert "[xlator.cluster.disperse.vol-disperse-0]\nnodes=3\nredundancy=1\nfragments=2\n" in dump
     assert "[xlator.mount.fuse.itable]\nlru_limit=65536\nactive_size=1\nlru_size=5\n" in dump
     elsewhere = box.local("dumps")
     node.file("/run/gluster/glusterdump.options").write_text(f"all=yes\npath={elsewhere}\n")

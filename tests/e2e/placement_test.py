@@ -68,7 +68,8 @@ def test_nufa_creates_files_on_the_local_brick(box):
         assert [(mounts[1 - index] / str(index) / name).read_text() for name in NAMES] == NAMES
 
     nodes[0].gluster("volume", "rebalance", volume.name, "start", "force")
-    wait_for("the rebalance", lambda: "in progress" not in nodes[0].gluster("volume", "rebalance", "vol", "status").stdout)
+    status = ("volume", "rebalance", volume.name, "status")
+    wait_for("the rebalance", lambda: "in progress" not in nodes[0].gluster(*status).stdout)
     assert files_on(volume.bricks[1] / "0") and files_on(volume.bricks[0] / "0")
 
     volume.set("cluster.local-volume-name", "vol-client-1")

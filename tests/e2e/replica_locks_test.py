@@ -113,7 +113,7 @@ def test_a_fenced_holder_stays_fenced_when_a_brick_returns(box):
     assert new("lock") == 0
     start(volume, mount)
     clients = ("volume", "status", "vol", volume.brick_name(0), "clients")
-    wait_for("both programs", lambda: int(volume.node.gluster(*clients).stdout.split("connected : ")[1].split()[0]) >= 4)
+    wait_for("all clients", lambda: int(volume.node.gluster(*clients).stdout.split("connected : ")[1].split()[0]) >= 4)
     assert old("write bad") == errno.EBUSY and copies(volume) == ["1st"] * 3
     assert new("write 2nd") == 0 and copies(volume) == ["2nd"] * 3
     assert old("write bad") == errno.EBUSY

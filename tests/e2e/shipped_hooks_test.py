@@ -9,7 +9,7 @@ from lib.reexport import Samba
 from lib.shell import CommandFailed, wait_for
 from lib.volume import Volume
 
-SHARED, POINT = "gluster_shared_storage", "/run/gluster/shared_storage"
+STORAGE, POINT = "gluster_shared_storage", "/run/gluster/shared_storage"
 FSTAB = "/dev/sda1 / ext4 defaults 0 1"
 
 
@@ -40,17 +40,20 @@ def test_shared_storage_is_created_mounted_and_deleted(box):
         done = shared_storage(nodes[1], "enable")
         assert done.returncode == 0, done
         for node, etc in zip(nodes, copies):
-            wait_for("the entry", lambda: f"\nlocalhost:/{SHARED} " in (etc / "fstab").read_text())
+            wait_for("the entry", lambda: f"\nlocalhost:/{STORAGE} " in (etc / "fstab").read_text())
             assert is_mounted(node, POINT)
-        assert Volume(nodes[0], SHARED, "").info()["Number of Bricks"] == "1 x 3 = 3"
+        assert Volume(nodes[0], STORAGE, "").info()["Number of Bricks"] == "1 x 3 = 3"
         assert nodes[0].run(["ls", POINT]).stdout == ""
         nodes[0].run(["touch", f"{POINT}/file"])
         assert nodes[3].run(["ls", POINT]).stdout == "file\n"
         with contextlib.suppress(CommandFailed):
-            stranger.mount(nodes[0], SHARED)
+            stranger.mount(nodes[0], STORAGE)
         assert not box.mounts, "a host outside of the pool has mounted the volume"
+        asked = nodes[2].gluster("volume", "set", "all", "enable-shared-storage", "disable", stdin="n\n", options=(),
+                                 check=False)
+        assert "will delete" in asked.stdout and is_mounted(nodes[2], POINT), asked
         done = shared_storage(nodes[2], "disable")
-        assert done.returncode == 0 and SHARED not in nodes[2].gluster("volume", "list").stdout, done
+        assert done.returncode == 0 and STORAGE not in nodes[2].gluster("volume", "list").stdout, done
         assert [(etc / "fstab").read_text() for etc in copies] == [FSTAB + "\n"] * 4
         assert not any(is_mounted(node, POINT) for node in nodes)
 

@@ -57,7 +57,6 @@ void Disperse::dump(StateDump& out) const {
   out.value("up", group_.is_enough(group_.up()) ? 1 : 0);
   out.value("nodes", group_.size());
   out.value("redundancy", options_.redundancy);
-  out.value("fragments", group_.needed());
   out.value("fragment_size", group_.stripe_bytes() / group_.needed());
   out.value("stripe_size", group_.stripe_bytes());
   out.value("childs_up", group_.up().size());
@@ -69,6 +68,14 @@ void Disperse::dump(StateDump& out) const {
   out.value("heal-waiters", heals_.waiting());
   out.value("read-policy", options_.read_policy);
   out.value("quorum-count", options_.quorum_count);
+
+  // The section above is GlusterFS's, and this one Ashlar's own. Scripts read both.
+  out.section("xlator.cluster.disperse." + name());
+  out.value("nodes", group_.size());
+  out.value("redundancy", options_.redundancy);
+  out.value("fragments", group_.needed());
+  out.value("stripe_size", group_.stripe_bytes());
+  out.value("childs_up", group_.up().size());
   out.value("coded_with", group_.codec().variant());
   out.value("locks_kept", locks_.size());
 }

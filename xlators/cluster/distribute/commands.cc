@@ -1,11 +1,13 @@
 // Implements the xattr commands with the rebalance's own code.
 #include "xlators/cluster/distribute/commands.h"
 
+#include <chrono>
 #include <optional>
 #include <vector>
 
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/namespace/lookup.h"
+#include "xlators/cluster/distribute/retry_limits.h"
 
 namespace ashlar::distribute {
 namespace {
@@ -40,18 +42,30 @@ Result<Void> Commands::run(Call& call, const InodePtr& inode, const Dict& xattrs
   return Rebalance(parts_, Rebalance::Command::fix_layout).fix_directory(inode);
 }
 
-Result<Void> Commands::migrate(const InodePtr& inode, bool is_forced) {
+Result<Migrator::Outcome> Commands::try_to_migrate(const InodePtr& inode, bool is_forced) {
   Call call{.pid = pids::rebalance};
   Migrator migrator(parts_.migrator, call, {.even_to_fuller = is_forced});
   TRY(const Child source, parts_.migrator.lookup.relocate(call, inode));
   TRY(const std::vector<Loc> names, migrator.find_names(source, inode->gfid()));
-  if (names.empty()) return raise(Errno::again, "the file was removed or has migrated meanwhile");
+  if (names.empty()) return raise(Errno::again, "it was removed or has migrated meanwhile");
   TRY_VOID(parts_.migrator.directories.refresh_layout(call, names.front().parent));
-  TRY(const Migrator::Outcome outcome, migrator.migrate(names.front()));
-  if (outcome.verdict == Verdict::stays) return raise(Errno::exist);
-  if (outcome.verdict == Verdict::moved) return Void{};
-  log_.warning("{}: not migrated: {}", describe(names.front()), outcome.why);
-  return raise(Errno::busy);
+  return migrator.migrate(names.front());
+}
+
+/// A client that changes the file can cancel its migration, as in a rebalance.
+Result<Void> Commands::migrate(const InodePtr& inode, bool is_forced) {
+  Result<Migrator::Outcome> outcome = try_to_migrate(inode, is_forced);
+  const auto is_canceled = [&] { return !outcome && outcome.error() == Errno::again; };
+  for (int attempt = 1; attempt < retry_limits::migration && is_canceled(); ++attempt) {
+    this_fiber::sleep_for(std::chrono::milliseconds(1 << attempt));
+    outcome = try_to_migrate(inode, is_forced);
+  }
+  if (outcome && outcome->verdict == Verdict::moved) return Void{};
+  if (outcome && outcome->verdict == Verdict::stays) return raise(Errno::exist);
+  log_.warning("<gfid:{}>: not migrated: {}", inode->gfid().text(),
+               outcome ? outcome->why : describe(outcome.error()));
+  // The kernel would turn EAGAIN from a setxattr into EOPNOTSUPP.
+  return outcome || is_canceled() ? raise(Errno::busy) : std::unexpected(outcome.error());
 }
 
 }  // namespace ashlar::distribute

@@ -21,6 +21,7 @@ class Commands : Component {
   Result<Void> run(Call& call, const InodePtr& inode, const Dict& xattrs);
 
  private:
+  Result<Migrator::Outcome> try_to_migrate(const InodePtr& inode, bool is_forced);
   Result<Void> migrate(const InodePtr& inode, bool is_forced);
 
   const RebalanceParts parts_;

@@ -108,13 +108,17 @@ void Replicate::find_out_if_local(std::size_t child) {
 }
 
 void Replicate::dump(StateDump& out) const {
+  const auto dump_children = [&] {
+    out.value("child_count", group_.size());
+    for (std::size_t child = 0; child < group_.size(); ++child) {
+      out.value(fmt::format("child_up[{}]", child), group_[child].is_up ? 1 : 0);
+      out.value(fmt::format("pending_key[{}]", child), group_.names().pending[child]);
+    }
+  };
   out.section("cluster/replicate." + name());
-  out.value("child_count", group_.size());
-  for (std::size_t child = 0; child < group_.size(); ++child) {
-    out.value(fmt::format("child_up[{}]", child), group_[child].is_up ? 1 : 0);
-    out.value(fmt::format("pending_key[{}]", child), group_.names().pending[child]);
+  dump_children();
+  for (std::size_t child = 0; child < group_.size(); ++child)
     out.value(fmt::format("pending_reads[{}]", child), group_[child].reading);
-  }
   out.value("data_self_heal", options_.heals_data() ? 1 : 0);
   out.value("metadata_self_heal", options_.metadata_heal ? 1 : 0);
   out.value("entry_self_heal", options_.entry_heal ? 1 : 0);
@@ -127,6 +131,10 @@ void Replicate::dump(StateDump& out) const {
   out.value("quorum-type", group_.quorum().type_name());
   if (options_.quorum_type == "fixed") out.value("quorum-count", options_.quorum_count);
   out.value("up", group_.quorum().is_met(group_.up()) ? 1 : 0);
+
+  // The section above is GlusterFS's, and this one Ashlar's own. Scripts read both.
+  out.section("xlator.cluster.replicate." + name());
+  dump_children();
   out.value("event_generation", group_.generation());
   out.value("eager_locks", locks_.size());
   out.value("heal_crawls", daemon_.counts().crawls);

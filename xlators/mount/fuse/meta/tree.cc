@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <fstream>
+#include <set>
 #include <utility>
 
 #include "core/log.h"
@@ -36,19 +37,21 @@ std::string as_file_name(std::string name) {
   return name;
 }
 
-/// The statedump sections of a translator or of the bridge, as "key = value" lines.
+/// The statedump sections of a translator or of the bridge, as "key = value" lines. A line that
+/// several sections have appears once, because scripts search the whole file for a key.
 template <class Source>
 MetaEntry private_file(const Source& source) {
   return meta_file([&source] {
     StateDump dump;
     source.dump(dump);
     std::string text;
+    std::set<std::string> shown = {"\n"};
     for (std::string_view rest = dump.text(); !rest.empty();) {
       std::string line(rest.substr(0, rest.find('\n') + 1));
       rest.remove_prefix(line.size());
       if (const std::size_t equals = line.find('='); equals != std::string::npos)
         line.replace(equals, 1, " = ");
-      if (line != "\n") text += line;
+      if (shown.insert(line).second) text += line;
     }
     return text;
   });
