@@ -124,10 +124,11 @@ def test_limits_hold_across_a_pool_whose_first_node_fails(box):
     volume = PoolVolume.across(nodes)
     mount = nodes[1].mount(nodes[1], volume.name)
     quota(volume, "enable")
-    quota(volume, "limit-usage", "/", "40MB")
     for number in range(30):
         (mount / f"file{number}").write_bytes(bytes(MIB))
-    wait_for("the exchange", lambda: os.statvfs(mount.path).f_bavail * os.statvfs(mount.path).f_frsize == 10 * MIB)
+    quota(volume, "limit-usage", "/", "40MB")
+    status = os.statvfs(mount.path)
+    assert status.f_bavail * status.f_frsize == 10 * MIB, status
     survivor = next(name for name in os.listdir(volume.bricks[1]) if name.startswith("file"))
     for pid in (nodes[0].glusterd_pid(), volume.brick_pid(0)):
         os.kill(pid, signal.SIGKILL)
