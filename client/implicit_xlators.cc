@@ -63,7 +63,9 @@ std::optional<OptionMap> new_files_options(const XlatorSpec& write_behind, const
 std::span<const ImplicitXlator> implicit_xlators() {
   static const std::vector<ImplicitXlator> rules = {
       // Bricks.
-      {.type = "features/accounting", .anchor_type = "storage/posix", .options = &accounting_options},
+      {.type = "features/accounting",
+       .anchor_type = "storage/posix",
+       .options = &accounting_options},
       {.type = "features/delegations",
        .anchor_type = "features/index",
        .options = &brick_delegation_options},

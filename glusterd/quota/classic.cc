@@ -54,8 +54,9 @@ Result<std::int64_t> bytes_below(const Brick& brick, const std::string& path) {
 }
 
 /// Returns the warning about one limit, if the directory would exceed it.
-Result<std::optional<QuotaWarning>> warning_for(const Volume& volume, const std::vector<Brick>& local_bricks,
-                                const QuotaLimit& limit) {
+Result<std::optional<QuotaWarning>> warning_for(const Volume& volume,
+                                                const std::vector<Brick>& local_bricks,
+                                                const QuotaLimit& limit) {
   std::int64_t hard = 0;
   double bytes = 0;
   std::size_t sets_seen = 0;

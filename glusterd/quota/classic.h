@@ -26,8 +26,8 @@ struct QuotaWarning {
 /// GlusterFS counts allocated blocks instead, and no shards. The usage is extrapolated from
 /// `local_bricks`, whose limited directories are walked.
 std::vector<QuotaWarning> classic_quota_warnings(const Volume& volume,
-                                                const std::vector<Brick>& local_bricks,
-                                                const std::string& volume_directory);
+                                                 const std::vector<Brick>& local_bricks,
+                                                 const std::string& volume_directory);
 
 /// Returns a shell script that enables quota under GlusterFS and sets the record's limits.
 std::string restore_quota_script(const VolumeRecord& record,

@@ -151,6 +151,7 @@ struct ResetUuid {
 using Command =
     std::variant<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks,
                  Decommission, ReplaceBrick, RemoveThinArbiter, DeleteSnapshot, SetOptions,
-                 ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume, ResetUuid, SetBitrot, SwitchQuota, SetQuotaLimits>;
+                 ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume, ResetUuid,
+                 SetBitrot, SwitchQuota, SetQuotaLimits>;
 
 }  // namespace ashlar::glusterd

@@ -5,8 +5,8 @@
 #include <algorithm>
 
 #include "glusterd/store/checksum.h"
-#include "glusterd/store/snapshot_records.h"
 #include "glusterd/store/quota_file.h"
+#include "glusterd/store/snapshot_records.h"
 #include "glusterd/store/store.h"
 #include "glusterd/store/volfile_set.h"
 #include "glusterd/store/volume_text.h"

@@ -248,8 +248,7 @@ TEST_F(Operations, WhatIsNotKnownOrNotWellFormedIsRefused) {
     EXPECT_NE(error(op::volume_create, {{"volname", "v"}}).find("\"bricks\""), std::string::npos);
   });
   const std::string history = text_of(settings_.log_directory + "/cmd_history.log");
-  EXPECT_NE(history.find("nfs-ganesha : FAILED : nfs-ganesha is not supported"),
-            std::string::npos);
+  EXPECT_NE(history.find("nfs-ganesha : FAILED : nfs-ganesha is not supported"), std::string::npos);
 }
 
 TEST_F(Operations, TheNodeKnowsItselfAndNoPeers) {
