@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <ranges>
 
-#include "glusterd/commands/brick_rules.h"
+#include "glusterd/commands/checks/brick_rules.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/state_text.h"

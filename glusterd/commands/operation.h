@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "glusterd/commands/checks/graph_check.h"
 #include "glusterd/commands/fields.h"
-#include "glusterd/commands/graph_check.h"
 #include "glusterd/commands/orphan_rollback.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/pool/pool.h"

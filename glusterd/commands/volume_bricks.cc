@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "glusterd/commands/brick_rules.h"
+#include "glusterd/commands/checks/brick_rules.h"
 #include "glusterd/commands/new_bricks.h"
 #include "glusterd/commands/new_replicas.h"
 #include "glusterd/commands/peer.h"

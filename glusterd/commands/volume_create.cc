@@ -1,7 +1,7 @@
 // Handler of volume create. It claims the brick directories, then commits the new volume.
 #include <fmt/format.h>
 
-#include "glusterd/commands/brick_rules.h"
+#include "glusterd/commands/checks/brick_rules.h"
 #include "glusterd/commands/new_bricks.h"
 
 namespace ashlar::glusterd {

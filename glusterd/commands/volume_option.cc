@@ -5,8 +5,8 @@
 #include <cstring>
 #include <optional>
 
+#include "glusterd/commands/checks/option_rules.h"
 #include "glusterd/commands/operation.h"
-#include "glusterd/commands/option_rules.h"
 #include "glusterd/commands/shared_storage.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/state/json_text.h"

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <mutex>
 
-#include "glusterd/commands/brick_names.h"
+#include "glusterd/commands/checks/brick_names.h"
 #include "glusterd/commands/forwarding.h"
 #include "glusterd/commands/remote_brick_ops.h"
 #include "glusterd/doctor/checks.h"

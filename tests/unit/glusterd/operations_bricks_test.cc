@@ -1,5 +1,5 @@
 // Bricks that come, go and are replaced, and healing, as the command line asks for them.
-#include "glusterd/commands/brick_names.h"
+#include "glusterd/commands/checks/brick_names.h"
 #include "operations_fixture.h"
 
 namespace ashlar::glusterd {

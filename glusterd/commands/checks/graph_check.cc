@@ -1,5 +1,5 @@
 // Builds a volume's brick, self-heal and client graphs, and starts them as a dry run.
-#include "glusterd/commands/graph_check.h"
+#include "glusterd/commands/checks/graph_check.h"
 
 #include <memory>
 #include <string_view>

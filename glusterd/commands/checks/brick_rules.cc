@@ -1,5 +1,5 @@
 // The number, names and placement of the bricks of volume create and add-brick.
-#include "glusterd/commands/brick_rules.h"
+#include "glusterd/commands/checks/brick_rules.h"
 
 #include <fmt/format.h>
 

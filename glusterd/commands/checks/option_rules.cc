@@ -1,6 +1,6 @@
 // Rules for the options of translators that GraphCheck cannot start, because they would open a
 // brick or a socket.
-#include "glusterd/commands/option_rules.h"
+#include "glusterd/commands/checks/option_rules.h"
 
 #include <fmt/format.h>
 #include <openssl/err.h>

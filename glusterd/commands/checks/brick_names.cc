@@ -1,5 +1,5 @@
 // Rewrites the brick names in a request before a handler compares them.
-#include "glusterd/commands/brick_names.h"
+#include "glusterd/commands/checks/brick_names.h"
 
 #include <algorithm>
 #include <cctype>
