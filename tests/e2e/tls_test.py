@@ -174,6 +174,8 @@ def test_revoked_certificates_do_not_count(box):
             path.unlink()
     said = refusal(lambda: client.mount(volume.node, volume.name))
     assert "put a current list of its authority into the directory of ssl.crl-path" in said, said
+    volume.set("ssl.crl-path", "NULL")
+    write_secret(client.mount(volume.node, volume.name), "file")
 
 
 def test_glusterd_speaks_tls_where_secure_access_is(box):

@@ -38,8 +38,11 @@ class ReadAhead {
   void begin(Nanos now) {
     slots_.clear();
     began_at_ = now;
+    next_ = 1;
   }
-  SlotPtr expect(std::size_t child) { return slots_[child] = std::make_shared<Slot>(); }
+  /// The first subvolume that has not been asked since begin().
+  std::size_t next() const { return next_; }
+  SlotPtr expect_next() { return slots_[next_++] = std::make_shared<Slot>(); }
   bool has(std::size_t child) const { return slots_.contains(child); }
   /// Also nullptr if the entries are too old, because names created since must be listed.
   SlotPtr find(std::size_t child, Nanos now) {
@@ -53,6 +56,7 @@ class ReadAhead {
   static constexpr Nanos age_max = std::chrono::seconds(1);
   std::map<std::size_t, SlotPtr> slots_;
   Nanos began_at_{0};
+  std::size_t next_ = 1;
 };
 
 }  // namespace ashlar::distribute

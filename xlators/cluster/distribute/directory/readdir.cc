@@ -85,7 +85,8 @@ Result<Readdirp::Reply> ReaddirFops::read_subvolumes(Call& call, Readdirp& op) {
   ReadAhead& ahead = state.ahead;
   if (op.offset == 0) {
     heal_.prepare_listing(call, inode);
-    read_ahead(call, op, ahead);
+    ahead.begin(lane().now());
+    read_ahead(call, op, ahead, 0);
     state.missed.reset();
     state.was_up = is_up_;
     state.listed_by = state_of(*inode).layout;
@@ -111,6 +112,7 @@ Result<Readdirp::Reply> ReaddirFops::read_subvolumes(Call& call, Readdirp& op) {
         reply.at_end = !state.missed;
         return reply;
       }
+      if (ahead.find(child, lane().now())) read_ahead(call, op, ahead, child);
     }
     // Enough for one answer, or what follows would have to wait for a round trip.
     if (!reply.entries.empty() && (!batch->at_end || used > budget / 2 || !ahead.has(child)))
@@ -118,12 +120,14 @@ Result<Readdirp::Reply> ReaddirFops::read_subvolumes(Call& call, Readdirp& op) {
   }
 }
 
-/// Asks the following subvolumes for their first entries, in the background.
-void ReaddirFops::read_ahead(const Call& call, const Readdirp& op, ReadAhead& ahead) {
-  constexpr Child window = 4;
-  ahead.begin(lane().now());
-  for (Child child = 1; child < all_.size() && child <= window; ++child) {
-    const auto slot = ahead.expect(child);
+/// Asks the following subvolumes for their first entries, in the background. The window grows as
+/// the reader advances, so that a small directory does not take a round trip for each subvolume.
+void ReaddirFops::read_ahead(const Call& call, const Readdirp& op, ReadAhead& ahead,
+                             Child reached) {
+  const std::size_t window = std::min<std::size_t>(4 * (reached + 1), 32);
+  while (ahead.next() < all_.size() && ahead.next() <= reached + window) {
+    const auto child = static_cast<Child>(ahead.next());
+    const auto slot = ahead.expect_next();
     nursery_.spawn([this, slot, child, own = call, read = op]() mutable {
       slot->finish(read_one(own, read, child, 0));
     });

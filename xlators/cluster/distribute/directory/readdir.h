@@ -40,7 +40,7 @@ class ReaddirFops : Component {
   };
 
   Result<Readdirp::Reply> read_subvolumes(Call& call, Readdirp& op);
-  void read_ahead(const Call& call, const Readdirp& op, ReadAhead& ahead);
+  void read_ahead(const Call& call, const Readdirp& op, ReadAhead& ahead, Child reached);
   Result<Batch> take_batch(Call& call, const Readdirp& op, Child child, std::uint64_t offset,
                            ReadAhead& ahead, std::size_t room);
   Result<Readdirp::Reply> read_one(Call& call, const Readdirp& op, Child child,
