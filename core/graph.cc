@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <unordered_map>
 
 #include "core/check.h"
 
@@ -18,31 +19,30 @@ Result<std::unique_ptr<Graph>> Graph::build(const GraphSpec& spec, XlatorLoader&
                                             std::uint32_t id, std::size_t lru_max) {
   if (spec.empty()) return fail(Errno::inval, "graph", "the volfile defines no volume");
   std::unique_ptr<Graph> graph(new Graph(lane, id, lru_max));
-  for (const XlatorSpec& one : spec) TRY_VOID(graph->add(one, loader));
+  std::unordered_map<std::string_view, Xlator*> by_name;
+  for (const XlatorSpec& one : spec) {
+    if (by_name.contains(one.name))
+      return fail(Errno::inval, "graph", fmt::format("two volumes have the name {}", one.name));
+    Setup setup{.graph = graph.get(),
+                .lane = &lane,
+                .name = one.name,
+                .type = one.type,
+                .index = graph->xlators_.size()};
+    for (const std::string& child : one.children) {
+      const auto found = by_name.find(child);
+      if (found == by_name.end())
+        return fail(Errno::inval, "graph",
+                    fmt::format("subvolume {} of {} is not defined before it", child, one.name));
+      setup.children.push_back(found->second);
+    }
+    TRY(const XlatorModule* module, loader.find(one.type));
+    TRY(std::unique_ptr<Xlator> made, module->make(std::move(setup), one.options));
+    for (Xlator* child : made->children()) child->parents_.push_back(made.get());
+    by_name.emplace(one.name, made.get());
+    graph->xlators_.push_back(std::move(made));
+  }
   graph->spec_ = spec;
   return graph;
-}
-
-Result<Void> Graph::add(const XlatorSpec& spec, XlatorLoader& loader) {
-  if (find(spec.name))
-    return fail(Errno::inval, "graph", fmt::format("two volumes have the name {}", spec.name));
-  Setup setup{.graph = this,
-              .lane = &lane_,
-              .name = spec.name,
-              .type = spec.type,
-              .index = xlators_.size()};
-  for (const std::string& child : spec.children) {
-    Xlator* found = find(child);
-    if (!found)
-      return fail(Errno::inval, "graph",
-                  fmt::format("subvolume {} of {} is not defined before it", child, spec.name));
-    setup.children.push_back(found);
-  }
-  TRY(const XlatorModule* module, loader.find(spec.type));
-  TRY(std::unique_ptr<Xlator> made, module->make(std::move(setup), spec.options));
-  for (Xlator* child : made->children()) child->parents_.push_back(made.get());
-  xlators_.push_back(std::move(made));
-  return Void{};
 }
 
 Result<Void> Graph::start() {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <bit>
 #include <limits>
+#include <unordered_set>
 
 #include "core/xlator.h"
 
@@ -14,10 +15,10 @@ namespace {
 constexpr int huge_bit = 62;
 constexpr std::uint64_t huge = std::uint64_t{1} << huge_bit;
 
-void collect(const Xlator& xlator, std::vector<const Xlator*>& leaves) {
-  if (xlator.children().empty() && std::ranges::find(leaves, &xlator) == leaves.end())
-    leaves.push_back(&xlator);
-  for (const Xlator* child : xlator.children()) collect(*child, leaves);
+void collect(const Xlator& xlator, std::vector<const Xlator*>& leaves,
+             std::unordered_set<const Xlator*>& seen) {
+  if (xlator.children().empty() && seen.insert(&xlator).second) leaves.push_back(&xlator);
+  for (const Xlator* child : xlator.children()) collect(*child, leaves, seen);
 }
 
 }  // namespace
@@ -56,7 +57,8 @@ std::uint64_t LeafOffsets::leaf_of(std::uint64_t offset) const {
 
 std::vector<const Xlator*> leaves_below(const Xlator& top) {
   std::vector<const Xlator*> leaves;
-  collect(top, leaves);
+  std::unordered_set<const Xlator*> seen;
+  collect(top, leaves, seen);
   return leaves;
 }
 

@@ -14,6 +14,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <unordered_map>
 
 #include "core/graph.h"
 #include "core/leaf_offset.h"
@@ -267,10 +268,11 @@ void ReaddirFops::map_leaves() {
   const auto leaves = leaves_below(xlator().graph().top());
   leaf_count_ = leaves.size();
   child_of_leaf_.resize(leaves.size());
+  std::unordered_map<const Xlator*, std::size_t> positions;
+  for (std::size_t i = 0; i < leaves.size(); ++i) positions.emplace(leaves[i], i);
   for (const Child child : all_)
     for (const Xlator* leaf : leaves_below(*xlator().children()[child]))
-      child_of_leaf_[static_cast<std::size_t>(std::ranges::find(leaves, leaf) - leaves.begin())] =
-          child;
+      child_of_leaf_[positions.at(leaf)] = child;
 }
 
 }  // namespace ashlar::distribute
