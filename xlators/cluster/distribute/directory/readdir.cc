@@ -14,6 +14,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <unordered_map>
 
 #include "core/graph.h"
 #include "core/leaf_offset.h"
@@ -85,7 +86,8 @@ Result<Readdirp::Reply> ReaddirFops::read_subvolumes(Call& call, Readdirp& op) {
   ReadAhead& ahead = state.ahead;
   if (op.offset == 0) {
     heal_.prepare_listing(call, inode);
-    read_ahead(call, op, ahead);
+    ahead.begin(lane().now());
+    read_ahead(call, op, ahead, 0);
     state.missed.reset();
     state.was_up = is_up_;
     state.listed_by = state_of(*inode).layout;
@@ -111,6 +113,7 @@ Result<Readdirp::Reply> ReaddirFops::read_subvolumes(Call& call, Readdirp& op) {
         reply.at_end = !state.missed;
         return reply;
       }
+      if (ahead.find(child, lane().now())) read_ahead(call, op, ahead, child);
     }
     // Enough for one answer, or what follows would have to wait for a round trip.
     if (!reply.entries.empty() && (!batch->at_end || used > budget / 2 || !ahead.has(child)))
@@ -118,12 +121,14 @@ Result<Readdirp::Reply> ReaddirFops::read_subvolumes(Call& call, Readdirp& op) {
   }
 }
 
-/// Asks the following subvolumes for their first entries, in the background.
-void ReaddirFops::read_ahead(const Call& call, const Readdirp& op, ReadAhead& ahead) {
-  constexpr Child window = 4;
-  ahead.begin(lane().now());
-  for (Child child = 1; child < all_.size() && child <= window; ++child) {
-    const auto slot = ahead.expect(child);
+/// Asks the following subvolumes for their first entries, in the background. The window grows as
+/// the reader advances, so that a small directory does not take a round trip for each subvolume.
+void ReaddirFops::read_ahead(const Call& call, const Readdirp& op, ReadAhead& ahead,
+                             Child reached) {
+  const std::size_t window = std::min<std::size_t>(4 * (reached + 1), 32);
+  while (ahead.next() < all_.size() && ahead.next() <= reached + window) {
+    const auto child = static_cast<Child>(ahead.next());
+    const auto slot = ahead.expect_next();
     nursery_.spawn([this, slot, child, own = call, read = op]() mutable {
       slot->finish(read_one(own, read, child, 0));
     });
@@ -263,10 +268,11 @@ void ReaddirFops::map_leaves() {
   const auto leaves = leaves_below(xlator().graph().top());
   leaf_count_ = leaves.size();
   child_of_leaf_.resize(leaves.size());
+  std::unordered_map<const Xlator*, std::size_t> positions;
+  for (std::size_t i = 0; i < leaves.size(); ++i) positions.emplace(leaves[i], i);
   for (const Child child : all_)
     for (const Xlator* leaf : leaves_below(*xlator().children()[child]))
-      child_of_leaf_[static_cast<std::size_t>(std::ranges::find(leaves, leaf) - leaves.begin())] =
-          child;
+      child_of_leaf_[positions.at(leaf)] = child;
 }
 
 }  // namespace ashlar::distribute
