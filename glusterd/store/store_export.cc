@@ -9,6 +9,7 @@
 #include <filesystem>
 
 #include "glusterd/store/store.h"
+#include "glusterd/store/volfile_set.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -52,6 +53,15 @@ Result<Void> copy_missing(const fs::path& from, const fs::path& to, IsSkipped is
               fmt::format("copying {} to {}", from.native(), to.native()));
 }
 
+/// Removes Ashlar's own options from a volfile. GlusterFS would drop them with its next command and
+/// reconfigure the brick, which stops its bitrot detection.
+std::string without_own_options(std::string text) {
+  constexpr std::string_view line = "\n    option ashlar.";
+  for (std::size_t at = text.find(line); at != std::string::npos; at = text.find(line, at))
+    text.erase(at, text.find('\n', at + 1) - at);
+  return text;
+}
+
 /// Gives the directory the mode of `like` and syncs its file system.
 Result<Void> finish_directory(const std::string& path, const std::string& like) {
   struct stat status{};
@@ -77,6 +87,9 @@ Result<Void> Store::fill_export(const ClusterState& state, const std::string& fr
   TRY_VOID(copy.save(state, all));
   for (const std::string& name : all.volumes) {
     const std::string ours = volume_path(name), theirs = copy.volume_path(name);
+    for (const auto& [file, text] : make_volfiles(state.find(name)->volume, state.node, directory_))
+      if (const std::string plain = without_own_options(text); plain != text)
+        TRY_VOID(disk_.write_file(fmt::format("{}/{}", theirs, file), plain, 0600));
     // Keep the status of the last rebalance or of an uncommitted remove-brick.
     if (const Result<std::string> task = read_file(ours + "/node_state.info"))
       TRY_VOID(disk_.write_file(theirs + "/node_state.info", *task, 0600));

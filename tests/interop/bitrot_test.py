@@ -3,7 +3,6 @@
 import os
 import random
 import re
-import time
 
 from interop.take_over_test import power_off, replace_state
 from lib.bitrot import bitrot, flip, scrub, total, wait_until_idle
@@ -43,18 +42,14 @@ def test_take_over_and_hand_back(box):
         bitrot(volume, *words.split())
     mount = node.mount(node, volume.name)
     files = {name: random.randbytes(100_000) for name in ("bad", "ours", "theirs")}
-
-    def write_until_signed():
-        """The signer misses files that are closed while it connects to a brick."""
-        for name, data in files.items():
-            (mount / name).write_bytes(data)
-        time.sleep(5)
-        copies = [brick / name for brick in volume.bricks for name in files]
-        return all(len(os.getxattr(path, "trusted.bit-rot.signature")) > 32 for path in copies)
-
-    time.sleep(5)
-    wait_for("signatures", write_until_signed, timeout_s=60)
+    for name, data in files.items():
+        (mount / name).write_bytes(data)
     mount.unmount()
+    # The signer misses some files, and looks for them when it starts.
+    volume.stop()
+    volume.start()
+    copies = [volume.brick / name for name in files]
+    wait_for("signatures", lambda: all(len(os.getxattr(p, "trusted.bit-rot.signature")) > 32 for p in copies))
     flip(volume.brick / "bad", 50_000)
     assert errors_of_their_scrub(volume) == 1
 

@@ -49,6 +49,14 @@ Errno remove_if_present(const Node& node, const char* name) {
   return removed == Errno::nodata ? Errno::ok : removed;
 }
 
+/// GlusterFS also lists its bad files in a directory.
+Errno remove_bad_file_mark(const Brick& brick, const Gfid& gfid, const Node& node) {
+  const std::string listed = "quarantine/" + gfid.text();
+  if (::unlinkat(brick.private_dir(), listed.c_str(), 0) != 0 && errno != ENOENT)
+    return last_errno();
+  return remove_if_present(node, bad_file_xattr);
+}
+
 }  // namespace
 
 FileChecksums::Lock::Lock(FileChecksums& file, Blocks blocks) : file_(file) {
@@ -106,7 +114,7 @@ Errno FileChecksums::adopt_bad_file_mark(const Node& node) {
   if (!is_marked || !*is_marked) return is_marked ? Errno::ok : is_marked.error().code;
   struct stat st{};
   if (const Errno found = node.stat(st); found != Errno::ok) return found;
-  if (st.st_size == 0) return remove_if_present(node, bad_file_xattr);
+  if (st.st_size == 0) return remove_bad_file_mark(owner_.brick(), gfid_, node);
   const Epochs::Change change(owner_.epochs());
   const Blocks blocks = Blocks::of_bytes(0, static_cast<std::uint64_t>(st.st_size));
   restart(true);
@@ -316,7 +324,7 @@ void FileChecksums::report_bad(Blocks blocks) const {
 void FileChecksums::report_good(const Node& node, Blocks blocks, bool is_repair) const {
   if (!owner_.damage().remove(gfid_, blocks, is_repair)) return;
   owner_.log().info("<gfid:{}> has no bad blocks any more", gfid_.text());
-  if (const Errno removed = remove_if_present(node, bad_file_xattr); removed != Errno::ok)
+  if (const Errno removed = remove_bad_file_mark(owner_.brick(), gfid_, node); removed != Errno::ok)
     owner_.log().warning("cannot remove {} of <gfid:{}>: {}", bad_file_xattr, gfid_.text(),
                          describe(removed));
 }
@@ -324,7 +332,7 @@ void FileChecksums::report_good(const Node& node, Blocks blocks, bool is_repair)
 Errno FileChecksums::accept(const Node& node) {
   const Lock whole(*this, {});
   const std::lock_guard lock(mutex_);
-  Errno outcome = remove_if_present(node, bad_file_xattr);
+  Errno outcome = remove_bad_file_mark(owner_.brick(), gfid_, node);
   if (outcome == Errno::ok) outcome = discard(node);
   if (outcome == Errno::ok) owner_.damage().remove(gfid_, {}, false);
   return outcome;

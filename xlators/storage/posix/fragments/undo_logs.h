@@ -29,8 +29,8 @@ class UndoLogs {
   /// The state to which the file's log leads back; empty if it has none.
   /// cost  none, except at the first use of a log of the last process. errors  those of reading it
   Result<std::optional<SyncPoint>> base_of(const Gfid& gfid);
-  /// Makes sure that the log holds what `file` had at `base` in this range. A log for another base is
-  /// replaced. cost  none for a range that is saved already or lies behind `base`, else 1 sync
+  /// Makes sure that the log holds what `file` had at `base` in this range. A log for another base
+  /// is replaced. cost  none for a range that is saved already or lies behind `base`, else 1 sync
   Result<Void> save(const Gfid& gfid, const DataFile& file, const SyncPoint& base,
                     std::uint64_t offset, std::uint64_t bytes);
   /// Writes the saved bytes back to `file`, if the log leads to `base`. The log stays.
