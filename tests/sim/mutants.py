@@ -27,7 +27,7 @@ ROOT = HERE.parent.parent
 # "volume: disperse3-disks", and another number of seeds on the next line, as "seeds: 60".
 VOLUMES = {"replicate": ("replica3", 150), "distribute": ("distribute", 400), "disperse": ("disperse3", 400),
            "shard": ("shard", 150), "glusterd": ("pool", 60), "index": ("replica3+redundancy", 60),
-           "core": ("distribute+durability", 60)}
+           "delegations": ("replica3-read", 60), "core": ("distribute+durability", 60)}
 CLUSTER_SIM, POOL_SIM = "tests/sim/cluster_sim", "tests/sim/pool/pool_sim"
 CORE = "core/libashlar-core.so"
 

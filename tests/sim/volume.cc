@@ -81,7 +81,7 @@ const std::vector<Shape>& shapes() {
     }
     for (const Shape& kind : kinds_of_volumes())
       for (const char* name : {"replica3", "distribute", "2x3", "disperse3", "rebalance-user"})
-        for (const char* mode : {"read"})
+        for (const char* mode : {"read", "write"})
           if (kind.name == name) kinds.push_back(with_delegations(kind, mode));
     return kinds;
   }();

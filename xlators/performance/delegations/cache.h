@@ -75,7 +75,9 @@ struct Directory {
   Gfid gfid;
   Id id = 0;
   State state = State::requested;
-  bool is_new = false;   ///< It was requested together with its mkdir.
+  bool is_new = false;  ///< It was requested together with its mkdir.
+  bool is_write = false;
+  bool has_predicted_size = false;
   bool is_busy = false;  ///< An ACQUIRE or a listing is under way.
   Tick granted_at = 0;
   Nanos expires = never;
@@ -110,6 +112,7 @@ class Cache {
   Directory* directory(const Gfid& gfid);
   Directory* complete_directory(const Gfid& gfid);
   Directory* by_id(Id id);
+  const std::map<Id, Directory*>& directories() const { return by_id_; }
   /// The directory that was requested first, or null.
   Directory* oldest() { return by_id_.empty() ? nullptr : by_id_.begin()->second; }
   /// The least recently used directory if the cache is over its capacity, or null.

@@ -11,7 +11,10 @@
 
 namespace ashlar::delegation {
 
-DeferredFd::~DeferredFd() { owner.unlist(*this); }
+DeferredFd::~DeferredFd() {
+  owner.unlist(*this);
+  if (is_creator) owner.log_.close_record(fd.gfid());
+}
 
 void DeferredOpens::unlist(DeferredFd& deferred) {
   if (deferred.place) files_.erase(*deferred.place);
@@ -52,6 +55,7 @@ Result<FdPtr> DeferredOpens::real(const FdPtr& fd) {
   const Shield shield;  // others may be waiting for this open
   const std::lock_guard turn(deferred->opening);
   if (deferred->real) return deferred->real;
+  TRY_VOID(log_.wait_for(fd->gfid()));
   Call call = caller_flags::for_housekeeping({.pid = fd->pid()});
   if (fd->inode()->is_dir()) {
     Opendir op{.loc = Loc::of(fd->inode())};
@@ -68,6 +72,10 @@ Result<FdPtr> DeferredOpens::real(const FdPtr& fd) {
 /// After a failure, the next fop on the fd tries again and reports the error.
 void DeferredOpens::open_all(const std::vector<FdPtr>& fds) {
   parallel(fds, [this](const FdPtr& fd) { return real(fd).has_value(); });
+}
+
+bool DeferredOpens::has_file(const Gfid& file) const {
+  return std::ranges::any_of(files_, [&](const DeferredFd* one) { return one->fd.gfid() == file; });
 }
 
 bool DeferredOpens::has_files_in(const Gfid& directory) const {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cache.h"
+#include "change_log.h"
 #include "core/xlator.h"
 
 namespace ashlar::delegation {
@@ -28,6 +29,7 @@ struct DeferredFd final : Slot {
   std::size_t next_entry = 0;
   /// Of a file: the directory whose delegation keeps other clients from removing it.
   Gfid parent;
+  bool is_creator = false;  ///< Of a logged file, whose record closes with this fd.
   Nanos opened_at{0};
   std::optional<std::list<DeferredFd*>::iterator> place;
 };
@@ -37,7 +39,8 @@ struct DeferredFd final : Slot {
 /// while the lease still runs. A directory is opened only when a fop needs it.
 class DeferredOpens {
  public:
-  DeferredOpens(Xlator& self, Nursery& nursery) : self_(self), nursery_(nursery) {}
+  DeferredOpens(Xlator& self, Nursery& nursery, ChangeLog& log)
+      : self_(self), nursery_(nursery), log_(log) {}
 
   FdPtr open_file(const InodePtr& inode, std::int32_t flags, std::int32_t pid, const Gfid& parent);
   /// real  the child's fd, if there is one already
@@ -48,6 +51,7 @@ class DeferredOpens {
   /// Returns the fd to pass to the child. Suspends for 1 round trip if it has to be opened.
   Result<FdPtr> real(const FdPtr& fd);
 
+  bool has_file(const Gfid& file) const;
   bool has_files_in(const Gfid& directory) const;
   /// Opens all deferred files of the directory. Suspends.
   void open_files_in(const Gfid& directory);
@@ -61,6 +65,7 @@ class DeferredOpens {
 
   Xlator& self_;
   Nursery& nursery_;
+  ChangeLog& log_;
   std::list<DeferredFd*> files_;  ///< Oldest first.
   bool has_timer_ = false;
 };

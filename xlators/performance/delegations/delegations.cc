@@ -3,7 +3,8 @@
 // Place     client graph, below features/utime. The first child is the top cluster translator, and
 //           the others are the protocol/client of every brick.
 // Promise   an answer from the cache is the answer that the bricks would give at that moment.
-//           Everything else goes to the first child unchanged.
+//           Everything else goes to the first child unchanged. In write mode, simple changes are
+//           acknowledged first and sent later, but before any other client can look.
 // Cost      a cached answer: none, or 1 round trip after an idle period.
 // Memory    cache-size.
 // source    docs/internals/delegations.md
@@ -13,6 +14,7 @@
 
 #include "answers.h"
 #include "core/xlator.h"
+#include "local_changes.h"
 #include "own_change.h"
 #include "protocol/caller_flags.h"
 #include "protocol/lookup_keys.h"
@@ -23,6 +25,14 @@ namespace {
 template <class F>
 concept Answerable = AnyOf<F, Lookup, Stat, Fstat, Access, Readlink, Getxattr, Fgetxattr, Open,
                            Opendir, Read, Readdirp>;
+
+template <class F>
+concept Loggable = AnyOf<F, Create, Mkdir, Symlink, Unlink, Rmdir, Setattr, Fsetattr, Write>;
+
+/// Fops whose outcome may depend on any logged change, or that promise something about them all.
+template <class F>
+concept FollowsWholeLog =
+    AnyOf<F, Readdir, Readdirp, Fsync, Fsyncdir, Lk, Lease, Inodelk, Finodelk, Entrylk, Fentrylk>;
 
 /// Whether the request asks for nothing but what the cache has. A lookup may omit the content.
 template <class F>
@@ -43,7 +53,8 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations> {
     std::string mode = "read";
     Size cache_size{.bytes = 128 << 20};
     static constexpr auto keys = std::tuple{
-        key("mode", &Options::mode, "The delegations that the client asks for").one_of("off|read"),
+        key("mode", &Options::mode, "The delegations that the client asks for")
+            .one_of("off|read|write"),
         key("cache-size", &Options::cache_size, "Memory for names, attributes and contents")
             .range(1 << 20, 1e15),
     };
@@ -56,6 +67,9 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
+    if constexpr (Loggable<F>)
+      if (directories_.mode() == Mode::write && !call.is_internal() && target_inode(op))
+        if (auto answer = local_changes_.apply(call, op)) return *std::move(answer);
     if (is_change(op)) return change(call, op);
     if constexpr (Answerable<F>) {
       if (is_plain(call, op) && directories_.mode() != Mode::off) {
@@ -67,8 +81,12 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations> {
         return miss(call, op);
       }
     }
-    if constexpr (std::same_as<F, Flush>)
-      if (opens_.is_unopened(op.fd)) return Flush::Reply{};
+    if constexpr (std::same_as<F, Flush>) {
+      if (opens_.is_unopened(op.fd)) {
+        TRY_VOID(changes_.find_error(op.fd->gfid()));
+        return Flush::Reply{};
+      }
+    }
     return send(call, op);
   }
 
@@ -76,8 +94,13 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations> {
     if (children().size() > 1) return Void{};
     return raise(Errno::inval, "name the cluster translator and then every brick as subvolumes");
   }
+  void catch_up() override {
+    const Shield shield;
+    (void)changes_.drain(changes_.end());  // it fails only if it is canceled
+  }
   void fini() override {
     directories_.set_mode(Mode::off);
+    catch_up();
     directories_.leases().end();
   }
   Result<Void> reconfigure(const OptionMap& map) override {
@@ -90,6 +113,7 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations> {
     out.section("xlator.performance.delegations." + name());
     directories_.dump(out);
     cache_.dump(out);
+    changes_.dump(out);
     out.value("hits", hits_);
     out.value("misses", misses_);
   }
@@ -97,7 +121,9 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations> {
  private:
   void apply(const Options& options) {
     cache_.set_capacity(options.cache_size.bytes);
-    directories_.set_mode(options.mode == "off" ? Mode::off : Mode::read);
+    directories_.set_mode(options.mode == "off"    ? Mode::off
+                          : options.mode == "read" ? Mode::read
+                                                   : Mode::write);
     directories_.trim();
   }
 
@@ -111,17 +137,22 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations> {
   Result<Mkdir::Reply> make_directory(Call& call, Mkdir& op, OwnChange& change);
 
   Cache cache_;
-  Fetcher fetcher_{*this, cache_};
-  DeferredOpens opens_{*this, nursery_};
-  Directories directories_{*this, nursery_, cache_, fetcher_, opens_};
+  ChangeLog changes_{*this, nursery_, cache_.activity};
+  Fetcher fetcher_{*this, cache_, changes_};
+  DeferredOpens opens_{*this, nursery_, changes_};
+  Directories directories_{*this, nursery_, cache_, fetcher_, opens_, changes_};
+  LocalChanges local_changes_{*this, cache_, directories_, fetcher_, opens_, changes_};
   Prefetcher prefetcher_{lane(), nursery_, cache_, directories_, fetcher_};
   Answers answers_{*this, cache_, directories_, fetcher_, opens_, prefetcher_};
   std::uint64_t hits_ = 0, misses_ = 0;
 };
 
-/// Passes the fop on with the child's fds.
+/// Passes the fop on with the child's fds, after the logged changes that concern it.
 template <class F>
 Result<typename F::Reply> ClientDelegations::send(Call& call, F& op) {
+  TRY_VOID(FollowsWholeLog<F> ? changes_.drain(changes_.end()) : changes_.wait_for(touched_by(op)));
+  if constexpr (AnyOf<F, Fsync, Fsyncdir>)
+    if (op.fd) TRY_VOID(changes_.take_error(*op.fd->inode()));
   if constexpr (std::same_as<F, CopyFileRange>) {
     CopyFileRange below = op;
     TRY(below.from, opens_.real(op.from));
@@ -148,7 +179,12 @@ Result<typename F::Reply> ClientDelegations::send(Call& call, F& op) {
 /// repair in the cluster translators.
 Result<Lookup::Reply> ClientDelegations::look_up(Call& call, Lookup& op) {
   const Gfid expected = op.loc.is_named() ? cache_.find_name(op.loc) : op.loc.gfid();
-  if (!cache_.object(expected)) return next(call, op);
+  if (!cache_.object(expected)) {
+    const Gfid parent = op.loc.pargfid();
+    TRY(Lookup::Reply reply, send(call, op));
+    if (reply.stat.is_dir() && !parent.is_null()) directories_.found_in(reply.stat.gfid, parent);
+    return reply;
+  }
   const Tick sent = cache_.activity.now();
   Result<Lookup::Reply> reply = fetcher_.look_up(call, op);
   const bool differs = reply ? reply->stat.gfid != expected : reply.error() == Errno::noent;
@@ -165,7 +201,7 @@ Result<typename F::Reply> ClientDelegations::miss(Call& call, F& op) {
   if constexpr (std::same_as<F, Lookup>) {
     return look_up(call, op);
   } else if constexpr (std::same_as<F, Opendir>) {
-    TRY(Opendir::Reply reply, next(call, op));
+    TRY(Opendir::Reply reply, send(call, op));
     reply.fd = opens_.open_directory(op.loc.inode, call.pid, std::move(reply.fd));
     return reply;
   } else {
@@ -176,6 +212,7 @@ Result<typename F::Reply> ClientDelegations::miss(Call& call, F& op) {
       }
     }
     const Gfid gfid = target_inode(op)->gfid();
+    TRY_VOID(changes_.wait_for(gfid));
     const Tick sent = cache_.activity.now();
     TRY(typename F::Reply reply, send(call, op));
     Object* object = cache_.fillable(gfid, sent);
@@ -203,7 +240,8 @@ Result<Mkdir::Reply> ClientDelegations::make_directory(Call& call, Mkdir& op, Ow
       gfid.is_null() || call.is_internal() ? 0 : directories_.expect_new(op.loc.pargfid(), gfid);
   bool is_granted = false;
   Nursery beside;
-  if (id != 0) beside.spawn([&] { is_granted = directories_.acquire_new(id, request.loc, gfid); });
+  if (id != 0)
+    beside.spawn([&] { is_granted = directories_.acquire_new(id, request.loc, gfid, false); });
   Result<Mkdir::Reply> reply = next(call, op);
   beside.join();
   change.finish(request, reply);
@@ -222,6 +260,7 @@ Result<typename F::Reply> ClientDelegations::change(Call& call, F& op) {
         op.loc.inode = inodes().intern(gfid, cache_.object(gfid)->type);
     OwnChange change(cache_, directories_, op);
     call.time_flags |= tracked_flag;
+    TRY_VOID(changes_.drain(changes_.end()));
     if constexpr (std::same_as<F, Unlink>) opens_.open_files_in(op.loc.pargfid());
     if constexpr (std::same_as<F, Rename>)
       for (const Loc* name : {&op.from, &op.to}) opens_.open_files_in(name->pargfid());

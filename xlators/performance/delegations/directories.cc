@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <bit>
 #include <utility>
+#include <vector>
 
 namespace ashlar::delegation {
 namespace {
@@ -15,16 +16,28 @@ constexpr Nanos pause_min = std::chrono::seconds(1), pause_max = std::chrono::mi
 }  // namespace
 
 Directories::Directories(Xlator& self, Nursery& nursery, Cache& cache, Fetcher& fetcher,
-                         DeferredOpens& opens)
+                         DeferredOpens& opens, ChangeLog& changes)
     : self_(self),
       nursery_(nursery),
       log_(self.name()),
       cache_(cache),
       fetcher_(fetcher),
       opens_(opens),
+      changes_(changes),
       leases_(self, nursery,
               {.recalled = [this](Id id, bool is_contended) { return recalled(id, is_contended); },
-               .lost = [this] { drop_all(); }}) {}
+               .lost = [this] { drop_all(); }}) {
+  changes_.set_hooks({.busy = [this] { leases_.keep_alive(); },
+                      .idle = [this] { forget_predicted_sizes(); },
+                      .failed = [this] { drop_all(); }});
+}
+
+/// The size of a directory depends on the bricks' file system.
+void Directories::forget_predicted_sizes() {
+  for (const auto& [id, directory] : cache_.directories())
+    if (std::exchange(directory->has_predicted_size, false))
+      cache_.object(directory->gfid)->stat = {};
+}
 
 void Directories::set_mode(Mode mode) {
   if (std::exchange(mode_, mode) != mode) drop_all();
@@ -38,20 +51,34 @@ Directories::History& Directories::history_of(const Gfid& gfid) {
   return histories_[gfid];
 }
 
-/// Clients that share a busy directory must not take turns acquiring it.
+void Directories::Pause::extend(Nanos now) {
+  if (until < now - pause_max) length = Nanos(0);
+  length = std::clamp(2 * length, pause_min, pause_max);
+  until = now + length;
+}
+
 void Directories::pause(const Gfid& gfid) {
   History& history = history_of(gfid);
-  const Nanos now = self_.lane().now();
-  if (history.paused_until < now - pause_max) history.pause = Nanos(0);
-  history.pause = std::clamp(2 * history.pause, pause_min, pause_max);
-  history.paused_until = now + history.pause;
+  history.read.extend(self_.lane().now());
   history.misses = 0;
+}
+
+bool Directories::wants_write(const Gfid& gfid) const {
+  const Nanos now = self_.lane().now();
+  if (mode_ != Mode::write || now > writing_until_) return false;
+  const auto history = histories_.find(gfid);
+  return history == histories_.end() || history->second.write.until <= now;
+}
+
+bool Directories::may_upgrade(const Directory& directory) const {
+  return directory.state == Directory::State::complete && !directory.is_write &&
+         !directory.is_busy && wants_write(directory.gfid);
 }
 
 bool Directories::may_acquire(const Gfid& gfid) const {
   if (mode_ == Mode::off || cache_.directory(gfid) || !leases_.are_possible()) return false;
   const auto history = histories_.find(gfid);
-  return history == histories_.end() || history->second.paused_until <= self_.lane().now();
+  return history == histories_.end() || history->second.read.until <= self_.lane().now();
 }
 
 /// The size that is worth listing grows with the number of misses.
@@ -61,6 +88,18 @@ void Directories::count_miss(const Gfid& gfid) {
   const std::uint32_t misses = ++history_of(gfid).misses;
   if (misses < misses_min || !std::has_single_bit(misses)) return;
   nursery_.spawn([this, gfid, misses] { acquire(gfid, std::size_t{misses} * entries_per_miss); });
+}
+
+void Directories::acquire_ancestors(const Gfid& gfid) {
+  constexpr std::size_t limit = 256;
+  const auto history = histories_.find(gfid);
+  if (history == histories_.end()) return;
+  const Gfid parent = history->second.parent;
+  if (parent.is_null() || !may_acquire(parent)) return;
+  nursery_.spawn([this, parent] {
+    acquire(parent, limit);
+    if (cache_.directory(parent)) acquire_ancestors(parent);
+  });
 }
 
 // --- Acquiring ----------------------------------------------------------------------------------
@@ -75,18 +114,27 @@ void Directories::set_idle(Id id) {
   idle_.notify_all();
 }
 
+bool Directories::request(Id id, const Gfid& gfid, std::size_t limit, bool is_write) {
+  Lease op{.loc = Loc::of(self_.inodes().intern(gfid, S_IFDIR))};
+  op.xdata.set_uint(id_key, id);
+  op.xdata.set_uint(limit_key, std::min({limit, entries_max, cache_.entry_capacity() / 2}));
+  if (is_write) op.xdata.set_int(write_key, 1);
+  const bool is_granted = leases_.acquire(op);
+  ++(is_granted ? grants_ : refusals_);
+  if (is_write && !is_granted) history_of(gfid).write.extend(self_.lane().now());
+  return is_granted;
+}
+
 void Directories::acquire(const Gfid& gfid, std::size_t limit) {
   if (may_acquire(gfid) && leases_.use() && may_acquire(gfid)) {
     Directory* directory = &add(gfid);
     directory->is_busy = true;
     const Id id = directory->id;
     const bool is_limited = limit < entries_max;
-    Lease request{.loc = Loc::of(self_.inodes().intern(gfid, S_IFDIR))};
-    request.xdata.set_uint(id_key, id);
-    request.xdata.set_uint(limit_key, std::min({limit, entries_max, cache_.entry_capacity() / 2}));
-    const bool is_granted = leases_.acquire(request);
-    ++(is_granted ? grants_ : refusals_);
+    const bool is_write = wants_write(gfid) && request(id, gfid, limit, true);
+    const bool is_granted = is_write || (cache_.by_id(id) && request(id, gfid, limit, false));
     directory = cache_.by_id(id);
+    if (directory) directory->is_write = is_write;
     if (directory && is_granted) cache_.granted(*directory);
     if (directory && !(is_granted && list(id)) && cache_.by_id(id)) {
       drop(gfid);
@@ -97,6 +145,32 @@ void Directories::acquire(const Gfid& gfid, std::size_t limit) {
     set_idle(id);
     trim();
   }
+  wait_until_idle(gfid);
+}
+
+void Directories::upgrade(const Gfid& gfid) {
+  Directory* directory = cache_.directory(gfid);
+  if (!directory || !may_upgrade(*directory)) return;
+  directory->is_busy = true;
+  const Id id = directory->id;
+  const bool is_granted = leases_.use() && request(id, gfid, entries_max, true);
+  if (directory = cache_.by_id(id); directory) directory->is_write = is_granted;
+  set_idle(id);
+}
+
+/// A few changes do not repay the listing of a large directory.
+void Directories::acquire_for_writing(const Gfid& gfid) {
+  constexpr std::size_t unlisted_entries_max = 1024;
+  constexpr Nanos series_gap = std::chrono::seconds(1);
+  const Nanos now = self_.lane().now();
+  if (std::exchange(last_change_, now) > now - series_gap) writing_until_ = now + 5 * series_gap;
+  const Directory* directory = cache_.complete_directory(gfid);
+  if ((directory && directory->is_write) || gfid.is_null() || !wants_write(gfid)) return;
+  acquire(gfid, unlisted_entries_max);
+  upgrade(gfid);
+}
+
+void Directories::wait_until_idle(const Gfid& gfid) {
   idle_.wait_until([&] {
     const Directory* directory = cache_.directory(gfid);
     return !directory || !directory->is_busy;
@@ -144,14 +218,30 @@ Id Directories::expect_new(const Gfid& parent, const Gfid& gfid) {
   return directory.id;
 }
 
-bool Directories::acquire_new(Id id, const Loc& name, const Gfid& gfid) {
+bool Directories::acquire_new(Id id, const Loc& name, const Gfid& gfid, bool is_write) {
   Lease request{.loc = Loc::of(name.parent)};
+  if (is_write) request.xdata.set_int(write_key, 1);
   request.xdata.set_uint(id_key, id);
   request.xdata.set_gfid(new_gfid_key, gfid);
   request.xdata.set_text(new_name_key, name.name);
   const bool is_granted = leases_.acquire(request);
   ++(is_granted ? grants_ : refusals_);
   return is_granted;
+}
+
+std::function<void()> Directories::hold_logged(const Loc& name, const Gfid& gfid) {
+  Directory& directory = add(gfid);
+  cache_.granted(directory);
+  directory.state = Directory::State::complete;
+  directory.is_write = directory.has_predicted_size = true;
+  unconfirmed_.insert(directory.id);
+  return [this, name, gfid, id = directory.id] {
+    if (cache_.by_id(id) && !acquire_new(id, name, gfid, true) && cache_.by_id(id)) {
+      history_of(gfid).write.extend(self_.lane().now());
+      drop(gfid);
+    }
+    unconfirmed_.erase(id);
+  };
 }
 
 // --- Dropping -----------------------------------------------------------------------------------
@@ -161,11 +251,19 @@ void Directories::drop(const Gfid& gfid) {
   if (!directory) return;
   const Id id = directory->id;
   const Gfid dropped = gfid;  // `gfid` may be a member of the directory
+  const bool is_write = directory->is_write;
+  std::vector<Gfid> unprotected;
+  for (const Id other : unconfirmed_)
+    if (const Directory* child = cache_.by_id(other);
+        child && cache_.object(child->gfid)->parent == dropped)
+      unprotected.push_back(child->gfid);
   cache_.remove_directory(*directory);
   idle_.notify_all();
-  if (!opens_.has_files_in(dropped)) return leases_.give_back(id);
+  for (const Gfid& child : unprotected) drop(child);
+  if (!is_write && !opens_.has_files_in(dropped)) return leases_.give_back(id);
   returning_.insert(id);
-  nursery_.spawn([this, id, dropped] {
+  nursery_.spawn([this, id, dropped, logged = is_write ? changes_.end() : 0] {
+    if (!changes_.drain(logged)) return;
     opens_.open_files_in(dropped);
     returning_.erase(id);
     leases_.give_back(id);
@@ -185,6 +283,7 @@ bool Directories::recalled(Id id, bool is_contended) {
   if (!directory) return returning_.contains(id);
   ++recalls_;
   if (is_contended) pause(directory->gfid);
+  if (is_contended) history_of(directory->gfid).write.extend(self_.lane().now());
   drop(directory->gfid);
   return true;
 }

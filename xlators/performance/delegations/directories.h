@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <set>
 #include <unordered_map>
 
@@ -13,11 +14,12 @@
 
 namespace ashlar::delegation {
 
-enum class Mode : std::uint8_t { off, read };
+enum class Mode : std::uint8_t { off, read, write };
 
 class Directories {
  public:
-  Directories(Xlator& self, Nursery& nursery, Cache& cache, Fetcher& fetcher, DeferredOpens& opens);
+  Directories(Xlator& self, Nursery& nursery, Cache& cache, Fetcher& fetcher, DeferredOpens& opens,
+              ChangeLog& changes);
 
   Leases& leases() { return leases_; }
   Mode mode() const { return mode_; }
@@ -28,17 +30,32 @@ class Directories {
   void acquire(const Gfid& gfid, std::size_t limit = entries_max);
   /// Whether acquire() would send anything.
   bool may_acquire(const Gfid& gfid) const;
+  /// Precedes a change that could be logged. From the second change of a series on, it acquires the
+  /// directory or upgrades its delegation. Suspends.
+  void acquire_for_writing(const Gfid& gfid);
+  /// Whether upgrade() would send anything.
+  bool may_upgrade(const Directory& directory) const;
+  /// Turns a read delegation into a write delegation. Suspends; cost  1 round trip
+  void upgrade(const Gfid& gfid);
   /// Lists a delegated directory again. Suspends.
   void list_again(const Gfid& gfid);
   /// A lookup in the directory had to go to the bricks. After several, acquires it in the
   /// background.
   void count_miss(const Gfid& gfid);
 
+  /// A lookup on the bricks has found the directory in `parent`.
+  void found_in(const Gfid& gfid, const Gfid& parent) { history_of(gfid).parent = parent; }
+  /// Acquires the small directories on the path to this one, in the background.
+  void acquire_ancestors(const Gfid& gfid);
+
   /// Registers the delegation of a directory that this client is about to create. Returns 0 if it
   /// is not worth asking for.
   Id expect_new(const Gfid& parent, const Gfid& gfid);
   /// Sends its ACQUIRE, which needs no listing. Suspends.
-  bool acquire_new(Id id, const Loc& name, const Gfid& gfid);
+  bool acquire_new(Id id, const Loc& name, const Gfid& gfid, bool is_write);
+  /// Holds a directory whose mkdir is being logged. Other clients can reach it only through its
+  /// parent, whose write delegation protects it until the returned function has acquired it.
+  std::function<void()> hold_logged(const Loc& name, const Gfid& gfid);
 
   /// Removes the directory from the cache at once, and returns its delegation as soon as nothing
   /// relies on it.
@@ -50,14 +67,23 @@ class Directories {
   void dump(StateDump& out) const;
 
  private:
-  /// Of a directory that is not delegated.
+  /// Clients that share a busy directory must not take turns acquiring it.
+  struct Pause {
+    Nanos length{0}, until = Nanos::min();
+    void extend(Nanos now);
+  };
   struct History {
     std::uint32_t misses = 0;
-    Nanos pause{0}, paused_until = Nanos::min();
+    Pause read, write;
+    Gfid parent;
   };
 
   History& history_of(const Gfid& gfid);
   void pause(const Gfid& gfid);
+  bool wants_write(const Gfid& gfid) const;
+  bool request(Id id, const Gfid& gfid, std::size_t limit, bool is_write);
+  void wait_until_idle(const Gfid& gfid);
+  void forget_predicted_sizes();
   Directory& add(const Gfid& gfid);
   bool list(Id id);
   void set_idle(Id id);
@@ -70,11 +96,13 @@ class Directories {
   Cache& cache_;
   Fetcher& fetcher_;
   DeferredOpens& opens_;
+  ChangeLog& changes_;
   Leases leases_;
   Mode mode_ = Mode::off;
   std::unordered_map<Gfid, History, GfidHash> histories_;
-  std::set<Id> returning_;  ///< Dropped, but still needed on the bricks.
-  Nanos last_mkdir_ = Nanos::min();
+  std::set<Id> returning_;    ///< Dropped, but still needed on the bricks.
+  std::set<Id> unconfirmed_;  ///< Logged directories that the bricks have not granted yet.
+  Nanos last_mkdir_ = Nanos::min(), last_change_ = Nanos::min(), writing_until_ = Nanos::min();
   bool has_expiry_timer_ = false;
   Condition idle_;
   std::uint64_t grants_ = 0, refusals_ = 0, recalls_ = 0;

@@ -34,6 +34,7 @@ Lookup lookup_for_cache(Loc loc) {
 }  // namespace
 
 Result<Lookup::Reply> Fetcher::look_up(Call& call, Lookup& op) {
+  TRY_VOID(log_.wait_for(touched_by(op)));
   const Tick sent = cache_.activity.now();
   Lookup request = op;
   request_xattrs(request.xdata);
@@ -58,6 +59,7 @@ void Fetcher::fetch_attributes(const Gfid& gfid) {
 }
 
 void Fetcher::read_content(const Gfid& gfid, std::uint64_t size) {
+  if (!log_.wait_for(gfid)) return;
   const Tick sent = cache_.activity.now();
   Call call = caller_flags::for_housekeeping();
   Read op{.fd = Fd::anonymous(self_.inodes().intern(gfid, S_IFREG), O_RDONLY),
@@ -133,6 +135,7 @@ Result<Void> Fetcher::complete_entries(const InodePtr& directory, std::vector<Di
 }
 
 Result<std::vector<DirEntry>> Fetcher::read_entries(const Gfid& directory) {
+  TRY_VOID(log_.wait_for(directory));
   const InodePtr inode = self_.inodes().intern(directory, S_IFDIR);
   Call call = caller_flags::for_housekeeping();
   Opendir open{.loc = Loc::of(inode)};

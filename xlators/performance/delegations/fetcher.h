@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "cache.h"
+#include "change_log.h"
 #include "core/xlator.h"
 
 namespace ashlar::delegation {
@@ -12,7 +13,7 @@ namespace ashlar::delegation {
 /// the object since. All functions suspend. They ask as root; Answers checks permissions.
 class Fetcher {
  public:
-  Fetcher(Xlator& self, Cache& cache) : self_(self), cache_(cache) {}
+  Fetcher(Xlator& self, Cache& cache, ChangeLog& log) : self_(self), cache_(cache), log_(log) {}
 
   /// Passes on a caller's lookup, and caches what it returns.
   Result<Lookup::Reply> look_up(Call& call, Lookup& op);
@@ -35,6 +36,7 @@ class Fetcher {
 
   Xlator& self_;
   Cache& cache_;
+  ChangeLog& log_;
   Condition fetched_;
 };
 

@@ -41,10 +41,14 @@ void Leases::check_clock() {
 
 void Leases::refresh() {
   check_clock();
-  const Nanos soon = lane_.now() + lease_time / 2;
-  if (valid_until_ > soon || !are_possible()) return;
+  if (valid_until_ <= lane_.now() + lease_time / 2 && are_possible()) keep_alive();
+}
+
+void Leases::keep_alive() {
+  const Nanos now = lane_.now();
   for (Brick& brick : bricks_)
-    if (brick.valid_until <= soon && !brick.is_renewing) start_renewal(brick);
+    if (brick.valid_until <= now + lease_time / 2 && brick.retry_at <= now && !brick.is_renewing)
+      start_renewal(brick);
 }
 
 bool Leases::use() {

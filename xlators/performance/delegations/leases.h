@@ -30,6 +30,8 @@ class Leases {
   bool use();
   /// Renews the leases that are about to end, in the background.
   void refresh();
+  /// The same for the bricks that are connected, even if others are not.
+  void keep_alive();
   bool are_running() const { return lane_.now() < valid_until_; }
   /// Whether all bricks are connected and, as far as is known, support delegations.
   bool are_possible() const;

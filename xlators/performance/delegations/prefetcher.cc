@@ -63,6 +63,7 @@ void Prefetcher::visit(Directory& directory) {
 }
 
 void Prefetcher::listed(Directory& directory) {
+  if (directory.visited_at == Nanos::min()) directories_.acquire_ancestors(directory.gfid);
   directory.next_subdirectory = 0;
   typical_entries_ = std::max(directory.names.size(), typical_entries_ * 3 / 4);
   visit(directory);
@@ -113,7 +114,7 @@ void Prefetcher::run() {
   if (is_reading) fetch_files(*current);
   for (const Gfid& gfid : window.directories) {
     Directory* directory = cache_.complete_directory(gfid);
-    if (!directory || !directory->listing)
+    if (!directory || !directory->listing || directories_.may_upgrade(*directory))
       fetch_directory(gfid);
     else if (is_reading)
       fetch_files(*directory);
@@ -128,10 +129,11 @@ void Prefetcher::fetch_directory(const Gfid& gfid) {
   ++directories_running_;
   nursery_.spawn([this, gfid] {
     directories_.acquire(gfid);
+    directories_.upgrade(gfid);
     const Directory* directory = cache_.complete_directory(gfid);
     if (directory && !directory->listing) directories_.list_again(gfid);
     directory = cache_.complete_directory(gfid);
-    if (directory && directory->listing) {
+    if (directory && directory->listing && !directories_.may_upgrade(*directory)) {
       tried_.erase(gfid);
       typical_entries_ = std::max(directory->names.size(), typical_entries_ * 3 / 4);
     }

@@ -1,0 +1,159 @@
+// Write delegations: what they save, what other clients see, and what a failure does.
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "volume_test.h"
+
+namespace ashlar::delegation_test {
+namespace {
+
+Result<Fsyncdir::Reply> sync_all(App& app) {
+  return app.attempt(Fsyncdir{.fd = app.send(Opendir{.loc = Loc::of(app.root())}).fd});
+}
+
+class WriteTreeTest : public VolumeTest, public testing::WithParamInterface<const char*> {};
+INSTANTIATE_TEST_SUITE_P(Layouts, WriteTreeTest, testing::Values("replica3", "2x3", "4+2"));
+
+TEST_P(WriteTreeTest, ATreeIsChangedInFewRoundTrips) {
+  run(GetParam(), [&] {
+    const auto cost_on_new_mount = [&](const std::function<std::size_t(App&)>& work) {
+      App app = mount("writer", "write");
+      const double cost = round_trips_per_entry([&] {
+        const std::size_t entries = work(app);
+        EXPECT_TRUE(sync_all(app));
+        return entries;
+      });
+      unmount(app);
+      return cost;
+    };
+    const double limit = std::string(GetParam()) == "replica3" ? 0.3 : 0.45;
+    EXPECT_LE(cost_on_new_mount([](App& app) { return app.untar(app.mkdir(app.name("t")), 3); }),
+              limit);
+    EXPECT_LE(cost_on_new_mount([](App& app) {
+                return app.walk(app.at("t").inode,
+                                [&](const Loc& loc, const Iatt&) { app.chmod(loc.inode, 0750); });
+              }),
+              limit);
+    App other = mount("other", "off");
+    EXPECT_EQ(other.read("t/d2/d1/d0/f6"), "content");
+    EXPECT_EQ(other.stat("t/d2/d1/d0/f6").mode & 07777, 0750u);
+    EXPECT_LE(cost_on_new_mount([](App& app) {
+                return app.walk(app.at("t").inode, {}, [&](const Loc& loc, const Iatt& stat) {
+                  if (stat.is_dir())
+                    app.send(Rmdir{.loc = loc});
+                  else
+                    app.send(Unlink{.loc = loc});
+                });
+              }),
+              limit);
+    EXPECT_TRUE(other.names("t").empty());
+  });
+}
+
+class WriteDelegationTest : public VolumeTest {
+ public:
+  /// `writer` has a write delegation of the directory d, which has the files 0, 1 and 2.
+  void share(const std::string& layout, const std::function<void(App& writer, App& other)>& body) {
+    run(layout, [&] {
+      App other = mount("other", "off"), writer = mount("writer", "write");
+      other.chmod(other.mkdir(other.name("d")), 0777);
+      directory = writer.at("d").inode;
+      for (const char* name : {"0", "1", "2"}) writer.create(in_d(name), "old");
+      EXPECT_TRUE(sync_all(writer));
+      body(writer, other);
+      directory = {};
+    });
+  }
+  Loc in_d(const std::string& name) const { return Loc::of(directory, name); }
+
+  InodePtr directory;
+};
+
+TEST_F(WriteDelegationTest, AnotherClientSeesWhatTheWriterHasSeen) {
+  share("2x3", [&](App& writer, App& other) {
+    writer.uid = 1000;
+    std::vector<Iatt> seen;
+    EXPECT_LT(time_of([&] {
+                writer.create(Loc::of(writer.mkdir(in_d("sub")), "f"), "new");
+                writer.send(Symlink{.loc = in_d("link"), .linkname = "sub"});
+                writer.send(Unlink{.loc = in_d("0")});
+                const Iatt sub = writer.send(Lookup{.loc = in_d("sub")}).stat;
+                seen = {writer.send(Lookup{.loc = Loc::of(writer.inode(sub), "f")}).stat, sub,
+                        writer.send(Lookup{.loc = in_d("link")}).stat,
+                        writer.send(Stat{.loc = Loc::of(directory)}).stat};
+              }),
+              round_trip);
+    std::size_t at = 0;
+    for (const char* path : {"d/sub/f", "d/sub", "d/link", "d"}) {
+      Iatt real = other.stat(path);
+      real.dev = seen[at].dev;
+      real.blocks = seen[at].blocks;
+      EXPECT_EQ(real, seen[at++]) << path;
+    }
+    EXPECT_EQ(other.read("d/sub/f"), "new");
+    EXPECT_EQ(other.names("d"), (std::vector<std::string>{"1", "2", "link", "sub"}));
+  });
+}
+
+TEST_F(WriteDelegationTest, WhatCannotBeLoggedFollowsTheLog) {
+  share("replica3", [&](App& writer, App& other) {
+    const FdPtr fd =
+        writer.send(Create{.loc = in_d("big"), .flags = O_RDWR | O_CREAT, .mode = 0644}).fd;
+    writer.write(fd, "head");
+    writer.send(Write{.fd = fd, .offset = 2 << 20, .data = Payload(IoBuf::copy_of("tail"))});
+    EXPECT_EQ(writer.read(fd).substr(0, 4), "head");
+    writer.create(in_d("temporary"), "new");
+    writer.send(Rename{.from = in_d("temporary"), .to = in_d("0")});
+    EXPECT_EQ(writer.attempt(Mkdir{.loc = in_d("1")}).error(), Errno::exist);
+    writer.uid = 1000;
+    EXPECT_EQ(
+        writer.attempt(Setattr{.loc = writer.at("d/1"), .valid = setattr_valid::mode}).error(),
+        Errno::perm);
+    EXPECT_EQ(other.read("d/0"), "new");
+    EXPECT_EQ(other.stat("d/big").size, (2u << 20) + 4);
+  });
+}
+
+TEST_F(WriteDelegationTest, TheLogSurvivesLostConnectionsAndAnUnmount) {
+  share("replica3", [&](App& writer, App& other) {
+    for (int i = 0; i < 20; ++i) {
+      writer.create(in_d("f" + std::to_string(i)), "new");
+      this_fiber::sleep_for(round_trip / 4);
+    }
+    for (const Brick& brick : volume.bricks) network.cut(brick.host + "@writer");
+    directory = {};
+    unmount(writer);
+    for (int i = 0; i < 20; ++i) EXPECT_EQ(other.read("d/f" + std::to_string(i)), "new");
+  });
+}
+
+TEST_F(WriteDelegationTest, LateChangesSpareAnotherClientsFilesAndFailTheNextSync) {
+  share("1", [&](App& writer, App& other) {
+    cut_off("writer");
+    writer.send(Unlink{.loc = in_d("0")});
+    writer.create(in_d("new"), "late");
+    EXPECT_LT(time_of([&] { other.stat("d"); }), 4s + 2 * round_trip);
+    other.send(Unlink{.loc = other.name("d/0")});
+    other.create(other.name("d/0"), "other");
+    other.create(other.name("d/new"), "other");
+    network.refuse("b0@writer", false);
+    network.cut("b0@writer");
+    EXPECT_EQ(sync_all(writer).error(), Errno::io);
+    EXPECT_TRUE(sync_all(writer));
+    EXPECT_EQ(writer.read("d/0"), "other");
+    EXPECT_EQ(writer.read("d/new"), "other");
+  });
+}
+
+TEST_F(WriteDelegationTest, ABrickThatMayRefuseChangesRecallsThem) {
+  share("1", [&](App& writer, App&) {
+    set_brick_option("features.read-only", "on");
+    this_fiber::sleep_for(2 * round_trip);
+    for (int i = 0; i < 3; ++i)
+      EXPECT_EQ(writer.attempt(Unlink{.loc = in_d("0")}).error(), Errno::rofs);
+  });
+}
+
+}  // namespace
+}  // namespace ashlar::delegation_test

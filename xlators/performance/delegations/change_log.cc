@@ -1,0 +1,177 @@
+// Orders, replays and retires the records of the log.
+#include "change_log.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace ashlar::delegation {
+namespace {
+
+/// Fewer than the names that features/locks remembers of a client that disconnects.
+constexpr std::size_t running_max = 64;
+constexpr std::size_t records_max = 1024, bytes_max = 16 << 20;
+constexpr Nanos open_time = std::chrono::milliseconds(100);
+constexpr Nanos reconnect_timeout = std::chrono::seconds(60);
+
+}  // namespace
+
+bool ChangeLog::conflict(const Entry& a, const Entry& b) {
+  return a.object == b.object || a.object == b.parent || a.parent == b.object ||
+         (a.name != 0 && a.name == b.name);
+}
+
+void ChangeLog::wait_for_room() {
+  finished_.wait_until([&] { return entries_.size() < records_max && bytes_ < bytes_max; });
+}
+
+void ChangeLog::append(Record record) {
+  record.call.deadline = never;
+  record.call.time_flags |= tracked_flag;
+  Entry entry{.record = std::move(record), .position = ++last_};
+  const Loc& loc = entry.record.loc();
+  entry.touched.add(entry.object = object_key(entry.record.object));
+  if (loc.parent) {
+    entry.touched.add(entry.parent = object_key(loc.pargfid()));
+    entry.touched.add(entry.name = name_key(loc.pargfid(), loc.name));
+  }
+  for (const Entry& earlier : entries_) entry.blockers += conflict(earlier, entry) ? 1 : 0;
+  activity_.begin(entry.touched, Activity::Kind::logged);
+  Entry& added = entries_.emplace_back(std::move(entry));
+  if (std::holds_alternative<Create>(added.record.op)) {
+    added.closes_at = self_.lane().now() + open_time;
+    open_[added.record.object] = &added;
+  }
+  if (!std::exchange(has_timer_, true)) nursery_.spawn([this] { tick(); });
+  start_ready();
+}
+
+Record* ChangeLog::open_record(const Gfid& file) {
+  const auto found = open_.find(file);
+  return found == open_.end() ? nullptr : &found->second->record;
+}
+
+void ChangeLog::close_record(const Gfid& file) {
+  const auto found = open_.find(file);
+  if (found == open_.end()) return;
+  found->second->closes_at = Nanos::min();
+  open_.erase(found);
+  start_ready();
+}
+
+void ChangeLog::tick() {
+  while (!entries_.empty() && this_fiber::sleep_for(open_time) != Wake::canceled) {
+    if (!entries_.empty()) hooks_.busy();
+    for (Entry& entry : entries_)
+      if (entry.closes_at != Nanos::min() && entry.closes_at <= self_.lane().now())
+        close_record(entry.record.object);
+  }
+  has_timer_ = false;
+  hooks_.idle();
+}
+
+// --- Replay -------------------------------------------------------------------------------------
+
+void ChangeLog::start_ready() {
+  for (auto entry = entries_.begin(); entry != entries_.end() && running_ < running_max; ++entry) {
+    if (entry->is_running || entry->blockers > 0 || entry->closes_at != Nanos::min()) continue;
+    entry->is_running = true;
+    ++running_;
+    nursery_.spawn([this, entry] { run(entry); });
+  }
+}
+
+/// All records share one timeout, so that a volume that stays down does not cost it once for each.
+Result<Void> ChangeLog::replay_until_connected(const Record& record) {
+  for (bool is_repeated = false;; is_repeated = true) {
+    Result<Void> outcome = replay(self_, record, is_repeated);
+    if (outcome || outcome.error() != Errno::notconn) {
+      disconnected_at_ = never;
+      return outcome;
+    }
+    const Nanos now = self_.lane().now();
+    disconnected_at_ = std::min(disconnected_at_, now);
+    if (now - disconnected_at_ >= reconnect_timeout ||
+        this_fiber::sleep_for(std::chrono::milliseconds(500)) == Wake::canceled)
+      return outcome;
+  }
+}
+
+void ChangeLog::run(Entries::iterator entry) {
+  Nursery beside;
+  if (entry->record.companion) beside.spawn([&] { entry->record.companion(); });
+  const Result<Void> outcome = replay_until_connected(entry->record);
+  beside.join();
+  if (!outcome) report(entry->record, outcome.error());
+  for (auto later = std::next(entry); later != entries_.end(); ++later)
+    later->blockers -= conflict(*entry, *later) ? 1 : 0;
+  activity_.end(entry->touched, Activity::Kind::logged);
+  bytes_ -= entry->record.data.size();
+  entries_.erase(entry);
+  --running_;
+  if (entries_.empty()) disconnected_at_ = never;
+  start_ready();
+  finished_.notify_all();
+}
+
+Result<Void> ChangeLog::drain(Position last) {
+  const auto is_drained = [&] { return entries_.empty() || entries_.front().position > last; };
+  if (is_drained()) return Void{};
+  for (Entry& entry : entries_)
+    if (entry.position <= last && entry.closes_at != Nanos::min())
+      close_record(entry.record.object);
+  if (finished_.wait_until(is_drained) == Wake::canceled)
+    return fail(Errno::canceled, self_.name());
+  return Void{};
+}
+
+Result<Void> ChangeLog::wait_for(const Touched& touched) {
+  const auto last = std::find_if(entries_.rbegin(), entries_.rend(), [&](const Entry& entry) {
+    return std::ranges::any_of(touched, [&](Key key) { return entry.touched.contains(key); });
+  });
+  return last == entries_.rend() ? Void{} : drain(last->position);
+}
+
+// --- Failures -----------------------------------------------------------------------------------
+
+/// The records that depend on this one fail by themselves, because they name their objects by gfid.
+void ChangeLog::report(const Record& record, const Error& error) {
+  constexpr std::size_t errors_max = 65536;
+  log_.error("{} of {} was acknowledged under a write delegation, but has failed: {}",
+             record.fop_name(), describe(record.loc()), describe(error));
+  ++failures_;
+  // Other errors would make no sense to the caller of fsync.
+  any_error_ = error == Errno::nospc || error == Errno::dquot ? error.code : Errno::io;
+  has_lost_errors_ |= errors_.size() >= errors_max;
+  if (!has_lost_errors_) {
+    errors_[record.object] = any_error_;
+    if (record.loc().parent) errors_[record.loc().pargfid()] = any_error_;
+  }
+  hooks_.failed();
+}
+
+Result<Void> ChangeLog::find_error(const Gfid& file) const {
+  const auto found = errors_.find(file);
+  if (found == errors_.end()) return Void{};
+  return fail(found->second, self_.name(), "a change that was acknowledged earlier has failed");
+}
+
+Result<Void> ChangeLog::take_error(const Inode& object) {
+  // With too many failures to remember, every sync fails until that of a directory has.
+  if (any_error_ != Errno::ok && (object.is_dir() || has_lost_errors_))
+    errors_[object.gfid()] = any_error_;
+  if (object.is_dir()) any_error_ = Errno::ok;
+  if (object.is_dir() && std::exchange(has_lost_errors_, false))
+    std::erase_if(errors_, [&](const auto& one) { return one.first != object.gfid(); });
+  Result<Void> outcome = find_error(object.gfid());
+  errors_.erase(object.gfid());
+  return outcome;
+}
+
+void ChangeLog::dump(StateDump& out) const {
+  out.value("logged-changes", last_);
+  out.value("pending-changes", entries_.size());
+  out.value("failed-changes", failures_);
+}
+
+}  // namespace ashlar::delegation

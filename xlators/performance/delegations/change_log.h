@@ -1,0 +1,97 @@
+// The changes that the client has acknowledged under write delegations and not yet completed.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <unordered_map>
+
+#include "activity.h"
+#include "core/xlator.h"
+#include "record.h"
+
+namespace ashlar::delegation {
+
+/// Records are replayed at once and in parallel. A record waits for the earlier ones that have the
+/// same object or the same name, and a change of a directory is ordered with the changes of its
+/// entries. The record of a new file stays *open* for data and attributes until the file is closed,
+/// for 100 ms at most.
+class ChangeLog {
+ public:
+  struct Hooks {
+    std::function<void()> busy;    ///< Called regularly while there are records.
+    std::function<void()> idle;    ///< Called some time after the last one.
+    std::function<void()> failed;  ///< The cache shows a change that the bricks will not get.
+  };
+  using Position = std::uint64_t;
+
+  ChangeLog(Xlator& self, Nursery& nursery, Activity& activity)
+      : self_(self), nursery_(nursery), log_(self.name()), activity_(activity) {}
+  void set_hooks(Hooks hooks) { hooks_ = std::move(hooks); }
+
+  /// Suspends while the log is full.
+  void wait_for_room();
+  void append(Record record);
+  /// Null unless the file's record is open.
+  Record* open_record(const Gfid& file);
+  /// The caller has added this much to an open record.
+  void count_data(std::size_t bytes) { bytes_ += bytes; }
+  void close_record(const Gfid& file);
+
+  Position end() const { return last_; }
+  /// Waits until all records up to this one have succeeded or failed. Suspends.
+  /// errors  canceled
+  Result<Void> drain(Position last);
+  /// The same, up to the last record that touches one of these keys.
+  Result<Void> wait_for(const Touched& touched);
+  Result<Void> wait_for(const Gfid& object) {
+    Touched touched;
+    touched.add(object_key(object));
+    return wait_for(touched);
+  }
+
+  /// Reports, once, a failed record of this object. A directory reports any failed record.
+  Result<Void> take_error(const Inode& object);
+  /// The same for a file, without clearing the error.
+  Result<Void> find_error(const Gfid& file) const;
+
+  void dump(StateDump& out) const;
+
+ private:
+  struct Entry {
+    Record record;
+    Position position = 0;
+    Touched touched;
+    Key object = 0, parent = 0, name = 0;  ///< 0: it has none.
+    std::size_t blockers = 0;
+    bool is_running = false;
+    Nanos closes_at = Nanos::min();
+  };
+  using Entries = std::list<Entry>;
+
+  static bool conflict(const Entry& a, const Entry& b);
+  void start_ready();
+  void run(Entries::iterator entry);
+  Result<Void> replay_until_connected(const Record& record);
+  void report(const Record& record, const Error& error);
+  void tick();
+
+  Xlator& self_;
+  Nursery& nursery_;
+  const Log log_;
+  Activity& activity_;
+  Hooks hooks_;
+  Entries entries_;
+  std::unordered_map<Gfid, Entry*, GfidHash> open_;
+  Position last_ = 0;
+  std::size_t running_ = 0, bytes_ = 0;
+  bool has_timer_ = false;
+  Nanos disconnected_at_ = never;
+  Condition finished_;
+  std::unordered_map<Gfid, Errno, GfidHash> errors_;
+  Errno any_error_ = Errno::ok;  ///< For the next sync of a directory.
+  bool has_lost_errors_ = false;
+  std::uint64_t failures_ = 0;
+};
+
+}  // namespace ashlar::delegation

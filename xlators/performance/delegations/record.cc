@@ -1,0 +1,78 @@
+// Replays logged changes as ordinary fops.
+#include "record.h"
+
+#include <fcntl.h>
+
+#include <utility>
+
+#include "protocol/caller_flags.h"
+
+namespace ashlar::delegation {
+namespace {
+
+/// Whether the name leads to the record's object. Suspends.
+Result<bool> is_in_place(Xlator& self, const Record& record) {
+  Call call = caller_flags::for_housekeeping();
+  Lookup look{.loc = Loc::of(record.loc().parent, record.loc().name)};
+  const Result<Lookup::Reply> found = self.next(call, look);
+  if (found) return found->stat.gfid == record.object;
+  if (found.error() == Errno::noent) return false;
+  return std::unexpected(found.error());
+}
+
+/// The cache has checked the caller's permission for the data and the attributes.
+Result<Void> fill_new_file(Xlator& self, const Record& record, const FdPtr& fd) {
+  const auto call_at = [&](FileTime time, std::uint32_t times) {
+    return caller_flags::for_housekeeping(
+        {.pid = record.call.pid, .time_flags = times | tracked_flag, .time = time});
+  };
+  if (!record.data.empty()) {
+    Call call = call_at(record.written_at, time_flags::mtime | time_flags::ctime);
+    Write write{.fd = fd, .data = Payload(IoBuf::copy_of(record.data))};
+    TRY(const Write::Reply reply, self.next(call, write));
+    if (reply.written != record.data.size()) return fail(Errno::nospc, self.name());
+  }
+  if (record.valid != 0) {
+    Call call = call_at(record.attributes.ctime, time_flags::ctime);
+    Fsetattr set{.fd = fd, .stbuf = record.attributes, .valid = record.valid};
+    TRY_VOID(self.next(call, set));
+  }
+  Call call = record.call;
+  Flush flush{.fd = fd};
+  TRY_VOID(self.next(call, flush));
+  return Void{};
+}
+
+template <class F>
+Result<Void> replay_fop(Xlator& self, const Record& record, F op, bool is_repeated) {
+  bool is_done = false;
+  if (is_repeated && !std::same_as<F, Setattr>) {
+    TRY(const bool exists, is_in_place(self, record));
+    is_done = exists == NewEntry<F>;
+  }
+  Call call = record.call;
+  if constexpr (std::same_as<F, Create>) {
+    if (is_done) {
+      call = caller_flags::for_housekeeping({.pid = call.pid});
+      Open open{.loc = Loc::of(self.inodes().intern(record.object, S_IFREG)), .flags = O_WRONLY};
+      TRY(const Open::Reply opened, self.next(call, open));
+      return fill_new_file(self, record, opened.fd);
+    }
+    op.flags = O_WRONLY | O_CREAT | O_EXCL;
+    TRY(const Create::Reply created, self.next(call, op));
+    return fill_new_file(self, record, created.fd);
+  } else {
+    if constexpr (std::same_as<F, Unlink>) op.xdata.set_gfid(expected_key, record.object);
+    if (!is_done) TRY_VOID(self.next(call, op));
+    return Void{};
+  }
+}
+
+}  // namespace
+
+Result<Void> replay(Xlator& self, const Record& record, bool is_repeated) {
+  return std::visit([&](const auto& op) { return replay_fop(self, record, op, is_repeated); },
+                    record.op);
+}
+
+}  // namespace ashlar::delegation
