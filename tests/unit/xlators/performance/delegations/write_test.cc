@@ -61,6 +61,11 @@ class WriteDelegationTest : public VolumeTest {
       directory = writer.at("d").inode;
       for (const char* name : {"0", "1", "2"}) writer.create(in_d(name), "old");
       EXPECT_TRUE(sync_all(writer));
+      // An idle client reads the directory's size from the bricks again.
+      this_fiber::sleep_for(3s);
+      writer.stat("d");
+      writer.send(Stat{.loc = Loc::of(directory)});
+      this_fiber::sleep_for(2 * round_trip);
       body(writer, other);
       directory = {};
     });
