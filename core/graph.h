@@ -65,7 +65,6 @@ class Graph {
 
  private:
   Graph(Lane& lane, std::uint32_t id, std::size_t lru_max);
-  Result<Void> add(const XlatorSpec& spec, XlatorLoader& loader);
 
   Lane& lane_;
   const std::uint32_t id_;
