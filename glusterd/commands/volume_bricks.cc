@@ -193,7 +193,7 @@ Outcome<Void> put_in_place(Services& services, ReplaceBrick& command) {
     const VolumeRecord* now = services.cluster.state().find(before.name);
     const bool stays = now != nullptr && find_brick(now->volume, command.source) != nullptr;
     if (was_online && stays) {
-      if (const auto back = services.bricks.start(before, {source}, true); !back)
+      if (const auto back = services.bricks.start(before, {source}, false); !back)
         Log("management")
             .error("cannot restart brick {} after its replacement failed: {}", command.source,
                    back.error().text);

@@ -66,13 +66,14 @@ Outcome<Void> Bricks::start_local(const Volume& volume, const std::vector<Brick>
         if (!is_local(brick)) return Void{};
         return start_one(volume, brick, force);
       });
+  Outcome<Void> first_failure = Void{};
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
     if (outcomes[i]) continue;
     log_.error("volume {}: brick {} is not started: {}", volume.name, brick_name(bricks[i]),
                outcomes[i].error().text);
-    if (!force) return outcomes[i];
+    if (!force && first_failure) first_failure = outcomes[i];
   }
-  return Void{};
+  return first_failure;
 }
 
 Outcome<Void> Bricks::start_one(const Volume& volume, const Brick& brick, bool force) {
@@ -173,7 +174,7 @@ void Bricks::reconcile() {
     if (volume.status != VolumeStatus::started) {
       // A crash during `volume stop` may have left them running.
       stop_unwanted(volume, volume.bricks);
-    } else if (const auto started = start_local(volume, volume.bricks, true); !started) {
+    } else if (const auto started = start_local(volume, volume.bricks, false); !started) {
       log_.error("volume {}: {}", volume.name, started.error().text);
     }
   }

@@ -70,7 +70,7 @@ void ServerQuorum::apply(const Volume& volume) {
   } else if (held_.erase(volume.name) > 0) {
     log_.info("server quorum is regained: starting this node's bricks of volume {}", volume.name);
     // start_local() logs each brick that fails to start.
-    (void)bricks_.start_local(volume, here, true);
+    (void)bricks_.start_local(volume, here, false);
   }
 }
 

@@ -1,8 +1,10 @@
 """A new or emptied brick is filled without `heal full`, however granular-entry-heal was set."""
 
+import os
 import shutil
 
 from lib.case import quick
+from lib.rolling import power_off
 from lib.shell import wait_for
 from lib.volume import Volume
 
@@ -57,3 +59,15 @@ def test_reset_brick_after_enable(box):
 
 def test_add_brick_after_enable(box):
     fills(box, "enable", 2, add_brick)
+
+
+def test_a_restart_of_glusterd_does_not_claim_an_empty_directory(box):
+    """The directory may be the mount point of a disk that is not mounted."""
+    node = box.node()
+    volume = Volume.create(node, form=("replica", "3"), bricks=3)
+    power_off([node])
+    volume.bricks[0].rename(volume.bricks[0].with_name("unmounted"))
+    volume.bricks[0].mkdir()
+    node.start_glusterd()
+    wait_for("the other bricks", lambda: volume.is_brick_up(1) and volume.is_brick_up(2))
+    assert os.listxattr(volume.bricks[0]) == [] and not volume.is_brick_up(0)
