@@ -112,8 +112,10 @@ void Cluster::stop_graph(std::size_t brick) {
   static_cast<Disk&>(*one.graph->find("disk")).is_killed = true;
   network.refuse(host(brick), true);
   network.cut(host(brick));
+  if (one.file_system) one.file_system->is_brick_killed = true;
   one.graph->stop();
   one.graph.reset();
+  if (one.file_system) one.file_system->is_brick_killed = false;
   network.refuse(host(brick), false);
 }
 

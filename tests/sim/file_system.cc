@@ -200,6 +200,7 @@ void FileSystem::before_close(int fd) {
 int FileSystem::sync_all() {
   if (errors_.write_back != 0) return errors_.write_back;
   if (survived_) return 0;  // the brick is being torn down after a power loss
+  if (is_brick_killed) return ECANCELED;
   const OwnCalls own;
   const TreeImage image = TreeImage::of(brick_);
   for (const auto& [name, ino] : image.names)

@@ -48,6 +48,9 @@ class FileSystem {
   void expect_power_loss(std::uint64_t changes);
   /// Is called after each commit of the journal while a power loss is expected.
   std::function<void()> on_commit;
+  /// While this is set, syncfs fails: the simulator stops the graph of a killed brick in the normal
+  /// way, but a killed process syncs nothing and records no clean stop.
+  bool is_brick_killed = false;
   /// Decides what survives. Later system calls have no effect on it.
   void cut_power();
   /// Replaces the directory with what has survived. The brick must have stopped.
