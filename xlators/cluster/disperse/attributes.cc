@@ -59,8 +59,8 @@ Result<Void> check_counters(Group& group, HeldLock& held, Call& call, const F& o
 
 }  // namespace
 
-/// cost  1 round trip for a setattr, and under a held lock; otherwise 2. While a brick is down 1 more
-///       for the first change. Suspends.
+/// cost  1 round trip for a setattr, and under a held lock; otherwise 2. While a brick is down 1
+///       more for the first change. Suspends.
 template <AttributeChange F>
 Result<typename F::Reply> Disperse::change_attributes(Call& call, F& op) {
   if (!target_inode(op))

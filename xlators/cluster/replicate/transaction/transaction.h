@@ -29,9 +29,9 @@ struct Engine {
 /// order  lock, pre-op, change, blame, reply. The post-op and unlock follow later, see HeldLock and
 ///        EagerLocks. Unlike GlusterFS, it blames absent children before the change.
 /// cost   1 round trip under a held lock, for a setattr, and for the first change of a new object.
-///        Otherwise 2, or 3 for data on GlusterFS bricks. While a child is down: +2 without a held lock, +1 to index
-///        names, +1 for a new object. When a child fails: +1. To remove a name while a heal is
-///        pending: +1.
+///        Otherwise 2, or 3 for data on GlusterFS bricks. While a child is down: +2 without a held
+///        lock, +1 to index names, +1 for a new object. When a child fails: +1. To remove a name
+///        while a heal is pending: +1.
 template <Change F>
 class Transaction {
  public:

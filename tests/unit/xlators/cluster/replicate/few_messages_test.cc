@@ -205,6 +205,7 @@ TEST_F(FewMessagesTest, OneBrickTellsThatANameIsAbsentInALockedDirectory) {
     const auto directory = client.mkdir(client.root(), "d");
     ASSERT_TRUE(directory);
     const InodePtr d = client.inode(directory->stat);
+    this_fiber::sleep_for(2s);  // the lock that came with the directory expires
     std::vector<std::size_t> counts;
     for (const char* name : {"a", "b", "c", "d", "e"}) {
       take_seen(*graph);
@@ -229,6 +230,7 @@ TEST_F(FewMessagesTest, AbsentNamesOfAListedDirectoryCostNothing) {
     const auto directory = client.mkdir(client.root(), "d");
     ASSERT_TRUE(directory);
     const InodePtr d = client.inode(directory->stat);
+    this_fiber::sleep_for(2s);  // the lock that came with the directory expires
     make_file(client, d, "old", "");
     const auto count_lookups = [&](const std::string& name) {
       take_seen(*graph);
