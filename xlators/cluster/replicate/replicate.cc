@@ -17,8 +17,9 @@ Result<Void> refuse_unbuilt(const std::string& name, const Options& options) {
     return refuse("option halo-enabled is on, but halo replication is",
                   "switch it off (volume key cluster.halo-enabled)");
   if (!options.thin_arbiter.empty())
-    return refuse("option thin-arbiter is set, but thin arbiters are",
-                  "use a third brick as arbiter (replica 3 arbiter 1)");
+    return refuse(
+        "option thin-arbiter is set, but thin arbiters are",
+        "'gluster doctor' on a server prints the commands that replace it with an arbiter");
   return Void{};
 }
 
