@@ -2,9 +2,10 @@
 
 import errno
 import os
+import shutil
 
 from interop.take_over_test import power_off, replace_state
-from lib.case import expect_errno, timeout
+from lib.case import Skipped, expect_errno, timeout
 from lib.disks import FORMS, SHARDS
 from lib.quota import MIB, fill, listed, quota, rows, used
 from lib.shell import wait_for
@@ -73,3 +74,17 @@ def test_limits_survive_the_take_over_and_the_way_back(box):
     assert "no limits for a user" in node.run(["/var/lib/glusterd/vols/vol/restore-quota.sh"], timeout_s=120).stderr
     assert limits(volume) == before
     wait_for("GlusterFS's usage", lambda: used(volume, "/it's here") == 5 * MIB, poll_s=1)
+
+
+@timeout(240)
+def test_ansible_sets_a_quota_once(box):
+    if not shutil.which("ansible"):
+        raise Skipped("Ansible is not installed")
+    volume, mount = box.mounted_volume()
+    (mount / "team").mkdir()
+    arguments = f"state=present name=vol host={volume.node.address} directory=/team quota=20.0MB"
+    path = f"PATH={os.path.dirname(volume.node.product.program('gluster'))}:/usr/bin:/bin"
+    command = ["env", "LC_ALL=C.UTF-8", path, "ansible", "localhost", "-m", "gluster.gluster.gluster_volume", "-a", arguments]
+    for outcome in ("CHANGED", "SUCCESS"):
+        assert f"localhost | {outcome}" in volume.node.run(command, timeout_s=100).stdout
+    assert rows(volume, "list")[0]["hard_limit"] == str(20 * MIB)
