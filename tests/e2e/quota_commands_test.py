@@ -58,7 +58,8 @@ def test_the_output_equals_that_of_glusterfs(box):
     row = json.loads(quota(volume, "list", "/q", "--json").stdout)["volQuota"]["limit"][0]
     assert (row["hard_limit"], row["used_space"], row["sl_exceeded"]) == (10 * MIB, 3 * MIB + 512, "No"), row
     assert "Not a directory" in quota(volume, "limit-usage", "/data", "1MB", check=False).stderr
-    assert "disable quota first" in node.gluster("volume", "set", "rep3", "storage.gfid2path", "off", check=False).stderr
+    refused = node.gluster("volume", "set", "rep3", "storage.gfid2path", "off", check=False)
+    assert "disable quota first" in refused.stderr
     node.kill_glusterd()
     node.start_glusterd()
     replay(node, "list-after-dsl.txt", "remove.txt", "remove-again.txt", "remove-missing.txt", "remove-objects.txt",
@@ -88,7 +89,8 @@ def test_user_and_group_limits_hold_across_directories(box):
 
     as_user(1, as_daemon)
     as_user(2000, as_member)
-    assert [(row["user"], row["uid"], row["hl_exceeded"]) for row in rows(volume, "list-users")] == [("daemon", "1", "Yes")]
+    [row] = rows(volume, "list-users")
+    assert (row["user"], row["uid"], row["hl_exceeded"]) == ("daemon", "1", "Yes")
     os.chown(mount / "a/first", 3000, 3000)
     assert [used(volume, name, "list-users") for name in ("daemon", "3000")] == [MIB, MIB]
     assert used(volume, "3000", "list-groups") == MIB

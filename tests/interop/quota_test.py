@@ -84,7 +84,8 @@ def test_ansible_sets_a_quota_once(box):
     (mount / "team").mkdir()
     arguments = f"state=present name=vol host={volume.node.address} directory=/team quota=20.0MB"
     path = f"PATH={os.path.dirname(volume.node.product.program('gluster'))}:/usr/bin:/bin"
-    command = ["env", "LC_ALL=C.UTF-8", path, "ansible", "localhost", "-m", "gluster.gluster.gluster_volume", "-a", arguments]
+    command = ["env", "LC_ALL=C.UTF-8", path, "ansible", "localhost",
+               "-m", "gluster.gluster.gluster_volume", "-a", arguments]
     for outcome in ("CHANGED", "SUCCESS"):
         assert f"localhost | {outcome}" in volume.node.run(command, timeout_s=100).stdout
     assert rows(volume, "list")[0]["hard_limit"] == str(20 * MIB)
