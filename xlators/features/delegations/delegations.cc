@@ -194,6 +194,7 @@ Result<typename F::Reply> BrickDelegations::pass(Call& call, F& op, HolderId sen
     return reply;
   } else if constexpr (DomainLock<F>) {
     const InodePtr inode(target_inode(op));
+    if (inode) inspector_.forget_earlier_lockers(inode, sender);
     if (inode) inspector_.record_lock_request(*inode, sender);
     Result<typename F::Reply> reply = next(call, op);
     if (inode) inspector_.record_lock_request(*inode, sender);

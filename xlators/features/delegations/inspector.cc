@@ -46,6 +46,27 @@ bool Inspector::was_locked_meanwhile(const Findings& findings, HolderId sender) 
   });
 }
 
+Result<bool> Inspector::is_locked(Call& call, const Gfid& gfid) {
+  const std::uint64_t began = lock_requests_;
+  Lookup count{.loc = Loc::of(self_.inodes().intern(gfid))};
+  count.xdata.set_int(keys::inodelk_count, 0);
+  count.xdata.set_int(keys::entrylk_count, 0);
+  TRY(const Lookup::Reply counted, self_.next(call, count));
+  if (counted.xdata.get_int(keys::inodelk_count).value_or(0) > 0 ||
+      counted.xdata.get_int(keys::entrylk_count).value_or(0) > 0)
+    return true;
+  if (const Lockers* lockers = lockers_of(gfid); lockers && lockers->last_request <= began)
+    count.loc.inode->slots().drop(self_.index());
+  return false;
+}
+
+void Inspector::forget_earlier_lockers(const InodePtr& inode, HolderId sender) {
+  const Lockers* lockers = inode->slots().get<Lockers>(self_.index());
+  Call call;
+  // After a failure the lockers stay, which can only cause a refusal.
+  if (lockers && lockers->last != sender) (void)is_locked(call, inode->gfid());
+}
+
 /// The sender's own change in progress is no obstacle, although it has made the object dirty.
 Result<Void> Inspector::check_object(Call& call, HolderId sender, const Gfid& gfid,
                                      const Dict& counters) {
@@ -59,18 +80,12 @@ Result<Void> Inspector::check_object(Call& call, HolderId sender, const Gfid& gf
   }
   const Lockers* lockers = lockers_of(gfid);
   if (!is_dirty && (!lockers || lockers->is_only(sender))) return Void{};
-  const std::uint64_t began = lock_requests_;
-  Lookup count{.loc = Loc::of(self_.inodes().intern(gfid))};
-  count.xdata.set_int(keys::inodelk_count, 0);
-  count.xdata.set_int(keys::entrylk_count, 0);
-  TRY(const Lookup::Reply counted, self_.next(call, count));
-  lockers = lockers_of(gfid);
-  if (counted.xdata.get_int(keys::inodelk_count).value_or(0) > 0 ||
-      counted.xdata.get_int(keys::entrylk_count).value_or(0) > 0) {
+  TRY(const bool has_locks, is_locked(call, gfid));
+  if (has_locks) {
+    lockers = lockers_of(gfid);
     if (lockers && lockers->is_only(sender)) return Void{};
     return refusal("another client may have a lock");
   }
-  if (lockers && lockers->last_request <= began) count.loc.inode->slots().drop(self_.index());
   return is_dirty ? Result<Void>(refusal("an object may need heal")) : Void{};
 }
 

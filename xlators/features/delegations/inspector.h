@@ -23,6 +23,9 @@ class Inspector {
   /// self  the translator whose child is asked, and whose inode slots are used
   explicit Inspector(Xlator& self) : self_(self) {}
 
+  /// Precedes a lock request. If another client has locked the inode last and no lock is left, it
+  /// is forgotten, so that the sender's lock is not taken for that client's. Suspends then.
+  void forget_earlier_lockers(const InodePtr& inode, HolderId sender);
   /// Called before and after each request for an inode lock or an entry lock.
   void record_lock_request(Inode& inode, HolderId sender);
   /// Lists the directory, unless it has more than `limit` entries. Suspends.
@@ -45,6 +48,8 @@ class Inspector {
   };
 
   Lockers* lockers_of(const Gfid& gfid) const;
+  /// Forgets the lockers of an inode that has no lock.
+  Result<bool> is_locked(Call& call, const Gfid& gfid);
   Result<bool> has_heal_backlog(Call& call);
   Result<Void> check_size(Call& call, const FdPtr& fd, std::size_t limit);
   Result<Void> check_object(Call& call, HolderId sender, const Gfid& gfid, const Dict& counters);

@@ -170,6 +170,15 @@ Result<typename F::Reply> ClientDelegations::send(Call& call, F& op) {
     Result<typename F::Reply> reply = next(call, op);
     op.fd = given;  // the caller may send the fop again
     return reply;
+  } else if constexpr (std::same_as<F, Lookup>) {
+    if (changes_.end() == 0) return next(call, op);
+    // Only the reply tells which object's logged changes the lookup had to follow.
+    const Tick sent = cache_.activity.now();
+    Lookup first = op;
+    TRY(Lookup::Reply reply, next(call, first));
+    if (cache_.activity.is_unchanged_since(object_key(reply.stat.gfid), sent)) return reply;
+    TRY_VOID(changes_.wait_for(reply.stat.gfid));
+    return next(call, op);
   } else {
     return next(call, op);
   }
@@ -185,6 +194,7 @@ Result<Lookup::Reply> ClientDelegations::look_up(Call& call, Lookup& op) {
     if (reply.stat.is_dir() && !parent.is_null()) directories_.found_in(reply.stat.gfid, parent);
     return reply;
   }
+  TRY_VOID(changes_.wait_for(expected));
   const Tick sent = cache_.activity.now();
   Result<Lookup::Reply> reply = fetcher_.look_up(call, op);
   const bool differs = reply ? reply->stat.gfid != expected : reply.error() == Errno::noent;

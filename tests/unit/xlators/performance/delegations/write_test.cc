@@ -58,13 +58,14 @@ class WriteDelegationTest : public VolumeTest {
     run(layout, [&] {
       App other = mount("other", "off"), writer = mount("writer", "write");
       other.chmod(other.mkdir(other.name("d")), 0777);
+      this_fiber::sleep_for(5s);  // until its locks are released
       directory = writer.at("d").inode;
       for (const char* name : {"0", "1", "2"}) writer.create(in_d(name), "old");
       EXPECT_TRUE(sync_all(writer));
-      // An idle client reads the directory's size from the bricks again.
+      EXPECT_GT(counter(writer, "logged-changes"), 0u);
+      // An idle client reads the directory's size from the bricks again, and renews its lease.
       this_fiber::sleep_for(3s);
-      writer.stat("d");
-      writer.send(Stat{.loc = Loc::of(directory)});
+      for (int i = 0; i < 2; ++i) writer.send(Stat{.loc = Loc::of(directory)});
       this_fiber::sleep_for(2 * round_trip);
       body(writer, other);
       directory = {};
