@@ -7,12 +7,14 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
 PAGE = ROOT / "docs/internals/protocol-extensions.md"
-PRODUCT = ["cli", "client", "core", "glusterd", "glusterfsd", "protocol", "rpc", "volfiles", "xlators"]
+# volfiles/ writes options and sends nothing.
+PRODUCT = ["cli", "client", "core", "glusterd", "glusterfsd", "protocol", "rpc", "xlators"]
 # A name of our own. A bare prefix such as "trusted.ashlar." names no key.
 NAME = r"(?:[a-z]+\.)*ashlar\.[a-z][a-z0-9.-]*"
 # Volfile options, which key() declares, share the prefix but are not part of the protocol.
 OPTION = re.compile(r'\bkey\(\s*"[^"]*"')
 COMMENT = re.compile(r"^\s*//.*$", re.M)
+TABLE_OF_OPTIONS = (ROOT / "volfiles/volume_options.tsv").read_text(encoding="utf-8").split("\t")
 # An installed header keeps what it declares.
 INSTALLED = {"ashlar.lk.reclaim": ["core/keys.h"]}
 
@@ -28,7 +30,8 @@ def definitions():
         for path in sorted((ROOT / folder).rglob("*")):
             if path.suffix in (".h", ".cc"):
                 for key in keys_in(path.read_text(encoding="utf-8")):
-                    files[key].append(str(path.relative_to(ROOT)))
+                    if folder == "protocol" or key not in TABLE_OF_OPTIONS:
+                        files[key].append(str(path.relative_to(ROOT)))
     return dict(files)
 
 

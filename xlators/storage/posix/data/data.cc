@@ -320,7 +320,7 @@ std::string strong_checksum(const unsigned char* data, std::size_t size, bool is
 }
 
 std::string piece_checksums(std::span<const unsigned char> data, std::string_view key) {
-  using namespace checksum_keys;
+  using checksum_keys::key_bytes, checksum_keys::piece_bytes, checksum_keys::sum_bytes;
   const std::unique_ptr<EVP_MAC, decltype(&EVP_MAC_free)> mac(
       EVP_MAC_fetch(nullptr, "POLY1305", nullptr), EVP_MAC_free);
   const std::unique_ptr<EVP_MAC_CTX, decltype(&EVP_MAC_CTX_free)> context(
