@@ -56,8 +56,8 @@ Outcome<Json> ask(Services& services, const RemoteBrickOp& remote_op, const Json
   const auto procedure = static_cast<msg::BrickOpProc>(number_in(args, "procedure"));
   const auto answers = services.bricks.ask(remote_op.volume, remote_op.bricks, procedure,
                                            object_in(args, "question"));
-  if (!answers.front()) return refuse(answers.front().error());
-  return *answers.front();
+  if (answers.front()) return *answers.front();
+  return refuse(describe(answers.front().error()), static_cast<int>(answers.front().error().code));
 }
 
 Outcome<Json> execute(Services& services, RemoteBrickOp& remote_op, const Json& args) {

@@ -222,7 +222,13 @@ Result<nlohmann::json> Bricks::ask_one(const Volume& volume, const Brick& brick,
     const auto answers =
         run_on_peers(brick_action::ask, volume, {brick},
                      {{"procedure", static_cast<int>(procedure)}, {"question", question}});
-    if (!answers) return fail(Errno::notconn, "glusterd", answers.error().text);
+    if (!answers) {
+      // The node passes on its brick's errno. Its own codes are above the range of errno.
+      const int code = answers.error().op_errno;
+      const bool is_errno = code > 0 && code < cli_protocol::op_errno::internal;
+      return fail(is_errno ? static_cast<Errno>(code) : Errno::notconn, "glusterd",
+                  answers.error().text);
+    }
     if (!answers->empty()) return answers->front();
     return fail(Errno::notconn, "glusterd", fmt::format("{} is not connected", brick.host));
   }

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from lib.case import as_user, expect_errno
 from lib.gfapi_client import GfapiClient
+from lib.pool import PoolVolume, make_pool
 from lib.shell import is_alive, wait_for
 
 ROOT_GFID = "00000000-0000-0000-0000-000000000001"
@@ -137,6 +138,19 @@ def test_top_and_clear_locks_on_a_distributed_volume(box):
             fcntl.flock(other, fcntl.LOCK_EX | fcntl.LOCK_NB)
         missing = clear("/folder/missing")
         assert missing.returncode != 0 and "No such file" in missing.stdout + missing.stderr, missing
+
+
+def test_clear_locks_on_a_volume_of_several_hosts(box):
+    nodes = make_pool(box, 2)
+    volume = PoolVolume.across(nodes)
+    mount = nodes[0].mount(nodes[0], volume.name)
+    with open(mount / "file", "wb") as file:
+        for node in nodes:
+            words = ("volume", "clear-locks", volume.name)
+            fcntl.flock(file, fcntl.LOCK_EX)
+            assert "granted locks=1" in node.gluster(*words, "/file", "kind", "all", "posix").stdout
+            missing = node.gluster(*words, "/missing", "kind", "all", "posix", check=False)
+            assert "No such file" in missing.stdout + missing.stderr, missing
 
 
 def new_file(gfid, kind, name, rest):
