@@ -5,7 +5,7 @@ import os
 import time
 
 from lib.case import as_user, expect_errno
-from lib.shell import wait_for
+from lib.shell import run, wait_for
 
 FILE_LEVEL = ("features.worm-file-level", "on")
 
@@ -53,6 +53,9 @@ def check_retention(box, form, bricks):
         expect_errno(errno.EROFS, os.rename, rival, path)
         expect_errno(errno.EROFS, os.unlink, path)
         assert (path.read_text(), rival.read_text()) == ("final", "rival")
+    path.chmod(0o666)
+    as_user(1000, lambda: expect_errno(errno.EROFS, os.open, path, os.O_WRONLY))
+    assert run(["touch", "-a", path], check=False).returncode != 0
     expect_errno(errno.EPERM, os.removexattr, path, "trusted.reten_state")
     expect_errno(errno.EPERM, os.setxattr, path, "trusted.reten_state", b"0/0/0")
     expect_errno(errno.EROFS, retain_until, path, 1000)

@@ -49,9 +49,8 @@ std::int64_t Retention::now_s(const Call& call) const {
                                                                                 : own;
 }
 
-/// Commits the file if that is due. Returns nothing if there is no such file, or if it is not
-/// subject to retention.
-Result<std::optional<Retention::File>> Retention::examine(const Call& call, const Loc& loc) {
+/// Returns nothing if there is no such file, or if it is not subject to retention.
+Result<std::optional<Retention::File>> Retention::read_state(const Call& call, const Loc& loc) {
   Call own;
   Lookup look{.loc = loc.is_named() ? Loc::of(loc.parent, loc.name) : loc};
   look.xdata.set_int(start_time_xattr, 0);
@@ -76,8 +75,14 @@ Result<std::optional<Retention::File>> Retention::examine(const Call& call, cons
   const std::vector<std::int64_t> start =
       numbers_in(found->xdata.get_text(start_time_xattr).value_or(""));
   if (start.empty()) return std::nullopt;
-  if (std::max(start[0], file.stat.mtime.sec) <= now_s(call) - policy_.auto_commit_s)
-    TRY_VOID(commit(call, file));
+  file.is_due = std::max(start[0], file.stat.mtime.sec) <= now_s(call) - policy_.auto_commit_s;
+  return file;
+}
+
+/// As read_state, but commits the file if that is due.
+Result<std::optional<Retention::File>> Retention::examine(const Call& call, const Loc& loc) {
+  TRY(std::optional<File> file, read_state(call, loc));
+  if (file && file->is_due) TRY_VOID(commit(call, *file));
   return file;
 }
 
@@ -117,6 +122,12 @@ Result<Void> Retention::check_change(const Call& call, const Loc& loc) {
   return Void{};
 }
 
+Result<Void> Retention::check_access(const Call& call, const Loc& loc) {
+  TRY(const std::optional<File> file, read_state(call, loc));
+  if (file && (file->commit || file->is_due)) return refuse();
+  return Void{};
+}
+
 Result<Void> Retention::check_write(const Call& call, const Loc& loc) {
   TRY(const std::optional<File> file, examine(call, loc));
   if (!file) return Void{};
@@ -152,14 +163,15 @@ Result<PrePostReply> Retention::set_attributes(Call& call, F& op) {
   }
   Commit& state = *file->commit;
   const std::int64_t earliest = (state.bits & enterprise_bit) ? state.end_s : file->stat.mtime.sec;
+  // Anybody who may write a file can set its times to the present, which must not end a retention.
   // With the sticky bit, the file could pass for a linkto file.
-  if ((sets(setattr_valid::mtime) && op.stbuf.mtime != file->stat.mtime) ||
+  if (sets(setattr_valid::atime_now) ||
+      (sets(setattr_valid::mtime) && op.stbuf.mtime != file->stat.mtime) ||
       (sets(setattr_valid::atime) && op.stbuf.atime.sec < earliest) ||
       (sets(setattr_valid::mode) && (op.stbuf.mode & 07777) == S_ISVTX))
     return refuse();
   TRY(PrePostReply reply, self_.next(call, op));
-  // Anybody who may write a file can set its times to the present, so that does not count.
-  if (!sets(setattr_valid::atime) || sets(setattr_valid::atime_now)) return reply;
+  if (!sets(setattr_valid::atime)) return reply;
   state.bits |= retained_bit;
   state.end_s = op.stbuf.atime.sec;
   TRY_VOID(store(*file));

@@ -33,6 +33,8 @@ class Retention {
 
   /// errors  rofs: the file is committed
   Result<Void> check_change(const Call& call, const Loc& loc);
+  /// As check_change, but commits nothing, because a client asks only one brick.
+  Result<Void> check_access(const Call& call, const Loc& loc);
   /// As check_change, for a change of data.
   Result<Void> check_write(const Call& call, const Loc& loc);
   /// errors  rofs: the file is retained, or is committed and the policy forbids its removal
@@ -51,9 +53,11 @@ class Retention {
   struct File {
     Iatt stat;
     std::optional<Commit> commit;
+    bool is_due = false;  ///< It has been idle for the auto-commit period.
   };
 
   std::int64_t now_s(const Call& call) const;
+  Result<std::optional<File>> read_state(const Call& call, const Loc& loc);
   Result<std::optional<File>> examine(const Call& call, const Loc& loc);
   Result<Void> commit(const Call& call, File& file);
   Result<Void> store(const File& file);

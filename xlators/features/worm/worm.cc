@@ -5,6 +5,7 @@
 //           it. Removing, renaming and linking files fail with rofs. Internal callers (heal,
 //           rebalance) pass. With option worm-file-level on, the rules of retention.h apply.
 #include <fcntl.h>
+#include <unistd.h>
 
 #include <utility>
 
@@ -78,7 +79,7 @@ class Worm final : public EveryFopXlator<Worm> {
         return create_new(call, op, op.flag);
       }
     }
-    if constexpr (InodeWrite<F> || EntryWrite<F> || AnyOf<F, Open, Put>)
+    if constexpr (InodeWrite<F> || EntryWrite<F> || AnyOf<F, Open, Put, Access>)
       if (options_.file_level) return under_retention(call, op);
     return next(call, op);
   }
@@ -106,6 +107,9 @@ class Worm final : public EveryFopXlator<Worm> {
         if ((op.flags & O_TRUNC) != 0 ||
             (opens_for_writing(op.flags) && !caller_flags::has(call, caller_flags::housekeeping)))
           TRY_VOID(retention.check_change(call, target));
+      // Disperse checks a write-only open in this way, and then opens the file as housekeeping.
+      if constexpr (AnyOf<F, Access>)
+        if ((op.mask & W_OK) != 0) TRY_VOID(retention.check_access(call, target));
       if constexpr (AnyOf<F, Put>) TRY_VOID(retention.check_change(call, op.loc));
       if constexpr (AnyOf<F, Rename, Link>) TRY_VOID(retention.check_change(call, op.from));
       if constexpr (AnyOf<F, Rename>) TRY_VOID(retention.check_removal(call, op.to));
