@@ -117,3 +117,12 @@ def test_an_open_or_a_lock_discards_what_was_read_ahead(box):
                 file.write(b"n" * (4 << 20))
             make_visible()
             assert set(reader.read(3 << 20)) == set(b"n")
+
+
+def test_dd_writes_a_short_last_block_without_o_direct(box):
+    source = box.local("source") / "data"
+    source.write_bytes(os.urandom(1_100_000))
+    volume = Volume.create(box.node(), store=box.new_store(512, kind="xfs"), **REPLICA)
+    copy = volume.node.mount(volume.node, volume.name) / "copy"
+    run(["dd", f"if={source}", f"of={copy}", "bs=1M", "oflag=direct", "conv=fsync"])
+    assert copy.read_bytes() == source.read_bytes()

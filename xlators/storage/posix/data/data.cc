@@ -24,6 +24,19 @@ namespace {
 constexpr std::size_t transfer_bytes_max = 64 * 1024 * 1024;
 constexpr std::size_t page_bytes = 4096;
 
+/// Whether the request has failed only because the file was opened with O_DIRECT, which the program
+/// has cleared since. dd does that for a short last block.
+bool needs_page_cache(ssize_t outcome, const Target& target, std::uint32_t request_flags) {
+  return outcome == -EINVAL && (target.open_flags() & O_DIRECT) != 0 &&
+         (request_flags & O_DIRECT) == 0;
+}
+
+Descriptor reopen_buffered(const Target& target) {
+  const int flags = target.open_flags() & (O_ACCMODE | O_APPEND | O_SYNC | O_NOATIME);
+  return Descriptor(
+      ::open(fmt::format("/proc/self/fd/{}", target.fd()).c_str(), flags | O_CLOEXEC));
+}
+
 /// True if all bytes are zero, or if there are none.
 bool is_zero(std::span<const unsigned char> data) {
   return data.empty() ||
@@ -78,8 +91,11 @@ Result<Read::Reply> Posix::serve(Call& call, Read& op) {
     return Void{};
   };
   auto read_rest = [&]() -> Result<Void> {
-    const ssize_t got =
-        read_fully(target.fd(), buffer.data() + done, size - done, op.offset + done);
+    ssize_t got = read_fully(target.fd(), buffer.data() + done, size - done, op.offset + done);
+    if (needs_page_cache(got, target, op.flag)) {
+      const Descriptor buffered = reopen_buffered(target);
+      got = buffered ? read_fully(buffered.get(), buffer.data(), size, op.offset) : -errno;
+    }
     if (got < 0) return fail(static_cast<Errno>(-got), name());
     done += static_cast<std::size_t>(got);
     TRY_VOID(verify());
@@ -185,10 +201,17 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
     reply.prestat = target.iatt();
     const Errno allowed = check_overwrite(target.node(), op.xdata);
     if (allowed != Errno::ok) return fail(allowed, name());
-    const auto put_data = [&] {
+    const auto put_data = [&]() -> ssize_t {
       if ((open_flags & O_APPEND) && op.xdata.contains(names::protect_writes))
         return repeat_append(*brick_, target, op, std::move(parts));
-      return target.data().write(std::move(parts), op.offset);
+      if (!is_direct) return target.data().write(std::move(parts), op.offset);
+      const ssize_t put = target.data().write(parts, op.offset);
+      if (!needs_page_cache(put, target, op.flag)) return put;
+      const Descriptor buffered = reopen_buffered(target);
+      if (!buffered) return -errno;
+      return DataFile(*brick_, target.gfid(), Node::of_fd(buffered.get()), 0,
+                      (open_flags & O_APPEND) != 0)
+          .write(std::move(parts), op.offset);
     };
     if (counted) {
       std::atomic<std::uint32_t>& sequence = target.object().versioned_writes;

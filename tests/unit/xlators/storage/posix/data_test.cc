@@ -165,6 +165,9 @@ TEST_F(PosixTest, DirectFilesTakeUnalignedMemory) {
     const IoBuf odd = IoBuf::copy_of(std::string(1, '.') + std::string(4096, 'x')).slice(1, 4096);
     EXPECT_EQ(must(Write{.fd = reply->fd, .data = Payload(odd)}).written, 4096u);
     EXPECT_EQ(read(reply->fd, 0, 4096), std::string(4096, 'x'));
+    // These requests lack O_DIRECT, as after fcntl(F_SETFL).
+    must(Write{.fd = reply->fd, .offset = 4096, .data = Payload(IoBuf::copy_of("tail"))});
+    EXPECT_EQ(read(reply->fd, 4095, 5), "xtail");
   });
 }
 
