@@ -54,6 +54,18 @@ bool DamageList::remove(const Gfid& gfid, Blocks blocks, bool is_repair) {
   return true;
 }
 
+std::vector<std::uint64_t> DamageList::find(const Gfid& gfid, Blocks blocks) const {
+  std::vector<std::uint64_t> listed;
+  if (ranges_ == 0 || blocks.count() == 0) return listed;
+  const std::lock_guard lock(mutex_);
+  const auto file = contents_.damage.find(gfid);
+  if (file == contents_.damage.end()) return listed;
+  for (const Blocks range : file->second)
+    for (auto at = std::max(range.first, blocks.first); at < std::min(range.end, blocks.end); ++at)
+      listed.push_back(at);
+  return listed;
+}
+
 DamageList::Contents DamageList::contents() const {
   const std::lock_guard lock(mutex_);
   return contents_;

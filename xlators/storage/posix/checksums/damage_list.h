@@ -1,10 +1,11 @@
 // The bad blocks that a brick knows of. The self-heal daemon repairs them, and `scrub status`
-// shows them. Reads do not depend on the list: they verify each block anyway.
+// shows them. Reads depend on the list only where a file has no valid checksums.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
 #include <mutex>
+#include <vector>
 
 #include "protocol/bitrot.h"
 
@@ -25,6 +26,8 @@ class DamageList {
   bool add(const Gfid& gfid, bitrot::Blocks blocks);
   /// Returns true if those were the file's last bad blocks. cost  no lock if the list is empty
   bool remove(const Gfid& gfid, bitrot::Blocks blocks, bool is_repair);
+  /// Returns those of `blocks` that are listed. cost  no lock if the list is empty
+  std::vector<std::uint64_t> find(const Gfid& gfid, bitrot::Blocks blocks) const;
 
   Contents contents() const;
   void assign(Contents contents);

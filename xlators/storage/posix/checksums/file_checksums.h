@@ -69,6 +69,10 @@ class FileChecksums {
   /// Appends checksums to the covered prefix.
   void extend(const Node& node, const Sums& sums, bool is_end_of_file);
 
+  /// Returns those of `blocks` that were found bad. They stay bad if the checksums become invalid.
+  std::vector<std::uint64_t> known_bad(Blocks blocks) const {
+    return owner_.damage().find(gfid_, blocks);
+  }
   void report_bad(Blocks blocks) const;
   void report_good(const Node& node, Blocks blocks, bool is_repair) const;
   /// Discards the checksums and the known damage.

@@ -64,6 +64,8 @@ Result<DiskSums> renew_step(Epochs& epochs, FileChecksums& file, const Node& nod
   TRY(const std::uint64_t first, file.begin_renewal(node));
   if (first == Blocks::infinity) return DiskSums{};
   TRY(DiskSums disk, sums_on_disk(node, first));
+  for (const std::uint64_t block : file.known_bad({first, first + disk.sums.size()}))
+    disk.sums[block - first] = FileChecksums::bad_sum;
   file.extend(node, disk.sums, disk.is_end_of_file);
   for (const std::uint64_t block : disk.unreadable) file.report_bad({block, block + 1});
   if (file.covered(node).value_or(0) == 0) return fail(Errno::io, {}, "cannot store its checksums");

@@ -147,7 +147,10 @@ ssize_t DataFile::verify(std::span<std::byte> buffer, std::size_t got, std::uint
   const auto file = checksums();
   if (!file) return minus_errno_of(file.error());
   const auto compare = [&]() -> Result<std::vector<std::uint64_t>> {
-    TRY(const Sums sums, (*file)->get(node_, Blocks::of_bytes(offset, got)));
+    const Blocks blocks = Blocks::of_bytes(offset, got);
+    TRY(const Sums sums, (*file)->get(node_, blocks));
+    if (auto bad = (*file)->known_bad({blocks.first + sums.size(), blocks.end}); !bad.empty())
+      return bad;
     return block_checksums::mismatches(fd(), buffer.first(got), offset, got < buffer.size(), sums);
   };
   if (const auto bad = compare(); bad && bad->empty()) return static_cast<ssize_t>(got);
@@ -182,7 +185,15 @@ ssize_t DataFile::change(Edit edit, Apply apply) const {
   const Result<std::optional<std::uint64_t>> begun = file.begin_change(node_, lock);
   if (!begun) return minus_errno_of(begun.error());
   const std::optional<std::uint64_t> file_bytes = *begun;
-  if (!file_bytes) return apply();
+  if (!file_bytes) {
+    const ssize_t done = apply();
+    if (done < 0 || is_append) return done;
+    const std::uint64_t size = edit.data != nullptr ? static_cast<std::uint64_t>(done) : edit.size;
+    file.report_good(node_,
+                     {Blocks::of_bytes(0, edit.offset).end, (edit.offset + size) / block_bytes},
+                     edit.data != nullptr);
+    return done;
+  }
   if (is_append) edit.offset = *file_bytes;
   PartialBlocks partial(node_, edit.offset, *file_bytes);
   if (const Errno read = edit.size > 0 ? partial.examine(file, edit.size) : Errno::ok;

@@ -237,6 +237,30 @@ TEST_F(ChecksumsTest, AnUncleanStopInvalidatesOnlyTheLastThreeEpochs) {
   serve([&] { EXPECT_EQ(read_error(open("recent"), 0), Errno::io); });
 }
 
+TEST_F(ChecksumsTest, AKnownBadBlockStaysBadAfterAnUncleanStop) {
+  serve_and_crash([&] {
+    await("renewing", 0);
+    const FdPtr fd = make("f", noise(20 * block));
+    for (const std::uint64_t bad : {0, 15}) {
+      flip("f", bad * block);
+      EXPECT_EQ(read_error(fd, bad * block), Errno::io);
+    }
+  });
+  options["ashlar.scrub-paused"] = "on";
+  serve([&] {
+    const FdPtr fd = open("f");
+    EXPECT_EQ(read_error(fd, 15 * block), Errno::io) << "before the file has new checksums";
+    write(fd, noise(block));
+    EXPECT_EQ(read_error(fd, 0), Errno::ok);
+    reconfigure("ashlar.scrub-paused", "off");
+    await("renewing", 0);
+    scrub();
+    EXPECT_EQ(read_error(fd, 0, 15 * block), Errno::ok);
+    EXPECT_EQ(read_error(fd, 15 * block), Errno::io);
+    EXPECT_EQ(status("damaged_files"), 1);
+  });
+}
+
 TEST_F(ChecksumsTest, ChangesWhileTheyWereOffRaiseNoAlarm) {
   serve([&] {
     make("f", noise(20 * block));
