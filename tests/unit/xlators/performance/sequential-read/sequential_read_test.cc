@@ -92,7 +92,7 @@ TEST_F(SequentialReadTest, DirectReadsAndFastBricksGetNoReadAhead) {
 
 TEST_F(SequentialReadTest, ShortRunsAtRandomOffsetsWasteLittle) {
   with_file([&] {
-    std::mt19937 random(1);
+    std::mt19937 random(1);  // NOLINT(bugprone-random-generator-seed): to be repeatable
     for (int run = 0; run < 100; ++run) {
       position = random() % (30 << 20);
       ASSERT_TRUE(read() && read());
