@@ -20,8 +20,11 @@ void Ledger::enter(const Gfid& gfid, const Charge& before, const Charge& after) 
 void Ledger::add(const Gfid& gfid, const Charge& charge, const Usage& amount) {
   if (amount == Usage{}) return;
   add_upwards(charge.is_directory() ? gfid : charge.parent, amount);
-  for (const Account& owner : {Account::user(charge.uid), Account::group(charge.gid)})
-    if ((owners_[owner] += amount) == Usage{}) owners_.erase(owner);
+  for (const Account& owner : {Account::user(charge.uid), Account::group(charge.gid)}) {
+    Usage& owned = owners_[owner];
+    owned += amount;
+    if (owned == Usage{}) owners_.erase(owner);
+  }
 }
 
 void Ledger::add_upwards(Gfid directory, const Usage& amount) {

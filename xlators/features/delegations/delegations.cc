@@ -302,6 +302,7 @@ Result<Void> BrickDelegations::grant(const Call& call, const Lease& op, HolderId
   delegation = table_.find(sender, id);
   if (!delegation || !is_allowed()) return raise(Errno::again, "it was recalled meanwhile");
   std::vector<Key> keys;
+  keys.reserve(found.objects.size() + 2);
   for (const Gfid& object : found.objects) keys.push_back(object_key(object));
   if (!found.parent.is_null()) {
     keys.push_back(name_key(found.parent, found.name));

@@ -114,7 +114,7 @@ Gfid Cache::find_name(const Loc& loc) {
   return found == parent->names.end() ? Gfid::null() : found->second;
 }
 
-void Cache::set_entries(Directory& directory, std::vector<DirEntry> entries, Tick sent) {
+void Cache::set_entries(Directory& directory, const std::vector<DirEntry>& entries, Tick sent) {
   std::set<std::string, std::less<>> changed;
   if (directory.changed_names) changed = std::move(*directory.changed_names);
   directory.changed_names.reset();
@@ -122,7 +122,7 @@ void Cache::set_entries(Directory& directory, std::vector<DirEntry> entries, Tic
   listing->entries.reserve(entries.size());
   std::unordered_set<std::string_view> listed;
   directory.subdirectories.clear();
-  for (DirEntry& entry : entries) {
+  for (const DirEntry& entry : entries) {
     const Gfid gfid = is_dot(entry.name) ? Gfid::null() : entry.stat.gfid;
     listing->entries.push_back({entry.name, gfid, entry.d_off, entry.d_ino, entry.d_type});
     listed.insert(entry.name);

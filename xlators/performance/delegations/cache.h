@@ -124,7 +124,7 @@ class Cache {
 
   /// Replaces the names with a listing that was requested at `sent`. Entries that have a gfid but
   /// no type keep their cached attributes.
-  void set_entries(Directory& directory, std::vector<DirEntry> entries, Tick sent);
+  void set_entries(Directory& directory, const std::vector<DirEntry>& entries, Tick sent);
   /// These two record a change by this client.
   Object& add_name(Directory& directory, const std::string& name, const Iatt& object);
   void remove_name(Directory& directory, const std::string& name);

@@ -189,7 +189,7 @@ bool Directories::list(Id id) {
   if (!entries) log_.debug("cannot cache <gfid:{}>: {}", gfid.text(), describe(entries.error()));
   directory = cache_.by_id(id);
   if (!directory || !entries) return false;
-  cache_.set_entries(*directory, *std::move(entries), sent);
+  cache_.set_entries(*directory, *entries, sent);
   cache_.touch(*directory);
   return true;
 }

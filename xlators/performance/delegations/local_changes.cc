@@ -163,7 +163,7 @@ LocalChanges::Answer<F> LocalChanges::remove_entry(const Call& call, F op) {
   op.loc.inode = self_.inodes().intern(object->stat);
   log_.append({.call = call, .op = op, .object = gfid});
   cache_.remove_name(*directory, op.loc.name);
-  const ParentReply change = change_parent(call, op.loc, is_dir ? -1 : 0);
+  ParentReply change = change_parent(call, op.loc, is_dir ? -1 : 0);
   directories_.drop(gfid);
   return change;
 }

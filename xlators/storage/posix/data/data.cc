@@ -148,6 +148,18 @@ IoBuf aligned_copy(const Payload& data) {
   return copy;
 }
 
+/// Writes to a file that is open with O_DIRECT. Returns as DataFile::write.
+ssize_t write_direct(const Brick& brick, const Target& target, const Write& op,
+                     std::vector<iovec> parts) {
+  const ssize_t put = target.data().write(parts, op.offset);
+  if (!needs_page_cache(put, target, op.flag)) return put;
+  const Descriptor buffered = reopen_buffered(target);
+  if (!buffered) return -errno;
+  const bool appends = (target.open_flags() & O_APPEND) != 0;
+  return DataFile(brick, target.gfid(), Node::of_fd(buffered.get()), 0, appends)
+      .write(std::move(parts), op.offset);
+}
+
 /// GlusterFS's clients repeat an append on the destination of a migration, where the migrator may
 /// have copied it already. So the data is written at its offset. If different bytes are there,
 /// another client has appended, and the data is appended after them. Returns as DataFile::write.
@@ -186,11 +198,9 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
       (wants_append && !is_direct) || counted || op.xdata.contains(keys::write_update_atomic);
   std::vector<iovec> parts;
   op.data.append_iovecs(parts);
-  IoBuf copy;
-  if (is_direct && !is_aligned(parts)) {
-    copy = aligned_copy(op.data);
-    parts = {{.iov_base = copy.data(), .iov_len = copy.size()}};
-  }
+  const bool needs_copy = is_direct && !is_aligned(parts);
+  const IoBuf copy = needs_copy ? aligned_copy(op.data) : IoBuf();
+  if (needs_copy) parts = {{.iov_base = copy.data(), .iov_len = copy.size()}};
   Write::Reply reply;
   auto write = [&]() -> Result<Void> {
     std::unique_lock<std::mutex> lock;
@@ -201,17 +211,11 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
     reply.prestat = target.iatt();
     const Errno allowed = check_overwrite(target.node(), op.xdata);
     if (allowed != Errno::ok) return fail(allowed, name());
-    const auto put_data = [&]() -> ssize_t {
+    const auto put_data = [&] {
       if ((open_flags & O_APPEND) && op.xdata.contains(names::protect_writes))
         return repeat_append(*brick_, target, op, std::move(parts));
-      if (!is_direct) return target.data().write(std::move(parts), op.offset);
-      const ssize_t put = target.data().write(parts, op.offset);
-      if (!needs_page_cache(put, target, op.flag)) return put;
-      const Descriptor buffered = reopen_buffered(target);
-      if (!buffered) return -errno;
-      return DataFile(*brick_, target.gfid(), Node::of_fd(buffered.get()), 0,
-                      (open_flags & O_APPEND) != 0)
-          .write(std::move(parts), op.offset);
+      if (is_direct) return write_direct(*brick_, target, op, std::move(parts));
+      return target.data().write(std::move(parts), op.offset);
     };
     if (counted) {
       std::atomic<std::uint32_t>& sequence = target.object().versioned_writes;
