@@ -83,9 +83,11 @@ void Fetcher::fetch_content(const Gfid& gfid, const std::string& name, bool is_p
   if (object->stat.size <= lookup_content_max) {
     const InodePtr inode = self_.inodes().intern(gfid, S_IFREG);
     Call call = caller_flags::for_housekeeping();
+    // The name may have been removed since the prefetcher chose the file.
+    const bool is_named = !name.empty() && !object->parent.is_null();
     Lookup op = lookup_for_cache(
-        name.empty() ? Loc::of(inode)
-                     : Loc::of(self_.inodes().intern(object->parent, S_IFDIR), name, inode));
+        !is_named ? Loc::of(inode)
+                  : Loc::of(self_.inodes().intern(object->parent, S_IFDIR), name, inode));
     op.xdata.set_uint(keys::content, lookup_content_max);
     (void)look_up(call, op);  // if it fails or brings no content, the read below is tried
   }
