@@ -4,6 +4,7 @@ core_sources = files(
   'graph.cc', 'iatt.cc', 'inode.cc', 'io_profile.cc', 'iobuf.cc', 'keys.cc', 'leaf_offset.cc', 'lent_lane.cc',
   'loader.cc', 'log.cc', 'log_writer.cc', 'mount_identity.cc', 'options.cc', 'private_file.cc', 'process.cc',
   'processor_wait.cc', 'real_lane.cc', 'record_file.cc', 'result.cc', 'sim_lane.cc', 'sync.cc', 'wire_errno.cc',
+  'report.cc',
   'xlator.cc',
 )
 core_lib = shared_library('ashlar-core', core_sources,

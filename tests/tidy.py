@@ -39,6 +39,7 @@ THREAD_LOCK = re.compile(
 THREADED = ("core/real_lane", "core/lent_lane", "core/log", "core/iobuf.cc", "cli/", "client/libgfapi/")
 # Folders that may use thread-level locks, with the reason.
 MAY_LOCK = {
+    "core/report.cc": "all lanes of a process share the table of sinks",
     "xlators/storage/posix/": "offloaded system calls run on several threads and share the state of an inode",
     "xlators/features/index/": "offloaded reads of an index directory share its stream",
     "glusterd/services/creation_journal.": "all its methods run in offloaded work",
