@@ -2,6 +2,7 @@
 #pragma once
 
 #include "core/real_lane.h"
+#include "glusterd/events/event_log.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/server/cli_server.h"
@@ -41,6 +42,7 @@ class Glusterd {
   DiskOps disk_;
   Store store_;
   Cluster cluster_;
+  EventLog events_;
   CreationJournal journal_;
   const ThisNode node_;
   Pool pool_;

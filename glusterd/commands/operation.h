@@ -10,6 +10,7 @@
 #include "glusterd/commands/checks/graph_check.h"
 #include "glusterd/commands/fields.h"
 #include "glusterd/commands/orphan_rollback.h"
+#include "glusterd/events/event_log.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/quota/quotas.h"
@@ -32,6 +33,7 @@ struct Services {
   Lane& lane;
   const Settings& settings;
   Cluster& cluster;
+  EventLog& events;
   Pool& pool;
   CreationJournal& journal;
   OrphanRollback& orphan_rollback;

@@ -32,6 +32,7 @@ struct Parts {
   Parts(Lane& lane, const Settings& settings)
       : store(disk, settings.working_directory),
         cluster(store),
+        events(lane),
         journal(disk, settings.working_directory),
         node(""),
         pool(lane, settings, cluster, disk, node),
@@ -49,6 +50,7 @@ struct Parts {
         services{.lane = lane,
                  .settings = settings,
                  .cluster = cluster,
+                 .events = events,
                  .pool = pool,
                  .journal = journal,
                  .orphan_rollback = orphan_rollback,
@@ -78,6 +80,7 @@ struct Parts {
   DiskOps disk;
   Store store;
   Cluster cluster;
+  EventLog events;
   CreationJournal journal;
   const ThisNode node;
   Pool pool;
