@@ -135,7 +135,8 @@ std::expected<Words, OptionError> take_options(std::span<const std::string> argu
                    arguments.end());
       break;
     }
-    if (!arguments[i].starts_with("--")) {
+    const bool is_argument = arguments[i] == "--watch" && words == Words{"health"};
+    if (is_argument || !arguments[i].starts_with("--")) {
       words.push_back(arguments[i]);
       continue;
     }

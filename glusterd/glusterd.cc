@@ -76,6 +76,7 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
                 .rebalances = rebalances_,
                 .quotas = quotas_,
                 .monitor = monitor_,
+                .health = health_,
                 .portmap = portmap_,
                 .handshake = handshake_,
                 .hooks = hooks_,
@@ -115,6 +116,8 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
   const Shield shield;
   pool_.close();
   listener_.stop();
+  monitor_.stop_serving();
+  health_.close();
   monitor_.close();
   orphan_rollback_.close();
   bricks_.close();

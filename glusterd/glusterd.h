@@ -3,6 +3,7 @@
 
 #include "core/real_lane.h"
 #include "glusterd/events/event_log.h"
+#include "glusterd/health/health.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/server/cli_server.h"
@@ -54,6 +55,7 @@ class Glusterd {
   Rebalances rebalances_;
   Quotas quotas_;
   Monitor monitor_;
+  Health health_{services_};
   Hooks hooks_;
   GraphCheck graph_check_;
   PortmapProgram portmap_program_;

@@ -72,6 +72,7 @@ struct Command {
 /// All commands, group by group.
 std::span<const Command> doctor_commands();
 std::span<const Command> global_commands();
+std::span<const Command> health_commands();
 std::span<const Command> peer_commands();
 std::span<const Command> snapshot_commands();
 std::span<const Command> system_commands();

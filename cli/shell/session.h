@@ -36,6 +36,7 @@ class Session {
   Refusal no_answer(const Error& error);
 
   const Options& options() const { return options_; }
+  Console& console() { return console_; }
   bool wants_to_quit() const { return wants_to_quit_; }
   void quit() { wants_to_quit_ = true; }
 

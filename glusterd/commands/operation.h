@@ -28,6 +28,8 @@
 
 namespace ashlar::glusterd {
 
+class Health;
+
 /// The components of the daemon that handlers use.
 struct Services {
   Lane& lane;
@@ -43,6 +45,7 @@ struct Services {
   Rebalances& rebalances;
   Quotas& quotas;
   Monitor& monitor;
+  Health& health;
   Portmap& portmap;
   HandshakeProgram& handshake;
   Hooks& hooks;
@@ -85,6 +88,7 @@ std::span<const Operation> get_state_operations();
 std::span<const Operation> system_operations();
 std::span<const Operation> export_operations();
 std::span<const Operation> doctor_operations();
+std::span<const Operation> health_operations();
 
 /// The operation called `name`, or nullptr.
 const Operation* find_operation(std::string_view name);

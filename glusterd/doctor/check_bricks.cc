@@ -2,12 +2,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
+#include <optional>
 
 #include "core/log.h"
 #include "glusterd/doctor/checks.h"
+#include "glusterd/monitor/heal_backlog.h"
 #include "glusterd/services/brick_directory.h"
-#include "glusterd/state/json_text.h"
 #include "glusterd/store/file_ops.h"
 
 namespace ashlar::glusterd {
@@ -52,14 +52,18 @@ void report_down(Services& services, const Volume& volume, const Brick& brick, b
                                names.log_file, volume.name));
 }
 
-void check_disk(const Volume& volume, const Brick& brick, Findings& findings) {
+bool check_directory(const Volume& volume, const Brick& brick, Findings& findings) {
   const Outcome<bool> startable = offload([&] { return check_brick_start(volume, brick, false); });
-  if (!startable) {
-    return findings.problem(
-        "bricks", startable.error().text,
-        "Mount the brick's disk. If it is mounted, its file system may have failed: read the "
-        "kernel log. If it is a new disk, see 'gluster volume reset-brick'");
-  }
+  if (startable) return true;
+  findings.problem(
+      "bricks", startable.error().text,
+      "Mount the brick's disk. If it is mounted, its file system may have failed: read the "
+      "kernel log. If it is a new disk, see 'gluster volume reset-brick'");
+  return false;
+}
+
+void check_disk(const Volume& volume, const Brick& brick, Findings& findings) {
+  if (!check_directory(volume, brick, findings)) return;
   const Outcome<Void> xattrs = offload([&] { return check_xattrs(brick); });
   if (xattrs) return;
   findings.problem("attributes", xattrs.error().text,
@@ -83,31 +87,15 @@ void check_volume(Services& services, const Volume& volume, Findings& findings) 
 
 /// Reports the files in split brain, which self-heal never repairs. Suspends.
 void check_split_brain(Services& services, const Volume& volume, Findings& findings) {
-  constexpr Nanos wait = std::chrono::seconds(10);
-  const Result<nlohmann::json> answer =
-      services.self_heal.ask(volume.name, msg::xlator_op,
-                             {{"action", "heal"}, {"op", static_cast<int>(HealOp::info)}}, wait);
-  if (!answer) return;  // the warning about pending heals names the command that lists them
-  std::set<std::string> files;
-  for (const nlohmann::json& group : list_in(*answer, "groups"))
-    for (const nlohmann::json& brick : group)
-      for (const nlohmann::json& entry : list_in(brick, "entries"))
-        if (text_in(entry, "state") == "split-brain") files.insert(text_in(entry, "gfid"));
-  if (files.empty()) return;
-  findings.problem("heals",
-                   fmt::format("volume {} has files in split brain: {}", volume.name, files.size()),
-                   fmt::format("'gluster volume heal {} info split-brain' lists them, and "
-                               "docs/guide/heal-and-split-brain.md explains how to resolve them",
-                               volume.name));
-}
-
-// Listing costs a lookup for each pending heal, so a long backlog gets only the warning.
-bool is_worth_listing(const Volume& volume, const NodeFacts& facts) {
-  constexpr std::uint64_t listed_max = 2000;
-  std::uint64_t pending = 0;
-  for (const BrickFacts& one : facts.bricks)
-    if (one.volume == volume.name && one.disk) pending += one.disk->heals_pending;
-  return volume.type == VolumeType::replicate && pending > 0 && pending <= listed_max;
+  const std::optional<HealBacklog> backlog = inspect_backlog(services.self_heal, volume);
+  // Without a reply, the warning about pending heals names the command that lists them.
+  if (!backlog || backlog->split_brains == 0) return;
+  findings.problem(
+      "heals",
+      fmt::format("volume {} has files in split brain: {}", volume.name, backlog->split_brains),
+      fmt::format("'gluster volume heal {} info split-brain' lists them, and "
+                  "docs/guide/heal-and-split-brain.md explains how to resolve them",
+                  volume.name));
 }
 
 // The count of pending heals includes files in split brain, which only replicated volumes list.
@@ -125,6 +113,16 @@ std::string heal_advice(const Volume& volume) {
 
 }  // namespace
 
+void check_brick_directories(Services& services, const NodeFacts& facts, Findings& findings) {
+  const auto records = services.cluster.state().volumes;  // a copy, because the checks suspend
+  for (const auto& [name, record] : records) {
+    check_volume(services, record.volume, findings);
+    for (const BrickFacts& one : facts.bricks)
+      if (const Brick* brick = find_brick(record.volume, one.name); brick != nullptr && one.disk)
+        check_directory(record.volume, *brick, findings);
+  }
+}
+
 void check_bricks(Services& services, const NodeFacts& facts, Findings& findings) {
   std::vector<Volume> volumes;
   for (const auto& [name, record] : services.cluster.state().volumes)
@@ -134,6 +132,13 @@ void check_bricks(Services& services, const NodeFacts& facts, Findings& findings
     const auto volume = std::ranges::find(volumes, one.volume, &Volume::name);
     const Brick* brick = volume == volumes.end() ? nullptr : find_brick(*volume, one.name);
     if (brick == nullptr) continue;  // removed meanwhile
+    if (!one.is_responsive) {
+      findings.problem("bricks", fmt::format("brick {} runs but does not respond", one.name),
+                       fmt::format("If its process is stopped or stuck, kill it and run 'gluster "
+                                   "volume start {} force'",
+                                   one.volume));
+      continue;
+    }
     if (!one.disk) {
       findings.problem("bricks", fmt::format("the disk of brick {} does not answer", one.name),
                        "See the kernel's log (dmesg) for errors of that disk");
@@ -150,7 +155,8 @@ void check_bricks(Services& services, const NodeFacts& facts, Findings& findings
           heal_advice(*volume));
   }
   parallel(volumes, [&](const Volume& volume) {
-    if (is_worth_listing(volume, facts)) check_split_brain(services, volume, findings);
+    if (volume.type == VolumeType::replicate && is_worth_inspecting(volume, facts))
+      check_split_brain(services, volume, findings);
     return Void{};
   });
   for (const VolumeFacts& volume : facts.volumes)

@@ -46,15 +46,8 @@ void check_clock(Services& services, const Pool::Node& node, Findings& findings)
 
 }  // namespace
 
-void check_peers(Services& services, Findings& findings) {
+void check_connections(Services& services, Findings& findings) {
   const std::vector<Pool::Node> others = services.pool.others();
-  if (others.empty() && !services.cluster.state().peers.empty()) {
-    findings.problem("peers",
-                     "this node knows peers of a GlusterFS pool, but is in no pool of its own yet",
-                     "To move the pool to Ashlar, see docs/guide/moving-from-glusterfs.md. " +
-                         replace_advice("THIS-HOST"));
-    return;
-  }
   if (!services.pool.has_majority())
     findings.problem(
         "peers",
@@ -75,6 +68,17 @@ void check_peers(Services& services, Findings& findings) {
       findings.problem("peers", fmt::format("{} is not connected", name),
                        fmt::format("See whether glusterd runs there, and whether port {} is open",
                                    services.settings.listen_port));
+  }
+}
+
+void check_peers(Services& services, Findings& findings) {
+  const std::vector<Pool::Node> others = services.pool.others();
+  if (others.empty() && !services.cluster.state().peers.empty()) {
+    findings.problem("peers",
+                     "this node knows peers of a GlusterFS pool, but is in no pool of its own yet",
+                     "To move the pool to Ashlar, see docs/guide/moving-from-glusterfs.md. " +
+                         replace_advice("THIS-HOST"));
+    return;
   }
   if (const std::string older = peers_older_than(services.cluster.state(), pool_version_max);
       !older.empty())

@@ -6,6 +6,12 @@
 
 namespace ashlar::glusterd {
 
+/// Runs the checks whose findings the pool's health report also lists. The report derives what
+/// check_bricks() and check_connections() find from the nodes' current facts instead.
+void check_node(Services& services, const NodeFacts& facts, Findings& findings);
+
+/// Checks that the volumes can be served, and that local bricks are on the right disks.
+void check_brick_directories(Services& services, const NodeFacts& facts, Findings& findings);
 /// Checks that local bricks and self-heal daemons run on the right disks, and reports pending
 /// heals.
 void check_bricks(Services& services, const NodeFacts& facts, Findings& findings);
@@ -15,7 +21,9 @@ void check_space(Services& services, const NodeFacts& facts, Findings& findings)
 void check_checksums(const NodeFacts& facts, Findings& findings);
 /// Checks that the usage of volumes with quota is known and below the soft limits.
 void check_quota(Services& services, Findings& findings);
-/// Checks that peers are connected and that their clocks agree.
+/// Checks that peers are connected and form a majority.
+void check_connections(Services& services, Findings& findings);
+/// Checks that peers run this release and that their clocks agree.
 void check_peers(Services& services, Findings& findings);
 /// Checks that node names resolve to the right hosts, forward and in reverse.
 void check_names(Services& services, Findings& findings);

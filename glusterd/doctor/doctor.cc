@@ -1,6 +1,14 @@
 // Handler of `gluster doctor`, which checks this node and reports each problem with a remedy.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
 #include "glusterd/doctor/check_inherited.h"
 #include "glusterd/doctor/checks.h"
+#include "glusterd/health/health.h"
+#include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -19,10 +27,41 @@ const char* word_of(Finding::State state) {
   return "problem";
 }
 
+// This is a warning, because the exit status of doctor describes this node alone.
+void check_other_nodes(Services& services, Findings& findings) {
+  if (services.pool.others().empty()) return;
+  const Json report = services.health.pool(Health::Age::recent);
+  Json own_name;
+  for (const Json& node : list_in(report, "nodes"))
+    if (flag_in(node, "is_local")) own_name = text_in(node, "name");
+  for (const Json& problem : list_in(report, "problems")) {
+    const std::vector<Json> nodes = list_in(problem, "nodes");
+    const std::string text = text_in(problem, "text");
+    const bool is_known = std::ranges::count(nodes, own_name) > 0 ||
+                          std::ranges::count(findings.list(), text, &Finding::text) > 0;
+    const std::string volume = text_in(problem, "volume");
+    if (is_known || text_in(problem, "severity") == "warning" || (nodes.empty() && volume.empty()))
+      continue;
+    const std::string subject =
+        nodes.empty() ? "volume " + volume : "node " + nodes.front().get<std::string>();
+    return findings.warning("pool", fmt::format("{} has a problem: {}", subject, text),
+                            "'gluster health' lists the problems of all nodes");
+  }
+}
+
 Outcome<Json> doctor(Services& services, const Fields&) {
   Findings findings;
   const NodeFacts facts = services.monitor.collect();
   check_bricks(services, facts, findings);
+  check_connections(services, findings);
+  check_node(services, facts, findings);
+  check_other_nodes(services, findings);
+  return findings_json(findings);
+}
+
+}  // namespace
+
+void check_node(Services& services, const NodeFacts& facts, Findings& findings) {
   check_space(services, facts, findings);
   check_checksums(facts, findings);
   check_quota(services, findings);
@@ -34,10 +73,7 @@ Outcome<Json> doctor(Services& services, const Fields&) {
   check_inherited_options(state, findings);
   for (const auto& [name, record] : state.volumes)
     check_inherited_features(state, record, "features", findings);
-  return findings_json(findings);
 }
-
-}  // namespace
 
 Json findings_json(const Findings& findings) {
   Json list = Json::array();

@@ -22,23 +22,27 @@ std::uint64_t count_pending_heals(const std::string& brick_path) {
   return count;
 }
 
-std::vector<std::optional<DiskFacts>> DiskWatch::collect(const std::vector<std::string>& paths,
+std::vector<std::optional<DiskFacts>> DiskWatch::collect(const std::vector<Query>& queries,
                                                          Nanos timeout) {
   std::erase_if(disks_, [&](const auto& entry) {
-    return !entry.second->is_asked && std::ranges::find(paths, entry.first) == paths.end();
+    return !entry.second->is_asked &&
+           std::ranges::find(queries, entry.first, &Query::path) == queries.end();
   });
   std::vector<std::shared_ptr<Disk>> asked;
-  for (const std::string& path : paths) {
-    std::shared_ptr<Disk>& disk = disks_[path];
+  for (const Query& query : queries) {
+    std::shared_ptr<Disk>& disk = disks_[query.path];
     if (disk == nullptr) disk = std::make_shared<Disk>();
     asked.push_back(disk);
     if (disk->is_asked) continue;
     disk->is_asked = true;
     disk->facts.reset();
-    nursery_.spawn([this, disk, path] {
-      disk->facts = offload([&] {
-        return DiskFacts{.space = file_system_of(path), .heals_pending = count_pending_heals(path)};
-      });
+    nursery_.spawn([this, disk, query] {
+      const std::string& path = query.path;
+      if (query.probe())
+        disk->facts = offload([&] {
+          return DiskFacts{.space = file_system_of(path),
+                           .heals_pending = count_pending_heals(path)};
+        });
       disk->is_asked = false;
       answered_.notify_all();
     });

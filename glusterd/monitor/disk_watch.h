@@ -1,6 +1,7 @@
 // DiskWatch: reads the free space and the heal backlog of bricks without waiting for a hung disk.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -26,12 +27,17 @@ std::uint64_t count_pending_heals(const std::string& brick_path);
 
 class DiskWatch {
  public:
+  struct Query {
+    std::string path;
+    /// Returns whether the disk itself works; the kernel answers the rest from memory. Suspends.
+    std::function<bool()> probe;
+  };
+
   explicit DiskWatch(Lane& lane) : lane_(lane) {}
 
   /// Returns the data of each path, or nothing for a disk that does not respond within `timeout`. A
   /// hung disk gets no further request until the first one returns. Suspends.
-  std::vector<std::optional<DiskFacts>> collect(const std::vector<std::string>& paths,
-                                                Nanos timeout);
+  std::vector<std::optional<DiskFacts>> collect(const std::vector<Query>& queries, Nanos timeout);
   /// Waits for outstanding requests. Suspends.
   void close() { nursery_.close(); }
 

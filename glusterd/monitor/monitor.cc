@@ -18,9 +18,9 @@ namespace {
 using Json = nlohmann::json;
 using std::chrono::seconds;
 
-// With this cache, many scrapers cost no more than one.
-constexpr Nanos fresh_time = seconds(1);
 constexpr Nanos disk_timeout = seconds(2);
+// A hung disk gets no further probe until this time has passed.
+constexpr Nanos probe_timeout = std::chrono::hours(1);
 constexpr Nanos brick_timeout = seconds(1);
 
 ProfileFacts profile_of(const Json& answer) {
@@ -89,16 +89,21 @@ HttpReply Monitor::answer(std::string_view path) {
   return reply;
 }
 
-NodeFacts Monitor::collect() {
+NodeFacts Monitor::collect(Nanos max_age) {
+  const Nanos asked_at = lane_.now();
   const std::lock_guard lock(collecting_);
-  if (collected_at_ != never && lane_.now() < collected_at_ + fresh_time) return latest_;
+  if (collected_at_ != never && asked_at < collected_at_ + max_age) return latest_;
   NodeFacts facts{.uuid = cluster_.state().node.text(), .has_majority = pool_.has_majority()};
   for (const Pool::Node& node : pool_.others())
     facts.peers.push_back({.name = node.name(), .is_connected = node.is_connected});
   collect_volumes(facts);
-  collect_disks(facts);
-  ask_for_profiles(facts);
-  ask_for_checksums(facts);
+  // Each of these may wait for a timeout, so they run in parallel.
+  Nursery steps;
+  steps.spawn([&] { collect_disks(facts); });
+  steps.spawn([&] { ping_bricks(facts); });
+  steps.spawn([&] { ask_for_profiles(facts); });
+  steps.spawn([&] { ask_for_checksums(facts); });
+  steps.join();
   for (const auto& [volume, survey] : quotas_.latest()) facts.quotas.push_back(survey);
   latest_ = std::move(facts);
   collected_at_ = lane_.now();
@@ -134,12 +139,34 @@ void Monitor::collect_volumes(NodeFacts& facts) {
   }
 }
 
+Result<Json> Monitor::ask_brick(const BrickFacts& brick, const char* what, Nanos wait) {
+  const VolumeRecord* record = cluster_.state().find(brick.volume);
+  const Brick* found = record == nullptr ? nullptr : find_brick(record->volume, brick.name);
+  BrickProcess* process = found == nullptr ? nullptr : bricks_.find(brick.volume, *found);
+  if (process == nullptr) return fail(Errno::notconn, "glusterd");
+  return process->ask(msg::xlator_info, {{"action", "monitor"}, {"what", what}}, wait);
+}
+
 void Monitor::collect_disks(NodeFacts& facts) {
-  std::vector<std::string> paths;
-  paths.reserve(facts.bricks.size());
-  for (const BrickFacts& brick : facts.bricks) paths.push_back(brick.path);
-  const std::vector<std::optional<DiskFacts>> disks = disks_.collect(paths, disk_timeout);
+  std::vector<DiskWatch::Query> queries;
+  queries.reserve(facts.bricks.size());
+  for (const BrickFacts& brick : facts.bricks)
+    queries.push_back({brick.path, [this, brick] {
+                         // A brick that is down or of an older release cannot probe its disk.
+                         const Result<Json> probed = ask_brick(brick, "disk", probe_timeout);
+                         return probed ||
+                                (probed.error() != Errno::io && probed.error() != Errno::timedout);
+                       }});
+  const std::vector<std::optional<DiskFacts>> disks = disks_.collect(queries, disk_timeout);
   for (std::size_t i = 0; i < disks.size(); ++i) facts.bricks[i].disk = disks[i];
+}
+
+void Monitor::ping_bricks(NodeFacts& facts) {
+  parallel(facts.bricks, [this](BrickFacts& brick) {
+    const Result<Json> answer = ask_brick(brick, "ping", disk_timeout);
+    brick.is_responsive = answer || answer.error() != Errno::timedout;
+    return Void{};
+  });
 }
 
 void Monitor::ask_for_checksums(NodeFacts& facts) {

@@ -25,16 +25,20 @@ class Monitor {
   /// Listens on the unix socket, and on the TCP port if the settings have one. Suspends.
   /// errors  as listen_transport
   Result<Void> listen();
+  /// Ends the HTTP requests in progress and accepts no more. Suspends.
+  void stop_serving() { server_.stop(); }
   /// Suspends.
   void close();
 
-  /// Returns the node's state, cached for one second. Takes at most three seconds. Suspends.
-  NodeFacts collect();
+  /// Returns the node's state, cached for `max_age`. Takes at most two seconds. Suspends.
+  NodeFacts collect(Nanos max_age = std::chrono::seconds(1));
 
  private:
   HttpReply answer(std::string_view path);
   void collect_volumes(NodeFacts& facts);
   void collect_disks(NodeFacts& facts);
+  Result<nlohmann::json> ask_brick(const BrickFacts& brick, const char* what, Nanos wait);
+  void ping_bricks(NodeFacts& facts);
   void ask_for_profiles(NodeFacts& facts);
   void ask_for_checksums(NodeFacts& facts);
 

@@ -37,7 +37,8 @@ struct BrickFacts {
   std::string name;  // "HOST:/path"
   std::string path;
   bool is_up = false;
-  bool is_held = false;  // stopped because server quorum is not met
+  bool is_held = false;       // stopped because server quorum is not met
+  bool is_responsive = true;  // false if the process runs but does not reply within two seconds
   std::optional<DiskFacts> disk;
   std::optional<ProfileFacts> profile;
   std::optional<ChecksumFacts> checksums;

@@ -9,6 +9,7 @@
 
 #include "glusterfsd/admin/brick_bitrot.h"
 #include "glusterfsd/admin/brick_files.h"
+#include "glusterfsd/admin/brick_monitor.h"
 #include "glusterfsd/admin/brick_profile.h"
 #include "glusterfsd/admin/brick_status.h"
 #include "glusterfsd/admin/heal_ops.h"
@@ -101,6 +102,8 @@ Result<Json> BrickOps::answer(std::uint32_t procedure, const msg::BrickOpRequest
       case msg::brick_status:
         return brick_status(*graph, question.at("what"));
       case msg::xlator_info:
+        if (question.at("action") == "monitor")
+          return answer_monitor_question(*graph, request.name, question.at("what"));
         return question.at("action") == "top" ? brick_top_lists(*graph, request.name, question)
                                               : brick_profile(*graph, question);
       case msg::xlator_op:

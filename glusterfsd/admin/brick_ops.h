@@ -19,6 +19,7 @@ namespace ashlar {
 /// | terminate       | – ; the process exits, unless it serves another brick than the named one |
 /// | brick_status    | what: clients, client-list, mem, inode, fd, callpool |
 /// | xlator_info     | action profile: info, peek |
+/// | xlator_info     | action monitor: what; see brick_monitor.h |
 /// | xlator_info     | action top: what, list_count, block_size, block_count |
 /// | xlator_op       | action heal: op (self-heal daemons) |
 /// | xlator_op       | action rebalance: op status, stop (rebalance processes) |

@@ -165,7 +165,8 @@ TEST(Help, HasThePatternsOfGlusterfs) {
       "volume create <NEW-VOLNAME> stripe <COUNT> [replica <COUNT>] "
       "[transport <tcp|rdma|tcp,rdma>] <NEW-BRICK>... [force]",
       "volume set {help|help-xml}"};
-  const std::vector<std::string> global = {"doctor", "exit", "help", "help all", "quit"};
+  const std::vector<std::string> global = {"doctor", "exit",     "health [--watch]",
+                                           "help",   "help all", "quit"};
   const std::vector<std::string> quota = {
       "volume quota <VOLNAME> recount",
       "volume quota <VOLNAME> {limit-user|limit-group} <name> <size> [<percent>]",

@@ -5,6 +5,7 @@
 
 #include "core/sim_lane.h"
 #include "fixtures.h"
+#include "glusterd/health/health.h"
 #include "glusterd/server/cli_server.h"
 
 namespace ashlar::glusterd {
@@ -60,6 +61,7 @@ struct Parts {
                  .rebalances = rebalances,
                  .quotas = quotas,
                  .monitor = monitor,
+                 .health = health,
                  .portmap = portmap,
                  .handshake = handshake,
                  .hooks = hooks,
@@ -67,6 +69,7 @@ struct Parts {
                  .node = node},
         server(services, history) {}
   ~Parts() {
+    health.close();
     monitor.close();
     pool.close();
     orphan_rollback.close();
@@ -92,6 +95,7 @@ struct Parts {
   Rebalances rebalances;
   Quotas quotas;
   Monitor monitor;
+  Health health{services};
   Hooks hooks;
   GraphCheck graph_check;
   HandshakeProgram handshake;

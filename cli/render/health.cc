@@ -1,0 +1,137 @@
+// Prints the verdict, the tables of nodes and volumes, the running tasks and the problems.
+#include "cli/render/health.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <nlohmann/json.hpp>
+#include <string_view>
+#include <vector>
+
+#include "cli/render/fields.h"
+#include "cli/render/render.h"
+
+namespace ashlar::cli {
+namespace {
+
+using Json = nlohmann::json;
+using HealthRow = std::vector<std::string>;
+
+/// Names come from users, and must not send control sequences to the terminal.
+std::string printable(std::string line) {
+  std::ranges::replace_if(line, [](unsigned char c) { return c < ' ' || c == 0x7f; }, ' ');
+  return line;
+}
+
+/// Colors a word that names a state, and pads any word to `width`.
+std::string state_word(const std::string& word, std::size_t width, bool has_colors) {
+  const int color = word == "healthy" || word == "online"         ? 32
+                    : word == "warning" || word == "degraded"     ? 33
+                    : word == "critical" || word == "unreachable" ? 31
+                                                                  : 0;
+  const std::string padded = fmt::format("{:<{}}", printable(word), width);
+  return has_colors && color != 0 ? fmt::format("\033[1;{}m{}\033[0m", color, padded) : padded;
+}
+
+/// The second column holds states.
+std::string health_table(const std::vector<HealthRow>& rows, bool has_colors) {
+  if (rows.size() == 1) return "";
+  std::vector<std::size_t> widths(rows.front().size());
+  for (const HealthRow& row : rows)
+    for (std::size_t i = 0; i + 1 < row.size(); ++i)
+      widths[i] = std::max(widths[i], row[i].size() + 2);
+  std::string lines = "\n";
+  for (const HealthRow& row : rows) {
+    for (std::size_t i = 0; i < row.size(); ++i)
+      lines += state_word(row[i], widths[i], has_colors && i == 1);
+    lines += '\n';
+  }
+  return lines;
+}
+
+std::string space_used(const Json& of) {
+  const double size = real(of, "size_bytes"), used = size - real(of, "free_bytes");
+  if (size == 0) return "-";
+  return fmt::format("{:.0f}% of {}", 100 * used / size, human_size(size));
+}
+
+std::string bricks_online(const Json& of) {
+  return fmt::format("{}/{}", number(of, "bricks_online"), number(of, "bricks"));
+}
+
+HealthRow volume_row(const Json& volume) {
+  if (text(volume, "state") == "stopped")
+    return {text(volume, "name"), "stopped", text(volume, "type"), "-", "-", "-", "-", "-"};
+  const std::int64_t left = number(volume, "redundancy_left");
+  return {text(volume, "name"),
+          text(volume, "state"),
+          text(volume, "type"),
+          bricks_online(volume),
+          left < 0 ? "no quorum" : std::to_string(left),
+          space_used(volume),
+          std::to_string(number(volume, "heal_files")),
+          std::to_string(number(volume, "split_brain_files"))};
+}
+
+std::string task_lines(const Json& volume) {
+  const Json& task = field(volume, "task");
+  if (task.is_null()) return "";
+  const std::int64_t left_s = number(task, "time_left_s");
+  return fmt::format(
+      "{} of {}: {} files scanned, {} moved ({}){}\n", text(task, "kind"), text(volume, "name"),
+      number(task, "scanned"), number(task, "files"), human_size(real(task, "bytes")),
+      left_s == 0
+          ? ""
+          : fmt::format(", {}:{:02}:{:02} left", left_s / 3600, left_s / 60 % 60, left_s % 60));
+}
+
+// The text names the nodes unless it is a finding of doctor, which speaks of "this node".
+std::string problem_lines(const Json& problem, bool has_colors) {
+  const std::string& what = text(problem, "text");
+  std::vector<std::string> nodes;
+  for (const Json& node : list(problem, "nodes")) nodes.push_back(as_text(node));
+  const bool is_named = nodes.empty() || (nodes.size() == 1 && what.contains(nodes.front()));
+  const std::string place = is_named ? "" : fmt::format("on {}: ", fmt::join(nodes, ", "));
+  return fmt::format("{}{}\n{:10}{}.\n", state_word(text(problem, "severity"), 10, has_colors),
+                     printable(place + what), "", printable(text(problem, "remedy")));
+}
+
+}  // namespace
+
+std::string render_text_health(const Json& report, bool has_colors) {
+  std::vector<HealthRow> nodes = {{"NODE", "STATE", "BRICKS", "USED"}};
+  std::vector<HealthRow> volumes = {
+      {"VOLUME", "STATE", "TYPE", "BRICKS", "MAY FAIL", "USED", "TO HEAL", "SPLIT BRAIN"}};
+  std::string tasks, problems, notes;
+  std::size_t online = 0;
+  for (const Json& node : list(report, "nodes")) {
+    nodes.push_back(
+        {text(node, "name"), text(node, "state"), bricks_online(node), space_used(node)});
+    if (text(node, "state") != "online") continue;
+    ++online;
+    if (flag(node, "is_checked")) continue;
+    notes += fmt::format(
+        "The checks of 'gluster doctor' on {} are not included: {}.\n",
+        printable(text(node, "name")),
+        text(node, "version").empty() ? "it runs an older release" : "they have not finished yet");
+  }
+  for (const Json& volume : list(report, "volumes")) {
+    volumes.push_back(volume_row(volume));
+    tasks += task_lines(volume);
+  }
+  for (const Json& problem : list(report, "problems"))
+    problems += problem_lines(problem, has_colors);
+  std::string screen = fmt::format(
+      "Health:    {}\nQuorum:    {}, {} of {} nodes online\nUsed:      {}\n",
+      state_word(text(report, "verdict"), 0, has_colors),
+      flag(report, "has_majority") ? "met" : "lost", online, nodes.size() - 1, space_used(report));
+  screen += health_table(nodes, has_colors) + health_table(volumes, has_colors);
+  for (const std::string* part : {&tasks, &problems, &notes})
+    if (!part->empty()) screen += "\n" + *part;
+  return screen;
+}
+
+}  // namespace ashlar::cli

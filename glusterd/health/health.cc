@@ -1,0 +1,189 @@
+// Asks all nodes for their reports in parallel, and serves the operations `health` and
+// `health-node`.
+#include "glusterd/health/health.h"
+
+#include <algorithm>
+#include <chrono>
+#include <nlohmann/json.hpp>
+#include <span>
+#include <utility>
+
+#include "glusterd/commands/operation.h"
+#include "glusterd/doctor/checks.h"
+#include "glusterd/health/pool_report.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using Json = nlohmann::json;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+// A node needs two seconds to find that a disk hangs. It waits for its slower checks until
+// checks_wait, and then reports their previous results.
+constexpr Nanos checks_wait = milliseconds(2000), polled_checks_wait = milliseconds(500);
+constexpr Nanos member_wait = milliseconds(2700);
+// How long polling callers reuse each result.
+constexpr Nanos member_age_max = seconds(1), backlog_age_max = seconds(3),
+                findings_age_max = seconds(30);
+// A node that is late is represented by its previous report for this long.
+constexpr Nanos late_report_age_max = seconds(5);
+
+Nanos unless_fresh(Health::Age age, Nanos max_age) {
+  return age == Health::Age::fresh ? Nanos{0} : max_age;
+}
+
+TaskReport task_report(const RebalanceTask& task) {
+  const RebalanceCounts total = task.total();
+  return {.kind = task.op == RebalanceOp::remove_brick ? "remove-brick" : "rebalance",
+          .is_running = task.is_running(),
+          .has_failed = task.status == RebalanceStatus::failed,
+          .files = total.files,
+          .bytes = total.bytes,
+          .scanned = total.scanned,
+          .failures = total.failures,
+          .time_left_s = total.time_left_s};
+}
+
+/// A standalone node has no name but that in its bricks.
+std::string own_node_name(const Services& services) {
+  const Contact contact = services.pool.own_contact();
+  if (!contact.hostnames.empty()) return Pool::Node{.contact = contact}.name();
+  for (const auto& [name, record] : services.cluster.state().volumes)
+    for (const Brick& brick : services.bricks.local_bricks(record.volume)) return brick.host;
+  return "localhost";
+}
+
+Outcome<Health::Age> age_asked(const Fields& fields) {
+  TRY(const bool is_fresh, fields.boolean("fresh"));
+  return is_fresh ? Health::Age::fresh : Health::Age::recent;
+}
+
+Outcome<Json> serve_health(Services& services, const Fields& fields) {
+  TRY(const Health::Age age, age_asked(fields));
+  return services.health.pool(age);
+}
+
+Outcome<Json> serve_health_node(Services& services, const Fields& fields) {
+  TRY(const Health::Age age, age_asked(fields));
+  return node_report_json(services.health.node(age));
+}
+
+}  // namespace
+
+Json Health::pool(Age age) {
+  std::vector<Pool::Node> nodes = services_.pool.others();
+  nodes.push_back(
+      {.contact = {.uuid = services_.cluster.state().node, .hostnames = {own_node_name(services_)}},
+       .is_connected = true});
+  std::vector<PoolMember> members = parallel(nodes, [&](const Pool::Node& member) {
+    return PoolMember{member.contact.uuid, member.name(), report_from(member, age)};
+  });
+  std::ranges::sort(members, {}, &PoolMember::name);
+  Json report = pool_report(services_.cluster.state(), members, services_.pool.has_majority());
+  report["time"] = services_.lane.wall_time().sec;
+  return report;
+}
+
+Result<NodeReport> Health::report_from(const Pool::Node& member, Age age) {
+  const Gfid uuid = member.contact.uuid;
+  if (!member.is_connected) {
+    reports_.erase(uuid);
+    return fail(Errno::notconn, "glusterd");
+  }
+  const Cached<Result<NodeReport>> cached = reports_[uuid];
+  const Nanos start = services_.lane.now();
+  auto report = cached.get(nursery_, unless_fresh(age, member_age_max), member_wait,
+                           [this, member, age] { return ask(member, age); });
+  const Nanos age_max =
+      std::max(services_.lane.now() - start, unless_fresh(age, late_report_age_max));
+  if (report && cached.age() <= age_max) return *std::move(report);
+  return fail(Errno::timedout, "glusterd", "it did not reply in time");
+}
+
+Result<NodeReport> Health::ask(const Pool::Node& member, Age age) {
+  if (member.contact.uuid == services_.cluster.state().node) return node(age);
+  const auto run = [&](std::string_view op, const Json& args) {
+    return services_.pool.ask(member,
+                              {.op = std::string(pool_op::run_local),
+                               .args = {{"op", op}, {"args", args}},
+                               .command = ""},
+                              late_report_age_max);
+  };
+  TRY(cli_protocol::Reply reply,
+      run(cli_protocol::op::health_node, {{"fresh", age == Age::fresh}}));
+  if (reply.op_ret == 0) return read_node_report(reply.data);
+  if (reply.op_errno == cli_protocol::op_errno::not_supported) {  // an older release
+    TRY(reply,
+        run(cli_protocol::op::volume_status, {{"volname", ""}, {"process", ""}, {"what", ""}}));
+    if (reply.op_ret == 0) return report_of_status(reply.data);
+  }
+  return fail(Errno::io, "glusterd", reply.op_errstr);
+}
+
+NodeReport Health::node(Age age) {
+  const Nanos until = services_.lane.now() + (age == Age::fresh ? checks_wait : polled_checks_wait);
+  const NodeFacts facts = services_.monitor.collect(unless_fresh(age, seconds(1)));
+  NodeReport report = report_of(facts);
+  for (const Pool::Node& other : services_.pool.others())
+    if (!other.is_connected) report.lost_peers.push_back(other.contact.uuid.text());
+  for (const VolumeFacts& volume : facts.volumes)
+    if (const std::optional<RebalanceTask> task = services_.rebalances.find(volume.name))
+      report.volumes[volume.name].task = task_report(*task);
+  const Nanos wait = std::max<Nanos>(until - services_.lane.now(), milliseconds(200));
+  Nursery beside;
+  beside.spawn([&] { add_findings(facts, age, wait, report); });
+  add_backlogs(facts, age, wait, report);
+  beside.join();
+  return report;
+}
+
+void Health::add_backlogs(const NodeFacts& facts, Age age, Nanos wait, NodeReport& report) {
+  std::vector<Volume> volumes;
+  for (const auto& [name, record] : services_.cluster.state().volumes)
+    if (is_worth_inspecting(record.volume, facts)) volumes.push_back(record.volume);
+  std::erase_if(backlogs_, [&](const auto& entry) {
+    return std::ranges::find(volumes, entry.first, &Volume::name) == volumes.end();
+  });
+  parallel(volumes, [&](const Volume& volume) {
+    const std::optional<HealBacklog> backlog =
+        backlogs_[volume.name]
+            .get(nursery_, unless_fresh(age, backlog_age_max), wait,
+                 [this, volume] { return inspect_backlog(services_.self_heal, volume); })
+            .value_or(std::nullopt);
+    if (!backlog) return Void{};
+    VolumeReport& one = report.volumes[volume.name];
+    one.is_inspected = true;
+    one.heal_files = backlog->files;
+    one.split_brains = backlog->split_brains;
+    return Void{};
+  });
+}
+
+// The checks run again when a brick or peer comes or goes, because their findings depend on that.
+void Health::add_findings(const NodeFacts& facts, Age age, Nanos wait, NodeReport& report) {
+  std::vector<std::string> state = problems_of(facts);
+  state.insert(state.end(), report.lost_peers.begin(), report.lost_peers.end());
+  const Nanos max_age = state == checked_state_ ? unless_fresh(age, findings_age_max) : Nanos{0};
+  auto findings = findings_.get(nursery_, max_age, wait, [this, facts, state] {
+    checked_state_ = state;
+    Findings all;
+    check_brick_directories(services_, facts, all);
+    check_node(services_, facts, all);
+    std::vector<Finding> bad = all.list();
+    std::erase_if(bad, [](const Finding& one) { return one.state == Finding::State::good; });
+    return bad;
+  });
+  report.is_checked = findings.has_value();
+  if (findings) report.findings = *std::move(findings);
+}
+
+std::span<const Operation> health_operations() {
+  static constexpr Operation operations[] = {
+      {cli_protocol::op::health, serve_health, Access::inspect, false},
+      {cli_protocol::op::health_node, serve_health_node, Access::inspect, false},
+  };
+  return operations;
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,51 @@
+// Health: collects the report on the whole pool, on demand. Nothing runs while nobody asks.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <nlohmann/json_fwd.hpp>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/sync.h"
+#include "glusterd/health/node_report.h"
+#include "glusterd/monitor/cached.h"
+#include "glusterd/monitor/heal_backlog.h"
+#include "glusterd/pool/pool.h"
+
+namespace ashlar::glusterd {
+
+struct Services;
+
+class Health {
+ public:
+  /// fresh   repeat all checks, for a command that runs once
+  /// recent  reuse results for a while, for callers that poll
+  enum class Age : std::uint8_t { fresh, recent };
+
+  /// `services` must outlive this object. The constructor does not use it.
+  explicit Health(Services& services) : services_(services) {}
+
+  /// Returns the report of docs/reference/health-report.md within three seconds. Suspends.
+  nlohmann::json pool(Age age);
+  /// Returns this node's part of it. Suspends.
+  NodeReport node(Age age);
+  /// Waits for the checks that still run. Suspends.
+  void close() { nursery_.close(); }
+
+ private:
+  Result<NodeReport> report_from(const Pool::Node& member, Age age);
+  Result<NodeReport> ask(const Pool::Node& member, Age age);
+  void add_backlogs(const NodeFacts& facts, Age age, Nanos wait, NodeReport& report);
+  void add_findings(const NodeFacts& facts, Age age, Nanos wait, NodeReport& report);
+
+  Services& services_;
+  std::map<Gfid, Cached<Result<NodeReport>>> reports_;
+  std::map<std::string, Cached<std::optional<HealBacklog>>> backlogs_;  // by volume
+  Cached<std::vector<Finding>> findings_;
+  std::vector<std::string> checked_state_;  // what was wrong when findings_ was last requested
+  Nursery nursery_;
+};
+
+}  // namespace ashlar::glusterd

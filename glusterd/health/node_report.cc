@@ -1,0 +1,67 @@
+// Builds a node's report, and converts it to and from JSON.
+#include "glusterd/health/node_report.h"
+
+#include <nlohmann/json.hpp>
+
+#include "glusterd/state/json_text.h"
+
+#ifndef ASHLAR_VERSION
+#define ASHLAR_VERSION "unknown"  // the build sets it; linters read the file without that
+#endif
+
+namespace ashlar::glusterd {
+
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Finding, topic, state, text, remedy)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BrickReport, state, size_bytes, free_bytes,
+                                                heal_pending)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(TaskReport, kind, is_running, has_failed, files,
+                                                bytes, scanned, failures, time_left_s)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(VolumeReport, bricks, is_self_heal_down,
+                                                is_inspected, heal_files, split_brains, task)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(NodeReport, version, lost_peers, volumes,
+                                                is_checked, findings)
+
+namespace {
+
+const char* state_of_brick(const BrickFacts& brick) {
+  if (brick.is_held) return "held";
+  if (brick.is_up && !brick.is_responsive) return "unresponsive";
+  if (!brick.disk) return "hung";
+  return brick.is_up ? "online" : "offline";
+}
+
+}  // namespace
+
+NodeReport report_of(const NodeFacts& facts) {
+  NodeReport report{.version = ASHLAR_VERSION};
+  for (const VolumeFacts& volume : facts.volumes)
+    if (!volume.is_self_heal_up.value_or(true))
+      report.volumes[volume.name].is_self_heal_down = true;
+  for (const BrickFacts& brick : facts.bricks) {
+    const DiskFacts disk = brick.disk.value_or(DiskFacts{});
+    report.volumes[brick.volume].bricks[brick.name] = {.state = state_of_brick(brick),
+                                                       .size_bytes = disk.space.bytes_total,
+                                                       .free_bytes = disk.space.bytes_free,
+                                                       .heal_pending = disk.heals_pending};
+  }
+  return report;
+}
+
+NodeReport report_of_status(const nlohmann::json& status) {
+  NodeReport report;
+  for (const nlohmann::json& volume : list_in(status, "volumes"))
+    for (const nlohmann::json& row : list_in(volume, "nodes"))
+      if (text_in(row, "kind") == "brick")
+        report.volumes[text_in(volume, "name")]
+            .bricks[text_in(row, "hostname") + ":" + text_in(row, "path")]
+            .state = flag_in(row, "online") ? "online" : "offline";
+  return report;
+}
+
+nlohmann::json node_report_json(const NodeReport& report) { return report; }
+
+Result<NodeReport> read_node_report(const nlohmann::json& json) {
+  return value_of_json<NodeReport>(json, "health report");
+}
+
+}  // namespace ashlar::glusterd

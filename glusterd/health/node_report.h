@@ -1,0 +1,57 @@
+// NodeReport: what one node contributes to the pool's health report. The member names are JSON
+// field names in the protocol between nodes. Do not rename them.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <nlohmann/json_fwd.hpp>
+#include <string>
+#include <vector>
+
+#include "core/result.h"
+#include "glusterd/doctor/findings.h"
+#include "glusterd/monitor/node_facts.h"
+
+namespace ashlar::glusterd {
+
+struct BrickReport {
+  /// online, offline, held (by server quorum), unresponsive (the process), hung (the disk), or
+  /// unknown (the node does not report)
+  std::string state = "unknown";
+  std::uint64_t size_bytes = 0, free_bytes = 0;
+  std::uint64_t heal_pending = 0;  // entries in the heal index
+};
+
+struct TaskReport {
+  std::string kind;  // rebalance, remove-brick; empty if there is no task
+  bool is_running = false, has_failed = false;
+  std::uint64_t files = 0, bytes = 0, scanned = 0, failures = 0, time_left_s = 0;
+};
+
+struct VolumeReport {
+  std::map<std::string, BrickReport> bricks;  // the node's own, by "HOST:/path"
+  bool is_self_heal_down = false;
+  /// Whether the next two counts are known. They cover the whole volume.
+  bool is_inspected = false;
+  std::uint64_t heal_files = 0, split_brains = 0;
+  TaskReport task;
+};
+
+struct NodeReport {
+  std::string version;                  // empty if the node's release has no health report
+  std::vector<std::string> lost_peers;  // the UUIDs of the nodes that it does not reach
+  std::map<std::string, VolumeReport> volumes;
+  bool is_checked = false;  // whether the checks of `gluster doctor` have run
+  std::vector<Finding> findings;
+};
+
+/// Fills in the parts that follow from the facts alone.
+NodeReport report_of(const NodeFacts& facts);
+/// Converts the reply of an older release to `volume status`.
+NodeReport report_of_status(const nlohmann::json& status);
+
+nlohmann::json node_report_json(const NodeReport& report);
+/// errors  inval: a field has the wrong type
+Result<NodeReport> read_node_report(const nlohmann::json& json);
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,258 @@
+// Applies the clients' quorum rules to a volume's bricks, and words each problem and its remedy.
+#include "glusterd/health/volume_health.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <nlohmann/json.hpp>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "glusterd/services/self_heal.h"
+#include "volfiles/option_value.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using Json = nlohmann::json;
+
+const VolumeReport* find_volume_report(const PoolMember& member, const Volume& volume) {
+  if (!member.report) return nullptr;
+  const auto found = member.report->volumes.find(volume.name);
+  return found == member.report->volumes.end() ? nullptr : &found->second;
+}
+
+/// How many more bricks of the set may fail, whichever they are, while clients can still write.
+/// It is -1 if they cannot write now.
+std::int64_t redundancy_of_set(const Volume& volume, const std::vector<bool>& is_online) {
+  const auto size = static_cast<std::int64_t>(is_online.size());
+  const std::int64_t online = std::ranges::count(is_online, true);
+  const auto number = [&](const char* key) {
+    return parse_integer(effective_value(volume, key)).value_or(0);
+  };
+  std::int64_t left = online - 1;
+  if (volume.type == VolumeType::disperse) {
+    left =
+        online - std::max<std::int64_t>(size - volume.redundancy, number("disperse.quorum-count"));
+  } else if (volume.type == VolumeType::replicate) {
+    const std::string type = effective_value(volume, "cluster.quorum-type");
+    if (type == "fixed") left = online - std::max<std::int64_t>(number("cluster.quorum-count"), 1);
+    if (type == "auto") left = 2 * online == size && is_online.front() ? 0 : online - size / 2 - 1;
+    if (volume.arbiter > 0 && is_online.back()) left = std::min(left, online - 2);
+  }
+  return std::max<std::int64_t>(left, -1);
+}
+
+class VolumeJudge {
+ public:
+  VolumeJudge(const Volume& volume, const std::vector<PoolMember>& members)
+      : volume_(volume), members_(members) {}
+
+  Json judge();
+  std::vector<Problem> take_problems() { return std::move(problems_); }
+
+ private:
+  Json judge_set(std::span<const Brick> set, std::size_t number);
+  void judge_brick(const Brick& brick, const std::string& state);
+  void judge_heals();
+  Json judge_task();
+  void add_capacity(std::span<const Brick> set);
+  const PoolMember* host_of(const Brick& brick) const {
+    const auto found = std::ranges::find(members_, brick.node, &PoolMember::uuid);
+    return found == members_.end() ? nullptr : &*found;
+  }
+  void add(Severity severity, const char* topic, std::string text, std::string remedy,
+           const PoolMember* node = nullptr) {
+    problems_.push_back({severity, topic, std::move(text), std::move(remedy), volume_.name, {}});
+    if (node != nullptr) problems_.back().nodes.push_back(node->name);
+  }
+
+  const Volume& volume_;
+  const std::vector<PoolMember>& members_;
+  std::vector<Problem> problems_;
+  std::int64_t redundancy_left_ = INT64_MAX;
+  std::uint64_t size_bytes_ = 0, free_bytes_ = 0, online_ = 0, heal_files_ = 0, split_brains_ = 0;
+};
+
+// A brick in the state "unknown" has no problem of its own, because its node has one.
+void VolumeJudge::judge_brick(const Brick& brick, const std::string& state) {
+  const std::string name = fmt::format("brick {} of volume {}", brick_name(brick), volume_.name);
+  const auto report = [&](std::string text, std::string remedy) {
+    add(Severity::degraded, "bricks", std::move(text), std::move(remedy), host_of(brick));
+  };
+  const std::string start = fmt::format("'gluster volume start {} force'", volume_.name);
+  if (state == "offline")
+    report(name + " does not run",
+           fmt::format("{} starts it again. 'gluster doctor' on {} shows its last error", start,
+                       brick.host));
+  if (state == "held")
+    report(name + " waits for server quorum",
+           "Bring the other nodes back; see 'gluster peer status'");
+  if (state == "unresponsive")
+    report(name + " runs but does not respond",
+           fmt::format("'gluster volume status {}' shows its process. If that is stopped or stuck, "
+                       "kill it on {} and run {}",
+                       volume_.name, brick.host, start));
+  if (state == "hung")
+    report("the disk of " + name + " does not answer",
+           fmt::format("Run 'dmesg' on {}. 'fsfreeze --unfreeze MOUNTPOINT' thaws a frozen file "
+                       "system; for a failed disk, see docs/guide/replacing-a-disk.md",
+                       brick.host));
+}
+
+// The smallest brick limits a set. Bricks on one file system each get an equal share of it.
+void VolumeJudge::add_capacity(std::span<const Brick> set) {
+  std::uint64_t size = UINT64_MAX, free = UINT64_MAX;
+  for (const Brick& brick : set) {
+    const BrickReport report = find_brick_report(members_, volume_, brick);
+    if (report.size_bytes == 0 || is_arbiter(volume_, brick)) continue;
+    const auto sharing = std::ranges::count_if(volume_.bricks, [&](const Brick& other) {
+      return &other == &brick ||
+             (brick.fsid != 0 && other.node == brick.node && other.fsid == brick.fsid);
+    });
+    size = std::min(size, report.size_bytes / static_cast<std::uint64_t>(sharing));
+    free = std::min(free, report.free_bytes / static_cast<std::uint64_t>(sharing));
+  }
+  if (size == UINT64_MAX) return;
+  const std::uint64_t data_bricks =
+      volume_.type == VolumeType::disperse ? volume_.disperse - volume_.redundancy : 1;
+  size_bytes_ += size * data_bricks;
+  free_bytes_ += free * data_bricks;
+}
+
+Json VolumeJudge::judge_set(std::span<const Brick> set, std::size_t number) {
+  const bool is_started = volume_.status == VolumeStatus::started;
+  Json bricks = Json::array();
+  std::vector<bool> is_online;
+  std::uint64_t uninspected = 0;
+  for (const Brick& brick : set) {
+    const BrickReport report =
+        is_started ? find_brick_report(members_, volume_, brick) : BrickReport{.state = "stopped"};
+    const PoolMember* host = host_of(brick);
+    const VolumeReport* there = host == nullptr ? nullptr : find_volume_report(*host, volume_);
+    if (there != nullptr && !there->is_inspected)
+      uninspected = std::max(uninspected, report.heal_pending);
+    judge_brick(brick, report.state);
+    is_online.push_back(report.state == "online");
+    bricks.push_back({{"name", brick_name(brick)},
+                      {"node", host == nullptr ? brick.host : host->name},
+                      {"state", report.state},
+                      {"is_arbiter", is_arbiter(volume_, brick)},
+                      {"size_bytes", report.size_bytes},
+                      {"free_bytes", report.free_bytes},
+                      {"heal_pending", report.heal_pending}});
+  }
+  if (!is_started) return {{"redundancy_left", nullptr}, {"bricks", std::move(bricks)}};
+  const auto online = static_cast<std::uint64_t>(std::ranges::count(is_online, true));
+  const std::int64_t left = redundancy_of_set(volume_, is_online);
+  online_ += online;
+  heal_files_ += uninspected;
+  redundancy_left_ = std::min(redundancy_left_, left);
+  add_capacity(set);
+  if (left < 0)
+    add(Severity::critical, "quorum",
+        fmt::format("volume {} cannot serve the files of set {}: {} of its {} bricks are known to "
+                    "be online",
+                    volume_.name, number, online, set.size()),
+        fmt::format("Bring its bricks back; 'gluster volume status {}' lists them", volume_.name));
+  return {{"redundancy_left", left}, {"bricks", std::move(bricks)}};
+}
+
+// All daemons inspect the same files, so the largest count is taken and not the sum.
+void VolumeJudge::judge_heals() {
+  const std::string& name = volume_.name;
+  for (const PoolMember& member : members_) {
+    const VolumeReport* report = find_volume_report(member, volume_);
+    if (report == nullptr) continue;
+    heal_files_ = std::max(heal_files_, report->heal_files);
+    split_brains_ = std::max(split_brains_, report->split_brains);
+    if (report->is_self_heal_down)
+      add(Severity::degraded, "heals",
+          fmt::format("the self-heal daemon of volume {} does not run on {}", name, member.name),
+          fmt::format("'gluster volume start {} force' starts it; see glustershd.log there", name),
+          &member);
+  }
+  if (split_brains_ > 0)
+    add(Severity::critical, "heals",
+        fmt::format("volume {} has files in split brain: {}", name, split_brains_),
+        fmt::format("'gluster volume heal {0} info split-brain' lists them. Compare the replicas, "
+                    "then keep one with 'gluster volume heal {0} split-brain source-brick BRICK "
+                    "FILE'",
+                    name));
+  if (heal_files_ <= split_brains_) return;
+  const bool heals = is_self_heal_enabled(volume_);
+  add(Severity::degraded, "heals",
+      fmt::format("volume {} has files that need heal: {}", name, heal_files_ - split_brains_),
+      fmt::format("Stop no other brick until they are healed. {}'gluster volume heal {}{}' {}",
+                  online_ < volume_.bricks.size() ? "When all bricks are back, " : "", name,
+                  heals ? "" : " enable",
+                  heals ? "heals them at once" : "switches self-heal on"));
+}
+
+Json VolumeJudge::judge_task() {
+  for (const PoolMember& member : members_) {
+    const VolumeReport* report = find_volume_report(member, volume_);
+    if (report == nullptr || report->task.kind.empty()) continue;
+    const TaskReport& task = report->task;
+    if (task.has_failed || task.failures > 0)
+      add(Severity::warning, "tasks",
+          fmt::format("the {} task of volume {} {}", task.kind, volume_.name,
+                      task.has_failed ? "has failed"
+                                      : fmt::format("could not move {} files", task.failures)),
+          fmt::format("See {0}-rebalance.log on the nodes, remove the cause, and start the task "
+                      "again. 'gluster volume status {0} tasks' shows it",
+                      volume_.name));
+    if (task.is_running)
+      return {{"kind", task.kind},         {"files", task.files},
+              {"bytes", task.bytes},       {"scanned", task.scanned},
+              {"failures", task.failures}, {"time_left_s", task.time_left_s}};
+  }
+  return nullptr;
+}
+
+Json VolumeJudge::judge() {
+  const bool is_started = volume_.status == VolumeStatus::started;
+  Json sets = Json::array();
+  for (const std::span<const Brick> set : brick_sets(volume_))
+    sets.push_back(judge_set(set, sets.size() + 1));
+  if (is_started) judge_heals();
+  Json task = judge_task();
+  const Severity least = online_ < volume_.bricks.size() ? Severity::degraded : Severity::healthy;
+  return {{"name", volume_.name},
+          {"type", type_text(volume_)},
+          {"state", is_started ? severity_name(std::max(least, worst_of(problems_))) : "stopped"},
+          {"bricks", volume_.bricks.size()},
+          {"bricks_online", online_},
+          {"redundancy_left", is_started ? Json(redundancy_left_) : Json()},
+          {"size_bytes", size_bytes_},
+          {"free_bytes", free_bytes_},
+          {"heal_files", heal_files_},
+          {"split_brain_files", split_brains_},
+          {"task", std::move(task)},
+          {"sets", std::move(sets)}};
+}
+
+}  // namespace
+
+BrickReport find_brick_report(const std::vector<PoolMember>& members, const Volume& volume,
+                              const Brick& brick) {
+  const auto member = std::ranges::find(members, brick.node, &PoolMember::uuid);
+  if (member == members.end() || !member->report) return {};
+  if (const VolumeReport* report = find_volume_report(*member, volume))
+    if (const auto found = report->bricks.find(brick_name(brick)); found != report->bricks.end())
+      return found->second;
+  return {.state = "offline"};  // the node has not applied the volume's start yet
+}
+
+Json volume_health(const Volume& volume, const std::vector<PoolMember>& members,
+                   std::vector<Problem>& problems) {
+  VolumeJudge judge(volume, members);
+  Json entry = judge.judge();
+  for (Problem& problem : judge.take_problems()) problems.push_back(std::move(problem));
+  return entry;
+}
+
+}  // namespace ashlar::glusterd

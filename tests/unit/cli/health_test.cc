@@ -1,0 +1,45 @@
+// The output and the exit status of `gluster health`.
+#include <string>
+#include <utility>
+
+#include "tests/unit/cli/sample_kit.h"
+
+namespace ashlar::cli::test {
+namespace {
+
+Answer health_answer(const char* verdict) {
+  Json report = Json::parse(R"({"has_majority": true, "size_bytes": 2048, "free_bytes": 512,
+    "nodes": [{"name": "n1", "state": "online", "version": "1", "is_checked": true, "bricks": 1,
+               "bricks_online": 1, "size_bytes": 2048, "free_bytes": 512}],
+    "volumes": [],
+    "problems": [{"severity": "warning", "text": "a\u001b[2Jb", "remedy": "Do it", "nodes": ["n1"]}]})");
+  report["verdict"] = verdict;
+  return success(std::move(report));
+}
+
+TEST(HealthCommand, PrintsOneScreenWithoutControlCharacters) {
+  EXPECT_EQ(run({"health"}, {health_answer("warning")}).out,
+            "Health:    warning\n"
+            "Quorum:    met, 1 of 1 nodes online\n"
+            "Used:      75% of 2.0KB\n\n"
+            "NODE  STATE   BRICKS  USED\n"
+            "n1    online  1/1     75% of 2.0KB\n\n"
+            "warning   on n1: a [2Jb\n"
+            "          Do it.\n");
+}
+
+TEST(HealthCommand, GivesTheVerdictAsItsExitStatus) {
+  for (const auto& [verdict, status] :
+       {std::pair{"healthy", 0}, {"warning", 0}, {"degraded", 1}, {"critical", 2}}) {
+    const Ran ran = run({"health", "--json"}, {health_answer(verdict)});
+    EXPECT_EQ(ran.exit_code, status);
+    EXPECT_EQ(Json::parse(ran.out)["health"]["verdict"], verdict);
+  }
+  EXPECT_EQ(run({"health"}).exit_code, 3);
+  EXPECT_EQ(run({"health"}, {success()}).exit_code, 3);
+  EXPECT_EQ(run({"health", "all"}).exit_code, 3);
+  EXPECT_EQ(run({"volume", "list", "--watch"}).exit_code, 255);
+}
+
+}  // namespace
+}  // namespace ashlar::cli::test

@@ -1,0 +1,142 @@
+// The pool's health report: verdicts, redundancy, capacity and remedies.
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/sim_lane.h"
+#include "fixtures.h"
+#include "glusterd/health/pool_report.h"
+#include "glusterd/monitor/cached.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+/// A volume "v" with one online brick on each of its nodes n0, n1, …
+struct ReportedPool {
+  ReportedPool(VolumeType type, std::uint32_t size) {
+    volume.name = "v";
+    volume.type = type;
+    volume.status = VolumeStatus::started;
+    if (type == VolumeType::replicate) volume.replica = size;
+    if (type == VolumeType::disperse) volume.disperse = size;
+    if (type == VolumeType::disperse) volume.redundancy = size / 3;
+    for (std::uint32_t i = 0; i < size; ++i) {
+      const std::string name = "n" + std::to_string(i);
+      volume.bricks.push_back({.host = name, .path = "/b", .node = Gfid::from_random(i + 1, 1)});
+      members.push_back({volume.bricks.back().node, name, NodeReport{}});
+      brick_on(i) = {.state = "online", .size_bytes = 1000, .free_bytes = 400};
+    }
+  }
+  VolumeReport& volume_on(std::size_t node) { return members[node].report->volumes["v"]; }
+  BrickReport& brick_on(std::size_t node) {
+    return volume_on(node).bricks[brick_name(volume.bricks[node])];
+  }
+  nlohmann::json report(bool has_majority = true) const {
+    ClusterState state{.node = members.front().uuid};
+    state.volumes["v"].volume = volume;
+    return pool_report(state, members, has_majority);
+  }
+
+  Volume volume;
+  std::vector<PoolMember> members;
+};
+
+TEST(PoolReport, FollowsTheQuorumRulesOfClients) {
+  struct Case {
+    VolumeType type;
+    std::uint32_t size;
+    std::vector<std::size_t> offline;
+    int left;
+    const char* verdict;
+  };
+  using enum VolumeType;
+  for (const Case& one : std::vector<Case>{{replicate, 3, {}, 1, "healthy"},
+                                           {replicate, 3, {1}, 0, "degraded"},
+                                           {replicate, 3, {1, 2}, -1, "critical"},
+                                           {replicate, 2, {0}, 0, "degraded"},
+                                           {replicate, 4, {2, 3}, 0, "degraded"},
+                                           {replicate, 4, {0, 1}, -1, "critical"},
+                                           {disperse, 6, {0}, 1, "degraded"},
+                                           {disperse, 6, {0, 1, 2}, -1, "critical"},
+                                           {distribute, 2, {}, 0, "healthy"},
+                                           {distribute, 2, {1}, -1, "critical"}}) {
+    ReportedPool pool(one.type, one.size);
+    for (const std::size_t node : one.offline) pool.brick_on(node).state = "offline";
+    const nlohmann::json report = pool.report();
+    EXPECT_EQ(report["volumes"][0]["redundancy_left"], one.left) << report;
+    EXPECT_EQ(report["verdict"], one.verdict) << report;
+  }
+}
+
+TEST(PoolReport, CountsTheSpaceThatClientsCanUse) {
+  EXPECT_EQ(ReportedPool(VolumeType::replicate, 3).report()["volumes"][0]["size_bytes"], 1000);
+  const nlohmann::json dispersed = ReportedPool(VolumeType::disperse, 6).report();
+  EXPECT_EQ(dispersed["volumes"][0]["free_bytes"], 1600);
+  EXPECT_EQ(dispersed["size_bytes"], 6000);
+}
+
+TEST(PoolReport, BlamesALostNodeAndNotItsBricks) {
+  ReportedPool pool(VolumeType::replicate, 3);
+  pool.members[2].report = fail(Errno::notconn);
+  const nlohmann::json report = pool.report();
+  ASSERT_EQ(report["problems"].size(), 1u) << report;
+  EXPECT_EQ(report["problems"][0]["text"], "node n2 is not connected");
+  EXPECT_EQ(report["volumes"][0]["sets"][0]["bricks"][2]["state"], "unknown");
+  EXPECT_EQ(pool.report(false)["verdict"], "critical");
+}
+
+TEST(PoolReport, TrustsAnInspectionMoreThanTheIndex) {
+  ReportedPool pool(VolumeType::replicate, 3);
+  pool.brick_on(0).heal_pending = pool.brick_on(1).heal_pending = 7;
+  EXPECT_EQ(pool.report()["volumes"][0]["heal_files"], 7);
+  pool.volume_on(0).is_inspected = pool.volume_on(1).is_inspected = true;
+  EXPECT_EQ(pool.report()["verdict"], "healthy") << "the files are only being written";
+  pool.volume_on(1).heal_files = pool.volume_on(1).split_brains = 2;
+  EXPECT_EQ(pool.report()["verdict"], "critical");
+}
+
+TEST(PoolReport, ListsAFindingOfSeveralNodesOnce) {
+  ReportedPool pool(VolumeType::replicate, 3);
+  for (const std::size_t node : {0u, 2u}) {
+    NodeReport sent = *pool.members[node].report;
+    sent.findings.push_back({"clocks", Finding::State::warning, "skewed", "Set them"});
+    pool.members[node].report = read_node_report(node_report_json(sent));
+  }
+  const nlohmann::json report = pool.report();
+  EXPECT_EQ(report["verdict"], "warning");
+  ASSERT_EQ(report["problems"].size(), 1u) << report;
+  EXPECT_EQ(report["problems"][0]["nodes"], nlohmann::json::array({"n0", "n2"}));
+  EXPECT_FALSE(read_node_report({{"volumes", 7}}));
+}
+
+TEST(Cached, WaitsOnlyOnceForASlowQuery) {
+  using std::chrono::seconds;
+  SimLane lane(1);
+  int runs = 0;
+  lane.spawn([&] {
+    Nursery nursery;
+    const Cached<int> cached;
+    const auto get = [&] {
+      return cached.get(nursery, seconds(5), seconds(1), [&] {
+        this_fiber::sleep_for(seconds(10));
+        return ++runs;
+      });
+    };
+    const Nanos start = lane.now();
+    EXPECT_FALSE(get().has_value());
+    EXPECT_FALSE(get().has_value());
+    EXPECT_LT(lane.now() - start, seconds(2));
+    this_fiber::sleep_for(seconds(10));
+    EXPECT_EQ(get().value_or(0), 1);
+    nursery.join();
+  });
+  lane.run();
+  EXPECT_EQ(runs, 1);
+}
+
+}  // namespace
+}  // namespace ashlar::glusterd
