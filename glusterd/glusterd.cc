@@ -10,6 +10,7 @@
 #include "core/check.h"
 #include "core/daemon.h"
 #include "core/log_settings.h"
+#include "glusterd/health/report_metrics.h"
 #include "volfiles/option_value.h"
 
 namespace ashlar::glusterd {
@@ -168,6 +169,7 @@ Result<Void> Glusterd::listen() {
   // Remove the socket of a killed glusterd. Binding the TCP port above proved that none is running.
   offload_brief([&] { ::unlink(settings_.socket_path.c_str()); });
   TRY_VOID(listener_.listen(Endpoint::unix_socket(settings_.socket_path)));
+  monitor_.set_pool_metrics([this] { return metrics_of_report(health_.pool(Health::Age::recent)); });
   return monitor_.listen();
 }
 

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "protocol/cli_protocol.h"
@@ -12,7 +13,8 @@ namespace {
 
 // Replaces invalid UTF-8, because one invalid byte makes Prometheus reject the whole page.
 std::string escaped(const std::string& value) {
-  const auto text = nlohmann::json::parse(cli_protocol::to_text(value)).get<std::string>();
+  const bool is_ascii = std::ranges::all_of(value, [](unsigned char c) { return c < 0x80; });
+  const std::string text = is_ascii ? value : nlohmann::json::parse(cli_protocol::to_text(value)).get<std::string>();
   std::string result;
   for (const char c : text) {
     if (c == '\\' || c == '"') result += '\\';
@@ -36,11 +38,12 @@ void MetricsText::family(std::string_view name, std::string_view type, std::stri
   add(fmt::format("# HELP {0} {1}\n# TYPE {0} {2}\n", name, help, type));
 }
 
-void MetricsText::sample(double value, Labels labels) {
-  std::string line = family_;
+void MetricsText::sample(double value, Labels labels, std::string_view suffix) {
+  std::string line = family_ + std::string(suffix);
+  const std::size_t name_bytes = line.size();
   for (const auto& [name, text] : labels)
     line +=
-        fmt::format("{}{}=\"{}\"", line.size() == family_.size() ? '{' : ',', name, escaped(text));
+        fmt::format("{}{}=\"{}\"", line.size() == name_bytes ? '{' : ',', name, escaped(text));
   if (!labels.empty()) line += '}';
   add(fmt::format("{} {}\n", line, value));
 }

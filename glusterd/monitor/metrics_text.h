@@ -16,9 +16,10 @@ class MetricsText {
   /// Lines that would exceed `bytes_max` are dropped.
   explicit MetricsText(std::size_t bytes_max = std::size_t{8} << 20) : bytes_max_(bytes_max) {}
 
-  /// Begins a family; its samples follow. `type`: gauge or counter.
+  /// Begins a family; its samples follow. `type`: gauge, counter or histogram.
   void family(std::string_view name, std::string_view type, std::string_view help);
-  void sample(double value, Labels labels = {});
+  /// `suffix` follows the family's name: "_bucket", "_sum" or "_count" in a histogram.
+  void sample(double value, Labels labels = {}, std::string_view suffix = {});
   void sample(std::initializer_list<std::pair<std::string_view, std::string>> labels,
               double value) {
     sample(value, Labels(labels.begin(), labels.size()));

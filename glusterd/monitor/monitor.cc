@@ -10,6 +10,7 @@
 #include <mutex>
 
 #include "glusterd/state/json_text.h"
+#include "protocol/traffic_json.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
@@ -78,9 +79,18 @@ void Monitor::close() {
   disks_.close();
 }
 
+std::string Monitor::metrics() {
+  std::string of_pool;
+  Nursery beside;
+  if (pool_metrics_) beside.spawn([&] { of_pool = pool_metrics_(); });
+  const std::string of_node = metrics_of(collect());
+  beside.join();
+  return of_pool + of_node;
+}
+
 HttpReply Monitor::answer(std::string_view path) {
   if (path == "/metrics")
-    return {.type = "text/plain; version=0.0.4; charset=utf-8", .body = metrics_of(collect())};
+    return {.type = "text/plain; version=0.0.4; charset=utf-8", .body = metrics()};
   if (path != "/healthz") return {.status = 404, .body = "there are /metrics and /healthz\n"};
   const std::vector<std::string> problems = problems_of(collect());
   if (problems.empty()) return {.body = "ok\n"};
@@ -100,7 +110,7 @@ NodeFacts Monitor::collect(Nanos max_age) {
   // Each of these may wait for a timeout, so they run in parallel.
   Nursery steps;
   steps.spawn([&] { collect_disks(facts); });
-  steps.spawn([&] { ping_bricks(facts); });
+  steps.spawn([&] { ask_for_traffic(facts); });
   steps.spawn([&] { ask_for_profiles(facts); });
   steps.spawn([&] { ask_for_checksums(facts); });
   steps.join();
@@ -161,10 +171,13 @@ void Monitor::collect_disks(NodeFacts& facts) {
   for (std::size_t i = 0; i < disks.size(); ++i) facts.bricks[i].disk = disks[i];
 }
 
-void Monitor::ping_bricks(NodeFacts& facts) {
+void Monitor::ask_for_traffic(NodeFacts& facts) {
   parallel(facts.bricks, [this](BrickFacts& brick) {
-    const Result<Json> answer = ask_brick(brick, "ping", disk_timeout);
+    const Result<Json> answer = ask_brick(brick, "traffic", disk_timeout);
     brick.is_responsive = answer || answer.error() != Errno::timedout;
+    // A brick of another release may lack the counters, or have them in another form.
+    if (Result<Traffic> traffic = value_of_json<Traffic>(answer.value_or(Json()), brick.name))
+      brick.traffic = *std::move(traffic);
     return Void{};
   });
 }

@@ -1,8 +1,10 @@
-// Monitor: serves /metrics for Prometheus and /healthz for health checks. Each glusterd reports on
-// its own node only.
+// Monitor: serves /metrics for Prometheus and /healthz for health checks. It collects the state of
+// this node only.
 #pragma once
 
+#include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "glusterd/monitor/disk_watch.h"
@@ -22,6 +24,9 @@ class Monitor {
   Monitor(Lane& lane, const Settings& settings, Cluster& cluster, Pool& pool, Bricks& bricks,
           SelfHeal& self_heal, Rebalances& rebalances, ServerQuorum& quorum, const Quotas& quotas);
 
+  /// Adds the text that `source` returns to /metrics. It may suspend.
+  void set_pool_metrics(std::function<std::string()> source) { pool_metrics_ = std::move(source); }
+
   /// Listens on the unix socket, and on the TCP port if the settings have one. Suspends.
   /// errors  as listen_transport
   Result<Void> listen();
@@ -35,10 +40,11 @@ class Monitor {
 
  private:
   HttpReply answer(std::string_view path);
+  std::string metrics();
   void collect_volumes(NodeFacts& facts);
   void collect_disks(NodeFacts& facts);
   Result<nlohmann::json> ask_brick(const BrickFacts& brick, const char* what, Nanos wait);
-  void ping_bricks(NodeFacts& facts);
+  void ask_for_traffic(NodeFacts& facts);
   void ask_for_profiles(NodeFacts& facts);
   void ask_for_checksums(NodeFacts& facts);
 
@@ -51,6 +57,7 @@ class Monitor {
   Rebalances& rebalances_;
   ServerQuorum& quorum_;
   const Quotas& quotas_;
+  std::function<std::string()> pool_metrics_;
   DiskWatch disks_;
   HttpServer server_;
   Mutex collecting_;

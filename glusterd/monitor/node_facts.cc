@@ -5,6 +5,7 @@
 
 #include "glusterd/monitor/metrics_text.h"
 #include "glusterd/monitor/quota_metrics.h"
+#include "glusterd/monitor/traffic_metrics.h"
 
 #ifndef ASHLAR_VERSION
 #define ASHLAR_VERSION "unknown"  // the build sets it; linters read the file without that
@@ -150,6 +151,7 @@ std::string metrics_of(const NodeFacts& facts, std::size_t bytes_max) {
   add_checksums(out, facts);
   add_profiles(out, facts);
   add_quota_metrics(out, facts.quotas);
+  add_traffic_metrics(out, facts.bricks);  // last, because many clients can fill the page
   const bool is_complete = out.is_complete();
   return std::move(out).take() +
          fmt::format(

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "core/traffic.h"
 #include "glusterd/monitor/disk_watch.h"
 #include "glusterd/quota/survey.h"
 
@@ -40,6 +41,7 @@ struct BrickFacts {
   bool is_held = false;       // stopped because server quorum is not met
   bool is_responsive = true;  // false if the process runs but does not reply within two seconds
   std::optional<DiskFacts> disk;
+  std::optional<Traffic> traffic;
   std::optional<ProfileFacts> profile;
   std::optional<ChecksumFacts> checksums;
 };

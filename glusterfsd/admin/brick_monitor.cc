@@ -1,5 +1,5 @@
-// Probes a brick's disk. This runs in the brick and not in glusterd, because a process that waits
-// for a hung disk cannot be restarted.
+// Reports a brick's traffic and probes its disk. The probe runs in the brick and not in glusterd,
+// because a process that waits for a hung disk cannot be restarted.
 #include "glusterfsd/admin/brick_monitor.h"
 
 #include <fcntl.h>
@@ -12,6 +12,8 @@
 
 #include "core/iobuf.h"
 #include "core/lane.h"
+#include "core/traffic.h"
+#include "protocol/traffic_json.h"
 
 namespace ashlar {
 namespace {
@@ -31,11 +33,18 @@ bool is_disk_working(const std::string& directory) {
   return is_read;
 }
 
+Result<nlohmann::json> traffic_of_graph(const Graph& graph) {
+  for (const auto& xlator : graph.xlators())
+    if (const auto* source = dynamic_cast<const TrafficSource*>(xlator.get()))
+      return nlohmann::json(source->traffic());
+  return fail(Errno::opnotsupp, "brick", "the brick's graph has no debug/io-stats");
+}
+
 }  // namespace
 
-Result<nlohmann::json> answer_monitor_question(Graph&, const std::string& directory,
+Result<nlohmann::json> answer_monitor_question(Graph& graph, const std::string& directory,
                                                const std::string& what) {
-  if (what == "ping") return nlohmann::json::object();
+  if (what == "traffic") return traffic_of_graph(graph);
   if (what != "disk") return fail(Errno::inval, "brick", "there is no question called " + what);
   if (offload([&] { return is_disk_working(directory); }, Priority::high))
     return nlohmann::json::object();

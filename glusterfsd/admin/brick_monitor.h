@@ -10,10 +10,10 @@
 namespace ashlar {
 
 /// Answers the question `what`. Suspends.
-/// ping    replies at once
-/// disk    replies when the disk has served a read and the file system accepts changes, which may
-///         be never. It changes nothing.
-/// errors  io: the disk has failed · inval: an unknown question
+/// traffic  replies at once with the brick's Traffic
+/// disk     replies when the disk has served a read and the file system accepts changes, which may
+///          be never. It changes nothing.
+/// errors   io: the disk has failed · inval: an unknown question · opnotsupp: no debug/io-stats
 Result<nlohmann::json> answer_monitor_question(Graph& graph, const std::string& directory,
                                                const std::string& what);
 

@@ -47,8 +47,8 @@ def metrics(node):
             found[family] = {}
         elif not line.startswith("# HELP "):
             parts = _SAMPLE.fullmatch(line)
-            assert parts and parts[1] == family, line
-            found[family][parts[2] or ""] = float(parts[3])
+            assert parts and parts[1] in (family, f"{family}_bucket", f"{family}_sum", f"{family}_count"), line
+            found.setdefault(parts[1], {})[parts[2] or ""] = float(parts[3])
     return found
 
 
@@ -78,6 +78,11 @@ def test_metrics_follow_bricks_heals_and_traffic(box):
     wait_for("files to heal", lambda: metrics(node)[pending][of_brick(volume, 0)] >= 5)
     volume.restart_brick()
     wait_for("the heals", lambda: set(metrics(node)[pending].values()) == {0}, timeout_s=60)
+
+    unprofiled, writes = metrics(node), of_brick(volume, 0) + ',kind="write"'
+    assert unprofiled["ashlar_brick_io_bytes_total"][writes] >= 5000
+    assert unprofiled["ashlar_brick_request_duration_seconds_bucket"][writes + ',le="+Inf"'] >= 5
+    assert unprofiled["ashlar_brick_clients"][of_brick(volume, 0)] == 1
 
     node.gluster("volume", "profile", "vol", "start")
     (mount / "profiled").write_bytes(b"x" * 100_000)

@@ -30,6 +30,12 @@ def health(node):
     return ran.returncode, json.loads(ran.stdout)["health"]
 
 
+def open_monitoring_port(node, address):
+    node.kill_glusterd()
+    options = ("monitoring-port=9713", f"monitoring-address={address}")
+    node.start_glusterd([word for option in options for word in ("--xlator-option", f"management.{option}")])
+
+
 def shows(report, fault):
     is_listed = any(fault.text in one["text"] and fault.advice in one["remedy"] for one in report["problems"])
     return is_listed and report["verdict"] == fault.verdict
@@ -51,6 +57,12 @@ class FaultyPool:
         self.first.gluster("volume", "start", "data")
         self.pair = PoolVolume.across(self.nodes[:2], "replica", "2", name="pair")
         self.faults = (self.dead_brick, self.hung_disk, self.cut_off_host, self.split_brain)
+        self.wait_until_well()
+
+    def open_monitoring_ports(self):
+        """Restarts each glusterd with port 9713 on the node's own address."""
+        for node in self.nodes:
+            open_monitoring_port(node, node.address)
         self.wait_until_well()
 
     def wait_until_well(self):

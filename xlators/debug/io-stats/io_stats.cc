@@ -5,11 +5,13 @@
 //           it writes the counters to a file in the run directory, on a brick it is dropped.
 // Cost      while count-fop-hits and latency-measurement are off: a slot for each open file, and on
 //           bricks an increment for each open, read, write and listing, which `volume top` reports.
+//           A brick also reads the clock twice for each request of a client, see TrafficMeter.
 #include "core/log_settings.h"
 #include "core/private_file.h"
 #include "core/xlator.h"
 #include "protocol/local_file.h"
 #include "tally.h"
+#include "traffic_meter.h"
 
 namespace ashlar {
 namespace {
@@ -19,7 +21,7 @@ constexpr KeyName dump_key{"trusted.io-stats-dump"};
 
 }  // namespace
 
-class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource {
+class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource, public TrafficSource {
  public:
   struct Options {
     bool measure_latency = false, count_hits = false, dump_fd_stats = false;
@@ -53,6 +55,18 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
+    const Nanos start = call.client ? lane().now() : Nanos{0};
+    Result<typename F::Reply> reply = profile_fop(call, op);
+    if (!call.client) return reply;
+    std::size_t bytes = 0;
+    if constexpr (AnyOf<F, Read>) bytes = reply ? reply->data.size() : 0;
+    if constexpr (AnyOf<F, Write>) bytes = reply ? reply->written : 0;
+    meter_.count(call, request_kind_of<F>(), bytes, start, lane().now());
+    if (!reply) meter_.count_error(reply.error().code);
+    return reply;
+  }
+  template <class F>
+  Result<typename F::Reply> profile_fop(Call& call, F& op) {
     if (!options_.count_hits && !options_.measure_latency) {
       Result<typename F::Reply> reply = next(call, op);
       if (reply) track_fd<F>(*reply);
@@ -84,6 +98,7 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource {
   std::vector<TopEntry> top_files(TopKind kind, std::size_t count) const override;
   OpenFds open_fds() const override { return open_fds_; }
   void clear_top() override;
+  Traffic traffic() const override { return meter_.traffic(lane().now()); }
 
  private:
   /// The counters of one file. They enter the top lists only when its inode is forgotten, so that
@@ -151,6 +166,7 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource {
 
   Options options_;
   Tally cumulative_, interval_;
+  TrafficMeter meter_{index()};
   Nanos started_{0}, interval_started_{0};
   std::uint64_t interval_number_ = 0;
   std::array<TopList, top_kinds> top_;

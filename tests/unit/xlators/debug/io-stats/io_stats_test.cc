@@ -5,6 +5,7 @@
 #include <sstream>
 
 #include "core/io_profile.h"
+#include "core/traffic.h"
 #include "tests/unit/xlators/xlator_test.h"
 #include "xlators/debug/io-stats/tally.h"
 
@@ -73,6 +74,31 @@ class IoStatsTest : public XlatorTest {
 
   ProfileSource* stats = nullptr;
 };
+
+TEST_F(IoStatsTest, MetersTheRequestsOfClientsWithoutProfiling) {
+  with_stats({}, [&] {
+    const auto* source = dynamic_cast<const TrafficSource*>(&graph->top());
+    ASSERT_TRUE(source);
+    const FdPtr fd = open(1);
+    Call call{.client = ClientPtr(new Client("CTX_ID:1-GRAPH_ID:0-PID:7-HOST:a\n-PC_NAME:c"))};
+    EXPECT_TRUE(send(call, Read{.fd = fd, .size = 100}));
+    EXPECT_FALSE(send(call, Unlink{}));
+    child->on<Unlink>([](Call&, Unlink&) -> Result<ParentReply> { return fail(Errno::io); });
+    EXPECT_FALSE(send(call, Unlink{}));
+    const Traffic traffic = source->traffic();
+    EXPECT_EQ(traffic.of(RequestKind::read).bytes, 100u);
+    EXPECT_GE(traffic.of(RequestKind::read).total_ns, 1'000'000u);
+    EXPECT_EQ(traffic.of(RequestKind::read).buckets.front(), 0u);
+    EXPECT_EQ(traffic.of(RequestKind::metadata).count, 2u) << "the open had no client";
+    EXPECT_EQ(traffic.errors.at("EIO"), 1u);
+    EXPECT_EQ(traffic.active.at("a?:7").requests, 3u);
+    this_fiber::sleep_for(std::chrono::minutes(2));
+    EXPECT_TRUE(source->traffic().active.empty());
+    EXPECT_EQ(source->traffic().clients, 1u);
+    call.client = {};
+    EXPECT_EQ(source->traffic().clients, 0u);
+  });
+}
 
 TEST_F(IoStatsTest, CountsNothingWhileOff) {
   with_stats({}, [&] {

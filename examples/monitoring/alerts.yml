@@ -1,0 +1,102 @@
+# Prometheus alert rules for Ashlar; see docs/guide/monitoring.md. AshlarNodeDown expects the job name "ashlar".
+groups:
+  - name: ashlar
+    rules:
+      - alert: AshlarNodeDown
+        expr: up{job="ashlar"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "glusterd on {{ $labels.instance }} does not answer"
+          description: "Check the host, and run 'systemctl start glusterd' there."
+      - alert: AshlarPeerDisconnected
+        expr: ashlar_peer_connected == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not reach {{ $labels.peer }}"
+          description: "Check that host and its network, and run 'gluster health'."
+      - alert: AshlarNoMajority
+        expr: ashlar_pool_majority == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} reaches no majority of the pool"
+          description: "Bring the other nodes back; see 'gluster peer status'."
+      - alert: AshlarBrickDown
+        expr: ashlar_brick_up == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Brick {{ $labels.brick }} does not run"
+          description: "'gluster volume start {{ $labels.volume }} force' starts it again."
+      - alert: AshlarBrickUnresponsive
+        expr: ashlar_brick_responds == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Brick {{ $labels.brick }} runs but does not respond"
+          description: "Kill its process, and run 'gluster volume start {{ $labels.volume }} force'."
+      - alert: AshlarDiskHung
+        expr: ashlar_brick_disk_answers == 0 unless ashlar_brick_responds == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of brick {{ $labels.brick }} does not answer"
+          description: "Run 'dmesg' on its host, and check whether the file system is frozen."
+      - alert: AshlarVolumeWithoutQuorum
+        expr: max by (job, volume) (ashlar_volume_redundancy_left) < 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Volume {{ $labels.volume }} cannot serve some of its files"
+          description: "'gluster health' lists the bricks that must come back."
+      - alert: AshlarSplitBrain
+        expr: max by (job, volume) (ashlar_volume_split_brain_files) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Volume {{ $labels.volume }} has files in split brain"
+          description: "'gluster volume heal {{ $labels.volume }} info split-brain' lists them."
+      - alert: AshlarHealBacklog
+        expr: max by (job, volume) (ashlar_volume_heal_files) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Files of volume {{ $labels.volume }} have needed heal for an hour"
+          description: "'gluster volume heal {{ $labels.volume }} info' lists them."
+      - alert: AshlarBrickErrors
+        expr: increase(ashlar_brick_errors_total{error!="EDQUOT"}[10m]) > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "Requests fail with {{ $labels.error }} on brick {{ $labels.brick }}"
+          description: "Read the brick's log, and run 'gluster doctor' on its host."
+      - alert: AshlarBrickSlow
+        expr: histogram_quantile(0.9, rate(ashlar_brick_request_duration_seconds_bucket{kind=~"read|write"}[5m])) > 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A tenth of the {{ $labels.kind }}s on brick {{ $labels.brick }} take over a second"
+          description: "Check the load and the health of its disk."
+      - alert: AshlarBrickNearlyFull
+        expr: ashlar_brick_free_bytes / ashlar_brick_size_bytes < 0.1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Brick {{ $labels.brick }} is over 90% full"
+          description: "Delete files, or add bricks to volume {{ $labels.volume }} and rebalance it."
+      - alert: AshlarCorruptedFiles
+        expr: ashlar_brick_corrupted_files > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "Brick {{ $labels.brick }} has corrupted files that are not repaired"
+          description: "'gluster volume bitrot {{ $labels.volume }} scrub status' lists them."
+      - alert: AshlarQuotaSoftLimit
+        expr: ashlar_quota_used_bytes > ashlar_quota_soft_limit_bytes
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.name }} on volume {{ $labels.volume }} is over its soft limit"
+          description: "Remove files, or raise the limit."
