@@ -3,6 +3,7 @@
 
 #include "core/real_lane.h"
 #include "glusterd/events/event_log.h"
+#include "glusterd/health/dashboard.h"
 #include "glusterd/health/health.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/pool/pool.h"
@@ -56,6 +57,7 @@ class Glusterd {
   Quotas quotas_;
   Monitor monitor_;
   Health health_{services_};
+  Dashboard dashboard_{settings_, [this] { return cli_protocol::to_text(health_.pool(Health::Age::recent)); }};
   Hooks hooks_;
   GraphCheck graph_check_;
   PortmapProgram portmap_program_;

@@ -46,6 +46,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'monitor/disk_watch.cc', 'monitor/http_server.cc', 'monitor/metrics_text.cc', 'monitor/monitor.cc',
   'monitor/node_facts.cc',
   'monitor/heal_backlog.cc', 'monitor/traffic_metrics.cc', 'health/report_metrics.cc',
+  'health/activity.cc', 'health/dashboard.cc', 'health/load.cc',
   'health/health.cc', 'health/node_report.cc', 'health/pool_report.cc', 'health/volume_health.cc',
   'doctor/check_bricks.cc', 'doctor/check_certificates.cc', 'doctor/check_names.cc', 'doctor/check_peers.cc',
   'doctor/check_classic.cc', 'doctor/check_inherited.cc',
@@ -77,6 +78,7 @@ configure_file(input: 'systemd/glusterfsd.service.in', output: 'glusterfsd.servi
   configuration: {'LIBEXEC_DIR': libexec_dir},
   install_dir: get_option('prefix') / 'lib' / 'systemd' / 'system')
 install_data('systemd/stop-bricks', install_dir: libexec_dir, install_mode: 'rwxr-xr-x')
+install_subdir('dashboard', install_dir: get_option('datadir') / 'ashlar')
 install_data('../examples/monitoring/alerts.yml', '../examples/monitoring/grafana.json',
   install_dir: get_option('datadir') / 'ashlar' / 'monitoring')
 install_data('hooks/samba', install_dir: libexec_dir / 'hooks', install_mode: 'rwxr-xr-x')

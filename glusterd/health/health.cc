@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <nlohmann/json.hpp>
 #include <span>
 #include <utility>
@@ -28,6 +29,7 @@ constexpr Nanos member_age_max = seconds(1), backlog_age_max = seconds(3),
                 findings_age_max = seconds(30);
 // A node that is late is represented by its previous report for this long.
 constexpr Nanos late_report_age_max = seconds(5);
+constexpr std::size_t events_per_node_max = 30;
 
 Nanos unless_fresh(Health::Age age, Nanos max_age) {
   return age == Health::Age::fresh ? Nanos{0} : max_age;
@@ -130,12 +132,25 @@ NodeReport Health::node(Age age) {
   for (const VolumeFacts& volume : facts.volumes)
     if (const std::optional<RebalanceTask> task = services_.rebalances.find(volume.name))
       report.volumes[volume.name].task = task_report(*task);
+  add_loads(facts, report);
+  const auto& events = services_.events.recent();
+  for (auto event = events.rbegin(); event != events.rend() && report.events.size() < events_per_node_max; ++event)
+    report.events.push_back({event->time_s, event->name, event->fields});
   const Nanos wait = std::max<Nanos>(until - services_.lane.now(), milliseconds(200));
   Nursery beside;
   beside.spawn([&] { add_findings(facts, age, wait, report); });
   add_backlogs(facts, age, wait, report);
   beside.join();
   return report;
+}
+
+void Health::add_loads(const NodeFacts& facts, NodeReport& report) {
+  std::erase_if(meters_, [&](const auto& entry) {
+    return std::ranges::find(facts.bricks, entry.first, &BrickFacts::name) == facts.bricks.end();
+  });
+  for (const BrickFacts& brick : facts.bricks)
+    if (brick.traffic)
+      report.volumes[brick.volume].bricks[brick.name].load = meters_[brick.name].update(*brick.traffic);
 }
 
 void Health::add_backlogs(const NodeFacts& facts, Age age, Nanos wait, NodeReport& report) {

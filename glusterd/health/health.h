@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/sync.h"
+#include "glusterd/health/load.h"
 #include "glusterd/health/node_report.h"
 #include "glusterd/monitor/cached.h"
 #include "glusterd/monitor/heal_backlog.h"
@@ -37,12 +38,14 @@ class Health {
  private:
   Result<NodeReport> report_from(const Pool::Node& member, Age age);
   Result<NodeReport> ask(const Pool::Node& member, Age age);
+  void add_loads(const NodeFacts& facts, NodeReport& report);
   void add_backlogs(const NodeFacts& facts, Age age, Nanos wait, NodeReport& report);
   void add_findings(const NodeFacts& facts, Age age, Nanos wait, NodeReport& report);
 
   Services& services_;
   std::map<Gfid, Cached<Result<NodeReport>>> reports_;
   std::map<std::string, Cached<std::optional<HealBacklog>>> backlogs_;  // by volume
+  std::map<std::string, LoadMeter> meters_;  // by brick
   Cached<std::vector<Finding>> findings_;
   std::vector<std::string> checked_state_;  // what was wrong when findings_ was last requested
   Nursery nursery_;

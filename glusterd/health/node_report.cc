@@ -12,14 +12,17 @@
 namespace ashlar::glusterd {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Finding, topic, state, text, remedy)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(EventReport, time, name, fields)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Load, requests, bytes, seconds)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BrickLoad, kinds, clients)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BrickReport, state, size_bytes, free_bytes,
-                                                heal_pending)
+                                                heal_pending, load)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(TaskReport, kind, is_running, has_failed, files,
                                                 bytes, scanned, failures, time_left_s)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(VolumeReport, bricks, is_self_heal_down,
                                                 is_inspected, heal_files, split_brains, task)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(NodeReport, version, lost_peers, volumes,
-                                                is_checked, findings)
+                                                is_checked, findings, events)
 
 namespace {
 

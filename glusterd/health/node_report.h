@@ -10,6 +10,7 @@
 
 #include "core/result.h"
 #include "glusterd/doctor/findings.h"
+#include "glusterd/health/load.h"
 #include "glusterd/monitor/node_facts.h"
 
 namespace ashlar::glusterd {
@@ -20,6 +21,7 @@ struct BrickReport {
   std::string state = "unknown";
   std::uint64_t size_bytes = 0, free_bytes = 0;
   std::uint64_t heal_pending = 0;  // entries in the heal index
+  BrickLoad load;
 };
 
 struct TaskReport {
@@ -37,12 +39,19 @@ struct VolumeReport {
   TaskReport task;
 };
 
+struct EventReport {
+  std::int64_t time = 0;
+  std::string name;
+  std::map<std::string, std::string> fields;
+};
+
 struct NodeReport {
   std::string version;                  // empty if the node's release has no health report
   std::vector<std::string> lost_peers;  // the UUIDs of the nodes that it does not reach
   std::map<std::string, VolumeReport> volumes;
   bool is_checked = false;  // whether the checks of `gluster doctor` have run
   std::vector<Finding> findings;
+  std::vector<EventReport> events;  // newest first
 };
 
 /// Fills in the parts that follow from the facts alone.

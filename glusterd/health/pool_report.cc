@@ -10,6 +10,7 @@
 #include <set>
 #include <utility>
 
+#include "glusterd/health/activity.h"
 #include "glusterd/health/problems.h"
 #include "glusterd/health/volume_health.h"
 
@@ -111,13 +112,15 @@ Json pool_report(const ClusterState& state, const std::vector<PoolMember>& membe
                       {"remedy", problem.remedy},
                       {"volume", problem.volume},
                       {"nodes", problem.nodes}});
-  return {{"verdict", severity_name(worst_of(problems))},
+  Json report = {{"verdict", severity_name(worst_of(problems))},
           {"has_majority", has_majority},
           {"size_bytes", size_bytes},
           {"free_bytes", free_bytes},
           {"nodes", std::move(nodes)},
           {"volumes", std::move(volumes)},
           {"problems", std::move(listed)}};
+  add_activity(members, report);
+  return report;
 }
 
 }  // namespace ashlar::glusterd

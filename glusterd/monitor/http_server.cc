@@ -3,7 +3,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
+#include <cctype>
 
 #include "glusterd/pool/frames.h"
 
@@ -23,6 +25,8 @@ std::string_view reason_of(int status) {
       return "OK";
     case 400:
       return "Bad Request";
+    case 401:
+      return "Unauthorized";
     case 404:
       return "Not Found";
     case 405:
@@ -36,9 +40,9 @@ std::string_view reason_of(int status) {
 
 std::string print(const HttpReply& reply, bool has_body = true) {
   return fmt::format(
-      "HTTP/1.1 {} {}\r\nContent-Type: {}\r\nContent-Length: {}\r\nConnection: close\r\n{}\r\n{}",
+      "HTTP/1.1 {} {}\r\nContent-Type: {}\r\nContent-Length: {}\r\nConnection: close\r\n{}{}\r\n{}",
       reply.status, reason_of(reply.status), reply.type, reply.body.size(),
-      reply.status == 405 ? "Allow: GET, HEAD\r\n" : "", has_body ? reply.body : "");
+      reply.status == 405 ? "Allow: GET, HEAD\r\n" : "", reply.headers, has_body ? reply.body : "");
 }
 
 std::string print_error(int status, std::string text) {
@@ -57,6 +61,22 @@ Result<std::string> receive_request(Transport& transport) {
     text.append(piece.data(), count);
   }
   return text;
+}
+
+/// Returns the value of the first header line that begins with `prefix`, given in lower case.
+std::string_view header_value(std::string_view request, std::string_view prefix) {
+  for (std::size_t end = request.find("\r\n"); end != std::string_view::npos;) {
+    request.remove_prefix(end + 2);
+    end = request.find("\r\n");
+    std::string_view line = request.substr(0, end);
+    if (line.empty()) break;
+    if (!std::ranges::equal(line.substr(0, prefix.size()), prefix, {},
+                            [](unsigned char c) { return std::tolower(c); }))
+      continue;
+    line.remove_prefix(std::min(line.find_first_not_of(" \t", prefix.size()), line.size()));
+    return line.substr(0, line.find_last_not_of(" \t") + 1);
+  }
+  return {};
 }
 
 // Errors are dropped, because they mean that the peer is gone.
@@ -78,7 +98,7 @@ HttpServer::HttpServer(Lane& lane, Answer answer)
       pending_connections_(lane, "management",
                            {.count_max = requests_max, .timeout = request_time}) {}
 
-std::string HttpServer::reply_to(std::string_view request) const {
+std::string HttpServer::reply_to(std::string_view request, bool is_over_tcp) const {
   if (request.size() > request_bytes_max) return print_error(431, "the request is too long");
   const std::string_view line = request.substr(0, request.find("\r\n"));
   const std::size_t first = line.find(' ');
@@ -89,7 +109,10 @@ std::string HttpServer::reply_to(std::string_view request) const {
   const std::string_view method = line.substr(0, first);
   if (method != "GET" && method != "HEAD") return print_error(405, "only GET is answered");
   const std::string_view target = line.substr(first + 1, second - first - 1);
-  return print(answer_(target.substr(0, target.find('?'))), method == "GET");
+  return print(answer_({.path = target.substr(0, target.find('?')),
+                        .host = header_value(request, "host:"),
+                        .authorization = header_value(request, "authorization:"),
+                        .is_over_tcp = is_over_tcp}), method == "GET");
 }
 
 Result<Void> HttpServer::listen(const Endpoint& endpoint) {
@@ -122,7 +145,7 @@ void HttpServer::serve(Transport& transport) {
   const Deadline deadline(transport, is_crowded ? refusal_time : answer_time);
   ++answering_;
   send_all(transport,
-           is_crowded ? print_error(503, "too many requests at once") : reply_to(*request));
+           is_crowded ? print_error(503, "too many requests at once") : reply_to(*request, transport.peer().port != 0));
   --answering_;
 }
 

@@ -12,16 +12,24 @@
 
 namespace ashlar::glusterd {
 
+/// The views are valid while the request is answered. A missing header is empty.
+struct HttpRequest {
+  std::string_view path;  // without the query string
+  std::string_view host, authorization;
+  bool is_over_tcp = true;
+};
+
 struct HttpReply {
   int status = 200;
   std::string type = "text/plain; charset=utf-8";
   std::string body;
+  std::string headers = {};  // further lines, each ending in "\r\n"
 };
 
 class HttpServer {
  public:
-  /// Returns the resource at a path, from which the query string is removed. May suspend.
-  using Answer = std::function<HttpReply(std::string_view path)>;
+  /// Returns the resource that is requested. May suspend.
+  using Answer = std::function<HttpReply(const HttpRequest&)>;
 
   /// `lane` must outlive this object.
   HttpServer(Lane& lane, Answer answer);
@@ -32,7 +40,7 @@ class HttpServer {
   void stop() { nursery_.close(); }
 
   /// Returns the full response to a request header. May suspend.
-  std::string reply_to(std::string_view request) const;
+  std::string reply_to(std::string_view request, bool is_over_tcp = true) const;
 
  private:
   void accept_all(Listener& listener);

@@ -56,7 +56,7 @@ Monitor::Monitor(Lane& lane, const Settings& settings, Cluster& cluster, Pool& p
       quorum_(quorum),
       quotas_(quotas),
       disks_(lane),
-      server_(lane, [this](std::string_view path) { return answer(path); }) {}
+      server_(lane, [this](const HttpRequest& request) { return answer(request); }) {}
 
 Result<Void> Monitor::listen() {
   const std::string path = settings_.run_directory + "/monitor.socket";
@@ -88,10 +88,11 @@ std::string Monitor::metrics() {
   return of_pool + of_node;
 }
 
-HttpReply Monitor::answer(std::string_view path) {
+HttpReply Monitor::answer(const HttpRequest& request) {
+  const std::string_view path = request.path;
   if (path == "/metrics")
     return {.type = "text/plain; version=0.0.4; charset=utf-8", .body = metrics()};
-  if (path != "/healthz") return {.status = 404, .body = "there are /metrics and /healthz\n"};
+  if (path != "/healthz") return pages_ ? pages_(request) : HttpReply{.status = 404};
   const std::vector<std::string> problems = problems_of(collect());
   if (problems.empty()) return {.body = "ok\n"};
   HttpReply reply{.status = 503, .body = ""};

@@ -26,6 +26,8 @@ class Monitor {
 
   /// Adds the text that `source` returns to /metrics. It may suspend.
   void set_pool_metrics(std::function<std::string()> source) { pool_metrics_ = std::move(source); }
+  /// Passes the requests for all other paths to `pages`.
+  void set_pages(HttpServer::Answer pages) { pages_ = std::move(pages); }
 
   /// Listens on the unix socket, and on the TCP port if the settings have one. Suspends.
   /// errors  as listen_transport
@@ -39,7 +41,7 @@ class Monitor {
   NodeFacts collect(Nanos max_age = std::chrono::seconds(1));
 
  private:
-  HttpReply answer(std::string_view path);
+  HttpReply answer(const HttpRequest& request);
   std::string metrics();
   void collect_volumes(NodeFacts& facts);
   void collect_disks(NodeFacts& facts);
@@ -58,6 +60,7 @@ class Monitor {
   ServerQuorum& quorum_;
   const Quotas& quotas_;
   std::function<std::string()> pool_metrics_;
+  HttpServer::Answer pages_;
   DiskWatch disks_;
   HttpServer server_;
   Mutex collecting_;

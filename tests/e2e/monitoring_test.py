@@ -96,7 +96,7 @@ def test_bad_requests_and_crowds_are_answered(box):
     assert exchange(node, b"POST /metrics HTTP/1.1\r\n\r\n").startswith("HTTP/1.1 405 ")
     assert exchange(node, b"\x16\x03\x01 nonsense\r\n\r\n").startswith("HTTP/1.1 400 ")
     assert exchange(node, b"GET /" + b"a" * 9000).startswith("HTTP/1.1 431 ")
-    assert get(node, "/")[0] == 404
+    assert get(node, "/nothing")[0] == 404
     # Those that say nothing, or not all of it, are in nobody's way.
     crowd = [connect(node) for _ in range(200)]
     for one in crowd[::2]:

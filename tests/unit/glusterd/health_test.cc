@@ -2,6 +2,8 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <filesystem>
+#include <fstream>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
@@ -9,6 +11,8 @@
 
 #include "core/sim_lane.h"
 #include "fixtures.h"
+#include "glusterd/health/dashboard.h"
+#include "glusterd/health/load.h"
 #include "glusterd/health/pool_report.h"
 #include "glusterd/monitor/cached.h"
 
@@ -111,6 +115,52 @@ TEST(PoolReport, ListsAFindingOfSeveralNodesOnce) {
   ASSERT_EQ(report["problems"].size(), 1u) << report;
   EXPECT_EQ(report["problems"][0]["nodes"], nlohmann::json::array({"n0", "n2"}));
   EXPECT_FALSE(read_node_report({{"volumes", 7}}));
+}
+
+TEST(LoadMeter, GivesRatesAndSurvivesARestart) {
+  LoadMeter meter;
+  const auto reads_per_s = [&](std::uint64_t time_s, std::uint64_t reads) {
+    Traffic traffic{.time_ns = time_s * 1'000'000'000};
+    traffic.requests.front().count = reads;
+    const BrickLoad& load = meter.update(traffic);
+    return load.kinds.empty() ? -1 : load.kinds.at("read").requests;
+  };
+  EXPECT_EQ(reads_per_s(10, 100), -1);
+  EXPECT_EQ(reads_per_s(12, 300), 100);
+  EXPECT_EQ(reads_per_s(12, 300), 100) << "the same reading again";
+  EXPECT_EQ(reads_per_s(14, 20), 10);
+  EXPECT_EQ(reads_per_s(100, 5000), -1);
+}
+
+TEST(Dashboard, NeedsTheTokenUnlessListenerAndHostAreLoopback) {
+  const TempDir directory;
+  Settings settings{.working_directory = directory.path(), .monitoring_port = 9713};
+  const std::string token = directory.path() + "/dashboard.token";
+  SimLane lane(1);
+  const Dashboard dashboard(settings, [] { return std::string("{}"); });
+  const HttpServer server(lane, [&](const HttpRequest& one) { return dashboard.answer(one); });
+  const auto status = [&](const std::string& headers, bool is_over_tcp = true) {
+    return server.reply_to("GET /api/health HTTP/1.1\r\n" + headers + "\r\n\r\n", is_over_tcp)
+        .substr(9, 3);
+  };
+  lane.spawn([&] {
+    dashboard.create_token();
+    for (const char* host : {"Host: localhost", "host:127.0.0.1:80", "HOST: [::1]:9713"})
+      EXPECT_EQ(status(host), "200") << host;
+    for (const char* host : {"Host: a.example", "Host: 127.0.0.1.example", "Host:", "X: y"})
+      EXPECT_EQ(status(host), "401") << host;
+    settings.monitoring_address = "0.0.0.0";
+    EXPECT_EQ(status("Host: localhost"), "401");
+    EXPECT_EQ(status("Host: x", false), "200");
+    std::ofstream(token) << "0123456789abcdef\n";
+    EXPECT_EQ(status("Authorization: Bearer 0123456789abcdef"), "200");
+    EXPECT_EQ(status("Authorization: Basic dTowMTIzNDU2Nzg5YWJjZGVm"), "200");
+    for (const char* wrong : {"Bearer 0123456789abcde", "Bearer", "Basic !", "Basic dTo="})
+      EXPECT_EQ(status(std::string("Authorization: ") + wrong), "401") << wrong;
+    std::filesystem::permissions(token, std::filesystem::perms::all);
+    EXPECT_EQ(status("Authorization: Bearer 0123456789abcdef"), "503");
+  });
+  lane.run();
 }
 
 TEST(Cached, WaitsOnlyOnceForASlowQuery) {

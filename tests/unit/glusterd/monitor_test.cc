@@ -82,8 +82,8 @@ struct HttpCase {
 
 TEST(HttpServer, AnswersEveryRequestOrSaysWhyNot) {
   SimLane lane(1);
-  const HttpServer server(lane, [](std::string_view path) {
-    return path == "/x" ? HttpReply{.body = "here\n"}
+  const HttpServer server(lane, [](const HttpRequest& request) {
+    return request.path == "/x" ? HttpReply{.body = "here\n"}
                         : HttpReply{.status = 404, .body = "nothing\n"};
   });
   for (const HttpCase& one : std::initializer_list<HttpCase>{
