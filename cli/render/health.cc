@@ -76,16 +76,24 @@ HealthRow volume_row(const Json& volume) {
           std::to_string(number(volume, "split_brain_files"))};
 }
 
+std::string time_left_suffix(std::int64_t left_s) {
+  if (left_s == 0) return "";
+  return fmt::format(", {}:{:02}:{:02} left", left_s / 3600, left_s / 60 % 60, left_s % 60);
+}
+
 std::string task_lines(const Json& volume) {
-  const Json& task = field(volume, "task");
-  if (task.is_null()) return "";
-  const std::int64_t left_s = number(task, "time_left_s");
-  return fmt::format(
-      "{} of {}: {} files scanned, {} moved ({}){}\n", text(task, "kind"), text(volume, "name"),
-      number(task, "scanned"), number(task, "files"), human_size(real(task, "bytes")),
-      left_s == 0
-          ? ""
-          : fmt::format(", {}:{:02}:{:02} left", left_s / 3600, left_s / 60 % 60, left_s % 60));
+  const std::string& name = text(volume, "name");
+  std::string lines;
+  if (const Json& heal = field(volume, "heal_progress"); !heal.is_null())
+    lines += fmt::format("heal of {}: {} to copy at {}/s, {} files at risk{}\n", name,
+                         human_size(real(heal, "bytes")), human_size(real(heal, "bytes_per_s")),
+                         number(heal, "at_risk"), time_left_suffix(number(heal, "seconds_left")));
+  if (const Json& task = field(volume, "task"); !task.is_null())
+    lines += fmt::format("{} of {}: {} files scanned, {} moved ({}){}\n", text(task, "kind"), name,
+                         number(task, "scanned"), number(task, "files"),
+                         human_size(real(task, "bytes")),
+                         time_left_suffix(number(task, "time_left_s")));
+  return lines;
 }
 
 // The text names the nodes unless it is a finding of doctor, which speaks of "this node".

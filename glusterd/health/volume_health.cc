@@ -46,6 +46,32 @@ std::int64_t redundancy_of_set(const Volume& volume, const std::vector<bool>& is
   return std::max<std::int64_t>(left, -1);
 }
 
+// The daemons of a set report on the same files, and the sets heal at the same time.
+Json heal_progress_of_volume(const Volume& volume, const std::vector<PoolMember>& members) {
+  std::vector<HealReport> sets;
+  for (const PoolMember& member : members) {
+    const VolumeReport* report = find_volume_report(member, volume);
+    if (report == nullptr) continue;
+    sets.resize(std::max(sets.size(), report->heals.size()));
+    for (std::size_t i = 0; i < report->heals.size(); ++i)
+      for (const auto field : {&HealReport::bytes, &HealReport::at_risk, &HealReport::bytes_per_s,
+                               &HealReport::seconds_left})
+        sets[i].*field = std::max(sets[i].*field, report->heals[i].*field);
+  }
+  if (sets.empty()) return nullptr;
+  HealReport total;
+  for (const HealReport& set : sets) {
+    total.bytes += set.bytes;
+    total.at_risk += set.at_risk;
+    total.bytes_per_s += set.bytes_per_s;
+    total.seconds_left = std::max(total.seconds_left, set.seconds_left);
+  }
+  return {{"bytes", total.bytes},
+          {"at_risk", total.at_risk},
+          {"bytes_per_s", total.bytes_per_s},
+          {"seconds_left", total.seconds_left}};
+}
+
 class VolumeJudge {
  public:
   VolumeJudge(const Volume& volume, const std::vector<PoolMember>& members)
@@ -231,6 +257,7 @@ Json VolumeJudge::judge() {
           {"free_bytes", free_bytes_},
           {"heal_files", heal_files_},
           {"split_brain_files", split_brains_},
+          {"heal_progress", heal_files_ > 0 ? heal_progress_of_volume(volume_, members_) : Json()},
           {"task", std::move(task)},
           {"sets", std::move(sets)}};
 }

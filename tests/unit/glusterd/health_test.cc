@@ -103,6 +103,14 @@ TEST(PoolReport, TrustsAnInspectionMoreThanTheIndex) {
   EXPECT_EQ(pool.report()["verdict"], "critical");
 }
 
+TEST(PoolReport, DoesNotAddUpTheDaemonsOfOneSet) {
+  ReportedPool pool(VolumeType::replicate, 3);
+  pool.brick_on(0).heal_pending = 1;
+  pool.volume_on(0).heals.push_back({.bytes = 100});
+  pool.volume_on(1).heals.push_back({.bytes = 90});
+  EXPECT_EQ(pool.report()["volumes"][0]["heal_progress"]["bytes"], 100);
+}
+
 TEST(PoolReport, ListsAFindingOfSeveralNodesOnce) {
   ReportedPool pool(VolumeType::replicate, 3);
   for (const std::size_t node : {0u, 2u}) {
