@@ -169,7 +169,8 @@ Result<Void> Glusterd::listen() {
   // Remove the socket of a killed glusterd. Binding the TCP port above proved that none is running.
   offload_brief([&] { ::unlink(settings_.socket_path.c_str()); });
   TRY_VOID(listener_.listen(Endpoint::unix_socket(settings_.socket_path)));
-  monitor_.set_pool_metrics([this] { return metrics_of_report(health_.pool(Health::Age::recent)); });
+  monitor_.set_pool_metrics(
+      [this] { return metrics_of_report(health_.pool(Health::Age::recent)); });
   dashboard_.create_token();
   monitor_.set_pages([this](const HttpRequest& request) { return dashboard_.answer(request); });
   return monitor_.listen();

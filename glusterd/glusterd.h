@@ -57,7 +57,8 @@ class Glusterd {
   Quotas quotas_;
   Monitor monitor_;
   Health health_{services_};
-  Dashboard dashboard_{settings_, [this] { return cli_protocol::to_text(health_.pool(Health::Age::recent)); }};
+  Dashboard dashboard_{settings_,
+                       [this] { return cli_protocol::to_text(health_.pool(Health::Age::recent)); }};
   Hooks hooks_;
   GraphCheck graph_check_;
   PortmapProgram portmap_program_;

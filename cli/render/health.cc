@@ -89,10 +89,10 @@ std::string task_lines(const Json& volume) {
                          human_size(real(heal, "bytes")), human_size(real(heal, "bytes_per_s")),
                          number(heal, "at_risk"), time_left_suffix(number(heal, "seconds_left")));
   if (const Json& task = field(volume, "task"); !task.is_null())
-    lines += fmt::format("{} of {}: {} files scanned, {} moved ({}){}\n", text(task, "kind"), name,
-                         number(task, "scanned"), number(task, "files"),
-                         human_size(real(task, "bytes")),
-                         time_left_suffix(number(task, "time_left_s")));
+    lines +=
+        fmt::format("{} of {}: {} files scanned, {} moved ({}){}\n", text(task, "kind"), name,
+                    number(task, "scanned"), number(task, "files"), human_size(real(task, "bytes")),
+                    time_left_suffix(number(task, "time_left_s")));
   return lines;
 }
 

@@ -45,7 +45,8 @@ bool names_loopback(const std::string& host) {
   constexpr unsigned loopback_network = 127;
   in_addr v4{};
   return host == "localhost" || host == "::1" || host == "[::1]" ||
-         (::inet_pton(AF_INET, host.c_str(), &v4) == 1 && ntohl(v4.s_addr) >> 24 == loopback_network);
+         (::inet_pton(AF_INET, host.c_str(), &v4) == 1 &&
+          ntohl(v4.s_addr) >> 24 == loopback_network);
 }
 
 std::string host_without_port(std::string_view host) {
@@ -107,8 +108,9 @@ HttpReply Dashboard::answer(const HttpRequest& request) const {
     if (!token) return {.status = 503, .body = describe(token.error()) + "\n"};
     if (!is_same_secret(*token, presented_token(request.authorization)))
       return {.status = 401,
-              .body = "give the token in dashboard.token in glusterd's working directory, as a "
-                      "password or as a bearer token\n",
+              .body =
+                  "give the token in dashboard.token in glusterd's working directory, as a "
+                  "password or as a bearer token\n",
               .headers = "WWW-Authenticate: Basic realm=\"Ashlar\"\r\n"};
   }
   if (is_api) return {.type = "application/json", .body = report_(), .headers = dashboard_headers};

@@ -134,7 +134,8 @@ NodeReport Health::node(Age age) {
       report.volumes[volume.name].task = task_report(*task);
   add_loads(facts, report);
   const auto& events = services_.events.recent();
-  for (auto event = events.rbegin(); event != events.rend() && report.events.size() < events_per_node_max; ++event)
+  for (auto event = events.rbegin();
+       event != events.rend() && report.events.size() < events_per_node_max; ++event)
     report.events.push_back({event->time_s, event->name, event->fields});
   const Nanos wait = std::max<Nanos>(until - services_.lane.now(), milliseconds(200));
   Nursery beside;
@@ -150,7 +151,8 @@ void Health::add_loads(const NodeFacts& facts, NodeReport& report) {
   });
   for (const BrickFacts& brick : facts.bricks)
     if (brick.traffic)
-      report.volumes[brick.volume].bricks[brick.name].load = meters_[brick.name].update(*brick.traffic);
+      report.volumes[brick.volume].bricks[brick.name].load =
+          meters_[brick.name].update(*brick.traffic);
 }
 
 void Health::add_backlogs(const NodeFacts& facts, Age age, Nanos wait, NodeReport& report) {

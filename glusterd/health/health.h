@@ -45,7 +45,7 @@ class Health {
   Services& services_;
   std::map<Gfid, Cached<Result<NodeReport>>> reports_;
   std::map<std::string, Cached<std::optional<HealBacklog>>> backlogs_;  // by volume
-  std::map<std::string, LoadMeter> meters_;  // by brick
+  std::map<std::string, LoadMeter> meters_;                             // by brick
   Cached<std::vector<Finding>> findings_;
   std::vector<std::string> checked_state_;  // what was wrong when findings_ was last requested
   Nursery nursery_;

@@ -19,10 +19,9 @@ BrickLoad load_between(const Traffic& before, const Traffic& after, double gap_s
     return static_cast<double>(to < from ? to : to - from) / gap_s;
   };
   BrickLoad load;
-  for (const auto& [name, kind] : {std::pair{"read", RequestKind::read},
-                                   std::pair{"write", RequestKind::write},
-                                   std::pair{"other", RequestKind::sync},
-                                   std::pair{"other", RequestKind::metadata}}) {
+  for (const auto& [name, kind] :
+       {std::pair{"read", RequestKind::read}, std::pair{"write", RequestKind::write},
+        std::pair{"other", RequestKind::sync}, std::pair{"other", RequestKind::metadata}}) {
     const RequestCounts &from = before.of(kind), &to = after.of(kind);
     load.kinds[name] += Load{.requests = rate(from.count, to.count),
                              .bytes = rate(from.bytes, to.bytes),

@@ -113,12 +113,12 @@ Json pool_report(const ClusterState& state, const std::vector<PoolMember>& membe
                       {"volume", problem.volume},
                       {"nodes", problem.nodes}});
   Json report = {{"verdict", severity_name(worst_of(problems))},
-          {"has_majority", has_majority},
-          {"size_bytes", size_bytes},
-          {"free_bytes", free_bytes},
-          {"nodes", std::move(nodes)},
-          {"volumes", std::move(volumes)},
-          {"problems", std::move(listed)}};
+                 {"has_majority", has_majority},
+                 {"size_bytes", size_bytes},
+                 {"free_bytes", free_bytes},
+                 {"nodes", std::move(nodes)},
+                 {"volumes", std::move(volumes)},
+                 {"problems", std::move(listed)}};
   add_activity(members, report);
   return report;
 }

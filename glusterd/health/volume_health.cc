@@ -214,8 +214,7 @@ void VolumeJudge::judge_heals() {
       fmt::format("volume {} has files that need heal: {}", name, heal_files_ - split_brains_),
       fmt::format("Stop no other brick until they are healed. {}'gluster volume heal {}{}' {}",
                   online_ < volume_.bricks.size() ? "When all bricks are back, " : "", name,
-                  heals ? "" : " enable",
-                  heals ? "heals them at once" : "switches self-heal on"));
+                  heals ? "" : " enable", heals ? "heals them at once" : "switches self-heal on"));
 }
 
 Json VolumeJudge::judge_task() {

@@ -112,7 +112,8 @@ std::string HttpServer::reply_to(std::string_view request, bool is_over_tcp) con
   return print(answer_({.path = target.substr(0, target.find('?')),
                         .host = header_value(request, "host:"),
                         .authorization = header_value(request, "authorization:"),
-                        .is_over_tcp = is_over_tcp}), method == "GET");
+                        .is_over_tcp = is_over_tcp}),
+               method == "GET");
 }
 
 Result<Void> HttpServer::listen(const Endpoint& endpoint) {
@@ -144,8 +145,8 @@ void HttpServer::serve(Transport& transport) {
   const bool is_crowded = answering_ >= answers_max;
   const Deadline deadline(transport, is_crowded ? refusal_time : answer_time);
   ++answering_;
-  send_all(transport,
-           is_crowded ? print_error(503, "too many requests at once") : reply_to(*request, transport.peer().port != 0));
+  send_all(transport, is_crowded ? print_error(503, "too many requests at once")
+                                 : reply_to(*request, transport.peer().port != 0));
   --answering_;
 }
 

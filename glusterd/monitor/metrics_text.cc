@@ -14,7 +14,8 @@ namespace {
 // Replaces invalid UTF-8, because one invalid byte makes Prometheus reject the whole page.
 std::string escaped(const std::string& value) {
   const bool is_ascii = std::ranges::all_of(value, [](unsigned char c) { return c < 0x80; });
-  const std::string text = is_ascii ? value : nlohmann::json::parse(cli_protocol::to_text(value)).get<std::string>();
+  const std::string text =
+      is_ascii ? value : nlohmann::json::parse(cli_protocol::to_text(value)).get<std::string>();
   std::string result;
   for (const char c : text) {
     if (c == '\\' || c == '"') result += '\\';
@@ -42,8 +43,7 @@ void MetricsText::sample(double value, Labels labels, std::string_view suffix) {
   std::string line = family_ + std::string(suffix);
   const std::size_t name_bytes = line.size();
   for (const auto& [name, text] : labels)
-    line +=
-        fmt::format("{}{}=\"{}\"", line.size() == name_bytes ? '{' : ',', name, escaped(text));
+    line += fmt::format("{}{}=\"{}\"", line.size() == name_bytes ? '{' : ',', name, escaped(text));
   if (!labels.empty()) line += '}';
   add(fmt::format("{} {}\n", line, value));
 }

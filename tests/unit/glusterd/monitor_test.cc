@@ -84,7 +84,7 @@ TEST(HttpServer, AnswersEveryRequestOrSaysWhyNot) {
   SimLane lane(1);
   const HttpServer server(lane, [](const HttpRequest& request) {
     return request.path == "/x" ? HttpReply{.body = "here\n"}
-                        : HttpReply{.status = 404, .body = "nothing\n"};
+                                : HttpReply{.status = 404, .body = "nothing\n"};
   });
   for (const HttpCase& one : std::initializer_list<HttpCase>{
            {"GET /x HTTP/1.1\r\nHost: a\r\n\r\n", "HTTP/1.1 200 OK", "here\n"},
