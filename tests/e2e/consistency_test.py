@@ -9,6 +9,7 @@ import mmap
 import os
 import shutil
 import signal
+import struct
 import subprocess
 import sys
 import threading
@@ -632,6 +633,25 @@ def test_pages_of_an_unchanged_file_stay_cached(box):
 
 
 @quick
+def test_pages_of_a_young_file_stay_cached_under_a_delegation(box):
+    """Statement 16."""
+    volume = _volume(box)
+    _write(_mount(volume) / "file", b"a" * 4096)
+    volume.stop()
+    times = struct.pack(">BQ6Q", 1, 0, *[int(time.time()) + 3600, 0] * 3)
+    for brick in volume.bricks:
+        os.setxattr(brick / "file", "trusted.glusterfs.mdata", times)
+    volume.start()
+    writer, reader = _mount(volume), _mount(volume)
+    os.listdir(reader)
+    for _ in range(2):
+        assert _by_read(reader / "file") == b"a" * 4096
+    assert _has_cached_pages(reader / "file")
+    # The times lie in the future, so this write does not change them.
+    _write(writer / "file", b"b" * 4096, flags=0)
+    assert _by_read(reader / "file") == b"b" * 4096
+
+
 def test_flush_behind_and_lazy_open_apply_when_set(box):
     """Statement 18."""
     options = (("performance.flush-behind", "on"), ("performance.lazy-open", "on"), *LONG_CONTENT)

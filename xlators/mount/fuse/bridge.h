@@ -96,13 +96,14 @@ class Bridge {
   // A lock was granted, and its previous holder may have changed anything through another mount.
   // Returns when the kernel has given up all names, negative entries and attributes. Suspends.
   void lock_granted(std::uint64_t node);
-  void drop_pages(std::uint64_t node);
+  void drop_pages(std::uint64_t node, std::uint64_t content_serial = 0);
   /// Whether a lookup may be answered from a cache. That requires kernel timeouts of at least a
   /// second and no recent lock, because the holder of a lock must see the current state.
   bool allows_cached_lookup() const;
   /// A regular file was just verified and is being opened: invalidates what the kernel has of
   /// older versions. Returns whether the kernel may keep its pages. Suspends.
-  bool prepare_caches_for_open(std::uint64_t node);
+  /// content_serial  the content_keys::serial from that verification, or 0
+  bool prepare_caches_for_open(std::uint64_t node, std::uint64_t content_serial);
 
   /// Marks the attributes of the object as outdated in all replies that were requested until now.
   void outdate(const Gfid& gfid);

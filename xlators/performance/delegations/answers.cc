@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "protocol/caller_flags.h"
+#include "protocol/content_keys.h"
 #include "protocol/permissions.h"
 
 namespace ashlar::delegation {
@@ -80,6 +81,7 @@ Answers::Answer<Lookup> Answers::answer(const Call& call, const Lookup& op) {
   if (!object || !object->has_stored_times) return {};
   Lookup::Reply reply{.stat = object->stat};
   if (op.xdata.contains(keys::mdata)) reply.xdata.set_int(keys::mdata, 1);
+  if (object->content) reply.xdata.set_uint(content_keys::serial, object->content->serial);
   return reply;
 }
 

@@ -2,6 +2,7 @@
 #include "cache.h"
 
 #include <algorithm>
+#include <atomic>
 #include <unordered_set>
 #include <utility>
 
@@ -225,10 +226,11 @@ void Cache::forget_xattrs(Object& object) {
 }
 
 void Cache::set_content(Object& object, const Gfid& gfid, std::string bytes) {
+  static std::atomic<std::uint64_t> last_serial = 0;  // of all graphs, which a mount uses in turn
   forget_content(object);
   content_bytes_ += content_cost + bytes.size();
   object.content = std::make_unique<Content>(
-      Content{std::move(bytes), false, contents_.insert(contents_.end(), gfid)});
+      Content{std::move(bytes), false, contents_.insert(contents_.end(), gfid), ++last_serial});
   trim_contents();
 }
 

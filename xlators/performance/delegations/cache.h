@@ -24,6 +24,7 @@ struct Content {
   std::string bytes;
   bool is_unread = false;  ///< It was prefetched, and no application has read it yet.
   std::list<Gfid>::iterator place;
+  std::uint64_t serial = 0;  ///< See content_keys::serial.
 };
 
 /// The reply to a request for all xattrs, which depends on the caller.

@@ -11,25 +11,28 @@ bool Bridge::allows_cached_lookup() const {
 }
 
 /// Returns when the kernel has no page of the file that it read before the call. Suspends.
-void Bridge::drop_pages(std::uint64_t id) {
+void Bridge::drop_pages(std::uint64_t id, std::uint64_t content_serial) {
   const Node* before = nodes_.find(id);
   if (!before) return;
   const std::uint64_t version = before->pages.number();
   const bool is_stable = before->pages.is_stable(lane_.wall_time());
   if (before->may_have_pages) invalidator_.at_once({{.node = id, .what = Invalidator::What::data}});
-  if (Node* node = nodes_.find(id); node && is_stable) node->pages.pages_dropped(version);
+  Node* node = nodes_.find(id);
+  if (node && is_stable) node->pages.pages_dropped(version);
+  if (node) node->pages.pages_dropped_for(version, content_serial);
 }
 
-bool Bridge::prepare_caches_for_open(std::uint64_t id) {
+bool Bridge::prepare_caches_for_open(std::uint64_t id, std::uint64_t content_serial) {
   const Node* node = nodes_.find(id);
   if (node && cache_.take_outdated_attributes(*node)) invalidator_.attributes_at_once(id);
   if (options_.fopen_keep_cache != MountOptions::KeepCache::automatic)
     return options_.fopen_keep_cache == MountOptions::KeepCache::on;
   if (!node || !drops_changed_pages_ || options_.attribute_timeout_s <= 0) return false;
-  if (node->pages.are_pages_current()) return true;
+  if (node->pages.are_pages_current() || node->pages.are_pages_of(content_serial)) return true;
   // The kernel drops the pages only some time after the reply. A second open may keep them as soon
   // as they count as current, so they have to be gone by then.
-  if (node->pages.is_stable(lane_.wall_time())) drop_pages(id);
+  if (content_serial != 0 || node->pages.is_stable(lane_.wall_time()))
+    drop_pages(id, content_serial);
   return false;
 }
 

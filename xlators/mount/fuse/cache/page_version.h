@@ -26,6 +26,9 @@ struct FileVersion {
 /// * A write may leave the times unchanged if it follows another write within the difference of
 ///   two clients' clocks, or within one tick of a brick's clock. Pages therefore count as current
 ///   only if they were read at least `stable_after_s` after the last change.
+///
+/// Pages of a younger file can be kept if a delegation shows that its data is the same: the file
+/// then has the same content_keys::serial at both opens.
 class PageVersion {
  public:
   /// The largest clock difference, or clock tick, that is tolerated.
@@ -56,15 +59,22 @@ class PageVersion {
   }
   /// The kernel has dropped all pages, beginning when version `number` was known and stable.
   void pages_dropped(std::uint64_t number) { are_pages_current_ = number == number_; }
+  /// All cached pages belong to the data with this serial number. 0 stands for unknown data.
+  bool are_pages_of(std::uint64_t serial) const { return serial != 0 && serial == serial_; }
+  /// The kernel has dropped all pages, beginning when version `number` had this serial number.
+  void pages_dropped_for(std::uint64_t number, std::uint64_t serial) {
+    serial_ = number == number_ ? serial : 0;
+  }
 
  private:
   void advance() {
     ++number_;
     are_pages_current_ = false;
+    serial_ = 0;
   }
 
   FileVersion version_;
-  std::uint64_t number_ = 0;
+  std::uint64_t number_ = 0, serial_ = 0;
   bool are_pages_current_ = false;
   Nanos outdated_ = Nanos::min();
 };

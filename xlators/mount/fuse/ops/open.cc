@@ -8,6 +8,7 @@
 // appends, sendfile(2) and page faults use it without asking.
 #include <fcntl.h>
 
+#include "protocol/content_keys.h"
 #include "xlators/mount/fuse/request.h"
 
 namespace ashlar::fuse {
@@ -30,48 +31,53 @@ std::vector<Loc> names_to_verify(Request& request, const Node& node, const Inode
 
 /// The file's attributes as of now. Suspends.
 /// errors  noent, stale: one of the names no longer leads to the file
-Result<Iatt> verify_file(Graph& graph, Call call, const InodePtr& inode, std::vector<Loc> names) {
-  std::optional<Iatt> stat;
+Result<Lookup::Reply> verify_file(Graph& graph, Call call, const InodePtr& inode,
+                                  std::vector<Loc> names) {
+  std::optional<Lookup::Reply> reply;
   for (Loc& name : names) {
     Lookup op{.loc = std::move(name)};
-    const Result<Lookup::Reply> found = graph.top().fop(call, op);
+    Result<Lookup::Reply> found = graph.top().fop(call, op);
     if (is_gone(found)) return std::unexpected(found.error());
     // The caller may be unable to search a directory that it did not come through.
-    if (found) stat = found->stat;
+    if (found) reply = *std::move(found);
   }
-  if (stat) return *stat;
+  if (reply) return *std::move(reply);
   Lookup op{.loc = Loc::of(inode)};
-  TRY(const Lookup::Reply found, graph.top().fop(call, op));
-  return found.stat;
+  return graph.top().fop(call, op);
 }
 
 /// Opens the file and checks that the kernel's view of it is current. Suspends.
 /// is_retry  the kernel will not try again, so only the file itself has to exist
+/// content_serial  receives the file's content_keys::serial, if it has one
 /// errors    noent, stale: the kernel's view is out of date · those of the open
 /// cost      1 round trip, for the lookup and the open side by side
-Result<FdPtr> open_verified(Request& request, fuse_ino_t id, int flags, bool is_retry) {
+Result<FdPtr> open_verified(Request& request, fuse_ino_t id, int flags, bool is_retry,
+                            std::uint64_t& content_serial) {
   Bridge& bridge = request.bridge();
   TRY(const InodePtr inode, request.inode(id));
   std::vector<Loc> names;
   if (const Node* node = bridge.nodes_.find(id); node && !is_retry)
     names = names_to_verify(request, *node, inode);
-  Result<Iatt> stat = fail(Errno::canceled);
+  Result<Lookup::Reply> found = fail(Errno::canceled);
   Nursery verifier;
   verifier.spawn([&, call = request.call()] {
-    stat = verify_file(request.graph(), call, inode, std::move(names));
+    found = verify_file(request.graph(), call, inode, std::move(names));
   });
   Open op{.loc = Loc::of(inode), .flags = flags};
   Result<Open::Reply> opened = request.send(op);
   verifier.join();
-  if (!stat) return std::unexpected(std::move(stat).error());
+  if (!found) return std::unexpected(std::move(found).error());
   if (!opened) return std::unexpected(std::move(opened).error());
   Node* node = bridge.nodes_.find(id);
   if (!node) return fail(Errno::stale);
-  node->pages.observe(*stat);
+  const Iatt& stat = found->stat;
+  node->pages.observe(stat);
+  content_serial =
+      static_cast<std::uint64_t>(found->xdata.get_int(content_keys::serial).value_or(0));
   // With its write-back cache on, the kernel ignores the sizes that it is given.
-  const bool is_resized = stat->size != node->stat.size && !bridge.options_.kernel_writeback_cache;
+  const bool is_resized = stat.size != node->stat.size && !bridge.options_.kernel_writeback_cache;
   const bool has_new_rights =
-      stat->mode != node->stat.mode || stat->uid != node->stat.uid || stat->gid != node->stat.gid;
+      stat.mode != node->stat.mode || stat.uid != node->stat.uid || stat.gid != node->stat.gid;
   if ((is_resized || has_new_rights) && !is_retry) return fail(Errno::stale);
   return std::move(opened->fd);
 }
@@ -88,10 +94,11 @@ Result<Void> open_file(Request& request, fuse_ino_t id, fuse_file_info* info) {
   const int flags = flags_for_bricks(request.options(), info->flags & ~(O_CREAT | O_EXCL));
   const PathRetries::Attempt attempt = bridge.retries_.take(request.thread(), id, flags);
   info->fh = attempt.handle;
+  std::uint64_t content_serial = 0;
   if (info->fh == 0) {
     Result<FdPtr> fd = attempt.was_looked_up
                            ? open_unverified(request, id, flags)
-                           : open_verified(request, id, flags, attempt.was_refused);
+                           : open_verified(request, id, flags, attempt.was_refused, content_serial);
     if (is_gone(fd) && attempt.was_refused) {
       // A retry without a lookup opens no name, but a link in /proc/PID/fd. The bricks cannot open
       // a removed file again, so the new handle shares the descriptor of an existing one.
@@ -106,7 +113,7 @@ Result<Void> open_file(Request& request, fuse_ino_t id, fuse_file_info* info) {
     info->fh = bridge.add_handle(id, *std::move(fd), false, request.graph()).id;
   }
   info->direct_io = bypasses_page_cache(request.options(), info->flags);
-  info->keep_cache = bridge.prepare_caches_for_open(id);
+  info->keep_cache = bridge.prepare_caches_for_open(id, content_serial);
   request.opened(*info);
   return Void{};
 }
