@@ -115,6 +115,8 @@ void Cluster::stop_graph(std::size_t brick) {
   if (one.file_system) one.file_system->is_brick_killed = true;
   one.graph->stop();
   one.graph.reset();
+  // A brick that is killed does not save its ledger.
+  if (shape().has_quota) std::filesystem::remove(path(brick) + "/.glusterfs/quota");
   if (one.file_system) one.file_system->is_brick_killed = false;
   network.refuse(host(brick), false);
 }
@@ -133,6 +135,13 @@ void Cluster::cut_power(std::size_t brick) {
   stop_graph(brick);
   one.file_system->restore_power();
   ++one.boot;
+  one.changing.unlock();
+}
+
+void Cluster::with_running_brick(std::size_t brick, const std::function<void(Graph&)>& use) {
+  Brick& one = *bricks_[brick];
+  one.changing.lock();
+  if (one.graph) use(*one.graph);
   one.changing.unlock();
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -84,6 +85,8 @@ class Cluster {
   /// A new disk takes the place of the brick's. Its group heals it from then on. False: that cannot
   /// be now.
   bool renew_brick(std::size_t brick);
+  /// Calls `use` unless the brick is down. The brick is not killed meanwhile.
+  void with_running_brick(std::size_t brick, const std::function<void(Graph&)>& use);
   std::size_t locks(std::size_t brick) const;
   /// Files and directories that clients have open there.
   std::size_t open_fds(std::size_t brick) const;

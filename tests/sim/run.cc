@@ -7,6 +7,7 @@
 #include "tests/sim/check.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/operator.h"
+#include "tests/sim/quota_audit.h"
 #include "tests/sim/syncing_worker.h"
 #include "tests/sim/worker.h"
 
@@ -43,6 +44,8 @@ class Run {
 
   void test_against_model() {
     const Shape& shape = cluster_.shape();
+    Nursery recounts;
+    if (shape.has_quota) recounts.spawn([this] { recount_at_random(cluster_); });
     if (!shape.delegations.empty()) share_delegations();
     if (shape.has_disk_faults() && shape.grows)
       change([&] { fail_redundant_disks(bursts); });
@@ -54,12 +57,14 @@ class Run {
       take_turns();
     else
       for (int round = 0; round < rounds(); ++round) disturb(bursts, {});
+    recounts.close();
     if (shape.has_bad_disks) renew_a_disk();
     if (!settle() && shape.has_disk_faults()) trace_.wrong("recovery does not finish");
     const std::set<std::string> seen = look();
     // Locks that were kept for more are given back, and shards of files that were removed go.
     this_fiber::sleep_for(shape.is_sharded ? 300s : 20s);
     check_bricks(cluster_, seen);
+    if (shape.has_quota) check_ledgers(cluster_);
   }
 
   /// First nothing fails. Then all bricks restart while a client that has delegations is cut off.

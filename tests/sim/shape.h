@@ -28,6 +28,7 @@ struct Shape {
   bool grows = false;          ///< Groups join and leave, and files move meanwhile.
   bool is_sharded = false;
   bool has_bad_disks = false;  ///< And clocks.
+  bool has_quota = false;      ///< Bricks account for usage. There are no limits.
   bool has_links = false;      ///< Files of replicas get further names.
   bool has_shares = false;     ///< Several processes move files at once.
   /// optimistic-change-log is on, as by default, also where clients are killed.

@@ -27,6 +27,7 @@ class Streams {
   RandomStream faults = source_.fork();     ///< Kind, target, start and duration of faults.
   RandomStream commands = source_.fork();   ///< add-brick, remove-brick and rebalance.
   RandomStream disks = source_.fork();      ///< Which sectors fail or survive a power loss.
+  RandomStream recounts = source_.fork();   ///< When bricks count their quota usage.
 
  private:
   static std::uint64_t mixed(std::string_view kind, std::uint64_t seed) {

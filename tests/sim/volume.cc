@@ -63,6 +63,12 @@ Shape with_delegations(Shape shape, const std::string& mode) {
   return shape;
 }
 
+Shape with_quota(Shape shape) {
+  shape.name += "-quota";
+  shape.has_quota = true;
+  return shape;
+}
+
 Shape with_disk_faults(Shape shape, Guarantee guarantee) {
   shape.name += guarantee == Guarantee::redundancy ? "+redundancy" : "+durability";
   shape.guarantee = guarantee;
@@ -88,6 +94,10 @@ const std::vector<Shape>& shapes() {
       for (const char* name : {"replica3", "distribute", "2x3", "disperse3", "rebalance-user"})
         for (const char* mode : {"read", "write"})
           if (kind.name == name) kinds.push_back(with_delegations(kind, mode));
+    for (const Shape& kind : kinds_of_volumes())
+      for (const char* name :
+           {"2x3-links", "disperse3-links", "shard", "rebalance2x3-user", "rebalance-stripe"})
+        if (kind.name == name) kinds.push_back(with_quota(kind));
     return kinds;
   }();
   return all;
@@ -164,8 +174,13 @@ GraphSpec Volume::brick_graph(std::size_t brick, const std::string& directory,
                       {"reserve", "0"},
                       {"hostname", "simulated"},
                       {"glusterd-uuid", node_uuid}},
-                     {}},
-                    {"disk", "test/disk", {}, {"storage"}}};
+                     {}}};
+  if (shape_.has_quota)
+    spec.push_back({"accounting",
+                    "features/accounting",
+                    {{"directory", directory}, {"server-quota", "on"}, {"quota-version", "1"}},
+                    {"storage"}});
+  spec.push_back({"disk", "test/disk", {}, {spec.back().name}});
   if (shape_.user != 0) spec.push_back({"rights", "features/access-control", {}, {"disk"}});
   if (shape_.is_arbiter(brick))
     spec.push_back({"arbiter", "features/arbiter", {}, {spec.back().name}});
