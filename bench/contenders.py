@@ -62,7 +62,11 @@ class Managed:
         words, bricks = FORMS[form]
         self.has_copies = "replica" in words
         self.has_fragments = "disperse" in words
-        self.volume = Volume.create(self._node, name="bench", store=home, options=options, form=words, bricks=bricks)
+        options = dict(options)
+        has_bitrot = options.pop("features.bitrot", "off") == "on"  # `volume set` does not accept this key
+        self.volume = Volume.create(self._node, "bench", home, options=options.items(), form=words, bricks=bricks)
+        if has_bitrot:
+            self._node.gluster("volume", "bitrot", self.volume.name, "enable")
         self._mount = None
         self.move_client(round_trip_us)
 

@@ -1,6 +1,7 @@
 """The rows in which round trips decide: commands on a source tree, and streams of 128 KiB calls."""
 
 import functools
+import mmap
 import os
 import time
 from argparse import Namespace
@@ -16,6 +17,7 @@ Samples = Iterator[tuple[Row, Sample]]
 
 _COUNTED_ROUND_TRIP_US = 10_000
 _KERNEL_CACHE_S = 1.1
+_MEMORY_PER_STREAM = 8  # the client's cache, and three copies in the bricks' caches and on a disk in RAM
 
 
 def _rate(contender: Any, amount: int, work: Callable[[], object]) -> Sample:
@@ -25,6 +27,11 @@ def _rate(contender: Any, amount: int, work: Callable[[], object]) -> Sample:
         return amount / (time.monotonic() - began), amount, {}
 
     return watched(contender, timed)
+
+
+def _touch_memory(size_mib: int) -> None:
+    """A virtual machine gets free memory back from its host page by page, which takes longer than the write."""
+    mmap.mmap(-1, size_mib << 20, flags=mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | mmap.MAP_POPULATE).close()
 
 
 @functools.cache
@@ -67,6 +74,7 @@ class Streams:
         def dd(*words: str) -> Sample:
             return _rate(contender, size_mib, lambda: run(["dd", "bs=128k", *words], timeout_s=900))
 
+        _touch_memory(_MEMORY_PER_STREAM * size_mib)
         yield self.rows[0], dd(f"if={source}", f"of={contender.path}/large", "conv=fsync")
         forget_file_data(contender, options)
         yield self.rows[1], dd(f"if={contender.path}/large", "of=/dev/null")
