@@ -25,6 +25,10 @@ void Enforcer::update(LimitTable limits, UsageTable elsewhere, std::string missi
   limits_ = std::move(limits);
   elsewhere_ = std::move(elsewhere);
   missing_ = std::move(missing);
+  allowances_.clear();
+  for (const auto& [account, of_account] : limits_)
+    allowances_[account] = {of_account,
+                            usage_in(elsewhere_, account) + usage_in(on_missing_, account)};
 }
 
 UsageTable Enforcer::elsewhere() const {
@@ -40,10 +44,11 @@ Usage Enforcer::total(const Account& account) const {
 }
 
 bool Enforcer::has_room(const Account& account, const Usage& growth, bool is_accepted) const {
-  const auto found = limits_.find(account);
-  if (found == limits_.end()) return true;
-  const Limits& limits = found->second;
-  const Usage after = total(account) + growth - (is_accepted ? accepted_margin : Usage{});
+  const auto found = allowances_.find(account);
+  if (found == allowances_.end()) return true;
+  const auto& [limits, elsewhere] = found->second;
+  const Usage after = max(ledger_.usage(account), {}) + elsewhere + growth -
+                      (is_accepted ? accepted_margin : Usage{});
   const bool adds_object = growth.objects() > 0;
   if (limits.objects != 0 && adds_object && after.objects() > limits.objects) return false;
   if (limits.bytes == 0) return true;
@@ -55,11 +60,12 @@ Result<Void> Enforcer::check(const Charge& before, const Charge& after, bool is_
   if (limits_.empty()) return Void{};
   const Usage whole = after.usage(), growth = whole - before.usage();
   const bool moves = before.exists() && before.parent != after.parent;
+  if (!moves && growth.bytes <= 0 && growth.objects() <= 0) return Void{};
   bool fits = has_room(Account::user(after.uid), growth, is_accepted) &&
               has_room(Account::group(after.gid), growth, is_accepted);
   for (Gfid at = after.parent; fits && !at.is_null(); at = ledger_.parent_of(at)) {
     const Account account = Account::directory(at);
-    if (!limits_.contains(account)) continue;
+    if (!allowances_.contains(account)) continue;
     const bool enters = moves && !ledger_.is_within(before.parent, at);
     if (enters && after.is_directory()) return fail(Errno::xdev, "quota");
     fits = has_room(account, enters ? whole : growth, is_accepted);

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "core/fops.h"
@@ -41,6 +42,17 @@ class Enforcer {
   std::uint64_t refusals() const { return refusals_; }
 
  private:
+  /// What a check needs to know about an account that has limits.
+  struct Allowance {
+    Limits limits;
+    Usage elsewhere;
+  };
+  struct AccountHash {
+    std::size_t operator()(const Account& account) const {
+      return GfidHash()(account.gfid) ^ account.id;
+    }
+  };
+
   bool has_room(const Account& account, const Usage& growth, bool is_accepted) const;
 
   const Ledger& ledger_;
@@ -48,6 +60,8 @@ class Enforcer {
   UsageTable elsewhere_;
   UsageTable on_missing_;
   std::string missing_;
+  /// The three tables above in one, because each fop looks up all its ancestors.
+  std::unordered_map<Account, Allowance, AccountHash> allowances_;
   std::uint64_t refusals_ = 0;
 };
 
