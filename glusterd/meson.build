@@ -8,6 +8,7 @@ glusterd_sources = files(
   'state/apply_quota.cc', 'store/quota_file.cc', 'quota/classic.cc', 'quota/survey.cc',
   'store/checksum.cc', 'store/file_ops.cc', 'store/store.cc', 'store/store_export.cc', 'store/store_load.cc',
   'store/snapshot_records.cc',
+  'state/snapshot.cc',
   'store/volfile_set.cc', 'store/volume_text.cc',
   'raft/codec.cc', 'raft/journal.cc', 'raft/raft.cc', 'raft/raft_leader.cc',
   'pool/contact.cc', 'pool/state_machine.cc',

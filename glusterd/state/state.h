@@ -13,6 +13,7 @@
 #include "glusterd/state/command_error.h"
 #include "glusterd/state/commands.h"
 #include "glusterd/state/key_values.h"
+#include "glusterd/state/snapshot.h"
 #include "volfiles/volume.h"
 
 namespace ashlar::glusterd {
@@ -75,9 +76,10 @@ struct ClusterState {
   KeyValues options;  // of `volume set all`, newest first
   std::uint64_t options_version = 0;
   std::vector<Peer> peers;
-  std::map<std::string, std::uint32_t> snapshots;  // number of snapshots, by volume
+  std::map<std::string, std::uint32_t> snapshots;  // number of GlusterFS's snapshots, by volume
   /// The names of the snapshots whose records each node must remove from snaps/.
   std::set<std::string> deleted_snapshots;
+  SnapshotCatalog snapshot_catalog = {};
 
   /// Applies the command. On error it changes nothing and returns GlusterFS's text.
   Outcome<Change> apply(const Command& command);
