@@ -17,7 +17,7 @@ cli_sources = files(
   'commands/volume_bitrot.cc',
   'commands/volume_quota.cc', 'render/quota.cc',
   'render/heal.cc', 'render/json.cc', 'render/profile.cc', 'render/rebalance.cc', 'render/show.cc',
-  'render/snapshot.cc',
+  'commands/snapshot_config.cc', 'render/snapshot.cc',
   'render/text_info.cc', 'render/text_node.cc', 'render/text_status.cc', 'render/top.cc', 'render/xml.cc',
   'render/xml_info.cc', 'render/xml_status.cc',
   'shell/console.cc', 'shell/editor.cc', 'shell/session.cc', 'shell/words.cc',

@@ -32,13 +32,15 @@ std::vector<Endpoint> servers_of(const Arguments& arguments) {
   return servers;
 }
 
-/// True for a mount or a libgfapi program. Daemons serve whichever volume has the name.
+/// True for a mount or a libgfapi program, and for a self-heal daemon, which must not mix bricks
+/// from before and after a snapshot restore. Other daemons serve whichever volume has the name.
 bool is_client(const Arguments& arguments) {
   const Result<VolfileId> id = parse_volfile_id(arguments.volfile_id);
   // For a volfile id that has the form of a brick's but names no brick, glusterd sends the client
   // volfile.
   return id && !arguments.is_brick() &&
-         (id->kind == VolfileKind::client || id->kind == VolfileKind::brick);
+         (id->kind == VolfileKind::client || id->kind == VolfileKind::brick ||
+          id->kind == VolfileKind::self_heal);
 }
 
 bool has_pattern(std::string_view name) {
@@ -197,7 +199,7 @@ Result<Void> VolfileSource::check_volume_id(Connection& connection) {
   is_refused_ = !has_text_;
   const std::string problem = fmt::format(
       "volume {} has the id {} instead of {}: it was deleted, and another one was created under "
-      "its name; mount it again to use the new one",
+      "its name, or a snapshot was restored; mount it again to use the new one",
       arguments_.volfile_id, id.text(), pinned_id_.text());
   if (std::exchange(foreign_id_, id) != id) log_.error("{}", problem);
   return fail(Errno::stale, "glusterfs", problem);
@@ -214,7 +216,8 @@ Result<Gfid> VolfileSource::volume_id() {
 Result<Gfid> VolfileSource::ask_volume_id(Connection& connection) {
   TRY(const VolfileId volfile, parse_volfile_id(arguments_.volfile_id));
   msg::GetInfoRequest request;
-  request.dict.dict.set_text(DictKey("volname"), volfile.volume);
+  request.dict.dict.set_text(DictKey("volname"),
+ volfile_id_text({.volume = volfile.volume, .snapshot = volfile.snapshot}));
   request.dict.dict.set_int(DictKey("flags"), 1);
   TRY(const auto reply,
       connection.ask<msg::GetInfoReply>(msg::programs::handshake, msg::get_volume_info, request,

@@ -54,6 +54,7 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
       quorum_(lane, cluster_, pool_, bricks_),
       self_heal_(lane, settings, cluster_),
       rebalances_(lane, settings, cluster_, pool_, disk_),
+      snapshots_(lane, settings, cluster_, pool_, bricks_, self_heal_, rebalances_),
       quotas_(lane, cluster_, pool_, bricks_),
       monitor_(lane, settings, cluster_, pool_, bricks_, self_heal_, rebalances_, quorum_, quotas_),
       hooks_(settings.working_directory + "/hooks/1", ASHLAR_HOOKS_DIR),
@@ -72,6 +73,7 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
                 .quorum = quorum_,
                 .self_heal = self_heal_,
                 .rebalances = rebalances_,
+                .snapshots = snapshots_,
                 .quotas = quotas_,
                 .monitor = monitor_,
                 .portmap = portmap_,
@@ -97,6 +99,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
       nursery_.spawn([this] {
         bricks_.reconcile();
         nursery_.spawn([this] { rebalances_.supervise(); });
+        nursery_.spawn([this] { snapshots_.supervise(); });
         nursery_.spawn([this] { bricks_.supervise(); });
         nursery_.spawn([this] { quorum_.supervise(); });
         nursery_.spawn([this] { quotas_.supervise(); });
@@ -115,6 +118,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
   listener_.stop();
   monitor_.close();
   orphan_rollback_.close();
+  snapshots_.close();
   bricks_.close();
   quorum_.close();
   self_heal_.close();
@@ -141,6 +145,7 @@ Result<Void> Glusterd::bring_up() {
     portmap_program_.expect_new_bricks();
     handshake_.announce_change();
     self_heal_.wake();
+    snapshots_.wake();
     quorum_.wake();
     quotas_.wake();
     if (change.is_from_pool && !is_ending_)

@@ -31,12 +31,14 @@ inline constexpr int not_supported = 30801;  ///< known command that this gluste
 inline constexpr int another_transaction = 30802;
 inline constexpr int brick_down = 30803;
 inline constexpr int node_down = 30804;
+inline constexpr int snapshot_limit = 30805;
 inline constexpr int no_such_volume = 30806;
 inline constexpr int no_such_snapshot = 30807;
 inline constexpr int rebalance_running = 30808;
 inline constexpr int volume_running = 30809;
 inline constexpr int volume_not_running = 30810;
 inline constexpr int volume_exists = 30811;
+inline constexpr int snapshot_exists = 30812;
 }  // namespace op_errno
 
 /// The values of a request's "op".
@@ -73,9 +75,19 @@ inline constexpr std::string_view volume_inode_quota = "volume-inode-quota";
 inline constexpr std::string_view volume_bitrot = "volume-bitrot";
 inline constexpr std::string_view volume_scrub_status = "volume-scrub-status";
 inline constexpr std::string_view volume_geo_replication = "volume-geo-replication";
-inline constexpr std::string_view snapshot = "snapshot";
 inline constexpr std::string_view snapshot_list = "snapshot-list";
 inline constexpr std::string_view snapshot_delete = "snapshot-delete";
+inline constexpr std::string_view snapshot_create = "snapshot-create";
+inline constexpr std::string_view snapshot_clone = "snapshot-clone";
+inline constexpr std::string_view snapshot_progress = "snapshot-progress";
+inline constexpr std::string_view snapshot_activate = "snapshot-activate";
+inline constexpr std::string_view snapshot_restore = "snapshot-restore";
+inline constexpr std::string_view snapshot_status = "snapshot-status";
+inline constexpr std::string_view snapshot_config = "snapshot-config";
+inline constexpr std::string_view snapshot_set_config = "snapshot-set-config";
+inline constexpr std::string_view snapshot_schedules = "snapshot-schedules";
+inline constexpr std::string_view snapshot_set_schedule = "snapshot-set-schedule";
+inline constexpr std::string_view snapshot_node = "snapshot-node";
 inline constexpr std::string_view nfs_ganesha = "nfs-ganesha";
 inline constexpr std::string_view peer_probe = "peer-probe";
 inline constexpr std::string_view peer_accept = "peer-accept";

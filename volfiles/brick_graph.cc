@@ -117,7 +117,7 @@ class BrickGraph {
         block.set("xattrop64-watchlist", "trusted.ec.dirty");
       } else {
         block.set("xattrop-dirty-watchlist", "trusted.afr.dirty");
-        block.set("xattrop-pending-watchlist", "trusted.afr." + volume_.name + '-');
+        block.set("xattrop-pending-watchlist", "trusted.afr." + volume_.subvolume_prefix() + '-');
       }
     });
     layer("features/quota", [&](VolumeBlock& block) {

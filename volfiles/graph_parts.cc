@@ -95,7 +95,7 @@ std::vector<std::string> add_groups(GraphBuilder& graph, const LeafStyle& style,
   if (width <= 1) return sets;
   std::vector<std::string> names;
   for (std::size_t first = 0; first + width <= sets.size(); first += width) {
-    names.push_back(graph.volume().name + "-stripe-" + std::to_string(names.size()));
+    names.push_back(graph.volume().subvolume_prefix() + "-stripe-" + std::to_string(names.size()));
     const auto begin = sets.begin() + static_cast<std::ptrdiff_t>(first);
     graph.add(names.back(), "cluster/stripe",
               GraphBuilder::Subvolumes(begin, begin + static_cast<std::ptrdiff_t>(width)));
@@ -127,13 +127,13 @@ std::vector<std::string> add_sets(GraphBuilder& graph, const LeafStyle& style,
     if (volume.type == VolumeType::distribute) {
       names.push_back(members[i].front());
     } else if (volume.type == VolumeType::replicate) {
-      names.push_back(volume.name + "-replicate-" + number);
+      names.push_back(volume.subvolume_prefix() + "-replicate-" + number);
       VolumeBlock& block = graph.add(names.back(), "cluster/replicate", members[i]);
       set_replicate_options(volume, block, groups[i],
                             has_thin_arbiters ? &volume.thin_arbiters[i] : nullptr);
       in_group(block);
     } else {
-      names.push_back(volume.name + "-disperse-" + number);
+      names.push_back(volume.subvolume_prefix() + "-disperse-" + number);
       VolumeBlock& block = graph.add(names.back(), "cluster/disperse", members[i]);
       block.set("redundancy", std::to_string(volume.redundancy));
       in_group(block);

@@ -64,9 +64,11 @@ struct Volume {
   std::string parent = {};
   Gfid restored_from = {};
   std::uint32_t snapshots_max = 256;
-  /// The prefix of leaf names if it is not `name`: snapshots keep their origin's leaf names.
+  /// The prefix of the names of leaves, sets and stripes if it is not `name`. Xattrs contain these
+  /// names, so a clone keeps those of its origin.
   std::string leaf_prefix = {};
 
+  const std::string& subvolume_prefix() const { return leaf_prefix.empty() ? name : leaf_prefix; }
   bool is_snapshot() const { return !snapshot.empty(); }
   friend bool operator==(const Volume&, const Volume&) = default;
 };

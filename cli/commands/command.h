@@ -67,6 +67,9 @@ struct Command {
   /// Replaces parse and show in a command that must work without glusterd.
   Output (*local)(Session&, Args) = nullptr;
   int timeout_s = 120;
+  /// For work that glusterd does in the background: waits for its end, given the successful reply
+  /// that began it, and returns the reply to print.
+  Result<Reply> (*await)(Session&, Reply) = nullptr;
 };
 
 /// All commands, group by group.
@@ -74,6 +77,7 @@ std::span<const Command> doctor_commands();
 std::span<const Command> global_commands();
 std::span<const Command> peer_commands();
 std::span<const Command> snapshot_commands();
+std::span<const Command> snapshot_config_commands();
 std::span<const Command> system_commands();
 std::span<const Command> volume_bitrot_commands();
 std::span<const Command> volume_brick_commands();

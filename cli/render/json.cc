@@ -30,9 +30,14 @@ constexpr List lists[] = {
     {"healInfo/bricks/brick/file", "totalNumberOfEntries"},
     {"peerStatus/peer"},
     {"peerStatus/peer/hostnames/hostname"},
+    {"snapConfig/volumeConfig/volume", "name"},
     {"snapDelete/snapshots/snapshot"},
     {"snapInfo/snapshots/snapshot"},
     {"snapList/snapshot"},
+    {"snapSchedule/schedule"},
+    {"snapSchedule/schedule/keep"},
+    {"snapStatus/snapshots/snapshot"},
+    {"snapStatus/snapshots/snapshot/volume/brick"},
     {"volBitrot/node"},
     {"volBitrot/node/brick"},
     {"volBitrot/node/brick/file"},
@@ -85,6 +90,7 @@ constexpr auto numbers = std::to_array<std::string_view>({
     "disperseCount",
     "distCount",
     "duration",
+    "effectiveHardLimit",
     "entry",
     "errorCount",
     "failures",
@@ -98,6 +104,7 @@ constexpr auto numbers = std::to_array<std::string_view>({
     "frameCount",
     "fsmblks",
     "gid",
+    "hardLimit",
     "hard_limit",
     "hblkhd",
     "hblks",
@@ -105,6 +112,7 @@ constexpr auto numbers = std::to_array<std::string_view>({
     "inodeSize",
     "inodesFree",
     "inodesTotal",
+    "intervalSeconds",
     "keepcost",
     "lookups",
     "lruSize",
@@ -113,6 +121,8 @@ constexpr auto numbers = std::to_array<std::string_view>({
     "maxOpen",
     "members",
     "minLatency",
+    "newHardLimit",
+    "newSoftLimit",
     "nodeCount",
     "numberOfEntries",
     "numberOfEntriesInHealPending",
@@ -146,6 +156,7 @@ constexpr auto numbers = std::to_array<std::string_view>({
     "snapCount",
     "snapRemaining",
     "snapshotCount",
+    "softLimit",
     "soft_limit_value",
     "state",
     "status",
@@ -172,7 +183,7 @@ static_assert(std::ranges::is_sorted(numbers));
 
 constexpr std::string_view booleans[] = {"connected", "isArbiter"};
 // Strings that become null when they are unknown, as for an offline brick.
-constexpr std::string_view optional_texts[] = {"hostUuid", "lastScrubTime", "maxOpenTime"};
+constexpr std::string_view optional_texts[] = {"hostUuid", "lastScrubTime", "lastSnapshotTime", "maxOpenTime"};
 // Elements that become an object even when they are empty.
 constexpr std::string_view objects[] = {"callFrame", "connection", "uuidGenerate", "uuidReset"};
 // The member for the text of an element that also has attributes. Only files are such elements.

@@ -1,10 +1,11 @@
-// The output of the snapshot commands, in GlusterFS's layout. Ashlar serves no snapshot and takes
-// none, so each is shown as stopped, and no further ones are available.
+// The output of the snapshot commands, in GlusterFS's layout. The fields that describe a logical
+// volume are N/A.
 #include "cli/render/snapshot.h"
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <ctime>
 #include <string>
 #include <string_view>
@@ -20,23 +21,80 @@ using Json = nlohmann::json;
 
 constexpr std::string_view no_snapshots = "No snapshots present\n";
 
-Output snapshot_failure(const Exchange& exchange, std::string_view prefix) {
-  if (exchange.xml) return document(envelope_only(exchange.reply));
-  return {.out = "Snapshot command failed\n",
-          .err = failed_line(prefix, exchange.reply),
-          .exit_code = exchange.exit_code()};
+std::string creation_time(const Json& snapshot) { return snapshot_time(number(snapshot, "created")); }
+
+const char* activation_text(const Json& snapshot) { return field(snapshot, "is_active") == true ? "Started" : "Stopped"; }
+
+/// `limits` is a snapshot, or the reply for one volume.
+std::int64_t snapshots_left(const Json& limits, std::int64_t count) {
+  if (!limits.contains("hard_limit")) return 0;  // a glusterd that takes no snapshots
+  return std::max<std::int64_t>(number(limits, "hard_limit") - count, 0);
 }
 
-std::string creation_time(const Json& snapshot) {
-  return fmt::format("{:%F %T} +0000",
-                     fmt::gmtime(static_cast<std::time_t>(number(snapshot, "created"))));
+/// GlusterFS gives the errors of `snapshot info` no code of their own.
+Output snapshot_info_failure(const Exchange& exchange) {
+  Reply reply = exchange.reply;
+  reply.op_errno = cli_protocol::op_errno::internal;
+  return snapshot_failure({exchange.request, reply, exchange.xml}, "Snapshot info ");
 }
 
-void add_origin(XmlDocument& xml, const std::string& volume, std::int64_t count) {
+void add_name_and_uuid(XmlDocument& xml, const char* element, const std::string& name, const std::string& uuid) {
+  xml.begin(element);
+  xml.element("name", name);
+  xml.element("uuid", uuid);
+  xml.end();
+}
+
+/// The output of a command that has changed one snapshot or volume.
+Output snapshot_done(const Exchange& exchange, const char* body, const char* element, std::string lines) {
+  const Json& data = exchange.reply.data;
+  XmlDocument xml;
+  xml.begin_envelope(exchange.reply);
+  xml.begin(body);
+  if (data.contains("volume_id")) add_name_and_uuid(xml, "volume", text(data, "volume"), text(data, "volume_id"));
+  add_name_and_uuid(xml, element, text(data, "name"), text(data, "uuid"));
+  Output output = exchange.xml ? document(xml.finish()) : success(std::move(lines));
+  if (data.contains("warning")) output.err = fmt::format("Warning: {}\n", text(data, "warning"));
+  return output;
+}
+
+std::string add_snapshot_brick(XmlDocument& xml, const Json& brick, bool is_active) {
+  const bool is_running = number(brick, "pid") > 0;
+  std::string lines = "\n";
+  const auto add = [&](std::string_view label, const char* element, std::string_view value) {
+    lines += fmt::format("\t{:<17} :   {}\n", label, value);
+    xml.element(element, value);
+  };
+  xml.begin("brick");
+  add("Brick Path", "path", text(brick, "path"));
+  add("Volume Group", "volumeGroup", is_active ? "N/A" : "N/A (Deactivated Snapshot)");
+  add("Brick Running", "brick_running", is_running ? "Yes" : "No");
+  add("Brick PID", "pid", is_running ? std::to_string(number(brick, "pid")) : "N/A");
+  add("Data Percentage", "data_percentage", "N/A");
+  add("LV Size", "lvSize", "N/A");
+  xml.end();
+  return is_active ? lines + "\n" : lines;
+}
+
+Output snapshot_delete_failure(const Exchange& exchange) {
+  const std::string& name = text(exchange.request.args, "name");
+  if (!exchange.xml || name.empty()) return snapshot_failure(exchange, "snapshot delete");
+  XmlDocument xml;
+  xml.begin_envelope(exchange.reply);
+  for (const char* element : {"snapDelete", "snapshots", "snapshot"}) xml.begin(element);
+  xml.element("status", "Failure");
+  xml.element("opRet", exchange.reply.op_ret);
+  xml.element("opErrno", exchange.reply.op_errno);
+  xml.element("opErrstr", exchange.reply.op_errstr);
+  xml.element("name", name);
+  return document(xml.finish());
+}
+
+void add_origin(XmlDocument& xml, const std::string& volume, std::int64_t count, const Json& limits) {
   xml.begin("originVolume");
   xml.element("name", volume);
   xml.element("snapCount", count);
-  xml.element("snapRemaining", 0);
+  xml.element("snapRemaining", snapshots_left(limits, count));
   xml.end();
 }
 
@@ -46,7 +104,7 @@ Output snapshot_info_xml(const Reply& reply, const std::string& volume) {
   XmlDocument xml;
   xml.begin_envelope(reply);
   xml.begin("snapInfo");
-  if (!volume.empty()) add_origin(xml, volume, count);
+  if (!volume.empty()) add_origin(xml, volume, count, reply.data);
   xml.element("count", count);
   xml.begin("snapshots");
   for (const Json& one : snapshots) {
@@ -56,8 +114,8 @@ Output snapshot_info_xml(const Reply& reply, const std::string& volume) {
     xml.element("volCount", 1);
     xml.begin("snapVolume");
     xml.element("name", text(one, "snapshot_volume"));
-    xml.element("status", "Stopped");
-    if (volume.empty()) add_origin(xml, text(one, "volume"), number(one, "snapshot_count"));
+    xml.element("status", activation_text(one));
+    if (volume.empty()) add_origin(xml, text(one, "volume"), number(one, "snapshot_count"), one);
     xml.end();
     xml.end();
   }
@@ -78,14 +136,78 @@ std::string snapshot_text(const Json& snapshot, bool is_of_one_volume) {
     lines += "Snap Volumes:\n\n";
     indent = "\t";
     add("Snap Volume Name", text(snapshot, "snapshot_volume"));
-    add("Origin Volume name", text(snapshot, "volume"));
+    const std::string& volume = text(snapshot, "volume");
+    const std::int64_t count = number(snapshot, "snapshot_count");
+    add("Origin Volume name", volume);
+    lines += fmt::format("\tSnaps taken for {0}      : {1}\n\tSnaps available for {0}  : {2}\n", volume, count, snapshots_left(snapshot, count));
   }
   for (const Json& device : list(snapshot, "devices")) add("Device", as_text(device));
-  add("Status", "Stopped");
+  add("Status", activation_text(snapshot));
   return lines + " \n";
 }
 
 }  // namespace
+
+Output snapshot_failure(const Exchange& exchange, std::string_view prefix) {
+  if (exchange.xml) return document(envelope_only(exchange.reply));
+  return {.out = "Snapshot command failed\n",
+          .err = failed_line(prefix, exchange.reply),
+          .exit_code = exchange.exit_code()};
+}
+
+std::string snapshot_time(std::int64_t time_s) {
+  return fmt::format("{:%F %T} +0000", fmt::gmtime(static_cast<std::time_t>(time_s)));
+}
+
+Output show_snapshot_create(const Exchange& exchange) {
+  if (exchange.failed()) return snapshot_failure(exchange, "snapshot create");
+  std::string lines;
+  if (flag(exchange.request.args, "force"))
+    lines = "Warning: 'force' option is deprecated and should not be used in the future while creating snapshot. Snapshot create command will only execute if all the bricks used in creating the snapshot are online.\n";
+  lines += fmt::format("snapshot create: success: Snap {} created successfully\n", text(exchange.reply.data, "name"));
+  if (flag(exchange.reply.data, "is_at_soft_limit"))
+    lines += fmt::format("Warning: Soft-limit of volume ({}) is reached. Snapshot creation is not possible once hard-limit is reached.\n", text(exchange.request.args, "volname"));
+  return snapshot_done(exchange, "snapCreate", "snapshot", lines);
+}
+
+Output show_snapshot_clone(const Exchange& exchange) {
+  if (exchange.failed()) return snapshot_failure(exchange, "snapshot clone");
+  return snapshot_done(exchange, "CloneCreate", "volume", fmt::format("snapshot clone: success: Clone {} created successfully\n", text(exchange.reply.data, "name")));
+}
+
+Output show_snapshot_activate(const Exchange& exchange) {
+  const bool is_on = flag(exchange.request.args, "is_on");
+  const std::string verb = is_on ? "activate" : "deactivate";
+  if (exchange.failed()) return snapshot_failure(exchange, "snapshot " + verb);
+  return snapshot_done(exchange, is_on ? "snapActivate" : "snapDeactivate", "snapshot", fmt::format("Snapshot {0}: {1}: Snap {0}d successfully\n", verb, text(exchange.reply.data, "name")));
+}
+
+Output show_snapshot_restore(const Exchange& exchange) {
+  if (exchange.failed()) return snapshot_failure(exchange, "snapshot restore");
+  return snapshot_done(exchange, "snapRestore", "snapshot", fmt::format("Snapshot restore: {}: Snap restored successfully\n", text(exchange.reply.data, "name")));
+}
+
+Output show_snapshot_status(const Exchange& exchange) {
+  if (exchange.failed()) return snapshot_failure(exchange, "Snapshot status ");
+  const Json& snapshots = list(exchange.reply.data, "snapshots");
+  XmlDocument xml;
+  xml.begin_envelope(exchange.reply);
+  xml.begin("snapStatus");
+  xml.begin("snapshots");
+  std::string lines(snapshots.empty() ? no_snapshots : "");
+  for (const Json& one : snapshots) {
+    lines += fmt::format("\nSnap Name : {}\nSnap UUID : {}\n", text(one, "name"), text(one, "uuid"));
+    xml.begin("snapshot");
+    for (const char* name : {"name", "uuid"}) xml.element(name, text(one, name));
+    xml.element("volCount", 1);
+    xml.begin("volume");
+    xml.element("brickCount", std::ssize(list(one, "bricks")));
+    for (const Json& brick : list(one, "bricks")) lines += add_snapshot_brick(xml, brick, flag(one, "is_active"));
+    xml.end();
+    xml.end();
+  }
+  return exchange.xml ? document(xml.finish()) : success(lines);
+}
 
 Output show_snapshot_list(const Exchange& exchange) {
   if (exchange.failed()) return snapshot_failure(exchange, "Snapshot list ");
@@ -104,26 +226,26 @@ Output show_snapshot_list(const Exchange& exchange) {
 }
 
 Output show_snapshot_info(const Exchange& exchange) {
-  if (exchange.failed()) return snapshot_failure(exchange, "Snapshot info ");
+  if (exchange.failed()) return snapshot_info_failure(exchange);
   const std::string& volume = text(exchange.request.args, "volname");
   if (exchange.xml) return snapshot_info_xml(exchange.reply, volume);
   const Json& snapshots = list(exchange.reply.data, "snapshots");
   std::string lines(snapshots.empty() ? no_snapshots : "");
   if (!volume.empty())
-    lines = fmt::format("{:<26}: {}\n{:<26}: {}\n{:<26}: 0\n", "Volume Name", volume, "Snaps Taken",
-                        snapshots.size(), "Snaps Available");
+    lines = fmt::format("{:<26}: {}\n{:<26}: {}\n{:<26}: {}\n", "Volume Name", volume, "Snaps Taken",
+                        snapshots.size(), "Snaps Available", snapshots_left(exchange.reply.data, std::ssize(snapshots)));
   for (const Json& one : snapshots) lines += snapshot_text(one, !volume.empty());
   return success(lines);
 }
 
 Output show_snapshot_delete(const Exchange& exchange) {
-  if (exchange.failed()) return snapshot_failure(exchange, "snapshot delete");
+  if (exchange.failed()) return snapshot_delete_failure(exchange);
   const Json& snapshots = list(exchange.reply.data, "snapshots");
   XmlDocument xml;
   xml.begin_envelope(exchange.reply);
   xml.begin("snapDelete");
   xml.begin("snapshots");
-  if (snapshots.empty()) xml.element("snapCount", 0);
+  if (text(exchange.request.args, "name").empty()) xml.element("snapCount", std::ssize(snapshots));
   std::string lines(snapshots.empty() ? no_snapshots : ""), devices;
   for (const Json& one : snapshots) {
     xml.begin("snapshot");

@@ -66,9 +66,10 @@ int Session::execute(const Command& command, Args args, const Words& words) {
   Parsed request = command.parse(*this, args);
   if (!request) return refuse(command, request.error());
   request->command = fmt::format("{}", fmt::join(words, " "));
-  const Result<Reply> reply = call(*request);
-  if (!reply) return report_no_answer(command, reply.error());
+  Result<Reply> reply = call(*request);
   try {
+    if (reply && reply->op_ret == 0 && command.await != nullptr) reply = command.await(*this, *reply);
+    if (!reply) return report_no_answer(command, reply.error());
     Output shown = command.show(
         {*request, *reply, options_.xml || options_.json, console_.shows_on_terminal()});
     return print(options_.json ? as_json(*reply, std::move(shown)) : shown);
@@ -97,6 +98,11 @@ Result<Reply> Session::call(const Request& request) {
     log_.error("{} failed: op_ret {}, op_errno {}: {}", request.op, reply->op_ret, reply->op_errno,
                reply->op_errstr);
   return reply;
+}
+
+void Session::show_progress(std::string_view line) {
+  if (console_.shows_on_terminal() && !options_.xml && !options_.json)
+    console_.out(fmt::format("\r{}\x1b[K", line));
 }
 
 Refusal Session::no_answer(const Error& error) {

@@ -30,6 +30,8 @@ class Session {
   void warn(std::string_view text) {
     if (!text.empty()) console_.err(text);
   }
+  /// On a terminal, replaces the line that shows the progress of a command. An empty one ends it.
+  void show_progress(std::string_view line);
   /// Sends a request besides the command's own. Errors as in `Server::call`.
   Result<Reply> call(const Request& request);
   /// Logs that `call` failed with `error`, and returns the text to print.

@@ -28,6 +28,8 @@ class Fields {
   Outcome<std::vector<std::pair<std::string, std::string>>> pairs(const char* name) const;
   /// The object called `name`, or an empty one.
   Fields object(const char* name) const;
+  /// All fields, unchecked.
+  const nlohmann::json& all() const { return object_; }
 
  private:
   const nlohmann::json* find(const char* name) const;

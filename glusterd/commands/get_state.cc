@@ -126,8 +126,7 @@ std::string_view quorum_text(const Services& services, const Volume& volume) {
 
 void add_counts(StateText& out, const Services& services, const ClusterState& state,
                 const Volume& volume) {
-  const auto snapshots = state.snapshots.find(volume.name);
-  out.value("snap_count", snapshots == state.snapshots.end() ? 0u : snapshots->second);
+  out.value("snap_count", snapshot_count(state, volume.name));
   out.value("stripe_count", volume.stripe);
   out.value("replica_count", volume.replica);
   out.value("subvol_count", volume.bricks.size() / group_size(volume));

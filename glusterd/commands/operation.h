@@ -21,6 +21,7 @@
 #include "glusterd/services/self_heal.h"
 #include "glusterd/services/server_quorum.h"
 #include "glusterd/settings.h"
+#include "glusterd/snapshots/snapshots.h"
 #include "glusterd/store/cluster.h"
 #include "glusterd/this_node.h"
 #include "protocol/cli_protocol.h"
@@ -39,6 +40,7 @@ struct Services {
   ServerQuorum& quorum;
   SelfHeal& self_heal;
   Rebalances& rebalances;
+  Snapshots& snapshots;
   Quotas& quotas;
   Monitor& monitor;
   Portmap& portmap;
@@ -78,7 +80,9 @@ std::span<const Operation> volume_profile_operations();
 std::span<const Operation> volume_quota_operations();
 std::span<const Operation> volume_maintenance_operations();
 std::span<const Operation> peer_operations();
-std::span<const Operation> snapshot_operations();
+std::span<const Operation> snapshot_change_operations();
+std::span<const Operation> snapshot_config_operations();
+std::span<const Operation> snapshot_view_operations();
 std::span<const Operation> get_state_operations();
 std::span<const Operation> system_operations();
 std::span<const Operation> export_operations();

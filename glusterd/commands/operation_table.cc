@@ -14,7 +14,7 @@ const Operation* find_operation(std::string_view name) {
       peer_operations,           get_state_operations,
       system_operations,         volume_rebalance_operations,
       export_operations,         doctor_operations,
-      snapshot_operations,       volume_bitrot_operations,
+      snapshot_change_operations, snapshot_config_operations, snapshot_view_operations,       volume_bitrot_operations,
       volume_quota_operations,
   };
   for (const Group group : groups)

@@ -50,13 +50,12 @@ nlohmann::json options_json(const VolumeRecord& record, const KeyValues& cluster
 
 nlohmann::json info_json(const ClusterState& state, const VolumeRecord& record) {
   const Volume& volume = record.volume;
-  const auto snapshots = state.snapshots.find(volume.name);
   return {
       {"name", volume.name},
       {"id", volume.id.text()},
       {"type", shown_type_code(volume)},
       {"status", static_cast<int>(volume.status)},
-      {"snapshot_count", snapshots == state.snapshots.end() ? 0 : snapshots->second},
+      {"snapshot_count", snapshot_count(state, volume.name)},
       {"brick_count", volume.bricks.size()},
       {"dist_count", volume.bricks.size() / group_size(volume)},
       {"replica_count", volume.replica},

@@ -71,11 +71,12 @@ void check_inherited_features(const ClusterState& state, const VolumeRecord& rec
   if (const auto count = state.snapshots.find(volume.name); count != state.snapshots.end())
     findings.warning(
         topic,
-        fmt::format("volume {} has snapshots, which Ashlar lists but does not serve: {}",
+        fmt::format("volume {} has LVM snapshots, which Ashlar lists but does not serve: {}",
                     volume.name, count->second),
+        state.snapshot_catalog.of(volume.name).empty() ?
         fmt::format(
             "Copy what you need from them. 'gluster snapshot delete volume {}' deletes them",
-            volume.name));
+            volume.name) : "Copy what you need from them, and delete each of them by its name");
   for (const Brick& brick : volume.bricks) check_snapshot_mount(record, brick, topic, findings);
 }
 

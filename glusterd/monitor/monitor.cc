@@ -100,6 +100,7 @@ NodeFacts Monitor::collect() {
   ask_for_profiles(facts);
   ask_for_checksums(facts);
   for (const auto& [volume, survey] : quotas_.latest()) facts.quotas.push_back(survey);
+  facts.snapshots = snapshot_facts(cluster_.state());
   latest_ = std::move(facts);
   collected_at_ = lane_.now();
   return latest_;

@@ -29,7 +29,7 @@ BrickNames::BrickNames(const Settings& settings, const Volume& of, const Brick& 
     : volume(of.name),
       host(brick.host),
       path(brick.path),
-      volfile_id(brick_volfile_id(of, brick)),
+      volfile_id(volfile_id_text({.kind = VolfileKind::brick, .volume = of.name, .brick = brick_volfile_key(brick), .snapshot = of.snapshot})),
       pid_file(fmt::format("{}/vols/{}/{}-{}.pid", settings.run_directory, of.name, brick.host,
                            dashed_path(brick.path))),
       socket(service_socket(settings.run_directory, pid_file)),

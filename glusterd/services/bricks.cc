@@ -41,6 +41,10 @@ Outcome<Void> Bricks::check_start(const Volume& volume, bool force) {
 Outcome<Void> Bricks::check_start_local(const Volume& volume, bool force) {
   for (const Brick& brick : volume.bricks) {
     if (!is_local(brick)) continue;
+    if (const Outcome<Void> restored = check_is_restored(volume, brick); !restored) {
+      if (force) continue;
+      return restored;
+    }
     TRY_VOID(offload([&] { return check_brick_start(volume, brick, force); }));
   }
   return Void{};
@@ -80,6 +84,7 @@ Outcome<Void> Bricks::start_one(const Volume& volume, const Brick& brick, bool f
   BrickProcess& process = process_of(volume, brick);
   held_.erase({volume.name, brick_name(brick)});
   failed_.erase({volume.name, brick_name(brick)});
+  TRY_VOID(check_is_restored(volume, brick));
   if (process.adopt()) return Void{};
   if (gate_ && !gate_(volume)) {
     held_.insert({volume.name, brick_name(brick)});
@@ -89,7 +94,18 @@ Outcome<Void> Bricks::start_one(const Volume& volume, const Brick& brick, bool f
   if (!may_start)
     return refuse(
         fmt::format("brick directory {} is missing; check that its disk is mounted", brick.path));
-  TRY(const ListenPorts ports, or_refuse(choose_ports(volume.transport)));
+  return launch(process, volume.transport);
+}
+
+Outcome<Void> Bricks::check_is_restored(const Volume& volume, const Brick& brick) const {
+  const Snapshot* snapshot = cluster_.state().snapshot_catalog.pending_restore(volume.name, brick);
+  if (snapshot == nullptr) return Void{};
+  return refuse(fmt::format("brick {} has not yet restored snapshot {}; see 'gluster doctor' on {}",
+                            brick_name(brick), snapshot->name, brick.host));
+}
+
+Outcome<Void> Bricks::launch(BrickProcess& process, VolumeTransport transport) {
+  TRY(const ListenPorts ports, or_refuse(choose_ports(transport)));
   const Result<Void> started = process.start(cluster_.state().node, ports);
   std::erase(given_ports_, ports.tcp);
   std::erase(given_ports_, ports.rdma);
@@ -150,6 +166,11 @@ void Bricks::stop_unwanted(const Volume& volume, std::vector<Brick> bricks) {
     });
   }
   end(volume, bricks);
+}
+
+void Bricks::interrupt(const Volume& volume, const Brick& brick) {
+  const std::lock_guard lock(changing_);
+  end(volume, {brick});
 }
 
 void Bricks::end(const Volume& volume, const std::vector<Brick>& bricks) {

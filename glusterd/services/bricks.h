@@ -70,6 +70,10 @@ class Bricks {
   /// Stops the local ones of `bricks` that should not run according to the configuration at the
   /// time when the lock is acquired. Suspends.
   void stop_unwanted(const Volume& volume, std::vector<Brick> bricks);
+  /// Stops a local brick until follow() or start() finds that it should run. Suspends.
+  void interrupt(const Volume& volume, const Brick& brick);
+  /// Starts a brick process on free ports. The caller supervises it. Suspends.
+  Outcome<Void> launch(BrickProcess& process, VolumeTransport transport);
   /// Reacts to a change that the pool committed for these volumes: starts new local bricks and
   /// stops those that should no longer run. supervise() retries failed starts. Suspends.
   void follow(const std::vector<std::string>& volumes);
@@ -129,6 +133,7 @@ class Bricks {
                                  msg::BrickOpProc procedure, const nlohmann::json& question);
   void follow_one(const std::string& name);
   void end(const Volume& volume, const std::vector<Brick>& bricks);
+  Outcome<Void> check_is_restored(const Volume& volume, const Brick& brick) const;
   Outcome<Void> start_one(const Volume& volume, const Brick& brick, bool force);
   BrickProcess& process_of(const Volume& volume, const Brick& brick);
   Result<std::uint16_t> choose_port();

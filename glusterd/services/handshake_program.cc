@@ -25,12 +25,24 @@ Outcome<Void> check_client_version(const ClusterState& state, const std::string&
   return refuse("", ENOTSUP);
 }
 
+const Snapshot* snapshot_with_key(const ClusterState& state, std::string_view key) {
+  const Result<VolfileId> id = parse_volfile_id(key);
+  return id ? snapshot_of_volfile(state, *id) : nullptr;
+}
+
 }  // namespace
 
 Spec find_volfile(const Cluster& cluster, const std::string& key, bool is_trusted,
                   std::pair<std::int64_t, std::int64_t> op_versions) {
   if (const auto fits = check_client_version(cluster.state(), key, op_versions); !fits)
     return std::unexpected(fits.error().op_errno);
+  if (const Snapshot* snapshot = snapshot_with_key(cluster.state(), key)) {
+    if (!is_active(cluster.state(), *snapshot)) return std::unexpected(ENOENT);
+    const Result<std::string> text =
+        snapshot_volfile(snapshot_volume(cluster.state(), *snapshot), *parse_volfile_id(key),
+                         is_trusted, cluster.state().node, cluster.directory());
+    return text ? Spec(*text) : std::unexpected(static_cast<std::int32_t>(text.error().code));
+  }
   const std::vector<VolfilePlace> places = volfile_places(cluster.state().volumes, key, is_trusted);
   const std::string directory = cluster.directory();
   return offload([&]() -> Spec {
@@ -101,12 +113,14 @@ void HandshakeProgram::volume_info(IncomingCall& call) {
   msg::GetInfoReply reply;
   const auto name = request->dict.dict.get_text("volname");
   const VolumeRecord* record = name ? cluster_.state().find(*name) : nullptr;
-  if (record == nullptr) {
+  const Snapshot* snapshot = name ? snapshot_with_key(cluster_.state(), *name) : nullptr;
+  if (record == nullptr && snapshot == nullptr) {
     reply.op_ret = -1;
     reply.op_errno = EINVAL;
     reply.op_errstr = "the request names no volume of this cluster";
   } else if (request->dict.dict.get_int("flags").value_or(0) & 1) {
-    reply.dict.dict.set_text(DictKey("volume_id"), record->volume.id.text());
+    const Volume& volume = record != nullptr ? record->volume : snapshot->origin;
+    reply.dict.dict.set_text(DictKey("volume_id"), volume.id.text());
   }
   call.reply_message(reply);
 }

@@ -21,6 +21,8 @@ constexpr Nanos steady_time = seconds(60);
 constexpr Nanos first_interval = seconds(1);
 constexpr Nanos longest_interval = seconds(60);
 
+}  // namespace
+
 ServiceNames names_of_healer(const Settings& settings, const std::string& volume) {
   const std::string pid_file =
       fmt::format("{0}/shd/{1}/{1}-shd.pid", settings.run_directory, volume);
@@ -31,8 +33,6 @@ ServiceNames names_of_healer(const Settings& settings, const std::string& volume
           .log_file = settings.log_directory + "/glustershd.log",
           .identity = {{"--volfile-id", "shd/" + volume}, {"--process-name", "glustershd"}}};
 }
-
-}  // namespace
 
 bool is_self_heal_compatible(const Volume& volume) { return volume.type != VolumeType::distribute; }
 
@@ -98,7 +98,8 @@ void SelfHeal::reconcile() {
   const bool restarts_all = !is_first_pass_ && log_level_ != old_level;
   is_first_pass_ = false;
   for (const auto& [name, daemon] : daemons_)
-    if (restarts_all || std::ranges::find(wanted, name) == wanted.end()) others.push_back(name);
+    if (restarts_all || std::ranges::find(wanted, name) == wanted.end() ||
+        daemon.volume_id != cluster_.state().find(name)->volume.id) others.push_back(name);
   parallel(others, [this](const std::string& name) {
     const std::shared_ptr<ServiceProcess> process = daemons_.at(name).process;
     process->stop();
@@ -106,7 +107,10 @@ void SelfHeal::reconcile() {
   });
   for (const std::string& name : others) daemons_.erase(name);
   parallel(wanted, [this](const std::string& name) {
-    if (!is_closing_) start(name, daemon_of(name));
+    const VolumeRecord* record = cluster_.state().find(name);
+    if (is_closing_ || record == nullptr) return Void{};
+    if (!daemons_.contains(name)) daemon_of(name).volume_id = record->volume.id;
+    start(name, daemon_of(name));
     return Void{};
   });
 }
@@ -150,6 +154,11 @@ void SelfHeal::wake() {
 void SelfHeal::start_now(const std::string& volume) {
   if (const auto found = daemons_.find(volume); found != daemons_.end())
     found->second.interval = Nanos{};
+  wake();
+}
+
+void SelfHeal::restart(const std::string& volume) {
+  daemon_of(volume).volume_id = Gfid::null();
   wake();
 }
 

@@ -21,6 +21,8 @@ bool is_self_heal_compatible(const Volume& volume);
 /// Whether the volume's options allow the daemon to heal.
 bool is_self_heal_enabled(const Volume& volume);
 
+/// The names of the volume's self-heal daemon and of its files.
+ServiceNames names_of_healer(const Settings& settings, const std::string& volume);
 /// The command line of the volume's self-heal daemon.
 std::vector<std::string> self_heal_command_line(const Settings& settings,
                                                 const ServiceNames& service,
@@ -37,6 +39,8 @@ class SelfHeal {
   void reconcile();
   /// Resets the backoff, so that supervise() starts the volume's daemon at once. Does not suspend.
   void start_now(const std::string& volume);
+  /// Makes supervise() replace the volume's daemon with a new process. Does not suspend.
+  void restart(const std::string& volume);
   /// Calls reconcile() whenever the configuration changes or a daemon exits, until close(). A
   /// daemon that keeps exiting is restarted with exponential backoff. Suspends.
   void supervise();
@@ -61,6 +65,7 @@ class SelfHeal {
     std::shared_ptr<ServiceProcess> process;  // a request may outlive this entry
     Nanos started = Nanos{};                  // the time of the last start attempt
     Nanos interval = Nanos{};                 // until the next attempt; zero: at once
+    Gfid volume_id = {};  // the process serves no volume with another id
   };
   bool is_wanted(const Volume& volume) const;
   Daemon& daemon_of(const std::string& volume);

@@ -17,6 +17,16 @@ Outcome<Change> apply_command(ClusterState& state, const Decommission& command);
 Outcome<Change> apply_command(ClusterState& state, const ReplaceBrick& command);
 Outcome<Change> apply_command(ClusterState& state, const RemoveThinArbiter& command);
 Outcome<Change> apply_command(ClusterState& state, const DeleteSnapshot& command);
+Outcome<Change> apply_command(ClusterState& state, const BeginSnapshot& command);
+Outcome<Change> apply_command(ClusterState& state, const FinishSnapshot& command);
+Outcome<Change> apply_command(ClusterState& state, const FinishClone& command);
+Outcome<Change> apply_command(ClusterState& state, const EndCapture& command);
+Outcome<Change> apply_command(ClusterState& state, const DropSnapshot& command);
+Outcome<Change> apply_command(ClusterState& state, const ActivateSnapshot& command);
+Outcome<Change> apply_command(ClusterState& state, const RestoreSnapshot& command);
+Outcome<Change> apply_command(ClusterState& state, const FinishSnapshotBricks& command);
+Outcome<Change> apply_command(ClusterState& state, const ConfigureSnapshots& command);
+Outcome<Change> apply_command(ClusterState& state, const ScheduleSnapshots& command);
 Outcome<Change> apply_command(ClusterState& state, const SetOptions& command);
 Outcome<Change> apply_command(ClusterState& state, const ResetOptions& command);
 Outcome<Change> apply_command(ClusterState& state, const ProfileVolume& command);
@@ -33,6 +43,14 @@ bool is_scrub_paused(const Volume& volume);
 Outcome<Change> apply_command(ClusterState& state, const ResetUuid& command);
 
 Outcome<Void> check_quota_is_enabled(const Volume& volume);
+
+/// A snapshot or clone of the volume that is being captured, or the volume itself as such a clone.
+const Snapshot* unfinished_capture(const ClusterState& state, const std::string& volume);
+/// errors  the volume's bricks hold snapshots or clones, so it must not be deleted
+Outcome<Void> check_has_no_snapshots(const ClusterState& state, const Volume& volume);
+
+/// errors  a volume cannot have this name
+Outcome<Void> check_volume_name(const std::string& name);
 
 // Checks for both volume creation and expansion. Their errors use GlusterFS's texts.
 

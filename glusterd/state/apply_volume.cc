@@ -9,19 +9,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-Outcome<Void> check_name(const std::string& name) {
-  const auto is_allowed = [](char c) {
-    return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '-' ||
-           c == '_';
-  };
-  // The CLI validates the name too. This check covers other programs that use the socket.
-  if (name.empty() || name.front() == '-' || name == "all" ||
-      !std::ranges::all_of(name, is_allowed)) {
-    return refuse(fmt::format("\"{}\" cannot be the name of a volume.", name));
-  }
-  return Void{};
-}
-
 /// errors  the texts of GlusterFS 5, where it has one for the case
 Outcome<Void> check_stripe(const Volume& volume) {
   constexpr std::uint32_t width_max = 31;
@@ -65,9 +52,22 @@ Outcome<Void> check_counts(const Volume& volume) {
 
 }  // namespace
 
+Outcome<Void> check_volume_name(const std::string& name) {
+  const auto is_allowed = [](char c) {
+    return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '-' ||
+           c == '_';
+  };
+  // The CLI validates the name too. This check covers other programs that use the socket.
+  if (name.empty() || name.front() == '-' || name == "all" ||
+      !std::ranges::all_of(name, is_allowed)) {
+    return refuse(fmt::format("\"{}\" cannot be the name of a volume.", name));
+  }
+  return Void{};
+}
+
 Outcome<Change> check_create(const ClusterState& state, const CreateVolume& command) {
   const Volume& volume = command.volume;
-  TRY_VOID(check_name(volume.name));
+  TRY_VOID(check_volume_name(volume.name));
   if (state.find(volume.name) != nullptr) {
     return refuse(fmt::format("Volume {} already exists", volume.name), 0);
   }
@@ -129,20 +129,15 @@ Outcome<Change> apply_command(ClusterState& state, const DeleteVolume& command) 
     return refuse(fmt::format(
         "Volume {} has been started.Volume needs to be stopped before deletion.", command.volume));
   }
-  const auto snapshots = state.snapshots.find(command.volume);
-  if (snapshots != state.snapshots.end() && snapshots->second > 0) {
-    return refuse(
-        fmt::format("Cannot delete Volume {} ,as it has {} snapshots. To delete the volume, first "
-                    "delete all the snapshots under it.",
-                    command.volume, snapshots->second));
-  }
+  TRY_VOID(check_has_no_snapshots(state, record->volume));
   const std::vector<Gfid> nodes = command.nodes.empty() ? std::vector{state.node} : command.nodes;
   const bool has_absent_peer = std::ranges::any_of(record->volume.bricks, [&](const Brick& brick) {
     return !brick.node.is_null() && std::ranges::find(nodes, brick.node) == nodes.end();
   });
   if (has_absent_peer) return refuse("Some of the peers are down");
   state.volumes.erase(command.volume);
-  return Change{.volumes = {command.volume}};
+  const bool had_schedule = state.snapshot_catalog.schedules.erase(command.volume) > 0;
+  return Change{.volumes = {command.volume}, .snapshots = had_schedule};
 }
 
 Outcome<Change> apply_command(ClusterState& state, const ResetUuid& command) {

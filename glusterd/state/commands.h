@@ -13,6 +13,7 @@
 
 #include "core/gfid.h"
 #include "glusterd/state/quota_limit.h"
+#include "glusterd/state/snapshot.h"
 #include "volfiles/volume.h"
 
 namespace ashlar::glusterd {
@@ -150,7 +151,7 @@ struct ResetUuid {
 
 using Command =
     std::variant<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks,
-                 Decommission, ReplaceBrick, RemoveThinArbiter, DeleteSnapshot, SetOptions,
+                 Decommission, ReplaceBrick, RemoveThinArbiter, DeleteSnapshot, BeginSnapshot, FinishSnapshot, FinishClone, EndCapture, DropSnapshot, ActivateSnapshot, RestoreSnapshot, FinishSnapshotBricks, ConfigureSnapshots, ScheduleSnapshots, SetOptions,
                  ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume, ResetUuid,
                  SetBitrot, SwitchQuota, SetQuotaLimits>;
 

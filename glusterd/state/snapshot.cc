@@ -30,19 +30,25 @@ bool switch_setting(const KeyValues& options, const char* key) {
 bool applies_to_snapshots(const std::string& key) {
   constexpr std::string_view prefixes[] = {"auth.",
                                            "client.",
-                                           "cluster.data-self-heal-algorithm",
+                                           "cluster.",
                                            "diagnostics.",
                                            "features.acl",
                                            "features.ctime",
                                            "features.selinux",
                                            "network.",
+                                           "nfs.disable",
                                            "performance.",
                                            "server.",
                                            "ssl.",
                                            "storage.fips-mode-rchecksum",
                                            "storage.gfid2path",
                                            "transport."};
-  return std::ranges::any_of(prefixes, [&](std::string_view one) { return key.starts_with(one); });
+  // A snapshot must heal itself, and may have another replica count than its volume has now.
+  constexpr std::string_view exceptions[] = {
+      "cluster.disperse-self-heal-daemon", "cluster.granular-entry-heal", "cluster.quorum-",
+      "cluster.self-heal-daemon"};
+  const auto matches = [&](std::string_view prefix) { return key.starts_with(prefix); };
+  return std::ranges::any_of(prefixes, matches) && std::ranges::none_of(exceptions, matches);
 }
 
 }  // namespace
@@ -110,6 +116,15 @@ std::vector<const Snapshot*> active_snapshots(const ClusterState& state, std::st
 
 std::string snapshot_volfile_id(const Snapshot& snapshot) {
   return volfile_id_text({.volume = snapshot.origin.name, .snapshot = snapshot.name});
+}
+
+const Snapshot* snapshot_of_volfile(const ClusterState& state, const VolfileId& id) {
+  if (id.snapshot.empty() && state.find(id.volume) != nullptr) return nullptr;
+  for (const Snapshot* one : state.snapshot_catalog.of(""))
+    if ((one->name == id.snapshot && one->origin.name == id.volume) ||
+        snapshot_volume_name(*one) == id.volume)
+      return one;
+  return nullptr;
 }
 
 std::string snapshot_volume_name(const Snapshot& snapshot) {

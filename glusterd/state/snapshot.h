@@ -15,6 +15,10 @@
 #include "glusterd/state/key_values.h"
 #include "volfiles/volume.h"
 
+namespace ashlar {
+struct VolfileId;
+}
+
 namespace ashlar::glusterd {
 
 struct ClusterState;
@@ -55,7 +59,7 @@ struct SnapshotSchedule {
   std::int64_t last_run_s = 0;
 
   /// Whether the interval that contains `time_s` still lacks its snapshot.
-  bool is_due(std::int64_t time_s) const { return time_s / interval_s > last_run_s / interval_s; }
+  bool is_due(std::int64_t time_s) const { return interval_s > 0 && time_s / interval_s > last_run_s / interval_s; }
   friend bool operator==(const SnapshotSchedule&, const SnapshotSchedule&) = default;
 };
 
@@ -108,6 +112,10 @@ std::vector<const Snapshot*> active_snapshots(const ClusterState& state, std::st
 
 /// The id by which clients fetch the snapshot's volfile: "/snaps/SNAPSHOT/VOLUME".
 std::string snapshot_volfile_id(const Snapshot& snapshot);
+
+/// The complete snapshot to which a volfile id belongs, or nullptr. The id names the snapshot as
+/// in snapshot_volfile_id(), or has snapshot_volume_name() in place of a volume's name.
+const Snapshot* snapshot_of_volfile(const ClusterState& state, const VolfileId& id);
 
 /// The snapshot's id without dashes, which `snapshot info` shows as the name of its volume.
 std::string snapshot_volume_name(const Snapshot& snapshot);

@@ -40,6 +40,21 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Decommission, volume, bricks, is
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ReplaceBrick, volume, source, target, node_names)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RemoveThinArbiter, volume)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(DeleteSnapshot, volume, name)
+NLOHMANN_JSON_SERIALIZE_ENUM(SnapshotPhase, {{SnapshotPhase::complete, "complete"},
+ {SnapshotPhase::capturing, "capturing"}, {SnapshotPhase::restoring, "restoring"}, {SnapshotPhase::deleting, "deleting"}})
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Snapshot, name, id, description, created_s, origin, is_sharded, is_scheduled, is_activated, phase, coordinator, clone_of, pending_bricks, id_before_restore, id_after_restore)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SnapshotSchedule, interval_s, keep, last_run_s)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SnapshotCatalog, list, schedules)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BeginSnapshot, snapshot)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(FinishSnapshot, id, expired)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(FinishClone, id, username, password)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(EndCapture, id)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(DropSnapshot, id)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ActivateSnapshot, name, is_on)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RestoreSnapshot, name, volume_id)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(FinishSnapshotBricks, id, bricks)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ConfigureSnapshots, volume, settings)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ScheduleSnapshots, volume, schedule)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetOptions, volume, options)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ResetOptions, volume, key, force)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ProfileVolume, volume, start)
@@ -62,7 +77,7 @@ using Json = nlohmann::json;
 // The names under which journals store commands, in the order of Command's alternatives.
 constexpr std::array<std::string_view, std::variant_size_v<Command>> command_names = {
     "create-volume", "start-volume",  "stop-volume",    "delete-volume",        "add-bricks",
-    "remove-bricks", "decommission",  "replace-brick",  "remove-thin-arbiter",  "delete-snapshot",
+    "remove-bricks", "decommission",  "replace-brick",  "remove-thin-arbiter",  "delete-snapshot", "begin-snapshot", "finish-snapshot", "finish-clone", "end-capture", "drop-snapshot", "activate-snapshot", "restore-snapshot", "finish-snapshot-bricks", "configure-snapshots", "schedule-snapshots", 
     "set-options",   "reset-options", "profile-volume", "switch-granular-heal", "barrier-volume",
     "reset-uuid",    "set-bitrot",    "switch-quota",   "set-quota-limits"};
 static_assert(!command_names.back().empty(), "each command has a name");
@@ -89,9 +104,10 @@ struct Common {
   std::uint64_t options_version = 0;
   std::map<std::string, std::uint32_t> snapshots;
   std::set<std::string> deleted_snapshots;
+  SnapshotCatalog snapshot_catalog;
 };
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Common, op_version, volumes, options,
-                                                options_version, snapshots, deleted_snapshots)
+                                                options_version, snapshots, deleted_snapshots, snapshot_catalog)
 
 }  // namespace
 
@@ -114,13 +130,19 @@ Result<Volume> decode_volume(std::string_view text) {
   return value_of_text<Volume>(text, "volume");
 }
 
+std::string encode(const SnapshotCatalog& catalog) { return text_of_value(catalog); }
+Result<SnapshotCatalog> decode_snapshot_catalog(std::string_view text, std::string_view file) {
+  return value_of_text<SnapshotCatalog>(text, file);
+}
+
 std::string encode(const ClusterState& state) {
   return text_of_value(Common{.op_version = state.op_version,
                               .volumes = state.volumes,
                               .options = state.options,
                               .options_version = state.options_version,
                               .snapshots = state.snapshots,
-                              .deleted_snapshots = state.deleted_snapshots});
+                              .deleted_snapshots = state.deleted_snapshots,
+ .snapshot_catalog = state.snapshot_catalog});
 }
 
 Result<Void> decode(std::string_view text, ClusterState& state) {
@@ -131,6 +153,7 @@ Result<Void> decode(std::string_view text, ClusterState& state) {
   state.options_version = common.options_version;
   state.snapshots = std::move(common.snapshots);
   state.deleted_snapshots = std::move(common.deleted_snapshots);
+  state.snapshot_catalog = std::move(common.snapshot_catalog);
   return Void{};
 }
 

@@ -16,6 +16,8 @@ std::string encode(const Brick& brick);
 Result<Brick> decode_brick(std::string_view text);
 std::string encode(const Volume& volume);
 Result<Volume> decode_volume(std::string_view text);
+std::string encode(const SnapshotCatalog& catalog);
+Result<SnapshotCatalog> decode_snapshot_catalog(std::string_view text, std::string_view file);
 
 /// Encodes the replicated part of the state: everything except this node's UUID and its peer list.
 std::string encode(const ClusterState& state);

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "glusterd/state/state_text.h"
 #include "glusterd/store/checksum.h"
 #include "glusterd/store/quota_file.h"
 #include "glusterd/store/volfile_set.h"
@@ -31,10 +32,11 @@ std::uint16_t Store::port_of(const std::string& volume, const Brick& brick) cons
 Result<Void> Store::save(const ClusterState& after, const Change& change) {
   // The first write is the commit point. Each command changes only one of these parts, except that
   // one may change the identity and the options; the new identity alone is still a valid
-  // configuration.
+  // configuration. A restore is committed by the volume's `info`; see load_snapshot_catalog().
   if (change.identity) TRY_VOID(save_identity(after));
   if (change.cluster_options) TRY_VOID(save_options(after));
   if (change.peers) TRY_VOID(save_peers(after));
+  if (change.snapshots) TRY_VOID(save_snapshot_catalog(after));
   if (change.snapshots) TRY_VOID(remove_snapshots(after));
   for (const std::string& name : change.volumes) TRY_VOID(save_volume(after, name));
   return Void{};
@@ -67,6 +69,12 @@ Result<Void> Store::save_peers(const ClusterState& state) {
     if (std::ranges::find(wanted, name) == wanted.end())
       TRY_VOID(disk_.remove_file(path("peers/" + name)));
   return Void{};
+}
+
+// The file is in pool/, which an export for GlusterFS leaves out.
+Result<Void> Store::save_snapshot_catalog(const ClusterState& state) {
+  TRY_VOID(disk_.make_directory(path("pool"), 0700));
+  return replace_file(disk_, path("pool/snapshots.json"), encode(state.snapshot_catalog));
 }
 
 Result<Void> Store::remove_snapshots(const ClusterState& state) {

@@ -75,6 +75,7 @@ class Store {
   Result<Void> load_options(ClusterState& state);
   Result<Void> load_peers(ClusterState& state);
   Result<Void> load_snapshots(ClusterState& state);
+  Result<Void> load_snapshot_catalog(ClusterState& state);
   Result<Void> load_volume(ClusterState& state, const std::string& name);
   Result<Void> leave_to_journal(const std::string& volume, const Error& damage) const;
   Result<Void> repair_volume(const ClusterState& state, const VolumeRecord& record);
@@ -82,6 +83,7 @@ class Store {
   Result<Void> save_identity(const ClusterState& state);
   Result<Void> save_options(const ClusterState& state);
   Result<Void> save_peers(const ClusterState& state);
+  Result<Void> save_snapshot_catalog(const ClusterState& state);
   Result<Void> remove_snapshots(const ClusterState& state);
   Result<Void> save_volume(const ClusterState& state, const std::string& name);
   Result<Void> create_volume(const ClusterState& state, const VolumeRecord& record);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "glusterd/state/state_text.h"
 #include "glusterd/store/checksum.h"
 #include "glusterd/store/quota_file.h"
 #include "glusterd/store/snapshot_records.h"
@@ -58,6 +59,7 @@ Result<ClusterState> Store::read() {
     if (const Result<Void> loaded = load_volume(state, name); !loaded)
       TRY_VOID(leave_to_journal(name, loaded.error()));
   }
+  TRY_VOID(load_snapshot_catalog(state));
   return state;
 }
 
@@ -161,10 +163,32 @@ Result<Void> Store::load_peers(ClusterState& state) {
   return Void{};
 }
 
-// Snapshots are preserved but not served. Their count prevents the deletion of the origin volume.
+// GlusterFS's snapshots are not served. Their count prevents the deletion of the origin volume.
 Result<Void> Store::load_snapshots(ClusterState& state) {
   TRY(const std::vector<SnapshotRecord> records, read_snapshot_records(directory_));
   for (const SnapshotRecord& record : records) ++state.snapshots[record.volume];
+  return Void{};
+}
+
+// A restore writes the catalog first and the volume's `info` second. If the volume still has its
+// old id, the restore was interrupted in between and has not happened.
+Result<Void> Store::load_snapshot_catalog(ClusterState& state) {
+  const std::string file = path("pool/snapshots.json");
+  TRY(const std::string text, read_if_there(file));
+  if (text.empty()) return Void{};
+  TRY(state.snapshot_catalog, decode_snapshot_catalog(text, file));
+  if (ops_.is_journaled()) return Void{};
+  for (Snapshot& snapshot : state.snapshot_catalog.list) {
+    const VolumeRecord* record = state.find(snapshot.origin.name);
+    if (snapshot.phase != SnapshotPhase::restoring || record == nullptr ||
+        record->volume.id != snapshot.id_before_restore)
+      continue;
+    snapshot.phase = SnapshotPhase::complete;
+    snapshot.pending_bricks.clear();
+  }
+  std::ranges::stable_sort(state.snapshot_catalog.list, {}, [](const Snapshot& one) {
+    return one.phase == SnapshotPhase::restoring ? INT64_MAX : one.created_s;
+  });
   return Void{};
 }
 
@@ -187,6 +211,8 @@ Result<Void> Store::load_volume(ClusterState& state, const std::string& name) {
   for (const std::string& file : parsed.brick_files) {
     TRY(ParsedBrick one, read_brick(file));
     if (!one.extras.empty()) record.brick_extras[brick_name(one.brick)] = one.extras;
+    if (!record.volume.parent.empty() && one.leaf_prefix != name)
+      record.volume.leaf_prefix = one.leaf_prefix;  // a clone keeps its origin's names
     if (one.port != 0) ports_[{name, brick_name(one.brick)}] = one.port;
     record.volume.bricks.push_back(std::move(one.brick));
   }

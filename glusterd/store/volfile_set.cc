@@ -113,6 +113,20 @@ VolfileSet make_volfiles(const Volume& stored, const Gfid& node,
   return files;
 }
 
+Result<std::string> snapshot_volfile(const Volume& stored, const VolfileId& id, bool is_trusted,
+                                     const Gfid& node, std::string_view working_directory) {
+  const Volume volume = with_effective_options(stored);
+  if (id.kind == VolfileKind::client)
+    return print_volfile(client_volfile(volume, is_trusted, transport_of(volume, id)));
+  if (!is_trusted) return fail(Errno::acces);
+  if (id.kind == VolfileKind::self_heal) return print_volfile(self_heal_volfile(volume));
+  for (const Brick& brick : volume.bricks)
+    if (id.kind == VolfileKind::brick && id.brick == brick_volfile_key(brick))
+      return print_volfile(
+          brick_volfile(volume, brick, shared_brick_count(volume, brick, node), working_directory));
+  return fail(Errno::noent);
+}
+
 std::vector<VolfilePlace> volfile_places(const std::map<std::string, VolumeRecord>& volumes,
                                          std::string_view key, bool is_trusted) {
   const Result<VolfileId> id = parse_volfile_id(key);

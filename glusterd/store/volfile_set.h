@@ -20,6 +20,11 @@ using VolfileSet = std::map<std::string, std::string>;
 VolfileSet make_volfiles(const Volume& volume, const Gfid& node,
                          std::string_view working_directory);
 
+/// Generates the client, brick or self-heal volfile of a snapshot_volume(). These are not stored.
+/// errors  noent · acces: it contains credentials, and the caller is not trusted
+Result<std::string> snapshot_volfile(const Volume& stored, const VolfileId& id, bool is_trusted,
+                                     const Gfid& node, std::string_view working_directory);
+
 /// Turns "/a/b" into "a-b".
 std::string dashed_path(std::string_view path);
 

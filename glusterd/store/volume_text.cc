@@ -291,6 +291,7 @@ Result<ParsedBrick> parse_brick(std::string_view text, std::string_view file) {
   const KeyValues number = {{"brick-id", dash == std::string::npos ? id : id.substr(dash + 1)}};
   TRY(const std::uint64_t leaf, number_value(number, "brick-id", file, UINT32_MAX));
   brick.id = static_cast<std::uint32_t>(leaf);
+  parsed.leaf_prefix = id.substr(0, id.rfind("-client-"));
   for (const std::string_view key : {"device_path", "fs-type", "mnt-opts"})
     if (const std::string* value = find_value(pairs, key)) parsed.extras.emplace_back(key, *value);
   TRY_VOID(in.outcome());

@@ -32,6 +32,7 @@ Result<ParsedInfo> parse_volume_info(std::string_view name, std::string_view tex
 
 struct ParsedBrick {
   Brick brick;
+  std::string leaf_prefix;  // the part of `brick-id` before "-client-N"
   std::uint16_t port = 0;
   KeyValues extras;
 };

@@ -178,6 +178,8 @@ TEST(Help, HasThePatternsOfGlusterfs) {
   all.insert(all.end(), quota.begin(), quota.end());
   all.insert(all.end(), volume.begin(), volume.end());
   all.emplace_back("volume bitrot <VOLNAME> accept <PATH>");
+  const std::string schedule = "snapshot schedule [<volname> [off | every <interval> keep {last|hourly|daily|weekly|monthly} <count> ...]]";
+  all.push_back(schedule);
   all.insert(all.end(), global.begin(), global.end());
   expect_help_syntax("help-all.txt", all);
   expect_help_syntax("peer-help.txt", peer);
@@ -187,7 +189,7 @@ TEST(Help, HasThePatternsOfGlusterfs) {
                                          "system:: export-classic <directory>"});
   expect_help_syntax("bitrot-help.txt", {"volume bitrot <VOLNAME> accept <PATH>"});
   expect_help_syntax("quota-help.txt", quota);
-  expect_help_syntax("snapshot-help.txt");
+  expect_help_syntax("snapshot-help.txt", {schedule});
 }
 
 TEST(Help, ListsEveryCommandOfTheGrammarAndNoOther) {

@@ -40,6 +40,7 @@ struct Parts {
         quorum(lane, cluster, pool, bricks),
         self_heal(lane, settings, cluster),
         rebalances(lane, settings, cluster, pool, disk),
+        snapshots(lane, settings, cluster, pool, bricks, self_heal, rebalances),
         quotas(lane, cluster, pool, bricks),
         monitor(lane, settings, cluster, pool, bricks, self_heal, rebalances, quorum, quotas),
         hooks(settings.working_directory + "/hooks/1"),
@@ -56,6 +57,7 @@ struct Parts {
                  .quorum = quorum,
                  .self_heal = self_heal,
                  .rebalances = rebalances,
+                 .snapshots = snapshots,
                  .quotas = quotas,
                  .monitor = monitor,
                  .portmap = portmap,
@@ -68,6 +70,7 @@ struct Parts {
     monitor.close();
     pool.close();
     orphan_rollback.close();
+    snapshots.close();
     hooks.stop();
     self_heal.close();
     rebalances.close();
@@ -87,6 +90,7 @@ struct Parts {
   ServerQuorum quorum;
   SelfHeal self_heal;
   Rebalances rebalances;
+  Snapshots snapshots;
   Quotas quotas;
   Monitor monitor;
   Hooks hooks;

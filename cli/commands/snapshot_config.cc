@@ -1,0 +1,236 @@
+// snapshot config and snapshot schedule: their arguments and their output.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <iterator>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "cli/commands/arguments.h"
+#include "cli/commands/patterns.h"
+#include "cli/render/fields.h"
+#include "cli/render/show.h"
+#include "cli/render/snapshot.h"
+#include "cli/render/xml.h"
+#include "cli/shell/session.h"
+
+namespace ashlar::cli {
+namespace {
+
+using Json = nlohmann::json;
+
+// --- config --------------------------------------------------------------------------------------
+
+constexpr std::string_view hard_limit_word = "snap-max-hard-limit";
+constexpr std::string_view soft_limit_word = "snap-max-soft-limit";
+
+bool is_limit_word(std::string_view word) {
+  return word == hard_limit_word || word == soft_limit_word;
+}
+bool is_switch_word(std::string_view word) {
+  return word == "auto-delete" || word == "activate-on-create";
+}
+
+/// Returns why the first setting in `args` is wrong, if it is.
+std::optional<std::string> setting_problem(Args args, bool is_for_volume) {
+  const std::string& key = args[0];
+  if (!is_limit_word(key) && !is_switch_word(key)) return "";
+  if (is_for_volume && key == soft_limit_word)
+    return "Soft limit cannot be set to individual volumes.";
+  if (is_for_volume && is_switch_word(key))
+    return fmt::format("As of now, {} option cannot be set to volumes", key);
+  if (args.size() < 2) return fmt::format("Please provide a value for {}.", key);
+  if (is_limit_word(key) && parse_count(args[1]).value_or(0) == 0)
+    return fmt::format("Please enter an integer value greater than zero for {}", key);
+  return std::nullopt;
+}
+
+std::string limit_question(Args settings) {
+  constexpr std::string_view hard =
+      "Changing snapshot-max-hard-limit will limit the creation of new snapshots if they exceed "
+      "the new";
+  constexpr std::string_view soft =
+      "If Auto-delete is enabled, snap-max-soft-limit will trigger deletion of oldest snapshot, on "
+      "the creation of new snapshot, when the snap-max-soft-limit is reached.";
+  if (settings.size() > 2)
+    return fmt::format("{} snapshot-max-hard-limit.\n{}\nDo you want to continue?", hard, soft);
+  if (settings[0] == hard_limit_word)
+    return fmt::format("{} limit.\nDo you want to continue?", hard);
+  return fmt::format("{}\nDo you want to change the snap-max-soft-limit?", soft);
+}
+
+Parsed parse_snapshot_config(Session& session, Args args) {
+  const bool has_volume = !args.empty() && !is_limit_word(args[0]) && !is_switch_word(args[0]);
+  const std::string volume = has_volume ? args[0] : "";
+  if (has_volume) args = args.subspan(1);
+  if (args.empty()) return request(cli_protocol::op::snapshot_config, {{"volname", volume}});
+  const bool is_both_limits =
+      args.size() <= 4 && args.size() > 2 && is_limit_word(args[0]) && is_limit_word(args[2]) &&
+      args[0] != args[2];
+  if (args.size() > 2 && !is_both_limits) return std::unexpected(Refusal::usage());
+  Json settings = Json::array();
+  for (Args rest = args; !rest.empty(); rest = rest.subspan(2)) {
+    if (const std::optional<std::string> problem = setting_problem(rest, has_volume))
+      return std::unexpected(Refusal::usage(*problem));
+    settings.push_back({{"key", rest[0]}, {"value", rest[1]}});
+  }
+  if (is_limit_word(args[0]) && !session.confirm(limit_question(args)))
+    return std::unexpected(Refusal::declined());
+  return request(cli_protocol::op::snapshot_set_config,
+                 {{"volname", volume}, {"settings", std::move(settings)}});
+}
+
+Output show_changed_config(const Exchange& exchange) {
+  const std::string& volume = text(exchange.request.args, "volname");
+  const Json& settings = list(exchange.request.args, "settings");
+  if (exchange.xml) {
+    XmlDocument xml;
+    xml.begin_envelope(exchange.reply);
+    xml.begin("snapConfig");
+    xml.begin(volume.empty() ? "systemConfig" : "volumeConfig");
+    if (!volume.empty()) xml.element("name", volume);
+    for (const Json& one : settings)
+      if (is_limit_word(text(one, "key")))
+        xml.element(text(one, "key") == hard_limit_word ? "newHardLimit" : "newSoftLimit",
+                    text(one, "value"));
+    return document(xml.finish());
+  }
+  const std::string& key = text(settings[0], "key");
+  if (is_switch_word(key)) return success(fmt::format("snapshot config: {} successfully set\n", key));
+  if (settings.size() > 1)
+    return success(fmt::format("snapshot config: {} & {} for system set successfully\n",
+                               hard_limit_word, soft_limit_word));
+  return success(fmt::format("snapshot config: {} for {} set successfully\n", key,
+                             volume.empty() ? "System" : volume));
+}
+
+Output show_snapshot_config(const Exchange& exchange) {
+  if (exchange.failed()) return snapshot_failure(exchange, "Snapshot Config ");
+  if (exchange.request.op == cli_protocol::op::snapshot_set_config)
+    return show_changed_config(exchange);
+  const Json& data = exchange.reply.data;
+  const std::string percent = fmt::format("{}%", number(data, "soft_percent"));
+  const auto word = [&](const char* name) { return flag(data, name) ? "enable" : "disable"; };
+  std::string lines = fmt::format(
+      "\nSnapshot System Configuration:\n{} : {}\n{} : {}\nauto-delete : {}\n"
+      "activate-on-create : {}\n\nSnapshot Volume Configuration:\n",
+      hard_limit_word, number(data, "hard_limit"), soft_limit_word, percent, word("auto_delete"),
+      word("activate_on_create"));
+  XmlDocument xml;
+  xml.begin_envelope(exchange.reply);
+  xml.begin("snapConfig");
+  xml.begin("systemConfig");
+  xml.element("hardLimit", number(data, "hard_limit"));
+  xml.element("softLimit", percent);
+  xml.element("autoDelete", word("auto_delete"));
+  xml.element("activateOnCreate", word("activate_on_create"));
+  xml.end();
+  xml.begin("volumeConfig");
+  for (const Json& one : list(data, "volumes")) {
+    lines += fmt::format("\nVolume : {0}\n{1} : {2}\nEffective {1} : {3}\nEffective {4} : {5} ({6})\n",
+                         text(one, "name"), hard_limit_word, number(one, "hard_limit"),
+                         number(one, "effective_hard_limit"), soft_limit_word,
+                         number(one, "soft_limit"), percent);
+    xml.begin("volume");
+    xml.element("name", text(one, "name"));
+    xml.element("hardLimit", number(one, "hard_limit"));
+    xml.element("effectiveHardLimit", number(one, "effective_hard_limit"));
+    xml.element("softLimit", number(one, "soft_limit"));
+    xml.end();
+  }
+  return exchange.xml ? document(xml.finish()) : success(lines);
+}
+
+// --- schedule ------------------------------------------------------------------------------------
+
+constexpr std::pair<char, std::int64_t> interval_units[] = {
+    {'d', 86400}, {'h', 3600}, {'m', 60}, {'s', 1}};
+
+/// Returns 0 if the word is not an interval.
+std::int64_t parse_interval(std::string_view word) {
+  for (const auto& [letter, seconds] : interval_units)
+    if (word.ends_with(letter))
+      return parse_count(word.substr(0, word.size() - 1)).value_or(0) * seconds;
+  return 0;
+}
+
+std::string interval_text(std::int64_t interval_s) {
+  const auto unit = std::ranges::find_if(
+      interval_units, [&](const auto& one) { return interval_s % one.second == 0; });
+  return fmt::format("{}{}", interval_s / unit->second, unit->first);
+}
+
+Parsed parse_snapshot_schedule(Session&, Args args) {
+  const auto wrong = [](std::string_view line) { return std::unexpected(Refusal::usage(line)); };
+  const std::string volume = args.empty() ? "" : args[0];
+  if (args.size() <= 1) return request(cli_protocol::op::snapshot_schedules, {{"volname", volume}});
+  std::int64_t interval_s = 0;
+  Json keep = Json::object();
+  if (args.size() != 2 || args[1] != "off") {
+    if (args.size() < 6 || args.size() % 2 != 0 || args[1] != "every" || args[3] != "keep")
+      return wrong("");
+    interval_s = parse_interval(args[2]);
+    if (interval_s == 0)
+      return wrong(fmt::format("{} is not an interval such as 30m, 1h or 1d", args[2]));
+    constexpr std::string_view rules[] = {"last", "hourly", "daily", "weekly", "monthly"};
+    for (Args rest = args.subspan(4); !rest.empty(); rest = rest.subspan(2)) {
+      if (std::ranges::find(rules, rest[0]) == std::end(rules) || keep.contains(rest[0]))
+        return wrong(fmt::format("{} is not a retention rule, or is given twice", rest[0]));
+      keep[rest[0]] = parse_count(rest[1]).value_or(0);
+      if (keep[rest[0]] == 0) return wrong(fmt::format("{} is not a positive number", rest[1]));
+    }
+  }
+  return request(cli_protocol::op::snapshot_set_schedule,
+                 {{"volname", volume}, {"interval", interval_s}, {"keep", std::move(keep)}});
+}
+
+Output show_snapshot_schedule(const Exchange& exchange) {
+  if (exchange.failed()) return snapshot_failure(exchange, "snapshot schedule");
+  if (exchange.request.op == cli_protocol::op::snapshot_set_schedule)
+    return exchange.xml ? document(envelope_only(exchange.reply))
+                        : success("snapshot schedule: success\n");
+  XmlDocument xml;
+  xml.begin_envelope(exchange.reply);
+  xml.begin("snapSchedule");
+  std::string lines;
+  for (const Json& one : list(exchange.reply.data, "schedules")) {
+    const std::int64_t last_s = number(one, "last_run");
+    const std::string last = last_s == 0 ? "N/A" : snapshot_time(last_s);
+    lines += fmt::format("{}: every {} keep", text(one, "volume"),
+                         interval_text(number(one, "interval")));
+    xml.begin("schedule");
+    xml.element("volume", text(one, "volume"));
+    xml.element("intervalSeconds", number(one, "interval"));
+    xml.element("lastSnapshotTime", last);
+    for (const Json& keep : list(one, "keep")) {
+      lines += fmt::format(" {} {}", text(keep, "rule"), number(keep, "count"));
+      xml.begin("keep");
+      xml.element("rule", text(keep, "rule"));
+      xml.element("count", number(keep, "count"));
+      xml.end();
+    }
+    xml.end();
+    lines += fmt::format(" (last snapshot: {})\n", last);
+  }
+  if (exchange.xml) return document(xml.finish());
+  return success(lines.empty() ? "No snapshot schedules present\n" : lines);
+}
+
+}  // namespace
+
+std::span<const Command> snapshot_config_commands() {
+  static constexpr Command commands[] = {{.words = "snapshot config",
+                                          .usage = pattern::snapshot_config,
+                                          .parse = parse_snapshot_config,
+                                          .show = show_snapshot_config},
+                                         {.words = "snapshot schedule",
+                                          .usage = pattern::snapshot_schedule,
+                                          .parse = parse_snapshot_schedule,
+                                          .show = show_snapshot_schedule}};
+  return commands;
+}
+
+}  // namespace ashlar::cli

@@ -1,0 +1,74 @@
+// Doctor checks of snapshots: overdue schedules, limits, and local bricks that fail to serve,
+// delete or restore one.
+#include <fmt/format.h>
+
+#include <cstdint>
+#include <string>
+
+#include "glusterd/doctor/checks.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+void check_snapshot_schedule(Services& services, const Volume& volume,
+                             const SnapshotSchedule& schedule, Findings& findings) {
+  const std::int64_t now_s = services.lane.wall_time().sec;
+  const std::string failure = services.snapshots.captures.schedule_failure(volume.name);
+  const bool is_late = schedule.last_run_s > 0 && schedule.is_due(now_s - schedule.interval_s);
+  if (schedule.last_run_s > now_s + schedule.interval_s)
+    findings.problem(
+        "snapshots",
+        fmt::format("the last scheduled snapshot of volume {} is dated in the future", volume.name),
+        "Correct the nodes' clocks, and set the schedule again");
+  else if (volume.status == VolumeStatus::started &&
+           (is_late || (schedule.is_due(now_s) && !failure.empty())))
+    findings.problem("snapshots",
+                     fmt::format("the scheduled snapshot of volume {} is overdue{}{}", volume.name,
+                                 failure.empty() ? "" : ": ", failure),
+                     "glusterd retries every minute. The node of the volume's first brick logs the "
+                     "cause");
+}
+
+void check_snapshot_brick(Services& services, const Snapshot& snapshot, const Brick& brick,
+                          Findings& findings) {
+  if (snapshot.pending_bricks.contains(brick_name(brick))) {
+    const std::string failure = services.snapshots.brick_work.failure_of(brick);
+    if (failure.empty()) return;
+    const bool restores = snapshot.phase == SnapshotPhase::restoring;
+    findings.problem("snapshots",
+                     fmt::format("brick {} cannot {} snapshot {}: {}", brick_name(brick),
+                                 restores ? "restore" : "delete", snapshot.name, failure),
+                     "glusterd retries. If the disk is lost, replace the brick");
+  } else if (const std::string failure =
+                 services.snapshots.processes.status(snapshot, brick).failure;
+             !failure.empty()) {
+    findings.warning("snapshots",
+                     fmt::format("brick {} does not serve snapshot {}: {}", brick_name(brick),
+                                 snapshot.name, failure),
+                     "A brick that was replaced lacks the older snapshots. Delete them when you no "
+                     "longer need them");
+  }
+}
+
+}  // namespace
+
+void check_snapshots(Services& services, Findings& findings) {
+  const ClusterState& state = services.cluster.state();
+  const SnapshotCatalog& catalog = state.snapshot_catalog;
+  if (catalog.list.empty() && catalog.schedules.empty()) return;
+  const SnapshotSettings settings(state.options);
+  for (const auto& [name, record] : state.volumes) {
+    if (const auto schedule = catalog.schedules.find(name); schedule != catalog.schedules.end())
+      check_snapshot_schedule(services, record.volume, schedule->second, findings);
+    if (snapshot_count(state, name) >= settings.hard_limit_of(record.volume))
+      findings.warning("snapshots",
+                       fmt::format("volume {} has reached its snap-max-hard-limit", name),
+                       "Delete snapshots, or raise the limit with 'gluster snapshot config'");
+  }
+  for (const Snapshot& snapshot : catalog.list)
+    for (const Brick& brick : services.bricks.local_bricks(snapshot.origin))
+      check_snapshot_brick(services, snapshot, brick, findings);
+  findings.otherwise_good("snapshots", "no schedule is overdue, and no snapshot has failed here");
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,177 @@
+// Runs a capture from its record to its commit, and runs the snapshot schedules.
+#include "glusterd/snapshots/captures.h"
+
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ctime>
+
+#include "glusterd/state/json_text.h"
+#include "glusterd/state/snapshot_retention.h"
+#include "protocol/snapshot.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+// How long a capture survives without a connection to its coordinator.
+constexpr Nanos coordinator_grace = std::chrono::seconds(10);
+constexpr Nanos outcome_lifetime = std::chrono::minutes(10);
+constexpr std::int64_t schedule_retry_s = 60;
+
+}  // namespace
+
+std::string with_time_stamp(const std::string& name, std::int64_t time_s) {
+  return fmt::format("{}_GMT-{:%Y.%m.%d-%H.%M.%S}", name,
+                     fmt::gmtime(static_cast<std::time_t>(time_s)));
+}
+
+// --- One capture ---------------------------------------------------------------------------------
+
+Outcome<Gfid> SnapshotCaptures::begin(Snapshot snapshot) {
+  const Gfid id = snapshot.id = lane_.new_gfid();
+  snapshot.coordinator = cluster_.state().node;
+  const BeginSnapshot command{std::move(snapshot)};
+  TRY(const ClusterState next, cluster_.preview(command));
+  TRY_VOID(nodes_.check_ready(*next.snapshot_catalog.find(id)));
+  std::erase_if(
+      jobs_, [&](const auto& job) { return job.second.ended < lane_.now() - outcome_lifetime; });
+  jobs_[id] = {};  // before the commit, or the capture would look orphaned
+  const Outcome<Change> begun = cluster_.commit(command);
+  const Snapshot* record = cluster_.state().snapshot_catalog.find(id);
+  if (!begun || record == nullptr || nursery_.is_closing()) {
+    jobs_.erase(id);
+    return begun ? refuse("the snapshot was interrupted") : std::unexpected(begun.error());
+  }
+  nursery_.spawn([this, recorded = *record] { run(recorded); });
+  return id;
+}
+
+void SnapshotCaptures::run(const Snapshot& snapshot) {
+  const Outcome<Void> copied = copy(snapshot);
+  // Paused bricks must not wait for a commit. A brick that this misses resumes by itself.
+  if (!copied) (void)nodes_.send(snapshot, capture::requests::abort);
+  const Outcome<Change> finished = copied ? finish(snapshot) : std::unexpected(copied.error());
+  if (!finished) log_.error("cannot create {}: {}", snapshot.name, finished.error().text);
+  // If this commit fails, reconcile() repeats it.
+  if (!finished || snapshot.is_clone()) (void)cluster_.commit(EndCapture{snapshot.id});
+  Job& job = jobs_[snapshot.id];
+  job.progress.is_done = true;
+  job.ended = lane_.now();
+  if (!finished) job.failure = finished.error();
+  ended_.notify_all();
+}
+
+Outcome<Void> SnapshotCaptures::copy(const Snapshot& snapshot) {
+  namespace requests = capture::requests;
+  for (const char* request : {requests::prepare, requests::pause, requests::resume})
+    TRY_VOID(nodes_.send(snapshot, request));
+  for (Nanos pause = std::chrono::milliseconds(10);;
+       pause = std::min<Nanos>(2 * pause, std::chrono::milliseconds(500))) {
+    if (this_fiber::sleep_for(pause) == Wake::canceled) return refuse("glusterd is stopping");
+    TRY(const std::vector<nlohmann::json> answers, nodes_.send(snapshot, requests::status));
+    Progress progress;
+    bool is_copied = true;
+    for (const nlohmann::json& answer : answers) {
+      is_copied = is_copied && text_in(answer, "state") == capture::states::done;
+      progress.files += number_in(answer, "files");
+      progress.files_estimate += number_in(answer, "files_estimate");
+      progress.bytes += number_in(answer, "bytes");
+    }
+    jobs_[snapshot.id].progress = progress;
+    if (is_copied) return Void{};
+  }
+}
+
+Outcome<Change> SnapshotCaptures::finish(const Snapshot& snapshot) {
+  if (snapshot.is_clone())
+    return cluster_.commit(FinishClone{.id = snapshot.id,
+                                       .username = lane_.new_gfid().text(),
+                                       .password = lane_.new_gfid().text()});
+  return cluster_.commit(
+      FinishSnapshot{.id = snapshot.id, .expired = expired_snapshots(cluster_.state(), snapshot)});
+}
+
+Outcome<SnapshotCaptures::Progress> SnapshotCaptures::await(const Gfid& id) {
+  ended_.wait_until([&] { return !jobs_.contains(id) || jobs_[id].progress.is_done; },
+                    lane_.now() + std::chrono::seconds(1));
+  const auto job = jobs_.find(id);
+  if (job == jobs_.end())
+    return refuse("glusterd was restarted during the command; 'gluster snapshot list' and 'gluster "
+                  "volume list' show whether it was completed");
+  if (const std::optional<CommandError>& failure = job->second.failure)
+    return std::unexpected(*failure);
+  return job->second.progress;
+}
+
+// --- Background work -----------------------------------------------------------------------------
+
+void SnapshotCaptures::reconcile() {
+  const ClusterState& state = cluster_.state();
+  std::erase_if(orphaned_at_,
+                [&](const auto& one) { return !state.snapshot_catalog.find(one.first); });
+  for (const Snapshot& snapshot : state.snapshot_catalog.list)
+    if (snapshot.phase == SnapshotPhase::capturing) end_if_orphaned(snapshot);
+  for (const auto& [name, schedule] : state.snapshot_catalog.schedules) {
+    const VolumeRecord* record = state.find(name);
+    if (record == nullptr || record->volume.status != VolumeStatus::started ||
+        !schedule.is_due(lane_.wall_time().sec) || lane_.now() < attempts_[name].next)
+      continue;
+    // If several nodes take themselves for the first, BeginSnapshot admits only one.
+    const std::vector<Brick> reachable = bricks_.reachable_bricks(record->volume);
+    if (reachable.empty() || !bricks_.is_local(reachable.front())) continue;
+    attempts_[name].next = never;
+    nursery_.spawn(
+        [this, volume = name, interval_s = schedule.interval_s] { run_schedule(volume, interval_s); });
+  }
+}
+
+void SnapshotCaptures::end_if_orphaned(const Snapshot& snapshot) {
+  const bool is_own = snapshot.coordinator == cluster_.state().node;
+  const auto job = jobs_.find(snapshot.id);
+  const std::optional<Pool::Node> node = pool_.find(snapshot.coordinator);
+  const bool is_attended =
+      is_own ? job != jobs_.end() && !job->second.progress.is_done : node && node->is_connected;
+  if (is_attended || !pool_.has_majority()) {
+    orphaned_at_.erase(snapshot.id);
+    return;
+  }
+  const Nanos first = lane_.now() + (is_own ? Nanos{} : coordinator_grace);
+  Nanos& due = orphaned_at_.try_emplace(snapshot.id, first).first->second;
+  if (lane_.now() < due) return;
+  due = lane_.now() + coordinator_grace;
+  log_.warning("the creation of {} was interrupted", snapshot.name);
+  nursery_.spawn([this, id = snapshot.id] {
+    if (const Outcome<Change> ended = cluster_.commit(EndCapture{id}); !ended)
+      log_.warning("cannot clean up after an interrupted snapshot: {}", ended.error().text);
+  });
+}
+
+void SnapshotCaptures::run_schedule(const std::string& volume, std::int64_t interval_s) {
+  const auto take = [&]() -> Outcome<Void> {
+    const std::int64_t now_s = lane_.wall_time().sec;
+    TRY(const Gfid id, begin({.name = with_time_stamp("auto-" + volume, now_s),
+                              .created_s = now_s,
+                              .origin = {.name = volume},
+                              .is_scheduled = true}));
+    if (ended_.wait_until([&] { return jobs_[id].progress.is_done; }) == Wake::canceled)
+      return Void{};
+    TRY_VOID(await(id));
+    return Void{};
+  };
+  const Outcome<Void> taken = take();
+  Attempt& attempt = attempts_[volume];
+  const std::string failure = taken ? "" : taken.error().text;
+  if (!taken && failure != attempt.failure)
+    log_.error("the scheduled snapshot of volume {} failed and will be retried: {}", volume,
+               failure);
+  const std::chrono::seconds pause(taken ? 0 : std::min(interval_s, schedule_retry_s));
+  attempt = {.next = lane_.now() + pause, .failure = failure};
+}
+
+std::string SnapshotCaptures::schedule_failure(const std::string& volume) const {
+  const auto found = attempts_.find(volume);
+  return found == attempts_.end() ? "" : found->second.failure;
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,42 @@
+// Snapshots: owns and runs the parts of glusterd that create, serve, delete and restore snapshots.
+// See docs/internals/snapshot-management.md.
+#pragma once
+
+#include "glusterd/snapshots/brick_work.h"
+#include "glusterd/snapshots/captures.h"
+
+namespace ashlar::glusterd {
+
+class Snapshots {
+ public:
+  /// The arguments must outlive this object.
+  Snapshots(Lane& lane, const Settings& settings, Cluster& cluster, Pool& pool, Bricks& bricks,
+            SelfHeal& self_heal, Rebalances& rebalances)
+      : processes(lane, settings, cluster, bricks),
+        nodes(lane, cluster, pool, bricks, rebalances, processes),
+        captures(lane, cluster, pool, bricks, nodes),
+        brick_work(lane, settings, cluster, bricks, self_heal, processes, nodes),
+        lane_(lane),
+        cluster_(cluster) {}
+
+  /// Keeps all parts in line with the configuration, until close(). Suspends.
+  void supervise();
+  /// Call this after a change of the configuration.
+  void wake();
+  /// Suspends.
+  void close();
+
+  SnapshotProcesses processes;
+  SnapshotNodes nodes;
+  SnapshotCaptures captures;
+  SnapshotBrickWork brick_work;
+
+ private:
+  Lane& lane_;
+  Cluster& cluster_;
+  bool is_woken_ = false;
+  bool is_closing_ = false;
+  Condition woken_;
+};
+
+}  // namespace ashlar::glusterd
