@@ -110,6 +110,7 @@ Outcome<Json> export_classic(Services& services, const Fields& fields) {
   }
   return Json{{"path", target},
               {"dropped", std::move(dropped)},
+              {"snapshots", state.snapshot_catalog.of("").size()},
               {"quota_scripts", std::move(script_paths)}};
 }
 

@@ -1,0 +1,116 @@
+// Snapshots in the configuration: schedules and retention, restores, clones, and their storage.
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "glusterd/state/snapshot_retention.h"
+#include "glusterd/state/state_text.h"
+#include "glusterd/store/store.h"
+#include "glusterd/store/volfile_set.h"
+#include "tests/unit/glusterd/fixtures.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+Gfid numbered_id(std::int64_t number) {
+  Gfid id;
+  for (std::size_t i = 0; i < 8; ++i) id.bytes[i] = static_cast<std::uint8_t>(number >> (8 * i));
+  return id;
+}
+
+BeginSnapshot begin_at(std::int64_t time_s, bool is_scheduled = false) {
+  return {{.name = "s" + std::to_string(time_s),
+           .id = numbered_id(time_s),
+           .created_s = time_s,
+           .origin = {.name = "rep3"},
+           .is_scheduled = is_scheduled}};
+}
+
+void finish_capture(ClusterState& state, const BeginSnapshot& begun) {
+  const std::vector<Gfid> expired = expired_snapshots(state, begun.snapshot);
+  must(state, FinishSnapshot{.id = begun.snapshot.id, .expired = expired});
+  for (const Gfid& id : expired) {
+    const auto& bricks = state.snapshot_catalog.find(id)->pending_bricks;
+    must(state, FinishSnapshotBricks{.id = id, .bricks = {bricks.begin(), bricks.end()}});
+  }
+}
+
+ClusterState with_snapshot_s1() {
+  ClusterState state = two_volumes();
+  must(state, StartVolume{.volume = "rep3"});
+  must(state, begin_at(1));
+  finish_capture(state, begin_at(1));
+  return state;
+}
+
+TEST(SnapshotSchedule, KeepsTheRightSnapshotsOverSixtyDays) {
+  constexpr std::int64_t hour = 3600, day = 24 * hour, monday = 1767571200;  // 2026-01-05
+  ClusterState state = with_snapshot_s1();
+  must(state, ScheduleSnapshots{"rep3", {.interval_s = hour, .keep = {{"hourly", 24}, {"daily", 7}, {"weekly", 4}}}});
+  for (std::int64_t time_s = monday; time_s < monday + 60 * day; time_s += hour) {
+    must(state, begin_at(time_s, true));
+    // Two more nodes try, during the capture and after it.
+    ASSERT_FALSE(state.apply(begin_at(time_s + 1, true)));
+    finish_capture(state, begin_at(time_s, true));
+    ASSERT_FALSE(state.apply(begin_at(time_s + 2, true)));
+  }
+  // Day 59 is a Thursday. The Sundays before it are days 55, 48 and 41.
+  std::vector<std::int64_t> expected = {1}, kept;
+  for (const int number : {41, 48, 53, 54, 55, 56, 57, 58})
+    expected.push_back(monday + number * day + 23 * hour);
+  for (int number = 0; number < 24; ++number) expected.push_back(monday + 59 * day + number * hour);
+  kept.reserve(expected.size());
+  for (const Snapshot& one : state.snapshot_catalog.list) kept.push_back(one.created_s);
+  EXPECT_EQ(kept, expected);
+}
+
+TEST(Snapshots, AreUnaffectedByALateEndOfTheirCapture) {
+  ClusterState state = with_snapshot_s1();
+  must(state, EndCapture{numbered_id(1)});
+  must(state, begin_at(2));
+  must(state, EndCapture{numbered_id(2)});
+  EXPECT_NE(refusal(state, FinishSnapshot{numbered_id(2)}), "");
+  EXPECT_EQ(snapshot_count(state, "rep3"), 1U);
+  ClusterState peer = empty_state();
+  ASSERT_TRUE(decode(encode(state), peer));
+  EXPECT_EQ(peer.snapshot_catalog, state.snapshot_catalog);
+}
+
+TEST(Snapshots, InheritAccessRulesButNoFeaturesThatChangeFiles) {
+  ClusterState state = with_snapshot_s1();
+  must(state, SetOptions{"rep3", {{"auth.allow", "10.0.0.1"}, {"features.worm", "on"}}});
+  const Volume served = snapshot_volume(state, *state.snapshot_catalog.find("s1"));
+  EXPECT_EQ(served.options.at("auth.allow"), "10.0.0.1");
+  EXPECT_FALSE(served.options.contains("features.worm"));
+}
+
+TEST(Snapshots, RestoreAndCloneSurviveARestartOrDoNotHappen) {
+  const TempDir directory;
+  DiskOps disk;
+  Store store(disk, directory.path());
+  ASSERT_TRUE(store.load(this_node));
+  ClusterState state = with_snapshot_s1();
+  must(state, ActivateSnapshot{"s1", true});
+  must(state, BeginSnapshot{{.name = "copy", .id = numbered_id(7), .clone_of = numbered_id(1)}});
+  must(state, FinishClone{numbered_id(7), "user", "password"});
+  must(state, EndCapture{numbered_id(7)});
+  must(state, StopVolume{.volume = "rep3"});
+  ASSERT_TRUE(store.save(state, {.volumes = {"rep3", "copy"}, .snapshots = true}));
+  must(state, RestoreSnapshot{"s1", numbered_id(9)});
+
+  ASSERT_TRUE(store.save(state, {.snapshots = true}));  // a crash before `info` is written
+  ClusterState loaded = *Store(disk, directory.path()).load(this_node);
+  EXPECT_NE(loaded.snapshot_catalog.find("s1"), nullptr);
+  ASSERT_TRUE(store.save(state, {.volumes = {"rep3"}}));
+  loaded = *Store(disk, directory.path()).load(this_node);
+  EXPECT_EQ(loaded.snapshot_catalog, state.snapshot_catalog);
+
+  const VolfileSet files = make_volfiles(loaded.find("copy")->volume, this_node, "/");
+  EXPECT_TRUE(files.at("copy.tcp-fuse.vol").contains("volume rep3-replicate-0"));
+  EXPECT_TRUE(files.at("copy.tcp-fuse.vol").contains("rep3-client-0,rep3-client-1"));
+}
+
+}  // namespace
+}  // namespace ashlar::glusterd
