@@ -216,8 +216,8 @@ Result<Gfid> VolfileSource::volume_id() {
 Result<Gfid> VolfileSource::ask_volume_id(Connection& connection) {
   TRY(const VolfileId volfile, parse_volfile_id(arguments_.volfile_id));
   msg::GetInfoRequest request;
-  request.dict.dict.set_text(DictKey("volname"),
- volfile_id_text({.volume = volfile.volume, .snapshot = volfile.snapshot}));
+  request.dict.dict.set_text(DictKey("volname"), volfile_id_text({.volume = volfile.volume,
+                                                                  .snapshot = volfile.snapshot}));
   request.dict.dict.set_int(DictKey("flags"), 1);
   TRY(const auto reply,
       connection.ask<msg::GetInfoReply>(msg::programs::handshake, msg::get_volume_info, request,

@@ -38,7 +38,8 @@ Parsed parse_snapshot_create(Session&, Args args) {
   if (name.size() > 255)
     return wrong("snapshot create: failed: snapname cannot exceed 255 characters.");
   if (name == "all" || name == "volume" || name == "description" || name == "force")
-    return std::unexpected(Refusal{.out = fmt::format("\"{}\" cannot be a snapname\n", name), .err = ""});
+    return std::unexpected(
+        Refusal{.out = fmt::format("\"{}\" cannot be a snapname\n", name), .err = ""});
   if (const auto checked = check_new_snapshot_name(name, "Snapname"); !checked)
     return std::unexpected(checked.error());
   Args rest = args.subspan(2);
@@ -134,10 +135,12 @@ Parsed snapshot_selection(std::string_view op, Args args) {
 /// tell their number.
 bool confirm_deletion_of_all(Session& session, const Request& deletion) {
   if (session.options().script_mode) return true;
-  const Result<Reply> listed = session.call(request(cli_protocol::op::snapshot_list, deletion.args));
+  const Result<Reply> listed =
+      session.call(request(cli_protocol::op::snapshot_list, deletion.args));
   std::string count = "an unknown number of";
   if (listed && listed->op_errno == cli_protocol::op_errno::no_such_volume) return true;
-  if (listed && listed->op_ret == 0) count = std::to_string(field(listed->data, "snapshots").size());
+  if (listed && listed->op_ret == 0)
+    count = std::to_string(field(listed->data, "snapshots").size());
   const std::string& volume = text(deletion.args, "volname");
   return count == "0" ||
          session.confirm(fmt::format(
@@ -153,8 +156,9 @@ Parsed parse_snapshot_delete(Session& session, Args args) {
   const bool is_confirmed =
       is_all || args.size() == 2
           ? confirm_deletion_of_all(session, *deletion)
-          : session.confirm("Deleting snap will erase all the information about the snap. Do you "
-                            "still want to continue?");
+          : session.confirm(
+                "Deleting snap will erase all the information about the snap. Do you "
+                "still want to continue?");
   return is_confirmed ? deletion : std::unexpected(Refusal::declined());
 }
 

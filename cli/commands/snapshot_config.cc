@@ -67,9 +67,8 @@ Parsed parse_snapshot_config(Session& session, Args args) {
   const std::string volume = has_volume ? args[0] : "";
   if (has_volume) args = args.subspan(1);
   if (args.empty()) return request(cli_protocol::op::snapshot_config, {{"volname", volume}});
-  const bool is_both_limits =
-      args.size() <= 4 && args.size() > 2 && is_limit_word(args[0]) && is_limit_word(args[2]) &&
-      args[0] != args[2];
+  const bool is_both_limits = args.size() <= 4 && args.size() > 2 && is_limit_word(args[0]) &&
+                              is_limit_word(args[2]) && args[0] != args[2];
   if (args.size() > 2 && !is_both_limits) return std::unexpected(Refusal::usage());
   Json settings = Json::array();
   for (Args rest = args; !rest.empty(); rest = rest.subspan(2)) {
@@ -99,7 +98,8 @@ Output show_changed_config(const Exchange& exchange) {
     return document(xml.finish());
   }
   const std::string& key = text(settings[0], "key");
-  if (is_switch_word(key)) return success(fmt::format("snapshot config: {} successfully set\n", key));
+  if (is_switch_word(key))
+    return success(fmt::format("snapshot config: {} successfully set\n", key));
   if (settings.size() > 1)
     return success(fmt::format("snapshot config: {} & {} for system set successfully\n",
                                hard_limit_word, soft_limit_word));
@@ -130,10 +130,10 @@ Output show_snapshot_config(const Exchange& exchange) {
   xml.end();
   xml.begin("volumeConfig");
   for (const Json& one : list(data, "volumes")) {
-    lines += fmt::format("\nVolume : {0}\n{1} : {2}\nEffective {1} : {3}\nEffective {4} : {5} ({6})\n",
-                         text(one, "name"), hard_limit_word, number(one, "hard_limit"),
-                         number(one, "effective_hard_limit"), soft_limit_word,
-                         number(one, "soft_limit"), percent);
+    lines += fmt::format(
+        "\nVolume : {0}\n{1} : {2}\nEffective {1} : {3}\nEffective {4} : {5} ({6})\n",
+        text(one, "name"), hard_limit_word, number(one, "hard_limit"),
+        number(one, "effective_hard_limit"), soft_limit_word, number(one, "soft_limit"), percent);
     xml.begin("volume");
     xml.element("name", text(one, "name"));
     xml.element("hardLimit", number(one, "hard_limit"));

@@ -183,7 +183,8 @@ static_assert(std::ranges::is_sorted(numbers));
 
 constexpr std::string_view booleans[] = {"connected", "isArbiter"};
 // Strings that become null when they are unknown, as for an offline brick.
-constexpr std::string_view optional_texts[] = {"hostUuid", "lastScrubTime", "lastSnapshotTime", "maxOpenTime"};
+constexpr std::string_view optional_texts[] = {"hostUuid", "lastScrubTime", "lastSnapshotTime",
+                                               "maxOpenTime"};
 // Elements that become an object even when they are empty.
 constexpr std::string_view objects[] = {"callFrame", "connection", "uuidGenerate", "uuidReset"};
 // The member for the text of an element that also has attributes. Only files are such elements.

@@ -21,9 +21,13 @@ using Json = nlohmann::json;
 
 constexpr std::string_view no_snapshots = "No snapshots present\n";
 
-std::string creation_time(const Json& snapshot) { return snapshot_time(number(snapshot, "created")); }
+std::string creation_time(const Json& snapshot) {
+  return snapshot_time(number(snapshot, "created"));
+}
 
-const char* activation_text(const Json& snapshot) { return field(snapshot, "is_active") == true ? "Started" : "Stopped"; }
+const char* activation_text(const Json& snapshot) {
+  return field(snapshot, "is_active") == true ? "Started" : "Stopped";
+}
 
 /// `limits` is a snapshot, or the reply for one volume.
 std::int64_t snapshots_left(const Json& limits, std::int64_t count) {
@@ -38,7 +42,8 @@ Output snapshot_info_failure(const Exchange& exchange) {
   return snapshot_failure({exchange.request, reply, exchange.xml}, "Snapshot info ");
 }
 
-void add_name_and_uuid(XmlDocument& xml, const char* element, const std::string& name, const std::string& uuid) {
+void add_name_and_uuid(XmlDocument& xml, const char* element, const std::string& name,
+                       const std::string& uuid) {
   xml.begin(element);
   xml.element("name", name);
   xml.element("uuid", uuid);
@@ -46,12 +51,14 @@ void add_name_and_uuid(XmlDocument& xml, const char* element, const std::string&
 }
 
 /// The output of a command that has changed one snapshot or volume.
-Output snapshot_done(const Exchange& exchange, const char* body, const char* element, std::string lines) {
+Output snapshot_done(const Exchange& exchange, const char* body, const char* element,
+                     std::string lines) {
   const Json& data = exchange.reply.data;
   XmlDocument xml;
   xml.begin_envelope(exchange.reply);
   xml.begin(body);
-  if (data.contains("volume_id")) add_name_and_uuid(xml, "volume", text(data, "volume"), text(data, "volume_id"));
+  if (data.contains("volume_id"))
+    add_name_and_uuid(xml, "volume", text(data, "volume"), text(data, "volume_id"));
   add_name_and_uuid(xml, element, text(data, "name"), text(data, "uuid"));
   Output output = exchange.xml ? document(xml.finish()) : success(std::move(lines));
   if (data.contains("warning")) output.err = fmt::format("Warning: {}\n", text(data, "warning"));
@@ -90,7 +97,8 @@ Output snapshot_delete_failure(const Exchange& exchange) {
   return document(xml.finish());
 }
 
-void add_origin(XmlDocument& xml, const std::string& volume, std::int64_t count, const Json& limits) {
+void add_origin(XmlDocument& xml, const std::string& volume, std::int64_t count,
+                const Json& limits) {
   xml.begin("originVolume");
   xml.element("name", volume);
   xml.element("snapCount", count);
@@ -139,7 +147,8 @@ std::string snapshot_text(const Json& snapshot, bool is_of_one_volume) {
     const std::string& volume = text(snapshot, "volume");
     const std::int64_t count = number(snapshot, "snapshot_count");
     add("Origin Volume name", volume);
-    lines += fmt::format("\tSnaps taken for {0}      : {1}\n\tSnaps available for {0}  : {2}\n", volume, count, snapshots_left(snapshot, count));
+    lines += fmt::format("\tSnaps taken for {0}      : {1}\n\tSnaps available for {0}  : {2}\n",
+                         volume, count, snapshots_left(snapshot, count));
   }
   for (const Json& device : list(snapshot, "devices")) add("Device", as_text(device));
   add("Status", activation_text(snapshot));
@@ -163,28 +172,41 @@ Output show_snapshot_create(const Exchange& exchange) {
   if (exchange.failed()) return snapshot_failure(exchange, "snapshot create");
   std::string lines;
   if (flag(exchange.request.args, "force"))
-    lines = "Warning: 'force' option is deprecated and should not be used in the future while creating snapshot. Snapshot create command will only execute if all the bricks used in creating the snapshot are online.\n";
-  lines += fmt::format("snapshot create: success: Snap {} created successfully\n", text(exchange.reply.data, "name"));
+    lines =
+        "Warning: 'force' option is deprecated and should not be used in the future while creating "
+        "snapshot. Snapshot create command will only execute if all the bricks used in creating "
+        "the snapshot are online.\n";
+  lines += fmt::format("snapshot create: success: Snap {} created successfully\n",
+                       text(exchange.reply.data, "name"));
   if (flag(exchange.reply.data, "is_at_soft_limit"))
-    lines += fmt::format("Warning: Soft-limit of volume ({}) is reached. Snapshot creation is not possible once hard-limit is reached.\n", text(exchange.request.args, "volname"));
+    lines += fmt::format(
+        "Warning: Soft-limit of volume ({}) is reached. Snapshot creation is not possible once "
+        "hard-limit is reached.\n",
+        text(exchange.request.args, "volname"));
   return snapshot_done(exchange, "snapCreate", "snapshot", lines);
 }
 
 Output show_snapshot_clone(const Exchange& exchange) {
   if (exchange.failed()) return snapshot_failure(exchange, "snapshot clone");
-  return snapshot_done(exchange, "CloneCreate", "volume", fmt::format("snapshot clone: success: Clone {} created successfully\n", text(exchange.reply.data, "name")));
+  return snapshot_done(exchange, "CloneCreate", "volume",
+                       fmt::format("snapshot clone: success: Clone {} created successfully\n",
+                                   text(exchange.reply.data, "name")));
 }
 
 Output show_snapshot_activate(const Exchange& exchange) {
   const bool is_on = flag(exchange.request.args, "is_on");
   const std::string verb = is_on ? "activate" : "deactivate";
   if (exchange.failed()) return snapshot_failure(exchange, "snapshot " + verb);
-  return snapshot_done(exchange, is_on ? "snapActivate" : "snapDeactivate", "snapshot", fmt::format("Snapshot {0}: {1}: Snap {0}d successfully\n", verb, text(exchange.reply.data, "name")));
+  return snapshot_done(exchange, is_on ? "snapActivate" : "snapDeactivate", "snapshot",
+                       fmt::format("Snapshot {0}: {1}: Snap {0}d successfully\n", verb,
+                                   text(exchange.reply.data, "name")));
 }
 
 Output show_snapshot_restore(const Exchange& exchange) {
   if (exchange.failed()) return snapshot_failure(exchange, "snapshot restore");
-  return snapshot_done(exchange, "snapRestore", "snapshot", fmt::format("Snapshot restore: {}: Snap restored successfully\n", text(exchange.reply.data, "name")));
+  return snapshot_done(exchange, "snapRestore", "snapshot",
+                       fmt::format("Snapshot restore: {}: Snap restored successfully\n",
+                                   text(exchange.reply.data, "name")));
 }
 
 Output show_snapshot_status(const Exchange& exchange) {
@@ -196,13 +218,15 @@ Output show_snapshot_status(const Exchange& exchange) {
   xml.begin("snapshots");
   std::string lines(snapshots.empty() ? no_snapshots : "");
   for (const Json& one : snapshots) {
-    lines += fmt::format("\nSnap Name : {}\nSnap UUID : {}\n", text(one, "name"), text(one, "uuid"));
+    lines +=
+        fmt::format("\nSnap Name : {}\nSnap UUID : {}\n", text(one, "name"), text(one, "uuid"));
     xml.begin("snapshot");
     for (const char* name : {"name", "uuid"}) xml.element(name, text(one, name));
     xml.element("volCount", 1);
     xml.begin("volume");
     xml.element("brickCount", std::ssize(list(one, "bricks")));
-    for (const Json& brick : list(one, "bricks")) lines += add_snapshot_brick(xml, brick, flag(one, "is_active"));
+    for (const Json& brick : list(one, "bricks"))
+      lines += add_snapshot_brick(xml, brick, flag(one, "is_active"));
     xml.end();
     xml.end();
   }
@@ -232,8 +256,9 @@ Output show_snapshot_info(const Exchange& exchange) {
   const Json& snapshots = list(exchange.reply.data, "snapshots");
   std::string lines(snapshots.empty() ? no_snapshots : "");
   if (!volume.empty())
-    lines = fmt::format("{:<26}: {}\n{:<26}: {}\n{:<26}: {}\n", "Volume Name", volume, "Snaps Taken",
-                        snapshots.size(), "Snaps Available", snapshots_left(exchange.reply.data, std::ssize(snapshots)));
+    lines = fmt::format("{:<26}: {}\n{:<26}: {}\n{:<26}: {}\n", "Volume Name", volume,
+                        "Snaps Taken", snapshots.size(), "Snaps Available",
+                        snapshots_left(exchange.reply.data, std::ssize(snapshots)));
   for (const Json& one : snapshots) lines += snapshot_text(one, !volume.empty());
   return success(lines);
 }

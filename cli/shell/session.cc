@@ -68,7 +68,8 @@ int Session::execute(const Command& command, Args args, const Words& words) {
   request->command = fmt::format("{}", fmt::join(words, " "));
   Result<Reply> reply = call(*request);
   try {
-    if (reply && reply->op_ret == 0 && command.await != nullptr) reply = command.await(*this, *reply);
+    if (reply && reply->op_ret == 0 && command.await != nullptr)
+      reply = command.await(*this, *reply);
     if (!reply) return report_no_answer(command, reply.error());
     Output shown = command.show(
         {*request, *reply, options_.xml || options_.json, console_.shows_on_terminal()});

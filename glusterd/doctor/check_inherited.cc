@@ -73,10 +73,11 @@ void check_inherited_features(const ClusterState& state, const VolumeRecord& rec
         topic,
         fmt::format("volume {} has LVM snapshots, which Ashlar lists but does not serve: {}",
                     volume.name, count->second),
-        state.snapshot_catalog.of(volume.name).empty() ?
-        fmt::format(
-            "Copy what you need from them. 'gluster snapshot delete volume {}' deletes them",
-            volume.name) : "Copy what you need from them, and delete each of them by its name");
+        state.snapshot_catalog.of(volume.name).empty()
+            ? fmt::format(
+                  "Copy what you need from them. 'gluster snapshot delete volume {}' deletes them",
+                  volume.name)
+            : "Copy what you need from them, and delete each of them by its name");
   for (const Brick& brick : volume.bricks) check_snapshot_mount(record, brick, topic, findings);
 }
 

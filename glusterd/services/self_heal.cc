@@ -99,7 +99,8 @@ void SelfHeal::reconcile() {
   is_first_pass_ = false;
   for (const auto& [name, daemon] : daemons_)
     if (restarts_all || std::ranges::find(wanted, name) == wanted.end() ||
-        daemon.volume_id != cluster_.state().find(name)->volume.id) others.push_back(name);
+        daemon.volume_id != cluster_.state().find(name)->volume.id)
+      others.push_back(name);
   parallel(others, [this](const std::string& name) {
     const std::shared_ptr<ServiceProcess> process = daemons_.at(name).process;
     process->stop();

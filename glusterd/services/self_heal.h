@@ -65,7 +65,7 @@ class SelfHeal {
     std::shared_ptr<ServiceProcess> process;  // a request may outlive this entry
     Nanos started = Nanos{};                  // the time of the last start attempt
     Nanos interval = Nanos{};                 // until the next attempt; zero: at once
-    Gfid volume_id = {};  // the process serves no volume with another id
+    Gfid volume_id = {};                      // the process serves no volume with another id
   };
   bool is_wanted(const Volume& volume) const;
   Daemon& daemon_of(const std::string& volume);

@@ -114,7 +114,8 @@ Outcome<Void> SnapshotBrickWork::restore(const Snapshot& snapshot, const Brick& 
 Outcome<Void> SnapshotBrickWork::remove(const Snapshot& snapshot, const Brick& brick) {
   processes_.stop(snapshot);
   // A brick that is not running does not capture.
-  const Result<nlohmann::json> aborted = nodes_.send_local(snapshot, brick, capture::requests::abort);
+  const Result<nlohmann::json> aborted =
+      nodes_.send_local(snapshot, brick, capture::requests::abort);
   if (!aborted && aborted.error() != Errno::notconn) return refuse(aborted.error());
   Brick copy = brick;
   copy.path = snapshot_directory(snapshot, brick);
@@ -127,7 +128,8 @@ Outcome<Void> SnapshotBrickWork::remove(const Snapshot& snapshot, const Brick& b
       return refuse(fmt::format("{} is not a brick; check that its disk is mounted", brick.path));
     if (const Result<Void> removed = capture::remove_copy(copy.path); !removed) {
       if (must_exist) return refuse(removed.error());
-      log_.warning("cannot remove {} from a former brick: {}", copy.path, describe(removed.error()));
+      log_.warning("cannot remove {} from a former brick: {}", copy.path,
+                   describe(removed.error()));
     }
     std::error_code ignored;  // a snapshot that was never active has neither
     std::filesystem::remove(names.log_file, ignored);

@@ -34,8 +34,8 @@ Outcome<Gfid> SnapshotCaptures::begin(Snapshot snapshot) {
   const BeginSnapshot command{std::move(snapshot)};
   TRY(const ClusterState next, cluster_.preview(command));
   TRY_VOID(nodes_.check_ready(*next.snapshot_catalog.find(id)));
-  std::erase_if(
-      jobs_, [&](const auto& job) { return job.second.ended < lane_.now() - outcome_lifetime; });
+  std::erase_if(jobs_,
+                [&](const auto& job) { return job.second.ended < lane_.now() - outcome_lifetime; });
   jobs_[id] = {};  // before the commit, or the capture would look orphaned
   const Outcome<Change> begun = cluster_.commit(command);
   const Snapshot* record = cluster_.state().snapshot_catalog.find(id);
@@ -97,8 +97,9 @@ Outcome<SnapshotCaptures::Progress> SnapshotCaptures::await(const Gfid& id) {
                     lane_.now() + std::chrono::seconds(1));
   const auto job = jobs_.find(id);
   if (job == jobs_.end())
-    return refuse("glusterd was restarted during the command; 'gluster snapshot list' and 'gluster "
-                  "volume list' show whether it was completed");
+    return refuse(
+        "glusterd was restarted during the command; 'gluster snapshot list' and 'gluster "
+        "volume list' show whether it was completed");
   if (const std::optional<CommandError>& failure = job->second.failure)
     return std::unexpected(*failure);
   return job->second.progress;
@@ -121,8 +122,9 @@ void SnapshotCaptures::reconcile() {
     const std::vector<Brick> reachable = bricks_.reachable_bricks(record->volume);
     if (reachable.empty() || !bricks_.is_local(reachable.front())) continue;
     attempts_[name].next = never;
-    nursery_.spawn(
-        [this, volume = name, interval_s = schedule.interval_s] { run_schedule(volume, interval_s); });
+    nursery_.spawn([this, volume = name, interval_s = schedule.interval_s] {
+      run_schedule(volume, interval_s);
+    });
   }
 }
 

@@ -110,10 +110,10 @@ Outcome<Json> SnapshotNodes::serve_check(const Json& args) {
     if (source ? processes_.status(*source, brick).process != nullptr
                : bricks_.is_online(name, brick))
       continue;
-    return refuse(fmt::format("brick {} is not running; see 'gluster {} status {}'",
-                              brick_name(brick), source ? "snapshot" : "volume",
-                              source ? source->name : name),
-                  cli_protocol::op_errno::brick_down);
+    return refuse(
+        fmt::format("brick {} is not running; see 'gluster {} status {}'", brick_name(brick),
+                    source ? "snapshot" : "volume", source ? source->name : name),
+        cli_protocol::op_errno::brick_down);
   }
   if (source != nullptr) return Json::object();
   rebalances_.refresh(name);

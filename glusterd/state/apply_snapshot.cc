@@ -226,9 +226,9 @@ Outcome<Change> apply_command(ClusterState& state, const ActivateSnapshot& comma
                               command.name, snapshot->origin.name),
                   EINVAL);
   if (snapshot->is_activated == command.is_on)
-    return refuse(fmt::format("Snapshot {} is already {}activated.", command.name,
-                              command.is_on ? "" : "de"),
-                  EINVAL);
+    return refuse(
+        fmt::format("Snapshot {} is already {}activated.", command.name, command.is_on ? "" : "de"),
+        EINVAL);
   snapshot->is_activated = command.is_on;
   return Change{.snapshots = true};
 }
@@ -243,13 +243,15 @@ Outcome<Change> apply_command(ClusterState& state, const RestoreSnapshot& comman
                               volume.name),
                   code::volume_running);
   if (!has_same_bricks(volume, snapshot->origin))
-    return refuse(fmt::format("the bricks of volume {} have changed since snapshot {} was taken. "
-                              "Activate and mount the snapshot, and copy its files",
-                              volume.name, command.name));
+    return refuse(
+        fmt::format("the bricks of volume {} have changed since snapshot {} was taken. "
+                    "Activate and mount the snapshot, and copy its files",
+                    volume.name, command.name));
   if (std::ranges::any_of(volume.bricks, &Brick::is_decommissioned))
-    return refuse(fmt::format("bricks are being removed from volume {}; run 'gluster volume "
-                              "remove-brick' with 'stop' first",
-                              volume.name));
+    return refuse(
+        fmt::format("bricks are being removed from volume {}; run 'gluster volume "
+                    "remove-brick' with 'stop' first",
+                    volume.name));
   if (const Snapshot* open = unfinished_capture(state, volume.name))
     return refuse(fmt::format("{} is still being created; try again when it has ended", open->name),
                   code::another_transaction);
@@ -325,9 +327,10 @@ Outcome<Void> check_has_no_snapshots(const ClusterState& state, const Volume& vo
                     volume.name, count));
   for (const auto& [name, other] : state.volumes)
     if (!other.volume.parent.empty() && is_stored_in(other.volume, volume))
-      return refuse(fmt::format("the bricks of volume {} contain those of its clone {}. Delete the "
-                                "clone first, or move its bricks",
-                                volume.name, name));
+      return refuse(
+          fmt::format("the bricks of volume {} contain those of its clone {}. Delete the "
+                      "clone first, or move its bricks",
+                      volume.name, name));
   return Void{};
 }
 

@@ -151,8 +151,10 @@ struct ResetUuid {
 
 using Command =
     std::variant<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks,
-                 Decommission, ReplaceBrick, RemoveThinArbiter, DeleteSnapshot, BeginSnapshot, FinishSnapshot, FinishClone, EndCapture, DropSnapshot, ActivateSnapshot, RestoreSnapshot, FinishSnapshotBricks, ConfigureSnapshots, ScheduleSnapshots, SetOptions,
-                 ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume, ResetUuid,
-                 SetBitrot, SwitchQuota, SetQuotaLimits>;
+                 Decommission, ReplaceBrick, RemoveThinArbiter, DeleteSnapshot, BeginSnapshot,
+                 FinishSnapshot, FinishClone, EndCapture, DropSnapshot, ActivateSnapshot,
+                 RestoreSnapshot, FinishSnapshotBricks, ConfigureSnapshots, ScheduleSnapshots,
+                 SetOptions, ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume,
+                 ResetUuid, SetBitrot, SwitchQuota, SetQuotaLimits>;
 
 }  // namespace ashlar::glusterd

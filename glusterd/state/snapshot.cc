@@ -44,9 +44,9 @@ bool applies_to_snapshots(const std::string& key) {
                                            "storage.gfid2path",
                                            "transport."};
   // A snapshot must heal itself, and may have another replica count than its volume has now.
-  constexpr std::string_view exceptions[] = {
-      "cluster.disperse-self-heal-daemon", "cluster.granular-entry-heal", "cluster.quorum-",
-      "cluster.self-heal-daemon"};
+  constexpr std::string_view exceptions[] = {"cluster.disperse-self-heal-daemon",
+                                             "cluster.granular-entry-heal", "cluster.quorum-",
+                                             "cluster.self-heal-daemon"};
   const auto matches = [&](std::string_view prefix) { return key.starts_with(prefix); };
   return std::ranges::any_of(prefixes, matches) && std::ranges::none_of(exceptions, matches);
 }

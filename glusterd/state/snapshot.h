@@ -59,7 +59,9 @@ struct SnapshotSchedule {
   std::int64_t last_run_s = 0;
 
   /// Whether the interval that contains `time_s` still lacks its snapshot.
-  bool is_due(std::int64_t time_s) const { return interval_s > 0 && time_s / interval_s > last_run_s / interval_s; }
+  bool is_due(std::int64_t time_s) const {
+    return interval_s > 0 && time_s / interval_s > last_run_s / interval_s;
+  }
   friend bool operator==(const SnapshotSchedule&, const SnapshotSchedule&) = default;
 };
 

@@ -41,8 +41,13 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ReplaceBrick, volume, source, ta
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RemoveThinArbiter, volume)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(DeleteSnapshot, volume, name)
 NLOHMANN_JSON_SERIALIZE_ENUM(SnapshotPhase, {{SnapshotPhase::complete, "complete"},
- {SnapshotPhase::capturing, "capturing"}, {SnapshotPhase::restoring, "restoring"}, {SnapshotPhase::deleting, "deleting"}})
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Snapshot, name, id, description, created_s, origin, is_sharded, is_scheduled, is_activated, phase, coordinator, clone_of, pending_bricks, id_before_restore, id_after_restore)
+                                             {SnapshotPhase::capturing, "capturing"},
+                                             {SnapshotPhase::restoring, "restoring"},
+                                             {SnapshotPhase::deleting, "deleting"}})
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Snapshot, name, id, description, created_s, origin,
+                                                is_sharded, is_scheduled, is_activated, phase,
+                                                coordinator, clone_of, pending_bricks,
+                                                id_before_restore, id_after_restore)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SnapshotSchedule, interval_s, keep, last_run_s)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SnapshotCatalog, list, schedules)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BeginSnapshot, snapshot)
@@ -76,10 +81,16 @@ using Json = nlohmann::json;
 
 // The names under which journals store commands, in the order of Command's alternatives.
 constexpr std::array<std::string_view, std::variant_size_v<Command>> command_names = {
-    "create-volume", "start-volume",  "stop-volume",    "delete-volume",        "add-bricks",
-    "remove-bricks", "decommission",  "replace-brick",  "remove-thin-arbiter",  "delete-snapshot", "begin-snapshot", "finish-snapshot", "finish-clone", "end-capture", "drop-snapshot", "activate-snapshot", "restore-snapshot", "finish-snapshot-bricks", "configure-snapshots", "schedule-snapshots", 
-    "set-options",   "reset-options", "profile-volume", "switch-granular-heal", "barrier-volume",
-    "reset-uuid",    "set-bitrot",    "switch-quota",   "set-quota-limits"};
+    "create-volume",       "start-volume",       "stop-volume",
+    "delete-volume",       "add-bricks",         "remove-bricks",
+    "decommission",        "replace-brick",      "remove-thin-arbiter",
+    "delete-snapshot",     "begin-snapshot",     "finish-snapshot",
+    "finish-clone",        "end-capture",        "drop-snapshot",
+    "activate-snapshot",   "restore-snapshot",   "finish-snapshot-bricks",
+    "configure-snapshots", "schedule-snapshots", "set-options",
+    "reset-options",       "profile-volume",     "switch-granular-heal",
+    "barrier-volume",      "reset-uuid",         "set-bitrot",
+    "switch-quota",        "set-quota-limits"};
 static_assert(!command_names.back().empty(), "each command has a name");
 
 template <std::size_t index = 0>
@@ -107,7 +118,8 @@ struct Common {
   SnapshotCatalog snapshot_catalog;
 };
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Common, op_version, volumes, options,
-                                                options_version, snapshots, deleted_snapshots, snapshot_catalog)
+                                                options_version, snapshots, deleted_snapshots,
+                                                snapshot_catalog)
 
 }  // namespace
 
@@ -142,7 +154,7 @@ std::string encode(const ClusterState& state) {
                               .options_version = state.options_version,
                               .snapshots = state.snapshots,
                               .deleted_snapshots = state.deleted_snapshots,
- .snapshot_catalog = state.snapshot_catalog});
+                              .snapshot_catalog = state.snapshot_catalog});
 }
 
 Result<Void> decode(std::string_view text, ClusterState& state) {

@@ -47,7 +47,8 @@ Change Cluster::difference_to(const ClusterState& next) const {
               state_.options != next.options || state_.options_version != next.options_version,
           .identity = state_.op_version != next.op_version || state_.node != next.node,
           .peers = state_.peers != next.peers,
-          .snapshots = state_.deleted_snapshots != next.deleted_snapshots || state_.snapshot_catalog != next.snapshot_catalog,
+          .snapshots = state_.deleted_snapshots != next.deleted_snapshots ||
+                       state_.snapshot_catalog != next.snapshot_catalog,
           .is_from_pool = true};
 }
 

@@ -5,7 +5,6 @@ import json
 import os
 import re
 import shlex
-import signal
 from pathlib import Path
 
 from e2e.monitoring_test import metrics
@@ -177,9 +176,7 @@ def test_three_nodes_take_one_scheduled_snapshot_per_interval(box):
 
 
 def test_metrics_count_snapshots(box):
-    node = box.node(glusterd=False)
-    node.start_glusterd(["--metrics-port", "9713"])
+    node = box.node()
     take(Volume.create(node), "s", activate=True)
     found = metrics(node)
     assert list(found["ashlar_snapshots"].values()) == list(found["ashlar_snapshots_active"].values()) == [1]
-    node.kill_glusterd(signal.SIGTERM)

@@ -62,10 +62,10 @@ Outcome<Void> await_serving(Services& services, const Snapshot& snapshot) {
   });
   for (std::size_t i = 0; i < status.size(); ++i)
     if (status[i].pid <= 0)
-      return refuse(fmt::format("brick {} has not started: {}",
-                                brick_name(snapshot.origin.bricks[i]),
-                                status[i].failure.empty() ? "timed out" : status[i].failure),
-                    cli_protocol::op_errno::brick_down);
+      return refuse(
+          fmt::format("brick {} has not started: {}", brick_name(snapshot.origin.bricks[i]),
+                      status[i].failure.empty() ? "timed out" : status[i].failure),
+          cli_protocol::op_errno::brick_down);
   poll_until(services, std::chrono::seconds(20),
              [&] { return all([](const auto& one) { return !one.is_healing; }); });
   return Void{};
@@ -203,9 +203,10 @@ Outcome<Json> restore_snapshot(Services& services, const Fields& fields) {
   const std::vector<SnapshotBrickStatus> status = services.snapshots.nodes.status(snapshot);
   for (std::size_t i = 0; i < status.size(); ++i)
     if (status[i].is_reachable && !status[i].exists)
-      return refuse(fmt::format("brick {} does not have the snapshot. If its disk was replaced, "
-                                "activate the snapshot with 'force', mount it, and copy its files",
-                                brick_name(snapshot.origin.bricks[i])));
+      return refuse(
+          fmt::format("brick {} does not have the snapshot. If its disk was replaced, "
+                      "activate the snapshot with 'force', mount it, and copy its files",
+                      brick_name(snapshot.origin.bricks[i])));
   TRY_VOID(services.cluster.commit(command));
   Json reply = {{"name", snapshot.name},
                 {"uuid", snapshot.id.text()},

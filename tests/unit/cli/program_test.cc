@@ -178,7 +178,9 @@ TEST(Help, HasThePatternsOfGlusterfs) {
   all.insert(all.end(), quota.begin(), quota.end());
   all.insert(all.end(), volume.begin(), volume.end());
   all.emplace_back("volume bitrot <VOLNAME> accept <PATH>");
-  const std::string schedule = "snapshot schedule [<volname> [off | every <interval> keep {last|hourly|daily|weekly|monthly} <count> ...]]";
+  const std::string schedule =
+      "snapshot schedule [<volname> [off | every <interval> keep "
+      "{last|hourly|daily|weekly|monthly} <count> ...]]";
   all.push_back(schedule);
   all.insert(all.end(), global.begin(), global.end());
   expect_help_syntax("help-all.txt", all);

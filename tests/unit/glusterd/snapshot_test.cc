@@ -48,7 +48,9 @@ ClusterState with_snapshot_s1() {
 TEST(SnapshotSchedule, KeepsTheRightSnapshotsOverSixtyDays) {
   constexpr std::int64_t hour = 3600, day = 24 * hour, monday = 1767571200;  // 2026-01-05
   ClusterState state = with_snapshot_s1();
-  must(state, ScheduleSnapshots{"rep3", {.interval_s = hour, .keep = {{"hourly", 24}, {"daily", 7}, {"weekly", 4}}}});
+  must(state,
+       ScheduleSnapshots{
+           "rep3", {.interval_s = hour, .keep = {{"hourly", 24}, {"daily", 7}, {"weekly", 4}}}});
   for (std::int64_t time_s = monday; time_s < monday + 60 * day; time_s += hour) {
     must(state, begin_at(time_s, true));
     // Two more nodes try, during the capture and after it.
