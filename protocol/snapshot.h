@@ -18,6 +18,8 @@ namespace ashlar::capture {
 inline constexpr std::string_view snapshots_directory = "snaps", clones_directory = "clones";
 /// A copy has this suffix until it is complete and synced.
 inline constexpr std::string_view unfinished_suffix = ".part";
+/// On .glusterfs: the ID of the snapshot of the last complete restore, as text.
+inline constexpr const char* restored_xattr = "trusted.ashlar.restored-from";
 
 inline std::string snapshot_path(const std::string& brick, const Gfid& id) {
   return brick + "/.glusterfs/" + std::string(snapshots_directory) + '/' + id.text();
@@ -35,7 +37,7 @@ inline std::string clone_path(const std::string& brick, const Gfid& id) {
 ///
 /// | request | further fields          | effect                                               |
 /// |---------|-------------------------|------------------------------------------------------|
-/// | prepare | volume_id, is_redundant | creates the empty copy, which gets this volume ID    |
+/// | prepare | volume_id, is_redundant | creates the empty copy                               |
 /// | pause   |                         | holds back changes, and waits for those in progress  |
 /// | resume  |                         | lets changes continue, and begins to copy            |
 /// | status  |                         | none                                                 |
@@ -43,7 +45,8 @@ inline std::string clone_path(const std::string& brick, const Gfid& id) {
 ///
 /// Every reply has `state`, `error` (the cause, if the state is `failed`), `files` and `bytes`
 /// (copied so far) and `files_estimate`. `is_redundant` is true on replicated and dispersed
-/// volumes, whose bricks refuse while they are unverified.
+/// volumes, whose bricks refuse while they are unverified. Without `volume_id` the copy has the
+/// brick's. `abort` returns when nothing is added to the copy any more; a finished copy stays.
 ///
 /// A clone is the capture of the bricks of an active snapshot, with a clone_path() as `directory`.
 inline constexpr const char* action = "snapshot";

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <string>
-#include <vector>
 
 #include "core/gfid.h"
 #include "core/result.h"
@@ -16,14 +15,13 @@ namespace ashlar::capture {
 /// serve it.
 Result<Void> remove_copy(const std::string& path);
 
-/// Removes the brick's snapshots other than `kept`, finished or not, and the data that restores
-/// have replaced. `kept` must include a snapshot that the brick has yet to be restored from.
-Result<Void> remove_leftovers(const std::string& brick, const std::vector<Gfid>& kept);
+/// Removes the old content that restore_brick() has set aside.
+Result<Void> remove_replaced(const std::string& brick);
 
 /// Replaces the content of the brick with the snapshot, which ceases to exist. The brick keeps its
-/// volume ID, its other snapshots and its clones. Neither may be served meanwhile, and the brick
-/// must not start until this has succeeded. Once it has, further calls with the same `id` do
-/// nothing. The old content takes space until remove_leftovers().
+/// volume ID, its other snapshots and its clones, which may stay in use. The brick and this
+/// snapshot must be stopped until this has succeeded. Once it has, further calls with the same `id` do
+/// nothing. The old content takes space until remove_replaced().
 /// cost    one rename for each entry of the two root directories, and a few syncs
 /// errors  noent: the brick does not have the snapshot, and is unchanged
 Result<Void> restore_brick(const std::string& brick, const Gfid& id);

@@ -14,6 +14,7 @@
 #include "glusterfsd/admin/heal_ops.h"
 #include "glusterfsd/admin/quota_ops.h"
 #include "glusterfsd/admin/rebalance_ops.h"
+#include "glusterfsd/admin/snapshot_ops.h"
 
 namespace ashlar {
 namespace {
@@ -130,6 +131,7 @@ Result<Json> BrickOps::operate(Graph& graph, const Json& question) {
     return Json{{"cleared", std::move(cleared)}};
   }
   if (question.at("action") == "quota") return answer_quota_question(graph, question);
+  if (question.at("action") == "snapshot") return answer_snapshot_question(graph, question);
   if (question.at("action") == "blame") {
     TRY_VOID(blame_replicas(graph, question.at("counters"), question.at("is_granular")));
     return Json{{"has_noted", true}};

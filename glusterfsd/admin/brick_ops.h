@@ -27,6 +27,7 @@ namespace ashlar {
 /// | brick_operation | action barrier: is_up; replies once it is in effect |
 /// | brick_operation | action clear-locks: path, kind, type, opts |
 /// | brick_operation | action quota: request; see quota_ops.h |
+/// | brick_operation | action snapshot: see protocol/snapshot.h |
 /// | brick_operation | action blame: counters, is_granular; the reply has `has_noted` |
 class BrickOps final : private Program {
  public:

@@ -27,7 +27,8 @@ ROOT = HERE.parent.parent
 # "volume: disperse3-disks", and another number of seeds on the next line, as "seeds: 60".
 VOLUMES = {"replicate": ("replica3", 150), "distribute": ("distribute", 400), "disperse": ("disperse3", 400),
            "shard": ("shard", 150), "glusterd": ("pool", 60), "index": ("replica3+redundancy", 60),
-           "delegations": ("replica3-read", 60), "core": ("distribute+durability", 60)}
+           "delegations": ("replica3-read", 60), "core": ("distribute+durability", 60),
+           "posix": ("capture", 60)}
 CLUSTER_SIM, POOL_SIM = "tests/sim/cluster_sim", "tests/sim/pool/pool_sim"
 CORE = "core/libashlar-core.so"
 
@@ -130,6 +131,8 @@ def simulation(build, mutant, volume):
     """The command that runs seeds of it, without the seeds."""
     if volume == "pool":
         return [mutant or build / POOL_SIM, "--commands", "300"]
+    if volume == "capture":
+        return [build / "tests/sim/capture/capture_sim", "--gtest_fail_fast"]
     return [build / CLUSTER_SIM, "--volume", volume, "--until-failure"]
 
 

@@ -8,6 +8,7 @@
 #include "core/connected_client.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/index_keys.h"
+#include "protocol/snapshot.h"
 #include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {
@@ -64,13 +65,16 @@ Xattrop index_refresh_op(const InodePtr& inode) {
 
 }  // namespace
 
-/// Appends the xattrops for the locks that the client holds on the inode.
-void Locks::add_abandoned(const InodeLocks& locks, const ClientPtr& client,
+/// Appends the xattrops for the locks that the client, or else any client, holds on the inode.
+void Locks::add_abandoned(const InodeLocks& locks, const std::optional<ClientPtr>& client,
                           std::vector<Xattrop>& xattrops) const {
+  const auto is_gone = [&](const Holder& holder) {
+    return !client || is_same_client(holder.client, *client);
+  };
   const InodePtr inode(&locks.inode);
   for (const RangeDomain& domain : locks.range_domains)
     for (const auto& lock : domain.granted) {
-      if (!is_same_client(lock.holder.client, client)) continue;
+      if (!is_gone(lock.holder)) continue;
       if (is_of_replicate(domain.name))
         xattrops.push_back(lock.extent.range.start == metadata_start ? afr_dirty_op(inode, 1)
                                                                      : index_refresh_op(inode));
@@ -78,7 +82,7 @@ void Locks::add_abandoned(const InodeLocks& locks, const ClientPtr& client,
     }
   for (const NameDomain& domain : locks.name_domains)
     for (const auto& lock : domain.granted) {
-      if (!is_same_client(lock.holder.client, client) || !is_of_replicate(domain.name)) continue;
+      if (!is_gone(lock.holder) || !is_of_replicate(domain.name)) continue;
       if (!lock.extent.name.empty())
         xattrops.push_back(entry_dirty_op(inode, lock.extent.name));
       else
@@ -109,8 +113,8 @@ void Locks::flag_abandoned(std::vector<Xattrop> xattrops) {
   Xlator* top = this;
   while (!top->parents().empty() && !dynamic_cast<ClientSource*>(top->parents().front()))
     top = top->parents().front();
-  nursery_.spawn([this, top, xattrops = std::move(xattrops)]() mutable {
-    for (Xattrop& op : xattrops) {
+  nursery_.spawn([this, top, batch = flagging_.insert(flagging_.end(), std::move(xattrops))] {
+    for (Xattrop op : *batch) {
       Call call = own_call();
       const Result<Xattrop::Reply> flagged = top->fop(call, op);
       if (!flagged && flagged.error() != Errno::noent && flagged.error() != Errno::stale)
@@ -119,7 +123,36 @@ void Locks::flag_abandoned(std::vector<Xattrop> xattrops) {
             "run \"gluster volume heal VOLNAME full\"",
             op.loc.gfid().text(), ashlar::describe(flagged.error()));
     }
+    flagging_.erase(batch);
   });
+}
+
+/// A snapshot is the brick after the death of all its clients. A change that another brick has
+/// paused and this one has made keeps its lock here until the pause begins. One that is paused here
+/// may get its lock until the pause ends.
+Result<Ipc::Reply> Locks::fop(Call& call, Ipc& op) {
+  if (op.op != capture::control_ipc || call.client) return next(call, op);
+  const std::string request(op.xdata.get_text(capture::fields::request).value_or(""));
+  if (request == capture::requests::resume) TRY_VOID(flag_in_copy());
+  TRY(Ipc::Reply reply, next(call, op));
+  if (request == capture::requests::pause) TRY_VOID(flag_in_copy());
+  return reply;
+}
+
+Result<Void> Locks::flag_in_copy() {
+  std::vector<Xattrop> xattrops;
+  for (const std::vector<Xattrop>& batch : flagging_)
+    xattrops.insert(xattrops.end(), batch.begin(), batch.end());
+  for (const InodePtr& inode : locked_) add_abandoned(*find_locks(*inode), std::nullopt, xattrops);
+  for (Xattrop& xattrop : xattrops) {
+    Ipc op{.op = capture::mark_ipc, .xdata = std::move(xattrop.dict)};
+    op.xdata.set_gfid(capture::fields::gfid, xattrop.loc.gfid());
+    if (const auto name = xattrop.xdata.get_text(index_keys::entry_create))
+      op.xdata.set_text(capture::fields::changed_name, std::string(*name));
+    Call call = own_call();
+    TRY_VOID(next(call, op));
+  }
+  return Void{};
 }
 
 }  // namespace ashlar::locks

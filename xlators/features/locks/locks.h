@@ -73,6 +73,8 @@ class Locks final : public EveryFopXlator<Locks> {
   Result<Removexattr::Reply> fop(Call& call, Removexattr& op) override;
   Result<Fremovexattr::Reply> fop(Call& call, Fremovexattr& op) override;
 
+  Result<Ipc::Reply> fop(Call& call, Ipc& op) override;
+
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
     if constexpr (AnyOf<F, Rename, Link>) record_name_change(call, op.to);
@@ -135,9 +137,11 @@ class Locks final : public EveryFopXlator<Locks> {
   // Changes that disconnected clients left incomplete, abandoned.cc
 
   void record_name_change(const Call& call, const Loc& name);
-  void add_abandoned(const InodeLocks& locks, const ClientPtr& client,
+  void add_abandoned(const InodeLocks& locks, const std::optional<ClientPtr>& client,
                      std::vector<Xattrop>& xattrops) const;
   void flag_abandoned(std::vector<Xattrop> xattrops);
+  /// Tells the capture of a snapshot what it must flag in its copy. Suspends.
+  Result<Void> flag_in_copy();
 
   // Contention notices and revocation, contention.cc
 
@@ -250,7 +254,8 @@ class Locks final : public EveryFopXlator<Locks> {
 
   Options options_;
   Mandatory mode_ = Mandatory::off;
-  std::list<InodePtr> locked_;  ///< Inodes that have locks.
+  std::list<InodePtr> locked_;                ///< Inodes that have locks.
+  std::list<std::vector<Xattrop>> flagging_;  ///< What flag_abandoned() is sending.
   ClientLockCounts range_lock_counts_;
   bool revoker_runs_ = false;
   Nanos grace_ends_{0};

@@ -1,7 +1,12 @@
-// What all fops have in common: admission, synchronous writes, and the logging of disk errors.
+// What all fops have in common: admission, snapshots, synchronous writes, and the logging of disk
+// errors.
 #include <fcntl.h>
 
+#include <memory>
+#include <optional>
+
 #include "xlators/storage/posix/posix.h"
+#include "xlators/storage/posix/snapshots/capture.h"
 
 namespace ashlar::posix {
 namespace {
@@ -62,7 +67,7 @@ Result<typename F::Reply> Posix::every(Call& call, F& op) {
 template <class F>
 Result<typename F::Reply> Posix::serve_and_sync(Call& call, F& op) {
   if constexpr (ChangesData<F>) record_writer(call, changed_fd(op));
-  Result<typename F::Reply> reply = serve(call, op);
+  Result<typename F::Reply> reply = serve_change(call, op);
   // A sync that ran meanwhile has removed the writer, but may not have covered this change.
   if constexpr (ChangesData<F>) record_writer(call, changed_fd(op));
   if constexpr (ChangesData<F> || std::same_as<F, Fsetxattr>) {
@@ -72,6 +77,45 @@ Result<typename F::Reply> Posix::serve_and_sync(Call& call, F& op) {
     }
   }
   return reply;
+}
+
+template <class F>
+Result<typename F::Reply> Posix::serve_change(Call& call, F& op) {
+  if constexpr (InodeWrite<F> || EntryWrite<F> || AnyOf<F, Put, Open>) {
+    if constexpr (std::same_as<F, Open>)
+      if ((op.flags & O_TRUNC) == 0) return serve(call, op);
+    const Gate::Pass pass(changes_);
+    if (!capture_ || !capture_->holds_space()) return serve(call, op);
+    const std::shared_ptr<Capture> capture = capture_;
+    Result<typename F::Reply> reply = serve_during_capture(*capture, call, op);
+    if (reply || reply.error() != Errno::nospc ||
+        !offload_brief([&] { return capture->is_short_of_space(); }))
+      return reply;
+    capture->yield_space();
+    // An xattrop may have changed some of its counters.
+    if constexpr (AnyOf<F, Xattrop, Fxattrop>) return reply;
+    is_full_ = false;  // until the next check of the reserve, which follows at once
+    return serve(call, op);
+  } else {
+    return serve(call, op);
+  }
+}
+
+template <class F>
+Result<typename F::Reply> Posix::serve_during_capture(Capture& capture, Call& call, F& op) {
+  if (!capture.is_preserving()) return serve(call, op);
+  if constexpr (std::same_as<F, Link>) {
+    TRY(op.from.inode, inode_of(call, op.from));
+  } else if constexpr (LocFop<F> && !EntryWrite<F> && !std::same_as<F, Put>) {
+    TRY(op.loc.inode, inode_of(call, op.loc));
+  }
+  // This would remove a whole tree before it is copied. Only heal asks for it, and tries again.
+  if constexpr (std::same_as<F, Rmdir>)
+    if (op.xflags != 0) return raise(Errno::busy, "a snapshot is being taken");
+  capture.preserve(op);
+  std::optional<Gate::Pass> pass;
+  if constexpr (AnyOf<F, Rename, Rmdir>) pass.emplace(capture.moves());
+  return serve(call, op);
 }
 
 void Posix::record_writer(const Call& call, const FdPtr& fd) {

@@ -7,6 +7,7 @@
 #include "core/process.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/posix.h"
+#include "xlators/storage/posix/snapshots/capture.h"
 
 namespace ashlar::posix {
 namespace {
@@ -76,6 +77,7 @@ void Posix::start_background() {
 
 void Posix::fini() {
   if (!brick_) return;
+  if (capture_) capture_->abort();
   if (scrubber_) scrubber_->stop();
   flush_times();
   unflushed_.clear();

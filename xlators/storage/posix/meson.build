@@ -9,7 +9,9 @@ posix_sources = files(
   'entry/special.cc',
   'fragments/change_records.cc', 'fragments/fragment_sync.cc', 'fragments/last_change.cc', 'fragments/undo_logs.cc',
   'metadata/acl_text.cc', 'metadata/attributes.cc', 'metadata/getxattr.cc', 'metadata/mdata.cc', 'metadata/setxattr.cc',
-  'metadata/xattr_room.cc', 'metadata/xattrop.cc', 'metadata/xattrs.cc')
+  'metadata/xattr_room.cc', 'metadata/xattrop.cc', 'metadata/xattrs.cc',
+  'snapshots/brick_copy.cc', 'snapshots/capture.cc', 'snapshots/copier.cc', 'snapshots/crawl.cc',
+  'snapshots/heal_marks.cc')
 posix_deps = [core_dep, isal_dep, dependency('libxxhash'), dependency('libcrypto')]
 
 posix_lib = static_library('posix', posix_sources,

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "protocol/quota_keys.h"
+#include "xlators/storage/posix/snapshots/capture.h"
 
 namespace ashlar::posix {
 
@@ -146,6 +147,7 @@ LastNameRemoval::~LastNameRemoval() {
     posix_.clear_dying(*object_);
     return;
   }
+  if (posix_.capture_) posix_.capture_->record_removal(object_->gfid());
   posix_.fds_.drop(*object_);  // opened by another fop meanwhile
   if (!object_->is_unlinked) posix_.writeback_errors_.forget(object_->gfid());
 }
@@ -233,6 +235,7 @@ void Posix::add_fd_counts(const Dict& request, const Inode* inode, Dict& reply) 
 
 Result<Ipc::Reply> Posix::serve(Call& call, Ipc& op) {
   if (auto reply = serve_bitrot(call, op)) return *std::move(reply);
+  if (op.op == capture::control_ipc || op.op == capture::mark_ipc) return serve_capture(call, op);
   if (op.op == quota_keys::repairs_ipc) {
     Ipc::Reply reply;
     reply.xdata.set_int(quota_keys::repairs, brick_->repairs());

@@ -24,9 +24,11 @@
 #include "xlators/storage/posix/data/writeback_errors.h"
 #include "xlators/storage/posix/metadata/mdata.h"
 #include "xlators/storage/posix/options.h"
+#include "xlators/storage/posix/snapshots/gate.h"
 
 namespace ashlar::posix {
 
+class Capture;
 class Posix;
 
 /// The brick does not pass these flags to the kernel. It syncs after each change instead, so that
@@ -246,6 +248,11 @@ class Posix final : public EveryFopXlator<Posix> {
 
   template <class F>
   Result<typename F::Reply> serve_and_sync(Call& call, F& op);
+  /// Runs a fop that may change the brick, in step with the capture of a snapshot.
+  template <class F>
+  Result<typename F::Reply> serve_change(Call& call, F& op);
+  template <class F>
+  Result<typename F::Reply> serve_during_capture(Capture& capture, Call& call, F& op);
   void record_writer(const Call& call, const FdPtr& fd);
   void log_storage_error(std::string_view fop_name, const std::string& object,
                          const Error& error) const;
@@ -316,6 +323,9 @@ class Posix final : public EveryFopXlator<Posix> {
   Result<Fxattrop::Reply> serve(Call& call, Fxattrop& op);
   // posix.cc
   Result<Ipc::Reply> serve(Call& call, Ipc& op);
+  // snapshots/capture.cc
+  Result<Ipc::Reply> serve_capture(const Call& call, const Ipc& op);
+  Result<Void> begin_capture(const std::string& directory, const Dict& request);
   // checksums/requests.cc
   /// Returns nothing if the request is not about checksums.
   std::optional<Result<Ipc::Reply>> serve_bitrot(const Call& call, const Ipc& op);
@@ -414,6 +424,8 @@ class Posix final : public EveryFopXlator<Posix> {
   const Settings* settings_ = nullptr;
   std::unique_ptr<Brick> brick_;
   std::optional<Scrubber> scrubber_;
+  Gate changes_;
+  std::shared_ptr<Capture> capture_;  ///< The latest one.
   FdCache fds_{*this};
   std::vector<SharedFd> closing_;  ///< A fiber empties it while is_closer_running_.
   bool is_closer_running_ = false;

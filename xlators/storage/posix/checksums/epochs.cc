@@ -128,6 +128,14 @@ Errno Epochs::record_clean_stop() {
   return commit(std::move(record));
 }
 
+Errno Epochs::copy_to(int directory) {
+  const std::lock_guard turn(transition_);
+  if (!is_enabled_) return Errno::ok;
+  Record record = record_;
+  record.is_stopped = !has_failed_sync_;
+  return Epochs(directory).commit(std::move(record));
+}
+
 Stamp Epochs::current() const {
   const std::lock_guard lock(mutex_);
   return record_.current;

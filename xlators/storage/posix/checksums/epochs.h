@@ -58,6 +58,8 @@ class Epochs {
   Errno advance(bool is_synced);
   /// Call this after the last change and a sync of the file system.
   Errno record_clean_stop();
+  /// Writes the record for a copy of the brick, which is synced before it is used.
+  Errno copy_to(int directory);
 
   bool is_enabled() const { return is_enabled_; }
   /// True while a change is running that began before checksums were switched on.

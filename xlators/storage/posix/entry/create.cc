@@ -8,6 +8,7 @@
 #include "xlators/storage/posix/entry/entry.h"
 #include "xlators/storage/posix/metadata/xattr_room.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
+#include "xlators/storage/posix/snapshots/capture.h"
 
 namespace ashlar::posix {
 namespace {
@@ -198,6 +199,7 @@ Result<Create::Reply> Posix::create_existing(Call& call, Create& op) {
   TRY(Lookup::Reply found, serve(call, lookup));
   const InodePtr inode = inodes().intern(found.stat);
   Open open{.loc = Loc::of(inode), .flags = op.flags & ~(O_CREAT | O_EXCL)};
+  if (const auto capture = capture_; capture && (open.flags & O_TRUNC)) capture->preserve(open);
   TRY(Open::Reply opened, serve(call, open));
   Fstat fstat{.fd = opened.fd};
   TRY(Fstat::Reply now, serve(call, fstat));
@@ -315,6 +317,7 @@ Result<Put::Reply> Posix::serve(Call& call, Put& op) {
   Write write{.fd = created.fd, .offset = op.offset, .data = op.data};
   Fsetxattr set{.fd = created.fd, .dict = op.xattr};
   Fstat stat{.fd = created.fd};
+  if (const auto capture = capture_) capture->preserve(write);  // the file may have existed
   if (!op.data.empty()) TRY_VOID(serve(call, write));
   if (!op.xattr.empty()) TRY_VOID(serve(call, set));
   TRY(Fstat::Reply now, serve(call, stat));

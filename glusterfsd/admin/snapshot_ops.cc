@@ -1,0 +1,48 @@
+// Passes glusterd's requests about snapshots to features/locks and storage/posix.
+#include "glusterfsd/admin/snapshot_ops.h"
+
+#include <nlohmann/json.hpp>
+#include <string>
+
+#include "glusterfsd/admin/brick_files.h"
+#include "protocol/recovery_keys.h"
+#include "protocol/snapshot.h"
+
+namespace ashlar {
+namespace {
+
+/// A copy of an unverified brick would present changes that the brick has lost as complete.
+Result<Void> check_brick_verified(Graph& graph) {
+  Call call;
+  Getxattr op{.loc = Loc::of(graph.inodes().root()),
+              .name_ = std::string(recovery_keys::unverified_since.text)};
+  if (!brick_xlator(graph).fop(call, op)) return Void{};
+  return fail(Errno::again, "brick",
+              "the brick may have lost recent changes, and self-heal has not yet compared it with "
+              "its peers; try again when \"gluster volume heal VOLNAME info\" no longer says so");
+}
+
+}  // namespace
+
+Result<nlohmann::json> answer_snapshot_question(Graph& graph, const nlohmann::json& question) {
+  namespace fields = capture::fields;
+  if (question.at("request") == capture::requests::prepare && question.value("is_redundant", false))
+    TRY_VOID(check_brick_verified(graph));
+  Ipc op{.op = capture::control_ipc};
+  for (const KeyName key : {fields::request, fields::directory, fields::volume_id})
+    op.xdata.set_text(key, question.value(std::string(key.text), ""));
+  // The request must not queue in performance/io-threads behind the changes that it has paused.
+  Xlator* first = &brick_xlator(graph);
+  for (const auto& xlator : graph.xlators())
+    if (xlator->type() == "features/locks") first = xlator.get();
+  Call call;
+  TRY(const Ipc::Reply reply, first->fop(call, op));
+  nlohmann::json answer;
+  for (const KeyName key : {fields::state, fields::error})
+    answer[std::string(key.text)] = reply.xdata.get_text(key).value_or("");
+  for (const KeyName key : {fields::files, fields::bytes, fields::files_estimate})
+    answer[std::string(key.text)] = reply.xdata.get_int(key).value_or(0);
+  return answer;
+}
+
+}  // namespace ashlar

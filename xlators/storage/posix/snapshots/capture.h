@@ -1,0 +1,116 @@
+// Capture: one attempt to copy the running brick, from glusterd's first request to the synced copy
+// or the failure. See protocol/snapshot.h and docs/internals/snapshots.md.
+#pragma once
+
+#include <fcntl.h>
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "core/fops.h"
+#include "protocol/disperse_keys.h"
+#include "protocol/snapshot.h"
+#include "xlators/storage/posix/snapshots/copier.h"
+
+namespace ashlar::posix {
+
+/// On the lane.
+class Capture {
+ public:
+  /// `changes` is the gate that every changing fop passes.
+  Capture(const Brick& brick, const Settings& settings, BrickCopy::Request request, Gate& changes,
+          Copier::Cache cache, const Log& log);
+
+  const std::string& directory() const { return copy_.directory(); }
+  /// True until the capture has succeeded or failed.
+  bool is_running() const;
+  /// True while changes must call preserve().
+  bool is_preserving() const { return state_ == capture::states::copying && !is_crawled_; }
+  /// True until the copy is finished or removed.
+  bool holds_space() const { return holds_space_; }
+  /// False if an ENOSPC has another cause, such as the room for an object's xattrs. Blocks.
+  bool is_short_of_space() const { return !copy_.check_space(); }
+  Dict status() const;
+
+  /// The requests of glusterd. All but resume() suspend. Each error also fails the capture.
+  Result<Void> prepare();
+  Result<Void> pause();
+  Result<Void> resume();
+  /// Returns when nothing is added to the copy any more.
+  void abort();
+  void add_marks(const Dict& request);
+
+  /// Enforces the time limits, runs the crawl, and finishes or removes the copy. Call it on a fiber
+  /// of its own after prepare(), whether that has succeeded or not.
+  void run();
+  /// Fails the capture, and returns when its space is free. Suspends.
+  void yield_space();
+
+  /// Copies what the fop is about to change. An error fails the capture, and never the fop. A
+  /// request that names an object must have its inode. Suspends.
+  template <class F>
+  void preserve(const F& op) {
+    if (!is_preserving()) return;
+    const Gate::Pass pass(preserving_);
+    if (const Result<Void> copied = copy_before(op); !copied) fail_with(copied.error());
+  }
+  void record_removal(const Gfid& gfid) {
+    if (is_preserving()) copier_.record_removal(gfid);
+  }
+  /// See Copier::moves().
+  Gate& moves() { return copier_.moves(); }
+
+ private:
+  template <class F>
+  Result<Void> copy_before(const F& op);
+  Result<Void> copy_name_before(const Loc& loc);
+  Result<Void> expect(std::string_view state, std::string_view request);
+  void enter(std::string_view state);
+  void fail_with(const Error& error);
+  Result<Void> outcome() const;
+  Result<Void> copy();
+
+  const Brick& brick_;
+  const Log& log_;
+  Gate& changes_;
+  BrickCopy copy_;
+  Copier copier_;
+  Gate preserving_;
+  std::string_view state_ = capture::states::prepared;
+  Error error_;
+  Nanos deadline_ = never;
+  bool is_drained_ = false, is_crawled_ = false, is_writing_ = true, holds_space_ = true;
+  std::uint64_t files_estimate_ = 0;
+  Condition changed_;
+};
+
+template <class F>
+Result<Void> Capture::copy_before(const F& op) {
+  if constexpr (AnyOf<F, Rename, Link>) {
+    if constexpr (std::same_as<F, Rename>) TRY_VOID(copy_name_before(op.from));
+    if constexpr (std::same_as<F, Link>) TRY_VOID(copier_.preserve(op.from.gfid()));
+    return copy_name_before(op.to);
+  } else if constexpr (EntryWrite<F> || std::same_as<F, Put>) {
+    TRY_VOID(copy_name_before(op.loc));
+    const std::optional<Gfid> created = op.xdata.get_gfid(keys::gfid_req);
+    return created && !created->is_null() ? copier_.preserve_absence(*created) : Void{};
+  } else if constexpr (std::same_as<F, CopyFileRange>) {
+    return op.to ? copier_.preserve(op.to->gfid(), op.off_out, op.size) : Void{};
+  } else {
+    std::uint64_t offset = 0, size = 0;
+    if constexpr (AnyOf<F, Write, Truncate, Ftruncate, Discard, Zerofill>) offset = op.offset;
+    if constexpr (std::same_as<F, Write>) size = op.data.size();
+    if constexpr (AnyOf<F, Discard, Zerofill>) size = op.size;
+    if constexpr (AnyOf<F, Truncate, Ftruncate, Open>) size = Copier::to_end;
+    // These two roll a fragment of a dispersed file back.
+    if constexpr (AnyOf<F, Xattrop, Fxattrop>)
+      if (op.xdata.contains(disperse_keys::roll_back)) size = Copier::to_end;
+    if constexpr (AnyOf<F, Setxattr, Fsetxattr>)
+      if (op.dict.contains(disperse_keys::undo_last_write)) size = Copier::to_end;
+    const Inode* const inode = target_inode(op);
+    return inode ? copier_.preserve(inode->gfid(), offset, size) : Void{};
+  }
+}
+
+}  // namespace ashlar::posix

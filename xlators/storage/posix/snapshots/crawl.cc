@@ -1,0 +1,139 @@
+// Walks the tree that the brick had when the capture began, and copies what fops have not.
+#include <dirent.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <deque>
+#include <utility>
+
+#include "xlators/storage/posix/snapshots/copier.h"
+
+namespace ashlar::posix {
+
+/// A directory on the path from the root to the current entry.
+struct Copier::Level {
+  Entry self;
+  ItemPtr item;
+  OpenDir listing;  ///< Null when it is exhausted, and for a directory that has been removed.
+  Descriptor copy;
+  std::deque<Entry> entries;
+  bool has_old_names = false;  ///< `entries` comes from Item::old_names, after the listing.
+};
+
+Result<Void> Copier::crawl() {
+  TRY(const ItemPtr root, begin(Gfid::root()));
+  if (!root->copy) return fail(Errno::noent, {}, "the brick's root has no handle");
+  std::vector<Level> levels;
+  TRY(levels.emplace_back(), enter(nullptr, {.name = ".", .gfid = Gfid::root()}, root));
+  while (!levels.empty()) {
+    if (is_canceled_ || this_fiber::stopping()) return fail(Errno::canceled);
+    TRY_VOID(step(levels));
+  }
+  return Void{};
+}
+
+Result<Void> Copier::step(std::vector<Level>& levels) {
+  Level& level = levels.back();
+  if (!level.entries.empty()) {
+    const Entry entry = std::move(level.entries.front());
+    level.entries.pop_front();
+    // The gfid was read before this check, so it is the old one if the name has not changed yet.
+    if (!level.has_old_names && level.item->old_names.contains(entry.name)) return Void{};
+    Result<Void> copied = copy_entry(levels, entry);
+    if (copied) return copied;
+    std::string path;
+    for (std::size_t i = 1; i < levels.size(); ++i) path += '/' + levels[i].self.name;
+    path += '/' + entry.name;
+    std::string& detail = copied.error().detail;
+    detail = detail.empty() ? path : path + ": " + detail;
+    return copied;
+  }
+  if (level.listing) return offload([&] { return read_entries(level); }, Priority::low);
+  if (!std::exchange(level.has_old_names, true)) {
+    for (const auto& [name, gfid] : level.item->old_names)
+      if (!gfid.is_null()) level.entries.push_back({name, gfid});
+    return Void{};
+  }
+  TRY_VOID(offload_brief([&] { return copy_.complete(*level.item->copy, level.copy.get()); }));
+  level.item->copy->is_complete = true;
+  if (!level.self.gfid.is_root()) items_.erase(level.self.gfid);
+  levels.pop_back();
+  return Void{};
+}
+
+/// Blocks. Closes the listing when it has no more entries.
+Result<Void> Copier::read_entries(Level& level) {
+  constexpr std::size_t batch_max = 64;
+  DIR* const listing = level.listing.get();
+  while (level.entries.size() < batch_max) {
+    errno = 0;
+    const dirent* const entry = ::readdir(listing);
+    if (!entry && errno != 0) return fail(last_errno(), {}, "cannot list " + level.self.name);
+    if (!entry) break;
+    const std::string name = entry->d_name;
+    if (name == "." || name == ".." || (level.self.gfid.is_root() && name == names::private_dir))
+      continue;
+    const Result<Gfid> gfid = identify(Node::of_name(::dirfd(listing), name));
+    if (!gfid) return fail(gfid.error().code, {}, "cannot read the gfid of " + name);
+    if (!gfid->is_null()) level.entries.push_back({name, *gfid});
+  }
+  if (level.entries.empty()) level.listing.reset();
+  return Void{};
+}
+
+Result<Void> Copier::copy_entry(std::vector<Level>& levels, const Entry& entry) {
+  const Level& parent = levels.back();
+  const Node named = Node::of_name(parent.listing ? ::dirfd(parent.listing.get()) : -1, entry.name);
+  TRY(const ItemPtr item, begin(entry.gfid, parent.listing ? &named : nullptr));
+  if (!item->copy) {
+    // Only a lookup removes a name unannounced: that of an unfinished linkto file.
+    if (is_temporary(entry.gfid)) return Void{};
+    return fail(Errno::noent, {}, "it was removed directly on the brick");
+  }
+  if (item->copy->is_directory() && !item->copy->is_complete && !item->is_entered) {
+    TRY(Level level, enter(&parent, entry, item));
+    levels.push_back(std::move(level));
+    return Void{};
+  }
+  TRY_VOID(copy_data(*item, 0, to_end));
+  TRY_VOID(offload_brief([&] { return copy_.link(*item->copy, parent.copy.get(), entry.name); }));
+  if (item->copy->is_complete) items_.erase(entry.gfid);
+  ++files_;
+  return Void{};
+}
+
+Result<Copier::Level> Copier::enter(const Level* parent, const Entry& entry, const ItemPtr& item) {
+  item->is_entered = true;
+  Level level{.self = entry, .item = item};
+  TRY(level.listing, open_listing(parent, entry, *item));
+  TRY(level.copy, offload_brief([&] {
+        return copy_.make_directory(entry.gfid, parent ? parent->self.gfid : Gfid::null(),
+                                    parent ? parent->copy.get() : -1, entry.name);
+      }));
+  return level;
+}
+
+/// The name is tried first, because a crash can leave a directory without a handle.
+Result<OpenDir> Copier::open_listing(const Level* parent, const Entry& entry, const Item& item) {
+  const auto open = [&](int at, const char* name) -> Result<OpenDir> {
+    const int fd = ::openat(at, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_NOATIME | O_CLOEXEC);
+    if (fd < 0) return fail(last_errno());
+    OpenDir listing(::fdopendir(fd));
+    if (!listing) ::close(fd);
+    if (!listing) return fail(Errno::nomem);
+    TRY(const Gfid found, identify(Node::of_fd(fd)));
+    if (found != entry.gfid && !is_temporary(entry.gfid)) return fail(Errno::stale);
+    return listing;
+  };
+  if (parent && parent->listing)
+    if (Result<OpenDir> named =
+            offload_brief([&] { return open(::dirfd(parent->listing.get()), entry.name.c_str()); }))
+      return named;
+  TRY(const SharedFd directory, open_directory(entry.gfid));
+  if (directory) return offload_brief([&] { return open(directory->get(), "."); });
+  // A directory is empty when it is removed, so all its names have been preserved.
+  if (item.is_removed) return OpenDir();
+  return fail(Errno::stale, {}, "the directory has moved and has no handle; try again");
+}
+
+}  // namespace ashlar::posix
