@@ -20,8 +20,8 @@ Result<Void> remove_replaced(const std::string& brick);
 
 /// Replaces the content of the brick with the snapshot, which ceases to exist. The brick keeps its
 /// volume ID, its other snapshots and its clones, which may stay in use. The brick and this
-/// snapshot must be stopped until this has succeeded. Once it has, further calls with the same `id` do
-/// nothing. The old content takes space until remove_replaced().
+/// snapshot must be stopped until this has succeeded. Once it has, further calls with the same `id`
+/// do nothing. The old content takes space until remove_replaced().
 /// cost    one rename for each entry of the two root directories, and a few syncs
 /// errors  noent: the brick does not have the snapshot, and is unchanged
 Result<Void> restore_brick(const std::string& brick, const Gfid& id);

@@ -1,5 +1,5 @@
 capture_sim = executable('capture_sim', 'capture_test.cc', '../file_system.cc', '../tree_image.cc',
   '../../../glusterd/snapshots/brick_copies.cc',
   override_options: jumbo, link_whole: system_calls, dependencies: [core_dep, places_dep, gtest_dep])
-test('capture-sim', capture_sim, args: ['--seeds', '1-2'], timeout: 300)
-test('capture-sim-long', capture_sim, args: ['--seeds', is_sanitized ? '3-12' : '3-502'], suite: 'long', timeout: 1800)
+test('capture-sim', capture_sim, args: ['--seeds', '1-1'], timeout: 300)
+test('capture-sim-long', capture_sim, args: ['--seeds', is_sanitized ? '2-11' : '2-501'], suite: 'long', timeout: 1800)

@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "core/check.h"
 #include "core/random_stream.h"
 #include "protocol/snapshot.h"
 #include "tests/lib/places.h"
@@ -127,7 +128,7 @@ class SimulatedBrick {
       if (is_private || !node.xattrs.contains("trusted.gfid")) continue;
       Gfid gfid;
       std::ranges::copy(node.xattrs.at("trusted.gfid"), gfid.bytes.begin());
-      text += describe_through_fops(inode(gfid));
+      text += " is " + gfid.text() + describe_through_fops(inode(gfid));
     }
     return all;
   }
