@@ -63,9 +63,8 @@ Parsed parse_snapshot_create(Session&, Args args) {
 
 Parsed parse_snapshot_clone(Session&, Args args) {
   if (args.size() != 2) return std::unexpected(Refusal::usage());
-  const auto checked = check_new_snapshot_name(args[0], "Clonename").and_then([&] {
-    return check_new_volume_name(args[0]);
-  });
+  auto checked = check_new_snapshot_name(args[0], "Clonename");
+  if (checked) checked = check_new_volume_name(args[0]);
   if (!checked) return std::unexpected(checked.error());
   return request(cli_protocol::op::snapshot_clone, {{"clone", args[0]}, {"name", args[1]}});
 }

@@ -160,9 +160,9 @@ std::optional<Outcome<Json>> cancel_capture(Services& services, const std::strin
   for (const Snapshot& one : catalog.list) {
     if (one.phase != SnapshotPhase::capturing || one.name != name || catalog.find(name)) continue;
     const Json entry = {{"name", name}, {"uuid", one.id.text()}, {"devices", Json::array()}};
-    return services.cluster.commit(EndCapture{one.id}).transform([&](const Change&) {
-      return Json{{"snapshots", Json::array({entry})}};
-    });
+    if (const Outcome<Change> ended = services.cluster.commit(EndCapture{one.id}); !ended)
+      return Outcome<Json>(std::unexpected(ended.error()));
+    return Outcome<Json>(Json{{"snapshots", Json::array({entry})}});
   }
   return std::nullopt;
 }
