@@ -91,7 +91,7 @@ def test_the_output_equals_that_of_glusterfs(box):
 def test_a_snapshot_is_mounted_cloned_and_restored(box):
     node = box.node()
     volume = Volume.create(node, form=("replica", "2"), bricks=4)
-    mount = node.mount(node, volume.name)
+    mount = node.mount(node, volume.name, "acl")
     make_rich_tree(mount.path, files=40)
     for index, path in enumerate(sorted(mount.path.glob("hard-*"))):
         path.rename(mount / f"renamed-{index}")  # some get linkto files, which name a subvolume
@@ -99,7 +99,7 @@ def test_a_snapshot_is_mounted_cloned_and_restored(box):
     expected = manifest(mount.path)
     take(volume, "s", activate=True)
     (mount / "later").write_text("later")
-    old = mount_snapshot(volume, "s")
+    old = mount_snapshot(volume, "s", options="acl")
     assert_same(expected, manifest(old.path))
     expect_errno(errno.EROFS, (old / "new").write_text, "")
     old.unmount()
@@ -108,7 +108,7 @@ def test_a_snapshot_is_mounted_cloned_and_restored(box):
     node.kill_glusterd()
     node.start_glusterd()
     node.gluster("volume", "start", "copy")
-    clone = node.mount(node, "copy")
+    clone = node.mount(node, "copy", "acl")
     assert_same(expected, manifest(clone.path))
     (clone / "own").write_text("own")
 
@@ -116,7 +116,7 @@ def test_a_snapshot_is_mounted_cloned_and_restored(box):
     volume.stop()
     snapshot(node, "restore", "s")
     volume.start()
-    assert_same(expected, manifest(node.mount(node, volume.name).path))
+    assert_same(expected, manifest(node.mount(node, volume.name, "acl").path))
     assert (clone / "own").read_text() == "own" and names(node) == []
     wait_for_copies(volume, 0)
     assert len(node.pids("glusterfsd")) == 8

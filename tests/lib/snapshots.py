@@ -22,9 +22,9 @@ def names(node, *volume):
     return json.loads(snapshot(node, "list", *volume, "--json").stdout)["snapList"]["snapshot"]
 
 
-def mount_snapshot(volume, name, node=None):
+def mount_snapshot(volume, name, node=None, options=""):
     """Mounts an active snapshot on `node`, by default on the volume's."""
-    return (node or volume.node).mount(volume.node, f"snaps/{name}/{volume.name}")
+    return (node or volume.node).mount(volume.node, f"snaps/{name}/{volume.name}", options)
 
 
 def copies(brick, kind="snaps"):
