@@ -1,11 +1,13 @@
 // Simulates snapshots of one brick (docs/internals/snapshots.md):
 //   capture_sim [--seeds FIRST-LAST] [options of GoogleTest]
+#include <dirent.h>
+#include <dlfcn.h>
 #include <gtest/gtest.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
+#include <cerrno>
 #include <chrono>
 #include <cstdio>
 #include <filesystem>
@@ -27,6 +29,8 @@ using Description = SimulatedBrick::Description;
 namespace fs = std::filesystem;
 
 unsigned long long first_seed = 1, last_seed = 10;
+/// Runs on the fiber that lists the directory, and may suspend.
+std::function<void(int directory)> before_readdir;
 
 /// A running brick, and the path of its snapshot.
 struct History {
@@ -105,20 +109,27 @@ TEST(Capture, EqualsTheBrickAtThePause) {
   });
 }
 
-/// The name changes at a random step of the crawl, such as between reading its gfid and using it.
-TEST(Capture, KeepsTheOldObjectOfANameThatChangesDuringTheListing) {
-  simulate_seeds([](History& h) {
-    for (const char* name : {"a", "b", "c", "d", "e", "f"}) h.brick->create(h.brick->at(name), 9);
-    const Description expected = h.brick->describe();
-    h.begin_copy();
-    this_fiber::sleep_for(Nanos(h.random.below(1'500'000)));
-    parallel(std::array{"a", "c", "f", "new"}, [&](const char* name) {
-      (void)h.brick->send(Unlink{.loc = h.brick->at(name)});
-      return h.brick->create(h.brick->at(name), 5);
+/// Random histories hardly ever change a name within the crawl's reading of a batch of entries.
+TEST(Capture, KeepsTheOldObjectsOfNamesThatChangeDuringTheListing) {
+  for (int entries_read = 0; entries_read < 6; ++entries_read)
+    simulate([&](History& h) {
+      for (const char* name : {"a", "b", "c"}) h.brick->create(h.brick->at(name), 9);
+      const Description expected = h.brick->describe();
+      h.begin_copy();
+      int calls = 0;
+      before_readdir = [&](int directory) {
+        if (!fs::equivalent(path_of_descriptor(directory), h.path) || calls++ != entries_read)
+          return;
+        for (const char* name : {"a", "c", "new"}) {
+          (void)h.brick->send(Unlink{.loc = h.brick->at(name)});
+          EXPECT_TRUE(h.brick->create(h.brick->at(name), 5));
+        }
+      };
+      EXPECT_EQ(h.brick->wait_for_copy(h.copy), "done");
+      before_readdir = nullptr;
+      EXPECT_GT(calls, entries_read);
+      h.expect_content(h.copy, expected);
     });
-    EXPECT_EQ(h.brick->wait_for_copy(h.copy), "done");
-    h.expect_content(h.copy, expected);
-  });
 }
 
 TEST(Capture, IsCompleteOrAbsentAfterAPowerLossAndSoIsARestore) {
@@ -237,6 +248,15 @@ TEST(Capture, KeepsDamageDetectableAndObjectsWithoutAGfid) {
 
 }  // namespace
 }  // namespace ashlar::sim
+
+extern "C" [[gnu::visibility("default")]] dirent64* readdir64(DIR* directory) {
+  static const auto original =
+      reinterpret_cast<decltype(&readdir64)>(::dlsym(RTLD_NEXT, "readdir64"));
+  const int code = errno;
+  if (ashlar::sim::before_readdir) ashlar::sim::before_readdir(::dirfd(directory));
+  errno = code;
+  return original(directory);
+}
 
 int main(int count, char** words) {
   ::umask(0);
