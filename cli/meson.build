@@ -6,6 +6,9 @@ command_table = custom_target('command table',
   output: ['command_patterns.inc', 'command_help.inc'],
   command: [find_program('python3'), '@INPUT@', '@OUTPUT@'])
 
+configure_file(output: 'audit_program.h', configuration: {
+  'ASHLAR_AUDIT_PROGRAM': '"@0@"'.format(get_option('prefix') / get_option('libexecdir') / 'ashlar' / 'audit')})
+
 cli_sources = files(
   'connection.cc', 'options.cc', 'program.cc',
   'commands/arguments.cc', 'commands/doctor.cc', 'commands/global.cc', 'commands/heal.cc', 'commands/help.cc',
@@ -14,7 +17,7 @@ cli_sources = files(
   'commands/volume_create.cc', 'commands/volume_features.cc', 'commands/volume_lifecycle.cc',
   'commands/volume_maintenance.cc', 'commands/volume_options.cc', 'commands/volume_profile.cc',
   'commands/volume_view.cc',
-  'commands/volume_bitrot.cc',
+  'commands/volume_audit.cc', 'commands/volume_bitrot.cc',
   'commands/volume_quota.cc', 'render/quota.cc',
   'render/heal.cc', 'render/json.cc', 'render/profile.cc', 'render/rebalance.cc', 'render/show.cc',
   'render/snapshot.cc',

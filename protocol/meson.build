@@ -15,3 +15,8 @@ cli_protocol_dep = declare_dependency(link_with: cli_protocol_lib, dependencies:
 quota_protocol_lib = static_library('ashlar-quota-protocol', 'quota.cc', 'quota_charge.cc', override_options: jumbo,
   dependencies: core_dep, cpp_args: '-fvisibility=hidden')
 quota_protocol_dep = declare_dependency(link_with: quota_protocol_lib, dependencies: core_dep)
+
+# The records of the change journal, and the reader that merges the journals of a volume.
+journal_reader_lib = static_library('ashlar-journal', 'journal/codec.cc', 'journal/reader.cc', override_options: jumbo,
+  dependencies: core_dep, cpp_args: '-fvisibility=hidden')
+journal_reader_dep = declare_dependency(link_with: journal_reader_lib, dependencies: core_dep)

@@ -24,7 +24,8 @@ MAY_INCLUDE = {
     "glusterd": ["core", "protocol", "rpc", "volfiles"],
     "cli": ["core", "protocol"],
 }
-SHARED_BY_XLATORS = ("xlators/mount/front/", "xlators/pass-through/", "xlators/cluster/common/")
+SHARED_BY_XLATORS = ("xlators/mount/front/", "xlators/pass-through/", "xlators/cluster/common/",
+                     "xlators/features/common/")
 
 # Time, randomness and threads come from the lane, so that the code also runs in the simulator.
 BYPASSES_LANE = re.compile(

@@ -75,6 +75,7 @@ std::span<const Command> global_commands();
 std::span<const Command> peer_commands();
 std::span<const Command> snapshot_commands();
 std::span<const Command> system_commands();
+std::span<const Command> volume_audit_commands();
 std::span<const Command> volume_bitrot_commands();
 std::span<const Command> volume_brick_commands();
 std::span<const Command> volume_feature_commands();

@@ -13,6 +13,8 @@ void check_bricks(Services& services, const NodeFacts& facts, Findings& findings
 void check_space(Services& services, const NodeFacts& facts, Findings& findings);
 /// Checks that local bricks have no corrupted files, and that their scrubbers keep up.
 void check_checksums(const NodeFacts& facts, Findings& findings);
+/// Checks that local bricks can write their change journals, and that these are large enough.
+void check_journals(const NodeFacts& facts, Findings& findings);
 /// Checks that the usage of volumes with quota is known and below the soft limits.
 void check_quota(Services& services, Findings& findings);
 /// Checks that peers are connected and that their clocks agree.

@@ -25,6 +25,7 @@ Outcome<Json> doctor(Services& services, const Fields&) {
   check_bricks(services, facts, findings);
   check_space(services, facts, findings);
   check_checksums(facts, findings);
+  check_journals(facts, findings);
   check_quota(services, findings);
   check_peers(services, findings);
   check_names(services, findings);

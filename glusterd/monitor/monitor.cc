@@ -99,6 +99,7 @@ NodeFacts Monitor::collect() {
   collect_disks(facts);
   ask_for_profiles(facts);
   ask_for_checksums(facts);
+  ask_for_journals(facts);
   for (const auto& [volume, survey] : quotas_.latest()) facts.quotas.push_back(survey);
   latest_ = std::move(facts);
   collected_at_ = lane_.now();
@@ -140,6 +141,26 @@ void Monitor::collect_disks(NodeFacts& facts) {
   for (const BrickFacts& brick : facts.bricks) paths.push_back(brick.path);
   const std::vector<std::optional<DiskFacts>> disks = disks_.collect(paths, disk_timeout);
   for (std::size_t i = 0; i < disks.size(); ++i) facts.bricks[i].disk = disks[i];
+}
+
+void Monitor::ask_for_journals(NodeFacts& facts) {
+  parallel(facts.bricks, [this](BrickFacts& brick) {
+    const VolumeRecord* record = cluster_.state().find(brick.volume);
+    if (record == nullptr || !is_enabled(record->volume, "changelog.changelog")) return Void{};
+    const Brick* found = find_brick(record->volume, brick.name);
+    BrickProcess* process = found == nullptr ? nullptr : bricks_.find(brick.volume, *found);
+    if (process == nullptr) return Void{};
+    const Result<Json> status =
+        process->ask(msg::brick_status, {{"what", "journal"}}, brick_timeout);
+    if (!status) return Void{};
+    brick.journal = {.is_failing = number_in(*status, "failing") != 0,
+                     .records = number_in(*status, "records"),
+                     .gaps = number_in(*status, "gaps"),
+                     .bytes = number_in(*status, "bytes"),
+                     .bytes_max = number_in(*status, "bytes_max"),
+                     .age_s = number_in(*status, "age_s")};
+    return Void{};
+  });
 }
 
 void Monitor::ask_for_checksums(NodeFacts& facts) {

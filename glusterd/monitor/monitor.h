@@ -37,6 +37,7 @@ class Monitor {
   void collect_disks(NodeFacts& facts);
   void ask_for_profiles(NodeFacts& facts);
   void ask_for_checksums(NodeFacts& facts);
+  void ask_for_journals(NodeFacts& facts);
 
   Lane& lane_;
   const Settings& settings_;

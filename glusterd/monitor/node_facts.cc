@@ -114,6 +114,25 @@ void add_checksums(MetricsText& out, const NodeFacts& facts) {
       &ChecksumFacts::last_scrub_s);
 }
 
+void add_journals(MetricsText& out, const NodeFacts& facts) {
+  const auto add = [&](std::string_view name, std::string_view help, auto number) {
+    out.family(name, name.ends_with("_total") ? "counter" : "gauge", help);
+    add_bricks(out, facts, [&](const BrickFacts& brick) -> std::optional<double> {
+      if (!brick.journal) return std::nullopt;
+      return static_cast<double>((*brick.journal).*number);
+    });
+  };
+  add("ashlar_brick_journal_failing", "Whether the change journal cannot be written.",
+      &JournalFacts::is_failing);
+  add("ashlar_brick_journal_records_total", "Records that the brick has added to its journal.",
+      &JournalFacts::records);
+  add("ashlar_brick_journal_gaps_total", "Gaps in the journal since the brick started.",
+      &JournalFacts::gaps);
+  add("ashlar_brick_journal_bytes", "Size of the change journal.", &JournalFacts::bytes);
+  add("ashlar_brick_journal_age_seconds", "How far the change journal reaches back.",
+      &JournalFacts::age_s);
+}
+
 void add_profiles(MetricsText& out, const NodeFacts& facts) {
   const auto add_fops = [&](std::string_view name, std::string_view help, auto number) {
     out.family(name, "counter", help);
@@ -148,6 +167,7 @@ std::string metrics_of(const NodeFacts& facts, std::size_t bytes_max) {
   add_disks(out, facts);
   add_rebalances(out, facts);
   add_checksums(out, facts);
+  add_journals(out, facts);
   add_profiles(out, facts);
   add_quota_metrics(out, facts.quotas);
   const bool is_complete = out.is_complete();

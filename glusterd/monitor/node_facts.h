@@ -31,6 +31,12 @@ struct ChecksumFacts {
   std::uint64_t last_scrub_s = 0;
 };
 
+/// Available only while the change journal is on.
+struct JournalFacts {
+  bool is_failing = false;
+  std::uint64_t records = 0, gaps = 0, bytes = 0, bytes_max = 0, age_s = 0;
+};
+
 /// A brick of this node whose volume is started.
 struct BrickFacts {
   std::string volume;
@@ -41,6 +47,7 @@ struct BrickFacts {
   std::optional<DiskFacts> disk;
   std::optional<ProfileFacts> profile;
   std::optional<ChecksumFacts> checksums;
+  std::optional<JournalFacts> journal;
 };
 
 struct VolumeFacts {

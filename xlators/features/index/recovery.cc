@@ -2,9 +2,9 @@
 // it.
 #include "recovery.h"
 
-#include "changed_objects.h"
 #include "core/mount_identity.h"
 #include "protocol/recovery_keys.h"
+#include "xlators/features/common/changed_objects.h"
 
 namespace ashlar {
 namespace {

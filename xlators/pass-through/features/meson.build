@@ -1,4 +1,4 @@
-foreach name : ['changelog', 'bitrot-stub', 'marker', 'quota']
+foreach name : ['bitrot-stub', 'marker', 'quota']
   shared_module(name, pass_through_module, name_prefix: '', include_directories: pass_through_inc,
     link_with: pass_through_lib, dependencies: [core_dep],
     cpp_args: xlator_cpp_args + ['-DASHLAR_PASS_TYPE="features/' + name + '"'],

@@ -3,6 +3,7 @@
 
 #include "protocol/all_groups.h"
 #include "protocol/entry_keys.h"
+#include "protocol/journal.h"
 #include "xlators/protocol/server/compound_steps.h"
 #include "xlators/protocol/server/server.h"
 
@@ -122,6 +123,10 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
     // Any client can claim to be root, but only root on a node has the volume's credentials.
     if (!session.is_trusted && op.name_.starts_with(clear_locks_prefix))
       return fail(Errno::perm, "server", "only root on a node of the pool may clear locks");
+  }
+  if constexpr (std::same_as<F, Ipc>) {
+    if (!session.is_trusted && journal::is_request(op.op))
+      return fail(Errno::perm, "server", "only root on a node of the pool may read the journal");
   }
   add_victim(server, op);
   if constexpr (std::same_as<F, Link>) map_old_parent(session, op);

@@ -53,32 +53,9 @@ TEST_F(PassThroughTest, SaysThatAPerformanceXlatorIsNotBuilt) {
       << last_info;
 }
 
-TEST_F(PassThroughTest, RefusesEveryOptionThatAsksForWhatIsNotBuilt) {
-  const std::array<std::array<const char*, 3>, 2> asked = {{
-      {"features/changelog", "changelog", "changelog.changelog"},
-      {"features/marker", "xtime", "geo-replication.indexing"},
-  }};
-  for (const auto& [type, option, remedy] : asked) {
-    EXPECT_TRUE(make(type, {{option, "off"}})) << type << ' ' << option;
-    auto refused = make(type, {{option, "on"}});
-    ASSERT_FALSE(refused) << type << ' ' << option;
-    EXPECT_EQ(refused.error(), Errno::inval);
-    EXPECT_NE(refused.error().detail.find(option), std::string::npos);
-    EXPECT_NE(refused.error().detail.find(remedy), std::string::npos) << refused.error().detail;
-  }
-}
-
-TEST_F(PassThroughTest, RefusesAValueThatIsNoBoolean) {
-  auto refused = make("features/marker", {{"xtime", "maybe"}});
-  ASSERT_FALSE(refused);
-  EXPECT_NE(refused.error().detail.find("maybe"), std::string::npos);
-}
-
-TEST_F(PassThroughTest, RefusesInReconfigureWhatItRefusesAtStart) {
-  with(module("features/marker"), {{"xtime", "off"}}, [&] {
-    EXPECT_TRUE(graph->top().reconfigure({{"xtime", "off"}}));
-    EXPECT_FALSE(graph->top().reconfigure({{"xtime", "on"}}));
-  });
+TEST_F(PassThroughTest, AcceptsTheOptionsOfGeoReplication) {
+  with(module("features/marker"), {{"xtime", "on"}},
+       [&] { EXPECT_TRUE(graph->top().reconfigure({{"xtime", "off"}})); });
 }
 
 TEST_F(PassThroughTest, TakesOneChildAndRefusesMore) {

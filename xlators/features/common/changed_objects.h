@@ -1,4 +1,5 @@
-// Finds the objects that changed after a checkpoint, for recovery from a power loss.
+// Finds the objects that changed after a checkpoint, for recovery from a power loss and for the
+// readers of the change journal.
 #pragma once
 
 #include <cstdint>
@@ -13,10 +14,14 @@ namespace ashlar {
 
 /// A search through the gfid handles of a brick for objects that changed recently.
 struct ChangeScan {
+  enum class Kind : std::uint8_t { all, directories, others };
+
   std::string handles;       ///< The brick's directory .glusterfs.
   std::int64_t since_s = 0;  ///< The oldest ctime of interest, as the file system keeps it.
   /// The first two bytes of the gfids to begin with, as one number.
   std::uint32_t cursor = 0;
+  std::uint32_t end = 65536;  ///< The same of the first gfids to leave out.
+  Kind kind = Kind::all;
   /// Evict the files found from the page cache. After a write-back error the cache can hold data
   /// that the disk lacks, and a comparison with the peers would then find nothing wrong.
   bool drops_cache = false;

@@ -1,5 +1,5 @@
 // Walks the gfid handles of a brick and compares each object's ctime with a checkpoint.
-#include "changed_objects.h"
+#include "xlators/features/common/changed_objects.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -40,6 +40,8 @@ bool has_changed(const std::string& handle, const ChangeScan& scan) {
   if (::lstat(handle.c_str(), &st) != 0) return true;
   // The handle of a directory is a symbolic link to it; that of any other object is a hard link.
   const bool is_directory = S_ISLNK(st.st_mode) && st.st_nlink == 1;
+  if (scan.kind == (is_directory ? ChangeScan::Kind::others : ChangeScan::Kind::directories))
+    return false;
   if (is_directory && ::stat(handle.c_str(), &st) != 0) return true;
   if (st.st_ctim.tv_sec < scan.since_s) return false;
   if (scan.drops_cache && S_ISREG(st.st_mode)) drop_cached_pages(handle);
@@ -64,6 +66,7 @@ Result<ChangedObjects> find_changed_objects(const ChangeScan& scan) {
     for (const std::string& directory : directories) {
       const std::optional<std::uint32_t> second = byte_of(directory);
       if (!second || first * fan_out + *second < scan.cursor) continue;
+      if (first * fan_out + *second >= scan.end) return found;
       if (found.gfids.size() >= found_max || examined >= examined_max) {
         found.cursor = first * fan_out + *second;
         return found;

@@ -1,0 +1,52 @@
+// The command volume audit. It needs a client graph, so another program (client/journal/audit.cc)
+// does the work and prints the result.
+#include <fmt/format.h>
+#include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <string>
+#include <vector>
+
+#include "cli/audit_program.h"
+#include "cli/commands/command.h"
+#include "cli/commands/patterns.h"
+#include "cli/shell/session.h"
+
+namespace ashlar::cli {
+namespace {
+
+Output run_audit(Session& session, Args args) {
+  if (args.size() % 2 == 0)
+    return {.err = fmt::format("\nUsage:\n{}\n\n", pattern::volume_audit), .exit_code = 1};
+  const Options& options = session.options();
+  if (!options.remote_host.empty())
+    return {.err = "volume audit: failed: run the command on a node of the pool\n", .exit_code = 1};
+  if (options.xml && !options.json)
+    return {.err = "volume audit: failed: there is no XML form; use --json\n", .exit_code = 1};
+  Words words = {ASHLAR_AUDIT_PROGRAM, options.json ? "json" : "text"};
+  words.insert(words.end(), args.begin(), args.end());
+  std::vector<char*> arguments(words.size() + 1);
+  for (std::size_t i = 0; i < words.size(); ++i) arguments[i] = words[i].data();
+  std::fflush(stdout);
+  pid_t child = 0;
+  if (const int failed =
+          ::posix_spawn(&child, arguments[0], nullptr, nullptr, arguments.data(), environ))
+    return {.err = fmt::format("volume audit: failed: cannot run {}: {}\n", words[0],
+                               describe(static_cast<Errno>(failed))),
+            .exit_code = 1};
+  int status = 0;
+  return {.exit_code = ::waitpid(child, &status, 0) == child && status == 0 ? 0 : 1};
+}
+
+}  // namespace
+
+std::span<const Command> volume_audit_commands() {
+  static constexpr Command commands[] = {
+      {.words = "volume audit", .usage = pattern::volume_audit, .local = run_audit},
+  };
+  return commands;
+}
+
+}  // namespace ashlar::cli

@@ -1,0 +1,34 @@
+// Runs a command-line tool with a client graph of one volume of this node's pool.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "core/result.h"
+#include "core/xlator.h"
+#include "protocol/journal/reader.h"
+
+namespace ashlar::journal {
+
+/// Fetches the volume's graph from the local glusterd, up to distribute, and calls `work` with its
+/// top on a fiber. Logs to glusterfind.log. Blocks.
+Result<Void> with_volume(const std::string& volume, bool is_debug,
+                         const std::function<Result<Void>(Xlator&)>& work);
+
+/// Calls `use` with each batch up to the present, or until it returns false. Shows the progress of
+/// a scan if standard error is a terminal. Suspends.
+void read_all(Reader& reader, const std::function<bool(const Batch&)>& use);
+
+/// Fails if a brick has failed whose changes no other brick has.
+/// errors  nodata: the journal is off · notconn · those of the bricks
+Result<Void> check_bricks(const Reader& reader, const std::string& volume);
+
+/// "2026-03-01 10:14:07", in the local time zone.
+std::string local_time_text(std::int64_t time_s);
+/// One sentence that names the brick and the period.
+std::string gap_text(const Batch::Gap& gap);
+/// The message for the user. With the code `ok` or `nodata`, that is the detail alone.
+std::string error_text(const Error& error);
+
+}  // namespace ashlar::journal

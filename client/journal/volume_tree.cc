@@ -1,0 +1,177 @@
+// Looks up, lists and locates objects through the cluster translators, which choose a good copy.
+#include "client/journal/volume_tree.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <iterator>
+#include <set>
+#include <utility>
+
+namespace ashlar::journal {
+namespace {
+
+constexpr std::string_view paths_xattr = "glusterfs.gfidtopath";
+/// The default of storage.gfid2path-separator, and the slash that begins the next path.
+constexpr std::string_view paths_separator = ":/";
+constexpr std::uint32_t listing_bytes = 128 << 10;
+
+bool is_gone(const Error& error) { return error == Errno::noent || error == Errno::stale; }
+
+/// This pid is exempt from root-squash.
+Call reader_call() { return {.pid = pids::gsyncd}; }
+
+std::unexpected<Error> cannot(std::string_view action, std::string_view object,
+                              const Error& error) {
+  return fail(error.code, {}, fmt::format("cannot {} {}", action, object));
+}
+
+}  // namespace
+
+std::string join(std::string_view directory, std::string_view name) {
+  return directory.empty() ? std::string(name) : fmt::format("{}/{}", directory, name);
+}
+
+std::string_view first_name(std::string_view path) { return path.substr(0, path.find('/')); }
+
+bool is_within(std::string_view path, std::string_view directory) {
+  return directory.empty() || path == directory ||
+         (path.starts_with(directory) && path[directory.size()] == '/');
+}
+
+bool is_hidden(std::string_view path) {
+  constexpr std::array<std::string_view, 4> names = {".shard", ".trashcan", ".recycle-bin",
+                                                     ".georep"};
+  return std::ranges::find(names, first_name(path)) != names.end() ||
+         path.starts_with(".glusterfs-anonymous-inode-") ||
+         path.starts_with(".glusterfs-stripe-piece-");
+}
+
+Result<std::optional<Iatt>> VolumeTree::look_up(Loc loc) {
+  Call call = reader_call();
+  const std::string object = describe(loc);
+  Lookup op{.loc = std::move(loc)};
+  const Result<Lookup::Reply> reply = top_.fop(call, op);
+  if (!reply && !is_gone(reply.error())) return cannot("look up", object, reply.error());
+  if (!reply || reply->stat.nlink == 0) return std::nullopt;
+  top_.inodes().intern(reply->stat);
+  return reply->stat;
+}
+
+Result<std::optional<Iatt>> VolumeTree::find(const Gfid& gfid) {
+  return look_up(Loc::of(top_.inodes().intern(gfid)));
+}
+
+Result<std::optional<Iatt>> VolumeTree::find(const Name& name) {
+  return look_up(Loc::of(top_.inodes().intern(name.parent, S_IFDIR), name.name));
+}
+
+Result<std::optional<Gfid>> VolumeTree::resolve(std::string_view path) {
+  Gfid gfid = Gfid::root();
+  for (std::size_t at = 0; at < path.size();) {
+    const std::string_view name = first_name(path.substr(at));
+    const std::string_view walked = path.substr(0, at + name.size());
+    at = walked.size() + 1;
+    if (const auto known = gfids_.find(walked); known != gfids_.end()) {
+      gfid = known->second;
+      continue;
+    }
+    TRY(const std::optional<Iatt> found, find(Name{gfid, std::string(name)}));
+    if (!found || (at < path.size() && !found->is_dir())) return std::nullopt;
+    gfid = found->gfid;
+    if (found->is_dir()) gfids_.emplace(walked, gfid);
+  }
+  return gfid;
+}
+
+/// The result lacks its first slash.
+Result<std::string> VolumeTree::read_paths(const Iatt& object) {
+  Call call = reader_call();
+  Getxattr op{.loc = Loc::of(top_.inodes().intern(object)), .name_ = std::string(paths_xattr)};
+  TRY(const Getxattr::Reply reply, top_.fop(call, op));
+  const std::string_view text = reply.dict.get_text(paths_xattr).value_or("");
+  if (!text.starts_with('/')) return fail(Errno::nodata);
+  return std::string(text.substr(1));
+}
+
+Result<std::optional<std::string>> VolumeTree::directory_path(const Gfid& gfid) {
+  if (const auto known = directory_paths_.find(gfid); known != directory_paths_.end())
+    return known->second;
+  TRY(const std::optional<Iatt> directory, find(gfid));
+  std::optional<std::string> path;
+  if (directory) {
+    Result<std::string> read = read_paths(*directory);
+    if (!read && !is_gone(read.error()))
+      return cannot("find the path of", "<gfid:" + gfid.text() + '>', read.error());
+    if (read) path = *std::move(read);
+  }
+  return directory_paths_.emplace(gfid, std::move(path)).first->second;
+}
+
+/// The separator can also be part of a name, so the paths of a file with links are verified.
+std::vector<std::string> VolumeTree::paths(const Iatt& object) {
+  const Result<std::string> text = read_paths(object);
+  if (!text) return {};
+  if (object.nlink == 1 && !text->contains(paths_separator)) return {*text};
+  std::set<std::string> found;
+  for (std::size_t at = 0; at < text->size();) {
+    const std::size_t end = std::min(text->find(paths_separator, at), text->size());
+    std::string path = text->substr(at, end - at);
+    if (resolve(path).value_or(std::nullopt) == object.gfid) found.insert(std::move(path));
+    at = end + paths_separator.size();
+  }
+  if (found.size() < object.nlink) return {};
+  return {found.begin(), found.end()};
+}
+
+Result<std::vector<VolumeTree::Entry>> VolumeTree::list(const Entry& directory) {
+  std::vector<Entry> entries;
+  TRY(const std::optional<Iatt> found, find(directory.gfid));
+  if (!found) return entries;
+  const auto failed = [&](const Error& error) -> Result<std::vector<Entry>> {
+    // Distribute also ends a listing with such an error if one subvolume lacks the directory.
+    if (is_gone(error) && !find(directory.gfid).value_or(found)) return std::vector<Entry>();
+    return cannot("list", '/' + directory.path, error);
+  };
+  Call call = reader_call();
+  Opendir open{.loc = Loc::of(top_.inodes().intern(*found))};
+  const Result<Opendir::Reply> opened = top_.fop(call, open);
+  if (!opened) return failed(opened.error());
+  for (std::uint64_t offset = 0;;) {
+    Readdirp op{.fd = opened->fd, .offset = offset, .size = listing_bytes};
+    const Result<Readdirp::Reply> page = top_.fop(call, op);
+    if (!page) return failed(page.error());
+    for (const DirEntry& entry : page->entries) {
+      offset = entry.d_off;
+      std::string path = join(directory.path, entry.name);
+      if (entry.name == "." || entry.name == ".." || is_hidden(path)) continue;
+      std::optional<Iatt> stat = entry.stat;
+      if (!entry.stat.is_valid()) {
+        TRY(stat, find(Name{directory.gfid, entry.name}));
+      }
+      if (stat) entries.push_back({std::move(path), stat->gfid, stat->is_dir()});
+    }
+    if (page->entries.empty() || page->at_end) break;
+  }
+  std::ranges::sort(entries, {}, &Entry::path);
+  return entries;
+}
+
+Result<Void> VolumeTree::walk(const Entry& directory,
+                              const std::function<Result<Void>(const Entry&)>& visit) {
+  TRY(std::vector<Entry> pending, list(directory));
+  std::ranges::reverse(pending);
+  while (!pending.empty()) {
+    const Entry entry = std::move(pending.back());
+    pending.pop_back();
+    TRY_VOID(visit(entry));
+    if (!entry.is_directory) continue;
+    TRY(std::vector<Entry> entries, list(entry));
+    std::move(entries.rbegin(), entries.rend(), std::back_inserter(pending));
+  }
+  return Void{};
+}
+
+}  // namespace ashlar::journal
