@@ -38,7 +38,7 @@ std::size_t write_quorum(const Xlator& replicate) {
   const std::size_t replicas = replicate.children().size();
   const std::string type = option_of(replicate, "quorum-type");
   if (type == "fixed") return std::max<std::size_t>(count_option(replicate, "quorum-count"), 1);
-  return type == "auto" || (type.empty() && replicas % 2 == 1) ? (replicas + 1) / 2 : 1;
+  return type == "auto" || (type.empty() && replicas > 2) ? (replicas + 1) / 2 : 1;
 }
 
 /// Suspends.

@@ -5,6 +5,7 @@ fuzz_targets = {
   'dict_fuzz': [rpc_dep],
   'glfs4_fuzz': [rpc_dep],
   'http_fuzz': [glusterd_daemon_dep],
+  'journal_fuzz': [journal_reader_dep],
   'messages_fuzz': [rpc_dep],
   'onc_fuzz': [rpc_dep],
   'peer_fuzz': [glusterd_dep],

@@ -94,7 +94,7 @@ def test_every_volume_serves_its_files_at_once_or_after_the_advice(box):
     status, found = check_classic(box, node)
     assert listing() == before, "the check wrote to the directory"
     blocked = {topic for topic, findings in found.items() if any(state == "problem" for state, _ in findings)}
-    assert status == 1 and blocked == {"changelog", "compression"}, found
+    assert status == 1 and blocked == {"compression"}, found
     for topic, word in (("halo", "halo"), ("uss", "features.uss"), ("snapv", "snapshots"), ("options", "multiplex"),
                         ("sparse", "volume quota sparse limit-usage /")):
         assert any(state == "warning" and word in text for state, text in found[topic]), found[topic]

@@ -21,7 +21,8 @@ from lib.xxh64 import xxh64  # noqa: E402
 
 ROOT = uuid.UUID(int=1)
 _LINKS_WITH_GFID2PATH = 500  # beyond that many names no more gfid2path xattrs are written
-_KNOWN = {"indices", "last-changes", "unlink", "landfill", "health_check", "leases", "changelogs", "quarantine"}
+_KNOWN = {"indices", "last-changes", "unlink", "landfill", "health_check", "leases", "journal", "changelogs",
+          "quarantine"}
 _KNOWN |= {"quota", "quota.new"}
 
 
@@ -153,7 +154,8 @@ class BrickCheck:
             elif entry.name not in _KNOWN and not entry.name.endswith(".db"):
                 self._bad(entry.path, "unknown in .glusterfs")
         for entry in os.scandir(self.private / "unlink"):
-            self._bad(entry.path, "an unlinked file is still held")
+            if entry.name != "journal-closed":
+                self._bad(entry.path, "an unlinked file is still held")
         for entry in os.scandir(self.private / "landfill"):
             self._bad(entry.path, "left in the landfill")
         self._check_indices()

@@ -14,6 +14,7 @@ Cluster::Cluster(SimLane& lane, const Shape& shape, Streams& streams, Trace& tra
                  XlatorLoader& loader)
     : network(lane, streams.network),
       progress(lane),
+      journal(lane, trace),
       lane_(lane),
       streams_(streams),
       trace_(trace),
@@ -26,6 +27,10 @@ Cluster::Cluster(SimLane& lane, const Shape& shape, Streams& streams, Trace& tra
   static const XlatorModule audit = {xlator_abi_hash(), "test/delegation-audit",
                                      &XlatorFactory<DelegationAudit>::make,
                                      &XlatorFactory<DelegationAudit>::options};
+  static const XlatorModule journal_tap = {xlator_abi_hash(), "test/journal-tap",
+                                           &XlatorFactory<JournalTap>::make,
+                                           &XlatorFactory<JournalTap>::options};
+  loader_.add(journal_tap);
   loader_.add(audit);
   loader_.add(tap);
   loader_.add(disk);
@@ -193,6 +198,8 @@ std::shared_ptr<Process> Cluster::start_process(const std::string& name, Volume:
   process->bricks = volume_.bricks();
   process->graph = start_graph(volume_.graph_for(user, process->name), &process->is_up);
   if (!process->graph) return process;
+  if (Xlator* tap = process->graph->find("journal-tap"))
+    static_cast<JournalTap*>(tap)->check = &journal;
   for (const std::size_t brick : process->bricks) {
     auto& tap = static_cast<Tap&>(*process->graph->find(Volume::child(brick)));
     tap.trace = &trace_;

@@ -11,6 +11,7 @@
 #include "tests/sim/delegation_audit.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/file_system.h"
+#include "tests/sim/journal_check.h"
 #include "tests/sim/progress.h"
 #include "tests/sim/streams.h"
 #include "tests/sim/trace.h"
@@ -121,6 +122,7 @@ class Cluster {
 
   SimNetwork network;
   Progress progress;
+  JournalCheck journal;
   bool is_calm = false;  ///< Nothing fails, so applications must hear of no failure.
   /// Only redundant disks fail, and all bricks are reachable, so reads must succeed.
   bool must_serve_reads = false;

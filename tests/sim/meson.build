@@ -3,13 +3,13 @@ system_calls = static_library('system_calls', 'system_calls.cc', include_directo
   cpp_args: '-U_FORTIFY_SOURCE')
 # Whole clusters on simulated lanes and networks; `meson test` builds the modules first.
 cluster_sim = executable('cluster_sim', 'check.cc', 'cluster.cc', 'copies.cc', 'delegation_audit.cc', 'faults.cc', 'file_system.cc',
-  'main.cc', 'model.cc', 'operator.cc', 'run.cc', 'session.cc', 'synced_file.cc', 'syncing_worker.cc',
+  'journal_check.cc', 'main.cc', 'model.cc', 'operator.cc', 'run.cc', 'session.cc', 'synced_file.cc', 'syncing_worker.cc',
   'tree_image.cc', 'volume.cc', 'worker.cc', 'worker_delegations.cc', 'worker_files.cc',
   '../../xlators/cluster/distribute/layout/hash.cc', '../../xlators/cluster/distribute/layout/layout.cc',
   '../../xlators/cluster/distribute/layout/name_rules.cc',
   cpp_args: get_option('optimization') == '3' ? ['-O1'] : [],  # unlike the unit tests, it runs for minutes
   override_options: jumbo, link_with: disperse_codec_lib, link_whole: system_calls,
-  dependencies: [rpc_dep, places_dep, gtest_dep, allocator_dep])
+  dependencies: [rpc_dep, journal_reader_dep, places_dep, gtest_dep, allocator_dep])
 is_sanitized = get_option('b_sanitize') != 'none'
 foreach volume, seeds : {'replica3': 300, 'arbiter': 120, '2x3': 100, 'distribute': 100, 'disperse3': 150, 'disperse6': 150,
     '2x3-links': 100, 'disperse3-links': 100}
@@ -31,6 +31,8 @@ endforeach
 test('cluster-sim-delegations', cluster_sim, args: ['--volume', '2x3-[rw][er]*', '--seeds', '1-2'], timeout: 300)
 test('cluster-sim-long-delegations', cluster_sim,
   args: ['--volume', '*-[rw][er][ai]*', '--seeds', is_sanitized ? '3-4' : '3-42'], suite: 'long', timeout: 1800)
+test('cluster-sim-long-journal', cluster_sim, args: ['--volume', '*-journal*', '--seeds', is_sanitized ? '1-2' : '1-30'],
+  suite: 'long', timeout: 1800)
 # Power loss and disk errors.
 foreach volume : ['replica3+redundancy', 'arbiter+redundancy', 'disperse3+redundancy', 'rebalance2x3+redundancy',
     'replica3+durability', 'disperse3+durability', 'rebalance+durability', 'shard+durability', 'rebalance-stripe+durability',

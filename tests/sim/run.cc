@@ -30,16 +30,33 @@ class Run {
 
   void all() {
     if (cluster_.start()) {
+      Nursery reader;
+      if (cluster_.shape().has_journal) reader.spawn([this] { follow_journal(); });
       if (cluster_.shape().guarantee == Guarantee::durability)
         test_durability();
       else
         test_against_model();
+      reader.close();
+      if (cluster_.shape().has_journal && !read_journal())
+        trace_.wrong("in the end the journal cannot be read");
     }
     cluster_.stop();
   }
 
  private:
   std::uint64_t draw(std::uint64_t bound) { return cluster_.streams().phases.below(bound); }
+
+  /// Reads seldom, because a read makes the bricks sync their journals.
+  void follow_journal() {
+    do {
+      const Shield shield;
+      read_journal();
+    } while (this_fiber::sleep_for(std::chrono::milliseconds(draw(20000))) != Wake::canceled);
+  }
+  bool read_journal() {
+    const Using process(cluster_.client(0));
+    return cluster_.journal.read(*process->graph->find("journal-tap"));
+  }
 
   void test_against_model() {
     const Shape& shape = cluster_.shape();

@@ -88,6 +88,15 @@ const std::vector<Shape>& shapes() {
       for (const char* name : {"replica3", "distribute", "2x3", "disperse3", "rebalance-user"})
         for (const char* mode : {"read", "write"})
           if (kind.name == name) kinds.push_back(with_delegations(kind, mode));
+    for (Shape kind : kinds_of_volumes())
+      for (const char* name : {"distribute", "2x3", "arbiter", "disperse3", "rebalance", "shard"}) {
+        if (kind.name != name) continue;
+        kind.name += "-journal";
+        kind.has_journal = true;
+        kinds.push_back(kind);
+        if (kind.has_redundancy()) kinds.push_back(with_disk_faults(kind, Guarantee::redundancy));
+        kinds.push_back(with_disk_faults(kind, Guarantee::durability));
+      }
     return kinds;
   }();
   return all;
@@ -104,6 +113,7 @@ Volume::Volume(const Shape& shape, RandomStream random)
   else
     draw_replicate_options();
   if (draw_half()) leaf_options_["ashlar.reconnect-wait"] = "0";
+  if (shape_.has_journal) leaf_options_.insert({{"username", "user"}, {"password", "secret"}});
   // Blocks that share a shard, or have one each.
   if (shape_.is_sharded) block_bytes_ = draw_half() ? shard_bytes : shard_bytes / 2;
   if (shape_.is_striped) block_bytes_ = draw_half() ? chunk_bytes : chunk_bytes / 2;
@@ -169,6 +179,11 @@ GraphSpec Volume::brick_graph(std::size_t brick, const std::string& directory,
   if (shape_.user != 0) spec.push_back({"rights", "features/access-control", {}, {"disk"}});
   if (shape_.is_arbiter(brick))
     spec.push_back({"arbiter", "features/arbiter", {}, {spec.back().name}});
+  if (shape_.has_journal)
+    spec.push_back({"changelog",
+                    "features/changelog",
+                    {{"changelog", "on"}, {"changelog-brick", directory}},
+                    {spec.back().name}});
   spec.push_back({"locks", "features/locks", {}, {spec.back().name}});
   // A simulated brick is killed by stopping its graph, which must not count as a clean stop.
   OptionMap index = {{"index-base", directory + "/.glusterfs/indices"},
@@ -194,6 +209,9 @@ GraphSpec Volume::brick_graph(std::size_t brick, const std::string& directory,
                    {"transport.sim.name", host(brick)},
                    {"auth.addr./brick.allow", "*"}},
                   {"/brick"}});
+  if (shape_.has_journal)
+    spec.back().options.insert(
+        {{"auth.login./brick.allow", "user"}, {"auth.login.user.password", "secret"}});
   return spec;
 }
 
@@ -261,6 +279,7 @@ GraphSpec Volume::graph_for(User user, const std::string& process) {
   if (groups_.size() > 1 || shape_.grows)
     spec.push_back({"vol-dht", "cluster/distribute", distribute_options(user, tops), tops});
   if (user != User::client) return spec;
+  if (shape_.has_journal) spec.push_back({"journal-tap", "test/journal-tap", {}, {spec.back().name}});
   if (shape_.is_sharded)
     spec.push_back({"vol-shard",
                     "features/shard",

@@ -8,6 +8,7 @@
 
 #include "core/graph.h"
 #include "core/sim_lane.h"
+#include "protocol/journal.h"
 #include "rpc/transport/sim.h"
 #include "tests/lib/places.h"
 #include "tests/unit/xlators/temporary_brick.h"
@@ -25,6 +26,7 @@ struct Variant {
 const std::vector<Variant>& variants() {
   static const std::vector<Variant> all = {
       {"default", {}},
+      {"journal", {{"changelog.changelog", "on"}, {"geo-replication.indexing", "on"}}},
       {"no_caches",
        {{"performance.write-behind", "off"},
         {"performance.readdir-ahead", "off"},
@@ -78,14 +80,6 @@ const std::vector<Variant>& variants() {
         {"delay-gen.delay-percentage", "50%"},
         {"delay-gen.delay-duration", "1000"},
         {"delay-gen.enable", "write,lookup"}}},
-  };
-  return all;
-}
-
-/// What must be refused at start, since it would be ignored: the volume key that says so.
-const std::vector<Variant>& unbuilt() {
-  static const std::vector<Variant> all = {
-      {"changelog.changelog", {{"changelog.changelog", "on"}}},
   };
   return all;
 }
@@ -269,18 +263,15 @@ TEST_F(DefaultGraphTest, StartsABrickAgain) {
   for (int round = 0; round < 2; ++round) with_both(true, work);
 }
 
-TEST_F(DefaultGraphTest, RefusesWhatIsNotBuilt) {
-  run([&] {
-    const auto creation_options = volume.options;
-    for (const Variant& variant : unbuilt()) {
-      volume.options = creation_options;
-      set_options(variant);
-      auto graph = start(brick_spec());
-      if (graph) (*graph)->stop();
-      ASSERT_FALSE(graph) << variant.name;
-      EXPECT_NE(graph.error().detail.find(variant.name), std::string::npos) << graph.error().detail;
-    }
-  });
+TEST_F(DefaultGraphTest, ServesTheJournalOnlyToTrustedClients) {
+  volume.options["changelog.changelog"] = "on";
+  for (const bool is_trusted : {false, true})
+    with_both(is_trusted, [&](Graph& client) {
+      Call call;
+      Ipc op{.op = journal::status_ipc};
+      const Result<Ipc::Reply> reply = client.find("v-client-0")->fop(call, op);
+      EXPECT_EQ(reply ? Errno::ok : reply.error().code, is_trusted ? Errno::ok : Errno::perm);
+    });
 }
 
 /// A state dump names every xlator of the brick that has a state.

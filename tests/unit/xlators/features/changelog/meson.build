@@ -1,0 +1,3 @@
+test('changelog', executable('changelog_test', 'journal_test.cc',
+  objects: changelog_module.extract_all_objects(recursive: false),
+  dependencies: [journal_reader_dep, isal_dep, gtest_main_dep]))
