@@ -15,3 +15,8 @@ cli_protocol_dep = declare_dependency(link_with: cli_protocol_lib, dependencies:
 quota_protocol_lib = static_library('ashlar-quota-protocol', 'quota.cc', 'quota_charge.cc', override_options: jumbo,
   dependencies: core_dep, cpp_args: '-fvisibility=hidden')
 quota_protocol_dep = declare_dependency(link_with: quota_protocol_lib, dependencies: core_dep)
+
+# The names and records in the recycle bin.
+recycle_protocol_lib = static_library('ashlar-recycle-protocol', 'recycle.cc', dependencies: core_dep,
+  cpp_args: '-fvisibility=hidden')
+recycle_protocol_dep = declare_dependency(link_with: recycle_protocol_lib, dependencies: core_dep)
