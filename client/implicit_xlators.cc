@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/delegation_options.h"
+#include "protocol/recycle.h"
 
 namespace ashlar {
 namespace {
@@ -58,6 +59,25 @@ std::optional<OptionMap> new_files_options(const XlatorSpec& write_behind, const
   return OptionMap{};
 }
 
+/// A subdirectory mount cannot reach the bin. The daemon also runs while the bin is off, to empty it.
+std::optional<OptionMap> recycle_options(const XlatorSpec&, const GraphSpec& spec,
+                                         const Arguments& arguments) {
+  constexpr std::string_view prefix = "ashlar.recycle-";
+  OptionMap options;
+  for (const XlatorSpec& one : spec)
+    for (const auto& [key, value] : one.options)
+      if (key.starts_with(prefix)) options[key.substr(prefix.size())] = value;
+  if (arguments.process_name == recycle::daemon_name) {
+    options["expires"] = "on";
+    return options;
+  }
+  if (!options.contains("days") || option_text::parse_int(options["days"]).value_or(0) == 0 ||
+      arguments.mount.subdir.find_first_not_of('/') != std::string::npos ||
+      arguments.volfile_id.starts_with("rebalance/"))
+    return {};
+  return options;
+}
+
 }  // namespace
 
 std::span<const ImplicitXlator> implicit_xlators() {
@@ -76,6 +96,9 @@ std::span<const ImplicitXlator> implicit_xlators() {
        .anchor_type = "features/utime",
        .options = &client_delegation_options,
        .talks_to_bricks = true},
+      {.type = "features/recycle", .anchor_type = "features/shard", .options = &recycle_options},
+      {.type = "features/recycle", .anchor_type = "cluster/distribute", .options = &recycle_options},
+      {.type = "features/recycle", .anchor_type = "cluster/nufa", .options = &recycle_options},
       {.type = "performance/sequential-read",
        .anchor_type = "performance/write-behind",
        .options = &sequential_read_options},

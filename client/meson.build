@@ -13,4 +13,5 @@ volfile_source_lib = static_library('ashlar-volfile-source', 'delegation_options
 volfile_source_dep = declare_dependency(link_with: volfile_source_lib, dependencies: [rpc_dep, volfiles_dep])
 
 subdir('mount')
+subdir('recycle')
 subdir('libgfapi')

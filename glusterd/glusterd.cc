@@ -98,6 +98,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
         bricks_.reconcile();
         nursery_.spawn([this] { rebalances_.supervise(); });
         nursery_.spawn([this] { bricks_.supervise(); });
+        nursery_.spawn([this] { recycle_daemons_.supervise(); });
         nursery_.spawn([this] { quorum_.supervise(); });
         nursery_.spawn([this] { quotas_.supervise(); });
         self_heal_.supervise();
@@ -117,6 +118,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
   orphan_rollback_.close();
   bricks_.close();
   quorum_.close();
+  recycle_daemons_.close();
   self_heal_.close();
   rebalances_.close();
   quotas_.close();
@@ -141,12 +143,15 @@ Result<Void> Glusterd::bring_up() {
     portmap_program_.expect_new_bricks();
     handshake_.announce_change();
     self_heal_.wake();
+    recycle_daemons_.wake();
     quorum_.wake();
     quotas_.wake();
     if (change.is_from_pool && !is_ending_)
       nursery_.spawn([this, volumes = change.volumes] { bricks_.follow(volumes); });
   });
+  monitor_.watch_recycle(recycle_daemons_);
   pool_.on_peer_change([this] {
+    recycle_daemons_.wake();
     quorum_.wake();
     quotas_.wake();
   });

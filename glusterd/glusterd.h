@@ -14,6 +14,7 @@
 #include "glusterd/services/server_quorum.h"
 #include "glusterd/store/cluster.h"
 #include "glusterd/store/file_ops.h"
+#include "glusterd/services/recycle_daemon.h"
 
 namespace ashlar::glusterd {
 
@@ -51,6 +52,7 @@ class Glusterd {
   SelfHeal self_heal_;
   Rebalances rebalances_;
   Quotas quotas_;
+  VolumeDaemons recycle_daemons_{lane_, settings_, cluster_, recycle_daemon(settings_, bricks_)};
   Monitor monitor_;
   Hooks hooks_;
   GraphCheck graph_check_;

@@ -15,6 +15,7 @@
 
 #include "core/keys.h"
 #include "protocol/disperse_keys.h"
+#include "protocol/recycle.h"
 
 namespace ashlar::quota {
 namespace {
@@ -75,7 +76,7 @@ Result<Charge> read_directory_handle(const std::string& path) {
   if (!parent) return Charge{};
   const std::string name = text.substr(parent_at + Gfid::text_length + 1);
   charge.parent = *parent;
-  charge.is_internal = parent->is_root() && (name == ".shard" || name.starts_with(".glusterfs-"));
+  charge.is_internal = parent->is_root() && (name == ".shard" || name == recycle::root_name || name.starts_with(".glusterfs-"));
   return charge;
 }
 
@@ -141,7 +142,7 @@ Result<Charge> read_file_charge(const std::string& brick, const std::string& pat
 Usage Charge::usage() const {
   constexpr std::uint64_t unit = 512, bytes_max = std::uint64_t{1} << 62;
   const bool is_shard = std::ranges::find(shard_directories, parent) != std::end(shard_directories);
-  if (!exists() || is_internal || is_shard) return {};
+  if (!exists() || is_internal || is_shard || recycle::is_bin(parent)) return {};
   if (is_directory()) return {.directories = 1};
   if (!S_ISREG(mode)) return {.files = 1};
   if (has_linkto && (mode & 07777) == S_ISVTX) return {};

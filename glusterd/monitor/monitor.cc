@@ -99,6 +99,7 @@ NodeFacts Monitor::collect() {
   collect_disks(facts);
   ask_for_profiles(facts);
   ask_for_checksums(facts);
+  if (recycle_daemons_ != nullptr) facts.recycle_bins = collect_recycle_facts(*recycle_daemons_);
   for (const auto& [volume, survey] : quotas_.latest()) facts.quotas.push_back(survey);
   latest_ = std::move(facts);
   collected_at_ = lane_.now();

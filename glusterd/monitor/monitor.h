@@ -22,6 +22,8 @@ class Monitor {
   Monitor(Lane& lane, const Settings& settings, Cluster& cluster, Pool& pool, Bricks& bricks,
           SelfHeal& self_heal, Rebalances& rebalances, ServerQuorum& quorum, const Quotas& quotas);
 
+  /// Also reports on these recycle daemons, which must outlive this object.
+  void watch_recycle(const VolumeDaemons& daemons) { recycle_daemons_ = &daemons; }
   /// Listens on the unix socket, and on the TCP port if the settings have one. Suspends.
   /// errors  as listen_transport
   Result<Void> listen();
@@ -47,6 +49,7 @@ class Monitor {
   Rebalances& rebalances_;
   ServerQuorum& quorum_;
   const Quotas& quotas_;
+  const VolumeDaemons* recycle_daemons_ = nullptr;
   DiskWatch disks_;
   HttpServer server_;
   Mutex collecting_;

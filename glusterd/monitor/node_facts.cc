@@ -148,6 +148,7 @@ std::string metrics_of(const NodeFacts& facts, std::size_t bytes_max) {
   add_disks(out, facts);
   add_rebalances(out, facts);
   add_checksums(out, facts);
+  add_recycle_metrics(out, facts.recycle_bins);
   add_profiles(out, facts);
   add_quota_metrics(out, facts.quotas);
   const bool is_complete = out.is_complete();

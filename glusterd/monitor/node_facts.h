@@ -9,6 +9,7 @@
 
 #include "glusterd/monitor/disk_watch.h"
 #include "glusterd/quota/survey.h"
+#include "glusterd/monitor/recycle_facts.h"
 
 namespace ashlar::glusterd {
 
@@ -68,6 +69,7 @@ struct NodeFacts {
   std::vector<PeerFacts> peers;
   std::vector<VolumeFacts> volumes;
   std::vector<BrickFacts> bricks;
+  std::vector<RecycleFacts> recycle_bins;
   std::vector<Survey> quotas;  // of the volumes whose quota this node supervises
 };
 

@@ -14,6 +14,7 @@
 #include "glusterfsd/admin/heal_ops.h"
 #include "glusterfsd/admin/quota_ops.h"
 #include "glusterfsd/admin/rebalance_ops.h"
+#include "protocol/recycle.h"
 
 namespace ashlar {
 namespace {
@@ -44,6 +45,19 @@ Result<Void> await_barrier(const Graph& graph, bool is_up) {
     if (this_fiber::sleep_for(pause) == Wake::canceled) return fail(Errno::canceled);
   }
   return Void{};
+}
+
+Result<Json> recycle_status(Graph& graph) {
+  Call call;
+  Ipc op{.op = recycle::status_ipc};
+  TRY(const Ipc::Reply reply, graph.top().fop(call, op));
+  Json status = Json::object();
+  for (const auto& [key, value] : reply.xdata) {
+    const auto* text = std::get_if<DictText>(&value);
+    status[std::string(key.text())] =
+        text ? Json(text->text) : Json(reply.xdata.get_int(key.text()).value_or(0));
+  }
+  return status;
 }
 
 }  // namespace
@@ -130,6 +144,7 @@ Result<Json> BrickOps::operate(Graph& graph, const Json& question) {
     return Json{{"cleared", std::move(cleared)}};
   }
   if (question.at("action") == "quota") return answer_quota_question(graph, question);
+  if (question.at("action") == "recycle") return recycle_status(graph);
   if (question.at("action") == "blame") {
     TRY_VOID(blame_replicas(graph, question.at("counters"), question.at("is_granular")));
     return Json{{"has_noted", true}};

@@ -10,6 +10,7 @@
 #include "xlators/cluster/common/change_outcome.h"
 #include "xlators/cluster/common/last_link.h"
 #include "xlators/cluster/disperse/disperse.h"
+#include "protocol/recycle.h"
 
 namespace ashlar::disperse {
 
@@ -250,7 +251,7 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
   if constexpr (NewEntry<F>) is_new = is_new_object(op, *object);
   if (is_new) {
     good_bricks_.learn(good_bricks_.state(*inode), done, asked_at);
-  } else if (object->is_regular()) {
+  } else if (object->is_regular() && !op.xdata.contains(recycle::keep_key)) {
     Lookup look{.loc = Loc::of(inode)};
     if (const Result<Lookup::Reply> now = fop(call, look)) *object = now->stat;
   }

@@ -5,6 +5,7 @@
 #include "xlators/cluster/distribute/distribute.h"
 #include "xlators/cluster/distribute/migration/client_fops.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
+#include "protocol/recycle.h"
 
 namespace ashlar::distribute {
 namespace {
@@ -81,6 +82,8 @@ Result<Mkdir::Reply> Distribute::fop(Call& call, Mkdir& op) {
 }
 
 Result<Link::Reply> Distribute::fop(Call& call, Link& op) {
+  if (!is_single() && op.xdata.contains(recycle::keep_key))
+    return parts_.create.link_into_bin(call, op);
   return is_single() ? parts_.single.make_single(call, op) : parts_.create.fop(call, op);
 }
 
@@ -93,6 +96,8 @@ Result<Rmdir::Reply> Distribute::fop(Call& call, Rmdir& op) {
 }
 
 Result<Rename::Reply> Distribute::fop(Call& call, Rename& op) {
+  if (!is_single() && op.xdata.contains(recycle::keep_key))
+    return parts_.create.rename_into_bin(call, op);
   return is_single() ? parts_.single.rename_single(call, op) : parts_.rename.fop(call, op);
 }
 

@@ -20,6 +20,7 @@
 #include "protocol/caller_flags.h"
 #include "protocol/entry_keys.h"
 #include "rules.h"
+#include "protocol/recycle.h"
 
 namespace ashlar {
 namespace {
@@ -61,6 +62,12 @@ std::vector<std::string_view> changed_xattrs(const F& op) {
   return names;
 }
 
+/// Whether the rename or link is features/recycle's, and needs only the permission to unlink.
+template <class F>
+bool is_deletion(const F& op) {
+  return op.xdata.contains(recycle::keep_key) && recycle::is_bin(op.to.pargfid());
+}
+
 std::optional<Acl> acl_in(const Dict& xdata, KeyName key) {
   const auto value = xdata.get_bytes(key);
   if (!value) return {};
@@ -90,6 +97,7 @@ class AccessControl final : public Xlator {
     return next_if(prepare_new(call, op), call, op);
   }
   Result<Symlink::Reply> fop(Call& call, Symlink& op) override {
+    TRY_VOID(check_outside_bin(call, op.loc));
     return next_if(check_rights(call, op.loc.parent, change_names), call, op);
   }
   Result<Put::Reply> fop(Call& call, Put& op) override {
@@ -185,6 +193,12 @@ class AccessControl final : public Xlator {
   /// owner  of the object that loses the name; looked up when needed and not given
   Result<Void> check_removal(Call& call, const Loc& loc, std::optional<std::int64_t> owner = {});
   Result<Void> check_link_for_rename(Call& call, const Link& op, const Gfid& old_parent);
+  /// Only a deletion adds a name to the recycle bin. Otherwise a user could forge entries that root
+  /// restores, or keep files there that no quota counts.
+  Result<Void> check_outside_bin(const Call& call, const Loc& new_name) const {
+    if (is_exempt(call) || !recycle::is_bin(new_name.pargfid())) return Void{};
+    return raise(Errno::perm);
+  }
   /// Checks the creation of an object, and gives it the mode and ACLs that the kernel would.
   template <class F>
   Result<Void> prepare_new(const Call& call, F& op);
@@ -299,10 +313,12 @@ Result<Void> AccessControl::check_link_for_rename(Call& call, const Link& op,
   if (is_exempt(call) || !op.from.inode) return Void{};
   TRY(const PermissionsPtr file, permissions(*op.from.inode));
   TRY_VOID(check_removal(call, Loc{.parent = inodes().intern(old_parent)}, file->uid));
+  if (is_deletion(op)) return Void{};
   return check_removal(call, op.to, op.xdata.get_int(rename_keys::replaced_uid).value_or(call.uid));
 }
 
 Result<Link::Reply> AccessControl::fop(Call& call, Link& op) {
+  if (!is_deletion(op)) TRY_VOID(check_outside_bin(call, op.to));
   if (const auto old_parent = op.xdata.get_gfid(rename_keys::old_parent);
       old_parent && !old_parent->is_null())
     return next_if(check_link_for_rename(call, op, *old_parent), call, op);
@@ -315,12 +331,16 @@ Result<Link::Reply> AccessControl::fop(Call& call, Link& op) {
 
 Result<Rename::Reply> AccessControl::fop(Call& call, Rename& op) {
   TRY_VOID(check_removal(call, op.from));
+  if (is_deletion(op)) return next(call, op);
+  TRY_VOID(check_outside_bin(call, op.to));
   TRY_VOID(check_removal(call, op.to, op.xdata.get_int(rename_keys::replaced_uid)));
-  if (is_exempt(call) || op.from.parent == op.to.parent) return next(call, op);
+  const bool is_in_place = op.from.parent == op.to.parent;
+  if (is_exempt(call) || (is_in_place && op.from.name != recycle::root_name)) return next(call, op);
   // A directory that gets another parent must be writable, because its ".." entry changes.
   Lookup ask{.loc = Loc::of(op.from.parent, op.from.name)};
   TRY(const Lookup::Reply moved, next(call, ask));
-  if (moved.stat.is_dir()) TRY_VOID(check_rights(call, inodes().intern(moved.stat), acl::write));
+  if (recycle::is_bin(moved.stat.gfid)) return raise(Errno::perm);
+  if (moved.stat.is_dir() && !is_in_place) TRY_VOID(check_rights(call, inodes().intern(moved.stat), acl::write));
   return next(call, op);
 }
 
@@ -462,6 +482,7 @@ Result<Void> AccessControl::clear_setgid_after_acl(Call& call, const InodePtr& i
 template <class F>
 Result<Void> AccessControl::prepare_new(const Call& call, F& op) {
   constexpr bool is_directory = std::same_as<F, Mkdir>;
+  TRY_VOID(check_outside_bin(call, op.loc));
   TRY_VOID(check_rights(call, op.loc.parent, change_names));
   // GlusterFS's clients send the umask and the unmasked mode in the xdata.
   if (const auto umask = op.xdata.get_int(keys::umask)) {

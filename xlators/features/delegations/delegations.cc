@@ -101,7 +101,7 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
   Result<Void> admit(HolderId sender, const Touched& touched, bool changes);
   void recall_from_sender(HolderId sender, const Touched& touched);
   void recall_by_name(HolderId sender, const Loc& name);
-  Result<Void> check_expected(Call& call, const Unlink& op, HolderId sender);
+  Result<Void> check_expected(Call& call, const Loc& name, const Dict& xdata, HolderId sender);
   void watch_space();
   template <class F>
   Result<typename F::Reply> pass(Call& call, F& op, HolderId sender);
@@ -164,10 +164,10 @@ void BrickDelegations::recall_by_name(HolderId sender, const Loc& name) {
 }
 
 /// A logged unlink that arrives after its delegation has ended must not remove another file.
-Result<Void> BrickDelegations::check_expected(Call& call, const Unlink& op, HolderId sender) {
-  const std::optional<Gfid> expected = op.xdata.get_gfid(expected_key);
-  if (!expected || table_.holds_for_writing(sender, object_key(op.loc.pargfid()))) return Void{};
-  Lookup look{.loc = Loc::of(op.loc.parent, op.loc.name)};
+Result<Void> BrickDelegations::check_expected(Call& call, const Loc& name, const Dict& xdata, HolderId sender) {
+  const std::optional<Gfid> expected = xdata.get_gfid(expected_key);
+  if (!expected || table_.holds_for_writing(sender, object_key(name.pargfid()))) return Void{};
+  Lookup look{.loc = Loc::of(name.parent, name.name)};
   TRY(const Lookup::Reply found, next(call, look));
   if (found.stat.gfid == *expected) return Void{};
   return raise(Errno::stale, "the name leads to another file");
@@ -208,15 +208,17 @@ Result<typename F::Reply> BrickDelegations::pass(Call& call, F& op, HolderId sen
     } else {
       directory = op.to.pargfid();
     }
-    if constexpr (std::same_as<F, Rename>)
+    if constexpr (std::same_as<F, Rename>) {
+      TRY_VOID(check_expected(call, op.from, op.xdata, sender));  // into the recycle bin
       for (const Loc* name : {&op.from, &op.to}) recall_by_name(sender, *name);
+    }
     watch_space();
     TRY(typename F::Reply reply, next(call, op));
     // The delegation may have been granted while the fop ran.
     table_.cover_entry(sender, directory, reply.stat.gfid);
     return reply;
   } else {
-    if constexpr (std::same_as<F, Unlink>) TRY_VOID(check_expected(call, op, sender));
+    if constexpr (std::same_as<F, Unlink>) TRY_VOID(check_expected(call, op.loc, op.xdata, sender));
     if constexpr (std::same_as<F, Rmdir>)
       if (!op.loc.inode) recall_by_name(sender, op.loc);
     if constexpr (std::same_as<F, Write>) watch_space();

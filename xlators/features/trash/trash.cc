@@ -4,6 +4,7 @@
 #include <fcntl.h>
 
 #include "names.h"
+#include "protocol/recycle.h"
 
 namespace ashlar {
 namespace {
@@ -144,7 +145,7 @@ Result<std::optional<Unlink::Reply>> Trash::move_to_trash(const Call& call, cons
 }
 
 Result<Unlink::Reply> Trash::fop(Call& call, Unlink& op) {
-  if (concerns(call) && op.loc.parent && op.loc.is_named()) {
+  if (concerns(call) && op.loc.parent && op.loc.is_named() && !recycle::is_bin(op.loc.pargfid())) {
     Result<std::optional<Unlink::Reply>> moved = move_to_trash(call, op.loc);
     if (moved && *moved) return std::move(**moved);
     if (!moved && moved.error() != Errno::noent)

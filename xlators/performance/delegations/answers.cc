@@ -11,6 +11,7 @@
 
 #include "protocol/caller_flags.h"
 #include "protocol/permissions.h"
+#include "protocol/recycle.h"
 
 namespace ashlar::delegation {
 namespace {
@@ -40,7 +41,7 @@ bool is_ordinary_name(const Loc& loc) {
   if (!loc.parent || !loc.is_named() || loc.name.size() > name_bytes_max || is_dot(loc.name) ||
       loc.name.contains('/'))
     return false;
-  return !loc.parent->is_root() || !(loc.name.starts_with(".glusterfs") || loc.name == ".landfill");
+  return !loc.parent->is_root() || !(loc.name.starts_with(".glusterfs") || loc.name == ".landfill" || loc.name == recycle::root_name);
 }
 
 Object* Answers::current(const Gfid& gfid) {

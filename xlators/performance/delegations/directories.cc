@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/recycle.h"
+
 namespace ashlar::delegation {
 namespace {
 
@@ -77,6 +79,7 @@ bool Directories::may_upgrade(const Directory& directory) const {
 
 bool Directories::may_acquire(const Gfid& gfid) const {
   if (mode_ == Mode::off || cache_.directory(gfid) || !leases_.are_possible()) return false;
+  if (recycle::is_bin(gfid)) return false;  // features/recycle changes it below this cache
   const auto history = histories_.find(gfid);
   return history == histories_.end() || history->second.read.until <= self_.lane().now();
 }

@@ -68,6 +68,9 @@ std::optional<Result<typename F::Reply>> ProtocolClient::find_lost_outcome(
     return reply;
   } else {
     static_assert(std::same_as<F, Rename>);
+    // Only this request can have made its name in the recycle bin.
+    if (op.xdata.contains(recycle::keep_key))
+      return seen ? std::optional(Reply{.stat = seen->stat}) : std::nullopt;
     const Result<Lookup::Reply> source = lookup_name(connection, call, op.from);
     if (is_unknown(source) || gfid_of(source) == op.from.gfid()) return std::nullopt;
     // Either the rename succeeded and the new name has been replaced since, or another client

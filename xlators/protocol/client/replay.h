@@ -5,6 +5,7 @@
 #include <fcntl.h>
 
 #include "core/fops.h"
+#include "protocol/recycle.h"
 
 namespace ashlar::client {
 
@@ -36,7 +37,7 @@ bool is_repeatable(const F& op) {
   else if constexpr (AnyOf<F, Create, Mknod, Mkdir, Symlink>)
     return op.xdata.contains(keys::gfid_req);
   else if constexpr (std::same_as<F, Rename>)
-    return static_cast<bool>(op.from.inode);
+    return op.from.inode || op.xdata.contains(recycle::keep_key);
   else
     return true;
 }

@@ -21,6 +21,12 @@ Result<Migrator::Outcome> Migrator::migrate_special(Job& job) {
   Setxattr set_state{.loc = Loc::of(job.inode)};
   set_state.dict.set_text(DictKey(xattrs_.linkto), child_name(job.target));
   TRY_VOID(at(job.source, call, set_state));
+  // Until now a client could move a name into the recycle bin, which takes no lock.
+  TRY(const std::vector<Loc> left, existing_names(job, job.source, job.names));
+  if (left.size() != job.names.size()) {
+    TRY_VOID(steps_.drop_migration_xattrs(call, job.inode, job.source));
+    return raise(Errno::again, "a client removed one of its names");
+  }
   TRY_VOID(make_special(job));
   for (std::size_t i = 1; i < job.names.size(); ++i)
     TRY_VOID(add_name(job, job.names[i], job.target));

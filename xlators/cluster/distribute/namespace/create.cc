@@ -171,6 +171,8 @@ Result<typename F::Reply> CreateFops::at_checked(Child hashed, Call& call, F& op
 }
 
 template Result<Link::Reply> CreateFops::at_checked(Child, Call&, Link&, const Loc&, const Range&);
+template Result<Rename::Reply> CreateFops::at_checked(Child, Call&, Rename&, const Loc&,
+                                                      const Range&);
 template Result<Create::Reply> CreateFops::make(Call&, Create&);
 template Result<Mknod::Reply> CreateFops::make(Call&, Mknod&);
 template Result<Symlink::Reply> CreateFops::make(Call&, Symlink&);

@@ -42,8 +42,15 @@ class CreateFops : Component {
   /// Adds a hard link. cost  1 round trip where the new name hashes to the file's subvolume;
   /// elsewhere 6
   Result<Link::Reply> fop(Call& call, Link& op);
+  /// A rename with recycle::keep_key. cost  1 round trip
+  /// errors  busy: one subvolume cannot do it, so the caller must link and unlink · the subvolume's
+  Result<Rename::Reply> rename_into_bin(Call& call, Rename& op);
+  /// A link with recycle::keep_key. cost  1 round trip if the bin has a range on that subvolume
+  Result<Link::Reply> link_into_bin(Call& call, Link& op);
 
  private:
+  /// Changes a name in the recycle bin so that it hashes to `child`. False if no salt does that.
+  bool choose_salt(std::string& name, const Layout& layout, Child child) const;
   void demand_range(Dict& xdata, const Range& range) const;
   void place_anew(Call& call, const Loc& loc);
   template <class F>

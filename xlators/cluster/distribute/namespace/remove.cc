@@ -261,6 +261,8 @@ Result<Rmdir::Reply> RemoveFops::remove_copies(Call& call, Rmdir& op, const Name
   is_lost = lock.locks.is_lost();
   if (reply) {
     hints_.forget(op.loc);
+    for (const auto& answer : answers)
+      if (answer) merge_copy(reply->preparent, answer->preparent);
     normalise(reply->preparent);
     normalise(reply->postparent);
     return reply;

@@ -4,6 +4,7 @@
 #include "core/reply_attributes.h"
 #include "protocol/entry_keys.h"
 #include "protocol/inode_keys.h"
+#include "protocol/recycle.h"
 #include "xlators/cluster/common/directory_removal.h"
 #include "xlators/cluster/common/mode_change.h"
 #include "xlators/cluster/replicate/failed_sync.h"
@@ -274,6 +275,9 @@ class Transaction {
       Removal<F> removal(group_, replicas_, call_, good() - behind_, is_clean,
                          [this](ChildSet lost) { return leave_out(lost).has_value(); });
       if (is_clean || op.xdata.contains(only_linkto)) return removal.send_in_order(op, targets);
+      // A stale replica cannot evaluate the condition. The caller then links and unlinks.
+      if (std::same_as<F, Rename> && has_condition(op.xdata))
+        return removal.refused_by(targets, group_.raise(Errno::busy).error());
       const Answers<Lookup> found = group_.wind_all(targets, call_, cluster::lookup_of_removed(op));
       // A change that reached less than a quorum would be left in doubt.
       is_sent_ = is_quorum(members());
@@ -603,6 +607,8 @@ class Transaction {
       return good_metadata.empty() ? ReplySources(good, good)
                                    : ReplySources(good_metadata, good_metadata);
     }
+    if (std::same_as<F, Rename> && op_.xdata.contains(recycle::keep_key) && pending_heal_.empty())
+      return {good, good};  // no application sees the attributes
     const Iatt* stat = attributes_in(std::as_const(**answers[good.front()]));
     if (!stat || !stat->is_valid() || !stat->is_regular()) return {good, good};
     if constexpr (NewEntry<F>)

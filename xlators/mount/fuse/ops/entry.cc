@@ -7,6 +7,7 @@
 #include "protocol/lookup_keys.h"
 #include "xlators/mount/fuse/meta/operations.h"
 #include "xlators/mount/fuse/request.h"
+#include "protocol/recycle.h"
 
 namespace ashlar::fuse {
 namespace {
@@ -222,10 +223,12 @@ Result<Iatt> rename_to_free_name(Request& request, Loc from, Loc to) {
   link.xdata.set_gfid(rename_keys::old_parent, from.pargfid());
   TRY(Link::Reply linked, request.send(link));
   Unlink op{.loc = std::move(from)};
+  op.xdata.set_int(recycle::bypass_key, 1);
   Result<Unlink::Reply> unlinked = request.send(op);
   // If another client has removed the old name meanwhile, the result is the same.
   if (unlinked || unlinked.error() == Errno::noent) return linked.stat;
   Unlink undo{.loc = std::move(to)};
+  undo.xdata.set_int(recycle::bypass_key, 1);
   if (Result<Unlink::Reply> undone = request.send(undo); !undone)
     request.bridge().log_.warning("<gfid:{}> keeps two names after a failed rename: {}",
                                   source->gfid.text(), describe(undone.error()));

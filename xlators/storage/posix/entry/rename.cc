@@ -5,6 +5,7 @@
 #include "protocol/entry_keys.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/entry/entry.h"
+#include "protocol/recycle.h"
 
 namespace ashlar::posix {
 namespace {
@@ -36,6 +37,18 @@ Result<Void> find_gfid(Operand& operand, int dirfd, const std::string& name) {
   else if (gfid.error().code != Errno::nodata)
     return std::unexpected(gfid.error());
   return Void{};
+}
+
+/// Applies the conditions of a rename into the recycle bin, which stands for an unlink.
+Result<Void> check_deletion(const Rename& op, int from_dir, const Operand& source, const Node& bin,
+                            std::string_view origin) {
+  if (!op.xdata.contains(recycle::keep_key)) return Void{};
+  if (source.is_dir()) return fail(Errno::isdir, origin);
+  if (op.xdata.contains(unlink_keys::no_linkto)) {
+    TRY(const bool has_linkto, Node::of_name(from_dir, op.from.name).has_xattr(names::linkto));
+    if (has_linkto) return fail(Errno::busy, origin);
+  }
+  return check_parent_xattr(bin, op.xdata, origin);
 }
 
 /// One rename whose source and victim have been identified.
@@ -191,15 +204,14 @@ Result<Rename::Reply> Posix::serve(Call& call, Rename& op) {
   auto look = [&]() -> Result<Void> {
     TRY_VOID(from.resolve_parent());
     reply.preoldparent = reply.prenewparent = from.iatt();
-    if (!is_one_parent) {
-      TRY_VOID(to.resolve_parent());
-      reply.prenewparent = to.iatt();
-    }
-    const int to_dir = is_one_parent ? from.fd() : to.fd();
+    if (!is_one_parent) TRY_VOID(to.resolve_parent());
+    if (!is_one_parent) reply.prenewparent = to.iatt();
+    Target& target = is_one_parent ? from : to;
     const Errno found = Node::of_name(from.fd(), op.from.name).stat(source.st);
     if (found != Errno::ok) return fail(found, name());
     source.exists = true;
-    return look_for(victim, to_dir, op.to.name);
+    TRY_VOID(check_deletion(op, from.fd(), source, target.node(), name()));
+    return look_for(victim, target.fd(), op.to.name);
   };
   TRY_VOID(offload_brief(look));
   const int from_dir = from.fd();

@@ -1,0 +1,74 @@
+// Contents: one user's recycle bin as a mount shows it, with the path of each entry.
+#pragma once
+
+#include <sys/types.h>
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/recycle/system.h"
+#include "protocol/recycle.h"
+
+namespace ashlar::recycle {
+
+/// Something that was deleted.
+struct Item {
+  Entry entry;            ///< With the whole name.
+  Record record;          ///< Of a directory or a hard link.
+  std::string hour;       ///< The directory in the user's bin.
+  std::string name;       ///< The name there.
+  std::string long_name;  ///< The name of the record that has a file's long name, if any.
+  /// Where it belongs, from the volume's root. Begins with "/?GFID" if that directory is unknown.
+  std::string path;
+  bool is_orphan = false;  ///< The path begins like that.
+
+  bool is_directory() const { return entry.kind == Entry::Kind::directory; }
+};
+
+/// A directory from which something was deleted.
+struct Parent {
+  std::string path;               ///< Empty for the root.
+  const Item* removal = nullptr;  ///< Null if the directory exists or is unknown.
+  bool is_orphan = false;
+};
+
+/// Whether `path` is `top` or below it.
+bool is_within(std::string_view path, std::string_view top);
+
+class Contents {
+ public:
+  /// mount  the root of the volume
+  /// errors  noent: the user has no bin · those of the mount
+  static Result<Contents> read(const Directory& mount, uid_t uid);
+
+  /// The oldest first.
+  const std::deque<Item>& items() const { return items_; }
+  const Parent& parent_of(const Item& item) const { return parents_.at(item.entry.parent); }
+  const Directory& bin() const { return bin_; }
+  /// The number of entries that could not be read. Each has been reported.
+  std::size_t unreadable() const { return unreadable_; }
+  /// The object's paths, separated by colons. Empty if it does not exist.
+  Result<std::string> paths_of(const Gfid& gfid) const;
+  /// The path of the item's entry, for system calls.
+  std::string entry_path(const Item& item) const {
+    return bin_.path() + "/" + item.hour + "/" + item.name;
+  }
+
+ private:
+  explicit Contents(Directory bin) : bin_(std::move(bin)) {}
+  Result<Void> read_hour(const std::string& hour, Progress& progress);
+  Result<Record> read_record(const Item& item) const;
+  Result<const Parent*> resolve(const Gfid& directory);
+
+  Directory bin_;
+  std::deque<Item> items_;
+  std::map<Gfid, const Item*> removals_;
+  std::map<Gfid, Parent> parents_;
+  std::size_t unreadable_ = 0;
+};
+
+}  // namespace ashlar::recycle

@@ -1,0 +1,304 @@
+// gluster-recycle: lists, restores and purges what a user has deleted (docs/man/gluster-recycle.1).
+// It works on a mount with the caller's own permissions.
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <getopt.h>
+#include <pwd.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <charconv>
+#include <cstdint>
+#include <cstdio>
+#include <ctime>
+#include <filesystem>
+#include <limits>
+#include <map>
+#include <span>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <vector>
+
+#include "client/recycle/contents.h"
+#include "client/recycle/restore.h"
+#include "client/recycle/system.h"
+
+namespace ashlar::recycle {
+namespace {
+
+constexpr std::string_view usage =
+    "usage: gluster-recycle list [--all] [OPTION...] [PATH]\n"
+    "       gluster-recycle restore [--to DIRECTORY] [OPTION...] PATH\n"
+    "       gluster-recycle purge [OPTION...] PATH\n"
+    "options:\n"
+    "  --since TIME, --until TIME  only deletions of this period: YYYY-MM-DD [HH:MM[:SS]]\n"
+    "  --user USER                 the bin of another user (for root)\n"
+    "  --all                       list every file instead of one line for each tree\n"
+    "  --to DIRECTORY              restore PATH into this directory of the same mount\n";
+
+constexpr std::uint64_t ns_per_second = 1'000'000'000;
+/// Deletions that are further apart belong to different runs.
+constexpr std::uint64_t run_gap_ns = 60 * ns_per_second;
+
+struct Request {
+  std::string command, path = ".", to;
+  std::uint64_t since_ns = 0, until_ns = std::numeric_limits<std::uint64_t>::max();
+  bool has_since = false, lists_all = false;
+  uid_t uid = ::geteuid();
+};
+
+using Items = std::vector<const Item*>;
+
+// --- The command line ---------------------------------------------------------------------------
+
+/// Returns the first nanosecond of the day, minute or second, or with `is_end` the last one.
+Result<std::uint64_t> parse_time(const char* text, bool is_end) {
+  constexpr std::array<std::pair<const char*, std::uint64_t>, 3> formats = {
+      {{"%Y-%m-%d %H:%M:%S", 1}, {"%Y-%m-%d %H:%M", 60}, {"%Y-%m-%d", 86400}}};
+  for (const auto& [format, length_s] : formats) {
+    std::tm time{};
+    time.tm_isdst = -1;
+    const char* const end = ::strptime(text, format, &time);
+    if (end == nullptr || *end != '\0') continue;
+    const auto seconds = std::clamp<std::time_t>(std::mktime(&time), 0, 10'000'000'000);
+    return static_cast<std::uint64_t>(seconds) * ns_per_second +
+           (is_end ? length_s * ns_per_second - 1 : 0);
+  }
+  return fail(Errno::inval, {}, fmt::format("\"{}\" is not a time: YYYY-MM-DD [HH:MM[:SS]]", text));
+}
+
+Result<uid_t> parse_user(const std::string& text) {
+  if (const passwd* user = ::getpwnam(text.c_str())) return user->pw_uid;
+  uid_t uid = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), uid);
+  if (error == std::errc() && *end == '\0') return uid;
+  return fail(Errno::inval, {}, fmt::format("there is no user \"{}\"", text));
+}
+
+Result<Request> parse_request(int argc, char** argv) {
+  constexpr std::array<option, 7> options = {{{"since", required_argument, nullptr, 's'},
+                                              {"until", required_argument, nullptr, 'n'},
+                                              {"user", required_argument, nullptr, 'u'},
+                                              {"to", required_argument, nullptr, 't'},
+                                              {"all", no_argument, nullptr, 'a'},
+                                              {"help", no_argument, nullptr, 'h'}}};
+  Request request;
+  for (int found = 0; (found = ::getopt_long(argc, argv, "h", options.data(), nullptr)) != -1;) {
+    if (found == 's') {
+      TRY(request.since_ns, parse_time(optarg, false));
+      request.has_since = true;
+    } else if (found == 'n') {
+      TRY(request.until_ns, parse_time(optarg, true));
+    } else if (found == 'u') {
+      TRY(request.uid, parse_user(optarg));
+    } else if (found == 't' && *optarg != '\0') {
+      request.to = optarg;
+    } else if (found == 'a') {
+      request.lists_all = true;
+    } else if (found == 'h') {
+      return Request{.command = "help"};
+    } else {
+      return fail(Errno::inval, {}, "invalid option");
+    }
+  }
+  if (optind < argc) request.command = argv[optind++];
+  const bool is_list = request.command == "list", is_restore = request.command == "restore";
+  if (!is_list && !is_restore && request.command != "purge")
+    return fail(Errno::inval, {}, "the command must be list, restore or purge");
+  if (argc - optind > 1 || (optind == argc ? !is_list : *argv[optind] == '\0'))
+    return fail(Errno::inval, {}, "name one path");
+  if ((request.lists_all && !is_list) || (!request.to.empty() && !is_restore))
+    return fail(Errno::inval, {}, "--all is for list, and --to for restore");
+  if (optind < argc) request.path = argv[optind];
+  return request;
+}
+
+// --- The mount ----------------------------------------------------------------------------------
+
+struct Place {
+  Directory mount;
+  std::string mount_path;  ///< Without a final slash.
+  std::string top;         ///< From the volume's root; empty for the root.
+};
+
+/// The path need not exist.
+Result<Place> locate(const std::string& given) {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  fs::path path = fs::absolute(given, error);
+  if (!error) path = fs::weakly_canonical(path, error);
+  if (error) return fail(Errno::inval, {}, error.message());
+  if (!path.has_filename()) path = path.parent_path();
+  for (fs::path at = path;; at = at.parent_path()) {
+    Result<Directory> directory = Directory::open(at);
+    if (!directory && directory.error() == Errno::notconn) return std::unexpected(directory.error());
+    if (directory && directory->gfid() == Gfid::root()) {
+      const std::string mount_path = at == "/" ? "" : at.string();
+      return Place{.mount = *std::move(directory),
+                   .mount_path = mount_path,
+                   .top = path == at ? "" : path.string().substr(mount_path.size())};
+    }
+    if (at == at.parent_path())
+      return fail(Errno::inval, {}, "it is not on a mount of a whole Ashlar volume");
+  }
+}
+
+// --- Commands -----------------------------------------------------------------------------------
+
+/// Splits the items wherever a minute passes without a deletion.
+std::vector<Items> runs_of(const Items& items) {
+  std::vector<Items> runs;
+  for (const Item* item : items) {
+    if (runs.empty() || item->entry.time_ns - runs.back().back()->entry.time_ns > run_gap_ns)
+      runs.emplace_back();
+    runs.back().push_back(item);
+  }
+  return runs;
+}
+
+std::string size_text(std::uint64_t bytes) {
+  if (bytes < 1024) return fmt::format("{}B", bytes);
+  auto value = static_cast<double>(bytes) / 1024;
+  std::string_view units = "KMGTPE";
+  for (; value >= 1024; units.remove_prefix(1)) value /= 1024;
+  return fmt::format("{:.1f}{}B", value, units.front());
+}
+
+struct Row {
+  std::uint64_t time_ns = 0, files = 0, bytes = 0;
+  const Item* top = nullptr;
+};
+
+/// One row for each tree that the run has removed. Records outlast a restore, so those whose name
+/// is in use again are left out.
+std::map<std::string, Row> rows_of(const Request& request, const Place& place,
+                                   const Contents& contents, const Items& run) {
+  std::map<std::string, Row> rows;
+  for (const Item* item : run) {
+    const bool is_file = item->entry.kind == Entry::Kind::file;
+    struct stat file{};
+    const std::string path = is_file ? contents.entry_path(*item) : place.mount_path + item->path;
+    if ((::lstat(path.c_str(), &file) == 0) != is_file) continue;
+    const Item* top = item;
+    for (const Item* above = nullptr;
+         !request.lists_all && (above = contents.parent_of(*top).removal) != nullptr &&
+         is_within(above->path, place.top) && above->entry.time_ns <= run.back()->entry.time_ns;)
+      top = above;
+    Row& row = rows[fmt::format("{:016x}{}", top->entry.time_ns, top->path)];
+    if (row.top == nullptr) row = {.time_ns = item->entry.time_ns, .top = top};
+    row.files += item->is_directory() ? 0 : 1;
+    row.bytes += static_cast<std::uint64_t>(file.st_size);
+  }
+  return rows;
+}
+
+int list(const Request& request, const Place& place, const Contents& contents, const Items& items) {
+  bool has_header = false;
+  for (const Items& run : runs_of(items)) {
+    for (const auto& [order, row] : rows_of(request, place, contents, run)) {
+      if (!std::exchange(has_header, true))
+        fmt::print("{:<19} {:>7} {:>8}  PATH\n", "DELETED", "FILES", "SIZE");
+      const auto seconds = static_cast<std::time_t>(row.time_ns / ns_per_second);
+      std::tm local{};
+      std::array<char, 32> time{};
+      std::strftime(time.data(), time.size(), "%F %T", ::localtime_r(&seconds, &local));
+      fmt::print("{} {:>7} {:>8}  {}{}\n", time.data(), row.files, size_text(row.bytes),
+                 printable(place.mount_path + row.top->path), row.top->is_directory() ? "/" : "");
+    }
+  }
+  return 0;
+}
+
+std::string counted(std::size_t files, std::size_t directories) {
+  return fmt::format("{} {} and {} {}", files, files == 1 ? "file" : "files", directories,
+                     directories == 1 ? "directory" : "directories");
+}
+
+Result<int> restore(const Request& request, const Place& place, const Contents& contents,
+                    const Items& items) {
+  Restore::Plan plan{.mount_path = place.mount_path,
+                     .top = place.top,
+                     .is_for_other_user = request.uid != ::geteuid()};
+  if (!request.to.empty()) {
+    TRY(plan.elsewhere, Directory::open(request.to));
+    const Result<Place> target = locate(request.to);
+    if (!target || target->mount_path != place.mount_path)
+      return fail(Errno::xdev, {}, "--to must name a directory on the same mount");
+  }
+  const Restore::Counts counts = Restore(place.mount, contents, std::move(plan))
+                                     .run(request.has_since ? items : runs_of(items).back());
+  fmt::print("restored {}\n", counted(counts.files, counts.directories));
+  return counts.failures == 0 ? 0 : 1;
+}
+
+/// Keeps the record of a directory that a remaining entry needs for its path.
+int purge(const Place& place, const Contents& contents, const Items& items) {
+  std::map<Gfid, std::size_t> children;
+  for (const Item& item : contents.items()) ++children[item.entry.parent];
+  std::size_t files = 0, directories = 0, failures = 0;
+  Progress progress("purging", items.size());
+  for (const Item* item : items) {
+    progress.step();
+    if (item->is_directory() && children[item->record.stat.gfid] != 0) continue;
+    const auto remove = [&](const std::string& name) {
+      const std::string path = item->hour + "/" + name;
+      return name.empty() || ::unlinkat(contents.bin().fd(), path.c_str(), 0) == 0 ||
+             errno == ENOENT;
+    };
+    if (remove(item->name) && remove(item->long_name)) {
+      --children[item->entry.parent];
+      ++(item->is_directory() ? directories : files);
+    } else {
+      const Error error = system_error().error();
+      complain(place.mount_path + item->path, error);
+      ++failures;
+    }
+  }
+  Progress::clear();
+  fmt::print("purged {}\n", counted(files, directories));
+  return failures == 0 ? 0 : 1;
+}
+
+Result<int> run(const Request& request) {
+  TRY(const Place place, locate(request.path));
+  const auto nothing = [&]() -> Result<int> {
+    if (request.command == "list") return 0;
+    return fail(Errno::noent, {}, "the recycle bin has nothing from there");
+  };
+  const Result<Contents> contents = Contents::read(place.mount, request.uid);
+  if (!contents && contents.error() == Errno::noent) return nothing();
+  if (!contents) return fail(Errno::io, {}, "cannot read the bin: " + contents.error().detail);
+  Items items;
+  for (const Item& item : contents->items())
+    if (is_within(item.path, place.top) && item.entry.time_ns >= request.since_ns &&
+        item.entry.time_ns <= request.until_ns)
+      items.push_back(&item);
+  TRY(const int status, items.empty()                  ? nothing()
+                        : request.command == "list"    ? list(request, place, *contents, items)
+                        : request.command == "restore" ? restore(request, place, *contents, items)
+                                                       : purge(place, *contents, items));
+  return contents->unreadable() == 0 ? status : 1;
+}
+
+}  // namespace
+}  // namespace ashlar::recycle
+
+int main(int argc, char** argv) {
+  using namespace ashlar::recycle;  // NOLINT(google-build-using-namespace): this program's own
+  const ashlar::Result<Request> request = parse_request(argc, argv);
+  if (!request) {
+    fmt::print(stderr, "gluster-recycle: {}\n{}", request.error().detail, usage);
+    return 2;
+  }
+  if (request->command == "help") {
+    fmt::print("{}", usage);
+    return 0;
+  }
+  const ashlar::Result<int> status = run(*request);
+  if (!status) complain(request->path, status.error());
+  return status.value_or(1);
+}

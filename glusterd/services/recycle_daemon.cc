@@ -1,0 +1,55 @@
+// Decides where the recycle daemon runs. It is a client without a mount point.
+#include "glusterd/services/recycle_daemon.h"
+
+#include <fmt/format.h>
+#include <sys/xattr.h>
+
+#include <string>
+#include <vector>
+
+#include "protocol/recycle.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+bool keeps_deletions(const Volume& volume) {
+  const auto days = volume.options.find("features.recycle-days");
+  return days != volume.options.end() && option_text::parse_int(days->second).value_or(0) != 0;
+}
+
+/// Suspends.
+bool has_recycle_bin(const Brick& brick) {
+  const std::string path = fmt::format("{}/{}", brick.path, recycle::root_name);
+  return offload([&] {
+    Gfid gfid;
+    return ::lgetxattr(path.c_str(), "trusted.gfid", gfid.bytes.data(), gfid.bytes.size()) > 0 &&
+           recycle::is_bin(gfid);
+  });
+}
+
+}  // namespace
+
+VolumeDaemons::Kind recycle_daemon(const Settings& settings, const Bricks& bricks) {
+  const auto names = [&settings](const std::string& volume) -> ServiceNames {
+    const std::string name(recycle::daemon_name);
+    const std::string pid_file = fmt::format("{}/{}/{}.pid", settings.run_directory, name, volume);
+    return {.label = "the recycle daemon of volume " + volume,
+            .name = name,
+            .pid_file = pid_file,
+            .socket = service_socket(settings.run_directory, pid_file),
+            .log_file = fmt::format("{}/{}-{}.log", settings.log_directory, volume, name),
+            .identity = {{"--volfile-id", volume}, {"--process-name", name}}};
+  };
+  const auto arguments = [](const Volume&) {
+    return std::vector{fmt::format("--client-pid={}", pids::no_root_squash)};
+  };
+  const auto is_wanted = [&bricks](const Volume& volume) {
+    const std::vector<Brick> reachable = bricks.reachable_bricks(volume);
+    return !reachable.empty() && bricks.is_local(reachable.front()) &&
+           (keeps_deletions(volume) || has_recycle_bin(reachable.front()));
+  };
+  return {.names = names, .arguments = arguments, .is_wanted = is_wanted};
+}
+
+}  // namespace ashlar::glusterd

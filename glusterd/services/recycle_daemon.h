@@ -1,0 +1,13 @@
+// The daemon that expires the entries of a volume's recycle bin.
+#pragma once
+
+#include "glusterd/services/bricks.h"
+#include "glusterd/services/volume_daemons.h"
+
+namespace ashlar::glusterd {
+
+/// It runs on the node of the first reachable brick, while the bin is on or still exists. The
+/// arguments must outlive the result.
+VolumeDaemons::Kind recycle_daemon(const Settings& settings, const Bricks& bricks);
+
+}  // namespace ashlar::glusterd

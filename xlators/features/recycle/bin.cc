@@ -1,0 +1,149 @@
+// Creates the directories and records of the recycle bin.
+#include "bin.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <mutex>
+#include <utility>
+
+#include "protocol/caller_flags.h"
+
+namespace ashlar::recycle {
+namespace {
+
+/// A name that hashes to a subvolume which is down is replaced by another one this often.
+constexpr std::uint16_t name_attempts = 4;
+
+}  // namespace
+
+Call Bin::own_call() const {
+  return caller_flags::for_housekeeping({.pid = pid_, .time = owner_.lane().wall_time()});
+}
+
+/// The volume's create masks and forced modes also apply to the bin's objects.
+Result<Void> Bin::set_mode(const Iatt& stat, std::uint32_t mode) {
+  if ((stat.mode & 0777) == mode) return Void{};
+  Call call = own_call();
+  Setattr set{.loc = Loc::of(owner_.inodes().intern(stat)),
+              .stbuf = {.mode = mode},
+              .valid = setattr_valid::mode};
+  TRY_VOID(owner_.next(call, set));
+  return Void{};
+}
+
+/// Accepts a directory that another client has created.
+Result<InodePtr> Bin::make_directory(Call call, const Loc& name, std::uint32_t mode) {
+  const auto find = [&]() -> Result<Iatt> {
+    Lookup look{.loc = name};
+    TRY(const Lookup::Reply found, owner_.next(call, look));
+    return found.stat;
+  };
+  const auto make = [&]() -> Result<Iatt> {
+    Gfid gfid = owner_.lane().new_gfid();
+    std::ranges::copy(gfid_prefix, gfid.bytes.begin());
+    Mkdir op{.loc = name, .mode = mode};
+    op.xdata.set_gfid(keys::gfid_req, gfid);
+    TRY(const Mkdir::Reply made, owner_.next(call, op));
+    if (!name.parent->is_root()) return made.stat;
+    // The bin must not inherit the default ACL of the volume's root.
+    for (const KeyName acl : {keys::acl_default, keys::acl_access}) {
+      Removexattr drop{.loc = Loc::of(owner_.inodes().intern(made.stat)),
+                       .name_ = std::string(acl.text)};
+      const Result<Removexattr::Reply> dropped = owner_.next(call, drop);
+      if (!dropped && dropped.error() != Errno::nodata && dropped.error() != Errno::opnotsupp)
+        return std::unexpected(dropped.error());
+    }
+    return made.stat;
+  };
+  Result<Iatt> stat = find();
+  if (!stat && stat.error() == Errno::noent) stat = make();
+  if (!stat && stat.error() == Errno::exist) stat = find();
+  if (!stat) return std::unexpected(std::move(stat).error());
+  if (!stat->is_dir() || !is_bin(stat->gfid))
+    return fail(Errno::exist, owner_.name(),
+                fmt::format("\"{}\" exists but is not part of the recycle bin; rename it as root",
+                            name.name));
+  TRY_VOID(set_mode(*stat, mode));
+  return owner_.inodes().intern(*stat);
+}
+
+Result<InodePtr> Bin::user_directory(std::uint32_t uid, std::uint32_t gid) {
+  Call call = own_call();
+  TRY(const InodePtr root, make_directory(call, Loc::of(owner_.inodes().root(), root_name), 0755));
+  call.uid = uid;
+  call.gid = gid;
+  return make_directory(call, Loc::of(root, std::to_string(uid)), 0700);
+}
+
+Result<InodePtr> Bin::current_directory(const Call& caller) {
+  const std::int64_t hour = owner_.lane().wall_time().sec / seconds_per_hour;
+  const auto cached = [&] {
+    const auto found = current_.find(caller.uid);
+    return found != current_.end() && found->second.hour == hour ? found->second.directory
+                                                                 : InodePtr();
+  };
+  if (InodePtr directory = cached()) return directory;
+  const std::lock_guard lock(making_);
+  if (InodePtr directory = cached()) return directory;
+  TRY(const InodePtr parent, user_directory(caller.uid, caller.gid));
+  Call call = own_call();
+  call.uid = caller.uid;
+  call.gid = caller.gid;
+  Result<InodePtr> made = fail(Errno::notconn);
+  for (int i = 0; i < name_attempts && !made && made.error() == Errno::notconn; ++i)
+    made = make_directory(
+        call, Loc::of(parent, fmt::format("{}.{:016x}", hour, owner_.lane().random())), 0700);
+  std::erase_if(current_, [&](const auto& one) { return one.second.hour != hour; });
+  if (made) current_[caller.uid] = {.hour = hour, .directory = *made};
+  return made;
+}
+
+/// A record belongs to root, so that the user can read it but not change it.
+Result<Void> Bin::make_record(const Loc& name, const std::string& bytes) {
+  constexpr std::size_t xattr_bytes_max = 2000;  // ext4 has 4 KiB for all xattrs of a file
+  constexpr std::uint32_t mode = 0444;
+  Call call = own_call();
+  Dict xdata;
+  xdata.set_gfid(keys::gfid_req, owner_.lane().new_gfid());
+  if (bytes.size() <= xattr_bytes_max) {
+    xdata.set_bytes(record_xattr, bytes);
+    Mknod make{.loc = name, .mode = S_IFREG | mode, .xdata = std::move(xdata)};
+    TRY(const Mknod::Reply made, owner_.next(call, make));
+    return set_mode(made.stat, mode);
+  }
+  Create create{
+      .loc = name, .flags = O_WRONLY | O_CREAT | O_EXCL, .mode = mode, .xdata = std::move(xdata)};
+  TRY(const Create::Reply made, owner_.next(call, create));
+  Write write{.fd = made.fd, .data = Payload(IoBuf::copy_of(bytes))};
+  TRY(const Write::Reply written, owner_.next(call, write));
+  if (written.written != bytes.size()) return fail(Errno::nospc, owner_.name());
+  Flush flush{.fd = made.fd};
+  TRY_VOID(owner_.next(call, flush));
+  return set_mode(made.stat, mode);
+}
+
+Result<Loc> Bin::add_record(const Call& caller, const Entry& entry, const Record& record) {
+  for (std::uint16_t attempt = 1;; ++attempt) {
+    TRY(InodePtr directory, current_directory(caller));
+    Loc name = Loc::of(std::move(directory), entry.text());
+    set_salt(name.name, attempt);
+    const Result<Void> made = make_record(name, record.encode());
+    if (made) return name;
+    if (is_missing(made.error())) forget(caller);
+    if (attempt == name_attempts || !(is_missing(made.error()) || made.error() == Errno::notconn))
+      return std::unexpected(made.error());
+  }
+}
+
+Result<Void> Bin::remove(const Loc& name, Dict xdata) {
+  Call call = own_call();
+  Unlink op{.loc = name, .xdata = std::move(xdata)};
+  const Result<Unlink::Reply> removed = owner_.next(call, op);
+  if (removed || is_missing(removed.error())) return Void{};
+  return std::unexpected(removed.error());
+}
+
+}  // namespace ashlar::recycle

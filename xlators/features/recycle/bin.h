@@ -1,0 +1,59 @@
+// Bin: creates the directories and records of the recycle bin.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "core/xlator.h"
+#include "protocol/recycle.h"
+
+namespace ashlar::recycle {
+
+inline constexpr std::int64_t seconds_per_hour = 3600;
+
+inline bool is_missing(const Error& error) {
+  return error == Errno::noent || error == Errno::stale;
+}
+
+/// Sends its requests to the child of `owner`, exempt from permissions and from the bricks'
+/// reserve. All functions but forget() may suspend.
+class Bin {
+ public:
+  /// pid  of these requests
+  Bin(Xlator& owner, std::int32_t pid) : owner_(owner), pid_(pid) {}
+
+  /// Returns the user's directory, which is created if necessary.
+  /// errors  exist: something else has the name of the bin · those of the child
+  Result<InodePtr> user_directory(std::uint32_t uid, std::uint32_t gid);
+  /// Returns the directory for what this client deletes for the caller in this hour.
+  /// cost  0; once an hour 2 lookups and a mkdir
+  Result<InodePtr> current_directory(const Call& caller);
+  /// The caller's current directory may have been removed.
+  void forget(const Call& caller) { current_.erase(caller.uid); }
+
+  /// Adds a record to the caller's current directory, and returns its name.
+  /// cost  1 round trip; 2 for a record that is too long for an xattr
+  Result<Loc> add_record(const Call& caller, const Entry& entry, const Record& record);
+  /// Removes a name from the bin.
+  Result<Void> remove(const Loc& name, Dict xdata = {});
+
+  Call own_call() const;
+
+ private:
+  struct Current {
+    std::int64_t hour = 0;
+    InodePtr directory;
+  };
+  Result<InodePtr> make_directory(Call call, const Loc& name, std::uint32_t mode);
+  Result<Void> make_record(const Loc& name, const std::string& bytes);
+  Result<Void> set_mode(const Iatt& stat, std::uint32_t mode);
+
+  Xlator& owner_;
+  const std::int32_t pid_;
+  std::map<std::uint32_t, Current> current_;  ///< By uid.
+  Mutex making_;
+};
+
+}  // namespace ashlar::recycle
