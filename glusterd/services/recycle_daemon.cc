@@ -45,6 +45,8 @@ VolumeDaemons::Kind recycle_daemon(const Settings& settings, const Bricks& brick
     return std::vector{fmt::format("--client-pid={}", pids::no_root_squash)};
   };
   const auto is_wanted = [&bricks](const Volume& volume) {
+    // The bin of a geo-replication secondary follows that of its primary.
+    if (is_enabled(volume, "features.read-only")) return false;
     const std::vector<Brick> reachable = bricks.reachable_bricks(volume);
     return !reachable.empty() && bricks.is_local(reachable.front()) &&
            (keeps_deletions(volume) || has_recycle_bin(reachable.front()));

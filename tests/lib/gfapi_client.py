@@ -23,6 +23,8 @@ for line in sys.stdin:
         if child == 0:
             os._exit(lib.glfs_mkdir(fs, words[0], 0o755) != 0)
         answer = "failed" if os.waitpid(child, 0)[1] else "ok"
+    elif verb == b"unlink":
+        answer = outcome(lib.glfs_unlink(fs, words[0]))
     elif verb == b"getxattr":
         answer = outcome(lib.glfs_getxattr(fs, *words, buffer, c_size_t(len(buffer))))
     elif verb == b"setxattr":

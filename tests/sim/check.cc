@@ -9,6 +9,7 @@
 #include "xlators/cluster/disperse/coding/codec.h"
 #include "xlators/cluster/distribute/layout/layout.h"
 #include "xlators/cluster/distribute/layout/name_rules.h"
+#include "protocol/recycle.h"
 
 namespace ashlar::sim {
 namespace {
@@ -88,7 +89,9 @@ class Check {
     std::set<std::string> there;
     for (const std::size_t group : cluster_.volume().groups())
       for (const auto& [path, copy] : first_of(group))
-        if (!path.empty() && !is_internal(path) && copy.linkto.empty()) there.insert(path);
+        if (!path.empty() && !is_internal(path) && !path.starts_with(recycle::root_name) &&
+            copy.linkto.empty())
+          there.insert(path);
     for (const std::string& path : there) {
       if (is_shard(path))
         shard(path);
@@ -98,6 +101,17 @@ class Check {
     }
     for (const std::string& path : seen)
       if (!there.contains(path)) wrong("clients see {}, which no brick has", path);
+  }
+  /// The recycle bin has an entry for each acknowledged unlink.
+  void deletions() {
+    for (const auto& [ending, count] : cluster_.deletions) {
+      std::set<std::string> entries;
+      for (const std::size_t group : cluster_.volume().groups())
+        for (const auto& [path, copy] : first_of(group))
+          if (path.ends_with(ending) && copy.linkto.empty()) entries.insert(path);
+      if (entries.size() < count)
+        wrong("the bin has {} of {} deletions of {}", entries.size(), count, ending);
+    }
   }
   /// Each name leads from where it hashes to to the file, and those with one name are there.
   void homes() {
@@ -252,6 +266,7 @@ void check_bricks(Cluster& cluster, const std::set<std::string>& seen) {
   check.fragments();
   check.spread(seen);
   check.homes();
+  check.deletions();
 }
 
 }  // namespace ashlar::sim

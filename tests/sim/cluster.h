@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -124,6 +125,8 @@ class Cluster {
   bool is_calm = false;  ///< Nothing fails, so applications must hear of no failure.
   /// Only redundant disks fail, and all bricks are reachable, so reads must succeed.
   bool must_serve_reads = false;
+  /// How many entries the recycle bin must have, by the end of their names.
+  std::map<std::string, std::size_t> deletions;
 
  private:
   struct Brick {

@@ -31,6 +31,8 @@ endforeach
 test('cluster-sim-delegations', cluster_sim, args: ['--volume', '2x3-[rw][er]*', '--seeds', '1-2'], timeout: 300)
 test('cluster-sim-long-delegations', cluster_sim,
   args: ['--volume', '*-[rw][er][ai]*', '--seeds', is_sanitized ? '3-4' : '3-42'], suite: 'long', timeout: 1800)
+test('cluster-sim-long-recycle', cluster_sim, args: ['--volume', 'bin-*', '--seeds', is_sanitized ? '1-2' : '1-63'],
+  suite: 'long', timeout: 1800)
 # Power loss and disk errors.
 foreach volume : ['replica3+redundancy', 'arbiter+redundancy', 'disperse3+redundancy', 'rebalance2x3+redundancy',
     'replica3+durability', 'disperse3+durability', 'rebalance+durability', 'shard+durability', 'rebalance-stripe+durability',

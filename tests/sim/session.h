@@ -49,6 +49,12 @@ class Session {
                              std::size_t blocks = 1);
   /// Everything in a directory and below it whose path there begins with `prefix`.
   Result<State> look_at_all(const std::string& prefix);
+  /// The line of the statedump that counts what features/recycle could not keep.
+  std::string failures_to_keep() const {
+    StateDump dump;
+    if (const Xlator* recycle = graph_.find("vol-recycle")) recycle->dump(dump);
+    return dump.text().substr(std::min(dump.text().find("failed="), dump.text().size()));
+  }
   InodePtr root() const { return graph_.inodes().root(); }
   InodePtr inode(const Iatt& iatt) const { return graph_.inodes().intern(iatt); }
 

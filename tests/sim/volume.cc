@@ -88,6 +88,14 @@ const std::vector<Shape>& shapes() {
       for (const char* name : {"replica3", "distribute", "2x3", "disperse3", "rebalance-user"})
         for (const char* mode : {"read", "write"})
           if (kind.name == name) kinds.push_back(with_delegations(kind, mode));
+    for (Shape kind : std::vector(kinds))
+      for (const char* name : {"replica3", "distribute", "2x3-links", "disperse3", "shard",
+                               "rebalance2x3-user", "2x3-write", "replica3+redundancy"})
+        if (kind.name == name) {
+          kind.name.insert(0, "bin-");
+          kind.has_bin = true;
+          kinds.push_back(kind);
+        }
     return kinds;
   }();
   return all;
@@ -266,6 +274,8 @@ GraphSpec Volume::graph_for(User user, const std::string& process) {
                     "features/shard",
                     {{"shard-block-size", std::to_string(shard_bytes)}},
                     {spec.back().name}});
+  if (shape_.has_bin)
+    spec.push_back({"vol-recycle", "features/recycle", {{"days", "1"}}, {spec.back().name}});
   if (!shape_.delegations.empty()) {
     spec.push_back({"vol-delegations",
                     "performance/delegations",

@@ -211,7 +211,12 @@ void Worker::unlink() {
   const auto place = find_there(path, step, "unlink " + path);
   if (!place) return;
   if (place->stat->is_dir()) return refused(step, Errno::isdir, "unlink " + path);
-  note(session_->send(Unlink{.loc = place->loc}), step, "unlink " + path);
+  const std::string failures = session_->failures_to_keep();
+  if (!note(session_->send(Unlink{.loc = place->loc}), step, "unlink " + path)) return;
+  // An empty file may be a temporary one, and a logged unlink may be lost with its client.
+  if (cluster_.shape().has_bin && cluster_.shape().delegations != "write" &&
+      place->stat->size > 0 && session_->failures_to_keep() == failures)
+    ++cluster_.deletions["." + place->loc.pargfid().text() + "." + place->loc.name];
 }
 
 void Worker::rmdir() {
