@@ -14,4 +14,5 @@ volfile_source_dep = declare_dependency(link_with: volfile_source_lib, dependenc
 
 subdir('journal')
 subdir('mount')
+subdir('recycle')
 subdir('libgfapi')

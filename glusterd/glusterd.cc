@@ -101,6 +101,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
         nursery_.spawn([this] { rebalances_.supervise(); });
         nursery_.spawn([this] { snapshots_.supervise(); });
         nursery_.spawn([this] { bricks_.supervise(); });
+        nursery_.spawn([this] { recycle_daemons_.supervise(); });
         nursery_.spawn([this] { quorum_.supervise(); });
         nursery_.spawn([this] { quotas_.supervise(); });
         self_heal_.supervise();
@@ -121,6 +122,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
   snapshots_.close();
   bricks_.close();
   quorum_.close();
+  recycle_daemons_.close();
   self_heal_.close();
   rebalances_.close();
   quotas_.close();
@@ -146,12 +148,15 @@ Result<Void> Glusterd::bring_up() {
     handshake_.announce_change();
     self_heal_.wake();
     snapshots_.wake();
+    recycle_daemons_.wake();
     quorum_.wake();
     quotas_.wake();
     if (change.is_from_pool && !is_ending_)
       nursery_.spawn([this, volumes = change.volumes] { bricks_.follow(volumes); });
   });
+  monitor_.watch_recycle(recycle_daemons_);
   pool_.on_peer_change([this] {
+    recycle_daemons_.wake();
     quorum_.wake();
     quotas_.wake();
   });

@@ -14,6 +14,7 @@
 #include "glusterd/services/server_quorum.h"
 #include "glusterd/store/cluster.h"
 #include "glusterd/store/file_ops.h"
+#include "glusterd/services/recycle_daemon.h"
 
 namespace ashlar::glusterd {
 
@@ -52,6 +53,7 @@ class Glusterd {
   Rebalances rebalances_;
   Snapshots snapshots_;
   Quotas quotas_;
+  VolumeDaemons recycle_daemons_{lane_, settings_, cluster_, recycle_daemon(settings_, bricks_)};
   Monitor monitor_;
   Hooks hooks_;
   GraphCheck graph_check_;

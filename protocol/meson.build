@@ -20,3 +20,8 @@ quota_protocol_dep = declare_dependency(link_with: quota_protocol_lib, dependenc
 journal_reader_lib = static_library('ashlar-journal', 'journal/codec.cc', 'journal/reader.cc', override_options: jumbo,
   dependencies: core_dep, cpp_args: '-fvisibility=hidden')
 journal_reader_dep = declare_dependency(link_with: journal_reader_lib, dependencies: core_dep)
+
+# The names and records in the recycle bin.
+recycle_protocol_lib = static_library('ashlar-recycle-protocol', 'recycle.cc', dependencies: core_dep,
+  cpp_args: '-fvisibility=hidden')
+recycle_protocol_dep = declare_dependency(link_with: recycle_protocol_lib, dependencies: core_dep)

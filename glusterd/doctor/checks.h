@@ -19,6 +19,8 @@ void check_journals(const NodeFacts& facts, Findings& findings);
 void check_quota(Services& services, Findings& findings);
 /// Checks that snapshot schedules keep up, and that local bricks serve and remove snapshots.
 void check_snapshots(Services& services, Findings& findings);
+/// Checks that the recycle bins expire, and only by age.
+void check_recycle(const NodeFacts& facts, Findings& findings);
 /// Checks that peers are connected and that their clocks agree.
 void check_peers(Services& services, Findings& findings);
 /// Checks that node names resolve to the right hosts, forward and in reverse.

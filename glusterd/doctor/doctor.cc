@@ -28,6 +28,7 @@ Outcome<Json> doctor(Services& services, const Fields&) {
   check_journals(facts, findings);
   check_quota(services, findings);
   check_snapshots(services, findings);
+  check_recycle(facts, findings);
   check_peers(services, findings);
   check_names(services, findings);
   check_ports(services, findings);

@@ -100,6 +100,7 @@ NodeFacts Monitor::collect() {
   ask_for_profiles(facts);
   ask_for_checksums(facts);
   ask_for_journals(facts);
+  if (recycle_daemons_ != nullptr) facts.recycle_bins = collect_recycle_facts(*recycle_daemons_);
   for (const auto& [volume, survey] : quotas_.latest()) facts.quotas.push_back(survey);
   facts.snapshots = snapshot_facts(cluster_.state());
   latest_ = std::move(facts);

@@ -10,6 +10,7 @@
 #include "glusterd/monitor/disk_watch.h"
 #include "glusterd/monitor/snapshot_metrics.h"
 #include "glusterd/quota/survey.h"
+#include "glusterd/monitor/recycle_facts.h"
 
 namespace ashlar::glusterd {
 
@@ -76,6 +77,7 @@ struct NodeFacts {
   std::vector<PeerFacts> peers;
   std::vector<VolumeFacts> volumes;
   std::vector<BrickFacts> bricks;
+  std::vector<RecycleFacts> recycle_bins;
   std::vector<Survey> quotas;  // of the volumes whose quota this node supervises
   std::vector<SnapshotFacts> snapshots;
 };

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -129,6 +130,8 @@ class Cluster {
   bool is_calm = false;  ///< Nothing fails, so applications must hear of no failure.
   /// Only redundant disks fail, and all bricks are reachable, so reads must succeed.
   bool must_serve_reads = false;
+  /// How many entries the recycle bin must have, by the end of their names.
+  std::map<std::string, std::size_t> deletions;
 
  private:
   struct Brick {

@@ -35,6 +35,8 @@ test('cluster-sim-long-quota', cluster_sim, args: ['--volume', '*-quota', '--see
   suite: 'long', timeout: 1800)
 test('cluster-sim-long-journal', cluster_sim, args: ['--volume', '*-journal*', '--seeds', is_sanitized ? '1-2' : '1-30'],
   suite: 'long', timeout: 1800)
+test('cluster-sim-long-recycle', cluster_sim, args: ['--volume', 'bin-*', '--seeds', is_sanitized ? '1-2' : '1-63'],
+  suite: 'long', timeout: 1800)
 # Power loss and disk errors.
 foreach volume : ['replica3+redundancy', 'arbiter+redundancy', 'disperse3+redundancy', 'rebalance2x3+redundancy',
     'replica3+durability', 'disperse3+durability', 'rebalance+durability', 'shard+durability', 'rebalance-stripe+durability',
