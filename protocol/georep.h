@@ -1,0 +1,40 @@
+// The requests to the two translators of geo-replication: the worker on the primary and the receiver
+// on the secondary (docs/internals/geo-replication.md).
+#pragma once
+
+#include <cstdint>
+
+#include "core/keys.h"
+
+namespace ashlar::georep {
+
+/// IPC operations.
+namespace ipc {
+/// To the receiver: whether it would admit this primary. Changes nothing.
+inline constexpr std::uint32_t probe = 0x41534701;
+/// To the receiver: admits this connection in place of any other, and returns the progress.
+inline constexpr std::uint32_t begin = 0x41534702;
+/// To the receiver: stores the progress, if the request has it. Fails if the worker is dismissed.
+inline constexpr std::uint32_t save = 0x41534703;
+/// To the receiver, within its process: admits no worker again, and empties the parking directory.
+inline constexpr std::uint32_t promote = 0x41534704;
+/// To the worker, within its process: returns its status, and renews its lease.
+inline constexpr std::uint32_t status = 0x41534705;
+}  // namespace ipc
+
+namespace keys {
+/// In a probe or begin: the id of the primary volume, and 1 if that volume is sharded.
+inline constexpr KeyName primary{"ashlar.georep.primary"};
+inline constexpr KeyName sharded{"ashlar.georep.sharded"};
+/// In the reply: the id of the secondary volume, or a sentence that says why it refuses.
+inline constexpr KeyName secondary{"ashlar.georep.secondary"};
+inline constexpr KeyName refusal{"ashlar.georep.refusal"};
+/// In a save and in the reply to a begin: bytes that only the worker interprets.
+inline constexpr KeyName progress{"ashlar.georep.progress"};
+/// In the reply to an RCHECKSUM: one digest for each chunk.
+inline constexpr KeyName digests{"ashlar.georep.digests"};
+/// In the reply to a promote: how many objects were moved to /georep-lost+found.
+inline constexpr KeyName salvaged{"ashlar.georep.salvaged"};
+}  // namespace keys
+
+}  // namespace ashlar::georep

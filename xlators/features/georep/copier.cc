@@ -1,0 +1,189 @@
+// Compares and copies file data, attributes and xattrs.
+#include "xlators/features/georep/copier.h"
+
+#include <fcntl.h>
+
+#include <algorithm>
+#include <iterator>
+#include <string>
+#include <vector>
+
+#include "protocol/georep.h"
+#include "xlators/features/georep/digests.h"
+
+namespace ashlar::georep {
+namespace {
+
+/// A run of zeros becomes a hole if it covers an aligned block of this size.
+constexpr std::size_t hole_bytes = std::size_t{16} << 10;
+
+/// A part of a window that must be written or punched.
+struct Extent {
+  std::size_t begin = 0, end = 0;
+  bool is_hole = false;
+};
+
+/// `digests` are those of the secondary. It has zeros in the chunks that they do not cover.
+std::vector<Extent> differing_extents(std::string_view data, std::string_view digests) {
+  std::vector<Extent> extents;
+  for (std::size_t chunk = 0; chunk < data.size(); chunk += chunk_bytes) {
+    const std::string_view theirs =
+        digests.substr(std::min(chunk / chunk_bytes * digest_bytes, digests.size()), digest_bytes);
+    const bool has_data = !is_zeros(theirs);
+    if (has_data && theirs == digest_of(data.substr(chunk, chunk_bytes))) continue;
+    for (std::size_t at = chunk; at < std::min(chunk + chunk_bytes, data.size()); at += hole_bytes) {
+      const std::string_view block = data.substr(at, hole_bytes);
+      const bool is_hole = is_zeros(block);
+      if (is_hole && !has_data) continue;
+      if (extents.empty() || extents.back().end != at || extents.back().is_hole != is_hole)
+        extents.push_back({.begin = at, .is_hole = is_hole});
+      extents.back().end = at + block.size();
+    }
+  }
+  return extents;
+}
+
+bool has_same_attributes(const Iatt& a, const Iatt& b) {
+  return a.mode == b.mode && a.uid == b.uid && a.gid == b.gid && a.mtime == b.mtime;
+}
+
+}  // namespace
+
+void Ranges::add(std::uint64_t begin, std::uint64_t end) {
+  if (begin >= end) return;
+  auto next = ends_.upper_bound(begin);
+  if (next != ends_.begin() && std::prev(next)->second >= begin) begin = (--next)->first;
+  for (; next != ends_.end() && next->first <= end; next = ends_.erase(next))
+    end = std::max(end, next->second);
+  ends_[begin] = end;
+}
+
+void Ranges::add(const Ranges& other) {
+  for (const auto& [begin, end] : other.ends_) add(begin, end);
+}
+
+bool is_copied_xattr(std::string_view name) {
+  if (name.starts_with("user.") || name.starts_with("system.posix_acl_") ||
+      name.starts_with("trusted.glusterfs.shard.") || name == "trusted.glusterfs.selinux")
+    return true;
+  if (name.starts_with("security.")) return name != "security.selinux";  // the brick's own label
+  constexpr std::string_view internal[] = {
+      "trusted.glusterfs.", "trusted.afr",     "trusted.ec.",      "trusted.gfid",
+      "trusted.pgfid.",     "trusted.ashlar.", "trusted.bit-rot.", "trusted.SGI_"};
+  return name.starts_with("trusted.") && !name.contains(".stripe-") &&
+         std::ranges::none_of(internal, [&](std::string_view one) { return name.starts_with(one); });
+}
+
+Result<Void> Copier::copy(const Iatt& source, const Iatt& target, Ranges ranges) {
+  if (source.type() != target.type())
+    return fail(Errno::inval, "georep", "the secondary has an object of another type with this gfid");
+  bool is_changed = !has_same_attributes(source, target);
+  if (source.is_regular()) {
+    ranges.add(target.size, source.size);
+    is_changed = is_changed || !ranges.all().empty() || source.size != target.size;
+    TRY_VOID(copy_data(source, target, ranges));
+  }
+  using namespace setattr_valid;
+  if (is_changed)
+    TRY_VOID(secondary_.send(Setattr{
+        .loc = secondary_.loc(target), .stbuf = source, .valid = mode | uid | gid | atime | mtime}));
+  TRY_VOID(copy_xattrs(source));  // last, because a write or a chown removes file capabilities
+  // An object that looks equal may have been changed by a worker that died before its sync.
+  return source.is_regular() || source.is_dir() ? secondary_.sync(target) : Void{};
+}
+
+Result<Void> Copier::copy_data(const Iatt& source, const Iatt& target, const Ranges& ranges) {
+  const Files files{.source = primary_.fd(source, O_RDONLY),
+                    .target = secondary_.fd(target, O_RDWR),
+                    .target_bytes = std::min(target.size, source.size)};
+  const Ftruncate resize{.fd = files.target, .offset = source.size};
+  if (target.size > source.size) TRY_VOID(secondary_.send(resize));
+  bool ends_with_data = false;
+  std::uint64_t offset = 0;
+  for (const auto& [begin, end] : ranges.all()) {
+    offset = std::max(offset, begin - begin % chunk_bytes);
+    while (offset < std::min(end, source.size)) {
+      const std::uint64_t left = std::min(end, source.size) - offset;
+      const std::uint64_t chunks = (left + chunk_bytes - 1) / chunk_bytes;
+      const auto size = std::min<std::uint64_t>({chunks * chunk_bytes, window_bytes, source.size - offset});
+      const bool is_large = size > chunk_bytes;
+      if (this_fiber::stopping() || (is_large && large_windows_.acquire() != Wake::signaled))
+        return fail(Errno::canceled, "georep");
+      Result<bool> copied = copy_window(files, offset, size);
+      if (is_large) large_windows_.release();
+      TRY(ends_with_data, std::move(copied));
+      offset += size;
+      if (!ends_with_data && offset < std::min(end, source.size)) offset = skip_holes(files, offset);
+    }
+  }
+  if (target.size < source.size && !ends_with_data) TRY_VOID(secondary_.send(resize));
+  return Void{};
+}
+
+/// Returns whether the secondary's file now reaches the end of the window, as far as that is certain
+/// from a write to its last block.
+Result<bool> Copier::copy_window(const Files& files, std::uint64_t offset, std::size_t size) {
+  // If the file has shrunk meanwhile, the journal reports it again.
+  TRY(const std::string data, primary_.read(files.source, offset, size));
+  std::string digests;
+  if (offset < files.target_bytes) {
+    TRY(const Rchecksum::Reply reply,
+        secondary_.send(Rchecksum{
+            .fd = files.target, .offset = offset, .len = static_cast<std::uint32_t>(size)}));
+    const auto found = reply.xdata.get_bytes(keys::digests);
+    if (!found) return fail(Errno::proto, "georep", "the receiver has sent no digests");
+    digests = *found;
+  }
+  const std::vector<Extent> extents = differing_extents(data, digests);
+  const auto send = [&](const Extent& extent) -> Result<Void> {
+    const std::size_t bytes = extent.end - extent.begin;
+    if (extent.is_hole) {
+      const Result<Discard::Reply> punched = secondary_.send(
+          Discard{.fd = files.target, .offset = offset + extent.begin, .size = bytes});
+      if (punched) return Void{};
+      if (punched.error() != Errno::opnotsupp) return std::unexpected(punched.error());
+    }
+    bytes_sent_ += bytes;
+    return secondary_.write(files.target, offset + extent.begin,
+                            std::string_view(data).substr(extent.begin, bytes));
+  };
+  for (const Result<Void>& sent : parallel(extents, send)) TRY_VOID(sent);
+  return !extents.empty() && !extents.back().is_hole && extents.back().end == size;
+}
+
+/// Returns the first chunk from `offset` on in which either file may have data.
+std::uint64_t Copier::skip_holes(const Files& files, std::uint64_t offset) {
+  const auto next_data = [offset](Site& site, const FdPtr& file) {
+    const Result<Seek::Reply> found = site.send(Seek{.fd = file, .offset = offset});
+    if (found) return std::max(offset, found->offset - found->offset % chunk_bytes);
+    return found.error() == Errno::nxio ? Ranges::to_end : offset;  // reading works too
+  };
+  const std::uint64_t ours = next_data(primary_, files.source);
+  if (ours == offset || offset >= files.target_bytes) return ours;
+  return std::min(ours, next_data(secondary_, files.target));
+}
+
+Result<Void> Copier::copy_xattrs(const Iatt& object) {
+  const auto list = [&](Site& site) -> Result<Dict> {
+    Result<Getxattr::Reply> reply = site.send(Getxattr{.loc = site.loc(object)});
+    if (reply) return std::move(reply->dict);
+    if (reply.error() == Errno::nodata) return Dict();
+    return std::unexpected(std::move(reply).error());
+  };
+  TRY(const Dict wanted, list(primary_));
+  TRY(const Dict present, list(secondary_));
+  for (const auto& [key, value] : present)
+    if (is_copied_xattr(key.text()) && !wanted.contains(key.text()))
+      TRY_VOID(secondary_.send(
+          Removexattr{.loc = secondary_.loc(object), .name_ = std::string(key.text())}));
+  Setxattr set{.loc = secondary_.loc(object)};
+  for (const auto& [key, value] : wanted) {
+    const DictValue* theirs = present.find(key.text());
+    if (is_copied_xattr(key.text()) && (!theirs || on_disk(*theirs) != on_disk(value)))
+      set.dict.set(key, value);
+  }
+  if (!set.dict.empty()) TRY_VOID(secondary_.send(std::move(set)));
+  return Void{};
+}
+
+}  // namespace ashlar::georep

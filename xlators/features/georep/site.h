@@ -1,0 +1,85 @@
+// Site: the primary or the secondary volume, as geo-replication addresses it: by gfid, as root, and
+// with a strict difference between "gone" and "cannot be reached".
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "core/xlator.h"
+
+namespace ashlar::georep {
+
+/// A name in a directory.
+struct Name {
+  Gfid parent;
+  std::string name;
+  friend auto operator<=>(const Name&, const Name&) = default;
+};
+
+/// The gfids of /.georep and of its own entries have a fixed prefix.
+constexpr Gfid own_gfid(std::uint64_t number) {
+  Gfid gfid{.bytes = {'g', 'e', 'o', '-', 'r', 'e', 0x40, 'p'}};
+  for (std::size_t i = 0; i < 8; ++i) gfid.bytes[15 - i] = static_cast<std::uint8_t>(number >> 8 * i);
+  return gfid;
+}
+bool is_own(const Gfid& gfid);
+inline constexpr const char* home_name = ".georep";
+inline constexpr Gfid home_gfid = own_gfid(1);
+/// /.georep/parked has the objects that have no other name at the moment, named by their gfids.
+inline constexpr Gfid parking_gfid = own_gfid(2);
+
+/// All members suspend.
+class Site {
+ public:
+  using Found = std::optional<Iatt>;
+  /// The gfid is null where the listing does not tell it.
+  using Listing = std::map<std::string, Gfid>;
+
+  /// The volume is that child of `owner`.
+  Site(Xlator& owner, std::size_t child) : owner_(owner), child_(child) {}
+
+  template <class F>
+  Result<typename F::Reply> send(F op) {
+    Call call{.pid = pids::gsyncd, .lk_owner = LkOwner::from_number(++last_lock_owner_)};
+    return owner_.children()[child_]->fop(call, op);
+  }
+
+  /// Returns nothing only if the volume is certain that the object or the name does not exist.
+  Result<Found> find(const Gfid& gfid);
+  Result<Found> find(const Name& name);
+  /// Returns all names or an error. A directory that is gone has none.
+  Result<Listing> list(const Gfid& directory);
+  /// Returns fewer bytes only at the end of the file.
+  Result<std::string> read(const FdPtr& file, std::uint64_t offset, std::size_t size);
+  Result<Void> write(const FdPtr& file, std::uint64_t offset, std::string_view bytes);
+
+  /// Creates an empty object with the gfid and the type of `like`, which only root can access.
+  /// target  of a symbolic link
+  Result<Void> create(const Name& name, const Iatt& like, const std::string& target = {});
+  Result<Void> link(const Iatt& object, const Name& name);
+  Result<Void> rename(const Iatt& object, const Name& from, const Name& to);
+  Result<Void> remove(const Iatt& object, const Name& name);
+  /// Syncs a regular file or a directory.
+  Result<Void> sync(const Iatt& object);
+
+  Loc loc(const Iatt& object) const { return Loc::of(owner_.inodes().intern(object)); }
+  Loc loc(const Name& name, const Iatt& object = {}) const;
+  /// An anonymous fd.
+  FdPtr fd(const Iatt& object, std::int32_t flags) const {
+    return Fd::anonymous(loc(object).inode, flags);
+  }
+
+ private:
+  Result<Found> look_up(const Loc& loc);
+
+  Xlator& owner_;
+  const std::size_t child_;
+  std::uint64_t last_lock_owner_ = 0;
+};
+
+inline Iatt directory_of(const Gfid& gfid) { return {.gfid = gfid, .mode = S_IFDIR}; }
+
+}  // namespace ashlar::georep
