@@ -54,8 +54,9 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
       quorum_(lane, cluster_, pool_, bricks_),
       self_heal_(lane, settings, cluster_),
       rebalances_(lane, settings, cluster_, pool_, disk_),
+      georep_(lane, settings, cluster_, pool_, portmap_),
       quotas_(lane, cluster_, pool_, bricks_),
-      monitor_(lane, settings, cluster_, pool_, bricks_, self_heal_, rebalances_, quorum_, quotas_),
+      monitor_(lane, settings, cluster_, pool_, bricks_, self_heal_, rebalances_, quorum_, quotas_, georep_),
       hooks_(settings.working_directory + "/hooks/1", ASHLAR_HOOKS_DIR),
       graph_check_(lane, settings),
       portmap_program_(portmap_, [this](const std::string& path,
@@ -72,6 +73,7 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
                 .quorum = quorum_,
                 .self_heal = self_heal_,
                 .rebalances = rebalances_,
+                .georep = georep_,
                 .quotas = quotas_,
                 .monitor = monitor_,
                 .portmap = portmap_,
@@ -97,6 +99,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
       nursery_.spawn([this] {
         bricks_.reconcile();
         nursery_.spawn([this] { rebalances_.supervise(); });
+        nursery_.spawn([this] { georep_.supervise(); });
         nursery_.spawn([this] { bricks_.supervise(); });
         nursery_.spawn([this] { quorum_.supervise(); });
         nursery_.spawn([this] { quotas_.supervise(); });
@@ -119,6 +122,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
   quorum_.close();
   self_heal_.close();
   rebalances_.close();
+  georep_.close();
   quotas_.close();
   nursery_.close();
   hooks_.stop();
@@ -141,6 +145,7 @@ Result<Void> Glusterd::bring_up() {
     portmap_program_.expect_new_bricks();
     handshake_.announce_change();
     self_heal_.wake();
+    georep_.wake();
     quorum_.wake();
     quotas_.wake();
     if (change.is_from_pool && !is_ending_)

@@ -50,6 +50,7 @@ class Glusterd {
   ServerQuorum quorum_;
   SelfHeal self_heal_;
   Rebalances rebalances_;
+  GeorepSupervisor georep_;
   Quotas quotas_;
   Monitor monitor_;
   Hooks hooks_;

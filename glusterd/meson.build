@@ -3,6 +3,7 @@ cli11_dep = dependency('CLI11')
 # The configuration, its files and the Raft core. This library starts no process and opens no connection.
 glusterd_sources = files(
   'state/apply_bricks.cc', 'state/apply_checks.cc', 'state/apply_options.cc', 'state/apply_volume.cc',
+  'state/apply_georep.cc', 'store/georep_file.cc',
   'state/apply_bitrot.cc', 'state/apply_inherited.cc',
   'state/key_values.cc', 'state/pool_version.cc', 'state/state.cc', 'state/state_text.cc',
   'state/apply_quota.cc', 'store/quota_file.cc', 'quota/classic.cc', 'quota/survey.cc',
@@ -49,6 +50,8 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'doctor/check_classic.cc', 'doctor/check_inherited.cc',
   'doctor/check_ports.cc', 'doctor/check_space.cc', 'doctor/doctor.cc',
   'quota/quotas.cc', 'commands/volume_quota.cc', 'doctor/check_quota.cc', 'monitor/quota_metrics.cc',
+  'georep/commands.cc', 'georep/config.cc', 'georep/receiver_calls.cc', 'georep/status.cc', 'georep/supervisor.cc',
+  'doctor/check_georep.cc', 'monitor/georep_metrics.cc',
   'rebalance/node_state.cc', 'rebalance/rebalance.cc',
   'rebalance/process.cc', 'rebalance/node_jobs.cc', 'rebalance/task.cc',
   override_options: off_data_path,

@@ -10,7 +10,7 @@ endif
 glusterfsd_lib = static_library('ashlar-glusterfsd',
   'command_line.cc', 'heap_use.cc', 'service.cc', 'statedump_directory.cc',
   'admin/brick_bitrot.cc', 'admin/brick_files.cc', 'admin/brick_ops.cc', 'admin/brick_profile.cc', 'admin/brick_status.cc',
-  'admin/heal_index.cc', 'admin/heal_info.cc', 'admin/heal_ops.cc', 'admin/heal_split_brain.cc', 'admin/rebalance_ops.cc',
+  'admin/georep_ops.cc', 'admin/heal_index.cc', 'admin/heal_info.cc', 'admin/heal_ops.cc', 'admin/heal_split_brain.cc', 'admin/rebalance_ops.cc',
   'admin/quota_ops.cc',
   places_h,
   override_options: jumbo,

@@ -5,7 +5,7 @@ volume_options_inc = custom_target('volume_options.inc',
   command: [find_program('python3'), '@INPUT0@', '@INPUT1@', '@OUTPUT@'])
 
 volfiles_lib = shared_library('ashlar-volfiles',
-  files('brick_graph.cc', 'client_graph.cc', 'graph_builder.cc', 'graph_parts.cc', 'lexer.cc', 'option_check.cc',
+  files('brick_graph.cc', 'client_graph.cc', 'georep_graph.cc', 'graph_builder.cc', 'graph_parts.cc', 'lexer.cc', 'option_check.cc',
     'option_lists.cc', 'option_value.cc', 'parser.cc', 'service_graph.cc', 'volfile.cc', 'volfile_names.cc',
     'option_input.cc', 'option_support.cc', 'text_file.cc',
     'volume.cc', 'volume_options.cc'),

@@ -26,6 +26,10 @@ constexpr List lists[] = {
     {"option"},  // of volume set help-xml, which has no envelope
     {"dropped/option"},
     {"doctor/checks/check"},
+    {"geoRep/accepting"},
+    {"geoRep/volume"},
+    {"geoRep/volume/sessions/session"},
+    {"geoRep/volume/sessions/session/pair"},
     {"healInfo/bricks/brick"},
     {"healInfo/bricks/brick/file", "totalNumberOfEntries"},
     {"peerStatus/peer"},

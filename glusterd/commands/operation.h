@@ -10,6 +10,7 @@
 #include "glusterd/commands/checks/graph_check.h"
 #include "glusterd/commands/fields.h"
 #include "glusterd/commands/orphan_rollback.h"
+#include "glusterd/georep/supervisor.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/quota/quotas.h"
@@ -39,6 +40,7 @@ struct Services {
   ServerQuorum& quorum;
   SelfHeal& self_heal;
   Rebalances& rebalances;
+  GeorepSupervisor& georep;
   Quotas& quotas;
   Monitor& monitor;
   Portmap& portmap;
@@ -76,6 +78,7 @@ std::span<const Operation> volume_info_operations();
 std::span<const Operation> volume_status_operations();
 std::span<const Operation> volume_profile_operations();
 std::span<const Operation> volume_quota_operations();
+std::span<const Operation> georep_operations();
 std::span<const Operation> volume_maintenance_operations();
 std::span<const Operation> peer_operations();
 std::span<const Operation> snapshot_operations();

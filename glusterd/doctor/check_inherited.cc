@@ -19,11 +19,6 @@ void warn_if_ignored(const VolumeOption& option, const std::string& value,
       fmt::format("'gluster volume reset {} {} force' removes the option", volume, option.key));
 }
 
-// GlusterFS records a session as a key of the volume, such as secondary1.
-bool is_geo_replication_session(const std::string& key) {
-  return key.starts_with("secondary") || key.starts_with("slave");
-}
-
 // GlusterFS mounts the bricks of a restored or cloned snapshot itself whenever it starts.
 void check_snapshot_mount(const VolumeRecord& record, const Brick& brick, const std::string& topic,
                           Findings& findings) {
@@ -60,14 +55,13 @@ void check_inherited_features(const ClusterState& state, const VolumeRecord& rec
     if (is_user_key(key)) continue;
     if (const VolumeOption* option = find_option(key))
       warn_if_ignored(*option, value, volume.name, topic, findings);
-    else if (is_geo_replication_session(key))
-      findings.warning(
-          topic,
-          fmt::format("volume {} has a geo-replication session, which Ashlar does not "
-                      "run: {}",
-                      volume.name, value),
-          "Delete the session with GlusterFS, and copy changes with a tool such as rsync");
   }
+  for (const auto& [key, session] : classic_georep_sessions(volume))
+    findings.warning(
+        topic,
+        fmt::format("volume {} has a geo-replication session to {}, which is stopped until it is taken over",
+                    volume.name, session.url()),
+        "When both sites run Ashlar, run 'gluster volume geo-replication' with 'accept NAMES force' on the secondary, then with 'create force' and 'start' on the primary");
   if (const auto count = state.snapshots.find(volume.name); count != state.snapshots.end())
     findings.warning(
         topic,

@@ -44,7 +44,7 @@ ProfileFacts profile_of(const Json& answer) {
 
 Monitor::Monitor(Lane& lane, const Settings& settings, Cluster& cluster, Pool& pool, Bricks& bricks,
                  SelfHeal& self_heal, Rebalances& rebalances, ServerQuorum& quorum,
-                 const Quotas& quotas)
+                 const Quotas& quotas, const GeorepSupervisor& georep)
     : lane_(lane),
       settings_(settings),
       cluster_(cluster),
@@ -54,6 +54,7 @@ Monitor::Monitor(Lane& lane, const Settings& settings, Cluster& cluster, Pool& p
       rebalances_(rebalances),
       quorum_(quorum),
       quotas_(quotas),
+      georep_(georep),
       disks_(lane),
       server_(lane, [this](std::string_view path) { return answer(path); }) {}
 
@@ -100,6 +101,7 @@ NodeFacts Monitor::collect() {
   ask_for_profiles(facts);
   ask_for_checksums(facts);
   for (const auto& [volume, survey] : quotas_.latest()) facts.quotas.push_back(survey);
+  facts.georep_workers = georep_.workers();
   latest_ = std::move(facts);
   collected_at_ = lane_.now();
   return latest_;

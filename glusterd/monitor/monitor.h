@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "glusterd/georep/supervisor.h"
 #include "glusterd/monitor/disk_watch.h"
 #include "glusterd/monitor/http_server.h"
 #include "glusterd/monitor/node_facts.h"
@@ -20,7 +21,7 @@ class Monitor {
  public:
   /// The arguments must outlive this object.
   Monitor(Lane& lane, const Settings& settings, Cluster& cluster, Pool& pool, Bricks& bricks,
-          SelfHeal& self_heal, Rebalances& rebalances, ServerQuorum& quorum, const Quotas& quotas);
+          SelfHeal& self_heal, Rebalances& rebalances, ServerQuorum& quorum, const Quotas& quotas, const GeorepSupervisor& georep);
 
   /// Listens on the unix socket, and on the TCP port if the settings have one. Suspends.
   /// errors  as listen_transport
@@ -47,6 +48,7 @@ class Monitor {
   Rebalances& rebalances_;
   ServerQuorum& quorum_;
   const Quotas& quotas_;
+  const GeorepSupervisor& georep_;
   DiskWatch disks_;
   HttpServer server_;
   Mutex collecting_;

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "glusterd/monitor/georep_metrics.h"
 #include "glusterd/monitor/metrics_text.h"
 #include "glusterd/monitor/quota_metrics.h"
 
@@ -150,6 +151,7 @@ std::string metrics_of(const NodeFacts& facts, std::size_t bytes_max) {
   add_checksums(out, facts);
   add_profiles(out, facts);
   add_quota_metrics(out, facts.quotas);
+  add_georep_metrics(out, facts.georep_workers);
   const bool is_complete = out.is_complete();
   return std::move(out).take() +
          fmt::format(

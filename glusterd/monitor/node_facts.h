@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <nlohmann/json.hpp>
 #include <vector>
 
 #include "glusterd/monitor/disk_watch.h"
@@ -68,6 +69,7 @@ struct NodeFacts {
   std::vector<PeerFacts> peers;
   std::vector<VolumeFacts> volumes;
   std::vector<BrickFacts> bricks;
+  std::vector<nlohmann::json> georep_workers;
   std::vector<Survey> quotas;  // of the volumes whose quota this node supervises
 };
 

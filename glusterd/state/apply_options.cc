@@ -200,6 +200,7 @@ Outcome<Change> apply_command(ClusterState& state, const SetOptions& command) {
   if (is_enabled(next.volume, "features.worm") && is_enabled(next.volume, "features.read-only")) {
     return refuse("Commit failed on localhost. Please check log file for details.");
   }
+  TRY_VOID(check_georep_options(*current, next));
   ++next.volume.version;
   update_op_versions(next);
   *current = std::move(next);
@@ -209,6 +210,7 @@ Outcome<Change> apply_command(ClusterState& state, const SetOptions& command) {
 Outcome<Change> apply_command(ClusterState& state, const ResetOptions& command) {
   if (command.volume == "all") return reset_cluster_options(state, command);
   TRY(VolumeRecord * record, get_mutable(state, command.volume));
+  const VolumeRecord before = *record;
   Change change{.volumes = {command.volume}, .message = std::string(reset_done)};
   if (command.key.empty()) {
     change.message = reset_every_option(*record, command.force);
@@ -218,6 +220,10 @@ Outcome<Change> apply_command(ClusterState& state, const ResetOptions& command) 
     const std::string key(option->key);
     TRY_VOID(check_may_reset(*option, record->volume.options.contains(key), command.force));
     drop_option(*record, key);
+  }
+  if (Outcome<Void> fits = check_georep_options(before, *record); !fits) {
+    *record = before;
+    return std::unexpected(std::move(fits).error());
   }
   ++record->volume.version;
   update_op_versions(*record);

@@ -35,6 +35,7 @@ struct VolumeRecord {
   std::vector<QuotaLimit> quota_limits = {};
   /// False while quota is disabled, and until the limits that GlusterFS has set are imported.
   bool has_quota_limits = false;
+  Georep georep = {};
 
   friend bool operator==(const VolumeRecord&, const VolumeRecord&) = default;
 };

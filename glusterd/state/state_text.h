@@ -16,6 +16,8 @@ std::string encode(const Brick& brick);
 Result<Brick> decode_brick(std::string_view text);
 std::string encode(const Volume& volume);
 Result<Volume> decode_volume(std::string_view text);
+std::string encode(const Georep& georep);
+Result<Georep> decode_georep(std::string_view text);
 
 /// Encodes the replicated part of the state: everything except this node's UUID and its peer list.
 std::string encode(const ClusterState& state);

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "glusterd/store/checksum.h"
+#include "glusterd/store/georep_file.h"
 #include "glusterd/store/quota_file.h"
 #include "glusterd/store/volfile_set.h"
 #include "glusterd/store/volume_text.h"
@@ -100,6 +101,7 @@ Result<Void> Store::create_volume(const ClusterState& state, const VolumeRecord&
     TRY_VOID(write_bricks(record, fresh, false));
     TRY_VOID(ops_.sync_directory(fresh + "/bricks"));
     TRY_VOID(save_quota_limits(ops_, record, fresh));
+    TRY_VOID(save_georep(ops_, record, fresh));
     TRY_VOID(ops_.write_file(fresh + "/info", info, 0600));
     TRY_VOID(ops_.write_file(fresh + "/node_state.info", initial_node_state(), 0600));
     TRY_VOID(ops_.write_file(fresh + "/snapd.info", "snapd-port=0\n", 0600));
@@ -126,6 +128,7 @@ Result<Void> Store::update_volume(const ClusterState& state, const VolumeRecord&
   const std::string info = print_volume_info(record);
   TRY_VOID(write_bricks(record, directory, true));
   TRY_VOID(save_quota_limits(ops_, record, directory));
+  TRY_VOID(save_georep(ops_, record, directory));
   TRY_VOID(ops_.write_file(directory + "/info.tmp", info, 0600));
   TRY_VOID(ops_.rename(directory + "/info.tmp", directory + "/info"));
   // The change is now committed. A failure below does not undo it.

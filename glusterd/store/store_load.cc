@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "glusterd/store/checksum.h"
+#include "glusterd/store/georep_file.h"
 #include "glusterd/store/quota_file.h"
 #include "glusterd/store/snapshot_records.h"
 #include "glusterd/store/store.h"
@@ -180,6 +181,7 @@ Result<Void> Store::load_volume(ClusterState& state, const std::string& name) {
   TRY(ParsedInfo parsed, parse_volume_info(name, *text, directory + "/info"));
   VolumeRecord& record = parsed.record;
   TRY_VOID(load_quota_limits(record, directory));
+  TRY_VOID(load_georep(record, directory));
   const auto read_brick = [&](const std::string& file) -> Result<ParsedBrick> {
     TRY(const std::string content, read_file(directory + "/bricks/" + file));
     return parse_brick(content, directory + "/bricks/" + file);

@@ -11,6 +11,7 @@
 #include "glusterfsd/admin/brick_files.h"
 #include "glusterfsd/admin/brick_profile.h"
 #include "glusterfsd/admin/brick_status.h"
+#include "glusterfsd/admin/georep_ops.h"
 #include "glusterfsd/admin/heal_ops.h"
 #include "glusterfsd/admin/quota_ops.h"
 #include "glusterfsd/admin/rebalance_ops.h"
@@ -104,6 +105,7 @@ Result<Json> BrickOps::answer(std::uint32_t procedure, const msg::BrickOpRequest
         return question.at("action") == "top" ? brick_top_lists(*graph, request.name, question)
                                               : brick_profile(*graph, question);
       case msg::xlator_op:
+        if (question.at("action") == "georep") return answer_georep_question(*graph);
         return question.at("action") == "rebalance" ? answer_rebalance_question(*graph, question)
                                                     : answer_heal_question(*graph, question);
       case msg::node_bitrot:

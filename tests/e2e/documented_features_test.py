@@ -11,7 +11,7 @@ ROOT = Path(__file__).resolve().parents[2]
 
 # Arguments that pass the CLI's syntax check, by the leading words of a command.
 ARGUMENTS = {
-    "volume geo-replication": "status", "nfs-ganesha": "enable", "snapshot create": "s v", "snapshot clone": "c s",
+    "nfs-ganesha": "enable", "snapshot create": "s v", "snapshot clone": "c s",
     "snapshot activate": "s", "snapshot deactivate": "s", "snapshot restore": "s",
     "snapshot status": "", "snapshot config": "",
     "system:: copy": "file /", "system:: execute": "x", "system:: mount": "label x", "system:: umount": "/x",

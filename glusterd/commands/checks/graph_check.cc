@@ -29,6 +29,8 @@ bool is_started_in_dry_run(std::string_view type) {
          type == "debug/delay-gen";
 }
 
+}  // namespace
+
 GraphSpec graph_spec(const Volfile& volfile) {
   GraphSpec spec;
   for (const VolumeBlock& block : volfile.volumes) {
@@ -38,8 +40,6 @@ GraphSpec graph_spec(const Volfile& volfile) {
   }
   return spec;
 }
-
-}  // namespace
 
 GraphCheck::GraphCheck(Lane& lane, const Settings& settings)
     : lane_(lane), settings_(settings), loader_(settings.xlator_path) {

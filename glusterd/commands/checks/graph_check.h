@@ -1,6 +1,7 @@
 // GraphCheck: checks that the translators installed on this host can serve a volume.
 #pragma once
 
+#include "core/graph.h"
 #include "core/loader.h"
 #include "glusterd/settings.h"
 #include "glusterd/state/command_error.h"
@@ -8,6 +9,9 @@
 #include "volfiles/volume.h"
 
 namespace ashlar::glusterd {
+
+/// The graph of a volfile, without the translators that a process adds itself.
+GraphSpec graph_spec(const Volfile& volfile);
 
 /// Builds a volume's graphs, and starts those translators that touch nothing outside the graph. A
 /// missing translator or a rejected option then fails the command, instead of a later mount.

@@ -66,7 +66,7 @@ TEST(Options, AreNotLookedForInGeoReplicationConfig) {
       run({"volume", "geo-replication", "v", "h::s", "config", "rsync-options", "--xml"},
           {refusal("no")});
   ASSERT_EQ(ran.requests.size(), 1U);
-  EXPECT_EQ(ran.requests[0].args.at("words").back(), "--xml");
+  EXPECT_EQ(ran.requests[0].args.at("value"), "--xml");
 }
 
 TEST(Options, ShowPlacesAndHelp) {

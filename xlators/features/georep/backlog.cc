@@ -13,13 +13,13 @@ constexpr std::size_t concurrent_items = 128, listed_errors_max = 10;
 
 bool is_excluded(const Name& name) {
   return is_own(name.parent) ||
-         (name.parent.is_root() && (name.name == home_name || name.name == ".glusterfs" ||
+         (name.parent.is_root() && (name.name == home_name || name.name == ".trashcan" ||
                                     name.name.starts_with(".glusterfs-anonymous-inode")));
 }
 
 Ranges whole_file() {
   Ranges ranges;
-  ranges.add(0, Ranges::to_end);
+  ranges.add(0, Ranges::infinity);
   return ranges;
 }
 
@@ -103,13 +103,13 @@ Result<bool> Backlog::work(std::int64_t unchanged_before_s) {
   const std::uint64_t before = finished_;
   attempt(directories_, due(directories_),
           [this](const Gfid& gfid, const Item& item) { return compare_listings(gfid, item.origin); });
-  std::vector<Name> displaced;
+  std::size_t displaced = 0;
   const auto name_work = [&](const Name& name, const Item& item) {
     return make_name_equal(name, item.origin, displaced);
   };
   for (std::vector<Name> names = due(dirty_names_); !names.empty();) {
-    const std::size_t displaced_before = displaced.size();
-    if (!attempt(dirty_names_, names, name_work) && displaced.size() == displaced_before) break;
+    const std::size_t displaced_before = displaced;
+    if (!attempt(dirty_names_, names, name_work) && displaced == displaced_before) break;
     std::erase_if(names, [&](const Name& name) {
       const auto item = dirty_names_.find(name);
       return item == dirty_names_.end() || !item->second.waits;
@@ -138,7 +138,7 @@ Result<Void> Backlog::compare_listings(const Gfid& directory, Origin origin) {
   return Void{};
 }
 
-Result<Void> Backlog::make_name_equal(const Name& name, Origin origin, std::vector<Name>& displaced) {
+Result<Void> Backlog::make_name_equal(const Name& name, Origin origin, std::size_t& displaced) {
   Names::Effects effects;
   Result<Void> done = names_.make_equal(name, effects);
   add_object(name.parent, {}, origin);  // for its times and its sync
@@ -148,7 +148,7 @@ Result<Void> Backlog::make_name_equal(const Name& name, Origin origin, std::vect
   if (effects.has_displaced) {
     // A lookup can miss a name while its directory is being renamed, so the next round looks again.
     add_name(name, origin);
-    displaced.push_back(name);
+    ++displaced;
   }
   return done;
 }
@@ -205,7 +205,7 @@ Backlog::Summary Backlog::summary() const {
   count_failures(directories_);
   count_failures(dirty_names_);
   count_failures(objects_);
-  for (const auto& entry : objects_) ++(entry.second.ranges.all().empty() ? out.attributes : out.data);
+  for (const auto& entry : objects_) ++(entry.second.ranges.ends().empty() ? out.attributes : out.data);
   return out;
 }
 

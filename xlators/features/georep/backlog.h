@@ -72,7 +72,7 @@ class Backlog {
   template <class Key>
   static std::vector<Key> due(const std::map<Key, Item>& items);
   Result<Void> compare_listings(const Gfid& directory, Origin origin);
-  Result<Void> make_name_equal(const Name& name, Origin origin, std::vector<Name>& displaced);
+  Result<Void> make_name_equal(const Name& name, Origin origin, std::size_t& displaced);
   Result<Void> make_object_equal(const Gfid& gfid, Item item, std::int64_t unchanged_before_s);
 
   Site& primary_;

@@ -4,7 +4,6 @@
 #include <fcntl.h>
 
 #include <algorithm>
-#include <iterator>
 #include <string>
 #include <vector>
 
@@ -49,19 +48,6 @@ bool has_same_attributes(const Iatt& a, const Iatt& b) {
 
 }  // namespace
 
-void Ranges::add(std::uint64_t begin, std::uint64_t end) {
-  if (begin >= end) return;
-  auto next = ends_.upper_bound(begin);
-  if (next != ends_.begin() && std::prev(next)->second >= begin) begin = (--next)->first;
-  for (; next != ends_.end() && next->first <= end; next = ends_.erase(next))
-    end = std::max(end, next->second);
-  ends_[begin] = end;
-}
-
-void Ranges::add(const Ranges& other) {
-  for (const auto& [begin, end] : other.ends_) add(begin, end);
-}
-
 bool is_copied_xattr(std::string_view name) {
   if (name.starts_with("user.") || name.starts_with("system.posix_acl_") ||
       name.starts_with("trusted.glusterfs.shard.") || name == "trusted.glusterfs.selinux")
@@ -79,8 +65,8 @@ Result<Void> Copier::copy(const Iatt& source, const Iatt& target, Ranges ranges)
     return fail(Errno::inval, "georep", "the secondary has an object of another type with this gfid");
   bool is_changed = !has_same_attributes(source, target);
   if (source.is_regular()) {
-    ranges.add(target.size, source.size);
-    is_changed = is_changed || !ranges.all().empty() || source.size != target.size;
+    if (target.size < source.size) ranges.add(target.size, source.size);
+    is_changed = is_changed || !ranges.ends().empty() || source.size != target.size;
     TRY_VOID(copy_data(source, target, ranges));
   }
   using namespace setattr_valid;
@@ -100,7 +86,7 @@ Result<Void> Copier::copy_data(const Iatt& source, const Iatt& target, const Ran
   if (target.size > source.size) TRY_VOID(secondary_.send(resize));
   bool ends_with_data = false;
   std::uint64_t offset = 0;
-  for (const auto& [begin, end] : ranges.all()) {
+  for (const auto& [begin, end] : ranges.ends()) {
     offset = std::max(offset, begin - begin % chunk_bytes);
     while (offset < std::min(end, source.size)) {
       const std::uint64_t left = std::min(end, source.size) - offset;
@@ -156,7 +142,7 @@ std::uint64_t Copier::skip_holes(const Files& files, std::uint64_t offset) {
   const auto next_data = [offset](Site& site, const FdPtr& file) {
     const Result<Seek::Reply> found = site.send(Seek{.fd = file, .offset = offset});
     if (found) return std::max(offset, found->offset - found->offset % chunk_bytes);
-    return found.error() == Errno::nxio ? Ranges::to_end : offset;  // reading works too
+    return found.error() == Errno::nxio ? Ranges::infinity : offset;  // reading works too
   };
   const std::uint64_t ours = next_data(primary_, files.source);
   if (ours == offset || offset >= files.target_bytes) return ours;

@@ -2,25 +2,11 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <string_view>
 
 #include "xlators/features/georep/site.h"
 
 namespace ashlar::georep {
-
-/// Disjoint byte ranges of a file.
-class Ranges {
- public:
-  static constexpr std::uint64_t to_end = UINT64_MAX;
-  void add(std::uint64_t begin, std::uint64_t end);
-  void add(const Ranges& other);
-  /// The end of each range, by its beginning.
-  const std::map<std::uint64_t, std::uint64_t>& all() const { return ends_; }
-
- private:
-  std::map<std::uint64_t, std::uint64_t> ends_;
-};
 
 /// False for the xattrs that describe how one volume stores the object.
 bool is_copied_xattr(std::string_view name);

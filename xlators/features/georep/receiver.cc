@@ -26,8 +26,8 @@ class Receiver final : public EveryFopXlator<Receiver> {
     std::string volume, volume_id, acceptance;
     bool is_forced = false, is_sharded = false;
     static constexpr auto keys = std::tuple{
-        key("volume", &Options::volume, "Name of the secondary volume, for messages"),
-        key("secondary-id", &Options::volume_id, "Its id"),
+        key("volume-name", &Options::volume, "Name of the secondary volume, for messages"),
+        key("volume-id", &Options::volume_id, "Its id"),
         key("acceptance", &Options::acceptance, "Changes when the stored progress becomes invalid"),
         key("force", &Options::is_forced, "Replace what the volume had before"),
         key("sharded", &Options::is_sharded, "The volume's clients use features/shard"),
@@ -128,7 +128,7 @@ class Receiver final : public EveryFopXlator<Receiver> {
     if (state || options_.is_forced) return std::string();
     TRY(Site::Listing listing, site_.list(Gfid::root()));
     std::erase_if(listing, [](const auto& entry) {
-      return entry.first == home_name || entry.first == ".trashcan" || entry.first == ".recycle" ||
+      return entry.first == home_name || entry.first == ".trashcan" || entry.first == ".recycle-bin" ||
              entry.first.starts_with(".glusterfs-");
     });
     return listing.empty() ? "" : fmt::format("volume {} is not empty; {}", volume, remedy);

@@ -9,15 +9,12 @@
 #include <utility>
 
 #include "core/xlator.h"
+#include "protocol/journal.h"
 
 namespace ashlar::georep {
 
-/// A name in a directory.
-struct Name {
-  Gfid parent;
-  std::string name;
-  friend auto operator<=>(const Name&, const Name&) = default;
-};
+using journal::Name;
+using journal::Ranges;
 
 /// The gfids of /.georep and of its own entries have a fixed prefix.
 constexpr Gfid own_gfid(std::uint64_t number) {

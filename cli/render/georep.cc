@@ -1,0 +1,198 @@
+// The status table, the settings and the messages of geo-replication, as text and as XML.
+#include "cli/render/georep.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/render/fields.h"
+#include "cli/render/show.h"
+#include "cli/render/xml.h"
+
+namespace ashlar::cli {
+namespace {
+
+using Json = nlohmann::json;
+
+struct GeorepCell {
+  const char *title, *element;  ///< Either is null if the cell is only in the other form.
+  std::string value;
+  bool is_detail = false;
+};
+
+std::string lag_text(std::int64_t lag_s) {
+  if (lag_s < 60) return fmt::format("{}s", lag_s);
+  if (lag_s < 3600) return fmt::format("{}m{:02}s", lag_s / 60, lag_s % 60);
+  return fmt::format("{}h{:02}m", lag_s / 3600, lag_s / 60 % 60);
+}
+
+std::vector<GeorepCell> georep_cells(const Json& row) {
+  const auto shown = [&](const char* key) {
+    const Json& value = field(row, key);
+    return value.is_null() ? "N/A" : value.is_string() ? text(row, key) : value.dump();
+  };
+  const bool is_active = text(row, "state") == "Active";
+  const bool is_scanning = is_active && number(row, "scan_percent") >= 0;
+  return {
+      {"PRIMARY NODE", "primary_node", text(row, "node")},
+      {"PRIMARY VOL", nullptr, text(row, "volume")},
+      {"PRIMARY BRICK", "primary_brick", text(row, "brick")},
+      {"SECONDARY USER", "secondary_user", "root"},
+      {"SECONDARY", "secondary", text(row, "secondary")},
+      {"SECONDARY NODE", "secondary_node", text(row, "secondary_node")},
+      {"STATUS", "status", text(row, "state")},
+      {"CRAWL STATUS", "crawl_status", is_scanning ? "Hybrid Crawl" : is_active ? "Changelog Crawl" : "N/A"},
+      {"LAST_SYNCED", "last_synced", shown("last_synced_text")},
+      {"ENTRY", "entry", shown("entry"), true},
+      {"DATA", "data", shown("data"), true},
+      {"META", "meta", shown("meta"), true},
+      {"FAILURES", "failures", shown("failures"), true},
+      {"CHECKPOINT TIME", "checkpoint_time", shown("checkpoint_text"), true},
+      {"CHECKPOINT COMPLETED", "checkpoint_completed",
+       row.contains("checkpoint_reached_text") ? "Yes"
+       : row.contains("checkpoint_text") && row.contains("checkpoint_reached") ? "No" : "N/A", true},
+      {"CHECKPOINT COMPLETION TIME", "checkpoint_completion_time", shown("checkpoint_reached_text"), true},
+      {"LAG", nullptr, row.contains("lag") ? lag_text(number(row, "lag")) : "N/A"},
+      {nullptr, "primary_node_uuid", text(row, "node_uuid")},
+      {nullptr, "lag_seconds", shown("lag")},
+      {nullptr, "scan_percent", is_scanning ? shown("scan_percent") : "N/A"},
+      {nullptr, "bytes_sent", shown("bytes_sent")},
+      {nullptr, "fault", optional_text(row, "fault")},
+      {nullptr, "failed_items", optional_text(row, "errors")},
+  };
+}
+
+/// The lines below the table.
+std::string georep_notes(const Json& row, bool has_details) {
+  const std::string session = text(row, "volume") + ' ' + text(row, "secondary");
+  std::string notes;
+  if (const std::string fault = optional_text(row, "fault"); !fault.empty())
+    notes += fmt::format("{}: {}\n", session, fault);
+  if (text(row, "state") == "Active" && number(row, "scan_percent") >= 0)
+    notes += fmt::format("{}: the scan is at {}%, and {} bytes are sent\n", session,
+                         number(row, "scan_percent"), number(row, "bytes_sent"));
+  if (const std::string errors = optional_text(row, "errors"); has_details && !errors.empty())
+    notes += fmt::format("{}: these items fail, and are retried:\n{}\n", session, errors);
+  return notes;
+}
+
+std::string georep_table(const Json& sessions, bool has_details) {
+  std::vector<std::vector<std::string>> lines(sessions.size() + 1);
+  std::vector<std::size_t> widths;
+  std::string notes, table = " \n";
+  for (std::size_t i = 0; i < sessions.size(); ++i) {
+    for (const GeorepCell& cell : georep_cells(sessions[i])) {
+      if (cell.title == nullptr || (cell.is_detail && !has_details)) continue;
+      if (i == 0) widths.push_back(lines[0].emplace_back(cell.title).size());
+      std::size_t& width = widths[lines[i + 1].size()];
+      width = std::max(width, lines[i + 1].emplace_back(cell.value).size());
+    }
+    notes += georep_notes(sessions[i], has_details);
+  }
+  for (const std::vector<std::string>& cells : lines) {
+    std::string line;
+    for (std::size_t i = 0; i < cells.size(); ++i) line += fmt::format("{:<{}}", cells[i], widths[i] + 4);
+    table += line + '\n';
+    if (&cells == &lines.front()) table += std::string(line.size(), '-') + '\n';
+  }
+  return notes.empty() ? table : table + '\n' + notes;
+}
+
+void add_georep_sessions(XmlDocument& xml, const Json& sessions) {
+  std::map<std::string, std::vector<const Json*>> by_volume;
+  for (const Json& row : sessions) by_volume[text(row, "volume")].push_back(&row);
+  for (const auto& [volume, rows] : by_volume) {
+    xml.begin("volume");
+    xml.element("name", volume);
+    xml.begin("sessions");
+    for (const Json* row : rows) {
+      xml.begin("session");
+      xml.element("session_secondary", fmt::format("{}:ssh://{}:{}", text(*row, "node_uuid"),
+                                                   text(*row, "secondary"), text(*row, "secondary_id")));
+      xml.begin("pair");
+      for (const GeorepCell& cell : georep_cells(*row))
+        if (cell.element != nullptr) xml.element(cell.element, cell.value);
+      xml.end();
+      xml.end();
+    }
+    xml.end();
+    xml.end();
+  }
+}
+
+/// Without a session the command fails, as in GlusterFS.
+Output show_no_georep_sessions(const Exchange& exchange) {
+  const Json& args = exchange.request.args;
+  std::string out = "No active geo-replication sessions";
+  if (!text(args, "host").empty())
+    out += fmt::format(" between {} and {}::{}", text(args, "volname"), text(args, "host"), text(args, "secondary"));
+  else if (!text(args, "volname").empty())
+    out += " for " + text(args, "volname");
+  return {.out = (exchange.xml ? "" : out + '\n') + "geo-replication command failed\n",
+          .err = "",
+          .exit_code = exchange.xml ? 2 : 1};
+}
+
+Output show_georep_status(const Exchange& exchange) {
+  const Json &sessions = list(exchange.reply.data, "sessions"), &secondaries = list(exchange.reply.data, "secondaries");
+  if (sessions.empty() && secondaries.empty()) return show_no_georep_sessions(exchange);
+  if (!exchange.xml) {
+    std::string out = sessions.empty() ? "" : georep_table(sessions, flag(exchange.request.args, "detail"));
+    for (const Json& one : secondaries)
+      out += fmt::format("Volume {} is a secondary, and accepts {}\n", text(one, "volume"), text(one, "names"));
+    return success(std::move(out));
+  }
+  XmlDocument xml;
+  xml.begin_envelope(exchange.reply);
+  xml.begin("geoRep");
+  add_georep_sessions(xml, sessions);
+  for (const Json& one : secondaries) {
+    xml.begin("accepting");
+    xml.element("name", text(one, "volume"));
+    xml.element("certificates", text(one, "names"));
+    xml.end();
+  }
+  return document(xml.finish());
+}
+
+Output show_georep_config(const Exchange& exchange) {
+  XmlDocument xml;
+  xml.begin_envelope(exchange.reply);
+  xml.begin("geoRep");
+  xml.begin("config");
+  const bool lists_all = text(exchange.request.args, "key").empty();
+  std::string out;
+  for (const auto& one : object(exchange.reply.data, "config").items()) {
+    xml.element(one.key().c_str(), as_text(one.value()));
+    out += (lists_all ? one.key() + ':' : "") + as_text(one.value()) + '\n';
+  }
+  return success(exchange.xml ? xml.finish() : out);
+}
+
+}  // namespace
+
+Output show_geo_replication(const Exchange& exchange) {
+  if (exchange.failed() && !exchange.xml)
+    return {.out = "geo-replication command failed\n",
+            .err = exchange.reply.op_errstr + "\n",
+            .exit_code = exchange.exit_code()};
+  if (exchange.failed()) return show_message(exchange, "");
+  if (exchange.request.op == cli_protocol::op::georep_status) return show_georep_status(exchange);
+  if (exchange.request.op == cli_protocol::op::georep_config) return show_georep_config(exchange);
+  if (exchange.xml || !text(exchange.reply.data, "message").empty()) return show_message(exchange, "");
+  static const std::map<std::string, std::string_view> participles = {
+      {"create", "Creating"}, {"start", "Starting"},  {"stop", "Stopping"},
+      {"pause", "Pausing"},   {"resume", "Resuming"}, {"delete", "Deleting"}};
+  const Json& args = exchange.request.args;
+  return success(fmt::format("{} geo-replication session between {} & {}::{} has been successful\n",
+                             participles.at(text(args, "verb")), text(args, "volname"),
+                             text(args, "host"), text(args, "secondary")));
+}
+
+}  // namespace ashlar::cli

@@ -1,0 +1,167 @@
+// Handlers of volume geo-replication.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "glusterd/commands/operation.h"
+#include "glusterd/georep/config.h"
+#include "glusterd/georep/receiver_calls.h"
+#include "glusterd/georep/status.h"
+#include "glusterd/state/json_text.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using Json = nlohmann::json;
+
+/// The names become parts of file names and volfiles.
+bool consists_of_word_characters(std::string_view text, std::string_view others) {
+  return !text.empty() && std::ranges::all_of(text, [&](char c) {
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 || others.contains(c);
+  });
+}
+
+Outcome<GeorepTarget> georep_target_of(const Fields& fields) {
+  GeorepTarget target;
+  TRY(target.host, fields.text("host"));
+  TRY(target.volume, fields.text("secondary"));
+  if (!consists_of_word_characters(target.host, ".-_:") || !consists_of_word_characters(target.volume, "-_"))
+    return refuse(fmt::format("Invalid secondary url: {}::{}", target.host, target.volume));
+  return target;
+}
+
+Outcome<std::string> accept_georep(Services& services, const Fields& fields, ChangeGeorep command) {
+  TRY(command.value, fields.text("value"));
+  if (!consists_of_word_characters(command.value, ".-_*?,@") || command.value.starts_with(','))
+    return refuse("give the common names of the primary's certificates, separated by commas");
+  TRY_VOID(services.cluster.commit(command));
+  services.georep.reconcile();
+  if (const std::string problem = services.georep.receiver_problem(command.volume); !problem.empty())
+    return refuse(fmt::format("volume {} is a secondary now, but its receiver does not run: {}",
+                              command.volume, problem));
+  return fmt::format("Volume {} is read-only, and accepts geo-replication from {}", command.volume, command.value);
+}
+
+/// The first close_secondary() stops the workers before the volume is writable. The second moves
+/// what they have parked meanwhile.
+Outcome<std::string> promote_georep(Services& services, const VolumeRecord& record, const ChangeGeorep& command) {
+  TRY_VOID(services.cluster.preview(command));
+  const Outcome<std::int64_t> before = record.volume.status == VolumeStatus::started
+                                           ? close_secondary(services.settings, record)
+                                           : refuse("it is not started");
+  if (!before && !command.force)
+    return refuse(fmt::format(
+        "cannot write to volume {}: {}. Start it and its bricks, or use 'promote force'",
+        command.volume, before.error().text));
+  TRY_VOID(services.cluster.commit(command));
+  services.georep.reconcile();
+  const Outcome<std::int64_t> after = before ? close_secondary(services.settings, record) : before;
+  std::string message = fmt::format("Volume {} is writable, and no longer a secondary", command.volume);
+  if (!after)
+    message += "\nFiles that were being renamed may be left in /.georep/parked";
+  else if (const std::int64_t count = before.value_or(0) + *after; count > 0)
+    message += fmt::format("\nObjects that were being renamed or removed are in /georep-lost+found: {}", count);
+  return message;
+}
+
+Outcome<std::string> configure_georep(Services& services, const Fields& fields, ChangeGeorep command) {
+  TRY(const std::string name, fields.text("key"));
+  TRY(const std::string value, fields.text("value"));
+  TRY(command.key, georep_config_name(name));
+  if (!value.empty()) {
+    TRY(command.value, georep_config_value(command.key, value, services.lane.wall_time().sec));
+  }
+  TRY_VOID(services.cluster.commit(command));
+  std::string message = "geo-replication config updated successfully";
+  if (!value.empty() && is_ignored_georep_config(command.key))
+    message += fmt::format("\n{} has no effect in Ashlar", command.key);
+  return message;
+}
+
+Outcome<std::string> change_georep_session(Services& services, const Fields& fields, const Volume& volume,
+                                           ChangeGeorep command) {
+  TRY(command.secondary, georep_target_of(fields));
+  if (command.verb == "config") return configure_georep(services, fields, std::move(command));
+  TRY(const ClusterState next, services.cluster.preview(command));
+  if (command.verb == "start" && volume.status != VolumeStatus::started)
+    return refuse(fmt::format("Volume {} needs to be started before geo-replication start", volume.name));
+  if (command.verb == "create") {
+    TRY_VOID(services.graph_check.check_change(volume, next.find(volume.name)->volume));
+    if (!fields.boolean("no_verify").value_or(false)) {
+      TRY(command.secondary.id, probe_secondary(services.settings, volume, command.secondary));
+    }
+  }
+  TRY_VOID(services.cluster.commit(command));
+  services.georep.reconcile();
+  return std::string();
+}
+
+Outcome<Json> change_georep(Services& services, const Fields& fields) {
+  ChangeGeorep command;
+  TRY(command.volume, fields.text("volname"));
+  TRY(command.verb, fields.text("verb"));
+  TRY(command.force, fields.boolean("force"));
+  command.token = services.lane.new_gfid();
+  TRY(const VolumeRecord* const current, services.cluster.state().get(command.volume));
+  const VolumeRecord record = *current;  // the state may change while this suspends
+  TRY(const std::string message,
+      command.verb == "accept"    ? accept_georep(services, fields, command)
+      : command.verb == "promote" ? promote_georep(services, record, command)
+                                  : change_georep_session(services, fields, record.volume, command));
+  return Json{{"message", message}};
+}
+
+Outcome<Json> show_georep_config(Services& services, const Fields& fields) {
+  TRY(const std::string volume, fields.text("volname"));
+  TRY(const VolumeRecord* const record, services.cluster.state().get(volume));
+  TRY(const GeorepTarget target, georep_target_of(fields));
+  const std::string url = GeorepSession{.secondary = target}.url();
+  const auto session = std::ranges::find(record->georep.sessions, url, &GeorepSession::url);
+  if (session == record->georep.sessions.end())
+    return refuse(fmt::format("Geo-replication session between {} and {} does not exist.", volume, url));
+  std::map<std::string, std::string> all = georep_config(*session);
+  TRY(const std::string key, fields.text("key"));
+  if (key.empty()) return Json{{"config", all}};
+  TRY(const std::string name, georep_config_name(key));
+  return Json{{"config", Json::object({{name, all[name]}})}};
+}
+
+/// The fields that are empty select all sessions.
+Outcome<Json> show_georep_status(Services& services, const Fields& fields) {
+  TRY(const std::string volume, fields.text("volname"));
+  TRY(const std::string host, fields.text("host"));
+  TRY(const std::string secondary, fields.text("secondary"));
+  if (!volume.empty()) TRY_VOID(services.cluster.state().get(volume));
+  std::vector<Json> rows = georep_status(services);
+  std::erase_if(rows, [&](const Json& row) {
+    return (!volume.empty() && text_in(row, "volume") != volume) ||
+           (!host.empty() && text_in(row, "secondary") != host + "::" + secondary);
+  });
+  Json accepting = Json::array();
+  for (const auto& [name, record] : services.cluster.state().volumes)
+    if (record.georep.is_secondary() && host.empty() && (volume.empty() || volume == name))
+      accepting.push_back({{"volume", name}, {"names", record.georep.acceptance.names}});
+  return Json{{"sessions", rows}, {"secondaries", std::move(accepting)}};
+}
+
+Outcome<Json> list_georep_workers(Services& services, const Fields&) {
+  return Json{{"workers", services.georep.workers()}};
+}
+
+}  // namespace
+
+std::span<const Operation> georep_operations() {
+  static constexpr Operation operations[] = {
+      {cli_protocol::op::volume_geo_replication, change_georep, Access::change, true},
+      {cli_protocol::op::georep_config, show_georep_config, Access::inspect, false},
+      {cli_protocol::op::georep_status, show_georep_status, Access::inspect, false},
+      {cli_protocol::op::georep_workers, list_georep_workers, Access::inspect, false},
+  };
+  return operations;
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,86 @@
+// Validates the settings of a session.
+#include "glusterd/georep/config.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <ctime>
+#include <string_view>
+
+#include "volfiles/option_value.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+constexpr std::string_view ignored_georep_settings =
+    " access_mount allow_network change_detector change_interval changelog_archive_format "
+    "changelog_batch_size changelog_log_level cli_log_level connection_timeout "
+    "gfid_conflict_resolution gluster_cli_options gluster_command gluster_command_dir "
+    "gluster_log_level gluster_params isolated_secondarys log_rsync_performance max_rsync_retries "
+    "meta_volume_mnt remote_gsyncd replica_failover_interval rsync_command rsync_opt_existing "
+    "rsync_opt_ignore_missing_args rsync_options rsync_ssh_options secondary_access_mount "
+    "secondary_gluster_command_dir secondary_gluster_log_level secondary_gluster_params "
+    "secondary_log_level secondary_timeout special_sync_mode ssh_command ssh_options "
+    "ssh_options_tar ssh_port sync_jobs sync_method tar_command use_meta_volume use_rsync_xattrs ";
+
+/// Another value would make the secondary differ from the primary.
+constexpr std::array<std::pair<std::string_view, bool>, 3> fixed_georep_settings = {
+    {{"ignore_deletes", false}, {"sync_acls", true}, {"sync_xattrs", true}}};
+
+Outcome<std::string> checkpoint_value(const std::string& typed, std::int64_t now_s) {
+  if (typed == "now") return std::to_string(now_s);
+  std::tm parts{};
+  const char* end = ::strptime(typed.c_str(), "%Y-%m-%d %H:%M:%S", &parts);
+  parts.tm_isdst = -1;
+  const std::time_t time = end != nullptr && *end == '\0' ? std::mktime(&parts) : 0;
+  if (time <= 0) return refuse("Invalid Checkpoint label. Use format \"Y-m-d H:M:S\", or now");
+  return std::to_string(time);
+}
+
+}  // namespace
+
+std::string local_time_text(std::int64_t time_s) {
+  const std::time_t time = time_s;
+  std::tm parts{};
+  std::array<char, 32> text{};
+  if (::localtime_r(&time, &parts) != nullptr) std::strftime(text.data(), text.size(), "%F %T", &parts);
+  return text.data();
+}
+
+bool is_ignored_georep_config(const std::string& name) {
+  return !name.contains(' ') && ignored_georep_settings.contains(fmt::format(" {} ", name));
+}
+
+std::map<std::string, std::string> georep_config(const GeorepSession& session) {
+  std::map<std::string, std::string> all = session.config;
+  all.try_emplace("log_level", "INFO");
+  all["checkpoint"] = std::to_string(session.checkpoint_s);
+  for (const auto& [name, value] : fixed_georep_settings) all[std::string(name)] = value ? "true" : "false";
+  return all;
+}
+
+Outcome<std::string> georep_config_name(std::string typed) {
+  std::ranges::replace(typed, '-', '_');
+  if (is_ignored_georep_config(typed) || georep_config({}).contains(typed)) return typed;
+  return refuse(fmt::format("Invalid option {}; 'config' without arguments lists the options", typed));
+}
+
+Outcome<std::string> georep_config_value(const std::string& name, std::string typed, std::int64_t now_s) {
+  if (name == "checkpoint") return checkpoint_value(typed, now_s);
+  if (name == "log_level") {
+    std::ranges::transform(typed, typed.begin(), [](unsigned char c) { return std::toupper(c); });
+    for (const char* level : {"CRITICAL", "ERROR", "WARNING", "INFO", "DEBUG"})
+      if (typed == level) return typed;
+    return refuse("Invalid log level; use CRITICAL, ERROR, WARNING, INFO or DEBUG");
+  }
+  for (const auto& [fixed, value] : fixed_georep_settings)
+    if (name == fixed && parse_boolean(typed) != value)
+      return refuse(fmt::format(
+          "{} is always {}: the secondary is an exact copy. Take snapshots of it to keep old files",
+          name, value));
+  return typed;
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,28 @@
+// The settings of `volume geo-replication ... config`.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "glusterd/state/command_error.h"
+#include "glusterd/state/georep.h"
+
+namespace ashlar::glusterd {
+
+/// All settings that have a value, by their names with underscores.
+std::map<std::string, std::string> georep_config(const GeorepSession& session);
+
+/// Returns the name with underscores. errors  there is no such setting
+Outcome<std::string> georep_config_name(std::string typed);
+
+/// Returns the value to store. errors  it is invalid, or asks for something that is not implemented
+Outcome<std::string> georep_config_value(const std::string& name, std::string typed, std::int64_t now_s);
+
+/// Whether the setting concerns only GlusterFS's implementation, such as ssh and rsync.
+bool is_ignored_georep_config(const std::string& name);
+
+/// "2026-03-01 10:15:02" in the local time zone.
+std::string local_time_text(std::int64_t time_s);
+
+}  // namespace ashlar::glusterd
