@@ -42,6 +42,7 @@ test('cluster-sim-long-disk-faults', cluster_sim, args: ['--volume', '*+*', '--s
 test('cluster-sim-kept', cluster_sim, args: ['--kept', files('kept_seeds')], timeout: 300,
   priority: 1)  # the longest test of the quick suite starts first
 subdir('pool')
+subdir('georep')
 test('cluster-sim-replay', find_program('replay.py'), timeout: 300,
   args: [cluster_sim, '1-1', 'replica3', 'rebalance2x3', 'disperse3+redundancy', 'shard+durability'])
 test('cluster-sim-long-replay', find_program('replay.py'), args: [cluster_sim, '1-1'], suite: 'long', timeout: 900)

@@ -40,8 +40,9 @@ struct Parts {
         quorum(lane, cluster, pool, bricks),
         self_heal(lane, settings, cluster),
         rebalances(lane, settings, cluster, pool, disk),
+        georep(lane, settings, cluster, pool, portmap),
         quotas(lane, cluster, pool, bricks),
-        monitor(lane, settings, cluster, pool, bricks, self_heal, rebalances, quorum, quotas),
+        monitor(lane, settings, cluster, pool, bricks, self_heal, rebalances, quorum, quotas, georep),
         hooks(settings.working_directory + "/hooks/1"),
         graph_check(lane, settings),
         handshake(settings, cluster),
@@ -56,6 +57,7 @@ struct Parts {
                  .quorum = quorum,
                  .self_heal = self_heal,
                  .rebalances = rebalances,
+                 .georep = georep,
                  .quotas = quotas,
                  .monitor = monitor,
                  .portmap = portmap,
@@ -71,6 +73,7 @@ struct Parts {
     hooks.stop();
     self_heal.close();
     rebalances.close();
+    georep.close();
     quotas.close();
     bricks.disconnect();
   }
@@ -87,6 +90,7 @@ struct Parts {
   ServerQuorum quorum;
   SelfHeal self_heal;
   Rebalances rebalances;
+  GeorepSupervisor georep;
   Quotas quotas;
   Monitor monitor;
   Hooks hooks;

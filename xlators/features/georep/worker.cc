@@ -94,13 +94,12 @@ class Worker final : public Xlator {
     TRY_VOID(backlog_->load());
     journal::Reader reader(*children().front(), progress_.position);
     std::map<std::uint64_t, Mark> marks;
-    bool is_first_scan = progress_.position.bricks.empty();
     for (std::uint64_t round = 1; !this_fiber::stopping(); ++round) {
       const Nanos began = lane().now();
       TRY_VOID(check_lease());
       marks[round] = {reader.position(), reader.complete_until_s()};
       const bool is_busy = backlog_->summary().failures < failures_max &&
-                           read(reader, round, std::exchange(is_first_scan, false));
+                           read(reader, round);
       TRY(const bool has_worked, backlog_->work(progress_.unchanged_before_s));
       if (!scan_progress_) backlog_->clean_parking(round);
       const std::set<std::uint64_t> open = backlog_->open_rounds();
@@ -164,13 +163,11 @@ class Worker final : public Xlator {
   }
 
   /// Adds a batch to the backlog. Returns whether there is more to read. Suspends.
-  bool read(journal::Reader& reader, std::uint64_t round, bool is_first_scan) {
+  bool read(journal::Reader& reader, std::uint64_t round) {
     const journal::Batch batch = reader.read();
     for (const journal::Batch::Gap& gap : batch.gaps) {
       log_.info("brick {} lacks records of the changes since {}; scanning it", gap.brick,
                 utc_text({.sec = gap.since_s}));
-      // After a restore from a snapshot, old times do not prove that a file is unchanged.
-      if (gap.since_s == 0 && !is_first_scan) progress_.unchanged_before_s = 0;
     }
     for (const journal::NameChange& change : batch.names)
       for (const Name* name : {&change.name, &change.old_name})
@@ -195,6 +192,8 @@ class Worker final : public Xlator {
     Progress next = progress_;
     next.position = done.position;
     next.synced_s = done.complete_until_s;
+    // A later scan may follow a restore from a snapshot, after which old times prove nothing.
+    if (next.synced_s != 0) next.unchanged_before_s = 0;
     if (next.checkpoint_s != options_.checkpoint_s) next.checkpoint_reached_s = 0;
     next.checkpoint_s = options_.checkpoint_s;
     if (next.checkpoint_s != 0 && next.checkpoint_reached_s == 0 && next.synced_s > next.checkpoint_s) {
